@@ -54,10 +54,7 @@ impl Failure {
     pub(super) fn detached_job(&self) -> Option<DetachedJob> {
         match &self.error {
             StepError::Cloud(cloudstack::Error::Deadline { command, job, .. }) => {
-                let step = self.step.clone();
-                let command = command.clone();
-                let job = job.to_string();
-                Some(DetachedJob { step, command, job })
+                Some(DetachedJob { step: self.step.clone(), command: command.clone(), job: job.to_string() })
             }
             _ => None,
         }

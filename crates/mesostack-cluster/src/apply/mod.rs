@@ -25,7 +25,7 @@ use tokio_util::sync::CancellationToken;
 use crate::{
     desired::Desired,
     engine::{
-        ConcurrencyGroup, Engine, Limits, StepError,
+        ConcurrencyGroup, Engine, InitialLimit, Limits, StepError,
         retry_policy::{self, Verdict},
         running_work::{JobRecorder, RunningWork},
         scheduler::{self, Ending},
@@ -144,21 +144,29 @@ struct PhaseProgress {
 impl<'a> Run<'a> {
     fn new(plan: &'a Plan, context: &'a Context) -> Self {
         let actions = || plan.steps.iter().map(|step| &step.action);
+        let machine_jobs =
+            if actions().any(Action::creates_machine) { InitialLimit::Low } else { InitialLimit::Maximum };
         let engine = Engine::new(
             context.client.clone(),
             context.limits.clone(),
             Arc::clone(&context.listener),
             context.stop.child_token(),
-            actions().any(Action::creates_machine),
+            machine_jobs,
             plan.replacements,
         );
         let is_allocated = actions().any(|action| matches!(action, Action::RecordsWritten(_)));
         engine.is_network_allocated.store(is_allocated, Ordering::Relaxed);
-        let cluster = (&context.desired, &context.observed);
         Self {
             plan,
             context,
-            steps: RunContext::new(engine, cluster, context.nodes.as_deref(), actions(), &plan.volume_loss),
+            steps: RunContext::new(
+                engine,
+                &context.desired,
+                &context.observed,
+                context.nodes.as_deref(),
+                actions(),
+                &plan.volume_loss,
+            ),
             phases: Mutex::default(),
             running_work: Arc::default(),
             deadline_passed: AtomicBool::new(false),
@@ -199,7 +207,9 @@ impl<'a> Run<'a> {
             }
             Err(error) => {
                 self.engine().emit(Event::Failed { work, error: error.to_string() });
-                action.host_name().inspect(|host_name| self.steps.note_failure(host_name));
+                if let Some(host_name) = action.host_name() {
+                    self.steps.note_failure(host_name);
+                }
                 // Other agents stay as they are if one could not be replaced.
                 self.engine().departures.close();
                 if let StepError::Cloud(error) = error

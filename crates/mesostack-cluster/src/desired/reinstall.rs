@@ -24,7 +24,8 @@ impl Desired {
         &self,
         machine: &VirtualMachine,
         node: &Node,
-        (offering, size): (&Id, CustomSize),
+        offering: &Id,
+        size: CustomSize,
     ) -> bool {
         machine.offering.id == *offering
             && machine.size.differing_from(size).is_none()
@@ -43,13 +44,13 @@ impl Desired {
     ) -> bool {
         let name = machine.name_in_cloud.as_deref();
         // An agent's substitute keeps its address.
-        let kept = machine.address.filter(|_| name.is_some() && !wanted.is_master());
+        let kept = if name.is_some() && !wanted.is_master() { machine.address } else { None };
         let node = Node { address: kept.unwrap_or(wanted.node.address), ..wanted.node.clone() };
         let catalogue = &observed.catalogue;
         let made_from = catalogue.offerings.get(&wanted.offering).zip(wanted.requested_size(catalogue).ok());
         name.is_none_or(|name| name.starts_with(&wanted.host_name))
             && self.may_keep(observed, machine)
-            && made_from.is_some_and(|(offering, size)| self.can_become(machine, &node, (&offering.id, size)))
+            && made_from.is_some_and(|(offering, size)| self.can_become(machine, &node, &offering.id, size))
             && !observed.record().is_leaving_or_initializer(&machine.reference.id)
     }
 }

@@ -28,10 +28,21 @@ pub(crate) struct AdaptiveConcurrency {
 #[derive(Debug)]
 pub(crate) struct ReleasedSlot<'a>(&'a AdaptiveConcurrency);
 
+/// The limit at the start of a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum InitialLimit {
+    /// A few steps, for new machines in a network.
+    Low,
+    Maximum,
+}
+
 impl AdaptiveConcurrency {
-    /// Creates a limit of at most `most`. With `gently` it starts low, for new machines in a network.
-    pub(crate) fn new(most: usize, gently: bool) -> Self {
-        let limit = if gently { INITIAL.min(most) } else { most };
+    /// Creates a limit of at most `most`.
+    pub(crate) fn new(most: usize, initial: InitialLimit) -> Self {
+        let limit = match initial {
+            InitialLimit::Low => INITIAL.min(most),
+            InitialLimit::Maximum => most,
+        };
         let max_released = most.saturating_mul(MAX_RELEASED_PER_SLOT);
         Self { maximum: most, limit: AtomicUsize::new(limit), max_released, released: AtomicUsize::new(0) }
     }
@@ -81,20 +92,20 @@ mod tests {
 
     #[test]
     fn limit_doubles_each_round_for_new_machines() {
-        let ramp = AdaptiveConcurrency::new(20, true);
+        let ramp = AdaptiveConcurrency::new(20, InitialLimit::Low);
         let mut rounds = vec![ramp.limit()];
         for _ in 0..3 {
             (0..ramp.limit()).for_each(|_| ramp.increase());
             rounds.push(ramp.limit());
         }
         assert_eq!(rounds, [4, 8, 16, 20]);
-        assert_eq!(AdaptiveConcurrency::new(20, false).limit(), 20);
-        assert_eq!(AdaptiveConcurrency::new(1, true).limit(), 1);
+        assert_eq!(AdaptiveConcurrency::new(20, InitialLimit::Maximum).limit(), 20);
+        assert_eq!(AdaptiveConcurrency::new(1, InitialLimit::Low).limit(), 1);
     }
 
     #[test]
     fn failures_halve_the_limit_and_released_slots_raise_it() {
-        let ramp = AdaptiveConcurrency::new(8, false);
+        let ramp = AdaptiveConcurrency::new(8, InitialLimit::Maximum);
         (0..5).for_each(|_| ramp.decrease());
         assert_eq!(ramp.limit(), MINIMUM);
         let released = ramp.release_slot();

@@ -31,7 +31,7 @@ impl Engine {
         find: impl AsyncFn() -> Result<Option<T>, StepError>,
         create: impl AsyncFn() -> Result<T, Error>,
     ) -> Result<T, StepError> {
-        self.create_once_if(work, async || Ok(()), (OnDuplicate::Refused, find), create).await
+        self.create_once_if(work, async || Ok(()), OnDuplicate::Refused, find, create).await
     }
 
     /// Creates a resource if `check` succeeds right before each attempt.
@@ -39,7 +39,8 @@ impl Engine {
         &self,
         work: &Work,
         check: impl AsyncFn() -> Result<(), StepError>,
-        (on_duplicate, find): (OnDuplicate, impl AsyncFn() -> Result<Option<T>, StepError>),
+        on_duplicate: OnDuplicate,
+        find: impl AsyncFn() -> Result<Option<T>, StepError>,
         create: impl AsyncFn() -> Result<T, Error>,
     ) -> Result<T, StepError> {
         let mut attempt = 1;

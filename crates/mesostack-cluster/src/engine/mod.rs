@@ -43,15 +43,16 @@ use self::{
 };
 use crate::state::MachineState;
 
+pub(super) use self::{
+    adaptive_concurrency::InitialLimit,
+    create_once::{OnDuplicate, absent_as_found},
+    limits::ConcurrencyGroup,
+};
 pub use self::{
     create_once::accept_not_found,
     error::{DetachedJob, StepError},
     limits::Limits,
     refusal::refusal_advice,
-};
-pub(super) use self::{
-    create_once::{OnDuplicate, absent_as_found},
-    limits::ConcurrencyGroup,
 };
 
 /// The timeout of a job while the network's queue is stalled.
@@ -91,23 +92,23 @@ pub(super) struct Engine {
 }
 
 impl Engine {
-    /// Creates an engine. `creates_machines` starts with few machine jobs at a time. `replacements` is the most agents
-    /// that are replaced at the same time.
+    /// Creates an engine. `replacements` is the most agents that are replaced at the same time.
     pub(super) fn new(
         client: Client,
         limits: Limits,
         listener: Arc<dyn Listener>,
         stop_token: CancellationToken,
-        creates_machines: bool,
+        machine_jobs: InitialLimit,
         replacements: usize,
     ) -> Self {
         Self {
             client,
             listener,
             stop_token,
-            machine_concurrency: AdaptiveConcurrency::new(limits.machines, creates_machines),
-            node_concurrency: AdaptiveConcurrency::new(limits.nodes, false),
-            rule_concurrency: AdaptiveConcurrency::new(1, false).with_max_released(MAX_OPEN_RULE_JOBS),
+            machine_concurrency: AdaptiveConcurrency::new(limits.machines, machine_jobs),
+            node_concurrency: AdaptiveConcurrency::new(limits.nodes, InitialLimit::Maximum),
+            rule_concurrency: AdaptiveConcurrency::new(1, InitialLimit::Maximum)
+                .with_max_released(MAX_OPEN_RULE_JOBS),
             is_network_allocated: AtomicBool::new(false),
             departures: KeptSlots::new(replacements),
             slots_added: Notify::new(),
@@ -230,7 +231,8 @@ impl Engine {
         // All later rules wait for this call, so it does not queue behind the calls of machines.
         let started = self.client.high_priority().start(command).await?;
         let is_allocated = self.is_network_allocated.load(Ordering::Relaxed);
-        let _released = (is_allocated && !is_stalled && C::NAME != CreateFirewallRule::NAME).then(|| {
+        let lets_next_call_pass = is_allocated && !is_stalled && C::NAME != CreateFirewallRule::NAME;
+        let _released = lets_next_call_pass.then(|| {
             drop(lock);
             self.release_rule_slot()
         });
@@ -246,21 +248,22 @@ impl Engine {
         result
     }
 
-    /// Runs a machine's job, and returns the machine. `is_done` says in which states the job has reached its goal; `known` is
+    /// Runs a machine's job, and returns the machine. `is_done` says in which states the job has reached its goal; `machine_id` is
     /// the machine's id, where it exists already. `before_polls` runs after the cloud has accepted the job.
     pub(super) async fn run_machine_job<C: AsyncCommand<Outcome = VirtualMachine>>(
         &self,
         command: &C,
         length: JobLength,
         is_done: impl Fn(MachineState) -> bool,
-        known: Option<&Id>,
+        machine_id: Option<&Id>,
         before_polls: impl Future<Output = ()>,
     ) -> Result<VirtualMachine, cloudstack::Error> {
         let deadline = self.job_deadline(length);
         let started = self.client.start(command).await?;
         before_polls.await;
-        let wait =
-            |until| self.vm_status_batch.wait::<C>(&self.client, &started, (length, until), &is_done, known);
+        let wait = |until| {
+            self.vm_status_batch.wait::<C>(&self.client, &started, length, until, &is_done, machine_id)
+        };
         self.wait_while_others_end(length, deadline, wait).await
     }
 }

@@ -19,7 +19,7 @@
 //! Looking for a resource usually takes one list call. It takes several, with pauses, if the cloud has said that the
 //! resource exists, or would create a duplicate (a network, an address): lists may be some seconds old.
 //!
-//! A machine that is left in the state `Error` is removed before the next attempt (`steps/machines/create_machine`,
+//! A machine that is left in the state `Error` is removed before the next attempt (`steps/machines/deployment`,
 //! `steps/machines/start_machine`).
 
 use std::time::Duration;

@@ -61,21 +61,21 @@ pub(crate) struct RunOptions<'a, W> {
 
 /// Runs the graph to its end. Within a group, earlier steps start first.
 pub(crate) async fn run<L, E, F>(
-    nodes: &[Task<L>],
-    ways: RunOptions<'_, impl Fn(L) -> usize>,
+    tasks: &[Task<L>],
+    options: RunOptions<'_, impl Fn(L) -> usize>,
     run_step: impl Fn(usize) -> F,
 ) -> Vec<Ending<E>>
 where
     L: Copy + Ord,
     F: Future<Output = Result<(), E>>,
 {
-    let RunOptions { limit: width, slots_added: widened, stop, grace } = ways;
-    let mut scheduler = Scheduler::new(nodes);
+    let RunOptions { limit, slots_added, stop, grace } = options;
+    let mut scheduler = Scheduler::new(tasks);
     let mut running = FuturesUnordered::new();
     let mut abandon_at: Option<Instant> = None;
     loop {
         if !stop.is_cancelled() {
-            for at in scheduler.start_ready(&width) {
+            for at in scheduler.start_ready(&limit) {
                 let step = run_step(at);
                 running.push(async move { (at, step.await) });
             }
@@ -85,7 +85,7 @@ where
         }
         let ended = tokio::select! {
             ended = running.next() => ended,
-            () = widened.notified() => continue,
+            () = slots_added.notified() => continue,
             () = stop.cancelled(), if abandon_at.is_none() => {
                 abandon_at = Some(Instant::now() + grace);
                 continue;
@@ -99,11 +99,18 @@ where
     scheduler.outcomes()
 }
 
+/// A later step that waits for the end of a step.
+#[derive(Clone, Copy, Debug)]
+struct Dependent {
+    index: usize,
+    needs_success: bool,
+}
+
 /// The dependencies between steps, and their progress.
 struct Scheduler<'a, L, E> {
-    nodes: &'a [Task<L>],
+    tasks: &'a [Task<L>],
     /// For each step, the later steps that depend on it, and whether they need its success.
-    dependents: Vec<Vec<(usize, bool)>>,
+    dependents: Vec<Vec<Dependent>>,
     /// For each step, the number of dependencies that have not ended.
     unfinished_dependencies: Vec<usize>,
     /// Steps that can start, by group.
@@ -115,35 +122,39 @@ struct Scheduler<'a, L, E> {
 }
 
 impl<'a, L: Copy + Ord, E> Scheduler<'a, L, E> {
-    fn new(nodes: &'a [Task<L>]) -> Self {
+    fn new(tasks: &'a [Task<L>]) -> Self {
         let mut scheduler = Self {
-            nodes,
-            dependents: vec![Vec::new(); nodes.len()],
-            unfinished_dependencies: nodes
+            tasks,
+            dependents: vec![Vec::new(); tasks.len()],
+            unfinished_dependencies: tasks
                 .iter()
-                .map(|node| node.after.len() + node.once_over.len())
+                .map(|task| task.after.len() + task.once_over.len())
                 .collect(),
             ready: BTreeMap::new(),
             running: BTreeMap::new(),
-            started: vec![false; nodes.len()],
-            outcomes: nodes.iter().map(|_| None).collect(),
+            started: vec![false; tasks.len()],
+            outcomes: tasks.iter().map(|_| None).collect(),
         };
-        for (at, node) in nodes.iter().enumerate() {
-            node.after.iter().for_each(|before| scheduler.dependents[*before].push((at, true)));
-            node.once_over.iter().for_each(|before| scheduler.dependents[*before].push((at, false)));
+        for (at, task) in tasks.iter().enumerate() {
+            for before in &task.after {
+                scheduler.dependents[*before].push(Dependent { index: at, needs_success: true });
+            }
+            for before in &task.once_over {
+                scheduler.dependents[*before].push(Dependent { index: at, needs_success: false });
+            }
             if scheduler.unfinished_dependencies[at] == 0 {
-                scheduler.ready.entry(node.group).or_default().insert(at);
+                scheduler.ready.entry(task.group).or_default().insert(at);
             }
         }
         scheduler
     }
 
     /// Starts ready steps within the limits of their groups, and returns them.
-    fn start_ready(&mut self, width: impl Fn(L) -> usize) -> Vec<usize> {
+    fn start_ready(&mut self, limit: impl Fn(L) -> usize) -> Vec<usize> {
         let mut taken = Vec::new();
         for (group, ready) in &mut self.ready {
             let running = self.running.entry(*group).or_default();
-            while *running < width(*group)
+            while *running < limit(*group)
                 && let Some(at) = ready.pop_first()
             {
                 *running += 1;
@@ -156,20 +167,20 @@ impl<'a, L: Copy + Ord, E> Scheduler<'a, L, E> {
 
     /// Records a step's outcome. If it failed, the steps that need its success are skipped.
     fn finish(&mut self, at: usize, outcome: Ending<E>) {
-        *self.running.entry(self.nodes[at].group).or_default() -= 1;
+        *self.running.entry(self.tasks[at].group).or_default() -= 1;
         let mut over = vec![(at, outcome.is_done())];
         self.outcomes[at] = Some(outcome);
         while let Some((at, succeeded)) = over.pop() {
-            for (later, needs) in std::mem::take(&mut self.dependents[at]) {
+            for Dependent { index: later, needs_success } in std::mem::take(&mut self.dependents[at]) {
                 self.unfinished_dependencies[later] -= 1;
                 if self.outcomes[later].is_some() {
                     continue;
                 }
-                if needs && !succeeded {
+                if needs_success && !succeeded {
                     self.outcomes[later] = Some(Ending::Skipped);
                     over.push((later, false));
                 } else if self.unfinished_dependencies[later] == 0 {
-                    self.ready.entry(self.nodes[later].group).or_default().insert(later);
+                    self.ready.entry(self.tasks[later].group).or_default().insert(later);
                 }
             }
         }
@@ -198,18 +209,22 @@ mod tests {
         Task { after: after.to_vec(), once_over: Vec::new(), group }
     }
 
-    fn run_options<'a, W>(width: W, widened: &'a Notify, stop: &'a CancellationToken) -> RunOptions<'a, W> {
-        RunOptions { limit: width, slots_added: widened, stop, grace: Duration::from_secs(5) }
+    fn run_options<'a, W>(
+        limit: W,
+        slots_added: &'a Notify,
+        stop: &'a CancellationToken,
+    ) -> RunOptions<'a, W> {
+        RunOptions { limit, slots_added, stop, grace: Duration::from_secs(5) }
     }
 
     async fn run_with_log(
-        nodes: &[Task<u8>],
-        width: usize,
+        tasks: &[Task<u8>],
+        limit: usize,
         fails: &[usize],
         stop: &CancellationToken,
     ) -> (Vec<Ending<()>>, Vec<String>) {
         let log = Rc::new(RefCell::new(Vec::new()));
-        let outcomes = run(nodes, run_options(|_| width, &Notify::new(), stop), |at| {
+        let outcomes = run(tasks, run_options(|_| limit, &Notify::new(), stop), |at| {
             let log = Rc::clone(&log);
             let failed = fails.contains(&at);
             async move {
@@ -226,26 +241,26 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn group_with_limit_one_runs_steps_in_order() {
-        let nodes = [task(&[], 0), task(&[], 0), task(&[], 0)];
-        let (_, log) = run_with_log(&nodes, 1, &[], &CancellationToken::new()).await;
+        let tasks = [task(&[], 0), task(&[], 0), task(&[], 0)];
+        let (_, log) = run_with_log(&tasks, 1, &[], &CancellationToken::new()).await;
         assert_eq!(log, ["+0", "-0", "+1", "-1", "+2", "-2"]);
     }
 
     #[tokio::test(start_paused = true)]
     async fn steps_of_a_closed_group_are_skipped() {
-        let nodes = [task(&[], 0), task(&[], 1), task(&[1], 0)];
-        let widened = Notify::new();
+        let tasks = [task(&[], 0), task(&[], 1), task(&[1], 0)];
+        let slots_added = Notify::new();
         let stop = CancellationToken::new();
-        let options = run_options(|group| usize::from(group == 0), &widened, &stop);
-        let outcomes: Vec<Ending<()>> = run(&nodes, options, |_| async { Ok(()) }).await;
+        let options = run_options(|group| usize::from(group == 0), &slots_added, &stop);
+        let outcomes: Vec<Ending<()>> = run(&tasks, options, |_| async { Ok(()) }).await;
         assert!(matches!(outcomes.as_slice(), [Ending::Done, Ending::Skipped, Ending::Skipped]));
     }
 
     #[tokio::test(start_paused = true)]
     async fn failure_skips_only_dependent_steps() {
-        let mut nodes = vec![task(&[], 0), task(&[0], 1), task(&[], 2), task(&[1], 3)];
-        nodes.push(Task { after: vec![2], once_over: vec![0], group: 4 });
-        let (outcomes, _) = run_with_log(&nodes, 1, &[0], &CancellationToken::new()).await;
+        let mut tasks = vec![task(&[], 0), task(&[0], 1), task(&[], 2), task(&[1], 3)];
+        tasks.push(Task { after: vec![2], once_over: vec![0], group: 4 });
+        let (outcomes, _) = run_with_log(&tasks, 1, &[0], &CancellationToken::new()).await;
         assert!(matches!(
             outcomes.as_slice(),
             [Ending::Failed(()), Ending::Skipped, Ending::Done, Ending::Skipped, Ending::Done]
@@ -255,12 +270,12 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn stop_lets_running_steps_finish_and_starts_none() {
         let stop = CancellationToken::new();
-        let nodes = [task(&[], 0), task(&[0], 0)];
+        let tasks = [task(&[], 0), task(&[0], 0)];
         let stopper = async {
             sleep(Duration::from_millis(500)).await;
             stop.cancel();
         };
-        let ((outcomes, _), ()) = tokio::join!(run_with_log(&nodes, 1, &[], &stop), stopper);
+        let ((outcomes, _), ()) = tokio::join!(run_with_log(&tasks, 1, &[], &stop), stopper);
         assert!(matches!(outcomes.as_slice(), [Ending::Done, Ending::Skipped]));
     }
 
@@ -270,9 +285,9 @@ mod tests {
         stop.cancel();
         let stop_later = CancellationToken::new();
         let started_at = Instant::now();
-        let nodes = [task(&[], 0)];
-        let widened = Notify::new();
-        let run = run(&nodes, run_options(|_| 1, &widened, &stop_later), |_| {
+        let tasks = [task(&[], 0)];
+        let slots_added = Notify::new();
+        let run = run(&tasks, run_options(|_| 1, &slots_added, &stop_later), |_| {
             std::future::pending::<Result<(), ()>>()
         });
         let stopper = async {
@@ -286,19 +301,19 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn raised_limit_starts_the_next_step_immediately() {
-        let widened = Notify::new();
-        let width = std::cell::Cell::new(1);
+        let slots_added = Notify::new();
+        let limit = std::cell::Cell::new(1);
         let stop = CancellationToken::new();
-        let nodes = [task(&[], 0), task(&[], 0)];
+        let tasks = [task(&[], 0), task(&[], 0)];
         let started_at = Instant::now();
-        let run = run(&nodes, run_options(|_| width.get(), &widened, &stop), |_| async {
+        let run = run(&tasks, run_options(|_| limit.get(), &slots_added, &stop), |_| async {
             sleep(Duration::from_secs(10)).await;
             Ok::<_, ()>(())
         });
         let widen = async {
             sleep(Duration::from_secs(1)).await;
-            width.set(2);
-            widened.notify_one();
+            limit.set(2);
+            slots_added.notify_one();
         };
         let _ = tokio::join!(run, widen);
         assert_eq!(started_at.elapsed(), Duration::from_secs(11));
@@ -308,22 +323,23 @@ mod tests {
         #[test]
         fn every_step_runs_once_after_its_dependencies(
             edges in prop::collection::vec(prop::collection::vec(any::<prop::sample::Index>(), 0..3), 1..20),
-            width in 1usize..4,
+            limit in 1usize..4,
         ) {
-            let nodes = edges.iter().enumerate()
+            let tasks = edges.iter().enumerate()
                 .map(|(at, edges)| {
                     let after = edges.iter().filter(|_| at > 0).map(|edge| edge.index(at)).collect::<Vec<_>>();
                     Task { after, once_over: Vec::new(), group: u8::from(at % 2 == 0) }
                 })
                 .collect::<Vec<_>>();
             let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().expect("a runtime");
-            let (outcomes, log) = runtime.block_on(run_with_log(&nodes, width, &[], &CancellationToken::new()));
+            let (outcomes, log) = runtime.block_on(run_with_log(&tasks, limit, &[], &CancellationToken::new()));
             prop_assert!(outcomes.iter().all(Ending::is_done));
             let place = |entry: String| log.iter().position(|line| *line == entry).expect("logged");
-            prop_assert_eq!(log.len(), 2 * nodes.len());
-            for (at, node) in nodes.iter().enumerate() {
-                for before in &node.after {
-                    let (ended, began) = (place(format!("-{before}")), place(format!("+{at}")));
+            prop_assert_eq!(log.len(), 2 * tasks.len());
+            for (at, task) in tasks.iter().enumerate() {
+                for before in &task.after {
+                    let ended = place(format!("-{before}"));
+                    let began = place(format!("+{at}"));
                     prop_assert!(ended < began);
                 }
             }

@@ -36,7 +36,7 @@ struct PendingBatch {
 }
 
 impl VmStatusBatch {
-    /// Waits for a machine's job, and returns the machine if its state is `right`. Otherwise returns the job's own result.
+    /// Waits for a machine's job, and returns the machine if its state `is_done`. Otherwise returns the job's own result.
     ///
     /// # Errors
     /// The job failed or timed out.
@@ -44,19 +44,20 @@ impl VmStatusBatch {
         &self,
         client: &Client,
         started: &Started,
-        (length, deadline): (JobLength, Instant),
-        right: impl Fn(MachineState) -> bool,
-        known: Option<&Id>,
+        length: JobLength,
+        deadline: Instant,
+        is_done: impl Fn(MachineState) -> bool,
+        machine_id: Option<&Id>,
     ) -> Result<VirtualMachine, cloudstack::Error> {
         if let Finished::Succeeded(machine) = client.wait_finished::<C>(started, length, deadline).await? {
             return Ok(machine);
         }
-        let machine = match known.or(started.id.as_ref()) {
+        let machine = match machine_id.or(started.id.as_ref()) {
             Some(id) => self.machine(client, id).await,
             None => None,
         };
         match machine {
-            Some(machine) if right(MachineState::of(machine.state.as_str())) => Ok(machine),
+            Some(machine) if is_done(MachineState::of(machine.state.as_str())) => Ok(machine),
             _ => client.wait::<C>(started, length, deadline).await,
         }
     }
@@ -87,8 +88,8 @@ impl VmStatusBatch {
         let ids = batch.map(|batch| batch.ids).unwrap_or_default();
         let mut machines = BTreeMap::new();
         for ids in ids.chunks(MACHINES_PER_CALL) {
-            let found = client.poll_list(&ListVirtualMachines::new().ids(ids)).await?;
-            machines.extend(found.into_iter().map(|machine| (machine.id.clone(), machine)));
+            let listed = client.poll_list(&ListVirtualMachines::new().ids(ids)).await?;
+            machines.extend(listed.into_iter().map(|machine| (machine.id.clone(), machine)));
         }
         Ok(Arc::new(machines))
     }

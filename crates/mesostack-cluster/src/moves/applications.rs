@@ -17,6 +17,19 @@ pub(super) fn is_complete(spec: &RunSpec) -> bool {
         && spec.instances.iter().filter(|instance| instance.is_ready).count() >= spec.wanted as usize
 }
 
+/// One launch of an instance. An instance keeps its id when Marathon launches the instance again.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Launch {
+    instance: String,
+    number: u32,
+}
+
+impl Launch {
+    pub(super) fn of(instance: &Instance) -> Self {
+        Self { instance: instance.id.clone(), number: instance.launches }
+    }
+}
+
 /// The knowledge of a run about an application or a pod.
 #[derive(Debug)]
 pub(super) struct Application {
@@ -27,7 +40,7 @@ pub(super) struct Application {
     /// The number of ready instances that a broken application has to keep.
     pub(super) fewer: Option<u32>,
     /// The launches that this run has killed or left to a drain. Marathon lists them as running for a while.
-    pub(super) ended: BTreeSet<(String, u32)>,
+    pub(super) ended: BTreeSet<Launch>,
     /// True from a kill until it has its instances again.
     pub(super) is_recovering: bool,
     /// The agent whose return gives it its instances again.
@@ -61,12 +74,12 @@ impl Application {
     /// Lists the instances that start or run.
     pub(super) fn active<'a>(&self, spec: &'a RunSpec) -> impl Iterator<Item = &'a Instance> {
         let has_ended =
-            |one: &Instance| !self.ended.is_empty() && self.ended.contains(&(one.id.clone(), one.launches));
-        spec.instances.iter().filter(move |one| one.is_active && !has_ended(one))
+            |instance: &Instance| !self.ended.is_empty() && self.ended.contains(&Launch::of(instance));
+        spec.instances.iter().filter(move |instance| instance.is_active && !has_ended(instance))
     }
 
     pub(super) fn ready(&self, spec: &RunSpec) -> u32 {
-        self.active(spec).filter(|one| one.is_ready).map(|_| 1).sum()
+        self.active(spec).filter(|instance| instance.is_ready).map(|_| 1).sum()
     }
 
     /// Returns the number of instances that have to be ready.
@@ -81,8 +94,10 @@ impl Application {
 
     /// Returns a warning, once, if a task has failed since all instances were ready.
     pub(super) fn failure_warning(&mut self, spec: &RunSpec, time_limit: Duration) -> Option<String> {
-        let is_new = !self.has_warned && spec.last_failure != self.old_failure;
-        let failure = spec.last_failure.as_ref().filter(|_| is_new)?;
+        if self.has_warned || spec.last_failure == self.old_failure {
+            return None;
+        }
+        let failure = spec.last_failure.as_ref()?;
         self.has_warned = true;
         Some(format!(
             "the run waits for {}, whose last task has failed: {}. Marathon tries again, so the run waits up to {} s: remove the cause \
@@ -109,7 +124,8 @@ impl Application {
             self.has_warned = false;
             return true;
         }
-        let is_starting = self.active(spec).any(|one| !one.is_ready && one.health != Some(Health::Failing));
+        let is_starting =
+            self.active(spec).any(|instance| !instance.is_ready && instance.health != Some(Health::Failing));
         // A deployment with enough healthy instances waits for readiness checks.
         let limit =
             if is_starting || ready >= spec.wanted { time_limit } else { time_limit.min(BROKEN_AFTER) };
@@ -131,8 +147,8 @@ impl Application {
         let kind = spec.kind;
         let id = spec.id.clone();
         let mut instances = self.active(spec).collect::<Vec<_>>();
-        instances.sort_by_key(|one| (!is_leaving(one), one.is_ready));
-        match instances.first().filter(|one| is_leaving(one)) {
+        instances.sort_by_key(|instance| (!is_leaving(instance), instance.is_ready));
+        match instances.first().filter(|instance| is_leaving(instance)) {
             Some(old) if kind == DefinitionKind::Pod => {
                 WorkloadChange::Kill { kind, id, instance: old.id.clone() }
             }
@@ -140,7 +156,8 @@ impl Application {
                 WorkloadChange::Scale { kind, id, instances: own, force: false }
             }
             _ => {
-                let tasks = instances.iter().take((spec.wanted - own) as usize).map(|one| one.id.clone());
+                let tasks =
+                    instances.iter().take((spec.wanted - own) as usize).map(|instance| instance.id.clone());
                 WorkloadChange::KillAndScale { id, tasks: tasks.collect(), force: false }
             }
         }
@@ -155,16 +172,19 @@ impl Application {
         let lower = |id| WorkloadChange::Scale { kind, id, instances: spec.wanted - 1, force: true };
         let has_all_tasks = self.active(spec).count() >= spec.wanted as usize;
         let was_launched = spec.instances.len() >= spec.wanted as usize;
-        match self.active(spec).find(|one| !one.is_ready) {
-            Some(new) if kind == DefinitionKind::App => {
-                Some(WorkloadChange::KillAndScale { id, tasks: vec![new.id.clone()], force: true })
-            }
-            _ if has_all_tasks => Some(lower(id)),
-            _ if was_launched => Some(WorkloadChange::ResetDelay(id)),
-            // The waiting instance gets the room of the one that Marathon kills.
-            _ => (now >= self.since + PLACEMENT_TIMEOUT
-                && self.ready(spec) as usize == self.active(spec).count())
-            .then(|| lower(id)),
+        if kind == DefinitionKind::App
+            && let Some(new) = self.active(spec).find(|instance| !instance.is_ready)
+        {
+            return Some(WorkloadChange::KillAndScale { id, tasks: vec![new.id.clone()], force: true });
         }
+        if has_all_tasks {
+            return Some(lower(id));
+        }
+        if was_launched {
+            return Some(WorkloadChange::ResetDelay(id));
+        }
+        // The waiting instance gets the room of the instance that Marathon kills.
+        let all_are_ready = self.ready(spec) as usize == self.active(spec).count();
+        if all_are_ready && now >= self.since + PLACEMENT_TIMEOUT { Some(lower(id)) } else { None }
     }
 }

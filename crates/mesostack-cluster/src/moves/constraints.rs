@@ -23,9 +23,12 @@ impl<'a> Check<'a> {
         wanted: u32,
     ) -> Self {
         let mut instances_by_value = BTreeMap::new();
-        agents.for_each(|agent| *instances_by_value.entry(field(agent, &constraint.field)).or_default() += 1);
+        for agent in agents {
+            *instances_by_value.entry(field(agent, &constraint.field)).or_default() += 1;
+        }
         let has_pattern = constraint.operator.ends_with("LIKE");
-        let pattern = has_pattern.then(|| Regex::new(&format!("^(?:{})$", constraint.value)).ok()).flatten();
+        let pattern =
+            if has_pattern { Regex::new(&format!("^(?:{})$", constraint.value)).ok() } else { None };
         Self { constraint, pattern, instances_by_value, wanted }
     }
 

@@ -49,16 +49,19 @@ impl Capacity {
 
     /// Takes into account that agents are `away`. Their tasks may be on no agent now, so those of the answer `before` still count.
     pub(crate) fn after(self, before: Option<Self>, away: &BTreeSet<Ipv4Addr>) -> Self {
-        let before = before.filter(|_| !away.is_empty()).map(|before| before.task_use);
-        Self { task_use: self.task_use.max(before.unwrap_or_default()), all_there: away.is_empty(), ..self }
+        let earlier_use = match before {
+            Some(before) if !away.is_empty() => before.task_use,
+            _ => TaskUse::default(),
+        };
+        Self { task_use: self.task_use.max(earlier_use), all_there: away.is_empty(), ..self }
     }
 
     /// Decides whether an agent may leave while others are `away`.
     pub fn may_leave(&self, agent: Ipv4Addr, way: Way, away: &BTreeSet<Ipv4Addr>) -> MayLeave {
         let gone = away.iter().copied().chain([agent]).collect::<BTreeSet<_>>();
         let has_room = self.task_use.fits_without(&self.agents, &gone);
-        let stays = |one: &AgentResources| {
-            one.agent.takes_tasks() && agent_address(one).is_none_or(|address| !gone.contains(&address))
+        let stays = |other: &AgentResources| {
+            other.agent.takes_tasks() && agent_address(other).is_none_or(|address| !gone.contains(&address))
         };
         match (way, &self.problem) {
             (Way::Marked, _) => MayLeave::Leaves,

@@ -13,7 +13,7 @@ use serde::Serialize;
 
 use super::{
     applications::is_complete,
-    room::{Move, Room, address_of, by_id, largest_first},
+    room::{ExtraInstances, Move, Room, address_of, by_id, largest_first},
 };
 use crate::{
     record::{MoveRecord, application_digest},
@@ -48,11 +48,14 @@ pub enum LossCause {
 
 impl LossCause {
     fn of(spec: &RunSpec, moved: Move) -> Self {
-        match spec.needs.is_resident {
-            true => Self::PersistentVolume,
-            false if !is_complete(spec) => Self::Incomplete,
-            false if moved.unplaced == 0 && spec.needs.forbids_extra_instances => Self::NoExtraInstance,
-            false => Self::NoRoom,
+        if spec.needs.is_resident {
+            Self::PersistentVolume
+        } else if !is_complete(spec) {
+            Self::Incomplete
+        } else if moved.unplaced == 0 && spec.needs.forbids_extra_instances {
+            Self::NoExtraInstance
+        } else {
+            Self::NoRoom
         }
     }
 }
@@ -95,10 +98,10 @@ pub(crate) fn forecast(
     let run_specs = largest_first(run_specs);
     let is_at = |agent: &AgentCapacity, node: &Node| address_of(agent) == Some(node.address);
     let mut tasks = HashMap::<Ipv4Addr, BTreeMap<usize, Vec<&Instance>>>::new();
-    for (at, spec) in run_specs.iter().enumerate() {
+    for (spec_index, spec) in run_specs.iter().enumerate() {
         for instance in spec.instances.iter().filter(|instance| instance.is_ready) {
             if let Some(address) = by_id.get(instance.agent_id.as_str()).and_then(|agent| address_of(agent)) {
-                tasks.entry(address).or_default().entry(at).or_default().push(instance);
+                tasks.entry(address).or_default().entry(spec_index).or_default().push(instance);
             }
         }
     }
@@ -106,20 +109,31 @@ pub(crate) fn forecast(
     let stays = |agent: &AgentCapacity| address_of(agent).is_some_and(|address| !gone.contains(&address));
     let mut room = Room::new(agents, &by_id, |agent| agent.agent.takes_tasks() && stays(agent));
     let mut forecast = Forecast::default();
-    for (at, spec) in run_specs.iter().enumerate() {
-        let of = |node: &Node| tasks.get(&node.address)?.get(&at);
-        let nodes = removed.iter().filter(|node| of(node).is_some()).collect::<Vec<_>>();
-        let leaving = nodes.iter().filter_map(|node| of(node)).flatten().copied().collect::<Vec<_>>();
+    for (spec_index, spec) in run_specs.iter().enumerate() {
+        let instances_on = |node: &Node| tasks.get(&node.address)?.get(&spec_index);
+        let nodes = removed.iter().filter(|node| instances_on(node).is_some()).collect::<Vec<_>>();
+        let leaving =
+            nodes.iter().filter_map(|node| instances_on(node)).flatten().copied().collect::<Vec<_>>();
         if !leaving.is_empty() {
-            forecast.add(spec, room.reserve(spec, &leaving, is_complete(spec)), &nodes, false);
+            forecast.add(
+                spec,
+                room.reserve(spec, &leaving, ExtraInstances::if_complete(spec)),
+                &nodes,
+                Absence::Permanent,
+            );
         }
     }
     for node in replaced {
         let Some(own) = tasks.get(&node.address) else { continue };
         let mut room = room.without(|agent| is_at(agent, node));
-        for (at, leaving) in own {
-            let spec = run_specs[*at];
-            forecast.add(spec, room.reserve(spec, leaving, is_complete(spec)), &[node], true);
+        for (spec_index, leaving) in own {
+            let spec = run_specs[*spec_index];
+            forecast.add(
+                spec,
+                room.reserve(spec, leaving, ExtraInstances::if_complete(spec)),
+                &[node],
+                Absence::Temporary,
+            );
         }
     }
     forecast
@@ -136,22 +150,37 @@ pub(crate) fn full_groups(
     replaced: &[Node],
 ) -> BTreeSet<Option<String>> {
     let mut groups = forecast(agents, run_specs, removed, replaced).full_groups;
+    if removed.is_empty() {
+        return groups;
+    }
     // Tasks of removed agents can move to an agent that is replaced later. A group's agents are alike, so one is checked for each.
     let one_of_each = replaced.iter().map(|node| (&node.group, node)).collect::<BTreeMap<_, _>>();
-    for node in one_of_each.into_values().filter(|_| !removed.is_empty()) {
+    for node in one_of_each.into_values() {
         let together = removed.iter().chain([node]).cloned().collect::<Vec<_>>();
         groups.extend(forecast(agents, run_specs, &together, &[]).full_groups);
     }
     groups
 }
 
+/// The duration for which an agent leaves.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Absence {
+    Permanent,
+    /// Another agent comes back in its place.
+    Temporary,
+}
+
 /// Returns true if a complete application would lose more than one instance, or one for good.
-pub(super) fn is_unmovable(spec: &RunSpec, moved: Move, agent_returns: bool) -> bool {
-    !spec.needs.is_resident && moved.unplaced > u32::from(agent_returns)
+pub(super) fn is_unmovable(spec: &RunSpec, moved: Move, absence: Absence) -> bool {
+    let tolerated = match absence {
+        Absence::Permanent => 0,
+        Absence::Temporary => 1,
+    };
+    !spec.needs.is_resident && moved.unplaced > tolerated
 }
 
 impl Forecast {
-    fn add(&mut self, spec: &RunSpec, moved: Move, nodes: &[&Node], agent_returns: bool) {
+    fn add(&mut self, spec: &RunSpec, moved: Move, nodes: &[&Node], absence: Absence) {
         if moved.one_at_a_time + moved.unplaced == 0 {
             return;
         }
@@ -160,7 +189,7 @@ impl Forecast {
             self.full_groups.extend(nodes.iter().map(|node| node.group.clone()));
         }
         let names = nodes.iter().map(|node| node.name());
-        if is_complete(spec) && is_unmovable(spec, moved, agent_returns) {
+        if is_complete(spec) && is_unmovable(spec, moved, absence) {
             self.unmovable.entry(spec.id.clone()).or_insert_with(|| join_first_few(names));
             return;
         }
@@ -188,10 +217,16 @@ pub(crate) fn empty_copy(
     new: &Node,
 ) -> Option<AgentCapacity> {
     let find = |node: &Node| agents.iter().find(|agent| address_of(agent) == Some(node.address));
-    let mut copy = find(model).filter(|_| find(new).is_none())?.clone();
+    if find(new).is_some() {
+        return None;
+    }
+    let mut copy = find(model)?.clone();
     for spec in run_specs.iter().filter(|spec| !spec.needs.is_resident) {
-        let count =
-            spec.instances.iter().filter(|one| one.is_active && one.agent_id == copy.agent.id).count();
+        let count = spec
+            .instances
+            .iter()
+            .filter(|instance| instance.is_active && instance.agent_id == copy.agent.id)
+            .count();
         give_back(&mut copy, spec, count);
     }
     copy.used_ports.clear();
@@ -220,13 +255,12 @@ pub(crate) fn take_back(records: &[MoveRecord], agents: &mut [AgentCapacity], ru
         let Some(spec) = run_specs.iter_mut().find(is_raised) else { continue };
         spec.wanted = *own;
         spec.is_deploying = false;
-        spec.instances.retain(|one| one.is_active);
-        spec.instances.sort_by_key(|one| (!one.is_ready, deactivated.contains(&one.agent_id)));
+        spec.instances.retain(|instance| instance.is_active);
+        spec.instances.sort_by_key(|instance| (!instance.is_ready, deactivated.contains(&instance.agent_id)));
         for extra in spec.instances.split_off(spec.instances.len().min(*own as usize)) {
-            agents
-                .iter_mut()
-                .filter(|agent| agent.agent.id == extra.agent_id)
-                .for_each(|agent| give_back(agent, spec, 1));
+            for agent in agents.iter_mut().filter(|agent| agent.agent.id == extra.agent_id) {
+                give_back(agent, spec, 1);
+            }
         }
     }
 }

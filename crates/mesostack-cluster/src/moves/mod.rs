@@ -23,4 +23,5 @@ pub(super) use self::{
     forecast::{empty_copy, forecast, full_groups, take_back},
     mover::{Departure, MoveFailure, Mover},
     room::address_of,
+    routed_ports::PortAnswer,
 };

@@ -8,7 +8,7 @@ use std::{
 
 use mesos::{AgentCapacity, AgentResources, Amounts, DefinitionKind, Instance, Needs, RunSpec};
 
-use super::constraints::Check;
+use super::{applications::is_complete, constraints::Check};
 
 /// The agents, with the resources that planned instances leave.
 #[derive(Clone)]
@@ -18,7 +18,28 @@ pub(super) struct Room<'a> {
     /// For each agent: true if it takes tasks.
     is_open: Vec<bool>,
     /// The resources by role and the ports of planned instances, by the agent's index.
-    taken: BTreeMap<usize, (BTreeMap<&'a str, Amounts>, Vec<u16>)>,
+    taken: BTreeMap<usize, Taken<'a>>,
+}
+
+/// The resources of one agent that planned instances take.
+#[derive(Clone, Default)]
+struct Taken<'a> {
+    by_role: BTreeMap<&'a str, Amounts>,
+    ports: Vec<u16>,
+}
+
+/// The permission to start new instances before the old instances end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum ExtraInstances {
+    Allowed,
+    Forbidden,
+}
+
+impl ExtraInstances {
+    /// Allows extra instances only for an application that has all its instances.
+    pub(super) fn if_complete(spec: &RunSpec) -> Self {
+        if is_complete(spec) { Self::Allowed } else { Self::Forbidden }
+    }
 }
 
 /// The ways in which an application's instances leave their agents.
@@ -48,8 +69,13 @@ impl<'a> Room<'a> {
         Self { is_open: is_open.collect(), ..self.clone() }
     }
 
-    /// Takes room for the replacements of `leaving`, as far as there is some. `may_raise` allows extra instances.
-    pub(super) fn reserve(&mut self, spec: &'a RunSpec, leaving: &[&Instance], may_raise: bool) -> Move {
+    /// Takes room for the replacements of `leaving`, as far as there is some.
+    pub(super) fn reserve(
+        &mut self,
+        spec: &'a RunSpec,
+        leaving: &[&Instance],
+        extra_instances: ExtraInstances,
+    ) -> Move {
         let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
         if spec.needs.is_resident {
             return Move { unplaced: count(leaving.len()), ..Move::default() };
@@ -59,7 +85,7 @@ impl<'a> Room<'a> {
         let mut hosts = active
             .filter_map(|instance| self.by_id.get(instance.agent_id.as_str()).copied())
             .collect::<Vec<_>>();
-        let may_raise = may_raise && !spec.needs.forbids_extra_instances;
+        let may_raise = extra_instances == ExtraInstances::Allowed && !spec.needs.forbids_extra_instances;
         // Marathon cannot lower a pod's number by chosen instances. One extra instance stays while the others are replaced.
         if may_raise && spec.kind == DefinitionKind::Pod {
             let mut room = self.clone();
@@ -69,11 +95,22 @@ impl<'a> Room<'a> {
                 return Move { extra: 1, ..Move::default() };
             }
         }
-        let may_raise = may_raise && spec.kind == DefinitionKind::App;
-        let extra = leaving.iter().take_while(|_| may_raise && self.place(spec, &mut hosts)).count();
+        let mut extra = 0;
+        if may_raise && spec.kind == DefinitionKind::App {
+            while extra < leaving.len() && self.place(spec, &mut hosts) {
+                extra += 1;
+            }
+        }
         let (replaced, others) = leaving.split_at(extra);
-        replaced.iter().for_each(|old| remove(old, &mut hosts));
-        let one_at_a_time = others.iter().filter(|old| self.replace(spec, old, &mut hosts)).count();
+        for old in replaced {
+            remove(old, &mut hosts);
+        }
+        let mut one_at_a_time = 0;
+        for old in others {
+            if self.replace(spec, old, &mut hosts) {
+                one_at_a_time += 1;
+            }
+        }
         Move {
             extra: count(extra),
             one_at_a_time: count(one_at_a_time),
@@ -103,24 +140,24 @@ impl<'a> Room<'a> {
         let mut missing = needs.amounts;
         for role in &needs.roles {
             let rest = missing - self.unused(at, role);
-            let taken = self.taken.entry(at).or_default().0.entry(role).or_default();
+            let taken = self.taken.entry(at).or_default().by_role.entry(role).or_default();
             *taken = *taken + (missing - rest);
             missing = rest;
         }
-        self.taken.entry(at).or_default().1.extend(&needs.host_ports);
+        self.taken.entry(at).or_default().ports.extend(&needs.host_ports);
         hosts.push(&self.agents[at]);
         true
     }
 
     fn unused(&self, at: usize, role: &str) -> Amounts {
-        let taken = self.taken.get(&at).and_then(|(amounts, _)| amounts.get(role));
+        let taken = self.taken.get(&at).and_then(|taken| taken.by_role.get(role));
         self.agents[at].unused.get(role).copied().unwrap_or_default() - taken.copied().unwrap_or_default()
     }
 
     fn has_resources(&self, at: usize, needs: &Needs) -> bool {
         let agent = &self.agents[at];
         let has = |ranges: &[RangeInclusive<u16>], port| ranges.iter().any(|range| range.contains(port));
-        let is_planned = |port| self.taken.get(&at).is_some_and(|(_, ports)| ports.contains(port));
+        let is_planned = |port| self.taken.get(&at).is_some_and(|taken| taken.ports.contains(port));
         let is_free = |port| has(&agent.ports, port) && !has(&agent.used_ports, port) && !is_planned(port);
         needs.roles.iter().map(|role| self.unused(at, role)).sum::<Amounts>().covers(needs.amounts)
             && needs.host_ports.iter().all(is_free)
@@ -162,7 +199,9 @@ pub(super) fn without_marathon(agents: &mut [AgentResources], run_specs: &[RunSp
     for agent in agents {
         let Some(of_marathon) = by_agent.get(agent.agent.id.as_str()) else { continue };
         for (name, text) in agent.total.iter_mut().chain(&mut agent.used) {
-            if let Some(amount) = text.parse().ok().filter(|_| Amounts::NAMES.contains(&name.as_str())) {
+            if Amounts::NAMES.contains(&name.as_str())
+                && let Ok(amount) = text.parse()
+            {
                 *text = (Amounts::of(name, amount) - *of_marathon).get(name).to_string();
             }
         }

@@ -7,11 +7,14 @@ use std::{
     net::SocketAddrV4,
 };
 
-use mesos::{Instance, RunSpec};
+use mesos::RunSpec;
 use mesostack_config::Ingress;
 use mesostack_node::Workloads;
 
-use super::room::{address_of, by_id};
+use super::{
+    applications::Launch,
+    room::{address_of, by_id},
+};
 
 /// A routed port of an instance.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -19,11 +22,41 @@ pub(crate) struct RoutedPort {
     application: String,
     /// The index of the port in the definition.
     index: usize,
-    /// The instance's id and its number of launches.
-    launch: (String, u32),
+    launch: Launch,
     pub(crate) address: SocketAddrV4,
     /// True if the agent is deactivated, so that the instance is no replacement.
     is_leaving: bool,
+}
+
+impl RoutedPort {
+    fn of_launch(&self) -> PortOfLaunch {
+        PortOfLaunch { launch: self.launch.clone(), index: self.index }
+    }
+
+    fn of_application(&self) -> PortOfApplication {
+        PortOfApplication { application: self.application.clone(), index: self.index }
+    }
+}
+
+/// The result of a connection to a routed port.
+#[derive(Debug)]
+pub(crate) struct PortAnswer {
+    pub(crate) port: RoutedPort,
+    pub(crate) accepts: bool,
+}
+
+/// A port of the definition, on one launch of an instance.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct PortOfLaunch {
+    launch: Launch,
+    index: usize,
+}
+
+/// A port of the definition, on any instance.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct PortOfApplication {
+    application: String,
+    index: usize,
 }
 
 /// The knowledge of a run about the routed ports.
@@ -32,9 +65,9 @@ pub(super) struct RoutedPorts {
     /// True after the first answers.
     has_begun: bool,
     /// The launches and indexes that are not tried again: they have accepted a connection, or were there before the moves.
-    settled: BTreeSet<((String, u32), usize)>,
+    settled: BTreeSet<PortOfLaunch>,
     /// The applications and indexes on which an instance has accepted a connection.
-    served: BTreeSet<(String, usize)>,
+    served: BTreeSet<PortOfApplication>,
     /// The address that each application waits for.
     pub(super) awaited: BTreeMap<String, SocketAddrV4>,
 }
@@ -52,10 +85,6 @@ fn is_routed(spec: &RunSpec, index: usize, ingress: &Ingress) -> bool {
     is_enabled && (is_public || is_in(&ingress.internal_groups))
 }
 
-fn launch(instance: &Instance) -> (String, u32) {
-    (instance.id.clone(), instance.launches)
-}
-
 impl RoutedPorts {
     /// Lists the ports to try.
     pub(super) fn unsettled(&self, workloads: &Workloads, ingress: &Ingress) -> Vec<RoutedPort> {
@@ -63,21 +92,24 @@ impl RoutedPorts {
         let mut ports = Vec::new();
         for spec in workloads.run_specs.iter().flatten() {
             // A ready instance has a result of each health check.
-            for instance in spec.instances.iter().filter(|one| one.is_ready && one.health.is_none()) {
+            for instance in
+                spec.instances.iter().filter(|instance| instance.is_ready && instance.health.is_none())
+            {
                 let Some(agent) = agents.get(instance.agent_id.as_str()) else { continue };
-                ports.extend(instance.defined_ports.iter().enumerate().filter_map(|(index, port)| {
-                    let address = SocketAddrV4::new(address_of(agent)?, (*port)?);
-                    let launch = launch(instance);
-                    let is_leaving = agent.agent.deactivated;
-                    (is_routed(spec, index, ingress) && !self.settled.contains(&(launch.clone(), index)))
-                        .then(|| RoutedPort {
-                            application: spec.id.clone(),
-                            index,
-                            launch,
-                            address,
-                            is_leaving,
-                        })
-                }));
+                let Some(address) = address_of(agent) else { continue };
+                for (index, number) in instance.defined_ports.iter().enumerate() {
+                    let Some(number) = number else { continue };
+                    let port = RoutedPort {
+                        application: spec.id.clone(),
+                        index,
+                        launch: Launch::of(instance),
+                        address: SocketAddrV4::new(address, *number),
+                        is_leaving: agent.agent.deactivated,
+                    };
+                    if is_routed(spec, index, ingress) && !self.settled.contains(&port.of_launch()) {
+                        ports.push(port);
+                    }
+                }
             }
         }
         ports
@@ -89,24 +121,28 @@ impl RoutedPorts {
     pub(super) fn judge(
         &mut self,
         run_specs: &mut [RunSpec],
-        answers: Vec<(RoutedPort, bool)>,
+        answers: Vec<PortAnswer>,
         is_raised: impl Fn(&str) -> bool,
     ) {
-        let is_first = !std::mem::replace(&mut self.has_begun, true);
-        let accepting = answers.iter().filter(|(_, accepts)| *accepts);
-        self.served.extend(accepting.map(|(port, _)| (port.application.clone(), port.index)));
+        let is_first = !self.has_begun;
+        self.has_begun = true;
+        let accepting = answers.iter().filter(|answer| answer.accepts);
+        self.served.extend(accepting.map(|answer| answer.port.of_application()));
         self.awaited.clear();
         let mut unready = BTreeSet::new();
-        for (RoutedPort { application, index, launch, address, is_leaving }, accepts) in answers {
-            if accepts || is_first && (is_leaving || !is_raised(&application)) {
-                self.settled.insert((launch, index));
-            } else if self.served.contains(&(application.clone(), index)) {
-                self.awaited.insert(application, address);
-                unready.insert(launch);
+        for PortAnswer { port, accepts } in answers {
+            let predates_moves = is_first && (port.is_leaving || !is_raised(&port.application));
+            if accepts || predates_moves {
+                self.settled.insert(port.of_launch());
+            } else if self.served.contains(&port.of_application()) {
+                self.awaited.insert(port.application, port.address);
+                unready.insert(port.launch);
             }
         }
         for spec in run_specs.iter_mut().filter(|spec| self.awaited.contains_key(&spec.id)) {
-            spec.instances.iter_mut().for_each(|one| one.is_ready &= !unready.contains(&launch(one)));
+            for instance in &mut spec.instances {
+                instance.is_ready &= !unready.contains(&Launch::of(instance));
+            }
         }
     }
 }

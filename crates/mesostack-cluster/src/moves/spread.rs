@@ -6,7 +6,7 @@ use std::net::Ipv4Addr;
 use mesos::{Health, Instance, RunSpec};
 use mesostack_node::Workloads;
 
-use super::room::{Room, address_of, by_id};
+use super::room::{ExtraInstances, Room, address_of, by_id};
 
 /// An application or a pod whose instances are all on one agent, although another agent has room.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,17 +30,19 @@ pub fn crowded(workloads: &Workloads) -> Vec<Crowded> {
     let by_id = by_id(&workloads.capacity.agents);
     // A Marathon that has just begun to lead has no results of health checks yet.
     let is_settled = |spec: &&RunSpec| {
-        let running =
-            spec.instances.iter().filter(|one| one.is_running && one.health != Some(Health::Failing));
+        let running = spec
+            .instances
+            .iter()
+            .filter(|instance| instance.is_running && instance.health != Some(Health::Failing));
         !spec.is_deploying && running.count() == spec.wanted as usize
     };
     let agents = &workloads.capacity.agents;
     let crowded = workloads.run_specs.iter().flatten().filter(is_settled).filter_map(|spec| {
-        let leaving = half_of_one_agent(spec.instances.iter().filter(|one| one.is_active));
+        let leaving = half_of_one_agent(spec.instances.iter().filter(|instance| instance.is_active));
         let own = by_id.get(leaving.first()?.agent_id.as_str())?;
         let mut room =
             Room::new(agents, &by_id, |other| other.agent.takes_tasks() && other.agent.id != own.agent.id);
-        let moved = room.reserve(spec, &leaving[..1], true);
+        let moved = room.reserve(spec, &leaving[..1], ExtraInstances::Allowed);
         let crowded = Crowded { id: spec.id.clone(), agent: address_of(own)?, can_spread: moved.extra > 0 };
         (moved.unplaced == 0).then_some(crowded)
     });
@@ -50,5 +52,5 @@ pub fn crowded(workloads: &Workloads) -> Vec<Crowded> {
 /// Returns true if a pod with an extra instance is still on two agents after Marathon has ended the first of these instances.
 /// `is_old` tells those on the agent that had all.
 pub(super) fn stays_spread(instances: &[&Instance], is_old: impl Fn(&Instance) -> bool) -> bool {
-    instances.iter().skip(1).any(|one| !is_old(one))
+    instances.iter().skip(1).any(|instance| !is_old(instance))
 }

@@ -15,7 +15,7 @@ use cloudstack::{
 };
 use jiff::Timestamp;
 
-use super::{Record, Tags, kind::PREFIX, left_by};
+use super::{Record, Tags, kind::PREFIX, left_by, obstacles::RecordObstacle};
 use crate::state::{Observed, Obstacle, RecordCopy, removed::is_being_removed};
 
 /// Key of the one tag that only the copy has. Its value is the time at which a run last marked a node as set up. The time is never
@@ -41,57 +41,56 @@ pub(crate) fn add_deleted_tags(
     let rules = rules.iter().filter(|rule| !is_being_removed(&rule.state));
     let rules = rules.filter(|rule| rule.tags.iter().any(|tag| tag.key.starts_with(PREFIX)));
     let rules = rules.map(|rule| (&rule.network_id, rule)).collect::<BTreeMap<_, _>>();
-    let complete = |network: &mut Network| {
-        let rule = rules.get(&network.id);
-        let tags = rule.map(|rule| own_tags(&rule.tags)).unwrap_or_default();
-        let on_network = own_tags(&network.tags);
-        let mut deleted = tags.clone();
-        deleted.retain(|key, _| key != LAST_SET_UP && !on_network.contains_key(key));
-        // A tag that the copy lacks is from a killed run, or from a version that does not update the copy.
-        let has_all = on_network.iter().all(|(key, value)| tags.get(key) == Some(value));
-        // No version deletes the tag with the cluster's name before the others.
-        let has_lost_name = Record::of(&deleted).cluster().is_some();
-        if !has_all && !has_lost_name {
-            deleted.clear();
-        }
-        let restored = deleted.iter().map(|(key, value)| Tag {
-            key: key.clone(),
-            value: value.clone(),
-            ..Tag::default()
-        });
-        network.tags.extend(restored);
-        let copy = RecordCopy {
-            rule: rule.map(|rule| rule.id.clone()),
-            is_current: has_all && deleted.is_empty(),
-            is_whole_record: on_network.is_empty() && has_lost_name,
-            deleted: deleted.into_keys().collect(),
-            on_network: Some(on_network),
-            newest_root_disk: None,
-            tags,
-        };
-        (network.id.clone(), copy)
-    };
-    networks.iter_mut().filter(|network| left_by(network).is_none()).map(complete).collect()
+    let mut copies = BTreeMap::new();
+    for network in networks.iter_mut().filter(|network| left_by(network).is_none()) {
+        let rule = rules.get(&network.id).copied();
+        copies.insert(network.id.clone(), complete_from_copy(network, rule));
+    }
+    copies
+}
+
+/// Gives a network the tags that others have deleted, from the rule that has the copy. Returns the copy.
+fn complete_from_copy(network: &mut Network, rule: Option<&LoadBalancerRule>) -> RecordCopy {
+    let tags = rule.map(|rule| own_tags(&rule.tags)).unwrap_or_default();
+    let on_network = own_tags(&network.tags);
+    let mut deleted = tags.clone();
+    deleted.retain(|key, _| key != LAST_SET_UP && !on_network.contains_key(key));
+    // A tag that the copy lacks is from a killed run, or from a version that does not update the copy.
+    let has_all = on_network.iter().all(|(key, value)| tags.get(key) == Some(value));
+    // No version deletes the tag with the cluster's name before the others.
+    let has_lost_name = Record::of(&deleted).cluster().is_some();
+    if !has_all && !has_lost_name {
+        deleted.clear();
+    }
+    let restored =
+        deleted.iter().map(|(key, value)| Tag { key: key.clone(), value: value.clone(), ..Tag::default() });
+    network.tags.extend(restored);
+    RecordCopy {
+        rule: rule.map(|rule| rule.id.clone()),
+        is_current: has_all && deleted.is_empty(),
+        is_whole_record: on_network.is_empty() && has_lost_name,
+        deleted: deleted.into_keys().collect(),
+        on_network: Some(on_network),
+        newest_root_disk: None,
+        tags,
+    }
 }
 
 impl Observed {
     /// Returns the obstacle to every change if others have deleted all tags of mesostack from the cluster's network. Commands
     /// that only read use the copy meanwhile.
     pub fn deleted_tags(&self) -> Option<Obstacle> {
-        let network = self.network.as_ref().filter(|_| self.record_copy.is_whole_record)?;
-        let message = format!(
-            "somebody has deleted the cluster's tags from network {}. The nodes are not affected, and mesostack has a copy of the tags",
-            network.reference.name
-        );
-        let help = "`mesostack repair-tags` writes the tags back, and changes nothing else. If Terraform or Ansible manages \
-                    the network, make that tool keep the tags whose keys start with `mesostack`";
-        Some(Obstacle::new("network.name", message).with_help(help))
+        if !self.record_copy.is_whole_record {
+            return None;
+        }
+        let network = &self.network.as_ref()?.reference.name;
+        Some(RecordObstacle::DeletedTags { network }.into())
     }
 
     /// Returns the time at which a run last marked a node as set up. Returns `None` if the copy may have missed such a run.
     pub(crate) fn last_set_up(&self) -> Option<Timestamp> {
         let copy = &self.record_copy;
-        last_set_up_in(copy).filter(|_| copy.is_current || !copy.deleted.is_empty())
+        if copy.is_current || !copy.deleted.is_empty() { last_set_up_in(copy) } else { None }
     }
 }
 

@@ -10,8 +10,8 @@ use cloudstack::{
     resource::{CreateTags, DeleteTags, Tag, Volume},
 };
 
-use super::{Record, TagKind, kind::PREFIX};
-use crate::state::{DataDisk, DataDisks, MachineState, Obstacle, ResourceRef, identity};
+use super::{Record, TagKind, kind::PREFIX, obstacles::RecordObstacle};
+use crate::state::{DataDisk, DataDisks, MachineState, ResourceRef, identity};
 
 /// Volume tag with the host name of the agent as its value.
 pub(super) const AGENT_TAG: &str = "mesostack.agent";
@@ -27,13 +27,14 @@ pub(crate) fn tag_command(volume: &Id, host_name: &str) -> CreateTags {
     CreateTags::new(vec![volume.clone()], "Volume", TagList::from_iter([(AGENT_TAG, host_name)]))
 }
 
-/// Returns the two calls that make an agent's data disk a former disk, in their order.
-pub(crate) fn untag_commands(volume: &Id, host_name: &str) -> (CreateTags, DeleteTags) {
-    let tag = |key| TagList::from_iter([(key, host_name)]);
-    (
-        CreateTags::new(vec![volume.clone()], "Volume", tag(FORMER_AGENT_TAG)),
-        DeleteTags::new(vec![volume.clone()], "Volume").tags(tag(AGENT_TAG)),
-    )
+/// Returns the call that marks a volume as an agent's former disk. The call precedes [`untag_command`].
+pub(crate) fn mark_as_former_command(volume: &Id, host_name: &str) -> CreateTags {
+    CreateTags::new(vec![volume.clone()], "Volume", TagList::from_iter([(FORMER_AGENT_TAG, host_name)]))
+}
+
+/// Returns the call after which a volume is no longer this agent's data disk.
+pub(crate) fn untag_command(volume: &Id, host_name: &str) -> DeleteTags {
+    DeleteTags::new(vec![volume.clone()], "Volume").tags(TagList::from_iter([(AGENT_TAG, host_name)]))
 }
 
 /// Returns the name of a data disk that is made from a snapshot.
@@ -54,12 +55,13 @@ pub(super) fn agent_in_name(name: &str) -> Option<&str> {
 /// Returns the host name of the agent for which a volume was made from a snapshot, if no agent has got the volume yet.
 pub(crate) fn agent_of_unused_copy(volume: &Volume) -> Option<&str> {
     let is_unused = volume.tags.is_empty() && volume.virtual_machine_id.is_none() && !is_deleted(volume);
-    Some(volume.name.rsplit_once(COPY_INFIX).filter(|_| is_unused)?.0)
+    let (agent, _) = volume.name.rsplit_once(COPY_INFIX)?;
+    is_unused.then_some(agent)
 }
 
 /// Returns the host name of the agent from which a restore has taken a volume. The agent can have got the volume back.
 pub(crate) fn former_agent(volume: &Volume) -> Option<&str> {
-    value_of(&volume.tags, FORMER_AGENT_TAG).filter(|_| !is_deleted(volume))
+    if is_deleted(volume) { None } else { value_of(&volume.tags, FORMER_AGENT_TAG) }
 }
 
 pub(super) fn value_of<'a>(tags: &'a [Tag], key: &str) -> Option<&'a str> {
@@ -73,7 +75,7 @@ pub(crate) fn name_of(host_name: &str) -> String {
 
 /// Returns the host name of the agent that a volume's tag names. A deleted volume belongs to none.
 pub(crate) fn tagged_agent(volume: &Volume) -> Option<&str> {
-    value_of(&volume.tags, AGENT_TAG).filter(|_| !is_deleted(volume))
+    if is_deleted(volume) { None } else { value_of(&volume.tags, AGENT_TAG) }
 }
 
 pub(crate) fn is_deleted(volume: &Volume) -> bool {
@@ -84,7 +86,7 @@ pub(crate) fn is_deleted(volume: &Volume) -> bool {
 fn intended_agent(volume: &Volume) -> Option<&str> {
     let is_unused =
         volume.tags.is_empty() && volume.state == "Allocated" && volume.virtual_machine_id.is_none();
-    volume.name.strip_suffix(NAME_SUFFIX).filter(|_| is_unused)
+    if is_unused { volume.name.strip_suffix(NAME_SUFFIX) } else { None }
 }
 
 impl Record<'_> {
@@ -96,12 +98,13 @@ impl Record<'_> {
         let agents = mounted.map(|(agent, id)| (id, agent)).collect::<BTreeMap<_, _>>();
         let untagged =
             volumes.iter_mut().filter(|volume| tagged_agent(volume).is_none() && !is_deleted(volume));
-        let restored = untagged.filter_map(|volume| {
-            let agent = (*agents.get(volume.id.as_str())?).to_owned();
-            volume.tags.push(Tag { key: AGENT_TAG.to_owned(), value: agent.clone(), ..Tag::default() });
-            Some(agent)
-        });
-        restored.collect()
+        let mut restored = Vec::new();
+        for volume in untagged {
+            let Some(&agent) = agents.get(volume.id.as_str()) else { continue };
+            volume.tags.push(Tag { key: AGENT_TAG.to_owned(), value: agent.to_owned(), ..Tag::default() });
+            restored.push(agent.to_owned());
+        }
+        restored
     }
 }
 
@@ -111,32 +114,31 @@ impl DataDisks {
         let mut volumes = Vec::from_iter(volumes);
         // All runs choose the same volume.
         volumes.sort_by_key(|volume| (tagged_agent(volume).is_none(), &volume.id));
-        let mut found = Self::default();
+        let mut disks = Self::default();
         for volume in volumes {
             let agent = tagged_agent(volume).or_else(|| intended_agent(volume));
             let Some(agent) = agent.filter(|name| identity::is_node_name(cluster, name)) else { continue };
             let unknown = volume.tags.iter().filter(|tag| {
                 tag.key.starts_with(PREFIX) && ![AGENT_TAG, FORMER_AGENT_TAG].contains(&tag.key.as_str())
             });
-            found
+            disks
                 .unreadable_tags
                 .extend(unknown.map(|tag| format!("{} of the data disk {}", tag.key, volume.name)));
             let disk = DataDisk::of(volume);
-            match found.by_agent.get(agent) {
-                None => drop(found.by_agent.insert(agent.to_owned(), disk)),
-                Some(_) if !disk.is_tagged => found.duplicates.push(disk),
+            match disks.by_agent.get(agent) {
+                None => drop(disks.by_agent.insert(agent.to_owned(), disk)),
+                Some(_) if !disk.is_tagged => disks.duplicates.push(disk),
                 Some(first) => {
-                    let message = format!(
-                        "the volumes {} and {} are both data disks of {agent}",
-                        first.reference.id, volume.id
-                    );
-                    let help =
-                        format!("remove the tag {AGENT_TAG} from the one that the agent is not to use");
-                    found.conflicts.push(Obstacle::new("cluster", message).with_help(help));
+                    let obstacle = RecordObstacle::TwoDataDisks {
+                        agent,
+                        first: &first.reference.id,
+                        second: &volume.id,
+                    };
+                    disks.conflicts.push(obstacle.into());
                 }
             }
         }
-        found
+        disks
     }
 }
 

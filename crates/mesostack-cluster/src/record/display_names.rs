@@ -41,7 +41,11 @@ pub(crate) fn is_substitute(machine: &resource::VirtualMachine, host_name: &str)
 /// Returns the host name that a machine stands for: its node's for a substitute or a retired machine, otherwise its own.
 pub(crate) fn host_name_of(machine: &resource::VirtualMachine) -> &str {
     let shown = machine.display_name.as_str();
-    shown.strip_suffix(RETIRED).or(is_substitute(machine, shown).then_some(shown)).unwrap_or(&machine.name)
+    match shown.strip_suffix(RETIRED) {
+        Some(host_name) => host_name,
+        None if is_substitute(machine, shown) => shown,
+        None => &machine.name,
+    }
 }
 
 /// Returns the display text of a network that a destroyed cluster has left.

@@ -73,7 +73,7 @@ pub(crate) enum Entry<'a> {
     Removal(&'a str, &'a Id),
     /// The machine of a node that gets another machine, and its host key. A reinstalled machine has the same id and another
     /// host key, so the tag does not apply to a reinstalled machine.
-    Replacement(&'a str, &'a Id, Option<&'a str>),
+    Replacement { node: &'a str, machine: &'a Id, host_key: Option<&'a str> },
     /// The machine of a master that initializes the registry. It is written before any master has a vote. A later machine has
     /// another id, and so learns the data from the other masters.
     Initializer(&'a str, &'a Id),
@@ -119,8 +119,9 @@ impl Entry<'_> {
             Self::Hosts(node, digest) => (TagKind::Hosts.key_for(node), digest.to_owned()),
             Self::SetUp(node, mark) => (TagKind::SetUp.key_for(node), mark.0.clone()),
             Self::Removal(node, id) => (TagKind::Removal.key_for(node), id.to_string()),
-            Self::Replacement(node, id, key) => {
-                (TagKind::Removal.key_for(node), format!("{id} {REPLACEMENT} {}", end_of_host_key(key)))
+            Self::Replacement { node, machine, host_key } => {
+                let value = format!("{machine} {REPLACEMENT} {}", end_of_host_key(host_key));
+                (TagKind::Removal.key_for(node), value)
             }
             Self::Initializer(node, id) => (TagKind::Initializer.key_for(node), id.to_string()),
             Self::SnapshotPolicies(policies) => (TagKind::SnapshotPolicies.key(), policies_value(policies)),
@@ -146,19 +147,18 @@ pub(super) fn end_of_host_key(key: Option<&str>) -> &str {
 /// were changed. The numbers of changes to the logins follow, once there were any, then the generation of WireGuard's keys,
 /// and then the number of the last change to the secrets of applications.
 fn protection_value(protection: Protection) -> String {
-    match (protection.masters_generation, protection.logins) {
-        (generation, LoginChanges { all, frameworks }) if protection.task_secrets > 0 => {
-            format!(
-                "{generation}.{all}.{frameworks}.{}.{}",
-                protection.key_generation, protection.task_secrets
-            )
-        }
-        (generation, LoginChanges { all, frameworks }) if protection.key_generation != 1 => {
-            format!("{generation}.{all}.{frameworks}.{}", protection.key_generation)
-        }
-        (1, LoginChanges { all: 0, .. }) => FLAG_VALUE.to_owned(),
-        (changed, LoginChanges { all: 0, .. }) => changed.to_string(),
-        (generation, LoginChanges { all, frameworks }) => format!("{generation}.{all}.{frameworks}"),
+    let Protection { masters_generation, key_generation, task_secrets, logins, .. } = protection;
+    let LoginChanges { all, frameworks } = logins;
+    if task_secrets > 0 {
+        format!("{masters_generation}.{all}.{frameworks}.{key_generation}.{task_secrets}")
+    } else if key_generation != 1 {
+        format!("{masters_generation}.{all}.{frameworks}.{key_generation}")
+    } else if all > 0 {
+        format!("{masters_generation}.{all}.{frameworks}")
+    } else if masters_generation != 1 {
+        masters_generation.to_string()
+    } else {
+        FLAG_VALUE.to_owned()
     }
 }
 
@@ -177,11 +177,19 @@ pub(super) fn read_protection(state: &str, value: &str) -> Option<Protection> {
     Some(Protection { masters_generation, key_generation, logins, task_secrets, ..state.parse().ok()? })
 }
 
+/// The content of a removal's tag.
+pub(super) struct RecordedRemoval<'a> {
+    pub(super) kind: PendingRemoval,
+    pub(super) machine: &'a str,
+}
+
 /// Reads the kind of a removal and the machine's id from the value of the removal's tag.
-pub(super) fn read_removal(value: &str) -> Option<(PendingRemoval, &str)> {
+pub(super) fn read_removal(value: &str) -> Option<RecordedRemoval<'_>> {
     match *value.split(' ').collect::<Vec<_>>() {
-        [machine] => Some((PendingRemoval::Permanent, machine)),
-        [machine, REPLACEMENT] | [machine, REPLACEMENT, _] => Some((PendingRemoval::Replacement, machine)),
+        [machine] => Some(RecordedRemoval { kind: PendingRemoval::Permanent, machine }),
+        [machine, REPLACEMENT] | [machine, REPLACEMENT, _] => {
+            Some(RecordedRemoval { kind: PendingRemoval::Replacement, machine })
+        }
         _ => None,
     }
 }

@@ -21,8 +21,10 @@ pub(crate) struct RecordedKeyPair<'a> {
 
 impl<'a> Record<'a> {
     pub(crate) fn key_pairs(self) -> impl Iterator<Item = RecordedKeyPair<'a>> + use<'a> {
-        let is_fingerprint =
-            |word: &str| word.contains(':') && word.chars().all(|one| one == ':' || one.is_ascii_hexdigit());
+        let is_fingerprint = |word: &str| {
+            word.contains(':')
+                && word.chars().all(|character| character == ':' || character.is_ascii_hexdigit())
+        };
         [TagKind::KeyPair, TagKind::FurtherKeyPair].into_iter().flat_map(move |kind| {
             self.all(kind).map(move |(subject, value)| {
                 // A name can contain spaces.
@@ -35,8 +37,8 @@ impl<'a> Record<'a> {
 
     /// Returns the tag for a key pair, without the fingerprint: the key may not exist yet when a plan is made.
     pub(crate) fn key_pair_tag(self, name: &str) -> Tag {
-        let key = match self.key_pairs().find(|known| known.name == name) {
-            Some(known) => known.key,
+        let key = match self.key_pairs().find(|recorded| recorded.name == name) {
+            Some(recorded) => recorded.key,
             None if self.has(TagKind::KeyPair) => TagKind::FurtherKeyPair.key_for(name),
             None => TagKind::KeyPair.key(),
         };

@@ -18,6 +18,7 @@ mod key_pairs;
 mod kind;
 mod moves;
 mod network;
+mod obstacles;
 mod operators;
 mod peers;
 mod queue;

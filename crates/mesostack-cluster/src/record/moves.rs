@@ -27,13 +27,14 @@ pub(crate) fn application_digest(id: &str) -> String {
 
 impl MoveRecord {
     pub(crate) fn tag(&self) -> Tag {
-        let (subject, value) = match self {
-            Self::Deactivated(address) => (format!("{AGENT}{address}"), FLAG_VALUE.to_owned()),
-            Self::Raised { application, raised, own } => {
-                (format!("{INSTANCES}{application}.{raised}"), own.to_string())
+        match self {
+            Self::Deactivated(address) => {
+                (TagKind::Move.key_for(format!("{AGENT}{address}")), FLAG_VALUE.to_owned())
             }
-        };
-        (TagKind::Move.key_for(subject), value)
+            Self::Raised { application, raised, own } => {
+                (TagKind::Move.key_for(format!("{INSTANCES}{application}.{raised}")), own.to_string())
+            }
+        }
     }
 
     pub(super) fn read(subject: &str, value: &str) -> Option<Self> {

@@ -268,7 +268,7 @@ impl Observed {
         if let Some(own) = self.record().own_address() {
             return self.public_addresses.iter().find(|address| address.address == own);
         }
-        let adopted = self.record().adopted_address().filter(|_| !self.replaces_adopted_rules);
+        let adopted = if self.replaces_adopted_rules { None } else { self.record().adopted_address() };
         let adopted = self.public_addresses.iter().find(|address| Some(address.id.as_str()) == adopted);
         adopted.or_else(|| self.public_addresses.iter().find(|address| address.source_nat))
     }

@@ -24,7 +24,7 @@ fn digest(text: &str) -> String {
 
 impl OperatorList {
     pub fn of<'a>(operators: impl IntoIterator<Item = &'a Operator>) -> Self {
-        let entry = |one: &Operator| Some((digest(&one.key()?.to_string()), one.name.clone()));
+        let entry = |operator: &Operator| Some((digest(&operator.key()?.to_string()), operator.name.clone()));
         Self(operators.into_iter().filter_map(entry).collect())
     }
 

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, net::Ipv4Addr};
 
-use mesostack_config::NodeName;
+use mesostack_config::{NodeName, Role};
 use mesostack_node::{PeerList, is_public_key};
 use sha2::{Digest, Sha256};
 
@@ -22,6 +22,13 @@ pub(crate) struct PublicKey {
     pub(crate) key: String,
 }
 
+/// The content of a key's tag.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct RecordedKey<'a> {
+    key: PublicKey,
+    end_of_host_key: &'a str,
+}
+
 impl PublicKey {
     /// Spells the tag. The end of the host key follows, so that the tag does not apply to the node's next machine.
     pub(crate) fn tag(&self, host_name: &str, host_key: Option<&str>) -> Tag {
@@ -31,10 +38,11 @@ impl PublicKey {
     }
 
     /// Reads the value of a tag, with the end of the host key.
-    pub(super) fn read(value: &str) -> Option<(Self, &str)> {
+    pub(super) fn read(value: &str) -> Option<RecordedKey<'_>> {
         let [address, generation, key, host_key] = *value.split(' ').collect::<Vec<_>>() else { return None };
         let key = is_public_key(key).then(|| key.to_owned())?;
-        Some((Self { address: address.parse().ok()?, generation: generation.parse().ok()?, key }, host_key))
+        let key = Self { address: address.parse().ok()?, generation: generation.parse().ok()?, key };
+        Some(RecordedKey { key, end_of_host_key: host_key })
     }
 }
 
@@ -51,7 +59,7 @@ pub(crate) struct Published {
 impl Published {
     pub(crate) fn of(list: &PeerList) -> Self {
         let digest = |text: &str| hex::encode(&Sha256::digest(text)[..8]);
-        let masters = list.lines.lines().filter(|line| line.starts_with("master-")).collect::<String>();
+        let masters = list.lines.lines().filter(|line| is_line_of_master(line)).collect::<String>();
         Self { serial: list.serial, digest: digest(&list.lines), masters: digest(&masters) }
     }
 
@@ -71,13 +79,19 @@ impl Published {
     }
 }
 
+/// Returns true if a line of the list of peers begins with a master's name.
+fn is_line_of_master(line: &str) -> bool {
+    let name = line.split(' ').next().unwrap_or_default();
+    name.parse::<NodeName>().is_ok_and(|node| node.role == Role::Master)
+}
+
 impl Record<'_> {
     /// Returns the keys of a node's present machine.
     pub(crate) fn public_keys(self, host_name: &str) -> Vec<PublicKey> {
         let values = [TagKind::EvenKey, TagKind::OddKey].map(|kind| self.value(kind, host_name));
         let keys = values.into_iter().flatten().filter_map(PublicKey::read);
         let present = end_of_host_key(self.host_key(host_name));
-        keys.filter_map(|(key, host_key)| (host_key == present).then_some(key)).collect()
+        keys.filter(|recorded| recorded.end_of_host_key == present).map(|recorded| recorded.key).collect()
     }
 
     pub(crate) fn published_peers(self) -> Option<Published> {
@@ -89,18 +103,25 @@ impl Record<'_> {
         let names = self.all(TagKind::EvenKey).chain(self.all(TagKind::OddKey)).map(|(name, _)| name);
         let lines = BTreeSet::from_iter(names).into_iter().filter(|name| exists(name)).filter_map(|name| {
             let keys = self.public_keys(name);
-            let start = format!("{} {}", NodeName::of_host(self.cluster()?, name)?, keys.first()?.address);
-            Some(keys.iter().fold(start, |line, one| format!("{line} {}:{}", one.generation, one.key)) + "\n")
+            let mut line = format!("{} {}", NodeName::of_host(self.cluster()?, name)?, keys.first()?.address);
+            for PublicKey { generation, key, .. } in &keys {
+                line.push_str(&format!(" {generation}:{key}"));
+            }
+            Some(line + "\n")
         });
-        PeerList { serial: self.published_peers().map_or(0, |it| it.serial), lines: lines.collect() }
+        PeerList {
+            serial: self.published_peers().map_or(0, |published| published.serial),
+            lines: lines.collect(),
+        }
     }
 }
 
 impl Observed {
     /// Returns the list of peers that the nodes need. Returns `None` for a cluster without encryption.
     pub fn peer_list(&self) -> Option<PeerList> {
-        let exists = |name: &str| self.machine(name).is_some_and(|it| it.state != MachineState::Failed);
-        self.protection().filter(|it| it.accepted.encryption).map(|_| self.record().peer_list(exists))
+        let exists =
+            |name: &str| self.machine(name).is_some_and(|machine| machine.state != MachineState::Failed);
+        if self.protection()?.accepted.encryption { Some(self.record().peer_list(exists)) } else { None }
     }
 
     /// Returns true if a node's present machine has published its key of this generation.
@@ -136,7 +157,7 @@ mod tests {
     #[test]
     fn a_value_with_anything_but_a_key_is_not_read() {
         let (_, value) = key(1).tag("mesos-agent-1", None);
-        assert_eq!(PublicKey::read(&value), Some((key(1), "-")));
+        assert_eq!(PublicKey::read(&value), Some(RecordedKey { key: key(1), end_of_host_key: "-" }));
         for other in [value.replace('k', "\n"), value.replace(" 1 ", " one "), "172.16.0.11 -".to_owned()] {
             assert_eq!(PublicKey::read(&other), None, "{other}");
         }

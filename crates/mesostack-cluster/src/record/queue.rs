@@ -53,10 +53,14 @@ impl TagQueue {
         if !changes.iter().any(|change| Arc::ptr_eq(change, &own)) {
             changes.push(Arc::clone(&own));
         }
-        let (set, drop) = merge(&changes);
-        let result = write(&set, &drop).await;
+        let merged = merge(&changes);
+        let result = write(&merged.set, &merged.drop).await;
         match &result {
-            Ok(()) => changes.iter().for_each(|change| change.written.store(true, Ordering::Relaxed)),
+            Ok(()) => {
+                for change in &changes {
+                    change.written.store(true, Ordering::Relaxed);
+                }
+            }
             Err(_) => {
                 changes.retain(|change| !Arc::ptr_eq(change, &own));
                 self.waiting().splice(0..0, changes);
@@ -71,7 +75,7 @@ impl TagQueue {
 }
 
 /// Merges changes in their order: the last one decides about a tag.
-fn merge(changes: &[Arc<TagChange>]) -> (Tags, Vec<String>) {
+fn merge(changes: &[Arc<TagChange>]) -> TagChange {
     let mut set = BTreeMap::new();
     let mut drop = BTreeSet::new();
     for change in changes {
@@ -84,7 +88,7 @@ fn merge(changes: &[Arc<TagChange>]) -> (Tags, Vec<String>) {
             set.insert(key.clone(), value.clone());
         }
     }
-    (set, drop.into_iter().collect())
+    TagChange { set, drop: drop.into_iter().collect(), written: AtomicBool::new(false) }
 }
 
 #[cfg(test)]
@@ -120,6 +124,8 @@ mod tests {
             Arc::new(TagChange { set, drop, written: AtomicBool::new(false) })
         };
         let changes = [change(set("a"), &["b"]), change(set("b"), &["a"])];
-        assert_eq!(merge(&changes), (set("b"), vec!["a".to_owned()]));
+        let merged = merge(&changes);
+        assert_eq!(merged.set, set("b"));
+        assert_eq!(merged.drop, ["a"]);
     }
 }

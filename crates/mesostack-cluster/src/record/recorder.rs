@@ -111,9 +111,11 @@ impl Recorder {
     /// Every update also writes the tags that others have deleted, and completes the copy.
     pub(crate) async fn update(
         &self,
-        (engine, work): (&Engine, &Work),
+        engine: &Engine,
+        work: &Work,
         network: &Id,
-        (set, drop): (&[Tag], &[String]),
+        set: &[Tag],
+        drop: &[String],
         delay: Option<Duration>,
     ) -> Result<(), StepError> {
         let change = self.queue.add(set, drop);
@@ -125,7 +127,7 @@ impl Recorder {
             let earliest = *self.earliest_set_up.lock().unwrap_or_else(PoisonError::into_inner);
             let now = engine.client.now().max(earliest.unwrap_or_default());
             let mut attempt = 1;
-            while let Err(error) = self.write(engine, (network, &mut stored), (set, drop), now).await {
+            while let Err(error) = self.write(engine, network, &mut stored, set, drop, now).await {
                 let pause = match retry_policy::verdict(&error, attempt) {
                     Verdict::FailStep | Verdict::StopRun => None,
                     Verdict::Adopt => retry_policy::LOOKUP_DELAYS.get(attempt as usize - 1).copied(),
@@ -151,31 +153,22 @@ impl Recorder {
     async fn write(
         &self,
         engine: &Engine,
-        (network, stored): (&Id, &mut StoredTags),
-        (set, drop): (&Tags, &[String]),
+        network: &Id,
+        stored: &mut StoredTags,
+        set: &Tags,
+        drop: &[String],
         now: Timestamp,
     ) -> Result<(), Error> {
         let mut wanted = self.tags().clone();
         let drop = BTreeSet::from_iter(drop);
         wanted.retain(|key, _| !drop.contains(key));
         wanted.extend(set.clone());
-        // A mark or a host key that the copy lacks can be from an earlier version, which has not updated the time.
-        let is_new = |(key, value): (&String, &String)| {
-            matches!(TagKind::of(key), Some((TagKind::SetUp | TagKind::HostKey, _)))
-                && stored.copy.get(key) != Some(value)
-        };
-        let is_later = Record::of(set).has(TagKind::SetUp) || wanted.iter().any(is_new);
-        let last_set_up = stored.copy.get(LAST_SET_UP).filter(|_| !is_later).cloned();
-        let last_set_up =
-            last_set_up.or_else(|| Record::of(&wanted).has(TagKind::SetUp).then(|| now.to_string()));
-        let mut copy = wanted.clone();
-        copy.extend(last_set_up.map(|time| (LAST_SET_UP.to_owned(), time)));
-        copy.retain(|_, _| stored.keeps_copy);
+        let copy = stored.wanted_copy(&wanted, set, now);
 
         stored.change_copy(engine, TagCall::Delete, &copy).await?;
-        TagCall::Delete.send(engine, (NETWORK, network), &mut stored.network, &wanted).await?;
+        TagCall::Delete.send(engine, NETWORK, network, &mut stored.network, &wanted).await?;
         self.tags().retain(|key, value| wanted.get(key) == Some(value));
-        TagCall::Create.send(engine, (NETWORK, network), &mut stored.network, &wanted).await?;
+        TagCall::Create.send(engine, NETWORK, network, &mut stored.network, &wanted).await?;
         *self.tags() = wanted;
         stored.change_copy(engine, TagCall::Create, &copy).await
     }
@@ -189,7 +182,7 @@ impl StoredTags {
     /// Makes one half of a change to the copy. Does nothing if the rule is gone: the step that creates the next rule writes the copy.
     async fn change_copy(&mut self, engine: &Engine, call: TagCall, wanted: &Tags) -> Result<(), Error> {
         let Some(id) = self.rule.clone() else { return Ok(()) };
-        let Err(error) = call.send(engine, (RULE, &id), &mut self.copy, wanted).await else { return Ok(()) };
+        let Err(error) = call.send(engine, RULE, &id, &mut self.copy, wanted).await else { return Ok(()) };
         let Ok(rules) = engine.client.list(&ListLoadBalancerRules::new()).await else { return Err(error) };
         match rules.into_iter().find(|rule| rule.id == id) {
             Some(rule) => self.copy = own_tags(&rule.tags),
@@ -199,6 +192,26 @@ impl StoredTags {
         }
         if self.rule.is_some() { Err(error) } else { Ok(()) }
     }
+
+    /// Returns the tags that the copy is to have when the network has the `wanted` tags, of which this change writes `set`.
+    fn wanted_copy(&self, wanted: &Tags, set: &Tags, now: Timestamp) -> Tags {
+        if !self.keeps_copy {
+            return Tags::new();
+        }
+        // A mark or a host key that the copy lacks can be from an earlier version, which has not updated the time.
+        let is_new = |(key, value): (&String, &String)| {
+            matches!(TagKind::of(key), Some((TagKind::SetUp | TagKind::HostKey, _)))
+                && self.copy.get(key) != Some(value)
+        };
+        let has_later_set_up = Record::of(set).has(TagKind::SetUp) || wanted.iter().any(is_new);
+        let mut copy = wanted.clone();
+        if !has_later_set_up && let Some(time) = self.copy.get(LAST_SET_UP) {
+            copy.insert(LAST_SET_UP.to_owned(), time.clone());
+        } else if Record::of(wanted).has(TagKind::SetUp) {
+            copy.insert(LAST_SET_UP.to_owned(), now.to_string());
+        }
+        copy
+    }
 }
 
 impl TagCall {
@@ -206,19 +219,15 @@ impl TagCall {
     async fn send(
         self,
         engine: &Engine,
-        (kind, id): (&str, &Id),
+        kind: &str,
+        id: &Id,
         present: &mut Tags,
         wanted: &Tags,
     ) -> Result<(), Error> {
-        let (from, other) = match self {
-            Self::Delete => (&*present, wanted),
-            Self::Create => (wanted, &*present),
+        let differing = match self {
+            Self::Delete => difference(present, wanted),
+            Self::Create => difference(wanted, present),
         };
-        let differing = from
-            .iter()
-            .filter(|(key, value)| other.get(*key) != Some(*value))
-            .map(|(key, value)| (key.clone(), value.clone()))
-            .collect::<Vec<_>>();
         for tags in differing.chunks(TAGS_PER_CALL) {
             let ids = vec![id.clone()];
             let list = tags.iter().cloned().collect::<TagList>();
@@ -236,4 +245,12 @@ impl TagCall {
         }
         Ok(())
     }
+}
+
+/// Returns the tags that `other` lacks, or has with another value.
+fn difference(tags: &Tags, other: &Tags) -> Vec<Tag> {
+    tags.iter()
+        .filter(|(key, value)| other.get(*key) != Some(*value))
+        .map(|(key, value)| (key.clone(), value.clone()))
+        .collect()
 }

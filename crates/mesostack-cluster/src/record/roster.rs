@@ -9,7 +9,7 @@ use mesostack_config::{NodeName, Role};
 
 use super::{
     Entry, PendingRemoval, Tag, TagKind,
-    entry::{REPLACEMENT, read_removal},
+    entry::{REPLACEMENT, RecordedRemoval, read_removal},
 };
 use crate::state::{DataDisk, MachineState, Observed, VirtualMachine};
 
@@ -99,9 +99,11 @@ impl Observed {
         let machine = self.machine(host_name).filter(|machine| machine.state != MachineState::BeingDestroyed);
         let removal = match machine {
             Some(machine) => self.pending_removal(machine),
-            None => {
-                self.record().value(TagKind::Removal, host_name).and_then(read_removal).map(|(kind, _)| kind)
-            }
+            None => self
+                .record()
+                .value(TagKind::Removal, host_name)
+                .and_then(read_removal)
+                .map(|removal| removal.kind),
         };
         let has_served = || self.record().set_up_mark(host_name).is_some_and(|mark| !mark.is_empty_replica());
         match (removal, machine) {
@@ -119,7 +121,7 @@ impl Observed {
     /// Returns the removal that an earlier run started for exactly this machine.
     pub fn pending_removal(&self, machine: &VirtualMachine) -> Option<PendingRemoval> {
         let value = self.record().value(TagKind::Removal, &machine.reference.name)?;
-        let (kind, id) = read_removal(value)?;
+        let RecordedRemoval { kind, machine: id } = read_removal(value)?;
         // 10b1a07 and earlier wrote no end of the host key.
         let applies = value.ends_with(REPLACEMENT) || value == self.removal_tag(machine, kind).1;
         (applies && id == machine.reference.id.as_str()).then_some(kind)
@@ -131,7 +133,9 @@ impl Observed {
         let id = &machine.reference.id;
         match kind {
             PendingRemoval::Permanent => Entry::Removal(name, id).tag(),
-            PendingRemoval::Replacement => Entry::Replacement(name, id, self.record().host_key(name)).tag(),
+            PendingRemoval::Replacement => {
+                Entry::Replacement { node: name, machine: id, host_key: self.record().host_key(name) }.tag()
+            }
         }
     }
 
@@ -178,7 +182,11 @@ impl Observed {
 
     /// Returns the id of the disk that the agent has mounted, if the cloud has neither that disk nor another disk for the agent.
     pub fn lost_data_disk(&self, host_name: &str) -> Option<&str> {
-        self.record().data_disk(host_name).filter(|_| !self.data_disks.by_agent.contains_key(host_name))
+        if self.data_disks.by_agent.contains_key(host_name) {
+            None
+        } else {
+            self.record().data_disk(host_name)
+        }
     }
 
     /// Returns true if the agent's machine mounts a disk that is attached to no machine.
@@ -192,7 +200,8 @@ impl Observed {
     /// Returns the address of a node's machine, if that is a substitute.
     pub(crate) fn substitute_address(&self, host_name: &str) -> Option<Ipv4Addr> {
         let machine = self.machine(host_name)?;
-        machine.address.filter(|_| machine.name_in_cloud.is_some() && !self.is_adopted(machine))
+        let is_substitute = machine.name_in_cloud.is_some() && !self.is_adopted(machine);
+        if is_substitute { machine.address } else { None }
     }
 
     /// Returns the addresses of the substitutes by their nodes' host names. An adopted machine that has its node's host name counts
@@ -201,7 +210,7 @@ impl Observed {
         let usable = self.machines.iter().filter(|machine| machine.state != MachineState::Failed);
         let address = |machine: &VirtualMachine| {
             if self.is_adopted(machine) {
-                machine.address.filter(|_| machine.name_in_cloud.is_none())
+                if machine.name_in_cloud.is_none() { machine.address } else { None }
             } else {
                 self.substitute_address(&machine.reference.name)
             }

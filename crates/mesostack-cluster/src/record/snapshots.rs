@@ -40,9 +40,15 @@ pub(crate) fn tags_of_policy(host_name: &str, now: Timestamp) -> TagList {
     TagList::from_iter([(POLICY_TAG, format!("{host_name} {now:.0}").as_str())])
 }
 
-fn read_policy_tag(tags: &[resource::Tag]) -> Option<(&str, Timestamp)> {
+/// The content of [`POLICY_TAG`].
+struct PolicyTag<'a> {
+    agent: &'a str,
+    since: Timestamp,
+}
+
+fn read_policy_tag(tags: &[resource::Tag]) -> Option<PolicyTag<'_>> {
     let (agent, since) = value_of(tags, POLICY_TAG)?.split_once(' ')?;
-    Some((agent, since.parse().ok()?))
+    Some(PolicyTag { agent, since: since.parse().ok()? })
 }
 
 pub(crate) fn tags_for_backup(host_name: &str) -> TagList {
@@ -109,7 +115,10 @@ impl Record<'_> {
 
     /// Returns true if this tag would record fewer snapshots than the network's tag does.
     pub fn is_reduction_of_policies(self, (key, value): &Tag) -> bool {
-        let Some(next) = read_policies(value).filter(|_| *key == TagKind::SnapshotPolicies.key()) else {
+        if *key != TagKind::SnapshotPolicies.key() {
+            return false;
+        }
+        let Some(next) = read_policies(value) else {
             return false;
         };
         self.policies().iter().flatten().any(|(interval, count)| next.get(interval) < Some(count))
@@ -136,18 +145,18 @@ impl Observed {
         let recorded = self.record().data_disk(host_name);
         let disk = present.map(|disk| disk.id.as_str()).or(recorded);
         let recorded_source =
-            self.record().value(TagKind::DiskSource, host_name).filter(|_| disk == recorded);
+            if disk == recorded { self.record().value(TagKind::DiskSource, host_name) } else { None };
         let source = present.and_then(|disk| source_in_name(&disk.name)).or(recorded_source);
         let all = self.snapshots.of(host_name);
         all.iter()
-            .find(|one| Some(one.volume.as_str()) == disk || Some(one.id.as_str()) == source)
+            .find(|snapshot| Some(snapshot.volume.as_str()) == disk || Some(snapshot.id.as_str()) == source)
             .or(all.first())
     }
 }
 
 /// Returns the host name in a snapshot's tag, or else in the name of its volume.
 pub(crate) fn agent_of(snapshot: &resource::Snapshot) -> Option<&str> {
-    let of_policy = read_policy_tag(&snapshot.tags).map(|(agent, _)| agent);
+    let of_policy = read_policy_tag(&snapshot.tags).map(|tag| tag.agent);
     of_policy
         .or(value_of(&snapshot.tags, AGENT_TAG))
         .or(value_of(&snapshot.tags, UNFINISHED_TAG))
@@ -162,22 +171,26 @@ impl Snapshot {
 
     /// Converts a listed snapshot, if it is finished.
     pub(crate) fn of(listed: &resource::Snapshot) -> Option<Self> {
-        let origin = match [AGENT_TAG, POLICY_TAG].map(|key| value_of(&listed.tags, key)) {
-            [_, Some(_)] => SnapshotOrigin::Policy,
-            [Some(_), None] => SnapshotOrigin::Backup,
-            [None, None] if is_of_unfinished_backup(listed) => SnapshotOrigin::Backup,
-            [None, None] => SnapshotOrigin::Others,
+        if listed.state != FINISHED {
+            return None;
+        }
+        let origin = if value_of(&listed.tags, POLICY_TAG).is_some() {
+            SnapshotOrigin::Policy
+        } else if value_of(&listed.tags, AGENT_TAG).is_some() || is_of_unfinished_backup(listed) {
+            SnapshotOrigin::Backup
+        } else {
+            SnapshotOrigin::Others
         };
         Some(Self {
             id: listed.id.clone(),
             name: listed.name.clone(),
             volume: listed.volume_id.clone(),
-            created: listed.created.filter(|_| listed.state == FINISHED)?,
+            created: listed.created?,
             size_gib: listed.virtual_size.div_ceil(1 << 30),
             origin,
             interval: SnapshotInterval::ALL
                 .into_iter()
-                .find(|one| one.name().eq_ignore_ascii_case(&listed.interval_type)),
+                .find(|interval| interval.name().eq_ignore_ascii_case(&listed.interval_type)),
         })
     }
 }
@@ -189,7 +202,7 @@ impl SnapshotPolicy {
             id: listed.id.clone(),
             interval: *SnapshotInterval::ALL.get(listed.interval_type as usize)?,
             keep: listed.max_snaps,
-            own_since: read_policy_tag(&listed.tags).map(|(_, since)| since),
+            own_since: read_policy_tag(&listed.tags).map(|tag| tag.since),
         })
     }
 }

@@ -9,9 +9,10 @@ use super::{
     MoveRecord, SetUpMark, TagKind,
     entry::{read_protection, read_removal},
     kind::PREFIX,
+    obstacles::RecordObstacle,
     upgrades::read_target,
 };
-use crate::state::{Observed, Obstacle, join_first_few};
+use crate::state::{Observed, Obstacle};
 
 impl Observed {
     /// Lists the obstacles to every change: the record is deleted, cannot be read, or no longer leads to all machines.
@@ -29,12 +30,11 @@ impl Observed {
         let unreadable =
             own.filter(|(key, value)| cluster.is_some_and(|name| !is_readable(name, key, value)));
         let unreadable = unreadable.map(|(key, value)| format!("{key} = {value:?}"));
-        let tags = join_first_few(unreadable.chain(self.data_disks.unreadable_tags.iter().cloned()));
-        let message =
-            format!("the cluster has tags that mesostack {} cannot read: {tags}", env!("CARGO_PKG_VERSION"));
-        let help = "update mesostack, since a later version has probably written these tags. If somebody wrote a tag by hand, \
-                    correct or remove it in CloudStack";
-        (!tags.is_empty()).then(|| Obstacle::new("cluster", message).with_help(help))
+        let tags = unreadable.chain(self.data_disks.unreadable_tags.iter().cloned()).collect::<Vec<_>>();
+        if tags.is_empty() {
+            return None;
+        }
+        Some(RecordObstacle::UnreadableTags { tags }.into())
     }
 }
 

@@ -39,10 +39,17 @@ fn target_value(image: &str, name: &str, newest: Timestamp) -> String {
     value.chars().take(LONGEST_VALUE).collect::<String>().trim_end().to_owned()
 }
 
+/// The content of the target's tag.
+pub(super) struct Target<'a> {
+    image: &'a str,
+    /// The creation time of the image that was the newest at the time of the choice.
+    newest_then: Timestamp,
+}
+
 /// Reads the image's id and the creation time from the value of the target's tag.
-pub(super) fn read_target(value: &str) -> Option<(&str, Timestamp)> {
+pub(super) fn read_target(value: &str) -> Option<Target<'_>> {
     let mut words = value.split(' ');
-    Some((words.next()?, words.next()?.parse().ok()?))
+    Some(Target { image: words.next()?, newest_then: words.next()?.parse().ok()? })
 }
 
 impl<'a> Record<'a> {
@@ -55,7 +62,7 @@ impl<'a> Record<'a> {
     /// when a newer image with that name exists.
     pub(crate) fn upgrade_target(self, name: &str, newest: Timestamp) -> Option<&'a str> {
         let (_, value) = self.latest_target()?;
-        let (image, newest_then) = read_target(value)?;
+        let Target { image, newest_then } = read_target(value)?;
         (newest <= newest_then && value == target_value(image, name, newest_then)).then_some(image)
     }
 

@@ -63,7 +63,8 @@ pub(crate) struct RunContext<'a> {
 impl<'a> RunContext<'a> {
     pub(crate) fn new(
         engine: Engine,
-        (desired, observed): (&'a Desired, &'a Observed),
+        desired: &'a Desired,
+        observed: &'a Observed,
         nodes: Option<&'a dyn Nodes>,
         actions: impl Iterator<Item = &'a Action>,
         volume_loss: &'a VolumeLoss,
@@ -97,7 +98,7 @@ impl<'a> RunContext<'a> {
 
     /// Returns the cluster's public address, if it has one by now.
     pub(crate) fn public_address(&self) -> Option<Ipv4Addr> {
-        self.known().address.as_ref().map(|(_, address)| *address)
+        self.known().address.as_ref().map(|public| public.address)
     }
 
     /// Returns the known resources. The lock must not be held across an `await`.
@@ -116,7 +117,7 @@ impl<'a> RunContext<'a> {
 
     /// Returns the id of the public address.
     pub(super) fn address_id(&self) -> Result<Id, StepError> {
-        let address = self.known().address.as_ref().map(|(id, _)| id.clone());
+        let address = self.known().address.as_ref().map(|public| public.id.clone());
         address.ok_or_else(|| StepError::unknown("the public address"))
     }
 
@@ -133,8 +134,8 @@ impl<'a> RunContext<'a> {
     /// Returns what only the cloud knows about a node.
     pub(super) fn facts(&self, host_name: &str) -> Result<node::Facts, StepError> {
         let known = self.known();
-        let (_, public_address) =
-            known.address.clone().ok_or_else(|| StepError::unknown("the public address"))?;
+        let public_address =
+            known.address.as_ref().ok_or_else(|| StepError::unknown("the public address"))?.address;
         let machine = known.machines.get(host_name);
         let machine = machine.ok_or_else(|| StepError::unknown(format!("the machine {host_name}")))?;
         let template = Some(machine.template.to_string());
@@ -203,7 +204,7 @@ impl<'a> RunContext<'a> {
 pub(super) struct KnownResources {
     pub(super) network: Option<Id>,
     pub(super) acl_list: Option<Id>,
-    pub(super) address: Option<(Id, Ipv4Addr)>,
+    pub(super) address: Option<KnownAddress>,
     pub(super) affinity_group: Option<Id>,
     /// Machines by host name.
     pub(super) machines: BTreeMap<String, KnownMachine>,
@@ -241,6 +242,13 @@ pub(super) struct KnownResources {
     pub(super) is_silent: bool,
 }
 
+/// The cluster's public address.
+#[derive(Clone, Debug)]
+pub(super) struct KnownAddress {
+    pub(super) id: Id,
+    pub(super) address: Ipv4Addr,
+}
+
 /// A machine that exists.
 #[derive(Clone, Debug)]
 pub(super) struct KnownMachine {
@@ -267,7 +275,7 @@ impl KnownResources {
             data_disks: disks.map(|(agent, disk)| (agent.clone(), disk.reference.id.clone())).collect(),
             network: observed.network.as_ref().map(|network| network.reference.id.clone()),
             acl_list: observed.acl_lists.first().cloned(),
-            address: address.map(|address| (address.id.clone(), address.address)),
+            address: address.map(|address| KnownAddress { id: address.id.clone(), address: address.address }),
             affinity_group: observed.affinity_group.as_ref().map(|group| group.id.clone()),
             machines: machines.collect(),
             substitutes: desired.other_addresses(observed),

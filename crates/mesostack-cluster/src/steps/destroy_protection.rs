@@ -3,7 +3,7 @@
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Effect, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, RunContext, StepKind, StepResult};
 use crate::record::{Entry, TagKind};
 
 const LINE: &str = "protection against `mesostack destroy` (cluster.prevent_destroy)";
@@ -20,12 +20,13 @@ impl StepKind for PreventDestruction {
         "turn prevent_destroy on".to_owned()
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Add, LINE.to_owned()))
+    fn line(&self) -> Option<Line> {
+        Some(Line::add(LINE.to_owned()))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        run.update_tags(work, &[Entry::PreventsDestroy.tag()], &[]).await.map(|()| None)
+        run.update_tags(work, &[Entry::PreventsDestroy.tag()], &[]).await?;
+        Ok(None)
     }
 }
 
@@ -41,11 +42,12 @@ impl StepKind for AllowDestruction {
         "turn prevent_destroy off".to_owned()
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Remove, LINE.to_owned()))
+    fn line(&self) -> Option<Line> {
+        Some(Line::remove(LINE.to_owned()))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        run.update_tags(work, &[], &[TagKind::PreventsDestroy.key()]).await.map(|()| None)
+        run.update_tags(work, &[], &[TagKind::PreventsDestroy.key()]).await?;
+        Ok(None)
     }
 }

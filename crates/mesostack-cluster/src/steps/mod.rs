@@ -27,7 +27,7 @@ mod agents {
     pub(super) mod spread;
     mod volumes;
 
-    use super::{Action, Check, Deadline, Effect, Phase, RunContext, Sign, StepKind, StepResult, wait::Wait};
+    use super::{Action, Check, Deadline, Effect, Line, Phase, RunContext, StepKind, StepResult, wait::Wait};
 }
 
 /// Steps for the network, its public addresses, the key pair and the affinity group.
@@ -43,13 +43,14 @@ mod cloud {
     pub(super) mod public_address;
     pub(super) mod records_written;
 
-    use super::{Check, Deadline, Effect, Phase, RunContext, Sign, StepKind, StepResult};
+    use super::{Check, Deadline, Effect, Line, Phase, RunContext, StepKind, StepResult};
 }
 
 /// Steps for virtual machines and their disks.
 mod machines {
     pub(super) mod create_machine;
     pub(super) mod data_disk;
+    mod deployment;
     mod first_start;
     mod reinstall;
     pub(super) mod remove_machine;
@@ -58,11 +59,11 @@ mod machines {
     pub(super) mod snapshot;
     pub(super) mod start_machine;
     pub(super) mod stop_machine;
-    mod trial_deployment;
+    pub(super) mod trial_deployment;
     mod user_data;
 
     use super::{
-        Action, Check, Deadline, Deploy, Effect, Phase, RunContext, SSH, Sign, StepKind, StepResult, context,
+        Action, Check, Deadline, Deploy, Effect, Line, Phase, RunContext, SSH, StepKind, StepResult, context,
     };
 }
 
@@ -78,7 +79,7 @@ mod masters {
     pub(super) mod registry;
     pub(super) mod remove_master;
 
-    use super::{Check, Deadline, Effect, Phase, RunContext, Sign, StepKind, StepResult};
+    use super::{Check, Deadline, Effect, Line, Phase, RunContext, StepKind, StepResult};
 }
 
 /// Steps for all nodes: their configuration and their health.
@@ -90,7 +91,7 @@ mod nodes {
     mod secrets;
     pub(super) mod set_up;
 
-    use super::{Check, Deadline, Effect, Phase, RunContext, Sign, StepKind, StepResult, context};
+    use super::{Check, Deadline, Effect, Line, Phase, RunContext, StepKind, StepResult, context};
 }
 
 /// Steps for the rules of the firewall, of port forwarding and of the load balancer.
@@ -101,7 +102,7 @@ mod rules {
     pub(super) mod port_forwarding;
     pub(super) mod unmanaged_rule;
 
-    use super::{Effect, RunContext, Sign, StepKind, StepResult};
+    use super::{Effect, Line, RunContext, StepKind, StepResult};
 }
 
 use std::time::Duration;
@@ -145,7 +146,7 @@ pub(super) trait StepKind: Serialize {
 
     /// The line that a plan shows for the step. None for steps that a reader takes for granted: starting and setting up
     /// a new machine, waiting, writing tags.
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
         None
     }
 
@@ -344,7 +345,8 @@ impl Action {
 
     /// The line that a plan shows for the step; none for steps that a reader takes for granted.
     pub fn line(&self) -> Option<(Sign, String)> {
-        with_step!(self, step => step.line())
+        let line = with_step!(self, step => step.line())?;
+        Some((line.sign, line.text))
     }
 
     /// The reason for the step, where its line contains one.
@@ -393,6 +395,26 @@ impl Action {
     #[cfg(test)]
     pub(super) fn simulate(&self, cloud: &mut TestCloud<'_>) {
         with_step!(self, step => step.simulate(cloud))
+    }
+}
+
+/// The line that a plan shows for a step.
+pub(super) struct Line {
+    sign: Sign,
+    text: String,
+}
+
+impl Line {
+    fn add(text: String) -> Self {
+        Self { sign: Sign::Add, text }
+    }
+
+    fn change(text: String) -> Self {
+        Self { sign: Sign::Change, text }
+    }
+
+    fn remove(text: String) -> Self {
+        Self { sign: Sign::Remove, text }
     }
 }
 

@@ -8,7 +8,7 @@ use mesostack_node::Ensemble;
 use remote::HostKeyPair;
 use serde::Serialize;
 
-use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
 use crate::{
@@ -50,7 +50,8 @@ impl StepKind for WriteTags {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        run.write_tags(work, &self.set, &self.host_keys, &self.drop).await.map(|()| None)
+        run.write_tags(work, &self.set, &self.host_keys, &self.drop).await?;
+        Ok(None)
     }
 
     #[cfg(test)]
@@ -82,7 +83,8 @@ impl StepKind for MarkRestore {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        run.write_tags(work, &self.set, &[], &[]).await.map(|()| None)
+        run.write_tags(work, &self.set, &[], &[]).await?;
+        Ok(None)
     }
 }
 
@@ -101,12 +103,13 @@ impl StepKind for RemoveNodeTags {
         "forget nodes".to_owned()
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Remove, format!("tags of {}", self.host_names.join(", "))))
+    fn line(&self) -> Option<Line> {
+        Some(Line::remove(format!("tags of {}", self.host_names.join(", "))))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        run.update_tags(work, &[], &self.tags).await.map(|()| None)
+        run.update_tags(work, &[], &self.tags).await?;
+        Ok(None)
     }
 
     #[cfg(test)]
@@ -138,7 +141,8 @@ impl StepKind for RemoveMasterTags {
         if !run.desired.changes.recovers && !run.observed.is_in_existing_network() {
             run.record.delete_copy().await;
         }
-        run.update_tags(work, &[], &self.tags).await.map(|()| None)
+        run.update_tags(work, &[], &self.tags).await?;
+        Ok(None)
     }
 
     #[cfg(test)]
@@ -160,27 +164,25 @@ impl RunContext<'_> {
         // host whose key was not known before.
         let pairs =
             host_keys.iter().map(|name| (name.clone(), HostKeyPair::generate())).collect::<BTreeMap<_, _>>();
-        let keys = pairs.iter().map(|(name, pair)| Entry::HostKey(name, &pair.public.to_string()).tag());
         let fingerprint = self.desired.key.as_ref().map(|key| key.fingerprint.as_str());
-        let set = set.iter().map(|tag| with_fingerprint(tag.clone(), fingerprint));
-        let disks = host_keys
-            .iter()
-            .filter_map(|name| Some(Entry::DataDisk(name, &self.next_data_disk(name)?).tag()));
-        let sources = host_keys
-            .iter()
-            .filter_map(|name| Some(Entry::DiskSource(name, &self.source_of_next_disk(name)?).tag()));
-        let kinds = [TagKind::DataDisk, TagKind::DiskSource, TagKind::AdmittedOperators];
-        let of_old_machines = host_keys.iter().flat_map(|name| kinds.map(|kind| kind.key_for(name)));
-        let drop = of_old_machines.chain(drop.iter().cloned()).collect::<Vec<_>>();
+        let mut tags = set.iter().map(|tag| with_fingerprint(tag.clone(), fingerprint)).collect::<Vec<_>>();
+        let mut obsolete = drop.to_vec();
         let operators = OperatorList::of(self.desired.operators(self.observed));
-        let admitted =
-            host_keys.iter().filter(|_| !operators.is_empty()).map(|name| operators.node_tag(name));
-        self.update_tags(
-            work,
-            &set.chain(keys).chain(disks).chain(sources).chain(admitted).collect::<Vec<_>>(),
-            &drop,
-        )
-        .await?;
+        for (name, pair) in &pairs {
+            tags.push(Entry::HostKey(name, &pair.public.to_string()).tag());
+            if let Some(disk) = self.next_data_disk(name) {
+                tags.push(Entry::DataDisk(name, &disk).tag());
+            }
+            if let Some(snapshot) = self.source_of_next_disk(name) {
+                tags.push(Entry::DiskSource(name, &snapshot).tag());
+            }
+            if !operators.is_empty() {
+                tags.push(operators.node_tag(name));
+            }
+            let of_old_machine = [TagKind::DataDisk, TagKind::DiskSource, TagKind::AdmittedOperators];
+            obsolete.extend(of_old_machine.map(|kind| kind.key_for(name)));
+        }
+        self.update_tags(work, &tags, &obsolete).await?;
         self.known().host_keys.extend(pairs);
         Ok(())
     }
@@ -192,7 +194,7 @@ impl RunContext<'_> {
         set: &[Tag],
         drop: &[String],
     ) -> Result<(), StepError> {
-        self.record.update((&self.engine, work), &self.network_id()?, (set, drop), None).await
+        self.record.update(&self.engine, work, &self.network_id()?, set, drop, None).await
     }
 
     /// Like [`Self::update_tags`], but lets another step's change take this one along. Writes it alone after some seconds.
@@ -202,7 +204,7 @@ impl RunContext<'_> {
         set: &[Tag],
         drop: &[String],
     ) -> Result<(), StepError> {
-        self.record.update((&self.engine, work), &self.network_id()?, (set, drop), Some(TAG_DELAY)).await
+        self.record.update(&self.engine, work, &self.network_id()?, set, drop, Some(TAG_DELAY)).await
     }
 
     /// Returns the tag that says that a node's machine is set up for an ensemble of masters.

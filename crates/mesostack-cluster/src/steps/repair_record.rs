@@ -3,7 +3,7 @@
 use mesostack_messages::{counted, events::Work};
 use serde::Serialize;
 
-use super::{Effect, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, RunContext, StepKind, StepResult};
 use crate::state::join_first_few;
 
 /// Writes the tags that others have deleted, and completes the copy of the network's tags.
@@ -23,7 +23,7 @@ impl StepKind for RepairRecord {
         "repair tags".to_owned()
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
         let disks = self.data_disks.iter().map(|agent| format!("the tag of the data disk of {agent}"));
         let line = match self.deleted.len() + self.data_disks.len() {
             0 => "copy of the network's tags, on the load balancer rule for Mesos".to_owned(),
@@ -32,7 +32,7 @@ impl StepKind for RepairRecord {
                 format!("{} that somebody has deleted: {tags}", counted(count, "tag"))
             }
         };
-        Some((Sign::Change, line))
+        Some(Line::change(line))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -41,6 +41,7 @@ impl StepKind for RepairRecord {
                 run.tag_data_disk(work, host_name, disk.reference.id.clone()).await?;
             }
         }
-        run.update_tags(work, &[], &[]).await.map(|()| None)
+        run.update_tags(work, &[], &[]).await?;
+        Ok(None)
     }
 }

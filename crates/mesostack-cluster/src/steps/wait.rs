@@ -29,24 +29,35 @@ fn pause_after(waited: Duration, interval: Duration) -> Duration {
 pub(super) enum Check<T> {
     /// The wait ends with this value.
     Done(T),
-    /// The check is repeated after this pause. The text says what the step waits for; an empty one leaves the last text.
-    Again(Duration, String, Deadline<T>),
+    /// The check is repeated after the pause.
+    Again {
+        pause: Duration,
+        /// The text that says what the step waits for. An empty text leaves the last text.
+        waits_for: String,
+        deadline: Deadline<T>,
+    },
 }
 
 impl<T> Check<T> {
     /// Returns the result of a check that has found a resource of the cloud in a state that it has to leave within `limit`.
     pub(super) fn in_state(resource: &str, state: &str, began: Instant, limit: Duration) -> Self {
         let what = format!("{resource} did not leave the state {state}");
-        let deadline =
-            Deadline::At(began + limit, Err(StepError::Timeout { what, seconds: limit.as_secs() }));
-        Self::Again(STATE_INTERVAL, format!("{resource} to leave the state {state}"), deadline)
+        let deadline = Deadline::At {
+            time: began + limit,
+            result: Err(StepError::Timeout { what, seconds: limit.as_secs() }),
+        };
+        Self::Again {
+            pause: STATE_INTERVAL,
+            waits_for: format!("{resource} to leave the state {state}"),
+            deadline,
+        }
     }
 }
 
 /// The end of a wait whose checks do not succeed.
 pub(super) enum Deadline<T> {
     /// No check is repeated from this time on, and the wait has this result.
-    At(Instant, Result<T, StepError>),
+    At { time: Instant, result: Result<T, StepError> },
     /// The step waits for other steps or for moves of tasks. Those have deadlines of their own.
     OfOthers,
 }
@@ -71,21 +82,30 @@ impl Wait<'_> {
     ) -> Result<T, StepError> {
         let mut reported = String::new();
         loop {
-            let (pause, waits_for, deadline) = match check().await? {
+            match check().await? {
                 Check::Done(value) => return Ok(value),
-                Check::Again(pause, waits_for, deadline) => (pause, waits_for, deadline),
-            };
-            if waits_for != reported && !waits_for.is_empty() {
-                reported.clone_from(&waits_for);
-                let work = self.work.clone();
-                let node = self.node.map(Node::name);
-                self.engine.emit(Event::Waiting { work, node, waits_for });
-            }
-            match deadline {
-                Deadline::At(deadline, result) if Instant::now() >= deadline => return result,
-                _ => self.pause(pause).await?,
+                Check::Again { pause, waits_for, deadline } => {
+                    if waits_for != reported && !waits_for.is_empty() {
+                        reported.clone_from(&waits_for);
+                        self.report(waits_for);
+                    }
+                    if let Deadline::At { time, result } = deadline
+                        && Instant::now() >= time
+                    {
+                        return result;
+                    }
+                    self.pause(pause).await?;
+                }
             }
         }
+    }
+
+    fn report(&self, waits_for: String) {
+        self.engine.emit(Event::Waiting {
+            work: self.work.clone(),
+            node: self.node.map(Node::name),
+            waits_for,
+        });
     }
 
     /// Pauses before the next check or attempt. Fails if the run is stopped.
@@ -133,7 +153,11 @@ impl RunContext<'_> {
             let error = node::Error::Unhealthy { node, waited, lacks: lacks.clone() };
             let pause = pause_after(waited, interval)
                 .min(deadline.saturating_duration_since(Instant::now()).max(interval));
-            Ok(Check::Again(pause, lacks, Deadline::At(deadline, Err(error.into()))))
+            Ok(Check::Again {
+                pause,
+                waits_for: lacks,
+                deadline: Deadline::At { time: deadline, result: Err(error.into()) },
+            })
         };
         self.wait(work, Some(node)).until(check).await
     }

@@ -1,6 +1,9 @@
 //! The moves of a run: from each answer of Mesos and Marathon to the next requests, and to the agents that may be drained.
 
+mod admission;
 mod decision;
+mod progress;
+mod starts;
 mod switches;
 
 use std::{
@@ -15,8 +18,8 @@ use mesostack_node::{ChangeOutcome, WorkloadChange, Workloads};
 use tokio::time::Instant;
 
 use super::{
-    Crowded,
-    applications::Application,
+    Crowded, PortAnswer,
+    applications::{Application, Launch},
     room::address_of,
     routed_ports::{RoutedPort, RoutedPorts},
 };
@@ -55,12 +58,19 @@ enum Stage {
     Away,
 }
 
+/// A departure with its progress.
+#[derive(Clone, Copy, Debug)]
+struct LeavingAgent {
+    departure: Departure,
+    stage: Stage,
+}
+
 /// The state of the moves.
 #[derive(Debug)]
 pub(crate) struct Mover {
     /// The time that an application or a daemon has for each step.
     time_limit: Duration,
-    departures: BTreeMap<Ipv4Addr, (Departure, Stage)>,
+    departures: BTreeMap<Ipv4Addr, LeavingAgent>,
     applications: BTreeMap<String, Application>,
     ports: RoutedPorts,
     /// The tags that have to exist before the requests are sent.
@@ -71,8 +81,10 @@ pub(crate) struct Mover {
     spreading: BTreeSet<String>,
     /// The time until which the outdated agents stay deactivated.
     steers_until: Option<Instant>,
-    /// Agents that this run creates, with the time until which their room is awaited.
-    coming: (BTreeSet<Ipv4Addr>, Instant),
+    /// Agents that this run creates.
+    coming: BTreeSet<Ipv4Addr>,
+    /// The time until which the room of new and replaced agents is awaited.
+    awaits_room_until: Instant,
     /// The start of the wait for a daemon, or for its consent.
     blocked_since: Option<Instant>,
     /// The start of the wait for agents to register with a new leader.
@@ -95,7 +107,8 @@ impl Mover {
             outdated: BTreeSet::new(),
             spreading: BTreeSet::new(),
             steers_until: None,
-            coming: (BTreeSet::new(), now),
+            coming: BTreeSet::new(),
+            awaits_room_until: now,
             blocked_since: None,
             registering_since: None,
             waits_for: String::new(),
@@ -111,21 +124,22 @@ impl Mover {
 
     /// Lets agents without room for their tasks wait for these new ones, and for those that are replaced.
     pub(crate) fn expect(&mut self, agents: BTreeSet<Ipv4Addr>, until: Instant) {
-        self.coming = (agents, until);
+        self.coming = agents;
+        self.awaits_room_until = until;
     }
 
     /// Keeps new tasks from a marked agent whose step has not begun.
     pub(crate) fn plan(&mut self, agent: Ipv4Addr, departure: Departure) {
-        self.departures.insert(agent, (departure, Stage::Planned));
+        self.departures.insert(agent, LeavingAgent { departure, stage: Stage::Planned });
     }
 
     /// Begins the departure of an agent, unless that has begun.
     pub(crate) fn depart(&mut self, agent: Ipv4Addr, departure: Departure, now: Instant) {
         self.resume(now);
         if self.failure.is_none()
-            && self.departures.get(&agent).is_none_or(|(_, stage)| *stage == Stage::Planned)
+            && self.departures.get(&agent).is_none_or(|leaving| leaving.stage == Stage::Planned)
         {
-            self.departures.insert(agent, (departure, Stage::Waiting));
+            self.departures.insert(agent, LeavingAgent { departure, stage: Stage::Waiting });
         }
     }
 
@@ -133,9 +147,10 @@ impl Mover {
     /// be under way.
     pub(crate) fn spread(&mut self, crowded: &[Crowded], now: Instant) {
         self.resume(now);
-        self.spreading = crowded.iter().map(|one| one.id.clone()).collect();
-        let moving = (Departure { returns: true, is_marked: false }, Stage::Moving);
-        self.departures.extend(crowded.iter().map(|one| (one.agent, moving)));
+        self.spreading = crowded.iter().map(|application| application.id.clone()).collect();
+        let departure = Departure { returns: true, is_marked: false };
+        let moving = LeavingAgent { departure, stage: Stage::Moving };
+        self.departures.extend(crowded.iter().map(|application| (application.agent, moving)));
     }
 
     /// Lets an agent stay, or counts it as being back.
@@ -146,13 +161,13 @@ impl Mover {
 
     /// Counts all drained and all new agents as being there.
     pub(crate) fn keep_drained(&mut self) {
-        self.coming.0.clear();
-        self.departures.retain(|_, (_, stage)| *stage != Stage::Away);
+        self.coming.clear();
+        self.departures.retain(|_, leaving| leaving.stage != Stage::Away);
     }
 
     /// Counts an agent as drained. It is not reactivated any more.
     pub(crate) fn note_drained(&mut self, agent: Ipv4Addr) {
-        self.departures.entry(agent).and_modify(|(_, stage)| *stage = Stage::Away);
+        self.set_stage(agent, Stage::Away);
         self.records.remove(&MoveRecord::Deactivated(agent));
     }
 
@@ -160,8 +175,10 @@ impl Mover {
     pub(crate) fn fail(&mut self, failure: MoveFailure, now: Instant) {
         if self.failure.is_none() {
             self.failure = Some(failure);
-            self.departures.retain(|_, (_, stage)| *stage >= Stage::Free);
-            self.applications.values_mut().for_each(|application| application.since = now);
+            self.departures.retain(|_, leaving| leaving.stage >= Stage::Free);
+            for application in self.applications.values_mut() {
+                application.since = now;
+            }
         }
     }
 
@@ -198,14 +215,17 @@ impl Mover {
     /// Returns true if an application lacks instances that an agent, which is back by now, has taken along.
     pub(crate) fn awaits_recovery(&self) -> bool {
         let is_back = |agent| self.stage(agent) < Some(Stage::Free);
-        self.failure.is_none() && self.applications.values().any(|one| one.awaited_agent.is_some_and(is_back))
+        self.failure.is_none()
+            && self.applications.values().any(|application| application.awaited_agent.is_some_and(is_back))
     }
 
     /// Lets all time limits begin now, unless another departure is under way. Nobody has asked in between.
     pub(crate) fn resume(&mut self, now: Instant) {
         if !self.has_stage(Stage::Waiting) && !self.has_stage(Stage::Moving) {
             self.blocked_since = None;
-            self.applications.values_mut().for_each(|application| application.since = now);
+            for application in self.applications.values_mut() {
+                application.since = now;
+            }
         }
     }
 
@@ -215,7 +235,7 @@ impl Mover {
     }
 
     /// Notes whether these ports accept connections. New instances count as ready only when theirs do.
-    pub(crate) fn judge_ports(&mut self, run_specs: &mut [RunSpec], answers: Vec<(RoutedPort, bool)>) {
+    pub(crate) fn judge_ports(&mut self, run_specs: &mut [RunSpec], answers: Vec<PortAnswer>) {
         let is_raised = |id: &str| {
             let own = application_digest(id);
             self.records
@@ -236,35 +256,51 @@ impl Mover {
         let address = |id: &String| {
             workloads.capacity.agents.iter().find(|agent| agent.agent.id == *id).and_then(address_of)
         };
-        let (id, killed) = match (change, &outcome) {
-            // A free agent can be gone by now.
-            (WorkloadChange::Deactivate(id), ChangeOutcome::Refused(why))
-                if !address(id).is_some_and(|agent| self.is_free(agent)) =>
-            {
-                return self
-                    .fail(MoveFailure::Other(format!("Mesos does not deactivate an agent: {why}")), now);
+        match change {
+            WorkloadChange::Deactivate(id) => {
+                // A free agent can be gone by now.
+                if let ChangeOutcome::Refused(why) = outcome
+                    && !address(id).is_some_and(|agent| self.is_free(agent))
+                {
+                    self.fail(MoveFailure::Other(format!("Mesos does not deactivate an agent: {why}")), now);
+                }
             }
-            // The agent drains.
-            (WorkloadChange::Reactivate(id), ChangeOutcome::Refused(_)) => {
-                let own = address(id).map(MoveRecord::Deactivated);
-                return self.records.retain(|record| Some(record) != own.as_ref());
+            WorkloadChange::Reactivate(id) => {
+                // A refusal means that the agent drains.
+                if let ChangeOutcome::Refused(_) = outcome
+                    && let Some(agent) = address(id)
+                {
+                    self.records.remove(&MoveRecord::Deactivated(agent));
+                }
             }
-            (
-                WorkloadChange::Deactivate(_) | WorkloadChange::Reactivate(_) | WorkloadChange::ResetDelay(_),
-                _,
-            ) => return,
-            (WorkloadChange::Scale { id, .. }, _) => (id, &[][..]),
-            (WorkloadChange::KillAndScale { id, tasks, .. }, _) => (id, tasks.as_slice()),
-            (WorkloadChange::Kill { id, instance, .. }, _) => (id, std::slice::from_ref(instance)),
-        };
-        let spec = workloads.run_specs.iter().flatten().find(|spec| spec.id == *id);
-        let (Some(spec), Some(application)) = (spec, self.applications.get_mut(id)) else { return };
+            WorkloadChange::ResetDelay(_) => {}
+            WorkloadChange::Scale { id, .. }
+            | WorkloadChange::KillAndScale { id, .. }
+            | WorkloadChange::Kill { id, .. } => {
+                if let Some(spec) = workloads.run_specs.iter().flatten().find(|spec| spec.id == *id) {
+                    self.note_marathon_outcome(spec, change, outcome, now);
+                }
+            }
+        }
+    }
+
+    /// Notes Marathon's answer to a request about an application or a pod.
+    fn note_marathon_outcome(
+        &mut self,
+        spec: &RunSpec,
+        change: &WorkloadChange,
+        outcome: ChangeOutcome,
+        now: Instant,
+    ) {
+        let id = &spec.id;
+        let Some(application) = self.applications.get_mut(id) else { return };
         // A request without an answer may have been carried out.
         application.is_recovering = true;
         match outcome {
             ChangeOutcome::Accepted => {
-                let killed = spec.instances.iter().filter(|one| killed.contains(&one.id));
-                application.ended.extend(killed.map(|one| (one.id.clone(), one.launches)));
+                let killed =
+                    spec.instances.iter().filter(|instance| killed_ids(change).contains(&instance.id));
+                application.ended.extend(killed.map(Launch::of));
                 application.since = now;
                 application.error = None;
             }
@@ -277,17 +313,38 @@ impl Mover {
     }
 
     fn stage(&self, agent: Ipv4Addr) -> Option<Stage> {
-        self.departures.get(&agent).map(|(_, stage)| *stage)
+        self.departures.get(&agent).map(|leaving| leaving.stage)
+    }
+
+    fn set_stage(&mut self, agent: Ipv4Addr, stage: Stage) {
+        if let Some(leaving) = self.departures.get_mut(&agent) {
+            leaving.stage = stage;
+        }
+    }
+
+    /// Returns the departures that are in this stage, by the addresses of their agents.
+    fn departures_in(&self, stage: Stage) -> BTreeMap<Ipv4Addr, Departure> {
+        let in_stage = self.departures.iter().filter(|(_, leaving)| leaving.stage == stage);
+        in_stage.map(|(agent, leaving)| (*agent, leaving.departure)).collect()
     }
 
     fn has_stage(&self, wanted: Stage) -> bool {
-        self.departures.values().any(|(_, stage)| *stage == wanted)
+        self.departures.values().any(|leaving| leaving.stage == wanted)
     }
 
     /// Returns true if no task may start on the agent.
     fn is_closed(&self, agent: Ipv4Addr) -> bool {
         self.departures
             .get(&agent)
-            .is_some_and(|(departure, stage)| departure.is_marked || *stage >= Stage::Moving)
+            .is_some_and(|leaving| leaving.departure.is_marked || leaving.stage >= Stage::Moving)
+    }
+}
+
+/// Returns the ids of the tasks or instances that a request names for a kill.
+fn killed_ids(change: &WorkloadChange) -> &[String] {
+    match change {
+        WorkloadChange::KillAndScale { tasks, .. } => tasks,
+        WorkloadChange::Kill { instance, .. } => std::slice::from_ref(instance),
+        _ => &[],
     }
 }

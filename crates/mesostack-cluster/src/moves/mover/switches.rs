@@ -9,7 +9,9 @@ use crate::{moves::room::address_of, record::MoveRecord};
 
 impl Mover {
     /// Returns the requests that deactivate the agents that leave, and that reactivate the others.
-    pub(super) fn switch_agents(&mut self, view: &View<'_>, is_busy: bool) -> Vec<WorkloadChange> {
+    pub(super) fn switch_agents(&mut self, view: &View<'_>) -> Vec<WorkloadChange> {
+        // No task starts while Marathon does not answer.
+        let is_busy = view.marathon_answers && self.is_busy();
         let mut switches = Vec::new();
         let mut deactivated = BTreeSet::new();
         for (agent, address) in

@@ -13,7 +13,7 @@ use mesostack_node::{ChangeOutcome, DrainOutcome, JOB_LABEL, WorkloadChange};
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Check, Deadline, Effect, Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Check, Deadline, Effect, Line, Phase, RunContext, StepKind, StepResult, drain::Volumes};
 use crate::{
     engine::StepError,
     record::TagKind,
@@ -44,11 +44,32 @@ impl StepKind for EndTasks {
         "end all tasks".to_owned()
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Change, format!("all tasks on {}: end", counted(self.agents.len(), "agent"))))
+    fn line(&self) -> Option<Line> {
+        Some(Line::change(format!("all tasks on {}: end", counted(self.agents.len(), "agent"))))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        let agents = self.running_agents(run, work).await?;
+        // Otherwise Marathon would start the first tasks again on agents that are not draining yet. A drain deactivates its agent too.
+        run.deactivate(&agents).await?;
+        let outcomes =
+            try_join_all(agents.iter().map(|node| run.request_drain(work, node, Volumes::Kept))).await?;
+        let failures = agents.iter().zip(outcomes).filter(|(_, outcome)| *outcome != DrainOutcome::Completed);
+        let why = join_first_few(failures.map(|(node, outcome)| format!("{} ({outcome})", node.name())));
+        if why.is_empty() {
+            return Ok(None);
+        }
+        if !self.is_forced {
+            return Err(StepError::TasksLeft { why });
+        }
+        let message = format!("tasks may end only with their machines on {why}");
+        run.engine.emit(Event::Warning { message });
+        Ok(None)
+    }
+}
+
+impl EndTasks {
+    async fn running_agents(&self, run: &RunContext<'_>, work: &Work) -> Result<Vec<&Node>, StepError> {
         let mut agents = Vec::new();
         for node in &self.agents {
             // The job of an interrupted run can still be stopping the machine.
@@ -59,28 +80,14 @@ impl StepKind for EndTasks {
                 agents.push(node);
             }
         }
-        // Otherwise Marathon would start the first tasks again on agents that are not draining yet. A drain deactivates its agent too.
-        let registered = run.registered_agents().await?;
-        let active = agents
-            .iter()
-            .filter_map(|node| registered.get(&node.address))
-            .filter(|agent| agent.takes_tasks());
-        let changes = active.map(|agent| WorkloadChange::Deactivate(agent.id.clone())).collect::<Vec<_>>();
-        if !changes.is_empty() {
-            run.nodes()?.change_workloads(&run.reachable_masters(), &changes).await;
-        }
-        let outcomes = try_join_all(agents.iter().map(|node| run.request_drain(work, node, true))).await?;
-        let failures = agents.iter().zip(outcomes).filter(|(_, outcome)| *outcome != DrainOutcome::Completed);
-        let why = join_first_few(failures.map(|(node, outcome)| format!("{} ({outcome})", node.name())));
-        match (why.is_empty(), self.is_forced) {
-            (true, _) => {}
-            (false, true) => run
-                .engine
-                .emit(Event::Warning { message: format!("tasks may end only with their machines on {why}") }),
-            (false, false) => return Err(StepError::TasksLeft { why }),
-        }
-        Ok(None)
+        Ok(agents)
     }
+}
+
+/// An agent of the cluster that the leading master lists.
+struct ListedAgent<'a> {
+    node: &'a Node,
+    registration: &'a RegisteredAgent,
 }
 
 /// Waits until the agents have registered, lets them take tasks, and removes the tag of the stop.
@@ -102,8 +109,8 @@ impl StepKind for ResumeTasks {
         "reactivate the agents".to_owned()
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Change, "all drained and deactivated agents: take tasks again".to_owned()))
+    fn line(&self) -> Option<Line> {
+        Some(Line::change("all drained and deactivated agents: take tasks again".to_owned()))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -131,16 +138,18 @@ impl ResumeTasks {
         let check = async || {
             let registered = run.registered_agents().await?;
             let now = Instant::now();
-            let found = agents
+            let mut listed = agents
                 .iter()
-                .filter_map(|node| Some((*node, registered.get(&node.address)?)))
+                .filter_map(|node| Some(ListedAgent { node, registration: registered.get(&node.address)? }))
                 .collect::<Vec<_>>();
-            first_seen.set(first_seen.get().or(found.first().map(|_| now)));
-            if found.len() == agents.len()
-                || first_seen.get().is_some_and(|at| now >= deadline.min(at + TIME_FOR_OTHERS))
-            {
-                run.reactivate(work, found.into_iter().filter(|(_, agent)| agent.deactivated).collect())
-                    .await?;
+            if first_seen.get().is_none() && !listed.is_empty() {
+                first_seen.set(Some(now));
+            }
+            let others_are_late =
+                first_seen.get().is_some_and(|at| now >= deadline.min(at + TIME_FOR_OTHERS));
+            if listed.len() == agents.len() || others_are_late {
+                listed.retain(|agent| agent.registration.deactivated);
+                run.reactivate(work, &listed).await?;
             }
             let lacking = agents
                 .iter()
@@ -150,11 +159,11 @@ impl ResumeTasks {
                 return Ok(Check::Done(None));
             }
             let error = StepError::NotBack { why: format!("Mesos gives no tasks to {names}") };
-            Ok(Check::Again(
-                POLL_INTERVAL,
-                format!("{names} to take tasks"),
-                Deadline::At(deadline + 2 * POLL_INTERVAL, Err(error)),
-            ))
+            Ok(Check::Again {
+                pause: POLL_INTERVAL,
+                waits_for: format!("{names} to take tasks"),
+                deadline: Deadline::At { time: deadline + 2 * POLL_INTERVAL, result: Err(error) },
+            })
         };
         run.wait(work, None).until(check).await
     }
@@ -187,28 +196,27 @@ impl StepKind for AwaitService {
             self.nodes.iter().map(async |node| run.wait_until_healthy(work, &run.endpoint(node)?).await);
         join_all(waits).await.into_iter().collect::<Result<(), _>>()?;
         let deadline = Instant::now() + run.engine.limits.health;
-        // A job does not run a second time.
-        let lacks_instances = |one: &&RunSpec| {
-            one.instances.iter().filter(|instance| instance.is_ready).count() < one.wanted as usize
-                && !one.labels.contains_key(JOB_LABEL)
-        };
         let check = async || {
-            let all = run
-                .nodes()?
-                .workloads(&run.reachable_masters())
-                .await
-                .and_then(|workloads| workloads.run_specs);
-            let waits_for = match all
-                .map(|all| join_first_few(all.iter().filter(lacks_instances).map(|one| one.id.clone())))
-            {
+            let workloads = run.nodes()?.workloads(&run.reachable_masters()).await;
+            let waits_for = match workloads.and_then(|workloads| workloads.run_specs) {
                 None => "Marathon's list of applications".to_owned(),
-                Some(ids) if ids.is_empty() => return Ok(Check::Done(None)),
-                Some(ids) => format!("healthy instances of {ids}"),
+                Some(run_specs) => {
+                    let incomplete = run_specs.iter().filter(|spec| lacks_instances(spec));
+                    let ids = join_first_few(incomplete.map(|spec| &spec.id));
+                    if ids.is_empty() {
+                        return Ok(Check::Done(None));
+                    }
+                    format!("healthy instances of {ids}")
+                }
             };
             let error = StepError::NotRecovered {
                 why: format!("all nodes are healthy, but the wait for {waits_for} has timed out"),
             };
-            Ok(Check::Again(POLL_INTERVAL, waits_for, Deadline::At(deadline, Err(error))))
+            Ok(Check::Again {
+                pause: POLL_INTERVAL,
+                waits_for,
+                deadline: Deadline::At { time: deadline, result: Err(error) },
+            })
         };
         run.wait(work, None).until(check).await
     }
@@ -219,20 +227,52 @@ impl RunContext<'_> {
     async fn registered_agents(&self) -> Result<BTreeMap<Ipv4Addr, RegisteredAgent>, StepError> {
         let workloads = self.nodes()?.workloads(&self.reachable_masters()).await;
         let agents = workloads.into_iter().flat_map(|workloads| workloads.capacity.agents);
-        Ok(agents.filter_map(|one| Some((one.agent.ip_address()?, one.agent))).collect())
+        Ok(agents.filter_map(|listed| Some((listed.agent.ip_address()?, listed.agent))).collect())
+    }
+
+    /// Deactivates those of the agents that take tasks.
+    async fn deactivate(&self, agents: &[&Node]) -> Result<(), StepError> {
+        let registered = self.registered_agents().await?;
+        let changes = agents
+            .iter()
+            .filter_map(|node| registered.get(&node.address))
+            .filter(|agent| agent.takes_tasks())
+            .map(|agent| WorkloadChange::Deactivate(agent.id.clone()))
+            .collect::<Vec<_>>();
+        if !changes.is_empty() {
+            self.nodes()?.change_workloads(&self.reachable_masters(), &changes).await;
+        }
+        Ok(())
     }
 
     /// Reactivates agents. Mesos refuses that during a drain, so the drain of a refused agent is finished for the next attempt.
-    async fn reactivate(&self, work: &Work, agents: Vec<(&Node, &RegisteredAgent)>) -> Result<(), StepError> {
-        let changes =
-            agents.iter().map(|(_, agent)| WorkloadChange::Reactivate(agent.id.clone())).collect::<Vec<_>>();
+    async fn reactivate(&self, work: &Work, agents: &[ListedAgent<'_>]) -> Result<(), StepError> {
+        let changes = agents
+            .iter()
+            .map(|agent| WorkloadChange::Reactivate(agent.registration.id.clone()))
+            .collect::<Vec<_>>();
         if changes.is_empty() {
             return Ok(());
         }
         let outcomes = self.nodes()?.change_workloads(&self.reachable_masters(), &changes).await;
-        let draining = agents.iter().zip(outcomes).filter(
-            |(_, outcome)| matches!(outcome, ChangeOutcome::Refused(why) if why.contains("DRAINING")),
-        );
-        try_join_all(draining.map(|((node, _), _)| self.request_drain(work, node, true))).await.map(drop)
+        let mut drains = Vec::new();
+        for (agent, outcome) in agents.iter().zip(outcomes) {
+            if is_refused_during_drain(&outcome) {
+                drains.push(self.request_drain(work, agent.node, Volumes::Kept));
+            }
+        }
+        try_join_all(drains).await?;
+        Ok(())
     }
+}
+
+/// Returns true if an application or a pod has fewer ready instances than wanted. A job does not run a second time.
+fn lacks_instances(spec: &RunSpec) -> bool {
+    let ready = spec.instances.iter().filter(|instance| instance.is_ready).count();
+    ready < spec.wanted as usize && !spec.labels.contains_key(JOB_LABEL)
+}
+
+/// Returns true if the text of Mesos' refusal says that the agent is draining.
+fn is_refused_during_drain(outcome: &ChangeOutcome) -> bool {
+    matches!(outcome, ChangeOutcome::Refused(why) if why.contains("DRAINING"))
 }

@@ -37,7 +37,14 @@ pub(crate) struct AgentsAway {
     /// Notified when one of them is back.
     returned: Notify,
     /// The masters' last answer, with its time. Locked by the agent that is next to leave.
-    last: AsyncMutex<Option<(Instant, Capacity)>>,
+    last: AsyncMutex<Option<Answer>>,
+}
+
+/// An answer of the masters about the agents and their tasks.
+#[derive(Debug)]
+struct Answer {
+    received_at: Instant,
+    capacity: Capacity,
 }
 
 impl AgentsAway {
@@ -59,11 +66,11 @@ impl AgentsAway {
 
 /// Returns the first expected agent that is not registered or not active.
 fn missing_agent<'a>(
-    known: &[AgentResources],
+    registered: &[AgentResources],
     expected: impl Iterator<Item = &'a Node>,
     away: &BTreeSet<Ipv4Addr>,
 ) -> Option<String> {
-    let active = known.iter().filter(|agent| agent.agent.takes_tasks());
+    let active = registered.iter().filter(|agent| agent.agent.takes_tasks());
     let active = active.filter_map(agent_address).collect::<BTreeSet<_>>();
     let mut expected = expected.filter(|node| !away.contains(&node.address));
     expected.find(|node| !active.contains(&node.address)).map(Node::name)
@@ -113,68 +120,66 @@ impl RunContext<'_> {
                 return Err(StepError::NothingToDo { why: when_stopped });
             }
             let answer = match last.take() {
-                Some((at, capacity)) if may_reuse && at.elapsed() < MAX_AGE => (at, capacity),
-                before => self.ask_for_capacity(way, before.map(|(_, capacity)| capacity)).await?,
+                Some(answer) if may_reuse && answer.received_at.elapsed() < MAX_AGE => answer,
+                before => self.ask_for_capacity(way, before.map(|answer| answer.capacity)).await?,
             };
-            let (_, capacity) = last.insert(answer);
+            let capacity = &last.insert(answer).capacity;
             may_reuse = false;
-            let (waits_for, deadline) = match capacity.may_leave(agent.address, way, &away.addresses()) {
+            match capacity.may_leave(agent.address, way, &away.addresses()) {
                 MayLeave::NoRoom if self.protects_applications() => {
-                    return Err(StepError::NoRoomForTasks { node: agent.name() });
+                    Err(StepError::NoRoomForTasks { node: agent.name() })
                 }
                 MayLeave::Leaves | MayLeave::NoRoom => {
                     away.lock().insert(self.host_name(agent), agent.address);
-                    return Ok(Check::Done(()));
+                    Ok(Check::Done(()))
                 }
                 MayLeave::AwaitsOthers => {
                     unhealthy_since = None;
-                    ("other agents to return, so that they can take its tasks".to_owned(), Deadline::OfOthers)
+                    let waits_for = "other agents to return, so that they can take its tasks".to_owned();
+                    Ok(Check::Again { pause: CHECK_INTERVAL, waits_for, deadline: Deadline::OfOthers })
                 }
                 MayLeave::Unhealthy(why) => {
                     let since = *unhealthy_since.get_or_insert_with(Instant::now);
                     let waits_for = format!("the cluster to be healthy: {why}");
                     let error = StepError::ClusterUnhealthy { node: agent.name(), why };
-                    (waits_for, Deadline::At(since + self.engine.limits.health - CHECK_INTERVAL, Err(error)))
+                    let time = since + self.engine.limits.health - CHECK_INTERVAL;
+                    let deadline = Deadline::At { time, result: Err(error) };
+                    Ok(Check::Again { pause: CHECK_INTERVAL, waits_for, deadline })
                 }
-            };
-            Ok(Check::Again(CHECK_INTERVAL, waits_for, deadline))
+            }
         };
         wait.until(check).await
     }
 
     /// Asks the masters for the agents and their tasks, and in an upgrade for the cluster's health. Returns the answer with its time.
-    async fn ask_for_capacity(
-        &self,
-        way: Way,
-        before: Option<Capacity>,
-    ) -> Result<(Instant, Capacity), StepError> {
+    async fn ask_for_capacity(&self, way: Way, before: Option<Capacity>) -> Result<Answer, StepError> {
         let nodes = self.nodes()?;
         let masters = self.reachable_masters();
         let away = self.agents_away.addresses();
         if way == Way::NewId {
             let capacity = Capacity::of(nodes.agent_resources(&masters).await.unwrap_or_default());
-            return Ok((Instant::now(), capacity.after(before, &away)));
+            return Ok(Answer { received_at: Instant::now(), capacity: capacity.after(before, &away) });
         }
         let (agents, status) = tokio::join!(
             resources_of_other_frameworks(nodes, &masters),
             nodes.status(&masters, &[], Instant::now() + STATUS_TIMEOUT)
         );
         // Agents at another address than the file says are not expected to stay as they are.
-        let expected = self.desired.machines.iter().map(|wanted| (&wanted.node, &wanted.host_name));
-        let expected = expected.filter(|(node, host_name)| {
-            let machine = self.observed.machine(host_name);
-            node.role == Role::Agent && machine.is_some_and(|machine| machine.address == Some(node.address))
+        let expected = self.desired.machines.iter().filter(|wanted| {
+            let machine = self.observed.machine(&wanted.host_name);
+            wanted.node.role == Role::Agent
+                && machine.is_some_and(|machine| machine.address == Some(wanted.node.address))
         });
         let problem = match &agents {
             None => Some("no master is leading".to_owned()),
             Some(_) if !status.marathon.is_empty() && status.leading_marathon.is_none() => {
                 Some("no Marathon is leading".to_owned())
             }
-            Some(agents) => missing_agent(agents, expected.map(|(node, _)| node), &away)
+            Some(agents) => missing_agent(agents, expected.map(|wanted| &wanted.node), &away)
                 .map(|agent| format!("{agent} is not registered")),
         };
         let mut capacity = Capacity::of(agents.unwrap_or_default()).after(before, &away);
         capacity.problem = problem;
-        Ok((Instant::now(), capacity))
+        Ok(Answer { received_at: Instant::now(), capacity })
     }
 }

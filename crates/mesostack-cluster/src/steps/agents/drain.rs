@@ -7,20 +7,22 @@ use mesostack_messages::events::Work;
 use mesostack_node::{DrainOutcome, DrainedAgent};
 use serde::Serialize;
 
-use super::{Effect, RunContext, Sign, StepKind, StepResult};
-#[cfg(test)]
-use crate::planner::test_model::TestCloud;
+use super::{Effect, Line, RunContext, StepKind, StepResult};
 use crate::{
     engine::{ConcurrencyGroup, StepError},
     moves::Way,
+    record::Tag,
 };
+
+#[cfg(test)]
+use crate::planner::test_model::TestCloud;
 
 /// Writes tags that say which agents are about to be removed. A drained agent cannot return to service, so the next run has
 /// to continue from there.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct MarkPendingRemoval {
     pub host_names: Vec<String>,
-    pub tags: Vec<(String, String)>,
+    pub tags: Vec<Tag>,
 }
 
 impl StepKind for MarkPendingRemoval {
@@ -33,7 +35,8 @@ impl StepKind for MarkPendingRemoval {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         run.check_volumes(self.host_names.iter().map(String::as_str).collect()).await?;
-        run.update_tags(work, &self.tags, &[]).await.map(|()| None)
+        run.update_tags(work, &self.tags, &[]).await?;
+        Ok(None)
     }
 
     #[cfg(test)]
@@ -60,8 +63,8 @@ impl StepKind for Drain {
         format!("drain {}", self.host_name)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Change, format!("agent {}: drain", self.host_name)))
+    fn line(&self) -> Option<Line> {
+        Some(Line::change(format!("agent {}: drain", self.host_name)))
     }
 
     fn host_name(&self) -> Option<&str> {
@@ -97,14 +100,22 @@ impl StepKind for Drain {
     }
 }
 
+/// The effect of a drain on an agent's persistent volumes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Volumes {
+    Kept,
+    GivenUp,
+}
+
 impl RunContext<'_> {
     /// Asks Mesos to drain an agent, and waits for the outcome. An agent that keeps its volumes can return.
     pub(super) async fn request_drain(
         &self,
         work: &Work,
         node: &Node,
-        keeps_volumes: bool,
+        volumes: Volumes,
     ) -> Result<DrainOutcome, StepError> {
+        let keeps_volumes = volumes == Volumes::Kept;
         let agent = DrainedAgent { node: node.clone(), endpoint: self.endpoint(node).ok(), keeps_volumes };
         let report = |what: &str| self.engine.emit_waiting_for_node(work, node, what);
         Ok(self.nodes()?.drain(&self.reachable_masters(), &agent, self.engine.limits.drain, &report).await)
@@ -113,14 +124,17 @@ impl RunContext<'_> {
     /// Drains an agent, and returns how that ended. Fails if the agent has got a persistent volume while it waited.
     pub(super) async fn drain(&self, work: &Work, node: &Node) -> Result<DrainOutcome, StepError> {
         self.check_volumes_or_keep(work, node).await?;
-        match self.request_drain(work, node, self.keeps_volumes(&self.host_name(node))).await? {
+        let volumes =
+            if self.keeps_volumes(&self.host_name(node)) { Volumes::Kept } else { Volumes::GivenUp };
+        match self.request_drain(work, node, volumes).await? {
             DrainOutcome::InMaintenance(why) => {
                 self.keep_agent(work, node).await?;
                 let address = self.public_address().map(|address| address.to_string()).unwrap_or_default();
                 Err(StepError::InMaintenanceSchedule { node: node.name(), why, address })
             }
             failed @ (DrainOutcome::NoLeader | DrainOutcome::Refused(_)) => {
-                self.keep_agent(work, node).await.map(|()| failed)
+                self.keep_agent(work, node).await?;
+                Ok(failed)
             }
             outcome => self.note_drained(work, node.address).await.map(|()| outcome),
         }

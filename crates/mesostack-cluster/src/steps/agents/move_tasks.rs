@@ -13,16 +13,17 @@ use mesostack_node::{NodeEndpoint, Nodes, Workloads};
 use serde::Serialize;
 use tokio::{sync::Mutex as AsyncMutex, time::Instant};
 
-use super::{Action, Check, Deadline, Effect, Phase, RunContext, Sign, StepKind, StepResult, Wait};
-#[cfg(test)]
-use crate::planner::test_model::TestCloud;
+use super::{Action, Check, Deadline, Effect, Line, Phase, RunContext, StepKind, StepResult, Wait};
 use crate::{
     desired::Desired,
     engine::{Limits, StepError},
-    moves::{Departure, MoveFailure, Mover, address_of},
+    moves::{Departure, MoveFailure, Mover, PortAnswer, address_of},
     record::{MoveRecord, TagKind},
     state::Observed,
 };
+
+#[cfg(test)]
+use crate::planner::test_model::TestCloud;
 
 /// The pause between two questions to Mesos and Marathon.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -42,9 +43,8 @@ impl StepKind for RestoreInstances {
         "restore the numbers of instances".to_owned()
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((
-            Sign::Change,
+    fn line(&self) -> Option<Line> {
+        Some(Line::change(
             "applications and agents: take back what an interrupted run has changed to move tasks".to_owned(),
         ))
     }
@@ -80,16 +80,9 @@ impl Moves {
     pub(crate) fn new(desired: &Desired, observed: &Observed, actions: &[&Action], limits: &Limits) -> Self {
         let now = Instant::now();
         let mut mover = Mover::new(observed.record().moves().collect(), limits.health, now);
-        let agents = || desired.machines.iter().filter(|wanted| wanted.node.role == Role::Agent);
-        if actions.iter().any(|action| matches!(action, Action::Leave(_))) {
-            let image = observed.catalogue.template.as_ref().map(|image| &image.id);
-            let machines = agents().filter_map(|wanted| observed.machine(&wanted.host_name));
-            mover.avoid(
-                machines
-                    .filter(|machine| Some(&machine.template.id) != image)
-                    .filter_map(|machine| machine.address)
-                    .collect(),
-            );
+        let is_upgrade = actions.iter().any(|action| matches!(action, Action::Leave(_)));
+        if is_upgrade {
+            mover.avoid(agents_with_another_image(desired, observed));
         } else {
             let mut drained = BTreeSet::new();
             for action in actions {
@@ -98,15 +91,7 @@ impl Moves {
                     drained.insert(step.host_name.as_str());
                 }
             }
-            let set_up = actions.iter().filter_map(|action| match action {
-                Action::SetUp(step) if step.node.role == Role::Agent => Some(step),
-                _ => None,
-            });
-            // An agent that is drained first is still registered now.
-            let coming = set_up
-                .filter(|step| !drained.contains(step.host_name.as_str()))
-                .map(|step| step.node.address);
-            mover.expect(coming.collect(), now + limits.long_job + limits.set_up);
+            mover.expect(coming_agents(actions, &drained), now + limits.long_job + limits.set_up);
         }
         Self { mover: Mutex::new(mover), asked_at: AsyncMutex::default(), drained_tasks: Mutex::default() }
     }
@@ -128,6 +113,38 @@ impl Moves {
 /// Returns the departure of an agent that has its tag already.
 pub(super) fn marked_departure(desired: &Desired, host_name: &str) -> Departure {
     Departure { returns: desired.machine(host_name).is_some(), is_marked: true }
+}
+
+/// Returns the addresses of the agents whose machines do not have the image of new machines.
+fn agents_with_another_image(desired: &Desired, observed: &Observed) -> BTreeSet<Ipv4Addr> {
+    let image = observed.catalogue.template.as_ref().map(|image| &image.id);
+    let agents = desired.machines.iter().filter(|wanted| wanted.node.role == Role::Agent);
+    agents
+        .filter_map(|wanted| observed.machine(&wanted.host_name))
+        .filter(|machine| Some(&machine.template.id) != image)
+        .filter_map(|machine| machine.address)
+        .collect()
+}
+
+/// Returns the addresses of the agents that the steps set up. An agent that is `drained` first is still registered, and is left out.
+fn coming_agents(actions: &[&Action], drained: &BTreeSet<&str>) -> BTreeSet<Ipv4Addr> {
+    let mut coming = BTreeSet::new();
+    for action in actions {
+        if let Action::SetUp(step) = action
+            && step.node.role == Role::Agent
+            && !drained.contains(step.host_name.as_str())
+        {
+            coming.insert(step.node.address);
+        }
+    }
+    coming
+}
+
+/// The treatment of tags for which the mover no longer has a record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum ObsoleteTags {
+    Keep,
+    Remove,
 }
 
 impl RunContext<'_> {
@@ -187,7 +204,7 @@ impl RunContext<'_> {
     ) -> Result<(), StepError> {
         let workloads = self.nodes()?.workloads(&self.reachable_masters()).await;
         let mut agents = workloads.iter().flat_map(|workloads| &workloads.capacity.agents);
-        if agents.any(|known| address_of(known) == Some(agent.address) && known.agent.takes_tasks()) {
+        if agents.any(|listed| address_of(listed) == Some(agent.address) && listed.agent.takes_tasks()) {
             self.update_tags(work, &[], &[TagKind::Removal.key_for(host_name)]).await?;
         }
         Ok(())
@@ -197,7 +214,7 @@ impl RunContext<'_> {
     pub(super) async fn note_drained(&self, work: &Work, agent: Ipv4Addr) -> Result<(), StepError> {
         let _turn = self.moves.asked_at.lock().await;
         self.moves.mover().note_drained(agent);
-        self.write_move_tags(work, true).await.map(drop)
+        self.write_move_tags(work, ObsoleteTags::Remove).await.map(drop)
     }
 
     /// Waits until applications have the instances again that they have lost with agents that are back.
@@ -221,11 +238,12 @@ impl RunContext<'_> {
         let phases = if self.moves.mover().failure().is_some() { 1 } else { 2 };
         let until = Instant::now() + phases * self.engine.limits.health;
         let record = kept.map(MoveRecord::Deactivated);
-        let is_done =
-            |mover: &Mover| mover.can_rest() && record.iter().all(|own| !mover.records().contains(own));
+        let is_done = |mover: &Mover| {
+            mover.can_rest() && record.as_ref().is_none_or(|own| !mover.records().contains(own))
+        };
         self.follow_moves(work, None, |mover| is_done(mover) || Instant::now() >= until).await?;
         let _turn = self.moves.asked_at.lock().await;
-        self.write_move_tags(work, true).await.map(drop)
+        self.write_move_tags(work, ObsoleteTags::Remove).await.map(drop)
     }
 
     /// Carries out the mover's decisions until `has_ended`.
@@ -247,7 +265,11 @@ impl RunContext<'_> {
             let pause = if was_due { POLL_INTERVAL } else { POLL_INTERVAL / 4 };
             Ok(match self.moves.mover() {
                 mover if has_ended(&mover) => Check::Done(()),
-                mover => Check::Again(pause, mover.waits_for().to_owned(), Deadline::OfOthers),
+                mover => Check::Again {
+                    pause,
+                    waits_for: mover.waits_for().to_owned(),
+                    deadline: Deadline::OfOthers,
+                },
             })
         };
         wait.until(check).await
@@ -271,10 +293,15 @@ impl RunContext<'_> {
         }
         let changes = self.moves.mover().decide(workloads.as_ref(), Instant::now());
         let warnings = self.moves.mover().take_warnings();
-        warnings.into_iter().for_each(|message| self.engine.emit(Event::Warning { message }));
+        for message in warnings {
+            self.engine.emit(Event::Warning { message });
+        }
+        let obsolete_tags = if changes.is_empty() { ObsoleteTags::Remove } else { ObsoleteTags::Keep };
         // A user can change a number, and a task can fail, while tags are written or connections end. So the requests follow from the next answer.
-        let has_written = self.write_move_tags(work, changes.is_empty()).await?;
-        if let Some(workloads) = workloads.filter(|_| !changes.is_empty() && !has_written)
+        let has_written = self.write_move_tags(work, obsolete_tags).await?;
+        if let Some(workloads) = workloads
+            && !changes.is_empty()
+            && !has_written
             && !self.drain_killed_tasks(work, &masters, &workloads, &changes).await
         {
             let outcomes = nodes.change_workloads(&masters, &changes).await;
@@ -299,20 +326,26 @@ impl RunContext<'_> {
         };
         match (&mut workloads.run_specs, accepted) {
             (Some(run_specs), Some(accepted)) => {
-                self.moves.mover().judge_ports(run_specs, ports.into_iter().zip(accepted).collect());
+                let answers =
+                    ports.into_iter().zip(accepted).map(|(port, accepts)| PortAnswer { port, accepts });
+                self.moves.mover().judge_ports(run_specs, answers.collect());
             }
             (run_specs, _) => *run_specs = None,
         }
     }
 
-    /// Writes the tags of the mover's records. `prunes` removes the others. Returns false if they were right.
-    async fn write_move_tags(&self, work: &Work, prunes: bool) -> Result<bool, StepError> {
+    /// Writes the tags of the mover's records. Returns false if no tag had to change.
+    async fn write_move_tags(&self, work: &Work, obsolete_tags: ObsoleteTags) -> Result<bool, StepError> {
         let tags = self.moves.mover().records().iter().map(MoveRecord::tag).collect::<Vec<_>>();
         let is_missing = self.record.read(|record| !tags.iter().all(|tag| record.has_tag(tag)));
-        let mut obsolete = self.record.keys(TagKind::Move);
-        obsolete.retain(|key| prunes && tags.iter().all(|(wanted, _)| wanted != key));
+        let mut obsolete = match obsolete_tags {
+            ObsoleteTags::Keep => Vec::new(),
+            ObsoleteTags::Remove => self.record.keys(TagKind::Move),
+        };
+        obsolete.retain(|key| tags.iter().all(|(wanted, _)| wanted != key));
         if is_missing || !obsolete.is_empty() {
-            self.update_tags(work, &tags, &obsolete).await.map(|()| true)
+            self.update_tags(work, &tags, &obsolete).await?;
+            Ok(true)
         } else {
             Ok(false)
         }

@@ -34,23 +34,11 @@ impl RunContext<'_> {
         }
         let nodes = self.nodes()?;
         let deadline = || Instant::now() + self.engine.limits.set_up;
-        let known = nodes.agent_info(at, deadline()).await?;
+        let environment_file = nodes.agent_info(at, deadline()).await?;
         let after = AgentInfo::from_configuration(configuration);
         let node = &at.node;
-        let why = match restart_effect(&AgentInfo::from_environment_file(&known), &after) {
-            _ if known.lines().any(|line| line == node::NEW_ID_PENDING) => {
-                "an interrupted run has started it".to_owned()
-            }
-            // The agent has no configuration yet.
-            _ if known.trim().is_empty() => return Ok(false),
-            RestartEffect::Continues => return Ok(false),
-            RestartEffect::NeedsNewId(why) => why,
-            RestartEffect::MayNeedNewId(why) => {
-                if self.registered_resources(work, node).await?.is_some_and(|own| keeps_id(&own, &after)) {
-                    return Ok(false);
-                }
-                why
-            }
+        let Some(why) = self.reason_for_new_id(work, node, &environment_file, &after).await? else {
+            return Ok(false);
         };
         let waits_for = format!("its tasks to move, since it needs a new id: {why}");
         self.engine.emit_waiting_for_node(work, node, &waits_for);
@@ -67,6 +55,31 @@ impl RunContext<'_> {
         Ok(true)
     }
 
+    /// Returns the reason why an agent with this environment file cannot keep its id in the configuration `after`.
+    async fn reason_for_new_id(
+        &self,
+        work: &Work,
+        node: &Node,
+        environment_file: &str,
+        after: &AgentInfo,
+    ) -> Result<Option<String>, StepError> {
+        if environment_file.lines().any(|line| line == node::NEW_ID_PENDING) {
+            return Ok(Some("an interrupted run has started it".to_owned()));
+        }
+        // The agent has no configuration yet.
+        if environment_file.trim().is_empty() {
+            return Ok(None);
+        }
+        match restart_effect(&AgentInfo::from_environment_file(environment_file), after) {
+            RestartEffect::Continues => Ok(None),
+            RestartEffect::NeedsNewId(why) => Ok(Some(why)),
+            RestartEffect::MayNeedNewId(why) => match self.registered_resources(work, node).await? {
+                Some(resources) if keeps_id(&resources, after) => Ok(None),
+                _ => Ok(Some(why)),
+            },
+        }
+    }
+
     /// Reads an agent's resources from the leading master. After a change of leader the agent first has to register
     /// again, which this waits for.
     async fn registered_resources(
@@ -79,7 +92,11 @@ impl RunContext<'_> {
             let agents = self.nodes()?.agent_resources(&self.reachable_masters()).await;
             let waits_for = "its registration with the leading master".to_owned();
             Ok(match agents.into_iter().flatten().find(|agent| agent_address(agent) == Some(node.address)) {
-                None => Check::Again(CHECK_INTERVAL, waits_for, Deadline::At(until, Ok(None))),
+                None => Check::Again {
+                    pause: CHECK_INTERVAL,
+                    waits_for,
+                    deadline: Deadline::At { time: until, result: Ok(None) },
+                },
                 own => Check::Done(own),
             })
         };

@@ -9,9 +9,15 @@ use mesostack_node::Ensemble;
 use serde::Serialize;
 
 use super::{Effect, Phase, RunContext, StepKind, StepResult};
+use crate::{
+    engine::ConcurrencyGroup,
+    moves::Way,
+    record::{Tag, TagKind},
+    steps::machines::trial_deployment::NewDataDisks,
+};
+
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
-use crate::{engine::ConcurrencyGroup, moves::Way, record::TagKind};
 
 /// Moves an agent's tasks when the cluster can do without it, and writes the tag that it leaves. A drained agent cannot return to
 /// service, so the next run has to continue from there.
@@ -20,7 +26,7 @@ pub struct Leave {
     pub host_name: String,
     /// The agent with the address that the masters know.
     pub node: Node,
-    pub tag: (String, String),
+    pub tag: Tag,
 }
 
 impl StepKind for Leave {
@@ -40,7 +46,7 @@ impl StepKind for Leave {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let wanted = Vec::from_iter(run.desired.machine(&self.host_name));
-        run.check_unread_limits_for(work, &wanted, false).await?;
+        run.check_unread_limits_for(work, &wanted, NewDataDisks::Created).await?;
         run.let_leave(work, &self.node, Way::Upgrade).await?;
         run.update_tags(work, std::slice::from_ref(&self.tag), &[]).await?;
         run.engine.departures.keep();
@@ -80,7 +86,8 @@ impl StepKind for RenewHostKey {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let host_names = [self.host_name.clone()];
-        run.write_tags(work, &[], &host_names, &self.old_tags()).await.map(|()| None)
+        run.write_tags(work, &[], &host_names, &self.old_tags()).await?;
+        Ok(None)
     }
 
     #[cfg(test)]
@@ -124,7 +131,8 @@ impl StepKind for Return {
         run.engine.emit(Event::NodeReady { work: work.clone(), node: self.node.name() });
         let mark = run.set_up_tag(&self.node, Ensemble::of(run.desired.spec.cluster.masters))?;
         run.update_tags_later(work, &[mark], &[TagKind::Removal.key_for(&self.host_name)]).await?;
-        run.await_applications(work).await.map(|()| None)
+        run.await_applications(work).await?;
+        Ok(None)
     }
 
     #[cfg(test)]

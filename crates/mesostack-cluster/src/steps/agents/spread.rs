@@ -6,7 +6,7 @@ use mesostack_messages::events::{Event, Work};
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 use crate::{
     engine::StepError,
     moves::{Crowded, MoveFailure, Mover, crowded},
@@ -31,16 +31,17 @@ impl StepKind for SpreadInstances {
         "spread applications".to_owned()
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Change, "applications: spread those that have all instances on one agent".to_owned()))
+    fn line(&self) -> Option<Line> {
+        Some(Line::change("applications: spread those that have all instances on one agent".to_owned()))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let spread = run.spread_instances(work).await;
         run.wait(work, None).check_not_stopped()?;
         let why = match spread {
-            Ok(Ok(detail)) => return Ok(detail),
-            Ok(Err(why)) => why,
+            Ok(Spreading::Finished { applications }) if applications.is_empty() => return Ok(None),
+            Ok(Spreading::Finished { applications }) => return Ok(Some(join_first_few(applications))),
+            Ok(Spreading::Unfinished { why }) => why,
             Err(error) => error.to_string(),
         };
         let message = format!(
@@ -52,46 +53,58 @@ impl StepKind for SpreadInstances {
     }
 }
 
+/// The result of spreading applications.
+enum Spreading {
+    /// These applications were spread, and no other application is crowded.
+    Finished { applications: Vec<String> },
+    /// An application is left on one agent.
+    Unfinished { why: String },
+}
+
 impl RunContext<'_> {
-    /// Spreads the applications of each agent once. Returns the step's detail, or the reason why an application is left on one agent.
-    async fn spread_instances(&self, work: &Work) -> Result<Result<Option<String>, String>, StepError> {
+    /// Spreads the applications of each agent once.
+    async fn spread_instances(&self, work: &Work) -> Result<Spreading, StepError> {
         let mut tried = BTreeSet::new();
         let mut spread = Vec::new();
         loop {
             let workloads = self.nodes()?.workloads(&self.reachable_masters()).await;
             let Some(workloads) = workloads.filter(|workloads| workloads.run_specs.is_some()) else {
-                return Ok(Err("Mesos or Marathon does not answer".to_owned()));
+                return Ok(Spreading::Unfinished { why: "Mesos or Marathon does not answer".to_owned() });
             };
             let (mut next, left): (Vec<_>, Vec<_>) = crowded(&workloads)
                 .into_iter()
-                .partition(|one| one.can_spread && !tried.contains(&one.agent));
+                .partition(|application| application.can_spread && !tried.contains(&application.agent));
             if next.is_empty() {
-                let left = join_first_few(left.into_iter().map(|one| one.id));
-                return Ok(if left.is_empty() {
-                    Ok((!spread.is_empty()).then(|| join_first_few(spread)))
-                } else {
-                    Err(format!("no extra instance can start on another agent for {left}"))
-                });
+                let left = join_first_few(left.into_iter().map(|application| application.id));
+                if left.is_empty() {
+                    return Ok(Spreading::Finished { applications: spread });
+                }
+                let why = format!("no extra instance can start on another agent for {left}");
+                return Ok(Spreading::Unfinished { why });
             }
-            let agents = next.iter().map(|one| one.agent).collect::<BTreeSet<_>>().into_iter();
+            let agents =
+                next.iter().map(|application| application.agent).collect::<BTreeSet<_>>().into_iter();
             let agents = agents.take((workloads.capacity.agents.len() / AGENTS_PER_DEACTIVATED).max(1));
             tried.extend(agents);
-            next.retain(|one| tried.contains(&one.agent));
+            next.retain(|application| tried.contains(&application.agent));
             self.move_halves(work, &next).await?;
             if let Some(MoveFailure::Other(why) | MoveFailure::NoRoom(why)) = self.moves.mover().failure() {
-                return Ok(Err(why.clone()));
+                return Ok(Spreading::Unfinished { why: why.clone() });
             }
-            spread.extend(next.into_iter().map(|one| one.id));
+            spread.extend(next.into_iter().map(|application| application.id));
         }
     }
 
     /// Moves half of the instances of these applications, and returns their agents to service.
     async fn move_halves(&self, work: &Work, crowded: &[Crowded]) -> Result<(), StepError> {
         self.moves.mover().spread(crowded, Instant::now());
-        let has_ended =
-            |mover: &Mover| mover.failure().is_some() || crowded.iter().all(|one| mover.is_free(one.agent));
+        let has_ended = |mover: &Mover| {
+            mover.failure().is_some() || crowded.iter().all(|application| mover.is_free(application.agent))
+        };
         let moved = self.follow_moves(work, None, has_ended).await;
-        crowded.iter().for_each(|one| self.moves.mover().keep(one.agent));
+        for application in crowded {
+            self.moves.mover().keep(application.agent);
+        }
         moved.and(self.take_back_moves(work, None).await)
     }
 }

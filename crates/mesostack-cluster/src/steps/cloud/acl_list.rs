@@ -4,7 +4,7 @@ use cloudstack::{Id, resource::*};
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
 use crate::{
@@ -28,11 +28,11 @@ impl StepKind for ProvideAclList {
         "provide ACL list".to_owned()
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
         Some(match &self.tier {
-            None => (Sign::Add, format!("ACL list in VPC {}", self.vpc.name)),
+            None => Line::add(format!("ACL list in VPC {}", self.vpc.name)),
             Some(tier) => {
-                (Sign::Change, format!("tier {}: the cluster's ACL list instead of another one", tier.name))
+                Line::change(format!("tier {}: the cluster's ACL list instead of another one", tier.name))
             }
         })
     }
@@ -50,9 +50,7 @@ impl StepKind for ProvideAclList {
         let create = async || Ok(engine.run_network_job(&command).await?.id);
         let list = match run.observed.acl_lists.first() {
             Some(list) => list.clone(),
-            None => {
-                engine.create_once_if(work, async || Ok(()), (OnDuplicate::Created, find), create).await?
-            }
+            None => engine.create_once_if(work, async || Ok(()), OnDuplicate::Created, find, create).await?,
         };
         run.known().acl_list = Some(list.clone());
         if let Some(tier) = &self.tier {
@@ -85,8 +83,8 @@ impl StepKind for DeleteAclList {
         format!("delete ACL list {}", self.list)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Remove, format!("ACL list {}", self.list)))
+    fn line(&self) -> Option<Line> {
+        Some(Line::remove(format!("ACL list {}", self.list)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -95,6 +93,7 @@ impl StepKind for DeleteAclList {
             return Ok(Some(format!("kept, since the tier {} has it", tier.name)));
         }
         let listed = ListNetworkAclLists::new().id(&self.list);
-        run.engine.delete_once(work, &listed, &DeleteNetworkAclList::new(&self.list)).await.map(|()| None)
+        run.engine.delete_once(work, &listed, &DeleteNetworkAclList::new(&self.list)).await?;
+        Ok(None)
     }
 }

@@ -3,7 +3,9 @@
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Effect, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, RunContext, StepKind, StepResult};
+use crate::record::Tag;
+
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
 
@@ -13,10 +15,10 @@ pub struct AdoptNetwork {
     /// The network's name.
     pub network: String,
     /// Tags of the nodes.
-    pub tags: Vec<(String, String)>,
+    pub tags: Vec<Tag>,
     /// Tags that make the network the cluster's. They are written last: without them, no run takes notice of the others,
     /// and an interrupted adoption can be repeated.
-    pub owner: Vec<(String, String)>,
+    pub owner: Vec<Tag>,
     /// Keys of tags that an interrupted adoption left.
     pub drop: Vec<String>,
 }
@@ -29,8 +31,8 @@ impl StepKind for AdoptNetwork {
         "adopt network".to_owned()
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Change, format!("tags of network {}; nothing else is changed", self.network)))
+    fn line(&self) -> Option<Line> {
+        Some(Line::change(format!("tags of network {}; nothing else is changed", self.network)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {

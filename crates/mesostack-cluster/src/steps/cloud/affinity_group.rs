@@ -7,7 +7,7 @@ use cloudstack::{
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
 #[cfg(test)]
@@ -36,9 +36,9 @@ impl StepKind for CreateAffinityGroup {
         format!("create affinity group {}", self.name)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
         let condition = if self.non_strict { ", if there are enough" } else { "" };
-        Some((Sign::Add, format!("affinity group {} (masters on different hosts{condition})", self.name)))
+        Some(Line::add(format!("affinity group {} (masters on different hosts{condition})", self.name)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -91,9 +91,9 @@ impl StepKind for DeleteAffinityGroup {
         format!("delete affinity group {}", self.name)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
         let why = self.why.as_ref().map(|why| format!(" ({why})")).unwrap_or_default();
-        Some((Sign::Remove, format!("affinity group {}{why}", self.name)))
+        Some(Line::remove(format!("affinity group {}{why}", self.name)))
     }
 
     fn reason(&self) -> Option<&str> {
@@ -120,10 +120,8 @@ impl StepKind for DeleteAffinityGroup {
     #[cfg(test)]
     fn simulate(&self, cloud: &mut TestCloud<'_>) {
         cloud.observed.affinity_group = None;
-        cloud
-            .observed
-            .machines
-            .iter_mut()
-            .for_each(|machine| machine.affinity_groups.retain(|name| *name != self.name));
+        for machine in cloud.observed.machines.iter_mut() {
+            machine.affinity_groups.retain(|name| *name != self.name);
+        }
     }
 }

@@ -4,7 +4,7 @@ use cloudstack::resource::ListNetworks;
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
 use crate::{
@@ -27,8 +27,8 @@ impl StepKind for JoinNetwork {
         format!("join network {}", self.network.name)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Change, format!("tags of the existing network {}", self.network.name)))
+    fn line(&self) -> Option<Line> {
+        Some(Line::change(format!("tags of the existing network {}", self.network.name)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -41,7 +41,8 @@ impl StepKind for JoinNetwork {
             }
         }
         run.known().network = Some(self.network.id.clone());
-        run.update_tags(work, &[Entry::GuestCluster(run.desired.cluster()).tag()], &[]).await.map(|()| None)
+        run.update_tags(work, &[Entry::GuestCluster(run.desired.cluster()).tag()], &[]).await?;
+        Ok(None)
     }
 
     #[cfg(test)]
@@ -66,11 +67,8 @@ impl StepKind for LeaveNetwork {
         format!("leave network {}", self.network.name)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((
-            Sign::Remove,
-            format!("the cluster's tags of network {}; the network stays", self.network.name),
-        ))
+    fn line(&self) -> Option<Line> {
+        Some(Line::remove(format!("the cluster's tags of network {}; the network stays", self.network.name)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -79,6 +77,7 @@ impl StepKind for LeaveNetwork {
         let others =
             run.record.read(|record| record.own_keys().filter(|key| *key != last).collect::<Vec<_>>());
         run.update_tags(work, &[], &others).await?;
-        run.update_tags(work, &[], &[last]).await.map(|()| None)
+        run.update_tags(work, &[], &[last]).await?;
+        Ok(None)
     }
 }

@@ -9,15 +9,17 @@ use cloudstack::{
 use mesostack_messages::events::{Event, Work};
 use serde::Serialize;
 
-use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
+use crate::{
+    engine::{ConcurrencyGroup, OnDuplicate, StepError, retry_policy},
+    state::GivenAddress,
+    steps::context::KnownAddress,
+};
+
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
 #[cfg(test)]
 use crate::state::PublicAddress;
-use crate::{
-    engine::{ConcurrencyGroup, OnDuplicate, StepError, retry_policy},
-    state::GivenAddress,
-};
 
 /// Makes the given address the network's source NAT address.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -34,8 +36,8 @@ impl StepKind for AcquireGivenAddress {
         format!("acquire public address {}", self.address)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Add, format!("public address {}", self.address)))
+    fn line(&self) -> Option<Line> {
+        Some(Line::add(format!("public address {}", self.address)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -45,7 +47,7 @@ impl StepKind for AcquireGivenAddress {
                 "it has another source NAT address; destroy the cluster, and apply again".to_owned();
             return Err(StepError::Conflict { what: "the network".to_owned(), problem });
         }
-        run.known().address = Some((acquired.id, self.address));
+        run.known().address = Some(KnownAddress { id: acquired.id, address: self.address });
         Ok(None)
     }
 
@@ -73,8 +75,8 @@ impl StepKind for ReserveAddress {
         format!("reserve public address {}", self.address)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Change, format!("public address {}: stays in the account", self.address)))
+    fn line(&self) -> Option<Line> {
+        Some(Line::change(format!("public address {}: stays in the account", self.address)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -116,7 +118,8 @@ impl RunContext<'_> {
             _ => None,
         };
         let acquired = self.acquire_exactly(work, address).await;
-        if let Some(id) = released.filter(|_| acquired.is_err())
+        if let Some(id) = released
+            && acquired.is_err()
             && let Err(error) = engine.client.call(&ReserveIpAddress::new(id)).await
         {
             let message = format!(
@@ -144,7 +147,7 @@ impl RunContext<'_> {
         let command = self.network_kind().acquire_address(&network).ip_address(address);
         let engine = &self.engine;
         let acquire = async || engine.run_network_job(&command).await;
-        match engine.create_once_if(work, async || Ok(()), (OnDuplicate::Created, &find), acquire).await {
+        match engine.create_once_if(work, async || Ok(()), OnDuplicate::Created, &find, acquire).await {
             // A repeated call is refused for lack of capacity.
             Err(error) => engine.find(work, &retry_policy::LOOKUP_DELAYS[..1], &find).await?.ok_or(error),
             acquired => acquired,

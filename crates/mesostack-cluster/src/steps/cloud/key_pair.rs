@@ -4,7 +4,7 @@ use cloudstack::resource::*;
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 use crate::engine::{StepError, absent_as_found, accept_not_found};
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
@@ -24,8 +24,8 @@ impl StepKind for RegisterKeyPair {
         format!("register key pair {}", self.name)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Add, format!("key pair {}", self.name)))
+    fn line(&self) -> Option<Line> {
+        Some(Line::add(format!("key pair {}", self.name)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -70,12 +70,12 @@ impl StepKind for DeleteKeyPair {
         format!("delete key pair {}", self.name)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
         let why = match self.tag {
             None => "the private key stays",
             Some(_) => "no machine uses it; the private key stays",
         };
-        Some((Sign::Remove, format!("key pair {} ({why})", self.name)))
+        Some(Line::remove(format!("key pair {} ({why})", self.name)))
     }
 
     fn phase(&self) -> Phase {

@@ -11,7 +11,17 @@ use mesostack_messages::events::{Event, Work};
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Check, Deadline, Effect, Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Check, Deadline, Effect, Line, Phase, RunContext, StepKind, StepResult};
+use crate::{
+    engine::{
+        OnDuplicate, StepError, accept_not_found,
+        retry_policy::{self, Verdict},
+    },
+    record,
+    state::{MachineState, NetworkState, ResourceRef, identity},
+    steps::Sign,
+};
+
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
 #[cfg(test)]
@@ -22,11 +32,6 @@ use crate::state::Network;
 use crate::state::Observed;
 #[cfg(test)]
 use crate::state::Tier;
-use crate::{
-    engine::{OnDuplicate, StepError, accept_not_found, retry_policy, retry_policy::Verdict},
-    record,
-    state::{MachineState, NetworkState, ResourceRef, identity},
-};
 
 /// Waits until the network's router runs or is gone.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -42,7 +47,8 @@ impl StepKind for AwaitNetwork {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        run.await_network(work).await.map(|()| None)
+        run.await_network(work).await?;
+        Ok(None)
     }
 
     #[cfg(test)]
@@ -72,9 +78,9 @@ impl StepKind for CreateNetwork {
         format!("create network {}", self.name)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
         let tier = self.vpc.as_ref().map(|vpc| format!(", a tier of VPC {}", vpc.name)).unwrap_or_default();
-        Some((Sign::Add, format!("network {} {}{tier}", self.name, self.range)))
+        Some(Line::add(format!("network {} {}{tier}", self.name, self.range)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -96,8 +102,8 @@ impl StepKind for CreateNetwork {
             Ok(networks.into_iter().find(is_ours))
         };
         let create = async || client.call(&command).await;
-        let lookup = (OnDuplicate::Created, find);
-        let network = run.engine.create_once_if(work, async || Ok(()), lookup, create).await?;
+        let network =
+            run.engine.create_once_if(work, async || Ok(()), OnDuplicate::Created, find, create).await?;
         run.known().network = Some(network.id);
         Ok(Some(range.to_string()))
     }
@@ -139,8 +145,8 @@ impl StepKind for DeleteNetwork {
         format!("delete network {}", self.name)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Remove, format!("network {}, with its rules and public address", self.name)))
+    fn line(&self) -> Option<Line> {
+        Some(Line::remove(format!("network {}, with its rules and public address", self.name)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -161,21 +167,7 @@ impl StepKind for DeleteNetwork {
             if networks.is_ok_and(|networks| networks.is_empty()) {
                 return Ok(Check::Done(None));
             }
-            let machines = client.list(&ListVirtualMachines::new().network_id(&self.network)).await?;
-            let mut is_empty = true;
-            for machine in &machines {
-                let is_retired = record::is_retired(machine);
-                if !is_retired
-                    && !identity::is_node_name(run.desired.cluster(), record::host_name_of(machine))
-                {
-                    let problem = format!("{} is in it, and is not this cluster's", machine.name);
-                    return Err(StepError::Conflict { what: "the network".to_owned(), problem });
-                }
-                if MachineState::of(machine.state.as_str()) != MachineState::BeingDestroyed {
-                    is_empty = false;
-                    run.destroy(work, &machine.id).await?;
-                }
-            }
+            let is_empty = self.destroy_late_machines(run, work).await? == 0;
             let is_refused = matches!(error, cloudstack::Error::Job { .. });
             if is_empty && is_refused && (self.is_left(run) || !run.may_expunge().await?) {
                 return self.leave(run, work).await.map(Check::Done);
@@ -183,9 +175,15 @@ impl StepKind for DeleteNetwork {
             let pause = next_pause;
             next_pause = (pause * 2).min(Duration::from_secs(15));
             let what = format!("the network was not removed ({error})");
-            let deadline =
-                Deadline::At(deadline - pause, Err(StepError::Timeout { what, seconds: limit.as_secs() }));
-            Ok(Check::Again(pause, "the network's machines to be expunged".to_owned(), deadline))
+            let deadline = Deadline::At {
+                time: deadline - pause,
+                result: Err(StepError::Timeout { what, seconds: limit.as_secs() }),
+            };
+            Ok(Check::Again {
+                pause,
+                waits_for: "the network's machines to be expunged".to_owned(),
+                deadline,
+            })
         };
         run.wait(work, None).until(check).await
     }
@@ -219,6 +217,24 @@ impl DeleteNetwork {
     /// Returns true if an earlier destruction has left the network.
     fn is_left(&self, run: &RunContext<'_>) -> bool {
         run.observed.removed.networks.iter().any(|network| network.id == self.network)
+    }
+
+    /// Destroys the cluster's machines that are still in the network, and returns their number. Fails at a machine of others.
+    async fn destroy_late_machines(&self, run: &RunContext<'_>, work: &Work) -> Result<usize, StepError> {
+        let machines = run.engine.client.list(&ListVirtualMachines::new().network_id(&self.network)).await?;
+        let mut destroyed = 0;
+        for machine in &machines {
+            let is_node = identity::is_node_name(run.desired.cluster(), record::host_name_of(machine));
+            if !is_node && !record::is_retired(machine) {
+                let problem = format!("{} is in it, and is not this cluster's", machine.name);
+                return Err(StepError::Conflict { what: "the network".to_owned(), problem });
+            }
+            if MachineState::of(machine.state.as_str()) != MachineState::BeingDestroyed {
+                run.destroy(work, &machine.id).await?;
+                destroyed += 1;
+            }
+        }
+        Ok(destroyed)
     }
 
     /// Takes the network from the cluster, so that the next apply creates another one, and tells the user what stays.

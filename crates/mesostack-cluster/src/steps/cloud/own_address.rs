@@ -12,15 +12,17 @@ use cloudstack::{
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
+use crate::{
+    engine::{ConcurrencyGroup, StepError},
+    record::{Entry, TagKind},
+    steps::context::KnownAddress,
+};
+
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
 #[cfg(test)]
 use crate::state::PublicAddress;
-use crate::{
-    engine::{ConcurrencyGroup, StepError},
-    record::{Entry, TagKind},
-};
 
 /// The number of free addresses that are tried. Another account can take one between the list and the call.
 const MAX_ATTEMPTS: usize = 3;
@@ -41,25 +43,25 @@ impl StepKind for AcquireOwnAddress {
         "acquire the cluster's public address".to_owned()
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
         let which = self.address.map_or_else(|| "of the cluster".to_owned(), |address| address.to_string());
-        Some((Sign::Add, format!("public address {which}")))
+        Some(Line::add(format!("public address {which}")))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         // The first address becomes the source NAT address, which cannot be released.
         if !run.addresses(&run.network_id()?).await?.iter().any(|address| address.is_source_nat) {
-            run.acquire_free_address(work, false).await?;
+            run.acquire_free_address(work, AddressUse::SourceNat).await?;
         }
         let acquired = match self.address {
             Some(given) => {
                 run.update_tags(work, &[Entry::OwnAddress(given).tag()], &[]).await?;
                 run.acquire_given_address(work, given).await?
             }
-            None => run.acquire_free_address(work, true).await?,
+            None => run.acquire_free_address(work, AddressUse::Cluster).await?,
         };
         let address = acquired.ip_address.ok_or_else(|| StepError::unknown("the public address"))?;
-        run.known().address = Some((acquired.id, address));
+        run.known().address = Some(KnownAddress { id: acquired.id, address });
         Ok(Some(address.to_string()))
     }
 
@@ -91,21 +93,30 @@ impl StepKind for ReleaseOwnAddress {
         format!("release public address {}", self.address)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Remove, format!("public address {}, with its rules", self.address)))
+    fn line(&self) -> Option<Line> {
+        Some(Line::remove(format!("public address {}, with its rules", self.address)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         run.record.delete_copy().await;
         run.update_tags(work, &[], &[]).await?;
         run.release_address(work, &self.id).await?;
-        run.update_tags(work, &[], &[TagKind::OwnAddress.key()]).await.map(|()| None)
+        run.update_tags(work, &[], &[TagKind::OwnAddress.key()]).await?;
+        Ok(None)
     }
 }
 
+/// The purpose of an address that is acquired.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum AddressUse {
+    SourceNat,
+    /// The cluster's own address, which is recorded before the call.
+    Cluster,
+}
+
 impl RunContext<'_> {
-    /// Acquires one of the zone's free addresses. With `is_own`, records it as the cluster's beforehand.
-    async fn acquire_free_address(&self, work: &Work, is_own: bool) -> Result<PublicIpAddress, StepError> {
+    /// Lists the zone's free addresses in the order in which they are tried.
+    async fn free_addresses(&self, purpose: AddressUse) -> Result<Vec<Ipv4Addr>, StepError> {
         let command =
             ListPublicIpAddresses::new().allocated_only(false).state("Free").zone_id(self.zone_id()?);
         let free =
@@ -121,21 +132,34 @@ impl RunContext<'_> {
             .fold(0, |sum, byte| (sum * 31 + usize::from(byte)) % free.len().max(1));
         free.rotate_left(start);
         let recorded = self.observed.record().own_address();
-        free.sort_by_key(|address| is_own != (Some(*address) == recorded));
+        match purpose {
+            AddressUse::Cluster => free.sort_by_key(|address| Some(*address) != recorded),
+            AddressUse::SourceNat => free.sort_by_key(|address| Some(*address) == recorded),
+        }
+        Ok(free)
+    }
+
+    /// Acquires one of the zone's free addresses.
+    async fn acquire_free_address(
+        &self,
+        work: &Work,
+        purpose: AddressUse,
+    ) -> Result<PublicIpAddress, StepError> {
+        let free = self.free_addresses(purpose).await?;
         let problem =
             "the zone shows no free public address; ask the cloud's administrator for more".to_owned();
-        let mut last = StepError::Conflict { what: "the public address".to_owned(), problem };
+        let mut last_error = StepError::Conflict { what: "the public address".to_owned(), problem };
         for address in free.into_iter().take(MAX_ATTEMPTS) {
-            if is_own {
+            if purpose == AddressUse::Cluster {
                 self.update_tags(work, &[Entry::OwnAddress(address).tag()], &[]).await?;
             }
             match self.acquire_exactly(work, address).await {
                 Err(StepError::Cloud(error)) if matches!(error.code(), Some(431 | 530 | 533)) => {
-                    last = StepError::Cloud(error)
+                    last_error = StepError::Cloud(error)
                 }
                 ended => return ended,
             }
         }
-        Err(last)
+        Err(last_error)
     }
 }

@@ -13,8 +13,12 @@ use cloudstack::{Id, resource::*};
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Effect, RunContext, Sign, StepKind, StepResult};
-use crate::engine::{ConcurrencyGroup, OnDuplicate, StepError, retry_policy};
+use super::{Effect, Line, RunContext, StepKind, StepResult};
+use crate::{
+    engine::{ConcurrencyGroup, OnDuplicate, StepError, retry_policy},
+    steps::context::KnownAddress,
+};
+
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
 #[cfg(test)]
@@ -33,8 +37,8 @@ impl StepKind for AcquireAddress {
         "acquire public address".to_owned()
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Add, "public address of the network".to_owned()))
+    fn line(&self) -> Option<Line> {
+        Some(Line::add("public address of the network".to_owned()))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -48,14 +52,14 @@ impl StepKind for AcquireAddress {
             sent.fetch_add(1, Ordering::Relaxed);
             run.engine.run_network_job(&command).await
         };
-        let lookup = (OnDuplicate::Created, find);
-        let acquired = run.engine.create_once_if(work, async || Ok(()), lookup, acquire).await?;
+        let acquired =
+            run.engine.create_once_if(work, async || Ok(()), OnDuplicate::Created, find, acquire).await?;
         let address = match (acquired.is_source_nat, sent.into_inner()) {
             (true, 1) => acquired,
             (_, sent) => run.resolve_duplicate_addresses(work, &network, acquired, sent).await?,
         };
         let public: Ipv4Addr = address.ip_address.ok_or_else(|| StepError::unknown("the public address"))?;
-        run.known().address = Some((address.id, public));
+        run.known().address = Some(KnownAddress { id: address.id, address: public });
         Ok(Some(public.to_string()))
     }
 
@@ -84,12 +88,13 @@ impl StepKind for ReleaseAddress {
         format!("release {}", self.text)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Remove, format!("{} (not in the file; it stops answering)", self.text)))
+    fn line(&self) -> Option<Line> {
+        Some(Line::remove(format!("{} (not in the file; it stops answering)", self.text)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        run.release_address(work, &self.id).await.map(|()| None)
+        run.release_address(work, &self.id).await?;
+        Ok(None)
     }
 
     #[cfg(test)]

@@ -2,31 +2,23 @@
 
 use std::time::Duration;
 
-use cloudstack::{Id, JobLength, resource::*};
-use mesostack_config::{CustomSize, Node, Role};
+use mesostack_config::{CustomSize, Node};
 use mesostack_messages::events::Work;
 use serde::Serialize;
-use tokio::time::Instant;
 
-use super::{Effect, RunContext, Sign, StepKind, StepResult, context::KnownMachine};
+use super::{
+    Effect, Line, RunContext, StepKind, StepResult,
+    deployment::{DeployMode, ProvidedMachine},
+};
+use crate::{
+    engine::ConcurrencyGroup,
+    state::{MachineState, ResourceRef},
+};
+
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
 #[cfg(test)]
 use crate::state::NetworkState;
-use crate::{
-    engine::{ConcurrencyGroup, StepError, retry_policy, retry_policy::Verdict},
-    record,
-    state::{MachineState, ResourceRef},
-};
-
-/// The number of deployments with a wrong address after which the step fails.
-const MAX_WRONG_ADDRESSES: u32 = 3;
-/// The pause before a name that is still in use is requested again.
-const NAME_RETRY_DELAY: Duration = Duration::from_secs(2);
-/// The time in which lists show a new machine. A name that is in use without one belongs to a destroyed machine.
-const LIST_DELAY: Duration = Duration::from_secs(6);
-/// The most substitutes that are tried for a node.
-const MAX_SUBSTITUTES: usize = 16;
 
 /// Deploys a machine without starting it, or reinstalls the node's retired one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -51,17 +43,16 @@ impl StepKind for Deploy {
         format!("deploy {}", self.host_name)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
         let Self { host_name, node, size, .. } = self;
         let address = node.address;
         let group = node.group.as_ref().map(|group| format!("group {group}, ")).unwrap_or_default();
         let size = if size.is_empty() { String::new() } else { format!(" with {size}") };
         let offering = &self.offering.name;
         let template = &self.template.name;
-        Some((
-            Sign::Add,
-            format!("virtual machine {host_name} {address} ({group}{offering}{size}, {template})"),
-        ))
+        Some(Line::add(format!(
+            "virtual machine {host_name} {address} ({group}{offering}{size}, {template})"
+        )))
     }
 
     fn host_name(&self) -> Option<&str> {
@@ -69,7 +60,8 @@ impl StepKind for Deploy {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        run.provide_machine(work, self, false).await.map(|(_, detail)| Some(detail))
+        let machine = run.provide_machine(work, self, DeployMode::Stopped).await?;
+        Ok(Some(machine.detail))
     }
 
     #[cfg(test)]
@@ -103,7 +95,7 @@ impl StepKind for Launch {
         format!("launch {}", self.host_name)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
         self.deployment().line()
     }
 
@@ -112,7 +104,8 @@ impl StepKind for Launch {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let (state, detail) = run.provide_machine(work, &self.deployment(), true).await?;
+        let ProvidedMachine { state, detail } =
+            run.provide_machine(work, &self.deployment(), DeployMode::Started).await?;
         // A reinstalled machine is stopped. If the end of the job was not seen, a new one may be in any state.
         if state != MachineState::Running {
             run.start_machine(work, &self.host_name).await?;
@@ -134,327 +127,4 @@ impl Launch {
         let Self { host_name, node, offering, size, template } = self.clone();
         Deploy { host_name, node, offering, size, template, apart: false }
     }
-}
-
-/// The progress of a machine's deployment.
-struct DeployProgress {
-    /// The number of the attempt, from 1.
-    attempt: u32,
-    /// True if an attempt of this run may have created a machine. Then the machine with the name is ours. It is ours too if it
-    /// has the host key that this run generated.
-    may_be_created: bool,
-    /// The time of the first attempt.
-    began: Instant,
-    /// The name that is requested: the node's host name, or a substitute's.
-    name: String,
-    /// The node with the address that is requested.
-    node: Node,
-    /// The number of the substitute; 0 while the node's own name is requested.
-    substitute: usize,
-}
-
-impl DeployProgress {
-    /// Continues with the next substitute's name.
-    fn rename(&mut self, host_name: &str) {
-        self.substitute += 1;
-        self.name = record::substitute_name(host_name, self.substitute);
-        self.attempt = 1;
-        self.may_be_created = false;
-    }
-}
-
-/// The result of looking for a machine's name.
-enum DeployRecord {
-    Nothing,
-    /// A machine in the state `Error`. It is removed by now.
-    FailedAndRemoved,
-    Machine(Box<VirtualMachine>),
-}
-
-impl RunContext<'_> {
-    /// Reinstalls the node's retired machine, or creates one. Returns the machine's state, and the detail of the step.
-    async fn provide_machine(
-        &self,
-        work: &Work,
-        step: &Deploy,
-        starts: bool,
-    ) -> Result<(MachineState, String), StepError> {
-        let (state, how) = if self.reinstall(work, step).await? {
-            (MachineState::Stopped, ", reinstalled")
-        } else {
-            (self.create_machine(work, step, starts).await?, "")
-        };
-        let address = match self.at_its_address(&step.host_name, &step.node).address {
-            address if address == step.node.address => address.to_string(),
-            address => format!("{address}, since another machine still has {}", step.node.address),
-        };
-        Ok((state, address + how))
-    }
-
-    /// Creates a machine once, and returns its state. With `starts`, the same job starts it.
-    ///
-    /// A machine that a failed attempt leaves in the state `Error` keeps the name: it is removed before the next attempt.
-    async fn create_machine(
-        &self,
-        work: &Work,
-        step: &Deploy,
-        starts: bool,
-    ) -> Result<MachineState, StepError> {
-        let network = self.network_id()?;
-        let host_name = step.host_name.as_str();
-        let exists = |state| !matches!(state, MachineState::Failed | MachineState::BeingDestroyed);
-        let name = host_name.to_owned();
-        let node = step.node.clone();
-        let began = Instant::now();
-        let in_file = self.desired.spec.node(node.role, node.number).map(|node| node.address);
-        let mut progress =
-            DeployProgress { attempt: 1, may_be_created: false, began, name, node, substitute: 0 };
-        if in_file != Some(progress.node.address) {
-            // Only its name tells later runs why a machine has another address than the file says.
-            progress.rename(host_name);
-        }
-        let mut wrong_addresses = 1;
-        let machine = loop {
-            let command = self.deploy_command(step, &progress.node)?.name(&progress.name);
-            let deployed = if starts {
-                self.run_start_job(work, &command, None).await?
-            } else {
-                let command = command.start_vm(false);
-                self.engine.run_machine_job(&command, JobLength::Short, exists, None, async {}).await
-            };
-            let machine = match deployed {
-                Ok(machine) => machine,
-                Err(error) => {
-                    // A job that failed had started: the name was free, and the machine is its own.
-                    progress.may_be_created |=
-                        error.is_outcome_unknown() || matches!(error, cloudstack::Error::Job { .. });
-                    let found = self.recover_from_failure(work, &network, host_name, error, &mut progress);
-                    let Some(machine) = found.await? else { continue };
-                    machine
-                }
-            };
-            let Some(error) = wrong_address(&machine, &network, &progress.node) else { break machine };
-            self.remove_with_wrong_address(work, host_name, &machine.id, error, wrong_addresses).await?;
-            wrong_addresses += 1;
-        };
-        let known = KnownMachine { id: machine.id, template: step.template.id.clone() };
-        self.known().add_created(host_name, known, progress.node.address, progress.substitute > 0);
-        Ok(MachineState::of(machine.state.as_str()))
-    }
-
-    /// Returns the machine that a failed deployment has left, if it exists and is ours. Returns `None` after the pause before
-    /// the next attempt.
-    async fn recover_from_failure(
-        &self,
-        work: &Work,
-        network: &Id,
-        host_name: &str,
-        error: cloudstack::Error,
-        progress: &mut DeployProgress,
-    ) -> Result<Option<VirtualMachine>, StepError> {
-        let verdict = retry_policy::verdict(&error, progress.attempt);
-        let is_detached = matches!(error, cloudstack::Error::Deadline { .. });
-        if is_detached || verdict == Verdict::StopRun {
-            return Err(error.into());
-        }
-        if matches!(&error, cloudstack::Error::Api(error) if error.code == 530) {
-            // CloudStack does not tell users that an address is in use. It only leaves such a record.
-            let is_rejected = self.remove_rejected_record(work, host_name, &progress.name).await?;
-            let is_last = progress.substitute > 0 || verdict == Verdict::FailStep;
-            if is_rejected && is_last {
-                if progress.node.role == Role::Agent {
-                    return self.try_substitute(host_name, progress, error).map(|()| None);
-                }
-                let host_name = host_name.to_owned();
-                let address = progress.node.address;
-                if self.observed.surroundings.has_redundant_routers {
-                    return Err(StepError::AddressRefused { host_name, address });
-                } else if !self.may_expunge().await? {
-                    return Err(StepError::CannotExpunge { host_name });
-                }
-            }
-        }
-        let verdict = match self.find_deploy_record(work, network, (host_name, &progress.name)).await? {
-            DeployRecord::Machine(machine) => {
-                if progress.may_be_created || self.has_our_key(host_name, &machine.id).await? {
-                    return Ok(Some(*machine));
-                }
-                let problem = "it appeared since the plan was made: another run may be at work".to_owned();
-                return Err(StepError::Conflict { what: format!("the machine {host_name}"), problem });
-            }
-            // A machine that is being expunged is not listed, and keeps its name until it is gone.
-            DeployRecord::Nothing if verdict == Verdict::Adopt => {
-                let limit = if progress.may_be_created || self.may_expunge().await? {
-                    self.engine.limits.short_job
-                } else {
-                    LIST_DELAY
-                };
-                if progress.began.elapsed() >= limit {
-                    self.check_name_in_other_networks(network, host_name).await?;
-                    return if progress.may_be_created {
-                        Err(error.into())
-                    } else {
-                        self.try_substitute(host_name, progress, error).map(|()| None)
-                    };
-                }
-                self.engine.emit_waiting(work, "an earlier machine to release the name");
-                self.wait(work, None).pause(NAME_RETRY_DELAY).await?;
-                return Ok(None);
-            }
-            DeployRecord::FailedAndRemoved => {
-                progress.may_be_created = false;
-                match verdict {
-                    Verdict::Adopt => retry_policy::after_removing_failed_machine(progress.attempt),
-                    other => other,
-                }
-            }
-            DeployRecord::Nothing => verdict,
-        };
-        match verdict {
-            Verdict::CheckThenRetry(pause) | Verdict::Retry(pause) => {
-                self.engine.machine_concurrency.decrease();
-                self.engine.release_slot_and_wait_before_retry(work, error, pause).await?;
-                progress.attempt += 1;
-                Ok(None)
-            }
-            Verdict::Adopt | Verdict::FailStep | Verdict::StopRun => Err(error.into()),
-        }
-    }
-
-    /// Continues with the next substitute, since a destroyed machine keeps the name, or such a machine or a redundant router has the
-    /// address. Fails after the last one.
-    ///
-    /// A master keeps its address, which is in every node's configuration.
-    fn try_substitute(
-        &self,
-        host_name: &str,
-        progress: &mut DeployProgress,
-        error: cloudstack::Error,
-    ) -> Result<(), StepError> {
-        let address = match progress.node.role {
-            Role::Master => Some(progress.node.address).filter(|_| progress.substitute < MAX_SUBSTITUTES),
-            Role::Agent => self.desired.spare_addresses(host_name).get(progress.substitute).copied(),
-        };
-        progress.node.address = address.ok_or(error)?;
-        progress.rename(host_name);
-        Ok(())
-    }
-
-    /// Fails if a machine in another network has the name: then CloudStack accepts a host name only once in several networks.
-    async fn check_name_in_other_networks(&self, network: &Id, host_name: &str) -> Result<(), StepError> {
-        let machines = self.engine.client.list(&ListVirtualMachines::new().name(host_name)).await?;
-        let elsewhere = |nic: &Nic| (nic.network_id != *network).then(|| nic.network_name.clone());
-        let Some(other) = machines.iter().flat_map(|machine| &machine.nic).find_map(elsewhere) else {
-            return Ok(());
-        };
-        let problem = format!(
-            "the network {other} has a machine of that name, and this cloud takes host names only once beyond a network \
-             (vm.distinct.hostname.scope): choose another cluster.name"
-        );
-        Err(StepError::Conflict { what: format!("the host name {host_name}"), problem })
-    }
-
-    /// Returns the command that deploys the step's machine at the address of `node`. It still lacks the machine's name.
-    fn deploy_command(&self, step: &Deploy, node: &Node) -> Result<DeployVirtualMachine, StepError> {
-        let zone = self.zone_id()?;
-        let network = self.network_id()?;
-        let host_name = &step.host_name;
-        let template = &step.template.id;
-        let user_data = self.user_data(host_name, node, template)?;
-        let known = self.known();
-        let mut command = DeployVirtualMachine::new(zone, &step.offering.id)
-            .template_id(template)
-            .display_name(host_name)
-            .ip_address(node.address)
-            .user_data(user_data)
-            .details(step.size.details())
-            .network_ids([&network]);
-        let spec = &self.desired.spec;
-        command.key_pair = spec.access.used_key_pair().map(str::to_owned);
-        command.root_disk_size = spec.cluster.root_disk_of(node).1.map(|size| size.gib());
-        if !step.apart {
-            return Ok(command);
-        }
-        let group =
-            known.affinity_group.as_ref().ok_or_else(|| StepError::unknown("the masters' affinity group"))?;
-        Ok(command.affinity_group_ids([group]))
-    }
-
-    pub(in crate::steps) fn zone_id(&self) -> Result<Id, StepError> {
-        let zone = self.observed.catalogue.zone.as_ref().map(|zone| zone.id.clone());
-        zone.ok_or_else(|| StepError::unknown("the zone"))
-    }
-
-    /// Removes the machine that CloudStack may keep after it has refused a deployment: it is in the state `Error` and in no
-    /// network, and it keeps the template in use. It is ours if it has our host key. Returns whether there was one.
-    async fn remove_rejected_record(
-        &self,
-        work: &Work,
-        host_name: &str,
-        name: &str,
-    ) -> Result<bool, StepError> {
-        let command = ListVirtualMachines::new().name(name).state(VirtualMachineState::Error);
-        let mut is_found = false;
-        for machine in self.engine.client.list(&command).await? {
-            if machine.nic.is_empty() && self.has_our_key(host_name, &machine.id).await? {
-                self.destroy(work, &machine.id).await?;
-                is_found = true;
-            }
-        }
-        Ok(is_found)
-    }
-
-    /// Removes a machine that got a wrong address, so that it can be deployed again. A machine keeps its address.
-    async fn remove_with_wrong_address(
-        &self,
-        work: &Work,
-        host_name: &str,
-        machine: &Id,
-        error: StepError,
-        attempt: u32,
-    ) -> Result<(), StepError> {
-        self.engine.machine_concurrency.decrease();
-        self.remove_machine(work, host_name, machine).await?;
-        if attempt >= MAX_WRONG_ADDRESSES {
-            return Err(error);
-        }
-        let pause = retry_policy::backoff(2, attempt);
-        self.engine.release_slot_and_wait_before_retry(work, error, pause).await
-    }
-
-    /// Finds the machine that has the name, and removes it if it is in the state `Error`.
-    async fn find_deploy_record(
-        &self,
-        work: &Work,
-        network: &Id,
-        (host_name, name): (&str, &str),
-    ) -> Result<DeployRecord, StepError> {
-        let command = ListVirtualMachines::new().network_id(network).name(name);
-        let find = async || {
-            let machines = self.engine.client.list(&command).await?;
-            Ok(machines.into_iter().find(|machine| machine.name.eq_ignore_ascii_case(name)))
-        };
-        let machine = self.engine.find(work, &retry_policy::LOOKUP_DELAYS[..1], &find).await?;
-        let Some(machine) = machine else { return Ok(DeployRecord::Nothing) };
-        match MachineState::of(machine.state.as_str()) {
-            MachineState::Failed => {
-                self.remove_machine(work, host_name, &machine.id).await?;
-                Ok(DeployRecord::FailedAndRemoved)
-            }
-            MachineState::BeingDestroyed => Ok(DeployRecord::Nothing),
-            _ => Ok(DeployRecord::Machine(Box::new(machine))),
-        }
-    }
-}
-
-/// Returns an error if a machine has another address than requested. Under load, a cloud has given two machines the same
-/// address; since every machine requests its own, a machine with the requested one is the only one that has it.
-fn wrong_address(machine: &VirtualMachine, network: &Id, node: &Node) -> Option<StepError> {
-    let nic = machine.nic.iter().find(|nic| nic.network_id == *network)?;
-    let address = nic.ip_address.filter(|address| *address != node.address)?;
-    let what = format!("the machine {}", machine.name);
-    Some(StepError::Conflict {
-        what,
-        problem: format!("it has the address {address} instead of {}", node.address),
-    })
 }

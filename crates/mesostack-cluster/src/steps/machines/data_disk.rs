@@ -6,7 +6,7 @@ use cloudstack::{Id, JobLength, resource::*};
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 use crate::{
     engine::{ConcurrencyGroup, OnDuplicate, StepError, absent_as_found, accept_not_found, retry_policy},
     record::data_disks,
@@ -35,10 +35,10 @@ impl StepKind for CreateDataDisk {
         format!("create the data disk of {}", self.host_name)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
         let offering = self.offering.as_ref().map(|offering| format!(", {}", offering.name));
         let name = data_disks::name_of(&self.host_name);
-        Some((Sign::Add, format!("data disk {name} ({}GB{})", self.size_gib, offering.unwrap_or_default())))
+        Some(Line::add(format!("data disk {name} ({}GB{})", self.size_gib, offering.unwrap_or_default())))
     }
 
     fn host_name(&self) -> Option<&str> {
@@ -50,7 +50,8 @@ impl StepKind for CreateDataDisk {
             Some(untagged) => untagged.reference.id.clone(),
             None => self.create(run, work).await?,
         };
-        run.tag_data_disk(work, &self.host_name, disk).await.map(|()| None)
+        run.tag_data_disk(work, &self.host_name, disk).await?;
+        Ok(None)
     }
 }
 
@@ -68,7 +69,7 @@ impl CreateDataDisk {
             Ok(found.map(|disk| disk.reference.id))
         };
         let create = async || Ok(engine.run_job(&command, JobLength::Short).await?.id);
-        engine.create_once_if(work, async || Ok(()), (OnDuplicate::Created, find), create).await
+        engine.create_once_if(work, async || Ok(()), OnDuplicate::Created, find, create).await
     }
 }
 
@@ -90,9 +91,9 @@ impl StepKind for AttachDataDisk {
         format!("attach the data disk of {}", self.host_name)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
         let name = &self.disk.as_ref()?.name;
-        Some((Sign::Change, format!("data disk {name}: attach to {}, with its data", self.host_name)))
+        Some(Line::change(format!("data disk {name}: attach to {}, with its data", self.host_name)))
     }
 
     fn host_name(&self) -> Option<&str> {
@@ -100,7 +101,8 @@ impl StepKind for AttachDataDisk {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        run.attach_data_disk(work, &self.host_name).await.map(|()| None)
+        run.attach_data_disk(work, &self.host_name).await?;
+        Ok(None)
     }
 }
 
@@ -125,9 +127,9 @@ impl StepKind for DeleteDataDisk {
         format!("delete the data disk {}", self.disk.id)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
         let what = if self.agent.is_some() { "with its data" } else { "created twice and empty" };
-        Some((Sign::Remove, format!("data disk {}, {what}", self.disk.name)))
+        Some(Line::remove(format!("data disk {}, {what}", self.disk.name)))
     }
 
     fn effect(&self) -> Effect {
@@ -142,7 +144,8 @@ impl StepKind for DeleteDataDisk {
         if let Some(agent) = &self.agent {
             run.detach_from_earlier_machine(work, agent, &self.disk.id).await?;
         }
-        run.delete_volume(work, &self.disk.id).await.map(|()| None)
+        run.delete_volume(work, &self.disk.id).await?;
+        Ok(None)
     }
 }
 
@@ -174,8 +177,10 @@ impl RunContext<'_> {
 
     /// Returns the data disk that an agent's next machine mounts. Returns `None` if it gets none.
     pub(in crate::steps) fn next_data_disk(&self, host_name: &str) -> Option<Id> {
-        let gets_one = self.desired.gets_data_disk(self.desired.machine(host_name)?, self.observed);
-        self.known().data_disks.get(host_name).filter(|_| gets_one).cloned()
+        if !self.desired.gets_data_disk(self.desired.machine(host_name)?, self.observed) {
+            return None;
+        }
+        self.known().data_disks.get(host_name).cloned()
     }
 
     /// Returns the id of the disk that the agent's machine mounts.

@@ -27,7 +27,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const ROUTER_BEGINS_WITHIN: Duration = Duration::from_secs(10);
 
 impl RunContext<'_> {
-    /// Runs a job that starts a machine, and returns the job's result. `known` is the machine's id, where it exists already.
+    /// Runs a job that starts a machine, and returns the job's result. `machine_id` is the machine's id, where it exists already.
     ///
     /// # Errors
     /// The run was stopped while the step waited for the first start.
@@ -35,7 +35,7 @@ impl RunContext<'_> {
         &self,
         work: &Work,
         command: &C,
-        known: Option<&Id>,
+        machine_id: Option<&Id>,
     ) -> Result<Result<VirtualMachine, cloudstack::Error>, StepError> {
         let unlocked = self.needs_first_start.try_lock().ok();
         let is_needed = match unlocked {
@@ -55,7 +55,7 @@ impl RunContext<'_> {
             }
         };
         let is_running = |state| state == MachineState::Running;
-        Ok(self.engine.run_machine_job(command, JobLength::Long, is_running, known, before_polls).await)
+        Ok(self.engine.run_machine_job(command, JobLength::Long, is_running, machine_id, before_polls).await)
     }
 
     /// Waits until the router runs, or until it is not expected any longer. These polls take the place of the polls of the
@@ -74,9 +74,10 @@ impl RunContext<'_> {
             }
             let limit =
                 if has_begun.load(Relaxed) { self.engine.limits.network } else { ROUTER_BEGINS_WITHIN };
-            let deadline = Deadline::At(began + limit.min(self.engine.limits.long_job), Ok(()));
+            let deadline =
+                Deadline::At { time: began + limit.min(self.engine.limits.long_job), result: Ok(()) };
             let pause = POLL_INTERVAL.max(began.elapsed() / 60);
-            Ok(Check::Again(pause, "the network's router to start".to_owned(), deadline))
+            Ok(Check::Again { pause, waits_for: "the network's router to start".to_owned(), deadline })
         };
         let wait = self.wait(work, None);
         wait.pause(POLL_INTERVAL).await?;

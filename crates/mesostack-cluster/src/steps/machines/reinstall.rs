@@ -5,7 +5,7 @@
 //! account may expunge, and checks the limits of the whole command with that answer.
 
 use cloudstack::{Id, JobLength, resource::*};
-use mesostack_config::{DiskSize, Node, Role};
+use mesostack_config::{DiskSize, Role};
 use mesostack_messages::events::Work;
 
 use super::{Deploy, RunContext, context::KnownMachine};
@@ -20,8 +20,9 @@ use crate::{
 impl RunContext<'_> {
     /// Returns true if the node gets a new machine, and its present one may be reinstalled for that.
     pub(super) fn is_kept_for_reinstall(&self, host_name: &str) -> bool {
-        let machine = self.observed.machine(host_name).filter(|_| self.desired.machine(host_name).is_some());
-        machine.is_some_and(|machine| self.desired.may_keep(self.observed, machine))
+        let is_wanted = self.desired.machine(host_name).is_some();
+        let machine = self.observed.machine(host_name);
+        is_wanted && machine.is_some_and(|machine| self.desired.may_keep(self.observed, machine))
     }
 
     /// Gives the node's retired machine a new root disk and new user-data, and leaves it stopped.
@@ -38,27 +39,31 @@ impl RunContext<'_> {
             // Somebody has started it. A restore would start it again, with the old user-data.
             self.stop_if(work, &id, &async || Ok(())).await?;
         }
-        let node = &step.node;
-        let keeps_address = is_substitute && node.role == Role::Agent;
-        let node = Node {
-            address: machine.address.filter(|_| keeps_address).unwrap_or(node.address),
-            ..node.clone()
-        };
+        let mut node = step.node.clone();
+        // An agent's substitute keeps its address.
+        if is_substitute
+            && node.role == Role::Agent
+            && let Some(address) = machine.address
+        {
+            node.address = address;
+        }
         let (_, size) = self.desired.spec.cluster.root_disk_of(&node);
         // Such a tag says that the machine leaves for good, or may initialize the registry. Neither holds for the new one.
         let is_named_by_tag = self.record.read(|record| record.is_leaving_or_initializer(&id));
         if !has_name
             || is_named_by_tag
-            || !self.desired.can_become(&machine, &node, (&step.offering.id, step.size))
+            || !self.desired.can_become(&machine, &node, &step.offering.id, step.size)
         {
-            return self.free_and_destroy(work, &id).await.map(|()| false);
+            self.free_and_destroy(work, &id).await?;
+            return Ok(false);
         }
         let template = &step.template.id;
         let refusal = self.restore(work, &id, template, size).await?;
         if refusal.is_some() || !self.has_root_disk(work, &id, template, size).await? {
             let why = refusal.unwrap_or_else(|| "its new root disk has another size".to_owned());
             self.check_room_without_reinstall(work, host_name, why).await?;
-            return self.free_and_destroy(work, &id).await.map(|()| false);
+            self.free_and_destroy(work, &id).await?;
+            return Ok(false);
         }
         // The display name makes it the node's machine, so it changes last, and together with the host key.
         let user_data = self.user_data(host_name, &node, template)?;
@@ -78,7 +83,7 @@ impl RunContext<'_> {
     ) -> Result<(), StepError> {
         let Some(wanted) = self.desired.machine(host_name) else { return Ok(()) };
         let needs = Needs::with_removal(self.observed, &[wanted], |_, _| Removal::Destroyed);
-        self.try_deployment(work, (wanted, None), &needs).await.map_err(|error| match error {
+        self.try_deployment(work, wanted, None, &needs).await.map_err(|error| match error {
             StepError::Cloud(source) => StepError::NotReinstalled { why, source: Box::new(source) },
             other => other,
         })
@@ -121,6 +126,9 @@ impl RunContext<'_> {
         self.record.note_root_disk(root.created);
         let gib = root.size.div_ceil(1 << 30);
         let least = self.observed.catalogue.template_sizes.get(template);
-        Ok(size.map_or(least.is_none_or(|least| gib >= *least), |size| gib == size.gib()))
+        Ok(match size {
+            Some(size) => gib == size.gib(),
+            None => least.is_none_or(|least| gib >= *least),
+        })
     }
 }

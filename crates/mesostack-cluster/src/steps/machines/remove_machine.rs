@@ -6,7 +6,7 @@ use cloudstack::{Id, JobLength, resource::*};
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
 use crate::{
@@ -34,8 +34,8 @@ impl StepKind for Discard {
         format!("discard {}", self.host_name)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Remove, format!("virtual machine {} ({})", self.host_name, self.why)))
+    fn line(&self) -> Option<Line> {
+        Some(Line::remove(format!("virtual machine {} ({})", self.host_name, self.why)))
     }
 
     fn reason(&self) -> Option<&str> {
@@ -52,8 +52,8 @@ impl StepKind for Discard {
         run.drain_ingress(work, &self.host_name).await?;
         // The step may have waited for a slot, and waits between attempts: the quorum is checked right before each one.
         let check = async || run.check_removable(&self.host_name).await;
-        let is_kept = run.is_kept_for_reinstall(&self.host_name);
-        run.remove_machine_if(work, (&self.host_name, &self.machine), is_kept, check).await
+        let fallback = run.fallback_for_replacement(&self.host_name);
+        run.remove_machine_if(work, &self.host_name, &self.machine, fallback, check).await
     }
 
     #[cfg(test)]
@@ -86,8 +86,8 @@ impl StepKind for Destroy {
         format!("destroy {}", self.host_name)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Remove, format!("virtual machine {}, with its disk", self.host_name)))
+    fn line(&self) -> Option<Line> {
+        Some(Line::remove(format!("virtual machine {}, with its disk", self.host_name)))
     }
 
     fn host_name(&self) -> Option<&str> {
@@ -97,16 +97,37 @@ impl StepKind for Destroy {
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         // An existing network stays, so its machines give up their addresses and names where users may not expunge.
         if !run.desired.changes.recovers && !run.observed.is_in_existing_network() {
-            return run.destroy(work, &self.machine).await.map(|()| None);
+            run.destroy(work, &self.machine).await?;
+            return Ok(None);
         }
-        let is_kept = run.desired.changes.recovers && run.is_kept_for_reinstall(&self.host_name);
-        run.remove_machine_if(work, (&self.host_name, &self.machine), is_kept, async || Ok(())).await
+        let fallback = if run.desired.changes.recovers {
+            run.fallback_for_replacement(&self.host_name)
+        } else {
+            IfNotExpunged::Destroy
+        };
+        run.remove_machine_if(work, &self.host_name, &self.machine, fallback, async || Ok(())).await
     }
 
     #[cfg(test)]
     fn simulate(&self, cloud: &mut TestCloud<'_>) {
         cloud.remove_machine(&self.machine);
     }
+}
+
+/// The end of a removed machine that the cloud refuses to expunge.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum IfNotExpunged {
+    Destroy,
+    /// The machine is only retired.
+    KeepForReinstall,
+}
+
+/// The time at which a destroyed machine is expunged.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Expunge {
+    Now,
+    /// CloudStack expunges the machine after its own delay.
+    Later,
 }
 
 impl RunContext<'_> {
@@ -120,6 +141,15 @@ impl RunContext<'_> {
         Ok(allowed)
     }
 
+    /// Chooses the end of a machine whose node may get a new machine.
+    fn fallback_for_replacement(&self, host_name: &str) -> IfNotExpunged {
+        if self.is_kept_for_reinstall(host_name) {
+            IfNotExpunged::KeepForReinstall
+        } else {
+            IfNotExpunged::Destroy
+        }
+    }
+
     /// Removes a machine, and frees its name, address and ports as far as the cloud allows.
     pub(super) async fn remove_machine(
         &self,
@@ -127,26 +157,26 @@ impl RunContext<'_> {
         host_name: &str,
         id: &Id,
     ) -> Result<(), StepError> {
-        self.remove_machine_if(work, (host_name, id), false, async || Ok(())).await.map(drop)
+        self.remove_machine_if(work, host_name, id, IfNotExpunged::Destroy, async || Ok(())).await.map(drop)
     }
 
-    /// Removes a machine if `check` succeeds right before each attempt to end it. With `is_kept`, one that cannot be expunged is
-    /// only retired.
+    /// Removes a machine if `check` succeeds right before each attempt to end the machine.
     async fn remove_machine_if(
         &self,
         work: &Work,
-        (host_name, id): (&str, &Id),
-        is_kept: bool,
+        host_name: &str,
+        id: &Id,
+        fallback: IfNotExpunged,
         check: impl AsyncFn() -> Result<(), StepError>,
     ) -> StepResult {
-        let is_expunged = self.destroy_if(work, id, true, &check).await?;
-        let is_retired = !is_expunged && self.retire_if(work, (host_name, id), &check).await?;
+        let is_expunged = self.destroy_if(work, id, Expunge::Now, &check).await?;
+        let is_retired = !is_expunged && self.retire_if(work, host_name, id, &check).await?;
         self.known().machines.remove(host_name);
         self.known().substitutes.remove(host_name);
         if is_expunged {
             return Ok(None);
         }
-        if is_retired && is_kept {
+        if is_retired && fallback == IfNotExpunged::KeepForReinstall {
             self.known().retired.insert(host_name.to_owned(), id.clone());
             return Ok(Some("stopped, to be reinstalled".to_owned()));
         }
@@ -157,8 +187,8 @@ impl RunContext<'_> {
     /// Destroys a machine and expunges it. Where users may not expunge, CloudStack does so after its own delay.
     pub(crate) async fn destroy(&self, work: &Work, id: &Id) -> Result<(), StepError> {
         let check = async || Ok(());
-        if !self.destroy_if(work, id, true, &check).await? {
-            self.destroy_if(work, id, false, &check).await?;
+        if !self.destroy_if(work, id, Expunge::Now, &check).await? {
+            self.destroy_if(work, id, Expunge::Later, &check).await?;
         }
         Ok(())
     }
@@ -169,9 +199,10 @@ impl RunContext<'_> {
         &self,
         work: &Work,
         id: &Id,
-        expunge: bool,
+        when: Expunge,
         check: &impl AsyncFn() -> Result<(), StepError>,
     ) -> Result<bool, StepError> {
+        let expunge = when == Expunge::Now;
         if expunge && self.known().cannot_expunge {
             return Ok(false);
         }
@@ -193,6 +224,6 @@ impl RunContext<'_> {
             }
             other => accept_not_found(other).map(|()| true),
         };
-        self.engine.create_once_if(work, check, (OnDuplicate::Refused, find), delete).await
+        self.engine.create_once_if(work, check, OnDuplicate::Refused, find, delete).await
     }
 }

@@ -10,7 +10,7 @@ use mesostack_messages::events::{Event, Work};
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Check, Effect, RunContext, Sign, StepKind, StepResult};
+use super::{Check, Effect, Line, RunContext, StepKind, StepResult};
 use crate::{
     engine::{COPY_TIMEOUT, ConcurrencyGroup, OnDuplicate, StepError},
     record::data_disks,
@@ -34,16 +34,13 @@ impl StepKind for CopySnapshot {
         format!("copy the snapshot for {}", self.agent)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
         let Self { agent, snapshot } = self;
-        Some((
-            Sign::Add,
-            format!(
-                "data disk for {agent} ({}GB), from the snapshot of {}",
-                snapshot.size_gib,
-                snapshot.time()
-            ),
-        ))
+        Some(Line::add(format!(
+            "data disk for {agent} ({}GB), from the snapshot of {}",
+            snapshot.size_gib,
+            snapshot.time()
+        )))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -51,31 +48,13 @@ impl StepKind for CopySnapshot {
         let engine = &run.engine;
         let name = data_disks::name_of_copy(&self.agent, &self.snapshot.id);
         let began = Instant::now();
-        let check = async || {
-            let mut copies = engine.client.list(&ListVolumes::new().name(&name).zone_id(&zone.id)).await?;
-            copies.retain(|copy| data_disks::agent_of_unused_copy(copy).is_some());
-            // The copy has the state Allocated until its job begins, and also after that job has failed.
-            let is_busy = |copy: &&Volume| {
-                copy.state != "Ready"
-                    && (copy.state != "Allocated" || began.elapsed() < engine.limits.short_job)
-            };
-            if let Some(busy) = copies.iter().find(is_busy) {
-                return Ok(Check::in_state(&format!("volume {name}"), &busy.state, began, COPY_TIMEOUT));
-            }
-            let ready = copies.iter().find(|copy| copy.state == "Ready").cloned();
-            for other in copies.iter().filter(|copy| ready.as_ref().is_none_or(|ready| ready.id != copy.id)) {
-                run.delete_volume(work, &other.id).await?;
-            }
-            Ok(Check::Done(ready))
-        };
+        let check = async || run.check_copies(work, &name, &zone.id, began).await;
         let find = async || run.wait(work, None).until(&check).await;
         let command = CreateVolume::new(&name).zone_id(&zone.id).snapshot_id(&self.snapshot.id);
         let create = async || engine.run_copy_job(&command).await;
         let copy = match find().await? {
             Some(copy) => copy,
-            None => {
-                engine.create_once_if(work, async || Ok(()), (OnDuplicate::Created, find), create).await?
-            }
+            None => engine.create_once_if(work, async || Ok(()), OnDuplicate::Created, find, create).await?,
         };
         let copy = DataDisk::of(&copy);
         // CloudStack lists a snapshot with the latest size of its volume, so the plan can have named a larger size.
@@ -119,11 +98,8 @@ impl StepKind for SwitchDataDisk {
         format!("give {} the restored data disk", self.agent)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((
-            Sign::Change,
-            format!("data disk {}: detach, and keep with its data", self.from.as_ref()?.name),
-        ))
+    fn line(&self) -> Option<Line> {
+        Some(Line::change(format!("data disk {}: detach, and keep with its data", self.from.as_ref()?.name)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -143,8 +119,9 @@ impl StepKind for SwitchDataDisk {
 
 impl SwitchDataDisk {
     async fn untag(&self, run: &RunContext<'_>, work: &Work, disk: &Id) -> Result<(), StepError> {
-        let (mark, untag) = data_disks::untag_commands(disk, &self.agent);
+        let mark = data_disks::mark_as_former_command(disk, &self.agent);
         run.change_volume(work, disk, &mark, |volume| data_disks::former_agent(volume).is_some()).await?;
+        let untag = data_disks::untag_command(disk, &self.agent);
         run.change_volume(work, disk, &untag, |volume| data_disks::tagged_agent(volume).is_none()).await
     }
 }
@@ -158,6 +135,34 @@ impl RunContext<'_> {
         let present = self.observed.data_disks.by_agent.get(host_name).map(|disk| &disk.reference);
         let disk = copy.iter().chain(present).chain(existing).find(|disk| disk.id == next)?;
         data_disks::source_in_name(&disk.name).map(Id::from)
+    }
+
+    /// Checks whether the cloud has finished all unused copies with this name. If so, returns a ready copy and deletes the other copies.
+    async fn check_copies(
+        &self,
+        work: &Work,
+        name: &str,
+        zone: &Id,
+        began: Instant,
+    ) -> Result<Check<Option<Volume>>, StepError> {
+        let mut copies = self.engine.client.list(&ListVolumes::new().name(name).zone_id(zone)).await?;
+        copies.retain(|copy| data_disks::agent_of_unused_copy(copy).is_some());
+        let is_busy = |copy: &&Volume| match copy.state.as_str() {
+            "Ready" => false,
+            // The copy has this state until its job begins, and also after that job has failed.
+            "Allocated" => began.elapsed() < self.engine.limits.short_job,
+            _ => true,
+        };
+        if let Some(busy) = copies.iter().find(is_busy) {
+            return Ok(Check::in_state(&format!("volume {name}"), &busy.state, began, COPY_TIMEOUT));
+        }
+        let ready = copies.iter().find(|copy| copy.state == "Ready").cloned();
+        for copy in &copies {
+            if ready.as_ref().is_none_or(|ready| ready.id != copy.id) {
+                self.delete_volume(work, &copy.id).await?;
+            }
+        }
+        Ok(Check::Done(ready))
     }
 
     /// Runs a short job, unless the volume shows that the job `is_done`.

@@ -17,7 +17,8 @@ impl RunContext<'_> {
     pub(super) async fn retire_if(
         &self,
         work: &Work,
-        (host_name, id): (&str, &Id),
+        host_name: &str,
+        id: &Id,
         check: &impl AsyncFn() -> Result<(), StepError>,
     ) -> Result<bool, StepError> {
         if !self.wait_for_stable_state(work, id).await?.is_usable() {
@@ -39,7 +40,7 @@ impl RunContext<'_> {
         let engine = &self.engine;
         let command = StopVirtualMachine::new(id);
         let stop = async || engine.run_job(&command, JobLength::Long).await;
-        engine.create_once_if(work, check, (OnDuplicate::Refused, async || Ok(None)), stop).await.map(drop)
+        engine.create_once_if(work, check, OnDuplicate::Refused, async || Ok(None), stop).await.map(drop)
     }
 
     /// Changes a machine's names or user-data. The call can be repeated.

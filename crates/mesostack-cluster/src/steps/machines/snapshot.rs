@@ -14,7 +14,7 @@ use mesostack_messages::events::Work;
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Check, Effect, RunContext, Sign, StepKind, StepResult};
+use super::{Check, Effect, Line, RunContext, StepKind, StepResult};
 use crate::{
     engine::{COPY_TIMEOUT, ConcurrencyGroup, OnDuplicate, StepError, absent_as_found, accept_not_found},
     record::snapshots,
@@ -44,13 +44,12 @@ impl StepKind for SetSnapshotPolicy {
         format!("set the {} snapshot policy of {}", self.interval.name(), self.agent)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
         let line = format!("{} snapshot policy of {}: keep {}", self.interval.name(), self.agent, self.keep);
-        Some(
-            self.kept.map_or((Sign::Add, line.clone()), |kept| {
-                (Sign::Change, format!("{line} instead of {kept}"))
-            }),
-        )
+        Some(match self.kept {
+            None => Line::add(line),
+            Some(kept) => Line::change(format!("{line} instead of {kept}")),
+        })
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -88,21 +87,23 @@ impl StepKind for DeleteSnapshotPolicy {
         format!("delete the snapshot policy {}", self.policy)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((
-            Sign::Remove,
-            format!("{} snapshot policy of {}; its snapshots stay", self.interval.name(), self.disk.name),
-        ))
+    fn line(&self) -> Option<Line> {
+        Some(Line::remove(format!(
+            "{} snapshot policy of {}; its snapshots stay",
+            self.interval.name(),
+            self.disk.name
+        )))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let client = &run.engine.client;
         let find = async || {
             let listed = client.list(&ListSnapshotPolicies::new().volume_id(&self.disk.id)).await;
-            absent_as_found(listed.map(|all| all.iter().all(|one| one.id != self.policy)))
+            absent_as_found(listed.map(|all| all.iter().all(|policy| policy.id != self.policy)))
         };
         let delete = async || accept_not_found(client.call(&DeleteSnapshotPolicies::new(&self.policy)).await);
-        run.engine.create_once(work, find, delete).await.map(|()| None)
+        run.engine.create_once(work, find, delete).await?;
+        Ok(None)
     }
 }
 
@@ -125,8 +126,8 @@ impl StepKind for TakeSnapshot {
         format!("take a snapshot of the data disk of {}", self.agent)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Add, format!("snapshot {}", self.snapshot)))
+    fn line(&self) -> Option<Line> {
+        Some(Line::add(format!("snapshot {}", self.snapshot)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -135,11 +136,16 @@ impl StepKind for TakeSnapshot {
         let list = async || engine.client.list(&ListSnapshots::new().volume_id(&self.disk.id)).await;
         // CloudStack takes one snapshot of a volume at a time. A policy or a killed run can have begun another snapshot.
         let is_idle = async || {
-            let busy =
-                list().await?.into_iter().find(|one| matches!(one.state.as_str(), "Creating" | "BackingUp"));
-            Ok(busy.map_or(Check::Done(()), |one| {
-                Check::in_state(&format!("snapshot {}", one.name), &one.state, began, COPY_TIMEOUT)
-            }))
+            let busy = list()
+                .await?
+                .into_iter()
+                .find(|listed| matches!(listed.state.as_str(), "Creating" | "BackingUp"));
+            Ok(match busy {
+                None => Check::Done(()),
+                Some(busy) => {
+                    Check::in_state(&format!("snapshot {}", busy.name), &busy.state, began, COPY_TIMEOUT)
+                }
+            })
         };
         let await_idle = async || run.wait(work, None).until(&is_idle).await;
         let command = CreateSnapshot::new(&self.disk.id)
@@ -150,10 +156,10 @@ impl StepKind for TakeSnapshot {
             Ok(list()
                 .await?
                 .into_iter()
-                .find(|one| one.name == self.snapshot && one.state == snapshots::FINISHED))
+                .find(|listed| listed.name == self.snapshot && listed.state == snapshots::FINISHED))
         };
         let create = async || engine.run_copy_job(&command).await;
-        let taken = engine.create_once_if(work, &await_idle, (OnDuplicate::Created, find), create).await?;
+        let taken = engine.create_once_if(work, &await_idle, OnDuplicate::Created, find, create).await?;
         Ok(Some(taken.id.to_string()))
     }
 }
@@ -175,9 +181,10 @@ impl StepKind for MarkBackupFinished {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let taken = run.observed.snapshots.of(&self.agent).iter().find(|one| one.name == self.snapshot);
+        let taken = run.observed.snapshots.of(&self.agent).iter().find(|listed| listed.name == self.snapshot);
         let taken = taken.ok_or_else(|| StepError::unknown("the snapshot"))?;
-        snapshots::mark_backup_finished(&run.engine, work, &self.agent, taken).await.map(|()| None)
+        snapshots::mark_backup_finished(&run.engine, work, &self.agent, taken).await?;
+        Ok(None)
     }
 }
 
@@ -197,8 +204,8 @@ impl StepKind for DeleteSnapshot {
         format!("delete the snapshot {}", self.snapshot.id)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Remove, format!("snapshot of {} from {}", self.agent, self.snapshot.time())))
+    fn line(&self) -> Option<Line> {
+        Some(Line::remove(format!("snapshot of {} from {}", self.agent, self.snapshot.time())))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -210,6 +217,7 @@ impl StepKind for DeleteSnapshot {
         let delete = async || {
             accept_not_found(engine.run_job(&resource::DeleteSnapshot::new(id), JobLength::Long).await)
         };
-        engine.create_once(work, find, delete).await.map(|()| None)
+        engine.create_once(work, find, delete).await?;
+        Ok(None)
     }
 }

@@ -8,16 +8,21 @@ use mesostack_messages::{counted, events::Work};
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Check, Deploy, Effect, RunContext, SSH, Sign, StepKind, StepResult};
+use super::{Check, Deploy, Effect, Line, RunContext, SSH, StepKind, StepResult};
+use crate::{
+    desired::WantedMachine,
+    engine::{
+        ConcurrencyGroup, StepError,
+        retry_policy::{self, Verdict},
+    },
+    record::{Entry, SetUpMark, TagKind},
+    state::MachineState,
+};
+
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
 #[cfg(test)]
 use crate::state::NetworkState;
-use crate::{
-    engine::{ConcurrencyGroup, StepError, retry_policy, retry_policy::Verdict},
-    record::{Entry, SetUpMark, TagKind},
-    state::MachineState,
-};
 
 /// The number of times that a machine is recreated.
 const MAX_RECREATIONS: u32 = 2;
@@ -40,8 +45,11 @@ impl StepKind for Start {
         format!("start {}", self.host_name)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        (!self.fresh).then(|| (Sign::Change, format!("virtual machine {}: start", self.host_name)))
+    fn line(&self) -> Option<Line> {
+        if self.fresh {
+            return None;
+        }
+        Some(Line::change(format!("virtual machine {}: start", self.host_name)))
     }
 
     fn host_name(&self) -> Option<&str> {
@@ -207,13 +215,7 @@ impl RunContext<'_> {
         let wanted = wanted.ok_or_else(|| StepError::unknown(format!("the wanted machine {host_name}")))?;
         // The private host key exists only in the run that generated it.
         if !self.known().host_keys.contains_key(host_name) {
-            let old = [TagKind::HostKey, TagKind::SetUp].map(|kind| kind.key_for(host_name));
-            // The new master replaces one that had data: it has to get the data from the others first.
-            let had_data =
-                wanted.is_master() && self.record.read(|record| record.set_up_mark(host_name)).is_some();
-            let new =
-                Vec::from_iter(had_data.then(|| Entry::SetUp(host_name, &SetUpMark::empty_replica()).tag()));
-            self.write_tags(work, &new, &[host_name.to_owned()], &old).await?;
+            self.renew_host_key(work, wanted).await?;
         }
         let catalogue = &self.observed.catalogue;
         let template = catalogue.template.as_ref().ok_or_else(|| StepError::unknown("the image"))?;
@@ -230,11 +232,29 @@ impl RunContext<'_> {
         };
         deploy.run(self, work).await?;
         self.attach_data_disk(work, host_name).await?;
+        self.recreate_rules(work, wanted).await
+    }
+
+    /// Replaces the tags about a node's removed machine by a new host key.
+    async fn renew_host_key(&self, work: &Work, wanted: &WantedMachine) -> Result<(), StepError> {
+        let host_name = &wanted.host_name;
+        let old = [TagKind::HostKey, TagKind::SetUp].map(|kind| kind.key_for(host_name));
+        let mut new = Vec::new();
+        // The new master replaces a master that had data, and has to get the data from the other masters first.
+        if wanted.is_master() && self.record.read(|record| record.set_up_mark(host_name)).is_some() {
+            new.push(Entry::SetUp(host_name, &SetUpMark::empty_replica()).tag());
+        }
+        self.write_tags(work, &new, std::slice::from_ref(host_name), &old).await
+    }
+
+    /// Gives a recreated machine its port forwarding rule, and assigns a master to the load balancer rules.
+    async fn recreate_rules(&self, work: &Work, wanted: &WantedMachine) -> Result<(), StepError> {
+        let host_name = &wanted.host_name;
         let _lock = self.engine.network_rule_lock.lock().await;
         // Other machines are starting, perhaps the first ones of the network: its router accepts no rules meanwhile.
         self.await_network(work).await?;
         if let Some(port) = wanted.node.ssh_port {
-            self.create_port_forwarding_rule(work, host_name, (port, SSH)).await?;
+            self.create_port_forwarding_rule(work, host_name, port, SSH).await?;
         }
         if wanted.is_master() {
             for rule in &self.desired.load_balancer_rules {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Effect, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, RunContext, StepKind, StepResult};
 use crate::{engine::ConcurrencyGroup, state::MachineState};
 
 /// Shuts a machine down.
@@ -24,8 +24,8 @@ impl StepKind for Stop {
         format!("stop {}", self.host_name)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Change, format!("virtual machine {}: stop", self.host_name)))
+    fn line(&self) -> Option<Line> {
+        Some(Line::change(format!("virtual machine {}: stop", self.host_name)))
     }
 
     fn host_name(&self) -> Option<&str> {
@@ -37,6 +37,7 @@ impl StepKind for Stop {
         if run.state_before(&self.host_name) == Some(&MachineState::Changing) {
             run.wait_for_stable_state(work, &id).await?;
         }
-        run.stop_if(work, &id, &async || Ok(())).await.map(|()| None)
+        run.stop_if(work, &id, &async || Ok(())).await?;
+        Ok(None)
     }
 }

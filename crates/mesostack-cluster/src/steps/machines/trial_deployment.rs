@@ -18,6 +18,14 @@ use crate::{
 /// The name of a key pair that no account has.
 const MISSING_KEY_PAIR: &str = "mesostack checks the limits, and creates nothing";
 
+/// The state of the machines' new data disks at the time of the check.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::steps) enum NewDataDisks {
+    /// The disks need room too.
+    Missing,
+    Created,
+}
+
 impl RunContext<'_> {
     /// Checks the unread limits for the machines of these steps, if the steps replace a machine.
     pub(crate) async fn check_unread_limits<'a>(
@@ -33,38 +41,46 @@ impl RunContext<'_> {
         });
         let names = changing.filter_map(Action::host_name).collect::<BTreeSet<_>>();
         let machines = names.into_iter().filter_map(|name| self.desired.machine(name)).collect::<Vec<_>>();
-        self.check_unread_limits_for(work, &machines, true).await
+        self.check_unread_limits_for(work, &machines, NewDataDisks::Missing).await
     }
 
-    /// Checks the unread limits for these machines. `with_disks` is true while their new data disks do not exist.
+    /// Checks the unread limits for these machines.
     pub(in crate::steps) async fn check_unread_limits_for(
         &self,
         work: &Work,
         machines: &[&WantedMachine],
-        with_disks: bool,
+        disks: NewDataDisks,
     ) -> Result<(), StepError> {
         let observed = self.observed;
+        if observed.allowance.is_complete() {
+            return Ok(());
+        }
         let replaced = machines.iter().find(|wanted| observed.counted_machine(&wanted.host_name).is_some());
-        let Some(replaced) = replaced.filter(|_| !observed.allowance.is_complete()) else { return Ok(()) };
+        let Some(replaced) = replaced else { return Ok(()) };
         let desired = &self.desired;
-        let needs = Needs::of_account((desired, observed), machines, self.may_expunge().await?);
-        let needs = needs.with_data_disks(desired, observed, if with_disks { machines } else { &[] });
-        let disk_gib = desired.new_data_disk_gib(replaced, observed).filter(|_| with_disks);
-        self.try_deployment(work, (replaced, disk_gib), &needs).await
+        let mut needs = Needs::of_account((desired, observed), machines, self.may_expunge().await?);
+        let mut disk_gib = None;
+        if disks == NewDataDisks::Missing {
+            needs = needs.with_data_disks(desired, observed, machines);
+            disk_gib = desired.new_data_disk_gib(replaced, observed);
+        }
+        self.try_deployment(work, replaced, disk_gib, &needs).await
     }
 
     /// Sends a deployment that cannot succeed. Fails if the refusal names a limit that is too low for `needs`.
     pub(super) async fn try_deployment(
         &self,
         work: &Work,
-        (wanted, data_disk_gib): (&WantedMachine, Option<u64>),
+        wanted: &WantedMachine,
+        data_disk_gib: Option<u64>,
         needs: &Needs,
     ) -> Result<(), StepError> {
-        let catalogue = &self.observed.catalogue;
-        let made_from = catalogue.offerings.get(&wanted.offering).zip(catalogue.template.as_ref());
-        let Some((offering, template)) = made_from.filter(|_| needs.resources_checked().count() > 0) else {
+        if needs.resources_checked().count() == 0 {
             return Ok(());
-        };
+        }
+        let catalogue = &self.observed.catalogue;
+        let Some(offering) = catalogue.offerings.get(&wanted.offering) else { return Ok(()) };
+        let Some(template) = &catalogue.template else { return Ok(()) };
         let mut command = DeployVirtualMachine::new(self.zone_id()?, &offering.id)
             .template_id(&template.id)
             .network_ids([self.network_id()?])
@@ -74,7 +90,9 @@ impl RunContext<'_> {
         command.root_disk_size = wanted.root_disk.map(|size| size.gib());
         if let Some(Ok(disk)) = data_disk_gib.and_then(|gib| self.observed.data_disks.offerings.get(&gib)) {
             command.disk_offering_id = Some(disk.reference.id.clone());
-            command.size = data_disk_gib.filter(|_| disk.is_custom);
+            if disk.is_custom {
+                command.size = data_disk_gib;
+            }
         }
         let is_high_enough = |limit: cloudstack::ExceededLimit| {
             let resource = needs.resources_checked().find(|resource| resource.name() == limit.resource);

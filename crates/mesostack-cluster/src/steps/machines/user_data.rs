@@ -32,12 +32,14 @@ impl RunContext<'_> {
         // A master that joins others gets its configuration in its turn, and not when it boots. A protected node gets it over SSH,
         // since everyone who can see the machine in the cloud can read its user-data.
         let by_user_data = !self.joining_masters.contains(node) && self.protection.is_none();
-        let address = known.address.as_ref().filter(|_| by_user_data);
-        let facts = address.map(|(_, public_address)| node::Facts {
-            public_address: *public_address,
-            template: Some(template.to_string()),
-            protection: None,
-        });
+        let facts = match &known.address {
+            Some(public) if by_user_data => Some(node::Facts {
+                public_address: public.address,
+                template: Some(template.to_string()),
+                protection: None,
+            }),
+            _ => None,
+        };
         Ok(UserData::from(node::user_data_with_disk(
             &self.desired.spec,
             node,

@@ -8,7 +8,7 @@ use mesostack_node::Status;
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Effect, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, RunContext, StepKind, StepResult};
 use crate::engine::StepError;
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
@@ -33,8 +33,8 @@ impl StepKind for CheckQuorum {
         format!("check the quorum without {}", self.host_name)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Change, format!("quorum: check that it survives without {}", self.host_name)))
+    fn line(&self) -> Option<Line> {
+        Some(Line::change(format!("quorum: check that it survives without {}", self.host_name)))
     }
 
     fn host_name(&self) -> Option<&str> {
@@ -42,7 +42,8 @@ impl StepKind for CheckQuorum {
     }
 
     async fn run(&self, run: &RunContext<'_>, _: &Work) -> StepResult {
-        run.check_quorum_survives_without(&self.node).await.map(|()| None)
+        run.check_quorum_survives_without(&self.node).await?;
+        Ok(None)
     }
 
     #[cfg(test)]

@@ -11,7 +11,7 @@ use mesostack_node::{self as node, Ensemble, RestartedServices, Status};
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Check, Deadline, Effect, Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Check, Deadline, Effect, Line, Phase, RunContext, StepKind, StepResult};
 use crate::engine::StepError;
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
@@ -51,22 +51,22 @@ impl StepKind for RollOut {
 
     fn name(&self) -> String {
         match self.host_names.as_slice() {
-            [one] => format!("set up {one}"),
+            [host_name] => format!("set up {host_name}"),
             _ => "set up masters one at a time".to_owned(),
         }
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
         let line = match self.host_names.as_slice() {
-            [one] => format!("node {one}: set up, when the quorum survives its restart"),
+            [host_name] => format!("node {host_name}: set up, when the quorum survives its restart"),
             all => format!("nodes {}: set up, one at a time, leaders last", all.join(", ")),
         };
-        Some((Sign::Change, line))
+        Some(Line::change(line))
     }
 
     fn host_name(&self) -> Option<&str> {
         match self.host_names.as_slice() {
-            [one] => Some(one),
+            [host_name] => Some(host_name),
             _ => None,
         }
     }
@@ -76,7 +76,8 @@ impl StepKind for RollOut {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        run.roll_out(work, &self.stages).await.map(|()| None)
+        run.roll_out(work, &self.stages).await?;
+        Ok(None)
     }
 
     #[cfg(test)]
@@ -92,7 +93,7 @@ impl Stage {
     /// The master that this stage adds to the ensemble, if it adds one.
     pub(crate) fn new_master(&self) -> Option<&Node> {
         match self.nodes.as_slice() {
-            [one] if one.number == self.ensemble.masters => Some(one),
+            [master] if master.number == self.ensemble.masters => Some(master),
             _ => None,
         }
     }
@@ -117,7 +118,19 @@ impl Stage {
 pub(super) fn quorum_at_risk<T>(node: String, why: String, deadline: Instant) -> Check<T> {
     let waits_for = format!("the quorum to survive without {node}: {why}");
     let error = StepError::QuorumAtRisk { node, why };
-    Check::Again(STATUS_INTERVAL, waits_for, Deadline::At(deadline, Err(error)))
+    Check::Again {
+        pause: STATUS_INTERVAL,
+        waits_for,
+        deadline: Deadline::At { time: deadline, result: Err(error) },
+    }
+}
+
+/// The time at which a configured master gets its mark.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Marking {
+    AtOnce,
+    /// The masters are marked together, when all of them are configured.
+    Together,
 }
 
 impl RunContext<'_> {
@@ -128,41 +141,43 @@ impl RunContext<'_> {
         let grows = stages.len() > 1;
         // A single master restarts without another one to take over. It and the second master are configured before either
         // can serve.
-        let alone = grows && first.ensemble.masters == 2 && first.new_master().is_none();
+        let grows_from_one = grows && first.ensemble.masters == 2 && first.new_master().is_none();
+        let first_stage_counts_new_master = grows_from_one || grows && first.new_master().is_some();
         // The number of masters in service. A new master is in the ensemble from its own stage on.
-        let mut serving = first.ensemble.masters - u16::from(alone || grows && first.new_master().is_some());
+        let mut serving = first.ensemble.masters - u16::from(first_stage_counts_new_master);
         if grows {
             self.check_new_masters_answer(work, stages, serving).await?;
             self.open_firewalls_to_new_masters(work).await?;
         }
-        if alone {
+        if grows_from_one {
             self.mark_second_master_as_initializer(work).await?;
         }
-        for (at, stage) in stages.iter().enumerate() {
-            let pair = alone && at < 2;
-            let restarts = stage.restarts(at.checked_sub(1).map(|before| &stages[before]).filter(|_| grows));
+        let marking = if grows { Marking::Together } else { Marking::AtOnce };
+        for (index, stage) in stages.iter().enumerate() {
+            let forms_first_pair = grows_from_one && index < 2;
+            let restarts = stage.restarts(stages[..index].last());
             let mut left = stage.nodes.clone();
             while !left.is_empty() {
-                let node = self.next_master_to_configure(work, &mut left, (serving, restarts)).await?;
+                let node = self.next_master_to_configure(work, &mut left, serving, restarts).await?;
                 self.configure_master(work, stage, &node).await?;
-                let serve = match (pair, at) {
+                let awaited = match (forms_first_pair, index) {
                     (false, _) => vec![&node],
                     (true, 0) => Vec::new(),
                     (true, _) => vec![&first.nodes[0], &node],
                 };
-                for node in serve {
+                for node in awaited {
                     self.wait_until_serving(work, node, stage.ensemble.masters).await?;
-                    self.record_configured(work, stage, node, grows).await?;
+                    self.record_configured(work, stage, node, marking).await?;
                 }
             }
             serving = stage.ensemble.masters;
             // Another master may join only when all masters in service know the newest one.
-            let known_to_all = if pair {
-                at == 1
+            let known_to_all = if forms_first_pair {
+                index == 1
             } else {
                 stage.nodes.iter().all(|node| node.number < stage.ensemble.masters)
             };
-            if known_to_all && at + 1 < stages.len() {
+            if known_to_all && index + 1 < stages.len() {
                 self.mark_master_added(work, stage).await?;
             }
         }
@@ -201,7 +216,8 @@ impl RunContext<'_> {
         &self,
         work: &Work,
         left: &mut Vec<Node>,
-        (serving, restarts): (u16, RestartedServices),
+        serving: u16,
+        restarts: RestartedServices,
     ) -> Result<Node, StepError> {
         let started_at = Instant::now();
         let deadline = started_at + self.engine.limits.health;
@@ -224,11 +240,10 @@ impl RunContext<'_> {
                 };
                 match can_restart {
                     Ok(()) => return Ok(Check::Done(left.remove(at))),
-                    Err(why) => first_problem.get_or_insert((left[at].name(), why)),
+                    Err(why) => first_problem.get_or_insert(quorum_at_risk(left[at].name(), why, deadline)),
                 };
             }
-            let (node, why) = first_problem.ok_or_else(|| StepError::unknown("the next master"))?;
-            Ok(quorum_at_risk(node, why, deadline))
+            first_problem.ok_or_else(|| StepError::unknown("the next master"))
         };
         self.wait(work, None).until(check).await
     }
@@ -270,15 +285,14 @@ impl RunContext<'_> {
         work: &Work,
         stage: &Stage,
         node: &Node,
-        grows: bool,
+        marking: Marking,
     ) -> Result<(), StepError> {
         if stage.ensemble != Ensemble::of(self.desired.spec.cluster.masters) {
             return Ok(());
         }
         let host_name = self.host_name(node);
         self.known().set_up.insert(host_name.clone());
-        if grows {
-            // The masters are marked together, when all of them are configured.
+        if marking == Marking::Together {
             return Ok(());
         }
         // The mark is written at once: even if the run is interrupted, this master counts as one that has the data.

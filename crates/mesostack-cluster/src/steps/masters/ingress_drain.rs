@@ -17,7 +17,10 @@ impl RunContext<'_> {
     ///
     /// Fails if the master is to be replaced, and the quorum or the routes need it.
     pub(crate) async fn drain_ingress(&self, work: &Work, host_name: &str) -> Result<(), StepError> {
-        let machine = self.observed.machine(host_name).filter(|_| self.desired.spec.ingress.is_some());
+        if self.desired.spec.ingress.is_none() {
+            return Ok(());
+        }
+        let machine = self.observed.machine(host_name);
         let master = machine.filter(|machine| self.desired.role_of(machine) == Some(Role::Master));
         let at = master.and_then(|master| self.desired.endpoint(self.observed, master, &Arc::default()));
         if let (Some(at), Ok(nodes)) = (at, self.nodes()) {
@@ -42,8 +45,13 @@ impl RunContext<'_> {
             if serving.contains(&true) || !nodes.serves_routes(at).await {
                 return Ok(Check::Done(()));
             }
-            let deadline = Deadline::At(deadline, Err(StepError::LastIngress { node: at.node.name() }));
-            Ok(Check::Again(5 * STATUS_INTERVAL, "another master to serve the routes".to_owned(), deadline))
+            let deadline =
+                Deadline::At { time: deadline, result: Err(StepError::LastIngress { node: at.node.name() }) };
+            Ok(Check::Again {
+                pause: 5 * STATUS_INTERVAL,
+                waits_for: "another master to serve the routes".to_owned(),
+                deadline,
+            })
         };
         self.wait(work, Some(&at.node)).until(check).await
     }
@@ -56,8 +64,11 @@ impl RunContext<'_> {
         workloads: &Workloads,
         changes: &[WorkloadChange],
     ) -> bool {
+        if self.desired.spec.ingress.is_none() {
+            return false;
+        }
+        let Ok(nodes) = self.nodes() else { return false };
         let run_specs = workloads.run_specs.as_deref().unwrap_or_default();
-        let (Some(_), Ok(nodes)) = (&self.desired.spec.ingress, self.nodes()) else { return false };
         let tasks = changes.iter().flat_map(|change| killed_by(change, run_specs)).collect::<Vec<_>>();
         if !self.moves.note_drained_tasks(&tasks) {
             return false;
@@ -78,7 +89,7 @@ fn killed_by(change: &WorkloadChange, run_specs: &[RunSpec]) -> Vec<String> {
         WorkloadChange::Kill { instance, .. } => vec![instance.clone()],
         WorkloadChange::Scale { kind: DefinitionKind::Pod, id, instances, .. } => {
             let all = run_specs.iter().filter(|spec| spec.id == *id).flat_map(|spec| &spec.instances);
-            let running = all.filter(|one| one.is_running).map(|one| one.id.clone());
+            let running = all.filter(|instance| instance.is_running).map(|instance| instance.id.clone());
             let mut running = running.collect::<Vec<_>>();
             running.truncate(running.len().saturating_sub(*instances as usize));
             running

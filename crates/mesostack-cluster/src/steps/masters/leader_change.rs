@@ -29,7 +29,10 @@ impl RunContext<'_> {
     pub(crate) async fn change_leaders(&self, work: &Work, host_name: &str) -> Result<(), StepError> {
         let is_adopted =
             self.observed.machine(host_name).is_some_and(|machine| self.observed.is_adopted(machine));
-        let Some(node) = self.replaced_master(host_name).filter(|_| !is_adopted) else { return Ok(()) };
+        if is_adopted {
+            return Ok(());
+        }
+        let Some(node) = self.replaced_master(host_name) else { return Ok(()) };
         let name = node.name();
         let masters = self.desired.spec.cluster.masters;
         let mut status = self.masters_status(masters).await?;
@@ -98,7 +101,11 @@ impl RunContext<'_> {
         let deadline = Instant::now() + TIMEOUT;
         let check = async || match self.masters_status(masters).await? {
             status if status.serves_like(before) => Ok(Check::Done(status)),
-            status => Ok(Check::Again(STATUS_INTERVAL, String::new(), Deadline::At(deadline, Ok(status)))),
+            status => Ok(Check::Again {
+                pause: STATUS_INTERVAL,
+                waits_for: String::new(),
+                deadline: Deadline::At { time: deadline, result: Ok(status) },
+            }),
         };
         self.wait(work, None).until(check).await
     }

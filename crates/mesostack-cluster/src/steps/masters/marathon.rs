@@ -8,7 +8,7 @@ use mesostack_node as node;
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult, configure_masters::STATUS_INTERVAL};
+use super::{Effect, Line, Phase, RunContext, StepKind, StepResult, configure_masters::STATUS_INTERVAL};
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
 use crate::state::join_first_few;
@@ -34,8 +34,8 @@ impl StepKind for SwitchMarathon {
         format!("{verb} Marathon on {}", self.host_name)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Change, self.name()))
+    fn line(&self) -> Option<Line> {
+        Some(Line::change(self.name()))
     }
 
     fn host_name(&self) -> Option<&str> {

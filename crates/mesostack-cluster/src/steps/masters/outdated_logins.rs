@@ -3,7 +3,7 @@
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Effect, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, RunContext, StepKind, StepResult};
 use crate::{
     desired::WantedMachine,
     engine::{ConcurrencyGroup, StepError},
@@ -28,12 +28,12 @@ impl StepKind for ExcludeMaster {
         format!("exclude {}", self.host_name)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
         let line = format!(
             "load balancer rules of Mesos and Marathon: without {} until it is set up again",
             self.host_name
         );
-        Some((Sign::Change, line))
+        Some(Line::change(line))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -53,7 +53,7 @@ impl RunContext<'_> {
         set_up: &[&WantedMachine],
     ) -> Result<(), StepError> {
         for WantedMachine { host_name, .. } in
-            set_up.iter().filter(|one| self.observed.has_outdated_logins(&one.host_name))
+            set_up.iter().filter(|wanted| self.observed.has_outdated_logins(&wanted.host_name))
         {
             let _lock = self.engine.network_rule_lock.lock().await;
             for rule in self.desired.load_balancer_rules.iter().filter(|rule| rule.leads_to_gateway()) {

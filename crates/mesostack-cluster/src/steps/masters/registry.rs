@@ -73,7 +73,9 @@ impl StepKind for InitializeRegistry {
         }
         let there = tags.len();
         let masters = self.host_names.len();
-        if let Some(refused) = refused.filter(|_| there < needed) {
+        if let Some(refused) = refused
+            && there < needed
+        {
             return Err(refused.into());
         }
         if there < needed {

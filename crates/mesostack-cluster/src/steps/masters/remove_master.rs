@@ -10,7 +10,7 @@ use serde::Serialize;
 use tokio::time::Instant;
 
 use super::{
-    Check, Effect, RunContext, Sign, StepKind, StepResult,
+    Check, Effect, Line, RunContext, StepKind, StepResult,
     configure_masters::{MARATHON_TIMEOUT, STATUS_INTERVAL, quorum_at_risk},
 };
 #[cfg(test)]
@@ -42,12 +42,12 @@ impl StepKind for RemoveMaster {
         format!("take {} out of the quorum", self.host_name)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
         let others = match self.node.number {
             2 => "the other one is set up to serve alone".to_owned(),
             number => format!("the other {} are set up one at a time, leaders last", number - 1),
         };
-        Some((Sign::Change, format!("master {}: leaves the quorum, and {others}", self.host_name)))
+        Some(Line::change(format!("master {}: leaves the quorum, and {others}", self.host_name)))
     }
 
     fn host_name(&self) -> Option<&str> {
@@ -69,7 +69,8 @@ impl StepKind for RemoveMaster {
             at: run.endpoint(&self.node).ok(),
             votes: false,
         };
-        removal.run().await.map(|()| None)
+        removal.run().await?;
+        Ok(None)
     }
 
     #[cfg(test)]
@@ -112,40 +113,75 @@ struct Removal<'a, 'b> {
     votes: bool,
 }
 
+/// The state of the leaving master's ZooKeeper server after Mesos and Marathon have stopped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum ZooKeeperServer {
+    Votes,
+    Stops,
+}
+
+/// The condition under which a Mesos master restarts with its new configuration.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum MesosRestart {
+    IfChanged,
+    Always,
+}
+
+/// The master that is configured next.
+struct NextMaster {
+    node: Node,
+    leads_mesos: bool,
+}
+
 impl Removal<'_, '_> {
     async fn run(mut self) -> Result<(), StepError> {
-        let run = self.run;
         let ensemble = Ensemble::of(self.leaving.number - 1);
-        let mut elected = false;
-        if self.at.is_some() {
-            let tag = Entry::Removal(self.host_name, &run.machine_id(self.host_name)?).tag();
-            let is_continued = run.record.read(|record| record.has_tag(&tag));
-            if !is_continued {
-                let status = self.wait_for_others().await?;
-                elected = status.leading_master.as_ref() == Some(&self.leaving.name());
-                run.update_tags(self.work, &[tag], &[]).await?;
-                if self.leaving.number > 3 {
-                    elected |= Box::pin(self.move_leaders(status)).await?;
-                }
-            }
-            // A server joins a leader that a majority of its own list follows. With a list of two, it never finds one.
-            self.stop_services(self.leaving.number > 3 && !self.keeps_list()).await?;
-        } else {
-            self.wait_for_others().await?;
-        }
+        let had_election = self.stop_leaving_master().await?;
         let mut left = self.others.clone();
         while !left.is_empty() {
-            let (node, leads) = self.next_to_configure(&mut left).await?;
+            let next = self.next_to_configure(&mut left).await?;
             if left.is_empty() && self.votes {
-                self.stop_services(false).await?;
+                self.stop_services(ZooKeeperServer::Stops).await?;
             }
-            // Its flags may stay the same, but another master has to be elected.
-            let restarts = leads && !elected && !restarts_mesos(ensemble);
-            self.configure(&node, ensemble, restarts).await?;
-            self.wait_until_serving(&node).await?;
+            // The leader's flags may stay the same, but another master has to be elected.
+            let restart = if next.leads_mesos && !had_election && !restarts_mesos(ensemble) {
+                MesosRestart::Always
+            } else {
+                MesosRestart::IfChanged
+            };
+            self.configure(&next.node, ensemble, restart).await?;
+            self.wait_until_serving(&next.node).await?;
         }
         self.wait_for_others().await?;
         self.record(ensemble).await
+    }
+
+    /// Records the removal, and stops the leaving master's services. Returns true if that has made Mesos elect another leader.
+    async fn stop_leaving_master(&mut self) -> Result<bool, StepError> {
+        if self.at.is_none() {
+            self.wait_for_others().await?;
+            return Ok(false);
+        }
+        let run = self.run;
+        let tag = Entry::Removal(self.host_name, &run.machine_id(self.host_name)?).tag();
+        let is_continued = run.record.read(|record| record.has_tag(&tag));
+        let mut had_election = false;
+        if !is_continued {
+            let status = self.wait_for_others().await?;
+            had_election = status.leading_master.as_ref() == Some(&self.leaving.name());
+            run.update_tags(self.work, &[tag], &[]).await?;
+            if self.leaving.number > 3 {
+                had_election |= Box::pin(self.move_leaders(status)).await?;
+            }
+        }
+        // A server joins a leader that a majority of its own list follows. With a list of two, the server never finds a leader.
+        let server = if self.leaving.number > 3 && !self.keeps_list() {
+            ZooKeeperServer::Votes
+        } else {
+            ZooKeeperServer::Stops
+        };
+        self.stop_services(server).await?;
+        Ok(had_election)
     }
 
     async fn status(&self) -> Result<Status, StepError> {
@@ -166,40 +202,56 @@ impl Removal<'_, '_> {
         let others = self.others.clone();
         let find =
             |leads: &dyn Fn(&str) -> bool| others.iter().chain([leaving]).find(|node| leads(&node.name()));
-        let mesos = find(&|name| status.leading_master.as_deref() == Some(name));
-        let marathon = find(&|name| status.leading_marathon.as_deref() == Some(name));
-        let Some(zookeeper) = find(&|name| status.leads_zookeeper(name)) else { return Ok(false) };
+        let mesos_leader = find(&|name| status.leading_master.as_deref() == Some(name));
+        let marathon_leader = find(&|name| status.leading_marathon.as_deref() == Some(name));
+        let Some(zookeeper_leader) = find(&|name| status.leads_zookeeper(name)) else { return Ok(false) };
         // The master before the leaving one is next to leave if the list stays.
-        let last = zookeeper.number.min(leaving.number - 1 - u16::from(self.keeps_list()));
-        let is_early = |leader: Option<&Node>| leader.is_some_and(|node| node.number != last);
+        let configured_last = zookeeper_leader.number.min(leaving.number - 1 - u16::from(self.keeps_list()));
+        let is_early = |leader: Option<&Node>| leader.is_some_and(|node| node.number != configured_last);
         let needs_election = !restarts_mesos(Ensemble::of(leaving.number - 1));
-        let moves_zookeeper = zookeeper.number != last;
-        let moves_mesos = needs_election || is_early(mesos);
-        let are_apart = is_early(mesos) && is_early(marathon) && mesos != marathon;
-        if !(needs_election || moves_zookeeper || are_apart || [mesos, marathon].contains(&Some(leaving))) {
+        let moves_zookeeper = zookeeper_leader.number != configured_last;
+        let moves_mesos = needs_election || is_early(mesos_leader);
+        let are_apart =
+            is_early(mesos_leader) && is_early(marathon_leader) && mesos_leader != marathon_leader;
+        if !(needs_election
+            || moves_zookeeper
+            || are_apart
+            || [mesos_leader, marathon_leader].contains(&Some(leaving)))
+        {
             return Ok(false);
         }
-        let early = || others.iter().filter(|node| node.number != last);
-        let standbys =
-            [moves_mesos.then_some(Unit::MesosMaster), (!moves_zookeeper).then_some(Unit::Marathon)];
-        let standbys = standbys.into_iter().flatten().collect::<Vec<_>>();
+        let early = || others.iter().filter(|node| node.number != configured_last);
+        let mut standbys = Vec::new();
+        if moves_mesos {
+            standbys.push(Unit::MesosMaster);
+        }
+        if !moves_zookeeper {
+            standbys.push(Unit::Marathon);
+        }
         for node in early() {
             status = run.restart_standby(self.work, node, &standbys, status).await?;
         }
         // A leading Marathon exits with Mesos' leader. If it stopped earlier, its successor would exit too.
-        if moves_zookeeper || marathon != Some(leaving) {
-            self.stop_services(!moves_zookeeper).await?
+        if moves_zookeeper {
+            self.stop_services(ZooKeeperServer::Stops).await?
+        } else if marathon_leader != Some(leaving) {
+            self.stop_services(ZooKeeperServer::Votes).await?
         } else {
             self.stop(&[Unit::MesosMaster]).await?
         }
         let stopped = self.wait_for_others().await?;
         let next_to_leave =
-            others.iter().find(|node| node.number > last && stopped.leads_zookeeper(&node.name()));
-        if let Some(node) = next_to_leave.filter(|_| self.keeps_list()) {
+            others.iter().find(|node| node.number > configured_last && stopped.leads_zookeeper(&node.name()));
+        if let Some(node) = next_to_leave
+            && self.keeps_list()
+        {
             run.try_restart(node, &[Unit::ZooKeeper].into()).await?;
         }
         let leader = others.iter().find(|node| stopped.leading_master == Some(node.name()));
-        if let Some(node) = leader.filter(|_| moves_mesos && mesos != Some(leaving)) {
+        if let Some(node) = leader
+            && moves_mesos
+            && mesos_leader != Some(leaving)
+        {
             run.try_restart(node, &[Unit::MesosMaster].into()).await?;
         }
         // All instances are starting, and the first one leads.
@@ -239,13 +291,12 @@ impl Removal<'_, '_> {
         quorum_at_risk(node.name(), why, started_at + self.run.engine.limits.health - STATUS_INTERVAL)
     }
 
-    /// Stops Mesos and Marathon of the leaving master for good, and its ZooKeeper server unless it `votes`. The gateway
-    /// runs to the end, since the load balancer still sends requests there.
-    async fn stop_services(&mut self, votes: bool) -> Result<(), StepError> {
-        let stopped = if votes {
-            &[Unit::MesosMaster, Unit::Marathon][..]
-        } else {
-            &[Unit::MesosMaster, Unit::Marathon, Unit::ZooKeeper]
+    /// Stops Mesos and Marathon of the leaving master for good. The gateway runs to the end, since the load balancer still sends
+    /// requests there.
+    async fn stop_services(&mut self, server: ZooKeeperServer) -> Result<(), StepError> {
+        let stopped: &[Unit] = match server {
+            ZooKeeperServer::Votes => &[Unit::MesosMaster, Unit::Marathon],
+            ZooKeeperServer::Stops => &[Unit::MesosMaster, Unit::Marathon, Unit::ZooKeeper],
         };
         self.stop(stopped).await
     }
@@ -278,7 +329,7 @@ impl Removal<'_, '_> {
         if !self.votes || !leads(&status, self.leaving) {
             return Ok(status);
         }
-        self.stop_services(false).await?;
+        self.stop_services(ZooKeeperServer::Stops).await?;
         let started_at = Instant::now();
         let check = async || {
             let status = self.status().await?;
@@ -288,12 +339,12 @@ impl Removal<'_, '_> {
             Ok(self.again(started_at, self.leaving, "no other ZooKeeper server leads yet".to_owned()))
         };
         self.run.wait(self.work, None).until(check).await?;
-        self.stop_services(true).await?;
+        self.stop_services(ZooKeeperServer::Votes).await?;
         self.status().await
     }
 
-    /// Removes the next master to configure from `left`, and returns whether it leads Mesos. All others have to serve.
-    async fn next_to_configure(&mut self, left: &mut Vec<Node>) -> Result<(Node, bool), StepError> {
+    /// Removes the next master to configure from `left`. All others have to serve.
+    async fn next_to_configure(&mut self, left: &mut Vec<Node>) -> Result<NextMaster, StepError> {
         let wait = self.run.wait(self.work, None);
         let started_at = Instant::now();
         let check = async || {
@@ -324,21 +375,26 @@ impl Removal<'_, '_> {
             if needs_marathon && absent.is_empty() && started_at.elapsed() < MARATHON_TIMEOUT {
                 return Ok(self.again(started_at, &left[at], "no other Marathon answers yet".to_owned()));
             }
-            let leads = status.leading_master.as_ref() == Some(&left[at].name());
-            Ok(Check::Done((left.remove(at), leads)))
+            let leads_mesos = status.leading_master.as_ref() == Some(&left[at].name());
+            Ok(Check::Done(NextMaster { node: left.remove(at), leads_mesos }))
         };
         wait.until(check).await
     }
 
-    /// Configures a master for the smaller ensemble. If it `restarts`, its Mesos master does so whatever has changed.
-    async fn configure(&self, node: &Node, ensemble: Ensemble, restarts: bool) -> Result<(), StepError> {
+    /// Configures a master for the smaller ensemble.
+    async fn configure(
+        &self,
+        node: &Node,
+        ensemble: Ensemble,
+        restart: MesosRestart,
+    ) -> Result<(), StepError> {
         let at = self.run.endpoint(node)?;
         let facts = self.run.facts(&self.run.host_name(node))?;
         let render = |ensemble| node::render_with_ensemble(&self.run.desired.spec, ensemble, node, &facts);
         // The leaving master's ZooKeeper server and gateway still connect to this one.
         let configuration = render(ensemble).with_firewall_of(render(Ensemble::of(self.leaving.number)));
         self.run.engine.emit_waiting_for_node(self.work, node, "its configuration");
-        if restarts {
+        if restart == MesosRestart::Always {
             self.deliver(&at, &configuration.clone().without(&[Unit::MesosMaster])).await?;
         }
         self.deliver(&at, &configuration).await

@@ -72,7 +72,8 @@ impl StepKind for AwaitHealth {
             return Err(StepError::Unhealthy { lacking, of });
         }
         run.moves.mover().keep_drained();
-        run.await_applications(work).await.and(hosts).map(|()| None)
+        run.await_applications(work).await.and(hosts)?;
+        Ok(None)
     }
 }
 
@@ -121,7 +122,8 @@ impl StepKind for MarkSetUp {
             run.write_master_count(work, ensemble.masters).await?;
             run.update_tags(work, &[], &[TagKind::ReconfiguringMasters.key()]).await?;
         }
-        run.readmit_masters(work, &healthy).await.map(|()| moved)
+        run.readmit_masters(work, &healthy).await?;
+        Ok(moved)
     }
 
     #[cfg(test)]
@@ -226,8 +228,10 @@ impl RunContext<'_> {
         // An earlier run may have started to configure them otherwise.
         let may_differ = self.observed.record().is_reconfiguring_masters();
         // An absent master has a tag that makes it get its configuration later.
-        for master in
-            self.desired.masters().filter(|one| !self.desired.changes.absent_masters.contains(&one.host_name))
+        for master in self
+            .desired
+            .masters()
+            .filter(|wanted| !self.desired.changes.absent_masters.contains(&wanted.host_name))
         {
             let name = &master.host_name;
             let mark = self.record.read(|record| record.set_up_mark(name))?;

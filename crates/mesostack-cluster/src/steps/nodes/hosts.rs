@@ -7,7 +7,7 @@ use mesostack_messages::events::Work;
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 use crate::{
     desired::{WantedMachine, adopted, hosts_mark},
     engine::StepError,
@@ -33,12 +33,13 @@ impl StepKind for WriteHosts {
         "write /etc/hosts".to_owned()
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Change, "/etc/hosts of the nodes: addresses of substitutes".to_owned()))
+    fn line(&self) -> Option<Line> {
+        Some(Line::change("/etc/hosts of the nodes: addresses of substitutes".to_owned()))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        run.write_hosts(work).await.map(|()| None)
+        run.write_hosts(work).await?;
+        Ok(None)
     }
 }
 

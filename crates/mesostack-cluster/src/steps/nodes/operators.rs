@@ -9,7 +9,7 @@ use mesostack_node::NodeEndpoint;
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 use crate::{
     desired::WantedMachine,
     engine::StepError,
@@ -43,14 +43,18 @@ impl StepKind for AdmitOperators {
         if self.added.is_empty() && self.removed.is_empty() { Effect::ConfiguresNodes } else { Self::EFFECT }
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        let listed =
-            |verb, names: &[String]| (!names.is_empty()).then(|| format!("{verb} {}", names.join(", ")));
-        let nodes = (!self.host_names.is_empty())
-            .then(|| format!("only the listed keys stay on {}", counted(self.host_names.len(), "node")));
-        let parts =
-            [listed("add", &self.added), listed("remove", &self.removed), nodes].into_iter().flatten();
-        Some((Sign::Change, format!("operators: {}", parts.collect::<Vec<_>>().join("; "))))
+    fn line(&self) -> Option<Line> {
+        let mut parts = Vec::new();
+        if !self.added.is_empty() {
+            parts.push(format!("add {}", self.added.join(", ")));
+        }
+        if !self.removed.is_empty() {
+            parts.push(format!("remove {}", self.removed.join(", ")));
+        }
+        if !self.host_names.is_empty() {
+            parts.push(format!("only the listed keys stay on {}", counted(self.host_names.len(), "node")));
+        }
+        Some(Line::change(format!("operators: {}", parts.join("; "))))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {

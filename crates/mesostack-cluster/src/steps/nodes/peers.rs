@@ -9,7 +9,7 @@ use mesostack_node::{NodeEndpoint, PeerList};
 use serde::Serialize;
 use tokio::time::{Instant, timeout};
 
-use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 use crate::{
     desired::WantedMachine,
     engine::StepError,
@@ -36,28 +36,45 @@ impl StepKind for PublishPeers {
         "publish WireGuard's keys".to_owned()
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
         let keys = if self.is_encrypted { "the keys of the present nodes" } else { "no keys any more" };
-        Some((Sign::Change, format!("WireGuard's peers: {keys}")))
+        Some(Line::change(format!("WireGuard's peers: {keys}")))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         if !self.is_encrypted {
             let tags = TagKind::OF_ENCRYPTION.map(|kind| run.record.keys(kind)).concat();
-            return run.update_tags(work, &[], &tags).await.map(|()| None);
+            run.update_tags(work, &[], &tags).await?;
+            return Ok(None);
         }
         let mut last = run.last_peers.lock().await;
-        let (list, reached) = run.publish_peers(work, &mut last).await?;
-        reached?;
-        run.update_tags(work, &[Published::of(&list).tag()], &[]).await.map(|()| None)
+        let Publication { list, reached_master } = run.publish_peers(work, &mut last).await?;
+        reached_master?;
+        run.update_tags(work, &[Published::of(&list).tag()], &[]).await?;
+        Ok(None)
     }
+}
+
+/// A list of peers that was sent to nodes.
+struct Publication {
+    list: Arc<PeerList>,
+    /// An error if no master has got the list.
+    reached_master: Result<(), StepError>,
+}
+
+/// The result of sending the list to one node.
+struct Delivery {
+    is_to_master: bool,
+    result: Result<(), StepError>,
 }
 
 impl RunContext<'_> {
     /// Makes a node's keys known to the other nodes, and gives the node theirs. This precedes its set-up, so that its services
     /// start with a tunnel. Nodes that arrive during a publication share the next one.
     pub(crate) async fn exchange_keys(&self, work: &Work, at: &NodeEndpoint) -> Result<(), StepError> {
-        let Some(protection) = self.protection.filter(|it| it.accepted.encryption) else { return Ok(()) };
+        let Some(protection) = self.protection.filter(|protection| protection.accepted.encryption) else {
+            return Ok(());
+        };
         let host_name = self.host_name(&at.node);
         let generations = protection.key_generations();
         let deadline = || Instant::now() + self.engine.limits.set_up;
@@ -72,22 +89,22 @@ impl RunContext<'_> {
             self.known().new_peers.extend(tags.clone());
         }
         let mut last = self.last_peers.lock().await;
-        let list = match last.clone().filter(|_| is_known()) {
-            Some(list) => list,
+        let list = match last.clone() {
+            Some(list) if is_known() => list,
             // If no master has got the list, the node does not become healthy, and the last step of the plan tries again.
-            None => self.publish_peers(work, &mut last).await?.0,
+            _ => self.publish_peers(work, &mut last).await?.list,
         };
         drop(last);
         Ok(self.nodes()?.give_peers(at, &list, deadline()).await?)
     }
 
     /// Records the new keys, and sends the list to the masters. The agents get it too if a master's key has changed, since they
-    /// may know no master from which to fetch it. The inner error means that no master has got the list.
+    /// may know no master from which to fetch the list.
     async fn publish_peers(
         &self,
         work: &Work,
         last: &mut Option<Arc<PeerList>>,
-    ) -> Result<(Arc<PeerList>, Result<(), StepError>), StepError> {
+    ) -> Result<Publication, StepError> {
         let recorded = self.record.read(|record| record.published_peers());
         let earlier = last.take().as_deref().map(Published::of).or(recorded.clone());
         let changing = Published::changing(recorded).tag();
@@ -115,13 +132,13 @@ impl RunContext<'_> {
         let sent = recipients.map(|wanted| self.give_peers(wanted, &list)).collect::<Vec<_>>();
         let sent =
             stream::iter(sent).buffer_unordered(self.engine.limits.nodes.max(1)).collect::<Vec<_>>().await;
-        let to_masters = sent.into_iter().filter_map(|(is_master, result)| is_master.then_some(result));
-        let reached = to_masters.reduce(Result::or).unwrap_or(Ok(()));
-        Ok((last.insert(Arc::new(list)).clone(), reached))
+        let to_masters = sent.into_iter().filter(|delivery| delivery.is_to_master);
+        let reached_master = to_masters.map(|delivery| delivery.result).reduce(Result::or).unwrap_or(Ok(()));
+        Ok(Publication { list: last.insert(Arc::new(list)).clone(), reached_master })
     }
 
-    /// Sends a list to a node. Returns whether the node is a master, and the result.
-    async fn give_peers(&self, wanted: &WantedMachine, list: &PeerList) -> (bool, Result<(), StepError>) {
+    /// Sends a list to a node.
+    async fn give_peers(&self, wanted: &WantedMachine, list: &PeerList) -> Delivery {
         let given = async {
             let at = self.endpoint(&wanted.node)?;
             // The node's own set-up can hold its connection for much longer.
@@ -133,6 +150,6 @@ impl RunContext<'_> {
             Ok(given
                 .map_err(|_| StepError::unknown(format!("an SSH connection to {}", wanted.host_name)))??)
         };
-        (wanted.is_master(), given.await)
+        Delivery { is_to_master: wanted.is_master(), result: given.await }
     }
 }

@@ -27,6 +27,13 @@ const SAVING_INTERVAL: Duration = Duration::from_secs(20);
 /// Time before another try, or before looking whether a master exists by now.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
+/// The secrets that a master has.
+struct MastersCopy {
+    /// The master's number.
+    number: u16,
+    secrets: Secrets,
+}
+
 impl RunContext<'_> {
     /// Returns a node's whole configuration, with its secrets.
     pub(crate) async fn configuration(
@@ -50,7 +57,9 @@ impl RunContext<'_> {
         mut configuration: Configuration,
     ) -> Result<Configuration, StepError> {
         configuration.add_substitutes(&self.substitute_lines());
-        if let Some(protection) = self.protection.filter(|_| configuration.needs_secrets()) {
+        if let Some(protection) = self.protection
+            && configuration.needs_secrets()
+        {
             // After a failure, the next step that waits here tries again.
             let secrets = self.secrets.get_or_try_init(|| async {
                 if self.known().is_silent {
@@ -73,20 +82,21 @@ impl RunContext<'_> {
     /// Reads the secrets from the masters that existed before this run. If none has any, makes them.
     async fn find_or_make_secrets(&self, work: &Work, protection: Protection) -> Result<Secrets, StepError> {
         let generations = protection.generations();
-        let found = self.read_secrets().await?;
+        let copies = self.read_secrets().await?;
         // An interrupted run may have given a new generation to a few masters only.
-        let known =
-            |secrets: &Secrets| generations.iter().filter(|one| secrets.passwords(**one).is_some()).count();
-        let newest = found
-            .iter()
-            .max_by_key(|(number, secrets)| (known(secrets), secrets.changes(), std::cmp::Reverse(*number)));
+        let count_generations = |secrets: &Secrets| {
+            generations.iter().filter(|generation| secrets.passwords(**generation).is_some()).count()
+        };
+        let newest = copies.iter().max_by_key(|copy| {
+            (count_generations(&copy.secrets), copy.secrets.changes(), std::cmp::Reverse(copy.number))
+        });
         let mut secrets = match newest {
-            Some((_, secrets)) => secrets.clone(),
+            Some(copy) => copy.secrets.clone(),
             None => Secrets::new(self.desired.cluster(), Zoned::now().date())
                 .map_err(|error| StepError::Secrets(error.to_string()))?
                 .for_new_masters(protection),
         };
-        let mut is_complete = generations.iter().all(|one| secrets.passwords(*one).is_some());
+        let mut is_complete = generations.iter().all(|generation| secrets.passwords(*generation).is_some());
         if secrets.of_tasks.changes < protection.task_secrets {
             secrets.of_tasks = self.read_agents_copy(secrets.of_tasks, protection.task_secrets).await?;
             is_complete = false;
@@ -96,8 +106,8 @@ impl RunContext<'_> {
             self.save_secrets(work, &secrets.to_text()).await?;
         }
         // An interrupted change can be on one master only. Once a node has got that change, it must not vanish with that master.
-        let behind = found.iter().filter(|(_, theirs)| theirs.changes() < secrets.changes());
-        let behind = behind.filter_map(|(number, _)| self.desired.spec.node(Role::Master, *number));
+        let behind = copies.iter().filter(|copy| copy.secrets.changes() < secrets.changes());
+        let behind = behind.filter_map(|copy| self.desired.spec.node(Role::Master, copy.number));
         for master in behind.collect::<Vec<_>>() {
             let at = self.endpoint(&master)?;
             let deadline = Instant::now() + SAVING_INTERVAL;
@@ -135,7 +145,11 @@ impl RunContext<'_> {
                 }
             };
             let waits_for = "a master to keep the cluster's passwords".to_owned();
-            Ok(Check::Again(RETRY_INTERVAL, waits_for, Deadline::At(deadline, Err(error))))
+            Ok(Check::Again {
+                pause: RETRY_INTERVAL,
+                waits_for,
+                deadline: Deadline::At { time: deadline, result: Err(error) },
+            })
         };
         self.wait(work, None).until(check).await
     }
@@ -143,27 +157,29 @@ impl RunContext<'_> {
     /// Returns the secrets of each master that has some, with the master's number.
     ///
     /// Masters that were stopped are asked last, since they answer only after their start. Masters with outdated logins are not asked.
-    async fn read_secrets(&self) -> Result<Vec<(u16, Secrets)>, StepError> {
+    async fn read_secrets(&self) -> Result<Vec<MastersCopy>, StepError> {
         let existing = self.desired.masters().filter(|master| self.state_before(&master.host_name).is_some());
         let (outdated, current): (Vec<_>, Vec<_>) =
             existing.partition(|master| self.observed.has_outdated_logins(&master.host_name));
         let (running, mut stopped): (Vec<_>, Vec<_>) = current
             .into_iter()
             .partition(|master| self.state_before(&master.host_name) == Some(&MachineState::Running));
-        let found = self.read_secrets_of(&running).await;
+        let copies = self.read_secrets_of(&running).await;
         stopped.retain(|master| self.must_have_secrets(master));
-        let found = match found {
-            Ok(found) if !found.is_empty() => found,
+        let copies = match copies {
+            Ok(copies) if !copies.is_empty() => copies,
             _ if !stopped.is_empty() => self.read_secrets_of(&[running, stopped].concat()).await?,
-            found => found?,
+            copies => copies?,
         };
-        match outdated.first().filter(|_| found.is_empty()) {
-            None => Ok(found),
-            Some(master) => Err(StepError::Secrets(format!(
+        if copies.is_empty()
+            && let Some(master) = outdated.first()
+        {
+            return Err(StepError::Secrets(format!(
                 "the passwords on {} still include a removed login; apply with the earlier number of masters first",
                 master.node.name()
-            ))),
+            )));
         }
+        Ok(copies)
     }
 
     /// Returns the secrets of applications with the `recorded` change from an agent. Agents have the only copies after the loss of
@@ -177,8 +193,8 @@ impl RunContext<'_> {
     ) -> Result<TaskSecrets, StepError> {
         let nodes = self.nodes()?;
         let deadline = Instant::now() + self.engine.limits.set_up;
-        let agents = self.desired.machines.iter().filter(|one| !one.is_master());
-        let agents = agents.filter(|one| self.state_before(&one.host_name).is_some());
+        let agents = self.desired.machines.iter().filter(|wanted| !wanted.is_master());
+        let agents = agents.filter(|wanted| self.state_before(&wanted.host_name).is_some());
         let reading = agents.map(|agent| async move {
             let copy = async {
                 match nodes.read_secrets(&self.endpoint(&agent.node).ok()?, deadline).await.ok()? {
@@ -194,7 +210,7 @@ impl RunContext<'_> {
         let mut until = deadline + SLOW_MASTER_TIMEOUT;
         while let Ok(Some(answer)) = timeout_at(until, answers.next()).await {
             match answer {
-                Ok(copy) => newest = std::cmp::max_by_key(copy, newest, |one| one.changes),
+                Ok(copy) => newest = std::cmp::max_by_key(copy, newest, |secrets| secrets.changes),
                 Err(agent) => silent = Some(agent),
             }
             // Another agent can have a later change, which was interrupted.
@@ -202,8 +218,10 @@ impl RunContext<'_> {
                 until = until.min(Instant::now() + SLOW_MASTER_TIMEOUT);
             }
         }
+        if newest.changes >= recorded {
+            return Ok(newest);
+        }
         match silent {
-            _ if newest.changes >= recorded => Ok(newest),
             None => {
                 let message = "no remaining node has the last change of the secrets of applications, so a secret can be missing, have an \
                                earlier value, or exist after its removal. Check `mesostack secrets list`, and repeat the last changes";
@@ -222,7 +240,7 @@ impl RunContext<'_> {
     }
 
     /// Asks these masters for their secrets. Fails if there are none, but a master that did not answer may have some.
-    async fn read_secrets_of(&self, masters: &[&WantedMachine]) -> Result<Vec<(u16, Secrets)>, StepError> {
+    async fn read_secrets_of(&self, masters: &[&WantedMachine]) -> Result<Vec<MastersCopy>, StepError> {
         let mut deadline = Instant::now() + self.engine.limits.set_up;
         let nodes = self.nodes()?;
         let reachable =
@@ -233,14 +251,14 @@ impl RunContext<'_> {
             .iter()
             .map(|at| async move { (&at.node, nodes.read_secrets(at, deadline).await) })
             .collect::<FuturesUnordered<_>>();
-        let mut found = Vec::new();
+        let mut copies = Vec::new();
         let mut problem = None;
         while let Ok(Some((node, answer))) = timeout_at(deadline, answers.next()).await {
             match answer {
                 Ok(text) => {
-                    found.extend(text.map(|text| (node, text)));
+                    copies.extend(text.map(|text| (node, text)));
                     awaited.retain(|master| master.node != *node);
-                    if !found.is_empty() || awaited.is_empty() {
+                    if !copies.is_empty() || awaited.is_empty() {
                         deadline = deadline.min(Instant::now() + SLOW_MASTER_TIMEOUT);
                     }
                 }
@@ -248,7 +266,7 @@ impl RunContext<'_> {
             }
         }
         // A cluster that was protected before has secrets. New ones would lock out the masters that did not answer.
-        if found.is_empty() && self.observed.protection().is_some() {
+        if copies.is_empty() && self.observed.protection().is_some() {
             if let Some(error) = problem {
                 return Err(error.into());
             }
@@ -259,7 +277,10 @@ impl RunContext<'_> {
                 )));
             }
         }
-        found.into_iter().map(|(node, text)| Ok((node.number, parse(node, &text)?))).collect()
+        copies
+            .into_iter()
+            .map(|(node, text)| Ok(MastersCopy { number: node.number, secrets: parse(node, &text)? }))
+            .collect()
     }
 }
 

@@ -8,7 +8,7 @@ use mesostack_node::{self as node, Ensemble};
 use serde::Serialize;
 use tokio::time::{Instant, timeout};
 
-use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 use crate::engine::{ConcurrencyGroup, StepError};
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
@@ -42,8 +42,11 @@ impl StepKind for SetUp {
         format!("set up {}", self.host_name)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        (!self.fresh).then(|| (Sign::Change, format!("node {}: set up", self.host_name)))
+    fn line(&self) -> Option<Line> {
+        if self.fresh {
+            return None;
+        }
+        Some(Line::change(format!("node {}: set up", self.host_name)))
     }
 
     fn host_name(&self) -> Option<&str> {
@@ -63,6 +66,13 @@ impl StepKind for SetUp {
         let wanted = cloud.desired.machine(&self.host_name).expect("a wanted machine");
         assert!(is_forwarded || wanted.node.ssh_port.is_none());
     }
+}
+
+/// The result of a node's set-up.
+struct Configured {
+    changes: node::SetUp,
+    /// True if an agent was drained, and registers with a new id.
+    has_new_id: bool,
 }
 
 impl RunContext<'_> {
@@ -109,13 +119,13 @@ impl RunContext<'_> {
         self.engine.emit_waiting(work, waits_for);
         let mut set_up = pin!(async {
             // An agent on a new machine has no id yet.
-            let new_id = self.state_before(host_name).is_some()
+            let has_new_id = self.state_before(host_name).is_some()
                 && self.drain_if_id_changes(work, &at, &configuration).await?;
-            let done = self.deliver(work, &at, &configuration).await?;
-            Ok::<_, StepError>((done, new_id))
+            let changes = self.deliver(work, &at, &configuration).await?;
+            Ok::<_, StepError>(Configured { changes, has_new_id })
         });
-        let (done, new_id) = match timeout(SLOW_SET_UP, &mut set_up).await {
-            Ok(done) => done?,
+        let configured = match timeout(SLOW_SET_UP, &mut set_up).await {
+            Ok(configured) => configured?,
             Err(_) => {
                 // A node that does not answer must block no other.
                 let _released = self.engine.node_concurrency.release_slot();
@@ -124,12 +134,12 @@ impl RunContext<'_> {
             }
         };
         self.known().set_up.insert(host_name.to_owned());
-        if new_id {
+        if configured.has_new_id {
             self.await_return(work, &at, node).await?;
             self.await_applications(work).await?;
             return Ok(Some("started under a new id".to_owned()));
         }
-        Ok(Some(match done {
+        Ok(Some(match configured.changes {
             node::SetUp::Unchanged => "nothing to change".to_owned(),
             node::SetUp::Changed { restarted } if restarted.is_empty() => {
                 "no daemon had to restart".to_owned()

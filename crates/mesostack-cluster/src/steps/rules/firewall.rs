@@ -5,7 +5,7 @@ use ipnet::Ipv4Net;
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Effect, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, RunContext, StepKind, StepResult};
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
 #[cfg(test)]
@@ -41,8 +41,8 @@ impl StepKind for OpenPorts {
         format!("open {}", self.opening)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Add, format!("{} {}", rule_name(self.is_acl), self.opening)))
+    fn line(&self) -> Option<Line> {
+        Some(Line::add(format!("{} {}", rule_name(self.is_acl), self.opening)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -64,7 +64,8 @@ impl StepKind for OpenPorts {
             Ok(open.any(covers).then_some(()))
         };
         let create = async || kind.open_ports(&run.engine, &address, opening).await;
-        run.engine.create_once(work, find, create).await.map(|()| None)
+        run.engine.create_once(work, find, create).await?;
+        Ok(None)
     }
 
     #[cfg(test)]
@@ -99,8 +100,8 @@ impl StepKind for ClosePorts {
         format!("close {} ({})", self.text, self.rule)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Remove, format!("{} {} ({})", rule_name(self.is_acl), self.text, self.why)))
+    fn line(&self) -> Option<Line> {
+        Some(Line::remove(format!("{} {} ({})", rule_name(self.is_acl), self.text, self.why)))
     }
 
     fn reason(&self) -> Option<&str> {
@@ -108,7 +109,8 @@ impl StepKind for ClosePorts {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        run.close_ports(work, &self.rule).await.map(|()| None)
+        run.close_ports(work, &self.rule).await?;
+        Ok(None)
     }
 
     #[cfg(test)]
@@ -132,8 +134,8 @@ impl StepKind for OpenEgress {
         "open egress".to_owned()
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Add, format!("egress rule: everything from {}", self.range)))
+    fn line(&self) -> Option<Line> {
+        Some(Line::add(format!("egress rule: everything from {}", self.range)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -146,7 +148,8 @@ impl StepKind for OpenEgress {
             Ok(rules.any(|rule| rule.allows_all).then_some(()))
         };
         let create = async || run.engine.run_network_job(&command).await.map(drop);
-        run.engine.create_once(work, find, create).await.map(|()| None)
+        run.engine.create_once(work, find, create).await?;
+        Ok(None)
     }
 
     #[cfg(test)]

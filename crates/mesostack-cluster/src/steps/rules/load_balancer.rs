@@ -12,7 +12,7 @@ use mesostack_config::{Ingress, MESOS_PORT};
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Effect, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, RunContext, StepKind, StepResult};
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
 #[cfg(test)]
@@ -49,7 +49,7 @@ impl StepKind for CreateLoadBalancerRule {
         format!("create load balancer rule {}", self.name)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
         let Self { name, public_port, private_port, sources, replaces } = self;
         let from =
             if sources.is_empty() { String::new() } else { format!(", from {}", join_ranges(sources)) };
@@ -57,8 +57,8 @@ impl StepKind for CreateLoadBalancerRule {
         let line =
             format!("load balancer rule {name} {public_port} → {private_port} on the masters{with}{from}");
         Some(match replaces {
-            None => (Sign::Add, line),
-            Some(_) => (Sign::Change, format!("{line} (new connections are refused for some seconds)")),
+            None => Line::add(line),
+            Some(_) => Line::change(format!("{line} (new connections are refused for some seconds)")),
         })
     }
 
@@ -143,9 +143,12 @@ impl StepKind for AssignLoadBalancerRule {
         format!("assign masters to port {}", self.public_port)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
+        if self.fresh {
+            return None;
+        }
         let line = format!("load balancer rule {}: members {}", self.public_port, self.machines.join(", "));
-        (!self.fresh).then_some((Sign::Change, line))
+        Some(Line::change(line))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -159,10 +162,11 @@ impl StepKind for AssignLoadBalancerRule {
         };
         let is_recreating = || machines.iter().any(|name| run.known().recreating.contains(name));
         let existing = members();
-        match (existing.is_empty(), is_recreating()) {
-            (true, true) => return Ok(None),
-            (true, false) => return Err(StepError::NothingToDo { why: "none of its machines is there" }),
-            (false, _) => {}
+        if existing.is_empty() {
+            if is_recreating() {
+                return Ok(None);
+            }
+            return Err(StepError::NothingToDo { why: "none of its machines is there" });
         }
         let assigned = match run.assign_members(work, *public_port, existing).await {
             // The call assigns all machines or none, and one of them was removed meanwhile to be recreated.
@@ -171,7 +175,8 @@ impl StepKind for AssignLoadBalancerRule {
             }
             other => other,
         };
-        assigned.map(|()| None)
+        assigned?;
+        Ok(None)
     }
 
     #[cfg(test)]
@@ -202,12 +207,13 @@ impl StepKind for RemoveMember {
         format!("remove {} ({})", self.text, self.machine)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Remove, format!("{} (no master)", self.text)))
+    fn line(&self) -> Option<Line> {
+        Some(Line::remove(format!("{} (no master)", self.text)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        run.remove_member(work, &self.rule, &self.machine).await.map(|()| None)
+        run.remove_member(work, &self.rule, &self.machine).await?;
+        Ok(None)
     }
 
     #[cfg(test)]

@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Effect, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, RunContext, StepKind, StepResult};
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
 use crate::record::TagKind;
@@ -28,7 +28,7 @@ impl StepKind for OwnRules {
         "own the rules".to_owned()
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
         let Self { address, left } = self;
         let line = match left {
             Some(left) => format!(
@@ -36,11 +36,12 @@ impl StepKind for OwnRules {
             ),
             None => "firewall rules: from now on as `access.allow` says".to_owned(),
         };
-        Some((Sign::Change, line))
+        Some(Line::change(line))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        run.update_tags(work, &[], &[TagKind::AdoptedAddress.key()]).await.map(|()| None)
+        run.update_tags(work, &[], &[TagKind::AdoptedAddress.key()]).await?;
+        Ok(None)
     }
 
     #[cfg(test)]

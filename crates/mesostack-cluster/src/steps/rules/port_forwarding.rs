@@ -7,7 +7,7 @@ use cloudstack::{
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Effect, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, RunContext, StepKind, StepResult};
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
 use crate::{
@@ -41,9 +41,9 @@ impl StepKind for CreatePortForwardingRule {
         format!("forward {}", self.public_port)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
         let Self { host_name, public_port, private_port } = self;
-        Some((Sign::Add, format!("port forwarding rule {public_port} → {host_name}:{private_port}")))
+        Some(Line::add(format!("port forwarding rule {public_port} → {host_name}:{private_port}")))
     }
 
     fn host_name(&self) -> Option<&str> {
@@ -52,7 +52,7 @@ impl StepKind for CreatePortForwardingRule {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         match run
-            .create_port_forwarding_rule(work, &self.host_name, (self.public_port, self.private_port))
+            .create_port_forwarding_rule(work, &self.host_name, self.public_port, self.private_port)
             .await
         {
             // The step that recreates the machine also creates its rule.
@@ -99,9 +99,9 @@ impl StepKind for DeletePortForwardingRule {
         format!("remove forward {}", self.public_port)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
+    fn line(&self) -> Option<Line> {
         let Self { host_name, public_port, why, .. } = self;
-        Some((Sign::Remove, format!("port forwarding rule {public_port} → {host_name}:22 ({why})")))
+        Some(Line::remove(format!("port forwarding rule {public_port} → {host_name}:22 ({why})")))
     }
 
     fn reason(&self) -> Option<&str> {
@@ -113,7 +113,8 @@ impl StepKind for DeletePortForwardingRule {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        run.delete_port_forwarding_rule(work, &self.rule).await.map(|()| None)
+        run.delete_port_forwarding_rule(work, &self.rule).await?;
+        Ok(None)
     }
 
     #[cfg(test)]
@@ -130,18 +131,23 @@ impl RunContext<'_> {
         &self,
         work: &Work,
         host_name: &str,
-        (public_port, private_port): (u16, u16),
+        public_port: u16,
+        private_port: u16,
     ) -> Result<(), StepError> {
         let address = self.address_id()?;
         let network = self.network_id()?;
         let machine = self.machine_id(host_name)?;
-        let tcp = Protocol::Tcp;
-        let new = resource::CreatePortForwardingRule::new;
         let sources = self.network_kind().forward_sources(&self.desired, self.observed);
-        let command = new(&address, tcp, public_port, &machine, private_port)
-            .open_firewall(false)
-            .network_id(&network)
-            .cidr_list(cidr_list(sources.as_deref().unwrap_or_default()));
+        let command = resource::CreatePortForwardingRule::new(
+            &address,
+            Protocol::Tcp,
+            public_port,
+            &machine,
+            private_port,
+        )
+        .open_firewall(false)
+        .network_id(&network)
+        .cidr_list(cidr_list(sources.as_deref().unwrap_or_default()));
         let find = async || {
             let rules = self.engine.client.list(&ListPortForwardingRules::new().network_id(&network)).await?;
             let rules = rules.into_iter().filter(|rule| !convert::is_being_removed(&rule.state));
@@ -162,7 +168,9 @@ impl RunContext<'_> {
         };
         // A reinstalled machine has kept its rule.
         let is_kept = |rule: &PortForwardingRule| {
-            (&rule.machine, &rule.address, rule.public_ports.0) == (&machine, &address, public_port)
+            rule.machine == machine
+                && rule.address == address
+                && rule.public_ports.0 == public_port
                 && sources.as_ref().is_none_or(|wanted| *wanted == rule.sources)
         };
         if self.known().created.contains_key(host_name)

@@ -4,7 +4,7 @@ use cloudstack::{Id, resource::*};
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Effect, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Line, RunContext, StepKind, StepResult};
 use crate::engine::ConcurrencyGroup;
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
@@ -42,8 +42,8 @@ impl StepKind for RemoveRule {
         format!("remove {} ({})", self.text, self.id)
     }
 
-    fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Remove, format!("{} (not in the file)", self.text)))
+    fn line(&self) -> Option<Line> {
+        Some(Line::remove(format!("{} (not in the file)", self.text)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -61,7 +61,8 @@ impl StepKind for RemoveRule {
                 engine.delete_once(work, &listed, &DeleteLoadBalancerRule::new(id)).await
             }
         };
-        deleted.map(|()| None)
+        deleted?;
+        Ok(None)
     }
 
     #[cfg(test)]
