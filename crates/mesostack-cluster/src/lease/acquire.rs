@@ -13,7 +13,7 @@ use super::{
     descriptions::{GroupNames, LeaseRecord, RenewalRecord, RunId, later, truncate_to_second},
     groups::LeaseGroups,
     period::{LeasePeriod, ServerTime},
-    snapshot::{LeaseSnapshot, NextStep},
+    snapshot::{LeaseSnapshot, NextStep, Version},
 };
 use crate::engine::retry_policy;
 
@@ -32,16 +32,16 @@ const MAX_LOST_RACES: u32 = 5;
 /// - [`LeaseError::Stopped`]: `stop` was cancelled.
 pub async fn acquire(
     client: &Client,
-    terms: &LeaseRequest,
+    request: &LeaseRequest,
     stop: &CancellationToken,
     on_event: &(dyn Fn(LeaseEvent) + Sync),
 ) -> Result<Lease, LeaseError> {
-    let groups = LeaseGroups { client: client.clone(), names: GroupNames::of(&terms.cluster) };
-    let random = StdRng::seed_from_u64(terms.seed);
+    let groups = LeaseGroups { client: client.clone(), names: GroupNames::of(&request.cluster) };
+    let random = StdRng::seed_from_u64(request.seed);
     let began = Instant::now();
-    let mut taker = Acquisition {
+    let mut acquisition = Acquisition {
         groups,
-        terms,
+        request,
         stop,
         on_event,
         random,
@@ -57,37 +57,48 @@ pub async fn acquire(
         if stop.is_cancelled() {
             return Err(LeaseError::Stopped);
         }
-        if let Some(lease) = taker.try_acquire().await? {
+        if let Some(lease) = acquisition.try_acquire().await? {
             if tries > 0 {
                 lease.expect_leftover_groups();
             }
             return Ok(lease);
         }
         tries += 1;
-        if tries > MAX_LOST_RACES && taker.remaining_wait().is_zero() {
-            return Err(LeaseError::Busy { cluster: terms.cluster.clone() });
+        if tries > MAX_LOST_RACES && acquisition.remaining_wait().is_zero() {
+            return Err(LeaseError::Busy { cluster: request.cluster.clone() });
         }
-        taker.wait_until_free().await?;
+        acquisition.wait_until_free().await?;
     }
 }
 
 struct Acquisition<'a> {
     groups: LeaseGroups,
-    terms: &'a LeaseRequest,
+    request: &'a LeaseRequest,
     stop: &'a CancellationToken,
     on_event: &'a (dyn Fn(LeaseEvent) + Sync),
     random: StdRng,
-    /// Id that this run used when the server said that a lease exists, with the server's error.
-    last_conflict: Option<(RunId, Error)>,
+    last_conflict: Option<Conflict>,
     /// Number of times that the existing lease was this run's own.
     own_conflicts: u32,
     /// Server's time; read only when it is needed.
     server_time: Option<ServerTime>,
-    /// Version of the lease that was seen last, and when it was first seen.
-    last_seen: Option<((RunId, u32), Instant)>,
+    last_seen: Option<SeenVersion>,
     /// Lease that was reported to `on_event`.
     reported: Option<HeldLease>,
     started: Instant,
+}
+
+/// The server's answer that a lease exists.
+struct Conflict {
+    /// Id that this run used in the refused call.
+    run: RunId,
+    error: Error,
+}
+
+/// A version of another run's lease, and the time at which this run first saw that version.
+struct SeenVersion {
+    version: Version,
+    since: Instant,
 }
 
 impl Acquisition<'_> {
@@ -97,8 +108,8 @@ impl Acquisition<'_> {
         loop {
             let run = RunId::random(&mut self.random);
             let since = truncate_to_second(self.groups.client.now());
-            let holder = self.terms.holder.clone();
-            let length = self.terms.duration;
+            let holder = self.request.holder.clone();
+            let length = self.request.duration;
             let until = later(since, length);
             let record = LeaseRecord { run: run.clone(), holder, since, until, length };
             let sent = Instant::now();
@@ -107,7 +118,7 @@ impl Acquisition<'_> {
                 Err(error) => error,
             };
             if error.is_conflict() {
-                self.last_conflict = Some((run, error));
+                self.last_conflict = Some(Conflict { run, error });
                 return Ok(None);
             }
             // Without the reply, the job and so its time are unknown. The lease is created again.
@@ -144,43 +155,45 @@ impl Acquisition<'_> {
         };
         let time = ServerTime::new(created, sent, received);
         self.server_time = Some(time);
-        let grant = LeasePeriod::first(until, self.terms.duration, time);
-        let lease = Lease::new(self.groups.clone(), &self.terms.cluster, run, id, grant, self.stop);
-        let in_step = !grant.is_clock_wrong(until) || lease.correct_end().await?;
-        Ok(in_step.then_some(lease))
+        let period = LeasePeriod::first(until, self.request.duration, time);
+        let lease = Lease::new(self.groups.clone(), &self.request.cluster, run, id, period, self.stop);
+        let is_held = !period.is_clock_wrong(until) || lease.correct_end().await?;
+        Ok(is_held.then_some(lease))
     }
 
     /// Returns the id of the lease's group if it is this run's.
     async fn find_own_lease(&self, run: &RunId) -> Result<Option<Id>, LeaseError> {
-        let sight = self.groups.list().await.map_err(LeaseError::Cloud)?;
-        let ours = |(id, record): (Id, Option<LeaseRecord>)| (record?.run == *run).then_some(id);
-        Ok(sight.lease.and_then(ours))
+        let snapshot = self.groups.list().await.map_err(LeaseError::Cloud)?;
+        if !snapshot.belongs_to(run) {
+            return Ok(None);
+        }
+        Ok(snapshot.lease.map(|lease| lease.id))
     }
 
     /// Waits until no run has the lease. Closes and deletes an expired one.
     async fn wait_until_free(&mut self) -> Result<(), LeaseError> {
         let mut attempt = 1;
         loop {
-            let sight = match self.groups.list().await {
-                Ok(sight) => sight,
+            let snapshot = match self.groups.list().await {
+                Ok(snapshot) => snapshot,
                 Err(error) => {
                     self.pause_after(error, &mut attempt).await?;
                     continue;
                 }
             };
-            let Some((lease, record)) = &sight.lease else { return Ok(()) };
-            if let (Some(record), Some((run, error))) = (record, &self.last_conflict)
-                && record.run == *run
+            let Some(lease) = &snapshot.lease else { return Ok(()) };
+            if let Some(conflict) = &self.last_conflict
+                && snapshot.belongs_to(&conflict.run)
             {
-                return self.remove_own_duplicate(lease, error.clone()).await;
+                return self.remove_own_duplicate(&lease.id, conflict.error.clone()).await;
             }
             let time = match self.server_time {
                 Some(time) => time,
                 None => self.read_server_time().await?,
             };
             let now = Instant::now();
-            let watched = self.unchanged_for(&sight, now);
-            match sight.next_step(time.earliest(now), watched) {
+            let watched = self.unchanged_for(&snapshot, now);
+            match snapshot.next_step(time.earliest(now), watched) {
                 NextStep::Free => return Ok(()),
                 NextStep::NotALease => {
                     return Err(LeaseError::NotALease { name: self.groups.names.lease.clone() });
@@ -200,7 +213,7 @@ impl Acquisition<'_> {
                     // The lease is deleted before its closing: an existing lease without one would look
                     // valid.
                     let mut groups = vec![&lease];
-                    groups.extend(sight.renewals_of(&run).map(|(_, id, _)| id));
+                    groups.extend(snapshot.renewals_of(&run).map(|renewal| &renewal.id));
                     for id in groups {
                         self.groups.remove(id).await.map_err(LeaseError::Cloud)?;
                     }
@@ -220,28 +233,28 @@ impl Acquisition<'_> {
     }
 
     /// Returns how long the lease has been unchanged.
-    fn unchanged_for(&mut self, sight: &LeaseSnapshot, now: Instant) -> Duration {
-        let seen = sight.version();
-        match (&self.last_seen, seen) {
-            (Some((before, since)), Some(seen)) if *before == seen => now - *since,
-            (_, seen) => {
-                self.last_seen = seen.map(|seen| (seen, now));
-                Duration::ZERO
-            }
+    fn unchanged_for(&mut self, snapshot: &LeaseSnapshot, now: Instant) -> Duration {
+        let version = snapshot.version();
+        if let Some(seen) = &self.last_seen
+            && version.as_ref() == Some(&seen.version)
+        {
+            return now - seen.since;
         }
+        self.last_seen = version.map(|version| SeenVersion { version, since: now });
+        Duration::ZERO
     }
 
     fn remaining_wait(&self) -> Duration {
-        self.terms.wait_timeout.saturating_sub(self.started.elapsed())
+        self.request.wait_timeout.saturating_sub(self.started.elapsed())
     }
 
     /// Waits for a short time; fails if the maximum wait is over.
     async fn wait(&mut self, held: HeldLease) -> Result<(), LeaseError> {
         let left = self.remaining_wait();
         if left.is_zero() {
-            return Err(LeaseError::Held { cluster: self.terms.cluster.clone(), held });
+            return Err(LeaseError::Held { cluster: self.request.cluster.clone(), held });
         }
-        let another = |other: &HeldLease| (&other.holder, other.since) != (&held.holder, held.since);
+        let another = |other: &HeldLease| other.holder != held.holder || other.since != held.since;
         if self.reported.as_ref().is_none_or(another) {
             (self.on_event)(LeaseEvent::Waiting(held.clone()));
             self.reported = Some(held);

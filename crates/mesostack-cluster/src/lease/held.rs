@@ -85,20 +85,20 @@ impl Lease {
         cluster: &str,
         run: RunId,
         id: Id,
-        grant: LeasePeriod,
+        period: LeasePeriod,
         stop: &CancellationToken,
     ) -> Self {
         let state = Mutex::new(State {
-            period: grant,
+            period,
             last_renewal: 0,
             renewals: Vec::new(),
             lost_because: None,
             has_leftover_groups: false,
         });
-        let fence = SharedWriteDeadline::new(grant.write_deadline());
+        let write_deadline = SharedWriteDeadline::new(period.write_deadline());
         let stop = stop.child_token();
         let attempt = tokio::sync::Mutex::default();
-        Self { groups, cluster: cluster.to_owned(), run, id, write_deadline: fence, stop, state, attempt }
+        Self { groups, cluster: cluster.to_owned(), run, id, write_deadline, stop, state, attempt }
     }
 
     /// Returns the client for the run's work. The server refuses its write calls after the lease's end.
@@ -162,13 +162,11 @@ impl Lease {
 
     /// Releases the lease so that another run can start at once. No call by [`Lease::client`] may follow.
     pub async fn release(self) -> ReleaseOutcome {
-        let (terms, end) = {
-            let state = self.state();
-            if state.lost_because.is_some() {
-                return ReleaseOutcome::Lost;
-            }
-            (state.renewals.clone(), state.period.end)
-        };
+        if self.state().lost_because.is_some() {
+            return ReleaseOutcome::Lost;
+        }
+        let renewals = self.state().renewals.clone();
+        let end = self.state().period.end;
         self.write_deadline.expire();
         if self.write_deadline.unanswered_writes() > 0 {
             return ReleaseOutcome::LeftToExpire(end);
@@ -176,7 +174,7 @@ impl Lease {
         self.remove_leftover_groups().await;
         let all = async {
             // The lease itself is deleted last: without it, no run would find the other groups.
-            for group in terms.iter().chain([&self.id]) {
+            for group in renewals.iter().chain([&self.id]) {
                 self.groups.remove(group).await?;
             }
             Ok::<_, Error>(())
@@ -194,21 +192,18 @@ impl Lease {
     /// Deletes the groups that other runs left, if some are expected. No other run needs them while this
     /// lease exists. That includes groups for reading the server's time, whose job has finished.
     async fn remove_leftover_groups(&self) {
-        let (remains, stop_at) = {
-            let state = self.state();
-            (state.has_leftover_groups, state.period.stop_at())
-        };
-        if !remains {
+        if !self.state().has_leftover_groups {
             return;
         }
+        let stop_at = self.state().period.stop_at();
         let sweep = async {
-            let sight = self.groups.list().await?;
+            let snapshot = self.groups.list().await?;
             // Another run holds the lease now, and uses the groups.
-            if !sight.belongs_to(&self.run) {
+            if !snapshot.belongs_to(&self.run) {
                 return Ok(());
             }
-            let others = sight.renewals.into_iter().filter(|((run, _), _)| *run != self.run);
-            for id in others.map(|(_, (id, _))| id).chain(sight.time_probes) {
+            let others = snapshot.renewals.into_iter().filter(|(version, _)| version.run != self.run);
+            for id in others.map(|(_, renewal)| renewal.id).chain(snapshot.time_probes) {
                 self.groups.remove(&id).await?;
             }
             Ok::<_, Error>(())
@@ -225,11 +220,9 @@ impl Lease {
     /// Renews the lease until it is lost; returns the reason.
     async fn renew_until_lost(&self) -> String {
         loop {
-            let (renew_at, stop_at) = {
-                let grant = self.state().period;
-                (grant.renew_at(), grant.stop_at())
-            };
-            sleep_until(renew_at.min(stop_at)).await;
+            let period = self.state().period;
+            let stop_at = period.stop_at();
+            sleep_until(period.renew_at().min(stop_at)).await;
             let renewed = async {
                 loop {
                     match self.renew().await {
@@ -264,10 +257,8 @@ impl Lease {
 
     async fn renew(&self) -> Renewal {
         let _attempt = self.attempt.lock().await;
-        let (number, end) = {
-            let state = self.state();
-            (state.last_renewal + 1, state.period.next_end(Instant::now()))
-        };
+        let number = self.state().last_renewal + 1;
+        let end = self.state().period.next_end(Instant::now());
         let fenced = self.high_priority_groups(&self.client());
         let name = self.groups.names.renewal(&self.run, number);
         match fenced.create(&name, RenewalRecord::Until(end)).await {
@@ -289,18 +280,17 @@ impl Lease {
     /// succeed, or another run has closed the lease.
     async fn find_renewal(&self, number: u32) -> Renewal {
         let groups = self.high_priority_groups(&self.groups.client);
-        let Ok(sight) = groups.list().await else { return Renewal::Retry };
-        let found = sight.renewals.get(&(self.run.clone(), number)).cloned();
-        match found {
-            Some((id, RenewalRecord::Until(end))) => {
-                self.record_renewal(number, end, Some(id));
+        let Ok(snapshot) = groups.list().await else { return Renewal::Retry };
+        let Some(renewal) = snapshot.renewal(&self.run, number) else { return Renewal::Retry };
+        match renewal.record {
+            RenewalRecord::Until(end) => {
+                self.record_renewal(number, end, Some(renewal.id.clone()));
                 Renewal::Done
             }
-            Some((_, RenewalRecord::Closed)) => {
+            RenewalRecord::Closed => {
                 self.write_deadline.expire();
                 Renewal::Lost("it had expired, and another run closed it".to_owned())
             }
-            None => Renewal::Retry,
         }
     }
 
@@ -318,16 +308,15 @@ impl Lease {
     async fn remove_old_renewals(&self) {
         let groups = self.high_priority_groups(&self.groups.client);
         loop {
-            let oldest = {
-                let state = self.state();
-                state.renewals.first().filter(|_| state.renewals.len() > 2).cloned()
+            let id = match self.state().renewals.as_slice() {
+                [oldest, _, _, ..] => oldest.clone(),
+                _ => return,
             };
-            let Some(id) = oldest else { return };
             if let Err(error) = groups.remove(&id).await {
                 tracing::debug!(%error, "a renewal that is over could not be removed");
                 return;
             }
-            self.state().renewals.retain(|term| *term != id);
+            self.state().renewals.retain(|renewal| *renewal != id);
         }
     }
 
@@ -337,9 +326,9 @@ impl Lease {
         let end = self.state().period.next_end(Instant::now());
         let name = self.groups.names.renewal(&self.run, 1);
         let made = self.groups.create(&name, RenewalRecord::Until(end)).await;
-        let sight = self.groups.list().await;
-        let ours = match (&made, &sight) {
-            (_, Ok(sight)) => self.first_renewal_in(sight),
+        let snapshot = self.groups.list().await;
+        let ours = match (&made, &snapshot) {
+            (_, Ok(snapshot)) => self.first_renewal_in(snapshot),
             (Err(error), _) | (_, Err(error)) => {
                 self.remove_own_groups().await;
                 return Err(LeaseError::Cloud(error.clone()));
@@ -352,22 +341,20 @@ impl Lease {
         Ok(self.state().last_renewal == 1)
     }
 
-    fn first_renewal_in(&self, sight: &LeaseSnapshot) -> Option<Id> {
-        let (id, term) = sight.renewals.get(&(self.run.clone(), 1))?;
-        let ours = sight.belongs_to(&self.run) && *term != RenewalRecord::Closed;
-        ours.then(|| id.clone())
+    fn first_renewal_in(&self, snapshot: &LeaseSnapshot) -> Option<Id> {
+        let renewal = snapshot.renewal(&self.run, 1)?;
+        let is_held = snapshot.belongs_to(&self.run) && renewal.record != RenewalRecord::Closed;
+        is_held.then(|| renewal.id.clone())
     }
 
     /// Deletes the groups of a lease that could not be taken.
     async fn remove_own_groups(&self) {
-        let terms = self.groups.list().await.map(|sight| {
-            let terms = sight.renewals_of(&self.run);
-            terms
-                .filter(|(.., record)| *record != RenewalRecord::Closed)
-                .map(|(_, id, _)| id.clone())
-                .collect()
-        });
-        let mut groups: Vec<Id> = terms.unwrap_or_default();
+        let snapshot = self.groups.list().await.unwrap_or_default();
+        let mut groups = snapshot
+            .renewals_of(&self.run)
+            .filter(|renewal| renewal.record != RenewalRecord::Closed)
+            .map(|renewal| renewal.id.clone())
+            .collect::<Vec<_>>();
         groups.push(self.id.clone());
         for group in groups {
             let _ = self.groups.remove(&group).await;

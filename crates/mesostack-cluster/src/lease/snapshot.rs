@@ -14,12 +14,34 @@ use super::{
 /// Parsed list of a lease's groups.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct LeaseSnapshot {
-    /// The group `CLUSTER.lease`, with its content if that can be parsed.
-    pub(super) lease: Option<(Id, Option<LeaseRecord>)>,
+    /// The group `CLUSTER.lease`.
+    pub(super) lease: Option<LeaseGroup>,
     /// Renewals and closings by run and number.
-    pub(super) renewals: BTreeMap<(RunId, u32), (Id, RenewalRecord)>,
+    pub(super) renewals: BTreeMap<Version, RenewalGroup>,
     /// Groups that were created to read the server's time.
     pub(super) time_probes: Vec<Id>,
+}
+
+/// The group `CLUSTER.lease`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct LeaseGroup {
+    pub(super) id: Id,
+    /// The content of the description, if that can be parsed.
+    pub(super) record: Option<LeaseRecord>,
+}
+
+/// The group of a renewal or of a closing.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct RenewalGroup {
+    pub(super) id: Id,
+    pub(super) record: RenewalRecord,
+}
+
+/// A run's lease after a number of renewals. Versions are ordered by run, and then by number.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Version {
+    pub(super) run: RunId,
+    number: u32,
 }
 
 /// Next action of a waiting run.
@@ -39,54 +61,62 @@ pub(super) enum NextStep {
 
 impl LeaseSnapshot {
     pub(super) fn of(names: &GroupNames, groups: Vec<AffinityGroup>) -> Self {
-        let mut sight = Self::default();
+        let mut snapshot = Self::default();
         for group in groups {
             let description = group.description.unwrap_or_default();
             match names.kind(&group.name) {
-                Some(GroupKind::Lease) => sight.lease = Some((group.id, LeaseRecord::parse(&description))),
-                Some(GroupKind::Renewal { run, number }) => {
-                    sight.renewals.insert((run, number), (group.id, RenewalRecord::parse(&description)));
+                Some(GroupKind::Lease) => {
+                    snapshot.lease =
+                        Some(LeaseGroup { id: group.id, record: LeaseRecord::parse(&description) })
                 }
-                Some(GroupKind::TimeProbe) => sight.time_probes.push(group.id),
+                Some(GroupKind::Renewal { run, number }) => {
+                    let renewal = RenewalGroup { id: group.id, record: RenewalRecord::parse(&description) };
+                    snapshot.renewals.insert(Version { run, number }, renewal);
+                }
+                Some(GroupKind::TimeProbe) => snapshot.time_probes.push(group.id),
                 None => {}
             }
         }
-        sight
+        snapshot
     }
 
     /// Returns true if the lease belongs to that run.
     pub(super) fn belongs_to(&self, run: &RunId) -> bool {
-        let record = self.lease.as_ref().and_then(|(_, record)| record.as_ref());
+        let record = self.lease.as_ref().and_then(|lease| lease.record.as_ref());
         record.is_some_and(|record| record.run == *run)
     }
 
     /// Returns a run's renewals and closings in order.
-    pub(super) fn renewals_of<'a>(
-        &'a self,
-        run: &'a RunId,
-    ) -> impl Iterator<Item = (u32, &'a Id, RenewalRecord)> {
-        let whole = (run.clone(), 0)..=(run.clone(), u32::MAX);
-        self.renewals.range(whole).map(|((_, number), (id, record))| (*number, id, *record))
+    pub(super) fn renewals_of(&self, run: &RunId) -> impl Iterator<Item = &RenewalGroup> {
+        self.renewals.iter().filter(move |(version, _)| version.run == *run).map(|(_, group)| group)
+    }
+
+    pub(super) fn renewal(&self, run: &RunId, number: u32) -> Option<&RenewalGroup> {
+        self.renewals.get(&Version { run: run.clone(), number })
+    }
+
+    /// Returns the number of a run's last renewal or closing; 0 before the first.
+    fn last_number(&self, run: &RunId) -> u32 {
+        self.renewals.keys().rfind(|version| version.run == *run).map_or(0, |version| version.number)
     }
 
     /// Returns the run and the number of its last renewal. They change with every action of the holder.
-    pub(super) fn version(&self) -> Option<(RunId, u32)> {
-        let (_, record) = self.lease.as_ref()?;
-        let run = record.as_ref()?.run.clone();
-        let number = self.renewals_of(&run).last().map_or(0, |(number, ..)| number);
-        Some((run, number))
+    pub(super) fn version(&self) -> Option<Version> {
+        let run = &self.lease.as_ref()?.record.as_ref()?.run;
+        Some(Version { run: run.clone(), number: self.last_number(run) })
     }
 
     /// Decides what to do. `now` is a lower bound of the server's time, and `watched` is how long the lease
     /// has been unchanged.
     pub(super) fn next_step(&self, now: Timestamp, watched: Duration) -> NextStep {
-        let Some((id, record)) = &self.lease else { return NextStep::Free };
+        let Some(LeaseGroup { id, record }) = &self.lease else { return NextStep::Free };
         let Some(LeaseRecord { run, holder, since, until, length }) = record else {
             return NextStep::NotALease;
         };
-        let (number, last) = match self.renewals_of(run).last() {
-            Some((number, _, record)) => (number, record),
-            None => (0, RenewalRecord::Until(*until)),
+        let number = self.last_number(run);
+        let last = match self.renewal(run, number) {
+            Some(renewal) => renewal.record,
+            None => RenewalRecord::Until(*until),
         };
         let RenewalRecord::Until(until) = last else {
             return NextStep::RemoveClosed { run: run.clone(), lease: id.clone() };
@@ -149,13 +179,13 @@ mod tests {
             group(names().renewal(&run(2), 90), RenewalRecord::Closed),
             group(names().time_probe(&run(3)), ""),
         ];
-        let sight = LeaseSnapshot::of(&names(), groups);
-        assert_eq!(sight.version(), Some((run(1), 10)));
-        let verdict = sight.next_step(time(500), Duration::ZERO);
+        let snapshot = LeaseSnapshot::of(&names(), groups);
+        assert_eq!(snapshot.version(), Some(Version { run: run(1), number: 10 }));
+        let verdict = snapshot.next_step(time(500), Duration::ZERO);
         assert!(matches!(verdict, NextStep::HeldByOther(held) if held.until == time(600)));
-        let verdict = sight.next_step(time(603), Duration::ZERO);
+        let verdict = snapshot.next_step(time(603), Duration::ZERO);
         assert!(matches!(verdict, NextStep::Close { number: 11, .. }), "{verdict:?}");
-        assert_eq!(sight.time_probes.len(), 1);
+        assert_eq!(snapshot.time_probes.len(), 1);
     }
 
     #[test]
@@ -163,9 +193,9 @@ mod tests {
         let lease = group("mesos.lease".into(), record(run(1), 0, 60));
         let id = lease.id.clone();
         let closed = group(names().renewal(&run(1), 1), RenewalRecord::Closed);
-        let sight = LeaseSnapshot::of(&names(), vec![lease, closed]);
+        let snapshot = LeaseSnapshot::of(&names(), vec![lease, closed]);
         assert_eq!(
-            sight.next_step(time(0), Duration::ZERO),
+            snapshot.next_step(time(0), Duration::ZERO),
             NextStep::RemoveClosed { run: run(1), lease: id }
         );
         let foreign = LeaseSnapshot::of(&names(), vec![group("mesos.lease".into(), "keep apart")]);
@@ -187,9 +217,9 @@ mod tests {
                 groups.push(group(names().renewal(&run(1), number), RenewalRecord::Until(time(end))));
             }
             groups.reverse();
-            let sight = LeaseSnapshot::of(&names(), groups);
+            let snapshot = LeaseSnapshot::of(&names(), groups);
             let over = now > end + 2 || watched > length + 2;
-            match sight.next_step(time(now), Duration::from_secs(watched)) {
+            match snapshot.next_step(time(now), Duration::from_secs(watched)) {
                 NextStep::HeldByOther(held) => prop_assert!(!over && held.until == time(end)),
                 NextStep::Close { number, .. } => prop_assert!(over && usize::try_from(number).unwrap() == renewals.len() + 1),
                 other => prop_assert!(false, "{other:?}"),
