@@ -43,13 +43,13 @@ pub struct RequestedChanges {
 impl RequestedChanges {
     /// Returns true if the command may change this node.
     pub fn include(&self, node: &Node) -> bool {
-        let name = NodeName { role: node.role, number: node.number };
+        let name = NodeName::from(node);
         self.only.as_ref().is_none_or(|only| only.contains(&name))
     }
 
     /// Returns true if this node's machine is to be replaced.
     pub(crate) fn replaces(&self, node: &Node) -> bool {
-        self.replace.contains(&NodeName { role: node.role, number: node.number })
+        self.replace.contains(&NodeName::from(node))
     }
 }
 

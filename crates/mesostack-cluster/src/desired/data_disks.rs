@@ -9,7 +9,7 @@ impl Desired {
     /// Returns true if one of the file's policies has taken the snapshot.
     pub(crate) fn has_policy_of(&self, snapshot: &Snapshot) -> bool {
         snapshot.origin == SnapshotOrigin::Policy
-            && snapshot.interval.is_none_or(|one| self.spec.snapshots.contains_key(&one))
+            && snapshot.interval.is_none_or(|interval| self.spec.snapshots.contains_key(&interval))
     }
 
     /// Lists the snapshot policies that the disk of the agent's next machine has already, also those of others.
@@ -31,6 +31,9 @@ impl Desired {
         wanted: &WantedMachine,
         observed: &Observed,
     ) -> Vec<(SnapshotInterval, u32)> {
+        if !self.changes.include(&wanted.node) || !self.gets_data_disk(wanted, observed) {
+            return Vec::new();
+        }
         let present = self.policies_of_next_disk(&wanted.host_name, observed);
         let lacks = |(interval, keep): &(SnapshotInterval, u32)| {
             let same = present.iter().find(|policy| policy.interval == *interval);
@@ -38,16 +41,14 @@ impl Desired {
             same.is_none_or(|same| same.own_since.is_some() && same.keep != *keep && !self.is_repair())
         };
         let all = self.spec.snapshots.iter().map(|(interval, keep)| (*interval, *keep));
-        all.filter(|_| self.changes.include(&wanted.node) && self.gets_data_disk(wanted, observed))
-            .filter(lacks)
-            .collect()
+        all.filter(lacks).collect()
     }
 
     /// Returns the size in GiB that the file gives for the node's data disk. An extra agent has none.
     pub fn data_disk_gib(&self, node: &Node) -> Option<u64> {
         let (_, size) = self.spec.cluster.agent_data_disk_of(node.group.as_deref());
-        let is_extra = self.moves.is_extra(NodeName { role: node.role, number: node.number });
-        size.filter(|_| node.role == Role::Agent && !is_extra).map(DiskSize::gib)
+        let is_extra = self.moves.is_extra(NodeName::from(node));
+        if node.role == Role::Agent && !is_extra { size.map(DiskSize::gib) } else { None }
     }
 
     /// Returns the size in GiB of the empty data disk that is created with the node's next machine.

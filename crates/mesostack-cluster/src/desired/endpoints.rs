@@ -34,8 +34,11 @@ impl Desired {
         machine: &VirtualMachine,
         masters: &Arc<[NodeEndpoint]>,
     ) -> Option<NodeEndpoint> {
+        if machine.state != MachineState::Running {
+            return None;
+        }
         Some(NodeEndpoint {
-            node: self.node_of(machine).filter(|_| machine.state == MachineState::Running)?,
+            node: self.node_of(machine)?,
             public_address: observed.public_address()?.address,
             host_key: observed.record().host_key(&machine.reference.name)?.parse().ok()?,
             masters: Arc::clone(masters),

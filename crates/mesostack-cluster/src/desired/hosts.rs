@@ -15,7 +15,7 @@ impl Desired {
         let kept = self.machines.iter().filter_map(|wanted| {
             let machine = observed
                 .machine(&wanted.host_name)
-                .filter(|one| one.state.is_usable() && !observed.is_adopted(one))?;
+                .filter(|machine| machine.state.is_usable() && !observed.is_adopted(machine))?;
             let address = machine.address.filter(|address| *address != wanted.node.address)?;
             Some((wanted.host_name.clone(), address))
         });
@@ -35,8 +35,9 @@ impl Desired {
 ///
 /// The digest depends on the host key, so it does not apply to the node's next machine.
 pub(crate) fn hosts_mark(lines: &str, host_key: Option<&str>) -> Option<String> {
-    (!lines.is_empty()).then(|| {
-        let digest = Sha256::digest(format!("{lines}{}", host_key.unwrap_or_default()));
-        hex::encode(&digest[..8])
-    })
+    if lines.is_empty() {
+        return None;
+    }
+    let digest = Sha256::digest(format!("{lines}{}", host_key.unwrap_or_default()));
+    Some(hex::encode(&digest[..8]))
 }

@@ -127,6 +127,25 @@ pub struct WantedMachine {
 }
 
 impl WantedMachine {
+    fn of(spec: &Spec, node: Node) -> Self {
+        let (offering_path, offering) = match node.role {
+            Role::Master => ("cluster.master_offering".into(), &*spec.cluster.master_offering),
+            Role::Agent => spec.cluster.agent_offering_of(node.group.as_deref()),
+        };
+        let (root_disk_path, root_disk) = spec.cluster.root_disk_of(&node);
+        let (size_prefix, size) = spec.cluster.custom_size_of(&node);
+        Self {
+            host_name: node::host_name(spec, &node),
+            offering: offering.to_owned(),
+            offering_path,
+            size,
+            size_prefix,
+            root_disk,
+            root_disk_path,
+            node,
+        }
+    }
+
     pub(crate) fn is_master(&self) -> bool {
         self.node.role == Role::Master
     }
@@ -145,10 +164,7 @@ impl Desired {
             key,
             changes: RequestedChanges::default(),
             moves: MoveOptions::default(),
-            affinity_group: identity::affinity_group(
-                &spec.cluster.name,
-                spec.cluster.anti_affinity == AntiAffinity::NonStrict,
-            ),
+            affinity_group: identity::affinity_group(&spec.cluster.name, spec.cluster.anti_affinity),
             open_ports: Vec::new(),
             load_balancer_rules: vec![
                 WantedLoadBalancerRule {
@@ -201,7 +217,7 @@ impl Desired {
     fn add_leaving_masters(&mut self, observed: &Observed) {
         let masters = self.spec.cluster.masters;
         for number in masters + 1.. {
-            let name = node::host_name_of(&self.spec, NodeName { role: Role::Master, number });
+            let name = NodeName::master(number).host_name(self.cluster());
             let machine = observed.machine(&name).filter(|machine| machine.state.is_usable());
             let Some(address) = machine.and_then(|machine| machine.address) else { return };
             let addresses = &mut self.spec.cluster.master_addresses;
@@ -230,16 +246,16 @@ impl Desired {
     /// Returns the protection that the nodes are to be configured with. An existing cluster keeps its own until the command
     /// requests another one.
     pub fn protection(&self, observed: &Observed) -> Option<Protection> {
+        if self.changes.protection.is_some() {
+            return self.changes.protection;
+        }
         let exists = observed.record().own_keys().next().is_some();
-        let initial = || Protection::of_new_cluster(self.spec.security.measures).filter(|_| !exists);
-        let current = || {
-            if self.has_lost_secrets(observed) {
-                observed.protection().map(Protection::with_lost_secrets)
-            } else {
-                observed.protection()
-            }
-        };
-        self.changes.protection.or_else(current).or_else(initial)
+        match observed.protection() {
+            Some(current) if self.has_lost_secrets(observed) => Some(current.with_lost_secrets()),
+            Some(current) => Some(current),
+            None if exists => None,
+            None => Protection::of_new_cluster(self.spec.security.measures),
+        }
     }
 
     /// Returns true if nodes were set up and there are no masters any more. New masters make new passwords, so the agents have
@@ -264,46 +280,11 @@ impl Desired {
     }
 
     fn with_agents(self, agents: Vec<Node>) -> Self {
-        let spec = &self.spec;
-        let allow = || spec.access.allow.iter().copied();
-        let masters = spec.masters();
-        let ports = |nodes: &[Node]| nodes.iter().filter_map(|node| node.ssh_port).max();
-        // One range from the first port to the highest used one. A range that changed with each agent in
-        // between would cost a firewall update each time.
-        let forwards = [
-            (spec.access.first_master_port, ports(&masters)),
-            (spec.access.first_agent_port, ports(&agents)),
-        ];
-        let ssh =
-            forwards.into_iter().filter_map(|(first, last)| Some(OpenPortRange::new(first, last?, allow())));
-        let interfaces =
-            [config::MESOS_PORT, config::MARATHON_PORT].map(|port| OpenPortRange::new(port, port, allow()));
-        let ingress = spec.ingress.iter().flat_map(|ingress| {
-            ingress.public_ports().map(|port| OpenPortRange::new(port, port, ingress.allow.iter().copied()))
-        });
-        let openings = ssh.chain(interfaces).chain(ingress).collect();
-        let wanted = |node: Node| {
-            let (offering_path, offering) = match node.role {
-                Role::Master => ("cluster.master_offering".into(), &*spec.cluster.master_offering),
-                Role::Agent => spec.cluster.agent_offering_of(node.group.as_deref()),
-            };
-            let host_name = node::host_name(spec, &node);
-            let offering = offering.to_owned();
-            let (root_disk_path, root_disk) = spec.cluster.root_disk_of(&node);
-            let (size_prefix, size) = spec.cluster.custom_size_of(&node);
-            WantedMachine {
-                host_name,
-                offering,
-                offering_path,
-                size,
-                size_prefix,
-                root_disk,
-                root_disk_path,
-                node,
-            }
-        };
-        let machines = masters.into_iter().chain(agents).map(wanted).collect();
-        Self { open_ports: openings, machines, ..self }
+        let masters = self.spec.masters();
+        let open_ports = ports_to_open(&self.spec, &masters, &agents);
+        let machines =
+            masters.into_iter().chain(agents).map(|node| WantedMachine::of(&self.spec, node)).collect();
+        Self { open_ports, machines, ..self }
     }
 
     pub fn cluster(&self) -> &str {
@@ -379,4 +360,28 @@ impl Desired {
     pub fn machine(&self, host_name: &str) -> Option<&WantedMachine> {
         self.machines.find_by_name(host_name)
     }
+}
+
+/// Lists the public ports of SSH, of the user interfaces and of the ingress, with their sources.
+fn ports_to_open(spec: &Spec, masters: &[Node], agents: &[Node]) -> Vec<OpenPortRange> {
+    let for_operators = |first, last| OpenPortRange::new(first, last, spec.access.allow.iter().copied());
+    let last_ssh_port = |nodes: &[Node]| nodes.iter().filter_map(|node| node.ssh_port).max();
+    let mut ranges = Vec::new();
+    // One range from the first port to the highest used one. A range that changed with each agent in
+    // between would cost a firewall update each time.
+    if let Some(last) = last_ssh_port(masters) {
+        ranges.push(for_operators(spec.access.first_master_port, last));
+    }
+    if let Some(last) = last_ssh_port(agents) {
+        ranges.push(for_operators(spec.access.first_agent_port, last));
+    }
+    for port in [config::MESOS_PORT, config::MARATHON_PORT] {
+        ranges.push(for_operators(port, port));
+    }
+    if let Some(ingress) = &spec.ingress {
+        for port in ingress.public_ports() {
+            ranges.push(OpenPortRange::new(port, port, ingress.allow.iter().copied()));
+        }
+    }
+    ranges
 }

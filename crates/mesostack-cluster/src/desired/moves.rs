@@ -88,16 +88,18 @@ impl Desired {
         let mut highest = agents.taken().into_keys().chain(wanted.keys().copied()).max().unwrap_or(0);
         let groups = groups.iter().map(Option::as_deref);
         let groups = groups.filter(|group| wanted.values().any(|other| other == group));
-        groups
-            .map(|group| {
-                let left =
-                    kept.iter().find(|(number, other)| **other == group && !wanted.contains_key(number));
-                let number = left.map(|(number, _)| *number).unwrap_or_else(|| {
+        let mut extra_agents = Vec::new();
+        for group in groups {
+            let left = kept.iter().find(|(number, other)| **other == group && !wanted.contains_key(number));
+            let number = match left {
+                Some((number, _)) => *number,
+                None => {
                     highest = highest.saturating_add(1);
                     highest
-                });
-                Some(self.spec.node(Role::Agent, number)?.in_group(group))
-            })
-            .collect()
+                }
+            };
+            extra_agents.push(self.spec.node(Role::Agent, number)?.in_group(group));
+        }
+        Some(extra_agents)
     }
 }

@@ -107,7 +107,8 @@ mod tests {
                     let own = all.iter().filter(|(_, other)| *other == group);
                     own.map(|(number, _)| *number).collect::<BTreeSet<_>>()
                 };
-                let (kept, chosen) = (of(&kept), of(&chosen));
+                let kept = of(&kept);
+                let chosen = of(&chosen);
                 prop_assert_eq!(chosen.len(), usize::from(*count));
                 prop_assert_eq!(chosen.intersection(&kept).count(), kept.len().min(chosen.len()));
                 // Removed numbers are higher than all kept ones.

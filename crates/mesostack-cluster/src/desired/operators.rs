@@ -14,9 +14,10 @@ impl Desired {
     /// Returns the operators that this command gives to nodes.
     pub(crate) fn operators(&self, observed: &Observed) -> Vec<&Operator> {
         let recorded = observed.record().operators();
-        let is_recorded = |one: &Operator| one.key().is_some_and(|key| recorded.has_key(&key.to_string()));
+        let is_recorded =
+            |operator: &Operator| operator.key().is_some_and(|key| recorded.has_key(&key.to_string()));
         let may_add = !self.is_repair() || recorded.is_empty();
-        self.spec.access.operators.iter().filter(|one| may_add || is_recorded(one)).collect()
+        self.spec.access.operators.iter().filter(|operator| may_add || is_recorded(operator)).collect()
     }
 
     /// Returns true if the file lists operators, and the key in use is not among those that this command gives to nodes.

@@ -22,27 +22,20 @@ impl Observed {
     }
 }
 
-/// Reads the limits and, if needed, whether `zone` has a free public address.
+/// Reads the limits and, if a zone is given, whether that zone has a free public address.
 ///
 /// # Errors
 /// A call fails for another reason than missing permission.
-pub(super) async fn allowance(
-    client: &Client,
-    zone: Option<&Id>,
-    needs_address: bool,
-) -> Result<Allowance, Error> {
+pub(super) async fn allowance(client: &Client, zone_of_new_address: Option<&Id>) -> Result<Allowance, Error> {
     let free_address = async {
-        let Some(zone) = zone.filter(|_| needs_address) else { return Ok(Ok(None)) };
+        let Some(zone) = zone_of_new_address else { return Ok(Ok(None)) };
         let free = ListPublicIpAddresses::new().allocated_only(false).state("Free").zone_id(zone);
         if_permitted(client.has_any(&free).await.map(Some))
     };
     let ((mut allowance, _), free_address) = try_join!(read_allowance(client), free_address)?;
     match free_address {
         Ok(free) => allowance.free_address = free,
-        Err(why) => {
-            let what = "whether the zone has a free public address is not known";
-            allowance.remarks.push(format!("{what}: {why}"));
-        }
+        Err(refusal) => allowance.remarks.push(AllowanceRemark::FreeAddressUnknown { refusal }.to_string()),
     }
     Ok(allowance)
 }
@@ -63,30 +56,28 @@ pub async fn read_allowance(client: &Client) -> Result<(Allowance, Vec<LimitOwne
     let mut owners = match if_permitted(listed)? {
         Ok(owners) if owners.len() == 1 => owners,
         unknown => {
-            // Administrators can be shown several accounts, without a sign which one is their own.
-            let why =
-                unknown.map_or_else(|why| why, |several| format!("{} accounts are shown", several.len()));
-            allowance.remarks.push(format!("the account's limits are not known: {why}"));
+            let remark = match unknown {
+                // Administrators can be shown several accounts, without a sign which one is their own.
+                Ok(accounts) => AllowanceRemark::AccountAmbiguous { shown: accounts.len() },
+                Err(refusal) => AllowanceRemark::AccountRefused { refusal },
+            };
+            allowance.remarks.push(remark.to_string());
             return Ok((allowance, Vec::new()));
         }
     };
-    let Account { name, domain, domain_id, .. } = owners[0].account.clone();
-    let mut domain = domain;
-    let mut id = domain_id;
+    let mut domain = owners[0].account.domain.clone();
+    let mut id = owners[0].account.domain_id.clone();
     while domain != ROOT_DOMAIN && !id.is_empty() && owners.len() <= MAX_DOMAINS {
         let listed = if_permitted(list_all(client, ListLimitsOfDomain::new(&id)).await)?;
-        let Some(found) = listed.unwrap_or_default().pop() else {
-            let remark = format!(
-                "the limits of the domain {domain} are not known: this account may not list the domain"
-            );
-            allowance.remarks.push(remark);
+        let Some(owner) = listed.unwrap_or_default().pop() else {
+            allowance.remarks.push(AllowanceRemark::DomainRefused { domain }.to_string());
             break;
         };
-        domain = found.parent_domain.clone();
-        id = found.parent_domain_id.clone();
-        owners.push(found);
+        domain = owner.parent_domain.clone();
+        id = owner.parent_domain_id.clone();
+        owners.push(owner);
     }
-    allowance.account = name;
+    allowance.account = owners[0].account.name.clone();
     allowance.quotas = parse_limits(&owners[0].account);
     for quota in owners[1..].iter().flat_map(|domain| parse_limits(&domain.account)) {
         if allowance.quotas.iter().all(|own| own.resource != quota.resource) {
@@ -124,6 +115,19 @@ fn parse_limits(account: &Account) -> Vec<Quota> {
         Some(Quota { resource, limit: limit.trim().parse().ok()?, used })
     };
     quotas.into_iter().filter_map(quota).collect()
+}
+
+/// A limit that could not be read. A refusal is the text of the cloud's error.
+#[derive(Debug, thiserror::Error)]
+enum AllowanceRemark {
+    #[error("whether the zone has a free public address is not known: {refusal}")]
+    FreeAddressUnknown { refusal: String },
+    #[error("the account's limits are not known: {refusal}")]
+    AccountRefused { refusal: String },
+    #[error("the account's limits are not known: {shown} accounts are shown")]
+    AccountAmbiguous { shown: usize },
+    #[error("the limits of the domain {domain} are not known: this account may not list the domain")]
+    DomainRefused { domain: String },
 }
 
 #[cfg(test)]

@@ -59,13 +59,11 @@ impl Observed {
             list_all(client, ListVolumes::new().zone_id(&network.zone.id)),
         )?;
         // An adopted cluster keeps its address.
-        let known = network.record().adopted_address().filter(|_| network.record().is_adopted());
-        let known = addresses.iter().find(|address| known.is_some_and(|id| address.id == *id));
-        let address = known.map(|address| address.id.clone());
+        let recorded = if network.record().is_adopted() { network.record().adopted_address() } else { None };
+        let kept = addresses.iter().find(|address| recorded.is_some_and(|id| address.id == *id));
+        let address = kept.map(|address| address.id.clone());
         let Some(address) = address.or_else(|| address_of_nodes(&forwards, &addresses)) else {
-            let message = format!("network {} has no public address", network.reference.name);
-            return Ok(Err(Obstacle::new("network.name", message)
-                .with_help("mesostack reaches nodes by a public address of their network")));
+            return Ok(Err(AdoptionObstacle::NoPublicAddress { network: &network.reference.name }.into()));
         };
         let unchanged = network.clone();
         network.change_record(&[Entry::AdoptedAddress(&address).tag()], &[]);
@@ -99,59 +97,117 @@ fn choose_network(
     choice: NetworkChoice<'_>,
 ) -> Result<Network, Obstacle> {
     let spec = &desired.spec;
-    let (wanted, here) = match choice {
-        NetworkChoice::OfFile => (spec.network.name.as_str(), "the file names"),
-        NetworkChoice::Given(wanted) => (wanted, "the command line names"),
-        NetworkChoice::OfState(id) => (id, "Terraform's state file describes"),
+    let wanted = match choice {
+        NetworkChoice::OfFile => spec.network.name.as_str(),
+        NetworkChoice::Given(wanted) | NetworkChoice::OfState(wanted) => wanted,
     };
     let (in_zone, elsewhere): (Vec<_>, Vec<_>) = networks
         .into_iter()
         .filter(|network| network.reference.matches(wanted))
         .partition(|network| network.zone.matches(&spec.cloud.zone));
-    if let ([], Some(other)) = (in_zone.as_slice(), elsewhere.first()) {
-        let message = format!("network {wanted} is in zone {}, not in {}", other.zone.name, spec.cloud.zone);
-        return Err(
-            Obstacle::new("cloud.zone", message).with_help(format!("set `zone = \"{}\"`", other.zone.name))
-        );
+    if in_zone.is_empty()
+        && let Some(other) = elsewhere.first()
+    {
+        let zone = &other.zone.name;
+        return Err(AdoptionObstacle::OtherZone { wanted, zone, zone_of_file: &spec.cloud.zone }.into());
     }
-    let mut found = in_zone.into_iter();
-    let (Some(network), other) = (found.next(), found.next()) else {
-        let message = format!("this account has no network {wanted}, which {here}");
-        let help = match choice {
-            NetworkChoice::OfState(_) => {
-                "the state file belongs to another cloud, account or project, or its network is gone: compare \
-                 cloud.api_url, the API keys and cloud.project with the provider's settings"
-            }
-            _ => "`mesostack adopt --network NAME-OR-ID` names another one",
+    let mut candidates = in_zone.into_iter();
+    let Some(network) = candidates.next() else {
+        let missing = match choice {
+            NetworkChoice::OfFile => AdoptionObstacle::NetworkOfFileMissing { wanted },
+            NetworkChoice::Given(_) => AdoptionObstacle::GivenNetworkMissing { wanted },
+            NetworkChoice::OfState(_) => AdoptionObstacle::NetworkOfStateMissing { wanted },
         };
-        return Err(Obstacle::new("network.name", message).with_help(help));
+        return Err(missing.into());
     };
-    if let Some(other) = other {
-        let message = format!("there are several networks called {wanted}");
-        let help = format!(
-            "choose one: `mesostack adopt --network {}` or `--network {}`",
-            network.reference.id, other.reference.id
-        );
-        return Err(Obstacle::new("network.name", message).with_help(help));
+    if let Some(other) = candidates.next() {
+        let first = &network.reference.id;
+        return Err(AdoptionObstacle::SeveralNetworks { wanted, first, second: &other.reference.id }.into());
     }
-    let record = network.record();
-    match record.cluster().filter(|owner| *owner != desired.cluster() || !record.is_adopted()) {
-        Some(owner) if owner == desired.cluster() => {
-            let message = format!("network {wanted} is that of cluster {owner}, which mesostack made");
-            Err(Obstacle::new("cluster.name", message)
-                .with_help("there is nothing to adopt: `mesostack plan` works with it"))
+    if let Some(owner) = network.record().cluster() {
+        if owner != desired.cluster() {
+            return Err(AdoptionObstacle::OtherCluster { wanted, owner }.into());
         }
-        Some(owner) => {
-            let message = format!("network {wanted} belongs to cluster {owner}");
-            Err(Obstacle::new("cluster.name", message).with_help(format!("set `name = \"{owner}\"`")))
+        if !network.record().is_adopted() {
+            return Err(AdoptionObstacle::MadeByMesostack { wanted, owner }.into());
         }
-        None if network.tier.is_some() || spec.network.existing || spec.network.vpc.is_some() => {
-            let message = "`adopt` takes over only a cluster that has an isolated network for itself";
-            let help = "create a new cluster in the VPC or in the network of the old machines, and move the applications to the \
-                 new cluster";
-            Err(Obstacle::new("network.name", message).with_help(help))
+    }
+    if network.tier.is_some() || spec.network.existing || spec.network.vpc.is_some() {
+        return Err(AdoptionObstacle::SharedNetwork.into());
+    }
+    Ok(network)
+}
+
+/// The reason why the cluster in a network cannot be adopted.
+#[derive(Debug, thiserror::Error)]
+enum AdoptionObstacle<'a> {
+    #[error("network {wanted} is in zone {zone}, not in {zone_of_file}")]
+    OtherZone { wanted: &'a str, zone: &'a str, zone_of_file: &'a str },
+    #[error("this account has no network {wanted}, which the file names")]
+    NetworkOfFileMissing { wanted: &'a str },
+    #[error("this account has no network {wanted}, which the command line names")]
+    GivenNetworkMissing { wanted: &'a str },
+    #[error("this account has no network {wanted}, which Terraform's state file describes")]
+    NetworkOfStateMissing { wanted: &'a str },
+    #[error("there are several networks called {wanted}")]
+    SeveralNetworks { wanted: &'a str, first: &'a Id, second: &'a Id },
+    #[error("network {wanted} is that of cluster {owner}, which mesostack made")]
+    MadeByMesostack { wanted: &'a str, owner: &'a str },
+    #[error("network {wanted} belongs to cluster {owner}")]
+    OtherCluster { wanted: &'a str, owner: &'a str },
+    #[error("`adopt` takes over only a cluster that has an isolated network for itself")]
+    SharedNetwork,
+    #[error("network {network} has no public address")]
+    NoPublicAddress { network: &'a str },
+}
+
+impl AdoptionObstacle<'_> {
+    fn key(&self) -> &str {
+        match self {
+            Self::OtherZone { .. } => "cloud.zone",
+            Self::NetworkOfFileMissing { .. }
+            | Self::GivenNetworkMissing { .. }
+            | Self::NetworkOfStateMissing { .. }
+            | Self::SeveralNetworks { .. }
+            | Self::SharedNetwork
+            | Self::NoPublicAddress { .. } => "network.name",
+            Self::MadeByMesostack { .. } | Self::OtherCluster { .. } => "cluster.name",
         }
-        None => Ok(network),
+    }
+
+    fn help(&self) -> String {
+        match self {
+            Self::OtherZone { zone, .. } => format!("set `zone = \"{zone}\"`"),
+            Self::NetworkOfFileMissing { .. } | Self::GivenNetworkMissing { .. } => {
+                "`mesostack adopt --network NAME-OR-ID` names another one".to_owned()
+            }
+            Self::NetworkOfStateMissing { .. } => {
+                "the state file belongs to another cloud, account or project, or its network is gone: \
+                 compare cloud.api_url, the API keys and cloud.project with the provider's settings"
+                    .to_owned()
+            }
+            Self::SeveralNetworks { first, second, .. } => {
+                format!("choose one: `mesostack adopt --network {first}` or `--network {second}`")
+            }
+            Self::MadeByMesostack { .. } => {
+                "there is nothing to adopt: `mesostack plan` works with it".to_owned()
+            }
+            Self::OtherCluster { owner, .. } => format!("set `name = \"{owner}\"`"),
+            Self::SharedNetwork => {
+                "create a new cluster in the VPC or in the network of the old machines, and move the \
+                 applications to the new cluster"
+                    .to_owned()
+            }
+            Self::NoPublicAddress { .. } => {
+                "mesostack reaches nodes by a public address of their network".to_owned()
+            }
+        }
+    }
+}
+
+impl From<AdoptionObstacle<'_>> for Obstacle {
+    fn from(obstacle: AdoptionObstacle<'_>) -> Self {
+        Self::new(obstacle.key(), obstacle.to_string()).with_help(obstacle.help())
     }
 }
 

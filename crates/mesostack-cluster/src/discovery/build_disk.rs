@@ -1,7 +1,7 @@
 //! The size of the build machine's root disk. The image gets that size, and no node can have a smaller root disk.
 
 use cloudstack::resource::{ServiceOffering, Template};
-use mesostack_config::Spec;
+use mesostack_config::{DiskSize, Spec};
 
 use super::{catalogue::bytes_to_gib, resource_ref};
 use crate::{desired::Desired, state::Obstacle};
@@ -16,16 +16,19 @@ const SMALLEST_BYTES: u64 = 4 << 30;
 /// or for a template with `deployasis`. `None` if the controller is the cloud's default, which users may not read; that is IDE
 /// unless an administrator has changed it.
 pub(super) fn can_grow(template: &Template) -> Option<bool> {
-    let controller = template.details.get("rootDiskController");
-    match template.hypervisor.eq_ignore_ascii_case("VMware") {
-        true if !template.deploy_as_is => controller.map(|name| !name.to_lowercase().contains("ide")),
-        is_vmware => Some(!is_vmware),
+    if !template.hypervisor.eq_ignore_ascii_case("VMware") {
+        return Some(true);
     }
+    if template.deploy_as_is {
+        return Some(false);
+    }
+    let controller = template.details.get("rootDiskController")?;
+    Some(!controller.to_lowercase().contains("ide"))
 }
 
 /// Returns the only size in bytes that a deployment may name if the template's root disks cannot grow.
 pub(super) fn only_size(template: &Template) -> Option<u64> {
-    template.size.filter(|_| !template.deploy_as_is)
+    if template.deploy_as_is { None } else { template.size }
 }
 
 /// The root disk of a build machine.
@@ -47,67 +50,79 @@ impl BuildDisk {
         (offering, base): (&ServiceOffering, &Template),
         offerings: &[ServiceOffering],
     ) -> Result<Self, Obstacle> {
-        let refused =
-            |path: &str, message: String, help: &str| Err(Obstacle::new(path, message).with_help(help));
-        let name = &offering.name;
-        if offering.encrypts_root {
-            let message = format!(
-                "the service offering {name} encrypts root disks, and CloudStack makes no template of an encrypted disk"
-            );
-            return refused(
-                "image.offering",
-                message,
-                "build with another offering; nodes can keep this one",
-            );
-        }
-        let base_gib = base.size.map_or(0, bytes_to_gib);
+        check_offering(spec, offering)?;
         let smallest = smallest_node_disk(spec, offerings);
-        let (path, gib) = match (own_gib(offering), spec.image.root_disk) {
-            (Some(offered), Some(size)) if offered != size.gib() => {
-                let message = format!(
-                    "the root disk cannot get {size}: the service offering {name} fixes it at {offered}GB"
-                );
-                let help = "remove `image.root_disk`, or set `image.offering` to an offering without a root disk size";
-                return refused("image.root_disk", message, help);
-            }
-            (Some(offered), _) => ("image.offering", offered),
-            (None, Some(size)) => ("image.root_disk", size.gib()),
-            (None, None) if base_gib == 0 => return Ok(Self { gib: 0, is_requested: false }),
-            (None, None) if can_grow(base) != Some(true) && base.size >= Some(SMALLEST_BYTES) => {
-                ("image.base", base_gib)
-            }
-            (None, None) => {
-                let room = smallest.as_ref().map_or(DEFAULT_GIB, |(gib, _)| DEFAULT_GIB.min(*gib));
-                ("image.base", base_gib.max(room))
-            }
+        let Some(size) = build_size(spec, offering, base, smallest.as_ref()) else {
+            return Ok(Self { gib: 0, is_requested: false });
         };
+        let gib = size.gib;
+        let path = &size.path;
+        let base_gib = base.size.map_or(0, bytes_to_gib);
         if gib < base_gib {
-            let message =
-                format!("the root disk would have {gib}GB, and the base {} needs {base_gib}GB", base.name);
-            return refused(
-                path,
-                message,
-                &format!("change `{path}`, so that it gives {base_gib}GB or more"),
-            );
+            return Err(BuildDiskObstacle::SmallerThanBase { path, gib, base: &base.name, base_gib }.into());
         }
         let is_offered = own_gib(offering).is_some();
         let is_sized = gib > base_gib || (is_offered && only_size(base) != Some(gib << 30));
         // A size that the user has chosen is tried with an unknown controller.
         if is_sized && !can_grow(base).unwrap_or(is_offered || spec.image.root_disk.is_some()) {
-            let message =
-                format!("VMware cannot give the base {} of {base_gib}GB a root disk of {gib}GB", base.name);
-            let help = "use a base without `deployasis` whose detail `rootDiskController` is not IDE, or a base of 4GB or more with no \
-                size in the offering or in `image.root_disk`. If the cloud's default controller is not IDE, set `image.root_disk`";
-            return refused(path, message, help);
+            return Err(BuildDiskObstacle::CannotGrow { path, gib, base: &base.name, base_gib }.into());
         }
-        if let Some((node_gib, node_path)) = smallest.filter(|(node_gib, _)| *node_gib < gib) {
-            let message =
-                format!("the image would need {gib}GB, and `{node_path}` gives nodes only {node_gib}GB");
-            let help = format!("change `{node_path}` for larger root disks, or `{path}` for a smaller image");
-            return refused(path, message, &help);
+        if let Some(node) = smallest
+            && node.gib < gib
+        {
+            let obstacle =
+                BuildDiskObstacle::LargerThanNodes { path, gib, node_path: &node.path, node_gib: node.gib };
+            return Err(obstacle.into());
         }
         Ok(Self { gib, is_requested: !is_offered && gib > base_gib })
     }
+}
+
+/// The size of a root disk, with the key that decides the size. The order is by size first.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct RootDiskSize {
+    gib: u64,
+    path: String,
+}
+
+impl RootDiskSize {
+    fn new(gib: u64, path: &str) -> Self {
+        Self { gib, path: path.to_owned() }
+    }
+}
+
+fn check_offering<'a>(spec: &Spec, offering: &'a ServiceOffering) -> Result<(), BuildDiskObstacle<'a>> {
+    if offering.encrypts_root {
+        return Err(BuildDiskObstacle::Encrypted { offering: &offering.name });
+    }
+    if let Some(offered_gib) = own_gib(offering)
+        && let Some(size) = spec.image.root_disk
+        && offered_gib != size.gib()
+    {
+        return Err(BuildDiskObstacle::FixedByOffering { offering: &offering.name, offered_gib, size });
+    }
+    Ok(())
+}
+
+/// Returns the size of the build machine's root disk. Returns `None` if the base decides, and its size is not known.
+fn build_size(
+    spec: &Spec,
+    offering: &ServiceOffering,
+    base: &Template,
+    smallest_of_nodes: Option<&RootDiskSize>,
+) -> Option<RootDiskSize> {
+    if let Some(gib) = own_gib(offering) {
+        return Some(RootDiskSize::new(gib, "image.offering"));
+    }
+    if let Some(size) = spec.image.root_disk {
+        return Some(RootDiskSize::new(size.gib(), "image.root_disk"));
+    }
+    let base_gib = base.size.map(bytes_to_gib).filter(|gib| *gib > 0)?;
+    if can_grow(base) != Some(true) && base.size >= Some(SMALLEST_BYTES) {
+        return Some(RootDiskSize::new(base_gib, "image.base"));
+    }
+    let room = smallest_of_nodes.map_or(DEFAULT_GIB, |node| DEFAULT_GIB.min(node.gib));
+    Some(RootDiskSize::new(base_gib.max(room), "image.base"))
 }
 
 fn own_gib(offering: &ServiceOffering) -> Option<u64> {
@@ -115,14 +130,76 @@ fn own_gib(offering: &ServiceOffering) -> Option<u64> {
 }
 
 /// Returns the smallest size that the file or an offering gives a node's root disk, with the key that decides it.
-fn smallest_node_disk(spec: &Spec, offerings: &[ServiceOffering]) -> Option<(u64, String)> {
+fn smallest_node_disk(spec: &Spec, offerings: &[ServiceOffering]) -> Option<RootDiskSize> {
     let desired = Desired::of(spec, None);
     let sizes = desired.machines.iter().filter_map(|wanted| {
-        let offering = offerings.iter().find(|it| resource_ref(&it.id, &it.name).matches(&wanted.offering));
-        let offered = offering.and_then(own_gib).map(|gib| (gib, &wanted.offering_path));
-        offered.or_else(|| Some((wanted.root_disk?.gib(), &wanted.root_disk_path)))
+        let offering =
+            offerings.iter().find(|listed| resource_ref(&listed.id, &listed.name).matches(&wanted.offering));
+        match offering.and_then(own_gib) {
+            Some(gib) => Some(RootDiskSize::new(gib, &wanted.offering_path)),
+            None => Some(RootDiskSize::new(wanted.root_disk?.gib(), &wanted.root_disk_path)),
+        }
     });
-    sizes.min().map(|(gib, path)| (gib, path.to_string()))
+    sizes.min()
+}
+
+/// The reason why the build machine cannot get a usable root disk.
+#[derive(Debug, thiserror::Error)]
+enum BuildDiskObstacle<'a> {
+    #[error(
+        "the service offering {offering} encrypts root disks, and CloudStack makes no template of an \
+         encrypted disk"
+    )]
+    Encrypted { offering: &'a str },
+    #[error("the root disk cannot get {size}: the service offering {offering} fixes it at {offered_gib}GB")]
+    FixedByOffering { offering: &'a str, offered_gib: u64, size: DiskSize },
+    #[error("the root disk would have {gib}GB, and the base {base} needs {base_gib}GB")]
+    SmallerThanBase { path: &'a str, gib: u64, base: &'a str, base_gib: u64 },
+    #[error("VMware cannot give the base {base} of {base_gib}GB a root disk of {gib}GB")]
+    CannotGrow { path: &'a str, gib: u64, base: &'a str, base_gib: u64 },
+    #[error("the image would need {gib}GB, and `{node_path}` gives nodes only {node_gib}GB")]
+    LargerThanNodes { path: &'a str, gib: u64, node_path: &'a str, node_gib: u64 },
+}
+
+impl BuildDiskObstacle<'_> {
+    fn key(&self) -> &str {
+        match self {
+            Self::Encrypted { .. } => "image.offering",
+            Self::FixedByOffering { .. } => "image.root_disk",
+            Self::SmallerThanBase { path, .. }
+            | Self::CannotGrow { path, .. }
+            | Self::LargerThanNodes { path, .. } => path,
+        }
+    }
+
+    fn help(&self) -> String {
+        match self {
+            Self::Encrypted { .. } => "build with another offering; nodes can keep this one".to_owned(),
+            Self::FixedByOffering { .. } => {
+                "remove `image.root_disk`, or set `image.offering` to an offering without a root disk \
+                 size"
+                    .to_owned()
+            }
+            Self::SmallerThanBase { path, base_gib, .. } => {
+                format!("change `{path}`, so that it gives {base_gib}GB or more")
+            }
+            Self::CannotGrow { .. } => {
+                "use a base without `deployasis` whose detail `rootDiskController` is not IDE, or a \
+                 base of 4GB or more with no size in the offering or in `image.root_disk`. If the \
+                 cloud's default controller is not IDE, set `image.root_disk`"
+                    .to_owned()
+            }
+            Self::LargerThanNodes { path, node_path, .. } => {
+                format!("change `{node_path}` for larger root disks, or `{path}` for a smaller image")
+            }
+        }
+    }
+}
+
+impl From<BuildDiskObstacle<'_>> for Obstacle {
+    fn from(obstacle: BuildDiskObstacle<'_>) -> Self {
+        Self::new(obstacle.key(), obstacle.to_string()).with_help(obstacle.help())
+    }
 }
 
 #[cfg(test)]
@@ -147,7 +224,8 @@ mod tests {
         ]))
         .expect("offerings");
         let base = Template { name: "Debian 12".to_owned(), ..base };
-        let offering = offerings.iter().find(|it| it.name == spec.image.offering).expect("an offering");
+        let offering =
+            offerings.iter().find(|listed| listed.name == spec.image.offering).expect("an offering");
         BuildDisk::choose(&spec, (offering, &base), &offerings)
             .map(|disk| (disk.gib, disk.is_requested))
             .map_err(|obstacle| format!("{}: {}", obstacle.path, obstacle.message))

@@ -52,22 +52,9 @@ pub(crate) async fn read_for_validation(
     }
     let build_size =
         build_offering.map(|offering| OfferedSizes::of(offering).request("image.", spec.image.size));
-    let sizes = desired.machines.iter().map(|wanted| wanted.requested_size(&catalogue));
-    for problem in sizes.chain(build_size).filter_map(Result::err).collect::<Vec<_>>() {
-        if !catalogue.problems.contains(&problem) {
-            catalogue.problems.push(problem);
-        }
-    }
-    if let Some((name, networks)) = networks {
-        let in_zone = |network: &&Network| {
-            catalogue
-                .zone
-                .as_ref()
-                .is_none_or(|zone| network.zone_id.is_empty() || network.zone_id == zone.id)
-        };
-        let networks = networks.iter().filter(in_zone);
-        let networks = networks.map(|network| resource_ref(&network.id, &network.name)).collect::<Vec<_>>();
-        catalogue.look_up("image.network", "network", name, &networks);
+    catalogue.check_sizes(desired, build_size);
+    if let Some(name) = build_network_name(spec) {
+        catalogue.look_up_build_network(name, &networks);
     }
     let observed = Observed::read_details(client, desired, existing, &made_from).await?;
     let mut remarks = Vec::new();
@@ -83,15 +70,16 @@ pub(crate) async fn read_for_validation(
 }
 
 /// Lists the networks if the file names one for building images.
-async fn build_networks<'a>(
-    client: &Client,
-    desired: &'a Desired,
-) -> Result<Option<(&'a str, Vec<Network>)>, cloudstack::Error> {
-    let image = &desired.spec.image;
-    match image.network.as_deref().filter(|_| image.access != BuildAccess::None) {
-        Some(name) => Ok(Some((name, list_all(client, ListNetworks::new()).await?))),
-        None => Ok(None),
+async fn build_networks(client: &Client, desired: &Desired) -> Result<Vec<Network>, cloudstack::Error> {
+    match build_network_name(&desired.spec) {
+        Some(_) => list_all(client, ListNetworks::new()).await,
+        None => Ok(Vec::new()),
     }
+}
+
+/// Returns the name in `image.network`, if a build connects to its machine.
+fn build_network_name(spec: &config::Spec) -> Option<&str> {
+    if spec.image.access == BuildAccess::None { None } else { spec.image.network.as_deref() }
 }
 
 /// Finds a zone by name or id, or explains why there is none. One call.
@@ -140,21 +128,19 @@ impl Catalogue {
         let needed = cluster_services(network.vpc.is_some());
         let suits = |offering: &&NetworkOffering| network_offering_problem(offering, needed).is_none();
         // Of several offerings with the same name, only those count that can be used.
-        let named =
-            offerings.iter().filter(|offering| resource_ref(&offering.id, &offering.name).matches(wanted));
-        let is_unusable = named.map(|offering| suits(&offering)).max() == Some(false);
+        let mut named = offerings
+            .iter()
+            .filter(|offering| resource_ref(&offering.id, &offering.name).matches(wanted))
+            .peekable();
+        let is_unusable = named.peek().is_some() && !named.any(|offering| suits(&offering));
         let among = offerings.iter().filter(|offering| is_unusable || suits(offering));
-        let found = suitable::find_offering(wanted, among, needed);
-        let Ok(found) = found.map_err(|problem| self.problems.push(problem)) else { return };
-        if found.is_persistent && network.public_address.is_some() && network.vpc.is_none() {
-            let message = format!(
-                "networks of the offering {wanted} are persistent, and get another public address at once"
-            );
-            let help = "choose an offering that is not persistent, or remove `network.public_address`";
-            self.problems.push(Obstacle::new("network.offering", message).with_help(help));
+        let chosen = suitable::find_offering(wanted, among, needed);
+        let Some(chosen) = self.or_add_problem(chosen) else { return };
+        if chosen.is_persistent && network.public_address.is_some() && network.vpc.is_none() {
+            self.problems.push(CatalogueObstacle::PersistentOffering { wanted }.into());
         }
-        self.network_offering = Some(resource_ref(&found.id, &found.name));
-        self.egress_allowed = found.egress_default_policy.unwrap_or(false);
+        self.network_offering = Some(resource_ref(&chosen.id, &chosen.name));
+        self.egress_allowed = chosen.egress_default_policy.unwrap_or(false);
     }
 
     pub(super) fn look_up_node_offerings(&mut self, spec: &config::Spec, offerings: &[ServiceOffering]) {
@@ -165,21 +151,19 @@ impl Catalogue {
     }
 
     fn look_up_offering(&mut self, path: &str, wanted: &str, offerings: &[ServiceOffering]) {
-        let found = find_offering(path, wanted, offerings);
-        let Ok(found) = found.map_err(|problem| self.problems.push(problem)) else { return };
-        if let Some(offering) = offerings.iter().find(|offering| offering.id == found.id) {
-            let processors = offering.cpu_number;
-            let memory_mib = offering.memory;
+        let chosen = find_offering(path, wanted, offerings);
+        let Some(chosen) = self.or_add_problem(chosen) else { return };
+        if let Some(offering) = offerings.iter().find(|offering| offering.id == chosen.id) {
             let size = Size {
-                processors: processors.unwrap_or_default(),
+                processors: offering.cpu_number.unwrap_or_default(),
                 processor_mhz: offering.cpu_speed.unwrap_or_default(),
-                memory_mib: memory_mib.unwrap_or_default(),
+                memory_mib: offering.memory.unwrap_or_default(),
                 root_disk_gib: offering.root_disk_size.unwrap_or_default(),
             };
             self.sizes.insert(wanted.to_owned(), size);
             self.offered_sizes.insert(wanted.to_owned(), OfferedSizes::of(offering));
         }
-        self.offerings.insert(wanted.to_owned(), found);
+        self.offerings.insert(wanted.to_owned(), chosen);
     }
 
     /// Looks up the image of new machines: the one that the command names, or else the one that an upgrade chose, or else
@@ -214,6 +198,17 @@ impl Catalogue {
         templates: &[Template],
         in_use: impl Fn(&Id) -> bool,
     ) {
+        self.note_properties(templates);
+        let chosen = self.find_image(wanted, templates);
+        let Some(image) = self.or_add_problem(chosen) else { return };
+        if !in_use(&image.id) && is_unmanaged(image) {
+            self.problems.push(CatalogueObstacle::UnmanagedTemplate { wanted }.into());
+        }
+        self.template = Some(resource_ref(&image.id, &image.name));
+    }
+
+    /// Notes the sizes of all templates, and what their tags say.
+    fn note_properties(&mut self, templates: &[Template]) {
         let sizes =
             templates.iter().filter_map(|template| Some((template.id.clone(), bytes_to_gib(template.size?))));
         self.template_sizes = sizes.collect();
@@ -227,54 +222,60 @@ impl Catalogue {
         self.marathon_versions = versions.collect();
         let earlier = templates.iter().filter(|template| lacks_wireguard(template));
         self.without_wireguard = earlier.map(|template| template.id.clone()).collect();
+    }
+
+    fn find_image<'a>(&self, wanted: &str, templates: &'a [Template]) -> Result<&'a Template, Obstacle> {
         let is_wanted = |template: &&Template| resource_ref(&template.id, &template.name).matches(wanted);
         let here = templates.iter().filter(|template| self.in_zone(template));
         let named = here.filter(is_wanted).collect::<Vec<_>>();
         if named.is_empty() {
-            let message = format!("there is no image called {wanted} in this zone");
             let simulated = templates
                 .iter()
                 .find(|template| self.in_zone(template) && is_simulator(&template.hypervisor));
-            let help = match simulated {
+            let obstacle = match simulated {
                 Some(template) => {
-                    format!("a simulated zone builds no image: {}", simulated_zone_help(&template.name))
+                    CatalogueObstacle::NoImageInSimulatedZone { wanted, template: &template.name }
                 }
-                None => "build it with `mesostack image build`".to_owned(),
+                None => CatalogueObstacle::NoImage { wanted },
             };
-            self.problems.push(Obstacle::new("image.name", message).with_help(help));
-            return;
+            return Err(obstacle.into());
         }
         let ready = named.iter().copied().filter(|template| template.is_ready).collect::<Vec<_>>();
         if ready.is_empty() {
             let status = named[0].status.as_deref().unwrap_or_default();
-            let message = format!("the image {wanted} is not ready: {status}");
-            self.problems.push(
-                Obstacle::new("image.name", message).with_help("run the command again when it is ready"),
-            );
-            return;
+            return Err(CatalogueObstacle::ImageNotReady { wanted, status }.into());
         }
         // Another account can publish a template with this name at any time. It does not replace the own image. Only the
         // owner sees a template's status.
         let own = ready.iter().copied().filter(|template| template.status.is_some()).collect::<Vec<_>>();
-        match find_newest("image.name", "template", wanted, if own.is_empty() { ready } else { own }) {
-            Ok(found) => {
-                if !in_use(&found.id) && is_unmanaged(found) {
-                    let message = format!("template {wanted} was not built by mesostack");
-                    let help = "build an image with `mesostack image build`. If this template is a copy of \
-                                one, its owner can add the tag mesostack.image";
-                    self.problems.push(Obstacle::new("image.name", message).with_help(help));
-                }
-                self.template = Some(resource_ref(&found.id, &found.name));
-            }
-            Err(problem) => self.problems.push(problem),
-        }
+        find_newest("image.name", "template", wanted, if own.is_empty() { ready } else { own })
     }
 
     /// Looks up the base of an image.
     fn look_up_base<'a>(&mut self, wanted: &str, templates: &'a [Template]) -> Option<&'a Template> {
         let ready = templates.iter().filter(|template| template.is_ready && self.in_zone(template));
         let found = find_base(wanted, ready);
-        found.map_err(|problem| self.problems.push(problem)).ok()
+        self.or_add_problem(found)
+    }
+
+    fn look_up_build_network(&mut self, wanted: &str, networks: &[Network]) {
+        let in_zone = |network: &&Network| {
+            self.zone.as_ref().is_none_or(|zone| network.zone_id.is_empty() || network.zone_id == zone.id)
+        };
+        let networks = networks.iter().filter(in_zone);
+        let networks = networks.map(|network| resource_ref(&network.id, &network.name)).collect::<Vec<_>>();
+        self.look_up("image.network", "network", wanted, &networks);
+    }
+
+    /// Adds each problem with the processors and the memory of the nodes and of the build machine once.
+    fn check_sizes(&mut self, desired: &Desired, build_size: Option<Result<config::CustomSize, Obstacle>>) {
+        let sizes = desired.machines.iter().map(|wanted| wanted.requested_size(self));
+        let problems = sizes.chain(build_size).filter_map(Result::err).collect::<Vec<_>>();
+        for problem in problems {
+            if !self.problems.contains(&problem) {
+                self.problems.push(problem);
+            }
+        }
     }
 
     fn in_zone(&self, template: &Template) -> bool {
@@ -290,11 +291,73 @@ impl Catalogue {
         wanted: &str,
         existing: &[ResourceRef],
     ) -> Option<ResourceRef> {
-        find_only(path, kind, wanted, existing).map_err(|problem| self.problems.push(problem)).ok()
+        self.or_add_problem(find_only(path, kind, wanted, existing))
+    }
+
+    /// Returns the value of a lookup that has succeeded, or adds the lookup's problem.
+    fn or_add_problem<T>(&mut self, lookup: Result<T, Obstacle>) -> Option<T> {
+        match lookup {
+            Ok(value) => Some(value),
+            Err(problem) => {
+                self.problems.push(problem);
+                None
+            }
+        }
     }
 }
 
 /// Converts bytes to GiB, rounded up.
 pub(super) fn bytes_to_gib(bytes: u64) -> u64 {
     bytes.div_ceil(1 << 30)
+}
+
+/// The reason why the file's network offering or image cannot be used.
+#[derive(Debug, thiserror::Error)]
+enum CatalogueObstacle<'a> {
+    #[error("networks of the offering {wanted} are persistent, and get another public address at once")]
+    PersistentOffering { wanted: &'a str },
+    #[error("there is no image called {wanted} in this zone")]
+    NoImage { wanted: &'a str },
+    #[error("there is no image called {wanted} in this zone")]
+    NoImageInSimulatedZone { wanted: &'a str, template: &'a str },
+    #[error("the image {wanted} is not ready: {status}")]
+    ImageNotReady { wanted: &'a str, status: &'a str },
+    #[error("template {wanted} was not built by mesostack")]
+    UnmanagedTemplate { wanted: &'a str },
+}
+
+impl CatalogueObstacle<'_> {
+    fn key(&self) -> &str {
+        match self {
+            Self::PersistentOffering { .. } => "network.offering",
+            Self::NoImage { .. }
+            | Self::NoImageInSimulatedZone { .. }
+            | Self::ImageNotReady { .. }
+            | Self::UnmanagedTemplate { .. } => "image.name",
+        }
+    }
+
+    fn help(&self) -> String {
+        match self {
+            Self::PersistentOffering { .. } => {
+                "choose an offering that is not persistent, or remove `network.public_address`".to_owned()
+            }
+            Self::NoImage { .. } => "build it with `mesostack image build`".to_owned(),
+            Self::NoImageInSimulatedZone { template, .. } => {
+                format!("a simulated zone builds no image: {}", simulated_zone_help(template))
+            }
+            Self::ImageNotReady { .. } => "run the command again when it is ready".to_owned(),
+            Self::UnmanagedTemplate { .. } => {
+                "build an image with `mesostack image build`. If this template is a copy of one, its \
+                 owner can add the tag mesostack.image"
+                    .to_owned()
+            }
+        }
+    }
+}
+
+impl From<CatalogueObstacle<'_>> for Obstacle {
+    fn from(obstacle: CatalogueObstacle<'_>) -> Self {
+        Self::new(obstacle.key(), obstacle.to_string()).with_help(obstacle.help())
+    }
 }

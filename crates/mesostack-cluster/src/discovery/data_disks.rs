@@ -28,8 +28,10 @@ impl Observed {
         let is_needed = desired.spec.cluster.has_data_disks()
             || desired.changes.delete_data_disks
             || self.record().has(TagKind::DataDisk);
-        let zone = self.network.as_ref().map(|network| &network.zone).or(self.catalogue.zone.as_ref());
-        let Some(zone) = zone.filter(|_| is_needed) else { return Ok(()) };
+        if !is_needed {
+            return Ok(());
+        }
+        let Some(zone) = self.cluster_zone() else { return Ok(()) };
         let mut volumes = client.list(&ListVolumes::new().type_("DATADISK").zone_id(&zone.id)).await?;
         self.changes_of_others.untagged_disks = self.record().add_deleted_disk_tags(&mut volumes);
         let protected =
@@ -58,7 +60,9 @@ impl Observed {
             .iter()
             .filter(|wanted| !self.data_disks.by_agent.contains_key(&wanted.host_name));
         let sizes = lacking.filter_map(|wanted| desired.data_disk_gib(&wanted.node)).collect::<BTreeSet<_>>();
-        if let Some(zone) = self.catalogue.zone.as_ref().filter(|_| !sizes.is_empty()) {
+        if let Some(zone) = self.catalogue.zone.as_ref()
+            && !sizes.is_empty()
+        {
             let offerings = ListDiskOfferings::new().zone_id(&zone.id);
             let capabilities = ListCapabilities::new();
             let (offerings, limits) =
@@ -71,11 +75,11 @@ impl Observed {
                     desired.machines.iter().find(|wanted| desired.data_disk_gib(&wanted.node) == Some(gib));
                 desired.spec.cluster.agent_data_disk_of(agent.and_then(|agent| agent.node.group.as_deref())).0
             };
-            let chosen = |gib| choose_within(&offerings, named, (&key(gib), gib), &custom);
+            let chosen = |gib| choose_within(&offerings, named, &key(gib), gib, &custom);
             self.data_disks.offerings = sizes.into_iter().map(|gib| (gib, chosen(gib))).collect();
-            self.snapshots
-                .encrypted
-                .extend(offerings.iter().filter(|one| one.encrypt).map(|one| one.id.clone()));
+            self.snapshots.encrypted.extend(
+                offerings.iter().filter(|offering| offering.encrypt).map(|offering| offering.id.clone()),
+            );
             self.read_snapshots(client).await?;
         }
         Ok(())
@@ -86,7 +90,8 @@ impl Observed {
 fn choose_within(
     offerings: &[DiskOffering],
     named: Option<&str>,
-    (path, gib): (&str, u64),
+    path: &str,
+    gib: u64,
     custom: &RangeInclusive<u64>,
 ) -> Result<DiskOfferingChoice, Obstacle> {
     let choice = choose(offerings, named, gib)?;
@@ -95,11 +100,7 @@ fn choose_within(
     }
     let fixed = offerings.iter().filter(|offering| !offering.is_customized).cloned().collect::<Vec<_>>();
     choose(&fixed, named, gib).map_err(|_| {
-        let least = custom.start();
-        let most = custom.end();
-        let message = format!("a data disk cannot have {gib}GB: this cloud allows custom sizes from {least}GB to {most}GB");
-        let help = "choose a size in that range, or ask the cloud's administrator for a disk offering with this size";
-        Obstacle::new(path, message).with_help(help)
+        DiskOfferingObstacle::SizeOutOfRange { path, gib, least: *custom.start(), most: *custom.end() }.into()
     })
 }
 
@@ -114,14 +115,10 @@ fn choose(offerings: &[DiskOffering], named: Option<&str>, gib: u64) -> Result<D
     let Some(named) = named else {
         // A disk on local storage is lost with its host.
         let shared = fitting.filter(|offering| offering.storage_type != "local");
-        let best = shared.min_by_key(|one| (one.has_custom_iops, !one.is_customized, &one.name, &one.id));
-        return best.map(choice).ok_or_else(|| {
-            let message =
-                format!("the zone has no disk offering with shared storage and a custom size or {gib}GB");
-            let help =
-                "write the size of one of its disk offerings, or name one in cluster.data_disk_offering";
-            Obstacle::new(OFFERING_KEY, message).with_help(help)
+        let best = shared.min_by_key(|offering| {
+            (offering.has_custom_iops, !offering.is_customized, &offering.name, &offering.id)
         });
+        return best.map(choice).ok_or_else(|| DiskOfferingObstacle::NoSharedOffering { gib }.into());
     };
     let all = offerings.iter().map(reference).collect::<Vec<_>>();
     let found = find_only(OFFERING_KEY, "disk offering", named, &all)?;
@@ -129,6 +126,44 @@ fn choose(offerings: &[DiskOffering], named: Option<&str>, gib: u64) -> Result<D
         let why = format!("has another size than {gib}GB");
         unsuitable(OFFERING_KEY, "disk offering", named, &why, &fitting.map(reference).collect::<Vec<_>>())
     })
+}
+
+/// The reason why no disk offering gives a data disk its size.
+#[derive(Debug, thiserror::Error)]
+enum DiskOfferingObstacle<'a> {
+    #[error("a data disk cannot have {gib}GB: this cloud allows custom sizes from {least}GB to {most}GB")]
+    SizeOutOfRange { path: &'a str, gib: u64, least: u64, most: u64 },
+    #[error("the zone has no disk offering with shared storage and a custom size or {gib}GB")]
+    NoSharedOffering { gib: u64 },
+}
+
+impl DiskOfferingObstacle<'_> {
+    fn key(&self) -> &str {
+        match self {
+            Self::SizeOutOfRange { path, .. } => path,
+            Self::NoSharedOffering { .. } => OFFERING_KEY,
+        }
+    }
+
+    fn help(&self) -> String {
+        match self {
+            Self::SizeOutOfRange { .. } => {
+                "choose a size in that range, or ask the cloud's administrator for a disk offering with \
+                 this size"
+                    .to_owned()
+            }
+            Self::NoSharedOffering { .. } => {
+                "write the size of one of its disk offerings, or name one in cluster.data_disk_offering"
+                    .to_owned()
+            }
+        }
+    }
+}
+
+impl From<DiskOfferingObstacle<'_>> for Obstacle {
+    fn from(obstacle: DiskOfferingObstacle<'_>) -> Self {
+        Self::new(obstacle.key(), obstacle.to_string()).with_help(obstacle.help())
+    }
 }
 
 #[cfg(test)]

@@ -23,35 +23,36 @@ pub(super) fn find(
     vpc: Option<&Id>,
 ) -> Result<Observed, Error> {
     let spec = &desired.spec;
-    let mut found = Observed::default();
+    let mut observed = Observed::default();
     let mut described = Vec::new();
     let mut outside = Vec::new();
     for network in networks {
         let is_outside = vpc.is_some() && network.vpc_id.as_ref() != vpc;
         let is_left = is_left_network(network, desired.cluster());
-        let (network, display_text) = (convert::network(network), network.display_text.as_str());
+        let has_description = network.display_text == identity::description(desired.cluster());
+        let network = convert::network(network);
         if is_left {
             if network.zone.matches(&spec.cloud.zone) {
-                found.removed.networks.push(network.reference);
+                observed.removed.networks.push(network.reference);
             }
             continue;
         }
         if !network.zone.matches(&spec.cloud.zone) {
             let ours = match network.record().cluster() {
                 Some(cluster) => cluster == desired.cluster(),
-                None => display_text == identity::description(desired.cluster()),
+                None => has_description,
             };
             if ours {
-                found.zone_with_same_cluster_name = Some(network.zone);
+                observed.zone_with_same_cluster_name = Some(network.zone);
             }
             continue;
         }
-        found.catalogue.zone.get_or_insert_with(|| network.zone.clone());
+        observed.catalogue.zone.get_or_insert_with(|| network.zone.clone());
         if network.record().cluster().is_none() {
-            found.changes_of_others.untagged_networks.insert(network.reference.id.clone());
+            observed.changes_of_others.untagged_networks.insert(network.reference.id.clone());
         }
         let same_name = is_same_name(&network.reference.name, &spec.network.name);
-        match (network.record().cluster(), &found.network) {
+        match (network.record().cluster(), &observed.network) {
             (Some(cluster), Some(other)) if cluster == desired.cluster() => {
                 return Err(Error::DuplicateNetworks {
                     cluster: desired.cluster().to_owned(),
@@ -59,18 +60,18 @@ pub(super) fn find(
                     second: network.reference.id,
                 });
             }
-            (Some(cluster), None) if cluster == desired.cluster() => found.network = Some(network),
-            (None, _) if same_name && display_text == identity::description(desired.cluster()) => {
+            (Some(cluster), None) if cluster == desired.cluster() => observed.network = Some(network),
+            (None, _) if same_name && has_description => {
                 described.push(network);
             }
             _ if same_name && !spec.network.existing && is_outside => outside.push(network.reference.id),
             (owner, _) if same_name && !spec.network.existing => {
-                if found.networks_of_same_name.is_empty() {
-                    found.owner_of_same_name = owner.map(str::to_owned);
-                    found.changes_of_others.vpc_of_named_network =
+                if observed.networks_of_same_name.is_empty() {
+                    observed.owner_of_same_name = owner.map(str::to_owned);
+                    observed.changes_of_others.vpc_of_named_network =
                         network.tier.as_ref().map(|tier| tier.vpc.name.clone());
                 }
-                found.networks_of_same_name.push(network.reference.id);
+                observed.networks_of_same_name.push(network.reference.id);
             }
             _ => {}
         }
@@ -78,13 +79,13 @@ pub(super) fn find(
     // All runs choose the same network.
     described.sort_by(|one, other| one.reference.id.as_str().cmp(other.reference.id.as_str()));
     let mut described = described.into_iter();
-    found.network = found.network.or_else(|| described.next());
-    found.duplicate_networks = described.map(|network| network.reference.id).collect();
+    observed.network = observed.network.or_else(|| described.next());
+    observed.duplicate_networks = described.map(|network| network.reference.id).collect();
     // They prevent no new tier. The plans of an existing cluster name them, and so do its saved plans.
-    if found.network.is_some() {
-        found.networks_of_same_name.extend(outside);
+    if observed.network.is_some() {
+        observed.networks_of_same_name.extend(outside);
     }
-    Ok(found)
+    Ok(observed)
 }
 
 impl Observed {

@@ -21,15 +21,17 @@ pub fn find_offering(
     let names =
         offerings.iter().map(|offering| resource_ref(&offering.id, &offering.name)).collect::<Vec<_>>();
     find_only(path, "service offering", wanted, &names).map_err(|problem| {
-        let fitting = fitting_offerings(offerings);
         let is_missing_default = wanted == DEFAULT_OFFERING && !names.iter().any(|name| name.matches(wanted));
-        let (Some(best), Some((section, key))) =
-            (fitting.first().filter(|_| is_missing_default), path.rsplit_once('.'))
-        else {
+        if !is_missing_default {
             return problem;
-        };
-        let proposals =
-            fitting.iter().take(PROPOSALS).map(|one| format!("{} ({})", one.name, offering_size(one)));
+        }
+        let fitting = fitting_offerings(offerings);
+        let Some(best) = fitting.first() else { return problem };
+        let Some((section, key)) = path.rsplit_once('.') else { return problem };
+        let proposals = fitting
+            .iter()
+            .take(PROPOSALS)
+            .map(|offering| format!("{} ({})", offering.name, offering_size(offering)));
         problem.with_help(format!(
             "write `{key} = {}` into [{section}]. These offerings fit best: {}",
             toml::Value::from(best.name.as_str()),

@@ -27,10 +27,10 @@ impl MachineRows {
     /// Reads the rows in 4 calls.
     pub(crate) async fn read(client: &Client, network: &Network) -> Result<Self, Error> {
         let (machines, volumes, offerings, templates) = try_join!(
-            list_all(client, AllFields(ListVirtualMachines::new().network_id(&network.reference.id), None)),
-            list_all(client, AllFields(ListVolumes::new().zone_id(&network.zone.id), None)),
-            list_all(client, AllFields(ListServiceOfferings::new(), Some("all"))),
-            list_all(client, AllFields(ListTemplates::new(TemplateFilter::Executable), None)),
+            list_all(client, AllFields::of(ListVirtualMachines::new().network_id(&network.reference.id))),
+            list_all(client, AllFields::of(ListVolumes::new().zone_id(&network.zone.id))),
+            list_all(client, AllFields { command: ListServiceOfferings::new(), state: Some("all") }),
+            list_all(client, AllFields::of(ListTemplates::new(TemplateFilter::Executable))),
         )?;
         Ok(Self {
             machines: RowsById::new(machines, "id"),
@@ -69,15 +69,24 @@ impl RowsById {
 
 /// A list command whose rows stay JSON, and its parameter `state`.
 #[derive(Debug)]
-struct AllFields<C>(C, Option<&'static str>);
+struct AllFields<C> {
+    command: C,
+    state: Option<&'static str>,
+}
+
+impl<C> AllFields<C> {
+    fn of(command: C) -> Self {
+        Self { command, state: None }
+    }
+}
 
 impl<C: Command> Command for AllFields<C> {
     const NAME: &'static str = C::NAME;
     const EFFECT: Effect = C::EFFECT;
 
     fn parameters(&self) -> Parameters {
-        let mut parameters = self.0.parameters();
-        if let Some(state) = self.1 {
+        let mut parameters = self.command.parameters();
+        if let Some(state) = self.state {
             parameters.push("state", state);
         }
         parameters

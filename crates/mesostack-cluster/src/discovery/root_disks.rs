@@ -14,6 +14,13 @@ use crate::{desired::Desired, record::Entry, state::Observed};
 /// The longest time between the creation of a machine and the creation of its first root disk.
 const FIRST_DISK_DELAY: SignedDuration = SignedDuration::from_secs(5);
 
+/// A node whose machine was stopped, started or migrated since the last set-up.
+struct RestartedNode {
+    host_name: String,
+    /// The latest time at which the root disk that was set up can have been created.
+    own_disk_until: Timestamp,
+}
+
 impl Observed {
     /// Reads the root disks if the file has a size to compare them with, or if a machine was stopped, started or migrated since the
     /// last set-up. At most 1 call.
@@ -30,11 +37,12 @@ impl Observed {
         let restarted = machines.iter().filter_map(|machine| {
             let last_set_up = last_set_up.filter(|time| machine.last_updated > Some(*time))?;
             let first_disk = machine.created?.checked_add(FIRST_DISK_DELAY).ok()?;
-            Some((&machine.id, ((*marked.get(machine.id.as_str())?).to_owned(), last_set_up.max(first_disk))))
+            let host_name = (*marked.get(machine.id.as_str())?).to_owned();
+            Some((&machine.id, RestartedNode { host_name, own_disk_until: last_set_up.max(first_disk) }))
         });
         let restarted = restarted.collect::<BTreeMap<_, _>>();
         let is_needed = (has_size || !restarted.is_empty()) && !self.machines.is_empty();
-        if let Some(network) = self.network.as_ref().filter(|_| is_needed) {
+        if is_needed && let Some(network) = &self.network {
             let roots = ListVolumes::new().type_("ROOT").zone_id(&network.zone.id);
             let volumes = client.list_with_size_hint(&roots, self.machines.len()).await?;
             if has_size {
@@ -49,10 +57,13 @@ impl Observed {
     ///
     /// A migration to other storage also gives a disk a later time. So the node still counts as one that has its data, and a
     /// set-up that finds nothing to change does no harm.
-    fn note_reinstalled(&mut self, roots: &[Volume], nodes: &BTreeMap<&Id, (String, Timestamp)>) {
+    fn note_reinstalled(&mut self, roots: &[Volume], nodes: &BTreeMap<&Id, RestartedNode>) {
         for root in roots {
             let node = root.virtual_machine_id.as_ref().and_then(|machine| nodes.get(machine));
-            let Some((host_name, _)) = node.filter(|(_, time)| root.created > Some(*time)) else { continue };
+            let Some(RestartedNode { host_name, own_disk_until }) = node else { continue };
+            if root.created <= Some(*own_disk_until) {
+                continue;
+            }
             let mark = self.record().set_up_mark(host_name).filter(|mark| !mark.is_adopted());
             if let Some((network, mark)) = self.network.as_mut().zip(mark) {
                 network.change_record(&[Entry::SetUp(host_name, &mark.reconfiguring()).tag()], &[]);

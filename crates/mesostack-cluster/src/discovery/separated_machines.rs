@@ -36,18 +36,14 @@ impl Observed {
         }
         for machine in client.list(&ListVirtualMachines::new().zone_id(&network.zone.id)).await? {
             let is_elsewhere = machine.nic.iter().all(|nic| nic.network_id != network.reference.id);
-            let Some(node) = missing.get(machine.id.as_str()).filter(|_| is_elsewhere && exists(&machine))
-            else {
-                continue;
-            };
-            let name = &machine.name;
-            let network = &network.reference.name;
-            let message = format!(
-                "somebody has removed the virtual machine {name} of node {node} from network {network}"
-            );
-            let help = "add the machine to that network again in CloudStack, with its earlier address and as its default network. \
-                        If you want a new machine for the node instead, destroy the present machine there";
-            self.changes_of_others.separated_machines.push(Obstacle::new("cluster", message).with_help(help));
+            if is_elsewhere
+                && exists(&machine)
+                && let Some(node) = missing.get(machine.id.as_str())
+            {
+                let network = &network.reference.name;
+                let obstacle = SeparationObstacle::MachineMoved { machine: &machine.name, node, network };
+                self.changes_of_others.separated_machines.push(obstacle.into());
+            }
         }
         Ok(())
     }
@@ -65,24 +61,22 @@ impl Observed {
             // Its display text says that the network is the cluster's, so `destroy` needs no tags.
             let has_nodes = self.machines.iter().any(|machine| is_node(&machine.reference.name));
             if has_nodes && network.record().own_keys().next().is_none() {
-                let message = format!(
-                    "somebody has deleted the cluster's tags from network {}",
-                    network.reference.name
-                );
+                let network = &network.reference.name;
                 let has_only_nodes = self.machines.iter().all(|machine| is_node(&machine.reference.name));
-                let help = match has_only_nodes && self.protected_machines.is_empty() {
-                    true => format!("{NO_COPY_HELP}, run `mesostack destroy`"),
-                    false => format!(
-                        "{NO_COPY_HELP}, first move other machines out of the network and turn off each delete protection"
-                    ),
+                let obstacle = if has_only_nodes && self.protected_machines.is_empty() {
+                    SeparationObstacle::TagsDeleted { network }
+                } else {
+                    SeparationObstacle::TagsDeletedAndDestructionBlocked { network }
                 };
-                self.changes_of_others.lost_record =
-                    Some(Obstacle::new("network.name", message).with_help(help));
+                self.changes_of_others.lost_record = Some(obstacle.into());
             }
             return Ok(());
         }
         let untagged = &self.changes_of_others.untagged_networks;
-        let Some(zone) = self.catalogue.zone.as_ref().filter(|_| !untagged.is_empty()) else { return Ok(()) };
+        if untagged.is_empty() {
+            return Ok(());
+        }
+        let Some(zone) = &self.catalogue.zone else { return Ok(()) };
         let mut machines = client.list(&ListVirtualMachines::new().zone_id(&zone.id)).await?;
         machines.retain(|machine| {
             exists(machine) && machine.nic.iter().any(|nic| untagged.contains(&nic.network_id))
@@ -95,18 +89,10 @@ impl Observed {
         machines.retain(|machine| is_node(record::host_name_of(machine)));
         for machine in machines.iter().take(MAX_EXAMINED) {
             if node::is_user_data_of_node(&read_user_data(client, &machine.id).await?) {
-                let names = join_first_few(machines.iter().map(|machine| &machine.name));
+                let names = machines.iter().map(|machine| &machine.name).collect();
                 let network = machine.nic.first().map(|nic| nic.network_name.as_str()).unwrap_or_default();
-                let message = format!(
-                    "somebody has deleted the cluster's tags from network {network}, and the cluster's virtual machines still exist: \
-                     {names}"
-                );
-                let help = format!(
-                    "{NO_COPY_HELP}, destroy its machines and release its public address in CloudStack"
-                );
-                self.changes_of_others
-                    .separated_machines
-                    .push(Obstacle::new("network.name", message).with_help(help));
+                let obstacle = SeparationObstacle::MachinesWithoutRecord { network, machines: names };
+                self.changes_of_others.separated_machines.push(obstacle.into());
                 break;
             }
         }
@@ -123,4 +109,57 @@ pub(crate) async fn read_user_data(client: &Client, id: &Id) -> Result<Zeroizing
     let user_data = client.call(&GetVirtualMachineUserData::new(id)).await?.user_data;
     let bytes = user_data.and_then(|data| BASE64_STANDARD.decode(data.0.expose_secret()).ok());
     Ok(Zeroizing::new(String::from_utf8_lossy(&Zeroizing::new(bytes.unwrap_or_default())).into_owned()))
+}
+
+/// A change by others after which the cluster's record no longer leads to its machines.
+#[derive(Debug, thiserror::Error)]
+enum SeparationObstacle<'a> {
+    #[error("somebody has removed the virtual machine {machine} of node {node} from network {network}")]
+    MachineMoved { machine: &'a str, node: &'a str, network: &'a str },
+    #[error("somebody has deleted the cluster's tags from network {network}")]
+    TagsDeleted { network: &'a str },
+    #[error("somebody has deleted the cluster's tags from network {network}")]
+    TagsDeletedAndDestructionBlocked { network: &'a str },
+    #[error(
+        "somebody has deleted the cluster's tags from network {network}, and the cluster's virtual \
+         machines still exist: {}",
+        join_first_few(.machines)
+    )]
+    MachinesWithoutRecord { network: &'a str, machines: Vec<&'a String> },
+}
+
+impl SeparationObstacle<'_> {
+    fn key(&self) -> &str {
+        match self {
+            Self::MachineMoved { .. } => "cluster",
+            Self::TagsDeleted { .. }
+            | Self::TagsDeletedAndDestructionBlocked { .. }
+            | Self::MachinesWithoutRecord { .. } => "network.name",
+        }
+    }
+
+    fn help(&self) -> String {
+        match self {
+            Self::MachineMoved { .. } => {
+                "add the machine to that network again in CloudStack, with its earlier address and as \
+                 its default network. If you want a new machine for the node instead, destroy the \
+                 present machine there"
+                    .to_owned()
+            }
+            Self::TagsDeleted { .. } => format!("{NO_COPY_HELP}, run `mesostack destroy`"),
+            Self::TagsDeletedAndDestructionBlocked { .. } => format!(
+                "{NO_COPY_HELP}, first move other machines out of the network and turn off each delete \
+                 protection"
+            ),
+            Self::MachinesWithoutRecord { .. } => {
+                format!("{NO_COPY_HELP}, destroy its machines and release its public address in CloudStack")
+            }
+        }
+    }
+}
+
+impl From<SeparationObstacle<'_>> for Obstacle {
+    fn from(obstacle: SeparationObstacle<'_>) -> Self {
+        Self::new(obstacle.key(), obstacle.to_string()).with_help(obstacle.help())
+    }
 }

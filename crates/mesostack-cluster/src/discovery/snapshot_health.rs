@@ -16,7 +16,9 @@ const FAILED: &str = "Error";
 
 /// Keeps the time of a listed snapshot in `failed`, if it is the newest failed snapshot of its disk.
 pub(super) fn note_failure(failed: &mut BTreeMap<Id, Timestamp>, listed: &resource::Snapshot) {
-    if let Some(created) = listed.created.filter(|_| listed.state == FAILED) {
+    if listed.state == FAILED
+        && let Some(created) = listed.created
+    {
         let newest = failed.entry(listed.volume_id.clone()).or_insert(created);
         *newest = created.max(*newest);
     }

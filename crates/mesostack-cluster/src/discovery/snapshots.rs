@@ -22,7 +22,9 @@ impl Snapshots {
         let is_own = |agent: &&str| identity::is_node_name(cluster, agent);
         for volume in volumes {
             if data_disks::tagged_agent(volume).is_some() {
-                self.encrypted.extend(volume.encrypt_format.as_ref().map(|_| volume.id.clone()));
+                if volume.encrypt_format.is_some() {
+                    self.encrypted.insert(volume.id.clone());
+                }
             } else if let Some(agent) = data_disks::former_agent(volume).filter(is_own) {
                 self.former_disks.push((agent.to_owned(), DataDisk::of(volume)));
             } else if let Some(agent) = data_disks::agent_of_unused_copy(volume).filter(is_own) {
@@ -38,8 +40,10 @@ impl Observed {
     /// # Errors
     /// The call fails.
     pub async fn read_snapshots(&mut self, client: &Client) -> Result<(), Error> {
-        let zone = self.network.as_ref().map(|network| &network.zone).or(self.catalogue.zone.as_ref());
-        let Some(zone) = zone.filter(|_| self.snapshots.read_at.is_none()) else { return Ok(()) };
+        if self.snapshots.read_at.is_some() {
+            return Ok(());
+        }
+        let Some(zone) = self.cluster_zone() else { return Ok(()) };
         match client.list(&ListSnapshots::new().zone_id(&zone.id)).await {
             Err(error) if error.is_forbidden() => self.snapshots.is_forbidden = true,
             listed => self.add_snapshots(listed?.iter().collect()),
@@ -52,23 +56,21 @@ impl Observed {
     pub(crate) fn add_snapshots(&mut self, mut listed: Vec<&resource::Snapshot>) {
         let cluster = self.record().cluster().unwrap_or_default();
         let agents = self.roster(cluster, Role::Agent).into_iter();
-        let mounted =
-            agents.filter_map(|agent| Some((agent.data_disk?, format!("{cluster}-{}", agent.name))));
+        let mounted = agents.filter_map(|agent| Some((agent.data_disk?, agent.name.host_name(cluster))));
         let existing = self.all_data_disks().map(|(agent, disk)| (disk.reference.id.as_str(), agent.clone()));
         let agents =
             mounted.chain(existing).map(|(disk, agent)| (disk.to_owned(), agent)).collect::<BTreeMap<_, _>>();
         listed.sort_by_key(|snapshot| Reverse(snapshot.created));
-        let known = &mut self.snapshots;
-        known.by_agent.clear();
-        for one in listed {
-            super::snapshot_health::note_failure(&mut known.failed, one);
-            if snapshots::is_of_unfinished_backup(one) {
-                known.of_unfinished_backups.insert(one.id.clone());
+        self.snapshots.by_agent.clear();
+        for row in listed {
+            super::snapshot_health::note_failure(&mut self.snapshots.failed, row);
+            if snapshots::is_of_unfinished_backup(row) {
+                self.snapshots.of_unfinished_backups.insert(row.id.clone());
             }
-            let named = snapshots::agent_of(one).filter(|name| name.contains("-agent-"));
-            let agent = agents.get(one.volume_id.as_str()).map(String::as_str).or(named);
-            if let Some((agent, snapshot)) = agent.zip(Snapshot::of(one)) {
-                known.by_agent.entry(agent.to_owned()).or_default().push(snapshot);
+            let named = snapshots::agent_of(row).filter(|name| identity::cluster_of_agent(name).is_some());
+            let agent = agents.get(row.volume_id.as_str()).map(String::as_str).or(named);
+            if let Some((agent, snapshot)) = agent.zip(Snapshot::of(row)) {
+                self.snapshots.by_agent.entry(agent.to_owned()).or_default().push(snapshot);
             }
         }
     }

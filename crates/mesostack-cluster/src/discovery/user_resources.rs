@@ -53,8 +53,11 @@ impl Observed {
         let vpc = vpcs.all.iter().find(|vpc| Some(&vpc.id) == listed.vpc_id.as_ref());
         self.surroundings.has_redundant_routers =
             vpc.map_or(listed.redundant_router, |vpc| vpc.redundant_router);
-        let router = listed.gateway.filter(|_| self.is_in_existing_network());
-        self.surroundings.taken_addresses.extend(router.map(|address| (address, "the router".to_owned())));
+        if self.is_in_existing_network()
+            && let Some(router) = listed.gateway
+        {
+            self.surroundings.taken_addresses.insert(router, "the router".to_owned());
+        }
         self
     }
 
@@ -63,10 +66,8 @@ impl Observed {
         if self.surroundings.has_redundant_routers {
             let version = client.call(&ListCapabilities::new()).await?.cloudstack_version;
             if tier::is_before_4_19_2_or_4_20_1(&version) {
-                self.surroundings.remarks.push(format!(
-                "the redundant routers of CloudStack {version} can keep a replaced node from getting its address over DHCP. If a new machine does \
-                 not answer, restart the network, or its VPC, in CloudStack with \"clean up\""
-            ));
+                let remark = SurroundingsRemark::RoutersKeepLeases { version: &version };
+                self.surroundings.remarks.push(remark.to_string());
             }
         }
         Ok(())
@@ -82,34 +83,54 @@ impl Observed {
         let vpc =
             spec.network.vpc.as_ref().map(|wanted| tier::find_vpc(spec, wanted, &vpcs.all)).transpose()?;
         self.surroundings.vpc = vpc.map(|vpc| resource_ref(&vpc.id, &vpc.name));
-        match (vpc, spec.network.existing) {
-            (_, true) if self.network.is_none() => {
+        if spec.network.existing {
+            if self.network.is_none() {
                 self.surroundings.network = Some(convert::network(existing::choose(spec, vpc, networks)?));
             }
-            (Some(vpc), false) => {
-                let description = identity::description(desired.cluster());
-                let lists = vpcs.acl_lists.iter();
-                let own = lists
-                    .filter(|list| list.vpc_id.as_ref() == Some(&vpc.id) && list.description == description);
-                self.acl_lists = own.map(|list| list.id.clone()).collect();
-                let in_use =
-                    self.network.as_ref().and_then(|network| network.tier.as_ref()?.acl_list.clone());
-                self.acl_lists.sort_by_key(|list| (Some(list) != in_use.as_ref(), list.clone()));
-                if self.network.is_none() && self.networks_of_same_name.is_empty() {
-                    self.surroundings.problems.extend(tier::obstacles_to_new(spec, vpc, networks));
-                    let tiers =
-                        networks.iter().filter(|network| network.vpc_id.as_ref() == Some(&vpc.id)).count();
-                    if tiers >= USUAL_MAX_TIERS {
-                        self.surroundings.remarks.push(format!(
-                            "the VPC {} has {tiers} tiers. CloudStack refuses another tier, unless its administrator has raised \
-                             the limit of {USUAL_MAX_TIERS} (`vpc.max.networks`)",
-                            vpc.name
-                        ));
-                    }
-                }
+        } else if let Some(vpc) = vpc {
+            self.find_acl_lists(desired, vpc, &vpcs.acl_lists);
+            if self.network.is_none() && self.networks_of_same_name.is_empty() {
+                self.check_new_tier(desired, vpc, networks);
             }
-            _ => {}
         }
         Ok(())
     }
+
+    /// Notes the cluster's ACL lists in a VPC. The list that the tier has comes first.
+    fn find_acl_lists(&mut self, desired: &Desired, vpc: &Vpc, lists: &[NetworkAclList]) {
+        let description = identity::description(desired.cluster());
+        let own = lists
+            .iter()
+            .filter(|list| list.vpc_id.as_ref() == Some(&vpc.id) && list.description == description);
+        self.acl_lists = own.map(|list| list.id.clone()).collect();
+        let in_use = self.network.as_ref().and_then(|network| network.tier.as_ref()?.acl_list.clone());
+        self.acl_lists.sort_by_key(|list| (Some(list) != in_use.as_ref(), list.clone()));
+    }
+
+    /// Notes why CloudStack would or could refuse the cluster's network as a new tier.
+    fn check_new_tier(&mut self, desired: &Desired, vpc: &Vpc, networks: &[Network]) {
+        self.surroundings.problems.extend(tier::obstacles_to_new(&desired.spec, vpc, networks));
+        let tiers = networks.iter().filter(|network| network.vpc_id.as_ref() == Some(&vpc.id)).count();
+        if tiers >= USUAL_MAX_TIERS {
+            self.surroundings
+                .remarks
+                .push(SurroundingsRemark::ManyTiers { vpc: &vpc.name, tiers }.to_string());
+        }
+    }
+}
+
+/// A property of the user's network or VPC that can make a step fail.
+#[derive(Debug, thiserror::Error)]
+enum SurroundingsRemark<'a> {
+    #[error(
+        "the redundant routers of CloudStack {version} can keep a replaced node from getting its \
+         address over DHCP. If a new machine does not answer, restart the network, or its VPC, in \
+         CloudStack with \"clean up\""
+    )]
+    RoutersKeepLeases { version: &'a str },
+    #[error(
+        "the VPC {vpc} has {tiers} tiers. CloudStack refuses another tier, unless its administrator has \
+         raised the limit of {USUAL_MAX_TIERS} (`vpc.max.networks`)"
+    )]
+    ManyTiers { vpc: &'a str, tiers: usize },
 }

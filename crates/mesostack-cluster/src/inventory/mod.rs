@@ -145,39 +145,45 @@ fn summarize(networks: &[Network], machines: &[VirtualMachine]) -> Vec<ClusterSu
             by_network.entry(&nic.network_id).or_default().push(machine);
         }
     }
-    let mut clusters = networks
-        .iter()
-        .filter_map(|network| {
-            let tags = tags_of(network);
-            let record = Record::of(&tags);
-            let name = record.cluster()?.to_owned();
-            let marked = record.marked_host_names();
-            let nodes = by_network.get(&network.id).into_iter().flatten().filter_map(|machine| {
-                let host_name = marked.get(machine.id.as_str()).copied();
-                let host_name = host_name.unwrap_or_else(|| host_name_of(machine));
-                let node = NodeName::of_host(&name, host_name)?;
-                Some((node.role, machine.state.as_str() == "Running", record.group(host_name)))
-            });
-            let nodes = nodes.collect::<Vec<_>>();
-            let count = |role| nodes.iter().filter(|(other, ..)| *other == role).count();
-            let mut groups = BTreeMap::new();
-            for group in nodes.iter().filter_map(|(.., group)| *group) {
-                *groups.entry(group.to_owned()).or_default() += 1;
-            }
-            Some(ClusterSummary {
-                zone: network.zone_name.clone(),
-                network: network.id.clone(),
-                masters: count(Role::Master),
-                agents: count(Role::Agent),
-                groups,
-                running: nodes.iter().filter(|(_, runs, _)| *runs).count(),
-                created: network.created,
-                name,
-            })
-        })
-        .collect::<Vec<_>>();
+    let mut clusters = Vec::new();
+    for network in networks {
+        let machines = by_network.get(&network.id).map(Vec::as_slice).unwrap_or_default();
+        clusters.extend(summarize_network(network, machines));
+    }
     clusters.sort_by(|one, other| (&one.name, &one.zone).cmp(&(&other.name, &other.zone)));
     clusters
+}
+
+/// Counts the nodes among a network's machines. Returns `None` if no cluster is in the network.
+fn summarize_network(network: &Network, machines: &[&VirtualMachine]) -> Option<ClusterSummary> {
+    let tags = tags_of(network);
+    let record = Record::of(&tags);
+    let mut summary = ClusterSummary {
+        name: record.cluster()?.to_owned(),
+        zone: network.zone_name.clone(),
+        network: network.id.clone(),
+        masters: 0,
+        agents: 0,
+        groups: BTreeMap::new(),
+        running: 0,
+        created: network.created,
+    };
+    let marked = record.marked_host_names();
+    for machine in machines {
+        let host_name = marked.get(machine.id.as_str()).copied().unwrap_or_else(|| host_name_of(machine));
+        let Some(node) = NodeName::of_host(&summary.name, host_name) else { continue };
+        match node.role {
+            Role::Master => summary.masters += 1,
+            Role::Agent => summary.agents += 1,
+        }
+        if machine.state.as_str() == "Running" {
+            summary.running += 1;
+        }
+        if let Some(group) = record.group(host_name) {
+            *summary.groups.entry(group.to_owned()).or_default() += 1;
+        }
+    }
+    Some(summary)
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ use crate::{
     DataDisks, Observed, Snapshot, add_deleted_tags, convert,
     data_disks::{former_agent, tagged_agent},
     record::snapshots::agent_of,
+    state::identity::cluster_of_agent,
     storage::retention::{JudgedSnapshot, Owner, judge},
 };
 
@@ -22,7 +23,7 @@ use crate::{
 /// The call that failed.
 pub async fn snapshots(client: &Client) -> Result<BTreeMap<String, Vec<Snapshot>>, Error> {
     let judged = judged_snapshots(client).await?.into_iter();
-    Ok(judged.map(|(agent, all)| (agent, all.into_iter().map(|one| one.snapshot).collect())).collect())
+    Ok(judged.map(|(agent, all)| (agent, all.into_iter().map(|judged| judged.snapshot).collect())).collect())
 }
 
 /// Works like [`snapshots`], and gives the reason why each snapshot stays. One call if there are no snapshots, and otherwise four.
@@ -38,15 +39,16 @@ pub async fn judged_snapshots(client: &Client) -> Result<BTreeMap<String, Vec<Ju
     let volumes = unless_forbidden(client.list(&ListVolumes::new().type_("DATADISK")).await)?;
     let mut networks = client.list(&ListNetworks::new()).await?;
     add_deleted_tags(&mut networks, &client.list(&ListLoadBalancerRules::new()).await?);
-    for (zone, cluster) in clusters_with_data(&listed, &volumes) {
-        let network =
-            networks.iter().find(|one| one.zone_id == *zone && cluster_of(one).as_deref() == Some(cluster));
+    for ClusterInZone { zone, cluster } in clusters_with_data(&listed, &volumes) {
+        let network = networks
+            .iter()
+            .find(|network| network.zone_id == *zone && cluster_of(network).as_deref() == Some(cluster));
         let mut observed = Observed { network: network.map(convert::network), ..Observed::default() };
-        let mut volumes = Vec::from_iter(volumes.iter().filter(|one| one.zone_id == *zone).cloned());
+        let mut volumes = Vec::from_iter(volumes.iter().filter(|volume| volume.zone_id == *zone).cloned());
         observed.record().add_deleted_disk_tags(&mut volumes);
         observed.data_disks = DataDisks::among(cluster, &volumes);
         observed.snapshots.add_volumes(cluster, &volumes);
-        observed.add_snapshots(listed.iter().filter(|one| one.zone_id == *zone).collect());
+        observed.add_snapshots(listed.iter().filter(|snapshot| snapshot.zone_id == *zone).collect());
         if observed.has_had_snapshot_policies() && observed.record().policies().is_none() {
             unless_forbidden(observed.read_all_policies(client).await)?;
         }
@@ -54,7 +56,7 @@ pub async fn judged_snapshots(client: &Client) -> Result<BTreeMap<String, Vec<Ju
             Some(_) => observed
                 .roster(cluster, Role::Agent)
                 .iter()
-                .map(|agent| format!("{cluster}-{}", agent.name))
+                .map(|agent| agent.name.host_name(cluster))
                 .collect(),
             // All agents of a lost cluster wait for their disks.
             None => observed.snapshots.by_agent.keys().cloned().collect(),
@@ -67,16 +69,24 @@ pub async fn judged_snapshots(client: &Client) -> Result<BTreeMap<String, Vec<Ju
     Ok(by_agent)
 }
 
+/// A cluster's name with its zone. Clusters in different zones can have the same name.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct ClusterInZone<'a> {
+    zone: &'a Id,
+    cluster: &'a str,
+}
+
 /// Lists the zones and the names of the clusters that have snapshots or data disks.
 fn clusters_with_data<'a>(
     snapshots: &'a [resource::Snapshot],
     volumes: &'a [Volume],
-) -> BTreeSet<(&'a Id, &'a str)> {
-    let of_snapshots = snapshots.iter().map(|one| (&one.zone_id, agent_of(one)));
-    let of_volumes = volumes.iter().map(|one| (&one.zone_id, tagged_agent(one).or(former_agent(one))));
+) -> BTreeSet<ClusterInZone<'a>> {
+    let of_snapshots = snapshots.iter().map(|snapshot| (&snapshot.zone_id, agent_of(snapshot)));
+    let of_volumes =
+        volumes.iter().map(|volume| (&volume.zone_id, tagged_agent(volume).or(former_agent(volume))));
     of_snapshots
         .chain(of_volumes)
-        .filter_map(|(zone, agent)| Some((zone, agent?.rsplit_once("-agent-")?.0)))
+        .filter_map(|(zone, agent)| Some(ClusterInZone { zone, cluster: cluster_of_agent(agent?)? }))
         .collect()
 }
 

@@ -10,15 +10,13 @@ use cloudstack::{
 };
 use mesostack_config::Spec;
 
-use super::suitable::network_problem;
+use super::{obstacles::AccessRemark, suitable::network_problem};
 use crate::{
     convert,
     desired::WantedLoadBalancerRule,
-    record,
-    record::{Entry, Record},
-    state,
+    record::{self, Entry, Record},
     state::{
-        Observed, Obstacle, identity,
+        self, Observed, Obstacle, identity,
         names::{find_suitable, resource_ref},
     },
 };
@@ -72,18 +70,10 @@ pub(super) async fn lets_traffic_out(client: &Client, network: &Network) -> Resu
     })
 }
 
-/// Returns the remark about rules of the user that restrict outgoing traffic.
-pub(super) fn egress_remark(rules: &str) -> String {
-    format!(
-        "{rules} do not let all traffic out, and mesostack does not change them. Nodes need a time server, and tasks need the \
-         servers from which they fetch files and images"
-    )
-}
-
 impl Observed {
     /// Returns the network if the cluster has chosen its offering, and deletes it in the end.
     pub(crate) fn own_network(&self) -> Option<&state::Network> {
-        self.network.as_ref().filter(|_| !self.is_in_existing_network())
+        if self.is_in_existing_network() { None } else { self.network.as_ref() }
     }
 
     /// Returns the tag with the cluster's name, unless the network gets another one when the cluster joins or adopts it.
@@ -108,33 +98,38 @@ impl Observed {
     ) {
         let marked = self.record().marked_host_names();
         let is_ours = |machine: &VirtualMachine| {
-            let (record, name) = (self.record(), record::host_name_of(machine));
+            let record = self.record();
+            let name = record::host_name_of(machine);
             marked.contains_key(machine.id.as_str())
                 || record.cluster().is_some_and(|cluster| identity::is_node_name(cluster, name))
                     && (record.host_key(name).is_some() || record::is_retired(machine))
         };
         let others = machines.extract_if(.., |machine| !is_ours(machine)).collect::<Vec<_>>();
         let address = self.public_address().map(|address| address.id.clone());
-        let found = &mut self.surroundings;
+        let surroundings = &mut self.surroundings;
         for machine in &others {
-            found.machine_names.insert(machine.name.to_lowercase());
+            surroundings.machine_names.insert(machine.name.to_lowercase());
             for nic in machine.nic.iter().filter(|nic| nic.network_id == *network) {
                 let further = nic.secondary_ips.iter().filter_map(|further| further.ip_address.parse().ok());
                 let addresses = nic.ip_address.into_iter().chain(further);
-                found.taken_addresses.extend(addresses.map(|address| (address, machine.name.clone())));
+                surroundings.taken_addresses.extend(addresses.map(|address| (address, machine.name.clone())));
             }
         }
         forwards.retain(|rule| {
             let is_on_ours = Some(&rule.ip_address_id) == address.as_ref();
-            let leads_to =
-                |machines: &[VirtualMachine]| machines.iter().any(|one| one.id == rule.virtual_machine_id);
+            let leads_to = |machines: &[VirtualMachine]| {
+                machines.iter().any(|machine| machine.id == rule.virtual_machine_id)
+            };
             if is_on_ours && leads_to(&others) {
-                found.taken_ports.insert(rule.public_port, rule.virtual_machine_name.clone());
+                surroundings.taken_ports.insert(rule.public_port, rule.virtual_machine_name.clone());
                 return false;
             }
             // Users do not see a destroyed machine. A rule that still leads to it shows the address that it keeps.
-            if let Some(kept) = rule.vm_guest_ip.filter(|_| !is_on_ours && !leads_to(machines)) {
-                found.taken_addresses.entry(kept).or_insert_with(|| rule.virtual_machine_name.clone());
+            if !is_on_ours
+                && !leads_to(machines)
+                && let Some(kept) = rule.vm_guest_ip
+            {
+                surroundings.taken_addresses.entry(kept).or_insert_with(|| rule.virtual_machine_name.clone());
             }
             is_on_ours
         });
@@ -162,7 +157,7 @@ impl Observed {
         };
         self.egress_rules.clear();
         if !is_open {
-            self.surroundings.remarks.push(egress_remark("the network's egress rules"));
+            self.surroundings.remarks.push(AccessRemark::EgressRules.to_string());
         }
     }
 }

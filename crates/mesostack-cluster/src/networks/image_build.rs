@@ -10,8 +10,9 @@ use ipnet::Ipv4Net;
 use mesostack_config::{BuildAccess, Spec};
 
 use super::{
-    existing,
-    suitable::{build_services, find_offering},
+    acl, existing,
+    obstacles::AccessObstacle,
+    suitable::{ISOLATED_SERVICES, Services, TIER_SERVICES, build_services, find_offering},
     tier,
 };
 use crate::{
@@ -82,16 +83,18 @@ type Chosen = Result<Result<BuildNetwork, Obstacle>, cloudstack::Error>;
 pub async fn choose(client: &Client, spec: &Spec) -> Chosen {
     let wanted = &spec.network;
     if spec.image.network.is_none() && !wanted.existing && wanted.vpc.is_none() {
-        return temporary(client, spec, None).await;
+        return temporary_isolated(client, spec).await;
     }
     let networks = client.list(&ListNetworks::new()).await?;
     if let Some(name) = &spec.image.network {
-        let is_here = |it: &&Network| {
-            it.zone_id.is_empty() || resource_ref(&it.zone_id, &it.zone_name).matches(&spec.cloud.zone)
+        let is_here = |network: &&Network| {
+            network.zone_id.is_empty()
+                || resource_ref(&network.zone_id, &network.zone_name).matches(&spec.cloud.zone)
         };
         let here = networks.iter().filter(is_here);
         let named = ("image.network", "network", name.as_str());
-        return match find_suitable(named, here, |it| resource_ref(&it.id, &it.name), |_| None) {
+        return match find_suitable(named, here, |network| resource_ref(&network.id, &network.name), |_| None)
+        {
             Ok(network) => in_existing(client, spec, network).await,
             Err(problem) => Ok(Err(problem)),
         };
@@ -103,29 +106,27 @@ pub async fn choose(client: &Client, spec: &Spec) -> Chosen {
     };
     match existing::choose(spec, vpc, &networks) {
         Ok(network) if network.vpc_id.is_none() && !existing::lets_traffic_out(client, network).await? => {
-            let help = "add an egress rule to the network, or name another network in `image.network`";
-            let message = |problem: Obstacle| {
-                format!(
-                    "the network {} lets no traffic out, and a temporary network is not possible: {}",
-                    network.name, problem.message
-                )
-            };
-            let chosen = temporary(client, spec, None).await?;
-            Ok(chosen.map_err(|problem| Obstacle::new("network.name", message(problem)).with_help(help)))
+            let chosen = temporary_isolated(client, spec).await?;
+            Ok(chosen.map_err(|temporary| {
+                BuildNetworkObstacle::NoEgress { network: &network.name, temporary }.into()
+            }))
         }
         Ok(network) if wanted.existing || is_network_of(network, &spec.cluster.name) => {
             in_existing(client, spec, network).await
         }
         Err(problem) if wanted.existing => Ok(Err(problem)),
-        _ => temporary(client, spec, vpc.map(|vpc| (vpc, networks.as_slice()))).await,
+        _ => match vpc {
+            Some(vpc) => temporary_tier(client, spec, vpc, &networks).await,
+            None => temporary_isolated(client, spec).await,
+        },
     }
 }
 
 async fn in_existing(client: &Client, spec: &Spec, network: &Network) -> Chosen {
     if network.vpc_id.is_some() && spec.image.access == BuildAccess::PortForwarding {
-        let rules = tier::acl_rules(client, network.acl_id.as_ref()).await?;
+        let rules = acl::acl_rules(client, network.acl_id.as_ref()).await?;
         if let Some(problem) =
-            tier::check_ssh(&rules, &spec.access.allow).err().or(old_server(client, spec).await?)
+            acl::check_ssh(&rules, &spec.access.allow).err().or(old_server(client, spec).await?)
         {
             return Ok(Err(problem));
         }
@@ -147,22 +148,38 @@ async fn in_existing(client: &Client, spec: &Spec, network: &Network) -> Chosen 
 /// Returns an obstacle if the server cannot limit the build's port forwarding rules in a tier to `access.allow`.
 async fn old_server(client: &Client, spec: &Spec) -> Result<Option<Obstacle>, cloudstack::Error> {
     let version = client.call(&ListCapabilities::new()).await?.cloudstack_version;
-    let help = "build with `image.access = \"none\"`, or name an isolated network in `image.network`";
-    Ok(tier::forwards_obstacle(&version, spec).map(|problem| problem.with_help(help)))
+    if tier::can_restrict_forwards(&version, spec) {
+        return Ok(None);
+    }
+    Ok(Some(AccessObstacle::BuildForwardsWithoutSources { version: &version }.into()))
 }
 
-/// Chooses a temporary isolated network, or a temporary tier of a VPC beside the account's `networks`.
-async fn temporary(client: &Client, spec: &Spec, vpc: Option<(&Vpc, &[Network])>) -> Chosen {
+/// Finds the file's network offering, and checks that the offering has these services.
+async fn offering_with(
+    client: &Client,
+    spec: &Spec,
+    services: Services,
+) -> Result<Result<Id, Obstacle>, cloudstack::Error> {
     let offerings = client.list(&ListNetworkOfferings::new().state("Enabled")).await?;
-    let services = build_services(spec.image.access, vpc.is_some());
-    let wanted = spec.network.offering.as_str();
-    let offering = match find_offering(wanted, offerings.iter(), services) {
-        Ok(offering) => offering.id.clone(),
+    Ok(find_offering(&spec.network.offering, offerings.iter(), services).map(|offering| offering.id.clone()))
+}
+
+/// Chooses a temporary isolated network.
+async fn temporary_isolated(client: &Client, spec: &Spec) -> Chosen {
+    let offering = offering_with(client, spec, build_services(spec.image.access, ISOLATED_SERVICES)).await?;
+    Ok(offering.map(|offering| BuildNetwork {
+        origin: Origin::Temporary { offering, range: spec.network.range },
+        vpc: None,
+        acl_list: None,
+    }))
+}
+
+/// Chooses a temporary tier of a VPC beside the account's `networks`.
+async fn temporary_tier(client: &Client, spec: &Spec, vpc: &Vpc, networks: &[Network]) -> Chosen {
+    let offering = match offering_with(client, spec, build_services(spec.image.access, TIER_SERVICES)).await?
+    {
+        Ok(offering) => offering,
         Err(problem) => return Ok(Err(problem)),
-    };
-    let Some((vpc, networks)) = vpc else {
-        let origin = Origin::Temporary { offering, range: spec.network.range };
-        return Ok(Ok(BuildNetwork { origin, vpc: None, acl_list: None }));
     };
     if spec.image.access == BuildAccess::PortForwarding
         && let Some(problem) = old_server(client, spec).await?
@@ -173,13 +190,52 @@ async fn temporary(client: &Client, spec: &Spec, vpc: Option<(&Vpc, &[Network])>
     let list = lists.into_iter().find(|list| list.name == "default_allow" && list.vpc_id.is_none());
     // Users take their ranges from the start of the VPC's range.
     let range = tier::free_ranges(vpc, networks, TIER_PREFIX, Some(spec.network.range)).last();
-    let lacking = if range.is_none() { "free range" } else { "ACL list default_allow" };
-    let chosen = range.zip(list).map(|(range, list)| {
-        let origin = Origin::Temporary { offering, range };
-        BuildNetwork { origin, vpc: Some(vpc.id.clone()), acl_list: Some(list.id) }
-    });
-    Ok(chosen.ok_or_else(|| {
-        let message = format!("the VPC {} has no {lacking} for the temporary tier of a build", vpc.name);
-        Obstacle::new("network.vpc", message).with_help("name an existing network or tier in `image.network`")
-    }))
+    let Some(range) = range else {
+        return Ok(Err(BuildNetworkObstacle::NoFreeRange { vpc: &vpc.name }.into()));
+    };
+    let Some(list) = list else {
+        return Ok(Err(BuildNetworkObstacle::AclListMissing { vpc: &vpc.name }.into()));
+    };
+    let origin = Origin::Temporary { offering, range };
+    Ok(Ok(BuildNetwork { origin, vpc: Some(vpc.id.clone()), acl_list: Some(list.id) }))
+}
+
+/// The reason why an image build has no network.
+#[derive(Debug, thiserror::Error)]
+enum BuildNetworkObstacle<'a> {
+    #[error(
+        "the network {network} lets no traffic out, and a temporary network is not possible: {}",
+        .temporary.message
+    )]
+    NoEgress { network: &'a str, temporary: Obstacle },
+    #[error("the VPC {vpc} has no free range for the temporary tier of a build")]
+    NoFreeRange { vpc: &'a str },
+    #[error("the VPC {vpc} has no ACL list default_allow for the temporary tier of a build")]
+    AclListMissing { vpc: &'a str },
+}
+
+impl BuildNetworkObstacle<'_> {
+    fn key(&self) -> &str {
+        match self {
+            Self::NoEgress { .. } => "network.name",
+            Self::NoFreeRange { .. } | Self::AclListMissing { .. } => "network.vpc",
+        }
+    }
+
+    fn help(&self) -> String {
+        match self {
+            Self::NoEgress { .. } => {
+                "add an egress rule to the network, or name another network in `image.network`".to_owned()
+            }
+            Self::NoFreeRange { .. } | Self::AclListMissing { .. } => {
+                "name an existing network or tier in `image.network`".to_owned()
+            }
+        }
+    }
+}
+
+impl From<BuildNetworkObstacle<'_>> for Obstacle {
+    fn from(obstacle: BuildNetworkObstacle<'_>) -> Self {
+        Self::new(obstacle.key(), obstacle.to_string()).with_help(obstacle.help())
+    }
 }

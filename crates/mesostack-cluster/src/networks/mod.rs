@@ -9,9 +9,11 @@
 //!
 //! The planner and the image build ask these modules what to do, and never which kind a network is.
 
+mod acl;
 pub(super) mod existing;
 pub mod image_build;
 mod isolated;
+mod obstacles;
 pub(crate) mod suitable;
 pub mod tier;
 
@@ -23,7 +25,7 @@ use cloudstack::{
 use ipnet::Ipv4Net;
 use mesostack_config::Spec;
 
-use self::{isolated::Isolated, tier::VpcTier};
+use self::{isolated::Isolated, obstacles::MoveObstacle, tier::VpcTier};
 use crate::{
     convert::EVERYWHERE,
     desired::Desired,
@@ -94,7 +96,12 @@ pub(crate) trait NetworkKind: Send + Sync {
     async fn close_ports(&self, engine: &Engine, rule: &Id) -> Result<(), Error>;
 
     /// Reports why the server, or rules of others, would not let exactly the file's networks in.
-    async fn check(&self, client: &Client, spec: &Spec, found: &mut UserResources) -> Result<(), Error>;
+    async fn check(
+        &self,
+        client: &Client,
+        spec: &Spec,
+        surroundings: &mut UserResources,
+    ) -> Result<(), Error>;
 }
 
 /// The ports that firewall rules or ACL rules open, and the ways in which a plan may change these rules.
@@ -113,7 +120,10 @@ pub(crate) struct Firewall {
 
 /// Returns the parameter `cidrlist` for these sources. A rule without the parameter accepts all sources, on every server.
 pub fn cidr_list(sources: &[Ipv4Net]) -> Vec<String> {
-    sources.iter().filter(|_| !sources.contains(&EVERYWHERE)).map(ToString::to_string).collect()
+    if sources.contains(&EVERYWHERE) {
+        return Vec::new();
+    }
+    sources.iter().map(ToString::to_string).collect()
 }
 
 /// A firewall rule or an ACL rule, as the cloud lists it.
@@ -135,8 +145,7 @@ impl ListedRule {
 
     /// Returns the rule as it counts for the cluster's address: the rule of another address opens no port.
     pub(crate) fn for_address(self, ours: Option<&Id>) -> FirewallRule {
-        let is_ours = self.is_for(ours);
-        FirewallRule { open_ports: self.rule.open_ports.filter(|_| is_ours), ..self.rule }
+        if self.is_for(ours) { self.rule } else { FirewallRule { open_ports: None, ..self.rule } }
     }
 }
 
@@ -152,21 +161,21 @@ impl Observed {
             (None, Some(_)) => !is_existing,
             (named, None) => named.is_some(),
         };
-        let (key, what, line) = match (is_existing, wanted.existing, vpc) {
-            (true, false, _) => ("existing", "existed before the cluster", "write `existing = true`"),
-            (false, true, _) => ("existing", "belongs to the cluster", "remove `existing`"),
-            _ if !has_other_vpc => return None,
-            (.., None) => ("vpc", "is in no VPC", "remove `vpc`"),
-            (.., Some(ResourceRef { name, .. })) => (
-                "vpc",
-                &*format!("is a tier of the VPC {name}"),
-                &*format!("write `vpc = {}`", toml::Value::from(name.as_str())),
-            ),
+        let cluster = desired.cluster();
+        let network = &network.reference.name;
+        let obstacle = if is_existing && !wanted.existing {
+            MoveObstacle::Existing { cluster, network }
+        } else if !is_existing && wanted.existing {
+            MoveObstacle::Own { cluster, network }
+        } else if has_other_vpc {
+            match vpc {
+                Some(vpc) => MoveObstacle::Tier { cluster, network, vpc: &vpc.name },
+                None => MoveObstacle::Isolated { cluster, network },
+            }
+        } else {
+            return None;
         };
-        let message =
-            format!("cluster {} is in network {}, which {what}", desired.cluster(), network.reference.name);
-        let help = format!("a cluster cannot move to another network: {line} in [network]");
-        Some(Obstacle::new(&format!("network.{key}"), message).with_help(help))
+        Some(obstacle.into())
     }
 
     /// Returns the kind of the cluster's network, also before the network exists. The cloud decides, and not the file.
@@ -177,12 +186,12 @@ impl Observed {
     /// Returns the kind of the network with the cluster's ACL list, which a run may have created.
     pub(crate) fn network_kind_with(&self, own_list: Option<Id>) -> Box<dyn NetworkKind> {
         let is_existing = self.is_in_existing_network();
-        let (vpc, present_list) = match self.present_network().map(|network| &network.tier) {
-            Some(Some(tier)) => (Some(&tier.vpc), tier.acl_list.clone()),
-            Some(None) => (None, None),
-            None => (self.surroundings.vpc.as_ref(), None),
+        let tier = self.present_network().and_then(|network| network.tier.as_ref());
+        let vpc = match self.present_network() {
+            Some(_) => tier.map(|tier| &tier.vpc),
+            None => self.surroundings.vpc.as_ref(),
         };
-        let acl_list = if is_existing { present_list } else { own_list };
+        let acl_list = if is_existing { tier.and_then(|tier| tier.acl_list.clone()) } else { own_list };
         match vpc {
             Some(vpc) => Box::new(VpcTier { vpc: vpc.id.clone(), acl_list, is_existing }),
             None => Box::new(Isolated { is_existing }),

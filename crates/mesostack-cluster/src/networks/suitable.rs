@@ -9,33 +9,42 @@ use crate::state::{
     names::{find_suitable, resource_ref},
 };
 
-/// Services of a network: CloudStack's name of each service, and the name for messages.
-type Services = &'static [(&'static str, &'static str)];
+/// A service of a network.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Service {
+    /// CloudStack's name.
+    name: &'static str,
+    in_messages: &'static str,
+}
 
-/// The service that a tier has instead of a firewall.
-const ACL: &str = "NetworkACL";
+pub(super) type Services = &'static [Service];
+
+const DHCP: Service = Service { name: "Dhcp", in_messages: "DHCP" };
+const DNS: Service = Service { name: "Dns", in_messages: "DNS" };
+const USER_DATA: Service = Service { name: "UserData", in_messages: "user-data" };
+const SOURCE_NAT: Service = Service { name: "SourceNat", in_messages: "source NAT" };
+const FIREWALL: Service = Service { name: "Firewall", in_messages: "a firewall" };
+const ACL: Service = Service { name: "NetworkACL", in_messages: "ACL lists" };
+const PORT_FORWARDING: Service = Service { name: "PortForwarding", in_messages: "port forwarding" };
+pub(super) const LOAD_BALANCING: Service = Service { name: "Lb", in_messages: "load balancing" };
+
+/// The services that a cluster needs in an isolated network. [`build_services`] relies on the places of the last two.
+pub(super) const ISOLATED_SERVICES: Services =
+    &[DHCP, DNS, USER_DATA, SOURCE_NAT, FIREWALL, PORT_FORWARDING, LOAD_BALANCING];
+/// The same services for a tier, which has ACL lists instead of a firewall.
+pub(super) const TIER_SERVICES: Services =
+    &[DHCP, DNS, USER_DATA, SOURCE_NAT, ACL, PORT_FORWARDING, LOAD_BALANCING];
 
 /// Returns the services that a cluster needs from the router of an isolated network or of a tier.
 pub fn cluster_services(is_tier: bool) -> Services {
-    const fn with(guard: (&'static str, &'static str)) -> [(&'static str, &'static str); 7] {
-        [
-            ("Dhcp", "DHCP"),
-            ("Dns", "DNS"),
-            ("UserData", "user-data"),
-            ("SourceNat", "source NAT"),
-            guard,
-            ("PortForwarding", "port forwarding"),
-            ("Lb", "load balancing"),
-        ]
-    }
-    if is_tier { const { &with((ACL, "ACL lists")) } } else { const { &with(("Firewall", "a firewall")) } }
+    if is_tier { TIER_SERVICES } else { ISOLATED_SERVICES }
 }
 
 /// Returns the services that a build needs. No build has a load balancer rule, and only one kind of access has a port
 /// forwarding rule.
-pub(super) fn build_services(access: BuildAccess, is_tier: bool) -> Services {
-    let all = cluster_services(is_tier);
-    &all[..all.len() - 1 - usize::from(access != BuildAccess::PortForwarding)]
+pub(super) fn build_services(access: BuildAccess, of_cluster: Services) -> Services {
+    let unneeded = if access == BuildAccess::PortForwarding { 1 } else { 2 };
+    &of_cluster[..of_cluster.len() - unneeded]
 }
 
 /// Returns the reason if a zone has no isolated networks.
@@ -59,27 +68,56 @@ pub(crate) fn find_offering<'a>(
 
 /// Returns the reason if an offering cannot be used.
 pub fn network_offering_problem(offering: &NetworkOffering, needed: Services) -> Option<String> {
-    let needs = |name: &str| needed.iter().any(|(service, _)| *service == name);
+    check_offering(offering, needed).err().map(|problem| problem.to_string())
+}
+
+/// The reason why a network offering cannot be used. The text continues a sentence about the offering or its network.
+#[derive(Debug, thiserror::Error)]
+enum OfferingProblem<'a> {
+    #[error("is disabled")]
+    Disabled,
+    #[error("is for {kind} networks, not isolated ones")]
+    NotIsolated { kind: &'a str },
+    #[error("is only for tiers of VPCs")]
+    OnlyForTiers,
+    #[error("is not for tiers of VPCs")]
+    NotForTiers,
+    #[error("needs a VLAN, which only administrators can name")]
+    NeedsVlan,
+    #[error("lacks {}", .lacking.join(", "))]
+    LacksServices { lacking: Vec<&'static str> },
+    #[error("has conserve mode off, so one public address cannot serve several kinds of rules")]
+    ConserveModeOff,
+}
+
+fn check_offering(offering: &NetworkOffering, needed: Services) -> Result<(), OfferingProblem<'_>> {
     if !offering.state.is_empty() && !offering.state.eq_ignore_ascii_case("Enabled") {
-        return Some("is disabled".to_owned());
+        return Err(OfferingProblem::Disabled);
     }
     let kind = &offering.guest_ip_type;
     if !kind.is_empty() && !kind.eq_ignore_ascii_case("Isolated") {
-        return Some(format!("is for {kind} networks, not isolated ones"));
+        return Err(OfferingProblem::NotIsolated { kind });
     }
-    if offering.for_vpc != needs(ACL) {
-        return Some(format!("is {} for tiers of VPCs", if offering.for_vpc { "only" } else { "not" }));
+    if offering.for_vpc != needed.contains(&ACL) {
+        return Err(if offering.for_vpc {
+            OfferingProblem::OnlyForTiers
+        } else {
+            OfferingProblem::NotForTiers
+        });
     }
     if offering.specify_vlan {
-        return Some("needs a VLAN, which only administrators can name".to_owned());
+        return Err(OfferingProblem::NeedsVlan);
     }
-    if let Some(lacking) = lacking_services(&offering.service, needed) {
-        return Some(format!("lacks {lacking}"));
+    let lacking = lacking_services(&offering.service, needed);
+    if !lacking.is_empty() {
+        return Err(OfferingProblem::LacksServices { lacking });
     }
     // In a tier, no rule is on the source NAT address.
-    let shares_address = needs(if offering.for_vpc { "Lb" } else { "PortForwarding" });
-    let why = "has conserve mode off, so one public address cannot serve several kinds of rules";
-    (shares_address && offering.conserve_mode == Some(false)).then(|| why.to_owned())
+    let shares_address = needed.contains(if offering.for_vpc { &LOAD_BALANCING } else { &PORT_FORWARDING });
+    if shares_address && offering.conserve_mode == Some(false) {
+        return Err(OfferingProblem::ConserveModeOff);
+    }
+    Ok(())
 }
 
 /// Returns the reason if a cluster cannot be in a network that exists.
@@ -100,15 +138,19 @@ pub fn network_problem(network: &Network) -> Option<String> {
 }
 
 /// Names the needed services that are not among `present`. A resource without a list of services may have all of them.
-pub(super) fn lacking_services(present: &[NetworkService], needed: Services) -> Option<String> {
+pub(super) fn lacking_services(present: &[NetworkService], needed: Services) -> Vec<&'static str> {
+    if present.is_empty() {
+        return Vec::new();
+    }
     // An internal load balancer serves no public address.
     let is_public = |service: &NetworkService| {
-        service.providers.is_empty() || service.providers.iter().any(|one| one.name != "InternalLbVm")
+        service.providers.is_empty()
+            || service.providers.iter().any(|provider| provider.name != "InternalLbVm")
     };
-    let has = |name: &str| present.iter().any(|one| one.name.eq_ignore_ascii_case(name) && is_public(one));
-    let lacking = needed.iter().filter(|(service, _)| !has(service)).map(|(_, called)| *called);
-    let lacking = lacking.collect::<Vec<_>>();
-    (!present.is_empty() && !lacking.is_empty()).then(|| lacking.join(", "))
+    let has = |name: &str| {
+        present.iter().any(|service| service.name.eq_ignore_ascii_case(name) && is_public(service))
+    };
+    needed.iter().filter(|service| !has(service.name)).map(|service| service.in_messages).collect()
 }
 
 /// Returns true if the load balancer is known to be no virtual router. Offerings list providers, but no protocols, and of
@@ -126,12 +168,14 @@ mod tests {
     use super::*;
 
     fn for_build() -> Services {
-        build_services(BuildAccess::PortForwarding, false)
+        build_services(BuildAccess::PortForwarding, ISOLATED_SERVICES)
     }
 
     fn offering(changes: &serde_json::Value) -> NetworkOffering {
-        let services =
-            cluster_services(false).iter().map(|(name, _)| json!({ "name": name })).collect::<Vec<_>>();
+        let services = cluster_services(false)
+            .iter()
+            .map(|Service { name, .. }| json!({ "name": name }))
+            .collect::<Vec<_>>();
         let mut offering = json!({
             "id": "o", "name": "isolated", "state": "Enabled", "guestiptype": "Isolated", "service": services
         });
@@ -166,7 +210,8 @@ mod tests {
 
     #[test]
     fn an_image_can_be_built_without_load_balancing() {
-        let services = for_build().iter().map(|(name, _)| json!({ "name": name })).collect::<Vec<_>>();
+        let services =
+            for_build().iter().map(|Service { name, .. }| json!({ "name": name })).collect::<Vec<_>>();
         let offering = offering(&json!({ "service": services }));
         assert_eq!(network_offering_problem(&offering, for_build()), None);
         assert_eq!(
@@ -178,7 +223,10 @@ mod tests {
     #[test]
     fn a_build_without_a_rule_needs_no_conserve_mode() {
         let offering = offering(&json!({ "conservemode": false }));
-        assert_eq!(network_offering_problem(&offering, build_services(BuildAccess::None, false)), None);
+        assert_eq!(
+            network_offering_problem(&offering, build_services(BuildAccess::None, ISOLATED_SERVICES)),
+            None
+        );
         assert!(network_offering_problem(&offering, for_build()).is_some());
     }
 
@@ -199,7 +247,7 @@ mod tests {
                 |name: &str| json!([{ "name": if name == "Lb" { balancer } else { "VpcVirtualRouter" } }]);
             let services = cluster_services(true)
                 .iter()
-                .map(|(name, _)| json!({ "name": name, "provider": provider(name) }));
+                .map(|Service { name, .. }| json!({ "name": name, "provider": provider(name) }));
             let offering = offering(&json!({ "forvpc": true, "service": services.collect::<Vec<_>>() }));
             network_offering_problem(&offering, cluster_services(true))
         };

@@ -26,7 +26,7 @@ impl Export {
         Some(Self(ExportedCluster {
             name: output.cluster,
             public_address: output.public_ip,
-            has_tls: output.mesos_url.starts_with("https:"),
+            has_tls: desired.protection(observed).is_some_and(|protection| protection.required.tls),
             private_key: spec.access.private_key.clone(),
             uses_ssh_agent: !spec.access.operators.is_empty(),
             nodes,

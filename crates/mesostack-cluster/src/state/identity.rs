@@ -1,6 +1,6 @@
 //! The names and descriptions that a cluster's resources get when they are created.
 
-use mesostack_config::NodeName;
+use mesostack_config::{AntiAffinity, HostName, NodeName, Role};
 
 /// Type of the masters' affinity group: CloudStack places its members on different hosts.
 pub(crate) const ANTI_AFFINITY: &str = "host anti-affinity";
@@ -12,18 +12,27 @@ pub(crate) fn description(cluster: &str) -> String {
 }
 
 /// Returns the name of the masters' anti-affinity group. The name tells the type, which lists of machines omit.
-pub(crate) fn affinity_group(cluster: &str, is_non_strict: bool) -> String {
-    format!("{cluster}-masters{}", if is_non_strict { "-non-strict" } else { "" })
+pub(crate) fn affinity_group(cluster: &str, kind: AntiAffinity) -> String {
+    format!("{cluster}-masters{}", if kind == AntiAffinity::NonStrict { "-non-strict" } else { "" })
 }
 
 /// Returns true if this is a name of the masters' anti-affinity group, of either type.
 pub(crate) fn is_affinity_group(cluster: &str, name: &str) -> bool {
-    [false, true].into_iter().any(|is_non_strict| name == affinity_group(cluster, is_non_strict))
+    [AntiAffinity::Strict, AntiAffinity::NonStrict]
+        .into_iter()
+        .any(|kind| name == affinity_group(cluster, kind))
 }
 
 /// Returns true if the name has the form of this cluster's node names, with any number.
 pub(crate) fn is_node_name(cluster: &str, name: &str) -> bool {
     NodeName::of_host(cluster, name).is_some()
+}
+
+/// Returns the cluster in an agent's host name. The name can end with any text, since users name volumes too.
+pub(crate) fn cluster_of_agent(host_name: &str) -> Option<&str> {
+    let separator = HostName::prefix("", Role::Agent);
+    let (cluster, _) = host_name.rsplit_once(&separator)?;
+    Some(cluster)
 }
 
 #[cfg(test)]

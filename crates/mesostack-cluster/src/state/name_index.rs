@@ -33,8 +33,8 @@ impl<T: HasName> NameIndex<T> {
     pub fn find_by_name(&self, name: &str) -> Option<&T> {
         let places = self.positions.get_or_init(|| {
             let mut places = HashMap::with_capacity(self.items.len());
-            for (at, one) in self.items.iter().enumerate() {
-                places.entry(lower_case(one.name()).into_owned()).or_insert(at);
+            for (at, item) in self.items.iter().enumerate() {
+                places.entry(lower_case(item.name()).into_owned()).or_insert(at);
             }
             places
         });
@@ -44,8 +44,8 @@ impl<T: HasName> NameIndex<T> {
 
 impl<T> NameIndex<T> {
     /// Appends an item.
-    pub fn push(&mut self, one: T) {
-        self.clear_positions().push(one);
+    pub fn push(&mut self, item: T) {
+        self.clear_positions().push(item);
     }
 
     /// Removes the items for which `keep` returns false.
@@ -120,11 +120,11 @@ mod tests {
                 let _ = roster.find_by_name(&name);
                 match what {
                     0 => roster.push((name, number as u8)),
-                    1 => roster.retain(|one| one.0 != name),
-                    _ => roster.iter_mut().take(1).for_each(|one| one.0.clone_from(&name)),
+                    1 => roster.retain(|item| item.0 != name),
+                    _ => roster.iter_mut().take(1).for_each(|item| item.0.clone_from(&name)),
                 }
                 for name in &asked {
-                    let found = roster.iter().find(|one| one.0.eq_ignore_ascii_case(name));
+                    let found = roster.iter().find(|item| item.0.eq_ignore_ascii_case(name));
                     prop_assert_eq!(roster.find_by_name(name), found);
                 }
             }

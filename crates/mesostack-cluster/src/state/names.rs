@@ -8,6 +8,8 @@ use super::{Obstacle, ResourceRef};
 
 /// Maximum number of names that a message lists.
 const MAX_LISTED_NAMES: usize = 12;
+/// CloudStack's default architecture of templates.
+const USUAL_ARCH: &str = "x86_64";
 
 pub fn resource_ref(id: &Id, name: &str) -> ResourceRef {
     ResourceRef { id: id.clone(), name: name.to_owned() }
@@ -20,34 +22,38 @@ pub(crate) fn find_only(
     wanted: &str,
     existing: &[ResourceRef],
 ) -> Result<ResourceRef, Obstacle> {
-    if let Some(found) = existing.iter().find(|thing| thing.id == *wanted) {
+    if let Some(found) = existing.iter().find(|candidate| candidate.id == *wanted) {
         return Ok(found.clone());
     }
-    let mut found = existing.iter().filter(|thing| thing.matches(wanted)).collect::<Vec<_>>();
+    let mut found = existing.iter().filter(|candidate| candidate.matches(wanted)).collect::<Vec<_>>();
     // A list can have a resource several times, such as once for each zone.
     found.sort_by(|one, other| one.id.cmp(&other.id));
     found.dedup_by(|one, other| one.id == other.id);
     match found[..] {
         [only] => Ok(only.clone()),
-        [] => Err(not_found(path, kind, wanted, existing)),
-        _ => Err(ambiguous(path, kind, wanted, found.iter().map(|thing| &thing.id))),
+        [] => Err(NameObstacle::NotFound { path, kind, wanted, existing }.into()),
+        _ => Err(ambiguous(path, kind, wanted, found.iter().map(|candidate| &candidate.id))),
     }
 }
 
 /// Finds the only resource whose id or name is `wanted`, and refuses it if `problem` returns a reason.
 pub fn find_suitable<'a, T>(
     (path, kind, wanted): (&str, &str, &str),
-    things: impl Iterator<Item = &'a T> + Clone,
+    candidates: impl Iterator<Item = &'a T> + Clone,
     reference: impl Fn(&T) -> ResourceRef,
     problem: impl Fn(&T) -> Option<String>,
 ) -> Result<&'a T, Obstacle> {
-    let id = find_only(path, kind, wanted, &things.clone().map(&reference).collect::<Vec<_>>())?.id;
-    let found = things.clone().find(|thing| reference(thing).id == id);
+    let id = find_only(path, kind, wanted, &candidates.clone().map(&reference).collect::<Vec<_>>())?.id;
+    let found = candidates.clone().find(|candidate| reference(candidate).id == id);
     let why = found.and_then(&problem);
-    found.filter(|_| why.is_none()).ok_or_else(|| {
-        let suitable = things.filter(|thing| problem(thing).is_none()).map(&reference);
-        unsuitable(path, kind, wanted, &why.unwrap_or_default(), &suitable.collect::<Vec<_>>())
-    })
+    if why.is_none()
+        && let Some(named) = found
+    {
+        return Ok(named);
+    }
+    let suitable =
+        candidates.filter(|candidate| problem(candidate).is_none()).map(&reference).collect::<Vec<_>>();
+    Err(unsuitable(path, kind, wanted, &why.unwrap_or_default(), &suitable))
 }
 
 /// Finds the newest of several templates with this name: a template that is published again keeps its name.
@@ -67,7 +73,9 @@ pub(crate) fn find_newest<'a>(
     let found = templates.iter().filter(is_wanted).copied().collect::<Vec<_>>();
     let Some(newest) = found.iter().max_by_key(|template| (template.created, &template.id)) else {
         let names = templates.iter().map(|template| resource_ref(&template.id, &template.name));
-        return Err(not_found(path, kind, wanted, &names.collect::<Vec<_>>()));
+        return Err(
+            NameObstacle::NotFound { path, kind, wanted, existing: &names.collect::<Vec<_>>() }.into()
+        );
     };
     let origin = |template: &Template| {
         (template.account.clone(), template.domain_id.clone(), template.hypervisor.clone())
@@ -84,29 +92,25 @@ pub fn find_base<'a>(
     wanted: &str,
     ready: impl Iterator<Item = &'a Template> + Clone,
 ) -> Result<&'a Template, Obstacle> {
-    const USUAL: &str = "x86_64";
     let find = |among: Vec<&'a Template>| find_newest("image.base", "ready template", wanted, among);
     let newest = find(ready.clone().collect())?;
-    let usual =
-        find(ready.filter(|template| template.arch.as_deref().is_none_or(|arch| arch == USUAL)).collect());
-    let Some((usual, arch)) = usual.ok().filter(|usual| usual.id != newest.id).zip(newest.arch.as_ref())
-    else {
-        return Ok(newest);
-    };
-    let message =
-        format!("the newest template called {wanted} is for {arch}, and an earlier template is for {USUAL}");
-    let help = format!(
-        "use the id for the architecture of your packages: {} for {USUAL}, or {} for {arch}",
-        usual.id, newest.id
+    let usual = find(
+        ready.filter(|template| template.arch.as_deref().is_none_or(|arch| arch == USUAL_ARCH)).collect(),
     );
-    Err(Obstacle::new("image.base", message).with_help(help))
+    if let Ok(usual) = usual
+        && usual.id != newest.id
+        && let Some(arch) = &newest.arch
+    {
+        return Err(
+            NameObstacle::OtherArchitecture { wanted, arch, newest: &newest.id, usual: &usual.id }.into()
+        );
+    }
+    Ok(newest)
 }
 
 /// Reports a name that several resources have.
 fn ambiguous<'a>(path: &str, kind: &str, wanted: &str, ids: impl Iterator<Item = &'a Id>) -> Obstacle {
-    let ids = ids.map(Id::as_str).collect::<Vec<_>>();
-    let message = format!("{} {kind}s are called {wanted}", ids.len());
-    Obstacle::new(path, message).with_help(format!("use an id instead: {}", ids.join(", ")))
+    NameObstacle::Ambiguous { path, kind, wanted, ids: ids.map(Id::as_str).collect() }.into()
 }
 
 /// Reports a resource that exists but cannot be used, with the reason and the usable ones.
@@ -117,34 +121,78 @@ pub(crate) fn unsuitable(
     why: &str,
     suitable: &[ResourceRef],
 ) -> Obstacle {
-    let help = match join_names(suitable) {
-        None => format!("the cloud shows no usable {kind}"),
-        Some(names) => format!("usable: {names}"),
-    };
-    Obstacle::new(path, format!("the {kind} {wanted} {why}")).with_help(help)
+    NameObstacle::Unsuitable { path, kind, wanted, why, suitable }.into()
 }
 
-/// Reports a name that does not exist, with the most similar one and the existing ones.
-fn not_found(path: &str, kind: &str, wanted: &str, existing: &[ResourceRef]) -> Obstacle {
+fn unsuitable_help(kind: &str, suitable: &[ResourceRef]) -> String {
+    match join_names(suitable) {
+        None => format!("the cloud shows no usable {kind}"),
+        Some(names) => format!("usable: {names}"),
+    }
+}
+
+/// Names the most similar resource and the existing resources.
+fn not_found_help(kind: &str, wanted: &str, existing: &[ResourceRef]) -> String {
     let there = match join_names(existing) {
         None => format!("the cloud shows no {kind}"),
         Some(names) => format!("the cloud has {names}"),
     };
-    let names = existing.iter().map(|thing| thing.name.as_str()).collect::<Vec<_>>();
-    let help = match most_similar(wanted, &names) {
+    let names = existing.iter().map(|candidate| candidate.name.as_str()).collect::<Vec<_>>();
+    match most_similar(wanted, &names) {
         Some(near) if names.iter().all(|name| *name == near) => format!("did you mean {near}?"),
         Some(near) => format!("did you mean {near}? {there}"),
         None => there,
-    };
-    Obstacle::new(path, format!("there is no {kind} called {wanted}")).with_help(help)
+    }
 }
 
 /// Joins the first names in alphabetical order; none if there are no resources.
-fn join_names(things: &[ResourceRef]) -> Option<String> {
-    let mut names = things.iter().map(|thing| thing.name.as_str()).collect::<Vec<_>>();
+fn join_names(candidates: &[ResourceRef]) -> Option<String> {
+    let mut names = candidates.iter().map(|candidate| candidate.name.as_str()).collect::<Vec<_>>();
     names.sort_unstable();
     names.dedup();
     (!names.is_empty()).then(|| first_few(&names, MAX_LISTED_NAMES))
+}
+
+/// The reason why a name in the file leads to no usable resource.
+#[derive(Debug, thiserror::Error)]
+enum NameObstacle<'a> {
+    #[error("there is no {kind} called {wanted}")]
+    NotFound { path: &'a str, kind: &'a str, wanted: &'a str, existing: &'a [ResourceRef] },
+    #[error("{} {kind}s are called {wanted}", .ids.len())]
+    Ambiguous { path: &'a str, kind: &'a str, wanted: &'a str, ids: Vec<&'a str> },
+    #[error("the {kind} {wanted} {why}")]
+    Unsuitable { path: &'a str, kind: &'a str, wanted: &'a str, why: &'a str, suitable: &'a [ResourceRef] },
+    #[error("the newest template called {wanted} is for {arch}, and an earlier template is for {USUAL_ARCH}")]
+    OtherArchitecture { wanted: &'a str, arch: &'a str, newest: &'a Id, usual: &'a Id },
+}
+
+impl NameObstacle<'_> {
+    fn key(&self) -> &str {
+        match self {
+            Self::NotFound { path, .. } | Self::Ambiguous { path, .. } | Self::Unsuitable { path, .. } => {
+                path
+            }
+            Self::OtherArchitecture { .. } => "image.base",
+        }
+    }
+
+    fn help(&self) -> String {
+        match self {
+            Self::NotFound { kind, wanted, existing, .. } => not_found_help(kind, wanted, existing),
+            Self::Ambiguous { ids, .. } => format!("use an id instead: {}", ids.join(", ")),
+            Self::Unsuitable { kind, suitable, .. } => unsuitable_help(kind, suitable),
+            Self::OtherArchitecture { arch, newest, usual, .. } => format!(
+                "use the id for the architecture of your packages: {usual} for {USUAL_ARCH}, or \
+                 {newest} for {arch}"
+            ),
+        }
+    }
+}
+
+impl From<NameObstacle<'_>> for Obstacle {
+    fn from(obstacle: NameObstacle<'_>) -> Self {
+        Self::new(obstacle.key(), obstacle.to_string()).with_help(obstacle.help())
+    }
 }
 
 #[cfg(test)]
@@ -154,9 +202,10 @@ mod tests {
     use super::*;
 
     fn find(wanted: &str) -> Result<String, Obstacle> {
-        let things = [("1", "small"), ("2", "B\u{fc}ro"), ("3", "twice"), ("4", "Twice"), ("1", "small")];
-        let things = things.map(|(id, name)| resource_ref(&id.into(), name));
-        find_only("image.offering", "service offering", wanted, &things).map(|thing| thing.id.to_string())
+        let candidates = [("1", "small"), ("2", "B\u{fc}ro"), ("3", "twice"), ("4", "Twice"), ("1", "small")];
+        let candidates = candidates.map(|(id, name)| resource_ref(&id.into(), name));
+        find_only("image.offering", "service offering", wanted, &candidates)
+            .map(|candidate| candidate.id.to_string())
     }
 
     #[test]

@@ -337,6 +337,11 @@ impl Observed {
         self.network.as_ref().or(self.surroundings.network.as_ref())
     }
 
+    /// Returns the zone of the cluster's network, or else the zone that the file names.
+    pub(crate) fn cluster_zone(&self) -> Option<&ResourceRef> {
+        self.network.as_ref().map(|network| &network.zone).or(self.catalogue.zone.as_ref())
+    }
+
     /// Indexes the machines by id.
     pub(crate) fn machines_by_id(&self) -> BTreeMap<&Id, &VirtualMachine> {
         self.machines.iter().map(|machine| (&machine.reference.id, machine)).collect()
@@ -372,7 +377,9 @@ impl Observed {
             |name: &str| NodeName::of_host(cluster, name).is_some_and(|node| node.role == Role::Master);
         let mut hosts = BTreeMap::<&str, Vec<&str>>::new();
         for machine in self.machines.iter().filter(|machine| is_master(&machine.reference.name)) {
-            if let Some(host) = machine.host.as_deref().filter(|_| machine.state == MachineState::Running) {
+            if machine.state == MachineState::Running
+                && let Some(host) = &machine.host
+            {
                 hosts.entry(host).or_default().push(&machine.reference.name);
             }
         }
@@ -401,7 +408,7 @@ impl Observed {
     /// Returns true if the router is being started or stopped and so refuses rules. In an allocated network,
     /// the start of a machine starts the router.
     pub(crate) fn router_is_changing(&self) -> bool {
-        let on_its_way = || self.machines.iter().any(|machine| machine.state == MachineState::Changing);
-        self.present_network().is_some_and(|network| network.state.is_changing(on_its_way))
+        let machine_changes = || self.machines.iter().any(|machine| machine.state == MachineState::Changing);
+        self.present_network().is_some_and(|network| network.state.is_changing(machine_changes))
     }
 }

@@ -27,7 +27,10 @@ impl Obstacle {
 
     /// Returns the message and the advice as one text.
     pub fn with_its_help(&self) -> String {
-        self.help.iter().fold(self.message.clone(), |message, help| format!("{message}; {help}"))
+        match &self.help {
+            Some(help) => format!("{}; {help}", self.message),
+            None => self.message.clone(),
+        }
     }
 
     pub(crate) fn about_limit(self) -> Self {

@@ -18,8 +18,11 @@ pub struct OfferedSizes {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Offered {
     Fixed(u32),
-    /// The deployment sets a value from the first to the second.
-    Between(u32, u32),
+    /// The deployment sets a value within these bounds.
+    Between {
+        least: u32,
+        most: u32,
+    },
 }
 
 impl OfferedSizes {
@@ -27,7 +30,9 @@ impl OfferedSizes {
         let bound = |key: &str| offering.details.get(key).and_then(|text| text.parse().ok());
         let offered =
             |value: Option<u32>, least: Option<u32>, most: Option<u32>| match value.unwrap_or_default() {
-                0 if offering.is_customized => Offered::Between(least.unwrap_or(1), most.unwrap_or(u32::MAX)),
+                0 if offering.is_customized => {
+                    Offered::Between { least: least.unwrap_or(1), most: most.unwrap_or(u32::MAX) }
+                }
                 value => Offered::Fixed(value),
             };
         let memory = offering.memory.and_then(|mib| mib.try_into().ok());
@@ -41,7 +46,7 @@ impl OfferedSizes {
 
     /// Returns true if the deployment sets the processors.
     pub fn is_custom(&self) -> bool {
-        matches!(self.values[0], Offered::Between(..))
+        matches!(self.values[0], Offered::Between { .. })
     }
 
     /// Returns the values that a deployment sends: only those that the offering leaves open. The file's keys start with `prefix`.
@@ -51,32 +56,21 @@ impl OfferedSizes {
     pub fn request(&self, prefix: &str, size: CustomSize) -> Result<CustomSize, Obstacle> {
         let size = size.values();
         let value = |at: usize, unit: &str, default: Option<u32>| {
-            let name = &self.name;
-            let path = format!("{prefix}{}", CustomSize::KEYS[at]);
-            let (message, help) = match (self.values[at], size[at]) {
-                (Offered::Fixed(fixed), Some(given)) if given != fixed => (
-                    format!(
-                        "machines cannot get {given}{unit}: the service offering {name} has {fixed}{unit}"
-                    ),
-                    format!("remove `{path}`, or choose a custom offering"),
-                ),
+            let offering = &self.name;
+            let path = &format!("{prefix}{}", CustomSize::KEYS[at]);
+            let obstacle = match (self.values[at], size[at]) {
+                (Offered::Fixed(fixed), Some(given)) if given != fixed => {
+                    SizeObstacle::Fixed { path, offering, unit, given, fixed }
+                }
                 (Offered::Fixed(_), _) => return Ok(None),
-                (Offered::Between(..), None) if default.is_some() => return Ok(default),
-                (Offered::Between(..), None) => (
-                    format!("the service offering {name} has no fixed size"),
-                    format!(
-                        "set `{prefix}processors` and `{prefix}memory`, or choose an offering with a fixed size"
-                    ),
-                ),
-                (Offered::Between(least, most), Some(given)) if !(least..=most).contains(&given) => (
-                    format!(
-                        "machines cannot get {given}{unit}: the service offering {name} allows {least} to {most}{unit}"
-                    ),
-                    format!("change `{path}`, or choose another offering"),
-                ),
-                (Offered::Between(..), given) => return Ok(given),
+                (Offered::Between { .. }, None) if default.is_some() => return Ok(default),
+                (Offered::Between { .. }, None) => SizeObstacle::Missing { path, offering, prefix },
+                (Offered::Between { least, most }, Some(given)) if !(least..=most).contains(&given) => {
+                    SizeObstacle::OutOfRange { path, offering, unit, given, least, most }
+                }
+                (Offered::Between { .. }, given) => return Ok(given),
             };
-            Err(Obstacle::new(&path, message).with_help(help))
+            Err(Obstacle::from(obstacle))
         };
         Ok(CustomSize {
             processors: value(0, " processors", None)?,
@@ -104,6 +98,44 @@ impl Size {
             memory_mib: wanted.memory_mib.and(self.memory_mib.try_into().ok()),
             processor_mhz: wanted.processor_mhz.and(Some(self.processor_mhz)),
         })
+    }
+}
+
+/// The reason why a value of the file does not fit the service offering.
+#[derive(Debug, thiserror::Error)]
+enum SizeObstacle<'a> {
+    #[error("machines cannot get {given}{unit}: the service offering {offering} has {fixed}{unit}")]
+    Fixed { path: &'a str, offering: &'a str, unit: &'a str, given: u32, fixed: u32 },
+    #[error("the service offering {offering} has no fixed size")]
+    Missing { path: &'a str, offering: &'a str, prefix: &'a str },
+    #[error(
+        "machines cannot get {given}{unit}: the service offering {offering} allows {least} to \
+         {most}{unit}"
+    )]
+    OutOfRange { path: &'a str, offering: &'a str, unit: &'a str, given: u32, least: u32, most: u32 },
+}
+
+impl SizeObstacle<'_> {
+    fn key(&self) -> &str {
+        match self {
+            Self::Fixed { path, .. } | Self::Missing { path, .. } | Self::OutOfRange { path, .. } => path,
+        }
+    }
+
+    fn help(&self) -> String {
+        match self {
+            Self::Fixed { path, .. } => format!("remove `{path}`, or choose a custom offering"),
+            Self::Missing { prefix, .. } => format!(
+                "set `{prefix}processors` and `{prefix}memory`, or choose an offering with a fixed size"
+            ),
+            Self::OutOfRange { path, .. } => format!("change `{path}`, or choose another offering"),
+        }
+    }
+}
+
+impl From<SizeObstacle<'_>> for Obstacle {
+    fn from(obstacle: SizeObstacle<'_>) -> Self {
+        Self::new(obstacle.key(), obstacle.to_string()).with_help(obstacle.help())
     }
 }
 

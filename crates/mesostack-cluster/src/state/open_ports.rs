@@ -21,11 +21,22 @@ pub struct OpenPortRange {
     pub sources: Vec<Ipv4Net>,
 }
 
+/// A range of ports, with both ends. The order is by the first port.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Ports {
+    first: u16,
+    last: u16,
+}
+
 impl OpenPortRange {
     /// Creates the range, with `sources` in their canonical form.
     pub(crate) fn new(first: u16, last: u16, sources: impl IntoIterator<Item = Ipv4Net>) -> Self {
         let sources = Ipv4Net::aggregate(&sources.into_iter().collect());
         Self { first, last, sources }
+    }
+
+    fn ports(&self) -> Ports {
+        Ports { first: self.first, last: self.last }
     }
 
     fn allows(&self, source: Ipv4Net) -> bool {
@@ -59,37 +70,40 @@ pub fn missing(wanted: &[OpenPortRange], present: &[OpenPortRange]) -> Vec<OpenP
 
 fn missing_of(wanted: &OpenPortRange, present: &[OpenPortRange]) -> Vec<OpenPortRange> {
     // Sources that lack the same ports share a rule.
-    let mut lacking: BTreeMap<Vec<(u16, u16)>, Vec<Ipv4Net>> = BTreeMap::new();
+    let mut lacking: BTreeMap<Vec<Ports>, Vec<Ipv4Net>> = BTreeMap::new();
     for source in &wanted.sources {
-        let open = present.iter().filter(|rule| rule.allows(*source)).map(|rule| (rule.first, rule.last));
-        lacking.entry(gaps((wanted.first, wanted.last), open)).or_default().push(*source);
+        let open = present.iter().filter(|rule| rule.allows(*source)).map(OpenPortRange::ports);
+        lacking.entry(gaps(wanted.ports(), open)).or_default().push(*source);
     }
     lacking
         .into_iter()
         .flat_map(|(gaps, sources)| {
-            gaps.into_iter().map(move |(first, last)| OpenPortRange { first, last, sources: sources.clone() })
+            gaps.into_iter().map(move |Ports { first, last }| OpenPortRange {
+                first,
+                last,
+                sources: sources.clone(),
+            })
         })
         .collect()
 }
 
 /// Returns the parts of `range` that are not in `covered`.
-fn gaps(range: (u16, u16), covered: impl Iterator<Item = (u16, u16)>) -> Vec<(u16, u16)> {
+fn gaps(range: Ports, covered: impl Iterator<Item = Ports>) -> Vec<Ports> {
     let mut covered = covered.collect::<Vec<_>>();
     covered.sort_unstable();
     let mut gaps = Vec::new();
-    let mut next = u32::from(range.0);
-    let end = u32::from(range.1);
-    for (first, last) in covered {
-        if u32::from(first) > next && next <= end {
-            gaps.push((next, end.min(u32::from(first) - 1)));
+    let mut next = range.first;
+    for Ports { first, last } in covered {
+        if first > next && next <= range.last {
+            gaps.push(Ports { first: next, last: range.last.min(first - 1) });
         }
-        next = next.max(u32::from(last) + 1);
+        let Some(after) = last.checked_add(1) else { return gaps };
+        next = next.max(after);
     }
-    if next <= end {
-        gaps.push((next, end));
+    if next <= range.last {
+        gaps.push(Ports { first: next, last: range.last });
     }
-    // All ports lie within `range`.
-    gaps.into_iter().filter_map(|(a, b)| Some((u16::try_from(a).ok()?, u16::try_from(b).ok()?))).collect()
+    gaps
 }
 
 /// Returns the indexes of rules in `present` that open the cluster's ports to sources that are not allowed
@@ -121,7 +135,7 @@ pub(crate) fn not_requested(wanted: &[OpenPortRange], present: &[OpenPortRange])
     let asked_for = |rule: &OpenPortRange| {
         rule.sources.iter().all(|source| {
             let open = wanted.iter().filter(|opening| opening.allows(*source));
-            gaps((rule.first, rule.last), open.map(|opening| (opening.first, opening.last))).is_empty()
+            gaps(rule.ports(), open.map(OpenPortRange::ports)).is_empty()
         })
     };
     let places = present.iter().enumerate();

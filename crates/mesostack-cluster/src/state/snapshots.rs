@@ -86,7 +86,7 @@ impl Snapshots {
     /// Returns the newest snapshot of the disk with this id, or else the newest snapshot of any disk that the agent has had.
     pub fn newest(&self, host_name: &str, disk: Option<&str>) -> Option<&Snapshot> {
         let all = self.of(host_name);
-        all.iter().find(|one| Some(one.volume.as_str()) == disk).or(all.first())
+        all.iter().find(|snapshot| Some(snapshot.volume.as_str()) == disk).or(all.first())
     }
 
     /// Returns true if an empty disk for this agent needs the user's decision.

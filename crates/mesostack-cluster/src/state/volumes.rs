@@ -19,30 +19,36 @@ pub struct PersistentVolume {
 
 impl PersistentVolume {
     pub(crate) fn new(agent: &str, id: &str) -> Self {
-        let application =
-            marathon_parts(id).map(|(application, ..)| format!("/{}", application.replace('_', "/")));
+        let application = marathon_parts(id).map(|parts| format!("/{}", parts.application.replace('_', "/")));
         Self { agent: agent.to_owned(), application, id: id.to_owned() }
     }
 
     /// Returns when Marathon created the volume.
     pub fn created(&self) -> Option<Timestamp> {
-        let (seconds, nanoseconds) = marathon_parts(&self.id)?.2.get_timestamp()?.to_unix();
+        let (seconds, nanoseconds) = marathon_parts(&self.id)?.uuid.get_timestamp()?.to_unix();
         Timestamp::new(seconds.try_into().ok()?, nanoseconds.try_into().ok()?).ok()
     }
 }
 
-/// Splits an id of Marathon's into the application, the volume's name, and a UUID with the time.
-fn marathon_parts(id: &str) -> Option<(&str, &str, Uuid)> {
+/// The parts of the id that Marathon gives a volume.
+struct MarathonVolumeId<'a> {
+    application: &'a str,
+    name: &'a str,
+    /// A UUID with the time of the creation.
+    uuid: Uuid,
+}
+
+fn marathon_parts(id: &str) -> Option<MarathonVolumeId<'_>> {
     let (application, rest) = id.split_once('#')?;
     let (name, uuid) = rest.split_once('#')?;
-    Some((application, name, uuid.parse().ok()?))
+    Some(MarathonVolumeId { application, name, uuid: uuid.parse().ok()? })
 }
 
 impl fmt::Display for PersistentVolume {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         // Frameworks choose the ids, so they can contain control characters.
         match marathon_parts(&self.id).zip(self.application.as_ref()) {
-            Some(((_, name, _), application)) => {
+            Some((MarathonVolumeId { name, .. }, application)) => {
                 write!(f, "persistent volume {} of {}", name.escape_debug(), application.escape_debug())?;
             }
             None => write!(f, "persistent volume {} of another framework", self.id.escape_debug())?,

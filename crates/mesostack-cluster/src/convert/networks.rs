@@ -1,0 +1,32 @@
+//! Converts networks and their public addresses.
+
+use cloudstack::resource;
+
+use crate::{
+    record,
+    state::{Network, NetworkState, PublicAddress, ResourceRef, Tier},
+};
+
+pub(crate) fn network(network: &resource::Network) -> Network {
+    Network {
+        reference: ResourceRef { id: network.id.clone(), name: network.name.clone() },
+        state: NetworkState::of(network.state.as_str()),
+        range: network.cidr.parse().ok(),
+        zone: ResourceRef { id: network.zone_id.clone(), name: network.zone_name.clone() },
+        offering: ResourceRef {
+            id: network.network_offering_id.clone(),
+            name: network.network_offering_name.clone(),
+        },
+        // CloudStack omits the field where outgoing traffic is denied.
+        egress_allowed: network.egress_default_policy.unwrap_or(false),
+        tier: network.vpc_id.clone().map(|id| Tier {
+            vpc: ResourceRef { name: network.vpc_name.clone().unwrap_or_else(|| id.to_string()), id },
+            acl_list: network.acl_id.clone(),
+        }),
+        tags: record::tags_of(network),
+    }
+}
+
+pub(crate) fn address(address: resource::PublicIpAddress) -> Option<PublicAddress> {
+    Some(PublicAddress { address: address.ip_address?, id: address.id, source_nat: address.is_source_nat })
+}
