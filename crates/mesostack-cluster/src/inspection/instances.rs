@@ -8,7 +8,7 @@ use mesostack_node::{Nodes, Workloads};
 use crate::{
     desired::Desired,
     moves::{LossCause, address_of, empty_copy, forecast, full_groups, take_back},
-    plan::Plan,
+    plan::{Plan, Remark},
     planner::new_id_reason,
     state::{Observed, Obstacle, join_first_few},
     steps::Action,
@@ -19,18 +19,89 @@ impl Plan {
     pub fn remove_surge_advice(&mut self) {
         let without_room =
             self.service.instance_losses.extract_if(.., |loss| loss.cause == LossCause::NoRoom);
-        self.remarks.extend(without_room.map(|loss| format!("! {loss}")));
+        for loss in without_room.collect::<Vec<_>>() {
+            self.add_remark(Remark::FewerInstances { loss });
+        }
     }
 }
 
 /// Adds the effects on applications to a plan. `later` has the machines that the command replaces after the plan.
 pub(super) async fn inspect_service(
     plan: &mut Plan,
-    (desired, observed): (&Desired, &Observed),
+    desired: &Desired,
+    observed: &Observed,
     nodes: &dyn Nodes,
     later: &[String],
 ) {
     let desired = &desired.with_existing_agents(observed);
+    let LeavingAgents { mut removed, replaced } = leaving_agents(plan, desired, observed, later);
+    let needing_room = if desired.moves.surge {
+        replaced.iter().cloned().chain(unmarked_agents(plan, desired, observed)).collect()
+    } else {
+        Vec::new()
+    };
+    if removed.is_empty() && replaced.is_empty() && needing_room.is_empty() {
+        return;
+    }
+    if desired.moves.allows_outage {
+        plan.add_remark(Remark::OutageAllowed);
+        return;
+    }
+    let Some(Workloads { mut capacity, run_specs: Some(mut run_specs) }) =
+        nodes.workloads(&desired.running_masters(observed)).await
+    else {
+        plan.add_remark(Remark::UnknownWorkloads);
+        return;
+    };
+    let records = observed.record().moves().collect::<Vec<_>>();
+    take_back(&records, &mut capacity.agents, &mut run_specs);
+    let offered = capacity.agents.iter().filter(|agent| agent.agent.takes_tasks());
+    let offered = offered.filter_map(address_of).collect::<BTreeSet<_>>();
+    let mut agents = capacity.agents;
+    let full = if needing_room.is_empty() {
+        Default::default()
+    } else {
+        full_groups(&agents, &run_specs, &removed, &needing_room)
+    };
+    if !full.is_empty() {
+        let Some(extra_agents) = desired.choose_extra_agents(observed, &full) else {
+            plan.obstacles.push(RoomObstacle::NoExtraAgent.into());
+            return;
+        };
+        let alike = extra_agents.iter().filter_map(|extra| {
+            let model = needing_room.iter().find(|other| other.group == extra.group)?;
+            empty_copy(&agents, &run_specs, model, extra)
+        });
+        agents.extend(alike.collect::<Vec<_>>());
+        removed.retain(|agent| extra_agents.iter().all(|extra| extra.number != agent.number));
+        plan.service.extra_agents = extra_agents;
+    }
+    let expected = forecast(&agents, &run_specs, &removed, &replaced);
+    plan.service.instance_losses = expected.losses;
+    // The room on new agents is not known yet. The run checks it when they are there.
+    let is_new = |action: &Action| match action {
+        Action::SetUp(step) => step.node.role == Role::Agent && !offered.contains(&step.node.address),
+        _ => false,
+    };
+    if !expected.unmovable.is_empty() && !plan.steps.iter().any(|step| is_new(&step.action)) {
+        let unmovable = expected
+            .unmovable
+            .iter()
+            .map(|(application, agents)| UnmovableTasks { application, agents })
+            .collect();
+        let can_add_surge = !replaced.is_empty() && !desired.moves.surge && desired.moves.has_surge_option();
+        plan.obstacles.push(RoomObstacle::NoRoom { unmovable, can_add_surge }.into());
+    }
+}
+
+/// The agents whose tasks have to move.
+struct LeavingAgents {
+    removed: Vec<Node>,
+    /// The agents that return with a new machine or a new id.
+    replaced: Vec<Node>,
+}
+
+fn leaving_agents(plan: &Plan, desired: &Desired, observed: &Observed, later: &[String]) -> LeavingAgents {
     let leaving = plan.steps.iter().map(|step| &step.action).filter(|action| match action {
         Action::SetUp(step) => !step.fresh && new_id_reason(desired, observed, &step.node).is_some(),
         other => matches!(other, Action::Drain(_)),
@@ -45,70 +116,7 @@ pub(super) async fn inspect_service(
         let agents = if desired.machine(host_name).is_some() { &mut replaced } else { &mut removed };
         agents.extend(running_agent(desired, observed, host_name));
     }
-    let needing_room = if desired.moves.surge {
-        replaced.iter().cloned().chain(unmarked_agents(plan, desired, observed)).collect()
-    } else {
-        Vec::new()
-    };
-    if removed.is_empty() && replaced.is_empty() && needing_room.is_empty() {
-        return;
-    }
-    if desired.moves.allows_outage {
-        plan.remarks.push(
-            "with --allow-outage, tasks end with their agent before others take their place".to_owned(),
-        );
-        return;
-    }
-    let Some(Workloads { mut capacity, run_specs: Some(mut run_specs) }) =
-        nodes.workloads(&desired.running_masters(observed)).await
-    else {
-        plan.remarks.push(
-            "Mesos or Marathon does not answer: it is not known whether applications lose instances"
-                .to_owned(),
-        );
-        return;
-    };
-    let records = observed.record().moves().collect::<Vec<_>>();
-    take_back(&records, &mut capacity.agents, &mut run_specs);
-    let offered = capacity.agents.iter().filter(|agent| agent.agent.takes_tasks());
-    let offered = offered.filter_map(address_of).collect::<BTreeSet<_>>();
-    let mut agents = capacity.agents;
-    let full = (!needing_room.is_empty()).then(|| full_groups(&agents, &run_specs, &removed, &needing_room));
-    if let Some(full) = full.filter(|full| !full.is_empty()) {
-        let Some(extra_agents) = desired.choose_extra_agents(observed, &full) else {
-            let message = "no address or no port is left for an extra agent";
-            plan.obstacles.push(
-                Obstacle::new("cluster.first_agent", message).with_help("run the command without --surge"),
-            );
-            return;
-        };
-        let alike = extra_agents.iter().filter_map(|extra| {
-            let model = needing_room.iter().find(|other| other.group == extra.group)?;
-            empty_copy(&agents, &run_specs, model, extra)
-        });
-        agents.extend(alike.collect::<Vec<_>>());
-        removed.retain(|agent| extra_agents.iter().all(|extra| extra.number != agent.number));
-        plan.service.extra_agents = extra_agents;
-    }
-    let found = forecast(&agents, &run_specs, &removed, &replaced);
-    plan.service.instance_losses = found.losses;
-    // The room on new agents is not known yet. The run checks it when they are there.
-    let is_new = |action: &Action| match action {
-        Action::SetUp(step) => step.node.role == Role::Agent && !offered.contains(&step.node.address),
-        _ => false,
-    };
-    if !found.unmovable.is_empty() && !plan.steps.iter().any(|step| is_new(&step.action)) {
-        let all = join_first_few(
-            found.unmovable.iter().map(|(application, agents)| format!("{application} on {agents}")),
-        );
-        let message = format!("the other agents have no room for the tasks of {all}");
-        let can_add_surge = !replaced.is_empty() && !desired.moves.surge && desired.moves.has_surge_option();
-        let surge = if can_add_surge { "add --surge for a temporary extra agent, " } else { "" };
-        let help = format!(
-            "{surge}add agents, or lower the number of instances. --allow-outage ends the tasks all the same"
-        );
-        plan.obstacles.push(Obstacle::new("cluster.agents", message).with_help(help));
-    }
+    LeavingAgents { removed, replaced }
 }
 
 /// Lists the running agents that the plan sets up again, and whose set-up marks an interrupted run has removed.
@@ -127,4 +135,38 @@ fn unmarked_agents(plan: &Plan, desired: &Desired, observed: &Observed) -> Vec<N
 fn running_agent(desired: &Desired, observed: &Observed, host_name: &str) -> Option<Node> {
     let agent = desired.node_of(observed.machine(host_name)?).filter(|node| node.role == Role::Agent)?;
     Some(agent.in_group(observed.record().group(host_name)))
+}
+
+/// The reason why the tasks of leaving agents cannot move.
+#[derive(Debug, thiserror::Error)]
+enum RoomObstacle<'a> {
+    #[error("no address or no port is left for an extra agent")]
+    NoExtraAgent,
+    #[error("the other agents have no room for the tasks of {all}", all = join_first_few(.unmovable))]
+    NoRoom { unmovable: Vec<UnmovableTasks<'a>>, can_add_surge: bool },
+}
+
+impl From<RoomObstacle<'_>> for Obstacle {
+    fn from(obstacle: RoomObstacle<'_>) -> Self {
+        let message = obstacle.to_string();
+        match obstacle {
+            RoomObstacle::NoExtraAgent => {
+                Self::new("cluster.first_agent", message).with_help("run the command without --surge")
+            }
+            RoomObstacle::NoRoom { can_add_surge, .. } => {
+                Self::new("cluster.agents", message).with_help(format!(
+                    "{surge}add agents, or lower the number of instances. --allow-outage ends the tasks all \
+                 the same",
+                    surge = if can_add_surge { "add --surge for a temporary extra agent, " } else { "" }
+                ))
+            }
+        }
+    }
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error("{application} on {agents}")]
+struct UnmovableTasks<'a> {
+    application: &'a str,
+    agents: &'a str,
 }

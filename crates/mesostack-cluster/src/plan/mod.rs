@@ -2,6 +2,9 @@
 
 pub(crate) mod document;
 mod graph;
+mod machine_difference;
+mod remark;
+mod rule_label;
 
 use std::{collections::BTreeMap, fmt, net::Ipv4Addr};
 
@@ -13,11 +16,15 @@ use serde::Serialize;
 use crate::{
     moves::{InstanceLoss, LossCause},
     state::{Obstacle, VolumeLoss},
-    steps::{Action, DeleteNetwork, Phase, Sign},
+    steps::{Action, DeleteNetwork, Destroy, Discard, Phase, Sign},
 };
 
-/// The start of each remark that says how a new machine differs from a present machine.
-pub(super) const NEW_MACHINE: &str = "! new machine for";
+pub use self::machine_difference::MachineDifference;
+pub(crate) use self::{
+    machine_difference::{DifferenceKind, PropertyChange},
+    remark::{MemoryProblem, Remark, UpgradeAdvice, features_text},
+    rule_label::RuleLabel,
+};
 
 /// A graph of steps from the observed cluster to the wanted one.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -89,11 +96,27 @@ pub struct Step {
 impl Step {
     /// Returns the line that a plan shows, with the reason. See [`Action::line`].
     pub fn line(&self) -> Option<(Sign, String)> {
-        let (sign, text) = match (&self.action, self.reason.as_deref()) {
-            (Action::DeleteNetwork(step), Some(DeleteNetwork::MAY_NOT_EXPUNGE)) => step.line_if_left(),
-            (action, _) => action.line()?,
-        };
-        Some((sign, self.reason.iter().fold(text, |text, why| format!("{text}, since {why}"))))
+        let (sign, text) = self.line_without_reason()?;
+        match &self.reason {
+            Some(reason) => Some((sign, format!("{text}, since {reason}"))),
+            None => Some((sign, text)),
+        }
+    }
+
+    fn line_without_reason(&self) -> Option<(Sign, String)> {
+        match &self.action {
+            Action::DeleteNetwork(deletion) if self.leaves_network() => Some(deletion.line_if_left()),
+            action => action.line(),
+        }
+    }
+
+    /// Records that the deletion of a network will leave the network. The released struct has only `reason` for that fact.
+    pub(crate) fn set_leaves_network(&mut self) {
+        self.reason = Some(DeleteNetwork::MAY_NOT_EXPUNGE.to_owned());
+    }
+
+    fn leaves_network(&self) -> bool {
+        self.reason.as_deref() == Some(DeleteNetwork::MAY_NOT_EXPUNGE)
     }
 }
 
@@ -145,11 +168,10 @@ const MANY_RULES: usize = 4;
 impl Drift {
     /// Returns true if both are rules of one kind with the same note.
     fn is_like(&self, other: &Self) -> bool {
-        let kind = |drift: &Self| drift.what.split_once(" rule ").map(|(kind, _)| kind.to_owned());
+        let Some(label) = RuleLabel::of_description(&self.what) else { return false };
         self.sign == other.sign
             && self.note == other.note
-            && kind(self).is_some()
-            && kind(self) == kind(other)
+            && RuleLabel::of_description(&other.what) == Some(label)
     }
 }
 
@@ -189,26 +211,29 @@ impl Plan {
 
     /// Returns the line of a step. A machine that is removed also has its name in the cloud, if that is another one.
     pub(super) fn line(&self, step: &Step) -> Option<(Sign, String)> {
-        let (sign, text) = step.line()?;
-        let removed = step
-            .action
-            .host_name()
-            .filter(|_| matches!(step.action, Action::Discard(_) | Action::Destroy(_)));
-        Some(match removed.and_then(|host_name| self.names_in_cloud.get_key_value(host_name)) {
-            Some((node, name)) => (sign, text.replacen(node, &format!("{name} of node {node}"), 1)),
-            None => (sign, text),
-        })
+        let mut shown = step.clone();
+        if let Action::Discard(Discard { host_name, .. }) | Action::Destroy(Destroy { host_name, .. }) =
+            &mut shown.action
+            && let Some(name_in_cloud) = self.names_in_cloud.get(host_name)
+        {
+            *host_name = format!("{name_in_cloud} of node {host_name}");
+        }
+        shown.line()
     }
 
     /// Returns the lines about Marathon's role, its applications and persistent volumes.
     pub fn effects(&self) -> String {
-        let role = self.role_change.iter().map(|change| format!("  ~ {change}\n"));
-        role.chain([self.service.to_string(), self.volume_loss.to_string()]).collect()
+        let role = self.role_change.as_ref().map(|change| format!("  ~ {change}\n")).unwrap_or_default();
+        format!("{role}{}{}", self.service, self.volume_loss)
     }
 
     /// Returns the remarks on how new machines differ from present machines, for commands that do not show the whole plan.
     pub fn machine_differences(&self) -> Vec<String> {
-        self.remarks.iter().filter(|remark| remark.starts_with(NEW_MACHINE)).cloned().collect()
+        self.remarks
+            .iter()
+            .filter(|remark| remark.starts_with(machine_difference::NEW_MACHINE))
+            .cloned()
+            .collect()
     }
 
     /// Counts the resources that are added, changed and removed.
@@ -246,11 +271,14 @@ impl Plan {
         let mut places = Vec::<Option<usize>>::new();
         for step in self.steps {
             let moved = |earlier: &[usize]| earlier.iter().map(|at| places[*at]).collect::<Option<Vec<_>>>();
-            let kept = moved(&step.after).zip(moved(&step.once_over));
-            let kept = kept.filter(|_| step.action.phase() != Phase::Nodes);
-            places.push(kept.is_some().then_some(steps.len()));
-            if let Some((after, once_over)) = kept {
+            if step.action.phase() != Phase::Nodes
+                && let Some(after) = moved(&step.after)
+                && let Some(once_over) = moved(&step.once_over)
+            {
+                places.push(Some(steps.len()));
                 steps.push(Step { after, once_over, ..step });
+            } else {
+                places.push(None);
             }
         }
         Self { steps, role_change: None, ..self }
@@ -280,21 +308,26 @@ impl Plan {
 
     /// Adds an unmanaged resource to the drift.
     pub(crate) fn add_unmanaged(&mut self, what: impl Into<String>, note: impl Into<String>) {
-        self.add_drift(Sign::Unmanaged, what.into(), note.into(), false);
+        self.drift.push(Drift {
+            sign: Sign::Unmanaged,
+            what: what.into(),
+            note: note.into(),
+            holds_up: false,
+        });
     }
 
     /// Adds a managed resource that differs from the file to the drift.
     pub(crate) fn add_changed(&mut self, what: impl Into<String>, note: impl Into<String>) {
-        self.add_drift(Sign::Change, what.into(), note.into(), false);
+        self.drift.push(Drift { sign: Sign::Change, what: what.into(), note: note.into(), holds_up: false });
     }
 
     /// Adds a difference that prevents something that the file asks for to the drift.
     pub(crate) fn add_unresolved(&mut self, what: impl Into<String>, note: impl Into<String>) {
-        self.add_drift(Sign::Change, what.into(), note.into(), true);
+        self.drift.push(Drift { sign: Sign::Change, what: what.into(), note: note.into(), holds_up: true });
     }
 
-    fn add_drift(&mut self, sign: Sign, what: String, note: String, holds_up: bool) {
-        self.drift.push(Drift { sign, what, note, holds_up });
+    pub(crate) fn add_remark(&mut self, remark: Remark<'_>) {
+        self.remarks.push(remark.to_string());
     }
 }
 

@@ -2,7 +2,7 @@
 
 use mesostack_node::{Ensemble, Unit};
 
-use super::{machines::wanted_mark, rules::load_balancer_rule_at};
+use super::{rules::load_balancer_rule_at, set_up::wanted_mark};
 use crate::{
     desired::Desired,
     plan::Plan,
@@ -17,23 +17,24 @@ pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<
     }
     // The interrupted removal of a framework's login has yet to restart Mesos masters.
     let is_interrupted = observed.record().is_reconfiguring_masters();
-    let stays = |unit: Unit| unit != Unit::Gateway && !(unit == Unit::MesosMaster && is_interrupted);
+    let must_keep_running =
+        |unit: Unit| unit != Unit::Gateway && !(unit == Unit::MesosMaster && is_interrupted);
     let ensemble = Ensemble::of(desired.spec.cluster.masters);
-    let mut others = desired
-        .masters()
-        .filter(|one| desired.changes.include(&one.node) && !observed.has_outdated_logins(&one.host_name));
+    let mut others = desired.masters().filter(|master| {
+        desired.changes.include(&master.node) && !observed.has_outdated_logins(&master.host_name)
+    });
     let restarted = others.find_map(|master| {
         let before = observed.record().set_up_mark(&master.host_name)?;
         let after = wanted_mark(desired, master, observed, ensemble)?;
         let digests = before.service_digests().into_iter().zip(after.service_digests());
         let mut units = Unit::OF_MASTERS.into_iter().zip(digests);
-        units.find(|(unit, (before, after))| stays(*unit) && before != after).map(|(unit, _)| unit.name())
+        units
+            .find(|(unit, (before, after))| must_keep_running(*unit) && before != after)
+            .map(|(unit, _)| unit)
     });
-    obstacles.extend(restarted.map(|unit| {
-        Obstacle::new("cluster", format!("a change is pending that restarts {unit}, and a master is down"))
-            .with_help("undo that change in the file until the login is removed. If you did not change the file, the \
-                change comes from a newer mesostack: run `mesostack heal` first")
-    }));
+    if let Some(unit) = restarted {
+        obstacles.push(AbsentMasterObstacle::PendingRestart { unit }.into());
+    }
 }
 
 /// Adds the steps that keep public requests from the absent masters.
@@ -49,6 +50,25 @@ pub(super) fn exclude(desired: &Desired, observed: &Observed, network: &[usize],
         let memberships = memberships.collect::<Vec<_>>();
         if !memberships.is_empty() || !observed.has_outdated_logins(host_name) {
             plan.add(ExcludeMaster { host_name: host_name.clone(), memberships }, network.to_vec(), []);
+        }
+    }
+}
+
+/// A change that needs all masters.
+#[derive(Debug, thiserror::Error)]
+enum AbsentMasterObstacle {
+    #[error("a change is pending that restarts {}, and a master is down", .unit.name())]
+    PendingRestart { unit: Unit },
+}
+
+impl From<AbsentMasterObstacle> for Obstacle {
+    fn from(obstacle: AbsentMasterObstacle) -> Self {
+        let message = obstacle.to_string();
+        match obstacle {
+            AbsentMasterObstacle::PendingRestart { .. } => Self::new("cluster", message).with_help(
+                "undo that change in the file until the login is removed. If you did not change the file, \
+                 the change comes from a newer mesostack: run `mesostack heal` first",
+            ),
         }
     }
 }

@@ -4,7 +4,7 @@ use ipnet::Ipv4Net;
 
 use crate::{
     desired::Desired,
-    plan::Plan,
+    plan::{Plan, RuleLabel},
     state::{AclRule, Observed, Obstacle, open_ports::join_ranges},
     steps::Action,
 };
@@ -20,7 +20,11 @@ pub(super) fn check(desired: &Desired, observed: &Observed, plan: &mut Plan) {
     let mut added = Vec::new();
     for step in &plan.steps {
         match &step.action {
-            Action::OpenPorts(step) => added.extend(free.next().zip(Some(step.opening.sources.clone()))),
+            Action::OpenPorts(step) => {
+                if let Some(number) = free.next() {
+                    added.push((number, step.opening.sources.clone()));
+                }
+            }
             Action::ClosePorts(step) => removed.push(step.rule.clone()),
             Action::RemoveRule(step) => removed.push(step.id.clone()),
             _ => {}
@@ -35,23 +39,50 @@ pub(super) fn check(desired: &Desired, observed: &Observed, plan: &mut Plan) {
         let is_closed = |range: &Ipv4Net| !admitted.iter().any(|open| open.contains(range));
         let mut closed = shared(&desired.spec.access.allow, &denial.ssh_sources);
         closed.retain(is_closed);
-        let what = format!("ACL rule {} denies SSH from {}", denial.text, join_ranges(&closed));
+
         if going.iter().any(|rule| shared(&closed, &rule.ssh_sources).iter().any(is_closed)) {
-            let message =
-                format!("after this plan, {what}: the cluster's new rule would come after that rule");
-            plan.obstacles.push(Obstacle::new("access.allow", message).with_help(REMEDY));
+            plan.obstacles.push(AclObstacle::DenialComesFirst { denial, closed: &closed }.into());
             plan.steps.clear();
         } else if !closed.is_empty() {
-            plan.add_unresolved(what, format!("SSH stays closed; {REMEDY}"));
+            plan.add_unresolved(denial_text(denial, &closed), format!("SSH stays closed; {REMEDY}"));
         }
     }
 }
 
 /// Returns the ranges that are in both lists.
-fn shared(ones: &[Ipv4Net], others: &[Ipv4Net]) -> Vec<Ipv4Net> {
-    let pairs =
-        ones.iter().flat_map(|one| others.iter().flat_map(move |other| [(*one, *other), (*other, *one)]));
-    Ipv4Net::aggregate(
-        &pairs.filter(|(outer, inner)| outer.contains(inner)).map(|(_, inner)| inner).collect(),
-    )
+fn shared(ranges: &[Ipv4Net], others: &[Ipv4Net]) -> Vec<Ipv4Net> {
+    let mut shared = Vec::new();
+    for range in ranges {
+        for other in others {
+            if range.contains(other) {
+                shared.push(*other);
+            } else if other.contains(range) {
+                shared.push(*range);
+            }
+        }
+    }
+    Ipv4Net::aggregate(&shared)
+}
+
+fn denial_text(denial: &AclRule, closed: &[Ipv4Net]) -> String {
+    RuleLabel::Acl.describe(format!("{} denies SSH from {}", denial.text, join_ranges(closed)))
+}
+
+/// A rule of others with which the plan would close SSH.
+#[derive(Debug, thiserror::Error)]
+enum AclObstacle<'a> {
+    #[error(
+        "after this plan, {what}: the cluster's new rule would come after that rule",
+        what = denial_text(.denial, .closed)
+    )]
+    DenialComesFirst { denial: &'a AclRule, closed: &'a [Ipv4Net] },
+}
+
+impl From<AclObstacle<'_>> for Obstacle {
+    fn from(obstacle: AclObstacle<'_>) -> Self {
+        let message = obstacle.to_string();
+        match obstacle {
+            AclObstacle::DenialComesFirst { .. } => Self::new("access.allow", message).with_help(REMEDY),
+        }
+    }
 }

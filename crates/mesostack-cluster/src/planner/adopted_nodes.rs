@@ -1,6 +1,9 @@
 //! Nodes that others set up, in an adopted cluster. A plan leaves them as they are, and says so.
 
-use super::{ensemble::EnsembleState, replacement_advice::checked};
+use super::{
+    ensemble::EnsembleState,
+    replacement_advice::{checked, refusal},
+};
 use crate::{
     desired::{Desired, WantedMachine, adopted},
     plan::Plan,
@@ -10,8 +13,6 @@ use crate::{
 /// Note for a rule that leads to the user interface of a master that others set up.
 pub(super) const INTERFACE_NOTE: &str =
     "leads to masters without a gateway; kept until those masters are replaced";
-/// Advice for several nodes that can be replaced.
-const REPLACE_ANY: &str = "after `mesostack replace NODE`, mesostack manages that node";
 
 /// Lists the nodes that others set up, with their machines.
 pub(super) fn nodes<'a>(
@@ -32,15 +33,9 @@ pub(super) fn check(
     let masters = nodes(desired, observed).filter(|(wanted, _)| wanted.is_master());
     let masters = masters.map(|(wanted, _)| wanted.node.name()).collect::<Vec<_>>();
     if !masters.is_empty() && ensemble_state.grows(desired.spec.cluster.masters) {
-        let message = format!(
-            "{} set up by other means: masters can be added only when mesostack has set up all existing ones",
-            were(&masters)
+        obstacles.push(
+            AdoptedNodeObstacle::MoreMasters { adopted: masters, present: ensemble_state.masters }.into(),
         );
-        let help = format!(
-            "set `masters = {}`: `mesostack plan` then shows how to replace those masters, or what prevents their replacement",
-            ensemble_state.masters
-        );
-        obstacles.push(Obstacle::new("cluster.masters", message).with_help(help));
     }
 }
 
@@ -50,20 +45,20 @@ pub(super) fn describe(desired: &Desired, observed: &Observed, plan: &mut Plan) 
         nodes(desired, observed).partition(|(_, machine)| machine.state == MachineState::Stopped);
     for (wanted, _) in stopped {
         let node = wanted.node.name();
-        let advice = checked((desired, observed), &[wanted], &format!("or run `mesostack replace {node}`"));
+        let advice = checked(desired, observed, &[wanted], &format!("or run `mesostack replace {node}`"));
         let note = format!("set up by other means, so not started; start it in the cloud; {advice}");
         plan.add_changed(format!("{node} is stopped"), note);
     }
-    let advised = running
-        .into_iter()
-        .map(|(wanted, _)| (wanted.node.name(), checked((desired, observed), &[wanted], REPLACE_ANY)));
-    let advised = advised.collect::<Vec<_>>();
-    for same in advised.chunk_by(|one, other| one.1 == other.1) {
+    let refusals =
+        running.into_iter().map(|(wanted, _)| (wanted.node.name(), refusal(desired, observed, &[wanted])));
+    let refusals = refusals.collect::<Vec<_>>();
+    for same in refusals.chunk_by(|(_, refusal), (_, other)| refusal == other) {
         let advice = match same {
-            [(node, advice)] if advice == REPLACE_ANY => {
+            [(_, Some(refusal)), ..] => refusal.to_string(),
+            [(node, None)] => {
                 format!("after `mesostack replace {node}`, mesostack manages the node")
             }
-            _ => same[0].1.clone(),
+            _ => "after `mesostack replace NODE`, mesostack manages that node".to_owned(),
         };
         let names = same.iter().map(|(node, _)| node.as_str()).collect::<Vec<_>>();
         plan.add_changed(names.join(", "), format!("set up by other means, so not changed; {advice}"));
@@ -79,4 +74,27 @@ pub(super) fn serves_interface(desired: &Desired, observed: &Observed, port: u16
 fn were(names: &[String]) -> String {
     let verb = if names.len() == 1 { "was" } else { "were" };
     format!("{} {verb}", names.join(", "))
+}
+
+/// A change that nodes of others prevent.
+#[derive(Debug, thiserror::Error)]
+enum AdoptedNodeObstacle {
+    #[error(
+        "{} set up by other means: masters can be added only when mesostack has set up all existing ones",
+        were(.adopted)
+    )]
+    MoreMasters { adopted: Vec<String>, present: u16 },
+}
+
+impl From<AdoptedNodeObstacle> for Obstacle {
+    fn from(obstacle: AdoptedNodeObstacle) -> Self {
+        let message = obstacle.to_string();
+        match obstacle {
+            AdoptedNodeObstacle::MoreMasters { present, .. } => Self::new("cluster.masters", message)
+                .with_help(format!(
+                    "set `masters = {present}`: `mesostack plan` then shows how to replace those masters, or \
+                 what prevents their replacement"
+                )),
+        }
+    }
 }

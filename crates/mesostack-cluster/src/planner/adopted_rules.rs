@@ -8,7 +8,7 @@ use mesostack_config::{MARATHON_PORT, MESOS_PORT};
 use super::{Prerequisites, adopted_nodes, rules};
 use crate::{
     desired::Desired,
-    plan::Plan,
+    plan::{Plan, Remark, RuleLabel},
     state::{Observed, PublicAddress, open_ports},
     steps::{CreatePortForwardingRule, OwnRules},
 };
@@ -19,10 +19,11 @@ fn extra_address(observed: &Observed) -> Option<&PublicAddress> {
     observed.public_addresses.iter().find(|address| address.id.as_str() == id && !address.source_nat)
 }
 
-/// Returns a remark if there is nothing to replace.
-pub(super) fn remark(desired: &Desired, observed: &Observed) -> Option<String> {
-    (desired.changes.replace_rules && !observed.replaces_adopted_rules)
-        .then(|| "--replace-rules changes nothing: the cluster has its own rules".to_owned())
+/// Adds a remark if there is nothing to replace.
+pub(super) fn add_remark(desired: &Desired, observed: &Observed, plan: &mut Plan) {
+    if desired.changes.replace_rules && !observed.replaces_adopted_rules {
+        plan.add_remark(Remark::NoRulesToReplace);
+    }
 }
 
 /// Reports rules that let in more sources than the file allows, and an address beside the source NAT address.
@@ -37,7 +38,7 @@ pub(super) fn describe(desired: &Desired, observed: &Observed, plan: &mut Plan) 
     let sources = sources.into_iter().map(ToString::to_string).collect::<Vec<_>>();
     let what = match rules.as_slice() {
         [] => None,
-        [one] => Some(format!("firewall rule {one}")),
+        [rule] => Some(RuleLabel::Firewall.describe(rule)),
         _ => Some(format!(
             "{} firewall rules of the cluster's ports, from {}",
             rules.len(),
@@ -73,20 +74,22 @@ impl OwnRulesSteps<'_> {
     /// steps that create machines.
     pub(super) fn add(
         self,
-        (desired, observed): (&Desired, &Observed),
-        (before, deployed): (&Prerequisites, &BTreeMap<String, usize>),
+        desired: &Desired,
+        observed: &Observed,
+        before: &Prerequisites,
+        deployed: &BTreeMap<String, usize>,
         plan: &mut Plan,
     ) {
-        let Some(address) = observed.public_address().filter(|_| observed.replaces_adopted_rules) else {
+        if !observed.replaces_adopted_rules {
             return;
-        };
+        }
+        let Some(address) = observed.public_address() else { return };
         let interfaces = interface_steps(desired, observed, before, plan);
         // A new machine that fails does not keep the others' rules alive.
         let (new, existing): (Vec<_>, Vec<_>) =
             self.forwards.iter().partition(|(host_name, _)| deployed.contains_key(*host_name));
-        let needed =
-            existing.into_iter().map(|(_, step)| step).chain(self.opened).chain(self.closed).copied();
-        let needed = needed.chain(interfaces).collect::<Vec<_>>();
+        let forwarded = existing.into_iter().map(|(_, step)| *step).collect::<Vec<_>>();
+        let needed = [forwarded.as_slice(), self.opened, self.closed, &interfaces].concat();
         let left = extra_address(observed).map(|address| address.address);
         let action = OwnRules { address: address.address, left };
         plan.add(action, needed, new.into_iter().map(|(_, step)| *step));
@@ -106,12 +109,15 @@ fn interface_steps(
     for public_port in [MESOS_PORT, MARATHON_PORT] {
         let is_used = rules::port_forwarding_rules_at(observed, public_port).next().is_some()
             || rules::load_balancer_rule_at(observed, public_port).is_some();
-        let leads = observed.port_forwarding_rules.iter().filter(|rule| {
+        if is_used {
+            continue;
+        }
+        let mut old_rules = observed.port_forwarding_rules.iter().filter(|rule| {
             rule.address == old.id
                 && rule.protocol == "tcp"
                 && (rule.public_ports.0..=rule.public_ports.1).contains(&public_port)
         });
-        let master = leads.filter(|_| !is_used).find_map(|rule| {
+        let master = old_rules.find_map(|rule| {
             let mut masters =
                 adopted_nodes::nodes(desired, observed).filter(|(wanted, _)| wanted.is_master());
             let (wanted, _) = masters.find(|(_, machine)| machine.reference.id == rule.machine)?;

@@ -84,6 +84,8 @@ fn node_tags<'a>(
 
 /// Returns the tags that make the network the cluster's, unless the network is adopted already.
 fn owner_tags(desired: &Desired, observed: &Observed, address: &Id) -> Vec<Tag> {
-    let entries = [Entry::AdoptedAddress(address), Entry::AdoptedCluster(desired.cluster())];
-    entries.into_iter().filter(|_| !observed.record().is_adopted()).map(Entry::tag).collect()
+    if observed.record().is_adopted() {
+        return Vec::new();
+    }
+    vec![Entry::AdoptedAddress(address).tag(), Entry::AdoptedCluster(desired.cluster()).tag()]
 }

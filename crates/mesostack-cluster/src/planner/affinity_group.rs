@@ -18,26 +18,23 @@ fn obsolete<'a>(desired: &Desired, observed: &'a Observed) -> Option<&'a Affinit
 }
 
 pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Obstacle>) {
-    if let Some(group) = observed.affinity_group.as_ref().filter(|group| !group.managed) {
-        let message = format!("affinity group {} exists and does not belong to this cluster", group.name);
-        obstacles.push(Obstacle::new("cluster.name", message).with_help("choose another cluster.name"));
+    if let Some(group) = &observed.affinity_group
+        && !group.managed
+    {
+        obstacles.push(AffinityGroupObstacle::OfOthers { group: &group.name }.into());
     }
     // Affinity groups have no zone.
-    if let Some((group, zone)) =
-        obsolete(desired, observed).zip(observed.zone_with_same_cluster_name.as_ref())
+    if let Some(group) = obsolete(desired, observed)
+        && let Some(zone) = &observed.zone_with_same_cluster_name
     {
-        let message = format!(
-            "affinity group {} cannot be deleted: the cluster of the same name in zone {} may use it",
-            group.name, zone.name
-        );
-        let help = "restore `cluster.anti_affinity`, or delete the group in CloudStack";
-        obstacles.push(Obstacle::new("cluster.anti_affinity", message).with_help(help));
+        obstacles.push(AffinityGroupObstacle::SharedWithZone { group: &group.name, zone: &zone.name }.into());
     }
 }
 
 /// Adds the step that deletes an obsolete group. Its members keep running. A repair of other nodes leaves it.
 pub(super) fn delete_step(
-    (desired, observed): (&Desired, &Observed),
+    desired: &Desired,
+    observed: &Observed,
     machines: &MachineChanges<'_>,
     plan: &mut Plan,
 ) -> Option<usize> {
@@ -53,14 +50,41 @@ pub(super) fn delete_step(
 
 /// Adds the step that creates the group, if a new master needs it. It follows the step `deleted`, so that a cluster has one group.
 pub(super) fn create_step(
-    (desired, observed): (&Desired, &Observed),
+    desired: &Desired,
+    observed: &Observed,
     machines: &MachineChanges<'_>,
     deleted: Option<usize>,
     plan: &mut Plan,
 ) -> Option<usize> {
     let is_needed = machines.to_create.iter().any(|machine| desired.is_in_affinity_group(&machine.node));
+    let has_group = observed.affinity_group.is_some() && deleted.is_none();
+    if !is_needed || has_group {
+        return None;
+    }
     let non_strict = desired.spec.cluster.anti_affinity == AntiAffinity::NonStrict;
-    (is_needed && (observed.affinity_group.is_none() || deleted.is_some())).then(|| {
-        plan.add(CreateAffinityGroup { name: desired.affinity_group.clone(), non_strict }, deleted, [])
-    })
+    Some(plan.add(CreateAffinityGroup { name: desired.affinity_group.clone(), non_strict }, deleted, []))
+}
+
+/// A group that the plan must not change.
+#[derive(Debug, thiserror::Error)]
+enum AffinityGroupObstacle<'a> {
+    #[error("affinity group {group} exists and does not belong to this cluster")]
+    OfOthers { group: &'a str },
+    #[error(
+        "affinity group {group} cannot be deleted: the cluster of the same name in zone {zone} may use it"
+    )]
+    SharedWithZone { group: &'a str, zone: &'a str },
+}
+
+impl From<AffinityGroupObstacle<'_>> for Obstacle {
+    fn from(obstacle: AffinityGroupObstacle<'_>) -> Self {
+        let message = obstacle.to_string();
+        match obstacle {
+            AffinityGroupObstacle::OfOthers { .. } => {
+                Self::new("cluster.name", message).with_help("choose another cluster.name")
+            }
+            AffinityGroupObstacle::SharedWithZone { .. } => Self::new("cluster.anti_affinity", message)
+                .with_help("restore `cluster.anti_affinity`, or delete the group in CloudStack"),
+        }
+    }
 }

@@ -5,6 +5,7 @@ use mesostack_messages::counted;
 use super::machines::MachineChanges;
 use crate::{
     desired::{Desired, WantedMachine},
+    plan::{Plan, Remark},
     record::{Entry, TagKind},
     state::Observed,
 };
@@ -33,11 +34,12 @@ pub(super) fn removal_reason(desired: &Desired, group: Option<&str>) -> String {
 }
 
 /// Explains why agents are removed while a new group gets others: a renamed group looks like that.
-pub(super) fn remark(
+pub(super) fn add_remark(
     desired: &Desired,
     observed: &Observed,
     machines: &MachineChanges<'_>,
-) -> Option<String> {
+    plan: &mut Plan,
+) {
     let group_of = |name: &str| observed.record().group(name);
     let has_agents = |group: &str| {
         observed.machines.iter().any(|machine| group_of(&machine.reference.name) == Some(group))
@@ -48,17 +50,7 @@ pub(super) fn remark(
     let mut removed = removed.collect::<Vec<_>>();
     removed.sort_unstable();
     removed.dedup();
-    if new.is_empty() || removed.is_empty() {
-        return None;
+    if !new.is_empty() && !removed.is_empty() {
+        plan.add_remark(Remark::AgentsKeepTheirGroups { shrinking: removed, new });
     }
-    let removed = removed.into_iter().map(|group| match group {
-        Some(name) => format!("agents of group {name}"),
-        None => "agents without a group".to_owned(),
-    });
-    Some(format!(
-        "agents do not change their group: {} are removed, and new ones are created for group {}. To keep agents of a renamed \
-         group, write its earlier name",
-        removed.collect::<Vec<_>>().join(", "),
-        new.join(", ")
-    ))
 }

@@ -41,10 +41,11 @@ pub fn plan_agent_replacements(
     let is_risky = !observed.allowance.is_complete() && needs.resources_checked().count() > 0;
     let mut plan = Plan { steps: Vec::new(), replacements: if is_risky { 1 } else { at_a_time }, ..checked };
     for wanted in replaced {
-        let machine = observed.machine(&wanted.host_name);
-        if let (Some(machine), Some(create)) = (machine, creation(wanted, observed, false)) {
+        if let Some(machine) = observed.machine(&wanted.host_name)
+            && let Some(create) = creation(&desired, wanted, observed)
+        {
             let tag = observed.removal_tag(machine, PendingRemoval::Replacement);
-            add_replacement(wanted, (machine, tag), create, &mut plan);
+            add_replacement(wanted, machine, tag, create, &mut plan);
         }
     }
     super::data_disks::insert_steps(&desired, observed, &mut plan);
@@ -55,7 +56,8 @@ pub fn plan_agent_replacements(
 
 fn add_replacement(
     wanted: &WantedMachine,
-    (machine, tag): (&VirtualMachine, Tag),
+    machine: &VirtualMachine,
+    tag: Tag,
     create: Action,
     plan: &mut Plan,
 ) {

@@ -12,26 +12,26 @@ use crate::{
     state::{Observed, Obstacle},
 };
 
+const OTHER_VALUES_HELP: &str =
+    "change cluster.first_agent or access.first_agent_port, or the masters' values";
+
 /// Reports requested agents that the cluster cannot have.
 pub(crate) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Obstacle>) {
     check_addresses_and_ports(desired, observed, obstacles);
     check_removals(desired, observed, obstacles);
     let missing = |node: &&NodeName| desired.machine(&node::host_name_of(&desired.spec, **node)).is_none();
     for node in desired.changes.replace.iter().filter(missing) {
-        let count = match node.role {
-            Role::Master => counted(desired.spec.cluster.masters, "master"),
+        let obstacle = match node.role {
+            Role::Master => {
+                AgentObstacle::UnknownNode { node: *node, wanted: desired.spec.cluster.masters, group: None }
+            }
             Role::Agent => {
                 let group = desired.agent_choice(observed).group(node.number);
-                format!(
-                    "{}{}",
-                    counted(wanted_count(desired, group).unwrap_or_default(), "agent"),
-                    in_group(group)
-                )
+                let wanted = wanted_count(desired, group).unwrap_or_default();
+                AgentObstacle::UnknownNode { node: *node, wanted, group }
             }
         };
-        let message = format!("the cluster has no {node}, or will remove it because the file says {count}");
-        obstacles
-            .push(Obstacle::new("cluster", message).with_help("`mesostack output` lists the existing nodes"));
+        obstacles.push(obstacle.into());
     }
 }
 
@@ -49,22 +49,18 @@ fn check_addresses_and_ports(desired: &Desired, observed: &Observed, obstacles: 
         ports.extend(master.ssh_port.map(|port| (port, master.name())));
     }
     for number in numbers {
-        let name = NodeName { role: Role::Agent, number };
+        let name = NodeName::agent(number);
         let Some(node) = desired.spec.node(Role::Agent, number) else {
-            let message = format!("no address or no port is left for {name}");
-            let help = "restore cluster.first_agent and access.first_agent_port to the values with which it \
-                        was created";
-            obstacles.push(Obstacle::new("cluster.first_agent", message).with_help(help));
+            obstacles.push(AgentObstacle::NoAddressOrPort { name }.into());
             continue;
         };
-        let interface =
+        let has_port_of_interface =
             node.ssh_port.is_some_and(|port| [config::MESOS_PORT, config::MARATHON_PORT].contains(&port));
         let other = addresses.get(&node.address).or_else(|| ports.get(&node.ssh_port?));
-        if interface || other.is_some() {
-            let whose = other.cloned().unwrap_or_else(|| "a user interface".to_owned());
-            let message = format!("{name} would have the same address or port as {whose}");
-            let help = "change cluster.first_agent or access.first_agent_port, or the masters' values";
-            obstacles.push(Obstacle::new("cluster.first_agent", message).with_help(help));
+        if let Some(other) = other {
+            obstacles.push(AgentObstacle::SameAsNode { name, other }.into());
+        } else if has_port_of_interface {
+            obstacles.push(AgentObstacle::SameAsInterface { name }.into());
         }
         addresses.insert(node.address, node.name());
         ports.extend(node.ssh_port.map(|port| (port, node.name())));
@@ -79,9 +75,7 @@ fn check_removals(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Ob
         return;
     }
     if let Some(master) = remove.iter().find(|node| node.role == Role::Master) {
-        let message = format!("{master} is a master, and only agents can be removed by name");
-        let help = "to remove masters, lower `masters` in the file; the masters with the highest numbers are removed";
-        obstacles.push(Obstacle::new("cluster.masters", message).with_help(help));
+        obstacles.push(AgentObstacle::RemovesMaster { master: *master }.into());
         return;
     }
     let agents = desired.agent_choice(observed);
@@ -109,32 +103,11 @@ fn check_removals_of_group(
     }
     let remove = desired.changes.remove.iter().filter(|node| agents.group(node.number) == group);
     let remove = remove.copied().collect::<BTreeSet<_>>();
-    let list =
-        |nodes: &BTreeSet<NodeName>| nodes.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
-    let there = match left {
-        1 => "there is 1 agent".to_owned(),
-        _ => format!("there are {left} agents"),
-    };
+
     let leaving = agents.agents.iter().filter(|agent| agent.exists() && agent.state == NodeState::Leaving);
     let leaving = leaving.filter(|agent| agent.group == group).map(|agent| agent.name);
     let leaving = leaving.filter(|node| !remove.contains(node)).collect::<BTreeSet<_>>();
-    let leaving = match leaving.len() {
-        0 => String::new(),
-        _ => format!(" and the agents that are already being removed ({})", list(&leaving)),
-    };
-    let names = list(&remove);
-    let place = in_group(group);
-    let message = format!("without {names}{leaving} {there}{place}, but the file says {wanted}");
-    let help = if left < wanted {
-        format!("set `agents = {left}`{place} in the file; otherwise they would be created again")
-    } else {
-        format!(
-            "{} more would be removed: name all agents to remove, or set `agents = {left}`{place}",
-            left - wanted
-        )
-    };
-    let path = group.map_or_else(|| "cluster.agents".to_owned(), |name| AgentGroup::path_of(name, "agents"));
-    obstacles.push(Obstacle::new(&path, message).with_help(help));
+    obstacles.push(AgentObstacle::OtherCountLeft { remove, leaving, group, left, wanted }.into());
 }
 
 /// Returns the number of agents that the file wants in a group. Returns `None` if it does not have the group.
@@ -145,4 +118,90 @@ fn wanted_count(desired: &Desired, group: Option<&str>) -> Option<u16> {
 
 fn in_group(group: Option<&str>) -> String {
     group.map(|name| format!(" in group {name}")).unwrap_or_default()
+}
+
+/// A request for nodes that the file does not allow.
+#[derive(Debug, thiserror::Error)]
+enum AgentObstacle<'a> {
+    #[error(
+        "the cluster has no {node}, or will remove it because the file says {}{}",
+        counted(*.wanted, .node.role.name()), in_group(*.group)
+    )]
+    UnknownNode { node: NodeName, wanted: u16, group: Option<&'a str> },
+    #[error("no address or no port is left for {name}")]
+    NoAddressOrPort { name: NodeName },
+    #[error("{name} would have the same address or port as {other}")]
+    SameAsNode { name: NodeName, other: &'a str },
+    #[error("{name} would have the same address or port as a user interface")]
+    SameAsInterface { name: NodeName },
+    #[error("{master} is a master, and only agents can be removed by name")]
+    RemovesMaster { master: NodeName },
+    #[error(
+        "without {} {}{}, but the file says {wanted}",
+        removed_agents(.remove, .leaving), there_are(*.left), in_group(*.group)
+    )]
+    OtherCountLeft {
+        remove: BTreeSet<NodeName>,
+        leaving: BTreeSet<NodeName>,
+        group: Option<&'a str>,
+        left: usize,
+        wanted: usize,
+    },
+}
+
+impl From<AgentObstacle<'_>> for Obstacle {
+    fn from(obstacle: AgentObstacle<'_>) -> Self {
+        let message = obstacle.to_string();
+        match obstacle {
+            AgentObstacle::UnknownNode { .. } => {
+                Self::new("cluster", message).with_help("`mesostack output` lists the existing nodes")
+            }
+            AgentObstacle::NoAddressOrPort { .. } => Self::new("cluster.first_agent", message).with_help(
+                "restore cluster.first_agent and access.first_agent_port to the values with which it was \
+                 created",
+            ),
+            AgentObstacle::SameAsNode { .. } => {
+                Self::new("cluster.first_agent", message).with_help(OTHER_VALUES_HELP)
+            }
+            AgentObstacle::SameAsInterface { .. } => {
+                Self::new("cluster.first_agent", message).with_help(OTHER_VALUES_HELP)
+            }
+            AgentObstacle::RemovesMaster { .. } => Self::new("cluster.masters", message).with_help(
+                "to remove masters, lower `masters` in the file; the masters with the highest numbers are \
+                 removed",
+            ),
+            AgentObstacle::OtherCountLeft { group, left, wanted, .. } => {
+                Self::new(&key_of_count(group), message).with_help(count_help(group, left, wanted))
+            }
+        }
+    }
+}
+
+fn removed_agents(remove: &BTreeSet<NodeName>, leaving: &BTreeSet<NodeName>) -> String {
+    let list =
+        |nodes: &BTreeSet<NodeName>| nodes.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+    if leaving.is_empty() {
+        return list(remove);
+    }
+    format!("{} and the agents that are already being removed ({})", list(remove), list(leaving))
+}
+
+fn there_are(agents: usize) -> String {
+    if agents == 1 { "there is 1 agent".to_owned() } else { format!("there are {agents} agents") }
+}
+
+fn key_of_count(group: Option<&str>) -> String {
+    group.map_or_else(|| "cluster.agents".to_owned(), |name| AgentGroup::path_of(name, "agents"))
+}
+
+fn count_help(group: Option<&str>, left: usize, wanted: usize) -> String {
+    let place = in_group(group);
+    if left < wanted {
+        format!("set `agents = {left}`{place} in the file; otherwise they would be created again")
+    } else {
+        format!(
+            "{} more would be removed: name all agents to remove, or set `agents = {left}`{place}",
+            left - wanted
+        )
+    }
 }

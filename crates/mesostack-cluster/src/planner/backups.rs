@@ -2,12 +2,15 @@
 
 use jiff::Timestamp;
 
-use super::{empty_plan, snapshots};
+use super::{
+    empty_plan,
+    snapshots::{self, SnapshotObstacle},
+};
 use crate::{
     desired::{Desired, WantedMachine},
-    plan::{Plan, Step},
+    plan::{Plan, Remark, Step},
     record::snapshots::name_for_backup,
-    state::{Observed, Obstacle},
+    state::Observed,
     steps::{DeleteSnapshot, MarkBackupFinished, TakeSnapshot},
     storage::retention::{CleanUp, JudgedSnapshot},
 };
@@ -75,29 +78,26 @@ pub fn plan_backup_snapshots(
             plans.snapshots.add(TakeSnapshot { agent, disk: disk.reference.clone(), snapshot }, [], []);
             agents.push(wanted);
         } else if should_have_disk(wanted, observed) {
-            plans
-                .snapshots
-                .remarks
-                .push(format!("! the data disk of {agent} is lost or not ready, and gets no snapshot"));
+            plans.snapshots.add_remark(Remark::DiskGetsNoSnapshot { agent: &agent });
             plans.skipped_agents.push(agent);
         }
     }
     if agents.is_empty() && plans.skipped_agents.is_empty() {
-        let obstacle = Obstacle::new("cluster", "no agent has a data disk, so no snapshot can be taken");
-        plans.snapshots.obstacles.push(obstacle.with_help("leave out --snapshots"));
+        plans.snapshots.obstacles.push(SnapshotObstacle::NoDataDisks.into());
         return plans;
     }
     let obstacles_after = |deleted: &[&JudgedSnapshot]| {
-        snapshots::check((desired, observed), &agents, agents.len() as u64, deleted)
+        snapshots::check(desired, observed, &agents, agents.len() as u64, deleted)
     };
-    let mut first = Vec::new();
+    let mut deleted_first = Vec::new();
     let judged = snapshots::judge(desired, observed, &[]);
     if let Some(keep) = keep {
-        let deleted_by = |clean_up: CleanUp| judged.iter().filter(move |one| clean_up.deletes(one.reason));
+        let deleted_by =
+            |clean_up: CleanUp| judged.iter().filter(move |snapshot| clean_up.deletes(snapshot.reason));
         let has_room = obstacles_after(&Vec::from_iter(deleted_by(CleanUp::BeforeBackup))).is_empty();
         let before = if has_room { CleanUp::BeforeBackup } else { CleanUp::AtLimit { keep } };
-        let is_left = |one: &&JudgedSnapshot| !before.deletes(one.reason);
-        first.extend(deleted_by(before));
+        let is_left = |snapshot: &&JudgedSnapshot| !before.deletes(snapshot.reason);
+        deleted_first.extend(deleted_by(before));
         add_deletions(&mut plans.room, deleted_by(before));
         add_deletions(&mut plans.end_if_complete, deleted_by(CleanUp::AfterBackup { keep }).filter(is_left));
         add_deletions(
@@ -105,11 +105,11 @@ pub fn plan_backup_snapshots(
             deleted_by(CleanUp::AfterIncompleteBackup).filter(is_left),
         );
     }
-    for mut obstacle in obstacles_after(&first) {
-        if let Some(help) = obstacle.help.as_mut().filter(|_| obstacle.is_limit && keep != Some(1)) {
-            *help += ". With --keep 1, a backup first deletes the snapshots of all but the newest backup";
+    for mut obstacle in obstacles_after(&deleted_first) {
+        if let SnapshotObstacle::Limit { can_keep_fewer, .. } = &mut obstacle {
+            *can_keep_fewer = keep != Some(1);
         }
-        plans.snapshots.obstacles.push(obstacle);
+        plans.snapshots.obstacles.push(obstacle.into());
     }
     plans
 }

@@ -5,9 +5,9 @@
 
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
-use mesostack_config::{NodeName, majority};
+use mesostack_config::{NodeName, Role, majority};
 
-use super::replacement_advice::checked;
+use super::replacement_advice::{Refusal, checked, refusal};
 use crate::{
     desired::{Desired, WantedMachine},
     plan::Plan,
@@ -15,6 +15,8 @@ use crate::{
     state::{Observed, Obstacle, VirtualMachine, removed::KEPT_UNTIL},
     storage::lost_disks::LostDisk,
 };
+
+const EXPUNGE_HELP: &str = "ask the cloud's administrator to expunge it, or wait; then run the command again";
 
 /// Blocked nodes by machine name, with the reasons.
 #[derive(Debug, Default)]
@@ -38,14 +40,14 @@ impl<'a> BlockedNodes<'a> {
         &mut self,
         wanted: &'a WantedMachine,
         machine: &VirtualMachine,
-        (desired, observed): (&Desired, &Observed),
+        desired: &Desired,
+        observed: &Observed,
     ) -> bool {
         let node = wanted.node.name();
-        let advice =
-            || checked((desired, observed), &[wanted], &format!("or run `mesostack replace {node}`"));
-        let mut fit = true;
+        let advice = || checked(desired, observed, &[wanted], &format!("or run `mesostack replace {node}`"));
+        let mut can_change = true;
         if let Some(address) = machine.address.filter(|address| *address != wanted.node.address) {
-            fit = false;
+            can_change = false;
             self.add_other_address(wanted, address, &advice());
         }
         let name = &wanted.host_name;
@@ -53,33 +55,30 @@ impl<'a> BlockedNodes<'a> {
         // the machine.
         if observed.record().host_key(name).is_none() {
             let tag = host_key_tag(name);
-            fit = false;
+            can_change = false;
             let what = format!("virtual machine {name}: host key unknown");
-            let note = format!(
+            let remedy = format!(
                 "not changed, because its identity cannot be verified. In CloudStack, write the host key that its console shows into the \
                  network tag {tag}; {}",
                 advice()
             );
-            self.add(wanted, Blocker { what, remedy: note });
+            self.add(wanted, Blocker { what, remedy });
         }
-        fit
+        can_change
     }
 
     fn add_other_address(&mut self, wanted: &'a WantedMachine, address: Ipv4Addr, advice: &str) {
         let right = wanted.node.address;
-        let note = format!(
+        let remedy = format!(
             "not changed, because a machine keeps its address. Restore the address in the file or in CloudStack; {advice}"
         );
         let name = &wanted.host_name;
         self.add(
             wanted,
-            Blocker { what: format!("virtual machine {name}: {address} instead of {right}"), remedy: note },
+            Blocker { what: format!("virtual machine {name}: {address} instead of {right}"), remedy },
         );
         if wanted.is_master() {
-            let message = format!("{name} has the address {address}, but the file says {right}");
-            let help = "a machine keeps its address, and every node needs the masters' addresses: restore \
-                        the old ones in the file or in CloudStack";
-            self.moved_masters.push(Obstacle::new("cluster.first_master", message).with_help(help));
+            self.moved_masters.push(AddressObstacle::MasterMoved { name, address, right }.into());
         }
     }
 
@@ -89,34 +88,36 @@ impl<'a> BlockedNodes<'a> {
     /// Any other machine is an obstacle. So is each machine if the command asks to replace just this node.
     pub(super) fn add_taken_address(
         &mut self,
-        (desired, observed): (&Desired, &Observed),
+        desired: &Desired,
+        observed: &Observed,
         wanted: &'a WantedMachine,
         holder: &VirtualMachine,
         obstacles: &mut Vec<Obstacle>,
     ) {
         let address = wanted.node.address;
         let taken_by = &holder.reference.name;
-        let ours = NodeName::of_host(desired.cluster(), taken_by);
         let name = &wanted.host_name;
-        let Some(node) = ours.filter(|_| !desired.changes.replaces(&wanted.node)) else {
-            let path = if wanted.is_master() { "cluster.first_master" } else { "cluster.first_agent" };
-            let obstacle =
-                Obstacle::new(path, format!("{taken_by} has the address {address}, which {name} needs"));
-            obstacles.push(match (ours, desired.machine(taken_by)) {
-                (Some(node), Some(other)) => {
-                    let advice = format!("run `mesostack replace {node}` first to free the address");
-                    obstacle.with_help(checked((desired, observed), &[other], &advice))
-                }
-                (Some(node), None) => obstacle.with_help(format!(
-                    "the file has no place for {node}: run `mesostack apply` first to remove that node"
-                )),
-                (None, _) => obstacle,
-            });
+        let conflict = AddressConflict { taken_by, address, name, role: wanted.node.role };
+        let Some(node) = NodeName::of_host(desired.cluster(), taken_by) else {
+            obstacles.push(AddressObstacle::TakenByOthers { conflict }.into());
             return;
         };
+        if desired.changes.replaces(&wanted.node) {
+            let obstacle = match desired.machine(taken_by) {
+                Some(other) => AddressObstacle::TakenByNode {
+                    conflict,
+                    node,
+                    refusal: refusal(desired, observed, &[other]),
+                },
+                None => AddressObstacle::TakenBySurplusNode { conflict, node },
+            };
+            obstacles.push(obstacle.into());
+            return;
+        }
         let frees = match desired.machine(taken_by) {
             Some(other) if wanted_address(desired, node) != Some(address) => checked(
-                (desired, observed),
+                desired,
+                observed,
                 &[other],
                 &format!("run `mesostack replace {node}` to free the address"),
             ),
@@ -134,30 +135,26 @@ impl<'a> BlockedNodes<'a> {
     /// Adds a master whose address a destroyed machine keeps. It is an obstacle unless the other masters can serve meanwhile.
     pub(super) fn add_kept_address(
         &mut self,
-        (desired, observed): (&Desired, &Observed),
+        desired: &Desired,
+        observed: &Observed,
         wanted: &'a WantedMachine,
         obstacles: &mut Vec<Obstacle>,
     ) {
         let name = &wanted.host_name;
         let address = wanted.node.address;
-        let what =
-            format!("virtual machine {name}: a destroyed one keeps its address {address} {KEPT_UNTIL}");
-        let remedy = "ask the cloud's administrator to expunge it, or wait; then run the command again";
+
         let has_served = observed.record().set_up_mark(name).is_some();
         let changes = &desired.changes;
         let are_all_new = changes.recovers
             || desired.spec.cluster.masters == 1
             || !has_served && observed.machines.is_empty();
-        let mut help = if are_all_new {
-            format!("{remedy}. Or give all masters unused addresses with `cluster.first_master`")
-        } else {
-            remedy.to_owned()
-        };
+
         // `destroy` removes the masters' tags first, and its last step lets `apply` create another network.
-        if !changes.recovers && observed.record().keys_of_ensemble(desired.cluster()).is_empty() {
-            help += ". If `mesostack destroy` was interrupted, run `mesostack destroy` again to free the addresses";
-        }
-        let obstacle = Obstacle::new("cluster.first_master", what.clone()).with_help(help);
+        let may_follow_destruction =
+            !changes.recovers && observed.record().keys_of_ensemble(desired.cluster()).is_empty();
+        let remedies = KeptAddressRemedies { are_all_new, may_follow_destruction };
+        let obstacle = Obstacle::from(AddressObstacle::KeptByDestroyedMachine { name, address, remedies });
+        let what = obstacle.message.clone();
         let is_requested =
             changes.replaces(&wanted.node) || changes.only.is_some() && changes.include(&wanted.node);
         if is_requested || changes.recovers || !has_served && changes.only.is_none() {
@@ -165,13 +162,13 @@ impl<'a> BlockedNodes<'a> {
         } else {
             self.moved_masters.push(obstacle)
         }
-        self.add(wanted, Blocker { what, remedy: format!("not created; {remedy}") });
+        self.add(wanted, Blocker { what, remedy: format!("not created; {EXPUNGE_HELP}") });
     }
 
-    fn add(&mut self, wanted: &'a WantedMachine, why: Blocker) {
+    fn add(&mut self, wanted: &'a WantedMachine, blocker: Blocker) {
         let reasons = self.nodes.entry(&wanted.host_name).or_default();
         self.blocked_masters += u16::from(wanted.is_master() && reasons.is_empty());
-        reasons.push(why);
+        reasons.push(blocker);
     }
 
     /// Reports the masters with wrong addresses if they are a majority. All nodes would be configured for
@@ -199,8 +196,8 @@ impl<'a> BlockedNodes<'a> {
 
     /// Reports the nodes and their remedies.
     pub(super) fn describe(&self, plan: &mut Plan) {
-        for Blocker { what, remedy: note } in self.nodes.values().flatten() {
-            plan.add_unresolved(what.clone(), note.clone());
+        for Blocker { what, remedy } in self.nodes.values().flatten() {
+            plan.add_unresolved(what.clone(), remedy.clone());
         }
     }
 }
@@ -217,4 +214,86 @@ pub(super) fn holder_of_address<'a>(
 ) -> Option<&'a VirtualMachine> {
     let others = observed.machines.iter().filter(|machine| machine.reference.name != wanted.host_name);
     others.into_iter().find(|machine| machine.address == Some(wanted.node.address))
+}
+
+/// The reason why a node cannot have its address.
+#[derive(Debug, thiserror::Error)]
+enum AddressObstacle<'a> {
+    #[error("{name} has the address {address}, but the file says {right}")]
+    MasterMoved { name: &'a str, address: Ipv4Addr, right: Ipv4Addr },
+    #[error("{conflict}")]
+    TakenByOthers { conflict: AddressConflict<'a> },
+    #[error("{conflict}")]
+    TakenByNode { conflict: AddressConflict<'a>, node: NodeName, refusal: Option<Refusal> },
+    #[error("{conflict}")]
+    TakenBySurplusNode { conflict: AddressConflict<'a>, node: NodeName },
+    #[error("virtual machine {name}: a destroyed one keeps its address {address} {KEPT_UNTIL}")]
+    KeptByDestroyedMachine { name: &'a str, address: Ipv4Addr, remedies: KeptAddressRemedies },
+}
+
+impl From<AddressObstacle<'_>> for Obstacle {
+    fn from(obstacle: AddressObstacle<'_>) -> Self {
+        let message = obstacle.to_string();
+        match obstacle {
+            AddressObstacle::MasterMoved { .. } => Self::new("cluster.first_master", message).with_help(
+                "a machine keeps its address, and every node needs the masters' addresses: restore the \
+                 old ones in the file or in CloudStack",
+            ),
+            AddressObstacle::TakenByOthers { conflict } => Self::new(conflict.key(), message),
+            AddressObstacle::TakenByNode { conflict, node, refusal } => Self::new(conflict.key(), message)
+                .with_help(match refusal {
+                    Some(refusal) => refusal.to_string(),
+                    None => format!("run `mesostack replace {node}` first to free the address"),
+                }),
+            AddressObstacle::TakenBySurplusNode { conflict, node } => Self::new(conflict.key(), message)
+                .with_help(format!(
+                    "the file has no place for {node}: run `mesostack apply` first to remove that node"
+                )),
+            AddressObstacle::KeptByDestroyedMachine { remedies, .. } => {
+                Self::new("cluster.first_master", message).with_help(remedies.help())
+            }
+        }
+    }
+}
+
+/// An address that the machine `taken_by` has, and that the machine `name` needs.
+#[derive(Debug, thiserror::Error)]
+#[error("{taken_by} has the address {address}, which {name} needs")]
+struct AddressConflict<'a> {
+    taken_by: &'a str,
+    address: Ipv4Addr,
+    name: &'a str,
+    role: Role,
+}
+
+impl AddressConflict<'_> {
+    fn key(&self) -> &'static str {
+        match self.role {
+            Role::Master => "cluster.first_master",
+            Role::Agent => "cluster.first_agent",
+        }
+    }
+}
+
+/// The facts that allow further remedies for an address that a destroyed master keeps.
+#[derive(Debug)]
+struct KeptAddressRemedies {
+    /// True if all masters get new machines.
+    are_all_new: bool,
+    /// True if the record looks as after an interrupted `destroy`.
+    may_follow_destruction: bool,
+}
+
+impl KeptAddressRemedies {
+    fn help(&self) -> String {
+        let mut help = EXPUNGE_HELP.to_owned();
+        if self.are_all_new {
+            help += ". Or give all masters unused addresses with `cluster.first_master`";
+        }
+        if self.may_follow_destruction {
+            help += ". If `mesostack destroy` was interrupted, run `mesostack destroy` again to free the \
+                 addresses";
+        }
+        help
+    }
 }

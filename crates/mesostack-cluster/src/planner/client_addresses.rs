@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use mesostack_config::Role;
 
-use super::{blocked_nodes::BlockedNodes, rules};
+use super::{Comparison, blocked_nodes::BlockedNodes, rules};
 use crate::{
     desired::{Desired, WantedLoadBalancerRule},
     plan::Plan,
@@ -19,11 +19,7 @@ use crate::{
 pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Obstacle>) {
     let is_on = desired.spec.ingress.as_ref().is_some_and(|ingress| ingress.client_addresses == Some(true));
     if is_on && observed.surroundings.lacks_tcp_proxy {
-        let message = "the network's load balancer cannot pass clients' addresses on: it is no virtual router, \
-                       and lacks the protocol tcp-proxy";
-        let help =
-            "set `ingress.client_addresses = false`, or choose a network offering with the virtual router";
-        obstacles.push(Obstacle::new("ingress.client_addresses", message).with_help(help));
+        obstacles.push(ClientAddressObstacle::NoTcpProxy.into());
     }
 }
 
@@ -50,11 +46,12 @@ pub(super) fn split_rules(
 
 /// Adds steps that replace rules after all steps so far. A rule is deleted only when the one before has its members.
 pub(super) fn replace_rules(
-    (desired, observed): (&Desired, &Observed),
+    comparison: Comparison<'_>,
     changing: &[WantedLoadBalancerRule],
-    (blocked, deployed): (&BlockedNodes<'_>, &BTreeMap<String, usize>),
+    deployed: &BTreeMap<String, usize>,
     plan: &mut Plan,
 ) {
+    let Comparison { desired, observed, .. } = comparison;
     let sets_master_up = |at: &usize| match &plan.steps[*at].action {
         Action::SetUp(step) => step.node.role == Role::Master,
         other => matches!(other, Action::RollOut(_) | Action::RemoveMaster(_)),
@@ -66,7 +63,29 @@ pub(super) fn replace_rules(
         let action = rules::load_balancer_creation(desired, observed, *wanted);
         let created = plan.add(action, after, std::mem::take(&mut once_over));
         let made = BTreeMap::from([(wanted.public_port, created)]);
-        rules::member_steps((desired, observed), &[*wanted], blocked, (&made, deployed), plan);
+        rules::member_steps(comparison, &[*wanted], &made, deployed, plan);
         after = vec![plan.steps.len() - 1];
+    }
+}
+
+/// The reason why the ingress cannot learn clients' addresses.
+#[derive(Debug, thiserror::Error)]
+enum ClientAddressObstacle {
+    #[error(
+        "the network's load balancer cannot pass clients' addresses on: it is no virtual router, and \
+         lacks the protocol tcp-proxy"
+    )]
+    NoTcpProxy,
+}
+
+impl From<ClientAddressObstacle> for Obstacle {
+    fn from(obstacle: ClientAddressObstacle) -> Self {
+        let message = obstacle.to_string();
+        match obstacle {
+            ClientAddressObstacle::NoTcpProxy => Self::new("ingress.client_addresses", message).with_help(
+                "set `ingress.client_addresses = false`, or choose a network offering with the virtual \
+                 router",
+            ),
+        }
     }
 }

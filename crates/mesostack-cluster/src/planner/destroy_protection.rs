@@ -42,15 +42,38 @@ impl Plan {
 
 /// Returns the obstacle to the destruction of a protected cluster. An unfinished restore can be removed, since `apply` is refused then.
 pub(super) fn obstacle(desired: &Desired, observed: &Observed) -> Option<Obstacle> {
-    let help = if matches!(observed.state(), ClusterState::Restoring { .. }) {
-        return None;
+    let cluster = desired.cluster();
+    if matches!(observed.state(), ClusterState::Restoring { .. }) {
+        None
     } else if observed.record().has(TagKind::PreventsDestroy) {
-        "to destroy the cluster, write `prevent_destroy = false` in [cluster], and run `mesostack apply` first"
+        Some(PreventDestroyObstacle::InRecord { cluster }.into())
     } else if desired.spec.prevents_destroy == Some(true) {
-        "to destroy the cluster, write `prevent_destroy = false` in [cluster]"
+        Some(PreventDestroyObstacle::OnlyInFile { cluster }.into())
     } else {
-        return None;
-    };
-    let message = format!("cluster {} is protected by cluster.prevent_destroy", desired.cluster());
-    Some(Obstacle::new("cluster.prevent_destroy", message).with_help(help))
+        None
+    }
+}
+
+/// The place that protects a cluster.
+#[derive(Debug, thiserror::Error)]
+enum PreventDestroyObstacle<'a> {
+    #[error("cluster {cluster} is protected by cluster.prevent_destroy")]
+    InRecord { cluster: &'a str },
+    #[error("cluster {cluster} is protected by cluster.prevent_destroy")]
+    OnlyInFile { cluster: &'a str },
+}
+
+impl From<PreventDestroyObstacle<'_>> for Obstacle {
+    fn from(obstacle: PreventDestroyObstacle<'_>) -> Self {
+        let help = match obstacle {
+            PreventDestroyObstacle::InRecord { .. } => {
+                "to destroy the cluster, write `prevent_destroy = false` in [cluster], and run `mesostack \
+                 apply` first"
+            }
+            PreventDestroyObstacle::OnlyInFile { .. } => {
+                "to destroy the cluster, write `prevent_destroy = false` in [cluster]"
+            }
+        };
+        Self::new("cluster.prevent_destroy", obstacle.to_string()).with_help(help)
+    }
 }

@@ -1,10 +1,12 @@
 //! Plan that removes the cluster.
 
-use super::{delete_duplicate_networks, delete_protection, empty_plan, given_address, key_pairs, network};
+use super::{
+    delete_duplicate_networks, delete_protection, empty_plan, given_address, key_pairs, keys, network,
+};
 use crate::{
     desired::Desired,
-    plan::Plan,
-    state::{MachineState, Observed, Obstacle, identity, join_first_few},
+    plan::{Plan, Remark},
+    state::{MachineState, Observed, Obstacle, VirtualMachine, identity, join_first_few},
     steps::{Action, DeleteAffinityGroup, DeleteKeyPair, DeleteNetwork, Destroy, RemoveMasterTags},
 };
 
@@ -15,36 +17,12 @@ use crate::{
 /// new cluster instead of reporting lost masters.
 pub fn plan_destruction(desired: &Desired, observed: &Observed) -> Plan {
     let mut plan = empty_plan(desired, observed);
-    plan.obstacles.extend(super::destroy_protection::obstacle(desired, observed));
+
     let (ours, unmanaged): (Vec<_>, Vec<_>) = observed
         .machines
         .iter()
         .partition(|machine| identity::is_node_name(desired.cluster(), &machine.reference.name));
-    for machine in unmanaged {
-        let name = &machine.reference.name;
-        let message =
-            format!("{name} is in the network but not part of this cluster: the network cannot be removed");
-        plan.obstacles
-            .push(Obstacle::new("network.name", message).with_help(format!("move or destroy {name} first")));
-    }
-    // The cluster may exist in another zone than the file names.
-    plan.obstacles.extend(observed.catalogue.problems.iter().filter(|it| it.path == "cloud.zone").cloned());
-    if observed.network.is_none() && !observed.networks_of_same_name.is_empty() {
-        let name = &desired.spec.network.name;
-        plan.add_unmanaged(format!("network {name}"), "not part of this cluster; kept");
-        let machines = join_first_few(&observed.changes_of_others.machines_in_named_network);
-        let message =
-            format!("network {name} has no tags of a cluster, but it has virtual machines: {machines}");
-        let help = "if these machines are an adopted cluster whose tags somebody has deleted, run `mesostack adopt` first. \
-                    Otherwise there is no cluster to destroy";
-        let is_unclear = !machines.is_empty() && plan.obstacles.is_empty();
-        if is_unclear {
-            plan.obstacles.push(Obstacle::new("network.name", message).with_help(help));
-        }
-    }
-    plan.obstacles.extend(observed.move_obstacle(desired));
-    plan.obstacles.extend(network::taken_ports(observed, |_| true));
-    given_address::check_destruction(desired, observed, &mut plan.obstacles);
+    check(desired, observed, &unmanaged, &mut plan);
     if !plan.obstacles.is_empty() {
         return plan;
     }
@@ -86,26 +64,48 @@ pub fn plan_destruction(desired: &Desired, observed: &Observed) -> Plan {
     plan
 }
 
+/// Reports what prevents the destruction. `unmanaged` has the network's machines that are no nodes.
+fn check(desired: &Desired, observed: &Observed, unmanaged: &[&VirtualMachine], plan: &mut Plan) {
+    plan.obstacles.extend(super::destroy_protection::obstacle(desired, observed));
+    for machine in unmanaged {
+        let name = &machine.reference.name;
+        plan.obstacles.push(DestructionObstacle::MachineOfOthers { name }.into());
+    }
+    // The cluster may exist in another zone than the file names.
+    plan.obstacles
+        .extend(observed.catalogue.problems.iter().filter(|problem| problem.path == keys::ZONE).cloned());
+    if observed.network.is_none() && !observed.networks_of_same_name.is_empty() {
+        let name = &desired.spec.network.name;
+        plan.add_unmanaged(format!("network {name}"), "not part of this cluster; kept");
+        let machines = &observed.changes_of_others.machines_in_named_network;
+        if !machines.is_empty() && plan.obstacles.is_empty() {
+            plan.obstacles.push(DestructionObstacle::UntaggedNetwork { name, machines }.into());
+        }
+    }
+    plan.obstacles.extend(observed.move_obstacle(desired));
+    plan.obstacles.extend(network::taken_ports(observed, |_| true));
+    given_address::check_destruction(desired, observed, &mut plan.obstacles);
+}
+
 impl Plan {
     /// Makes a plan of [`plan_destruction`] say what stays in an account that may not expunge machines. The steps stay the same.
     pub fn describe_without_expunge(&mut self, observed: &Observed) {
         let has_machines = self.steps.iter().any(|step| matches!(step.action, Action::Destroy(_)));
         let own = observed.network.as_ref().map(|network| &network.reference.id);
+        let mut remarks = Vec::new();
         for step in &mut self.steps {
             let Action::DeleteNetwork(DeleteNetwork { name, network }) = &step.action else { continue };
             if has_machines && own == Some(network) {
                 let kept = observed.network_kind().kept_by_network();
-                self.remarks.push(format!(
-                    "the network keeps {kept}, and the machines keep their root disks. The cloud expunges the machines after one or \
-                     two days by default; `mesostack destroy` can then delete the network"
-                ));
-                step.reason = Some(DeleteNetwork::MAY_NOT_EXPUNGE.to_owned());
+                remarks.push(Remark::NetworkStays { kept });
+                step.set_leaves_network();
             } else if !observed.duplicate_networks.contains(network) {
                 // Users do not see destroyed machines.
-                self.remarks.push(format!(
-                    "network {name} stays if the cloud has not yet expunged all machines in it"
-                ));
+                remarks.push(Remark::NetworkMayStay { name: name.clone() });
             }
+        }
+        for remark in remarks {
+            self.add_remark(remark);
         }
     }
 }
@@ -120,4 +120,31 @@ fn key_pair_to_delete(desired: &Desired, observed: &Observed, plan: &mut Plan) -
         return None;
     }
     Some(name.to_owned())
+}
+
+/// Machines that a destruction must not remove.
+#[derive(Debug, thiserror::Error)]
+enum DestructionObstacle<'a> {
+    #[error("{name} is in the network but not part of this cluster: the network cannot be removed")]
+    MachineOfOthers { name: &'a str },
+    #[error(
+        "network {name} has no tags of a cluster, but it has virtual machines: {}",
+        join_first_few(*.machines)
+    )]
+    UntaggedNetwork { name: &'a str, machines: &'a [String] },
+}
+
+impl From<DestructionObstacle<'_>> for Obstacle {
+    fn from(obstacle: DestructionObstacle<'_>) -> Self {
+        let message = obstacle.to_string();
+        match obstacle {
+            DestructionObstacle::MachineOfOthers { name } => {
+                Self::new("network.name", message).with_help(format!("move or destroy {name} first"))
+            }
+            DestructionObstacle::UntaggedNetwork { .. } => Self::new("network.name", message).with_help(
+                "if these machines are an adopted cluster whose tags somebody has deleted, run `mesostack \
+                 adopt` first. Otherwise there is no cluster to destroy",
+            ),
+        }
+    }
 }

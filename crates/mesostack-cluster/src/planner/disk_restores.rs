@@ -6,9 +6,9 @@
 use super::{insertions::Insertions, limits, plan_keeping_marathon, snapshot_policies};
 use crate::{
     desired::{Desired, DiskSource, Restore},
-    plan::Plan,
+    plan::{Plan, Remark},
     state::Observed,
-    steps::{Action, CopySnapshot, MarkRestore, SwitchDataDisk, smaller_disk_remark},
+    steps::{Action, CopySnapshot, MarkRestore, SwitchDataDisk},
 };
 
 /// Plans the steps to `desired`, including the restore of its disks. Chooses the image as [`plan_keeping_marathon`] does.
@@ -81,7 +81,7 @@ fn add_remarks_on_sizes(desired: &Desired, observed: &Observed, copies: &[CopySn
     for CopySnapshot { agent, snapshot } in copies {
         let wanted_gib = desired.machine(agent).and_then(|wanted| desired.data_disk_gib(&wanted.node));
         if let Some(gib) = wanted_gib.filter(|gib| *gib > snapshot.size_gib) {
-            plan.remarks.push(format!("! {}", smaller_disk_remark(agent, snapshot.size_gib, gib)));
+            plan.add_remark(Remark::SmallerRestoredDisk { agent, gib: snapshot.size_gib, wanted_gib: gib });
         }
     }
 }

@@ -28,11 +28,11 @@ pub(super) fn describe_machines(
     plan: &mut Plan,
 ) {
     let template = observed.catalogue.template.as_ref();
-    let mut older = Vec::new();
-    let mut outside = Vec::new();
-    let mut made_with = BTreeMap::<String, Vec<_>>::new();
+    let mut with_other_image = Vec::new();
+    let mut outside_of_group = Vec::new();
+    let mut by_other_key_pair = BTreeMap::<String, Vec<_>>::new();
     let mut resized = BTreeMap::<_, Vec<_>>::new();
-    let hint = |nodes: &[&WantedMachine]| checked((desired, observed), nodes, &replace_hint(nodes)) + UNDO;
+    let hint = |nodes: &[&WantedMachine]| checked(desired, observed, nodes, &replace_hint(nodes)) + UNDO;
     let key_pair = &desired.spec.access.key_pair;
     for machine in &observed.machines {
         let name = &machine.reference.name;
@@ -71,15 +71,15 @@ pub(super) fn describe_machines(
             continue;
         }
         if template.is_some_and(|template| template.id != machine.template.id) {
-            older.push(wanted);
+            with_other_image.push(wanted);
         }
         if desired.is_in_affinity_group(&wanted.node)
             && !machine.affinity_groups.contains(&desired.affinity_group)
         {
-            outside.push(wanted);
+            outside_of_group.push(wanted);
         }
         if desired.spec.access.used_key_pair().and_then(|name| machine.uses_key_pair(name)) == Some(false) {
-            made_with.entry(machine.key_pairs.join(", ")).or_default().push(wanted);
+            by_other_key_pair.entry(machine.key_pairs.join(", ")).or_default().push(wanted);
         }
     }
     for ((offering, differences), nodes) in resized.into_iter().filter(|((_, text), _)| !text.is_empty()) {
@@ -89,21 +89,33 @@ pub(super) fn describe_machines(
             format!("new machines get {differences}; to keep the size, name another offering in the file"),
         );
     }
-    if let (Some(template), false) = (template, older.is_empty()) {
-        let what =
-            format!("{} created from another image than {} ({})", names(&older), template.name, template.id);
+    if let Some(template) = template
+        && !with_other_image.is_empty()
+    {
+        let what = format!(
+            "{} created from another image than {} ({})",
+            names(&with_other_image),
+            template.name,
+            template.id
+        );
         plan.add_changed(
             what,
-            checked((desired, observed), &older, "`mesostack upgrade` replaces them one after another"),
+            checked(
+                desired,
+                observed,
+                &with_other_image,
+                "`mesostack upgrade` replaces them one after another",
+            ),
         );
     }
-    for (other, nodes) in made_with {
+    for (other, nodes) in by_other_key_pair {
         let what = format!("{} created with key pair {other} instead of {key_pair}", names(&nodes));
         plan.add_changed(what, hint(&nodes));
     }
-    if !outside.is_empty() {
-        let what = format!("{} not in the affinity group {}", names(&outside), desired.affinity_group);
-        plan.add_changed(what, format!("may share a host with another master; {}", hint(&outside)));
+    if !outside_of_group.is_empty() {
+        let what =
+            format!("{} not in the affinity group {}", names(&outside_of_group), desired.affinity_group);
+        plan.add_changed(what, format!("may share a host with another master; {}", hint(&outside_of_group)));
     }
 }
 
@@ -113,7 +125,7 @@ fn names(nodes: &[&WantedMachine]) -> String {
 
 fn replace_hint(nodes: &[&WantedMachine]) -> String {
     match nodes {
-        [one] => format!("`mesostack replace {}` corrects it", one.node.name()),
+        [wanted] => format!("`mesostack replace {}` corrects it", wanted.node.name()),
         _ => "`mesostack replace NODE` corrects one of them".to_owned(),
     }
 }
@@ -127,6 +139,6 @@ fn add_unmanaged_machine(machine: &VirtualMachine, builds: &ImageBuilds<'_>, unm
     } else if machine.in_other_networks {
         unmanaged.add_protected(text, "not part of this cluster, and in another network too; kept");
     } else {
-        unmanaged.add(UnmanagedKind::Machine(id.clone(), name.clone()), text);
+        unmanaged.add(UnmanagedKind::Machine { id: id.clone(), name: name.clone() }, text);
     }
 }

@@ -1,5 +1,7 @@
 //! The parts of a plan for a cluster with encryption: the check of its images, and the step that publishes its keys.
 
+use mesostack_config::NodeName;
+
 use super::machines::MachineChanges;
 use crate::{
     desired::{Desired, WantedMachine, adopted},
@@ -19,24 +21,24 @@ pub(super) fn check(
     observed: &Observed,
     machines: &MachineChanges<'_>,
 ) -> Option<Obstacle> {
-    let is_replaced = |wanted: &WantedMachine| machines.destroys(&wanted.host_name);
-    is_encrypted(desired, observed).then(|| lacking(desired, observed, is_replaced)).flatten()
+    if !is_encrypted(desired, observed) {
+        return None;
+    }
+    check_images(desired, observed, |wanted| machines.destroys(&wanted.host_name))
 }
 
 /// Returns the obstacle to turning encryption on: a node that others have set up, or whose image has no WireGuard.
 pub fn encryption_obstacle(desired: &Desired, observed: &Observed) -> Option<Obstacle> {
     let adopted =
         desired.machines.iter().filter(|wanted| adopted::machine(desired, observed, &wanted.node).is_some());
-    let names = join_first_few(adopted.map(|wanted| wanted.node.name()));
-    let message = format!(
-        "mesostack cannot encrypt the traffic of {names}, since it has not set these adopted nodes up"
-    );
-    let help = "run `mesostack upgrade` first, which gives the nodes new machines";
-    let adopted = (!names.is_empty()).then(|| Obstacle::new("security.encryption", message).with_help(help));
-    adopted.or_else(|| lacking(desired, observed, |_| false))
+    let nodes = adopted.map(|wanted| NodeName::from(&wanted.node)).collect::<Vec<_>>();
+    if !nodes.is_empty() {
+        return Some(EncryptionObstacle::AdoptedNodes { nodes }.into());
+    }
+    check_images(desired, observed, |_| false)
 }
 
-fn lacking(
+fn check_images(
     desired: &Desired,
     observed: &Observed,
     is_replaced: impl Fn(&WantedMachine) -> bool,
@@ -46,35 +48,65 @@ fn lacking(
         return None;
     }
     let lacking = desired.machines.iter().filter(|wanted| {
-        let machine = observed.machine(&wanted.host_name).filter(|_| !is_replaced(wanted));
-        let template = machine.map(|machine| &machine.template).or(catalogue.template.as_ref());
+        let template = match observed.machine(&wanted.host_name) {
+            Some(machine) if !is_replaced(wanted) => Some(&machine.template),
+            _ => catalogue.template.as_ref(),
+        };
         template.is_some_and(|template| catalogue.without_wireguard.contains(&template.id))
     });
-    let names = join_first_few(lacking.map(|wanted| wanted.node.name()));
-    let help = "run `mesostack image build` first, and `mesostack upgrade` if the cluster has nodes";
-    let message = format!("the image of {names} has no WireGuard, since an earlier mesostack built it");
-    (!names.is_empty()).then(|| Obstacle::new("security.encryption", message).with_help(help))
+    let nodes = lacking.map(|wanted| NodeName::from(&wanted.node)).collect::<Vec<_>>();
+    if nodes.is_empty() {
+        return None;
+    }
+    Some(EncryptionObstacle::NoWireGuard { nodes }.into())
 }
 
 /// Adds a last step if the masters have another list of peers than they need, or if this plan can change the list.
 pub(super) fn add_step(desired: &Desired, observed: &Observed, plan: &mut Plan) {
     let record = observed.record();
     let is_encrypted = is_encrypted(desired, observed);
-    let is_needed = match is_encrypted {
-        false => TagKind::OF_ENCRYPTION.into_iter().any(|kind| record.has(kind)),
-        true => {
-            let changes_nodes = plan.steps.iter().any(|step| {
-                use Action::*;
-                matches!(
-                    step.action,
-                    SetUp(_) | RollOut(_) | InitializeRegistry(_) | Discard(_) | RemoveMaster(_)
-                )
-            });
-            let wanted = observed.peer_list().filter(|list| !list.lines.is_empty());
-            changes_nodes || wanted.is_some_and(|list| Some(Published::of(&list)) != record.published_peers())
-        }
+    let is_needed = if is_encrypted {
+        let changes_nodes = plan.steps.iter().any(|step| {
+            use Action::*;
+            matches!(
+                step.action,
+                SetUp(_) | RollOut(_) | InitializeRegistry(_) | Discard(_) | RemoveMaster(_)
+            )
+        });
+        let wanted = observed.peer_list().filter(|list| !list.lines.is_empty());
+        changes_nodes || wanted.is_some_and(|list| Some(Published::of(&list)) != record.published_peers())
+    } else {
+        TagKind::OF_ENCRYPTION.into_iter().any(|kind| record.has(kind))
     };
     if is_needed {
         plan.add(PublishPeers { is_encrypted }, [], 0..plan.steps.len());
+    }
+}
+
+/// Nodes whose traffic cannot be encrypted.
+#[derive(Debug, thiserror::Error)]
+enum EncryptionObstacle {
+    #[error(
+        "mesostack cannot encrypt the traffic of {names}, since it has not set these adopted nodes up",
+        names = join_first_few(.nodes)
+    )]
+    AdoptedNodes { nodes: Vec<NodeName> },
+    #[error(
+        "the image of {names} has no WireGuard, since an earlier mesostack built it",
+        names = join_first_few(.nodes)
+    )]
+    NoWireGuard { nodes: Vec<NodeName> },
+}
+
+impl From<EncryptionObstacle> for Obstacle {
+    fn from(obstacle: EncryptionObstacle) -> Self {
+        let message = obstacle.to_string();
+        match obstacle {
+            EncryptionObstacle::AdoptedNodes { .. } => Self::new("security.encryption", message)
+                .with_help("run `mesostack upgrade` first, which gives the nodes new machines"),
+            EncryptionObstacle::NoWireGuard { .. } => Self::new("security.encryption", message).with_help(
+                "run `mesostack image build` first, and `mesostack upgrade` if the cluster has nodes",
+            ),
+        }
     }
 }

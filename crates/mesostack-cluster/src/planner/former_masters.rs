@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use mesostack_config::Role;
 
-use super::{obsolete_agent_rules::ObsoleteAgentRules, rules};
+use super::{firewall::FirewallSteps, obsolete_agent_rules::ObsoleteAgentRules};
 use crate::{
     desired::Desired,
     plan::Plan,
@@ -64,9 +64,10 @@ fn wanted_range(desired: &Desired) -> OpenPortRange {
 pub(super) fn close_ports(
     desired: &Desired,
     observed: &Observed,
-    (leftovers, gone): (&ObsoleteAgentRules<'_>, &[usize]),
+    leftovers: &ObsoleteAgentRules<'_>,
+    gone: &[usize],
     plan: &mut Plan,
-) -> rules::FirewallSteps {
+) -> FirewallSteps {
     // A step of this plan may already close it, because of its sources.
     let is_closed = |rule: &FirewallRule| {
         let mut steps = plan.steps.iter();
@@ -76,7 +77,7 @@ pub(super) fn close_ports(
     };
     let left = leftovers.master_ports.iter().filter(|rule| !is_closed(rule)).collect::<Vec<_>>();
     if left.is_empty() {
-        return rules::FirewallSteps::default();
+        return FirewallSteps::default();
     }
     let ids = left.iter().map(|rule| &rule.id).collect::<BTreeSet<_>>();
     let before = (0..plan.steps.len()).collect::<Vec<_>>();
@@ -92,5 +93,5 @@ pub(super) fn close_ports(
     let opened =
         missing.into_iter().map(|opening| plan.add(OpenPorts { opening, is_acl: false }, closed.clone(), []));
     let opened = opened.collect();
-    rules::FirewallSteps { closed, opened }
+    FirewallSteps { closed, opened, announced: Vec::new() }
 }

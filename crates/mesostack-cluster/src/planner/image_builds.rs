@@ -27,10 +27,12 @@ impl<'a> ImageBuilds<'a> {
         let machines = observed.machines.iter().map(|machine| &machine.reference);
         let machines = machines.filter(|named| BuildId::from_name(&named.name).is_some());
         let mut builds = Self { machines: machines.map(|named| &named.id).collect(), ..Self::default() };
-        let forwards =
-            observed.port_forwarding_rules.iter().filter(|forward| builds.has_port_forwarding_rule(forward));
-        (builds.ports, builds.addresses) =
-            forwards.map(|forward| (forward.public_ports.0, &forward.address)).unzip();
+        for forward in &observed.port_forwarding_rules {
+            if builds.has_port_forwarding_rule(forward) {
+                builds.ports.insert(forward.public_ports.0);
+                builds.addresses.insert(&forward.address);
+            }
+        }
         builds
     }
 

@@ -2,25 +2,29 @@
 
 use std::collections::BTreeMap;
 
-use crate::{
-    plan::{Plan, Step},
-    steps::Action,
-};
+use crate::{plan::Plan, steps::Action};
 
 /// Steps to insert, by the indices of the plan's steps.
 #[derive(Debug, Default)]
 pub(super) struct Insertions {
-    /// Steps that wait for nothing, each with the steps that need its success, and those that wait for its end.
-    first: Vec<(Action, Vec<usize>, Vec<usize>)>,
+    first: Vec<FirstStep>,
     /// Groups that follow one another. The steps of a group run at the same time.
     before: BTreeMap<usize, Vec<Vec<Action>>>,
     after: BTreeMap<usize, Vec<Vec<Action>>>,
 }
 
+/// A step that waits for nothing.
+#[derive(Debug)]
+struct FirstStep {
+    action: Action,
+    needed_by: Vec<usize>,
+    awaited_by: Vec<usize>,
+}
+
 impl Insertions {
     /// Adds a step at the beginning. The steps `needed_by` need its success, and the steps `awaited_by` only its end.
     pub(super) fn first(&mut self, action: impl Into<Action>, needed_by: Vec<usize>, awaited_by: Vec<usize>) {
-        self.first.push((action.into(), needed_by, awaited_by));
+        self.first.push(FirstStep { action: action.into(), needed_by, awaited_by });
     }
 
     /// Adds a step between a step and those that it waits for.
@@ -42,34 +46,46 @@ impl Insertions {
 
     pub(super) fn insert_into(mut self, plan: &mut Plan) {
         let steps = std::mem::take(&mut plan.steps);
-        let mut waits = vec![(Vec::new(), Vec::new()); steps.len()];
-        for (action, needed_by, awaited_by) in self.first {
+        let mut dependencies = vec![Dependencies::default(); steps.len()];
+        for FirstStep { action, needed_by, awaited_by } in self.first {
             let added = plan.add(action, [], []);
-            needed_by.into_iter().for_each(|step| waits[step].0.push(added));
-            awaited_by.into_iter().for_each(|step| waits[step].1.push(added));
+            for step in needed_by {
+                dependencies[step].after.push(added);
+            }
+            for step in awaited_by {
+                dependencies[step].once_over.push(added);
+            }
         }
         // For each step of the plan, the new index of the last step that takes its place.
         let mut moved = Vec::new();
-        for (index, (step, (mut after, mut once_over))) in steps.into_iter().zip(waits).enumerate() {
-            after.extend(step.after.iter().map(|earlier| moved[*earlier]));
-            once_over.extend(step.once_over.iter().map(|earlier| moved[*earlier]));
-            let inserted =
-                |groups: Option<Vec<Vec<Action>>>| groups.into_iter().flatten().map(|group| (group, None));
-            let sequence = inserted(self.before.remove(&index)).chain([(vec![step.action], step.reason)]);
-            for (group, reason) in sequence.chain(inserted(self.after.remove(&index))) {
-                let first = plan.steps.len();
-                for action in group {
-                    plan.steps.push(Step {
-                        action,
-                        after: after.clone(),
-                        once_over: once_over.clone(),
-                        reason: reason.clone(),
-                    });
-                }
-                after = (first..plan.steps.len()).collect();
-                once_over.clear();
+        for (index, (step, mut next)) in steps.into_iter().zip(dependencies).enumerate() {
+            next.after.extend(step.after.iter().map(|earlier| moved[*earlier]));
+            next.once_over.extend(step.once_over.iter().map(|earlier| moved[*earlier]));
+            for group in self.before.remove(&index).unwrap_or_default() {
+                next = add_group(group, &next, plan);
+            }
+            next = add_group(vec![step.action], &next, plan);
+            plan.set_reason(plan.steps.len() - 1, step.reason);
+            for group in self.after.remove(&index).unwrap_or_default() {
+                next = add_group(group, &next, plan);
             }
             moved.push(plan.steps.len() - 1);
         }
     }
+}
+
+/// The earlier steps that have to succeed, and the earlier steps that only have to end.
+#[derive(Clone, Default)]
+struct Dependencies {
+    after: Vec<usize>,
+    once_over: Vec<usize>,
+}
+
+/// Adds steps that run at the same time. Returns the dependencies of a step that follows these steps.
+fn add_group(group: Vec<Action>, dependencies: &Dependencies, plan: &mut Plan) -> Dependencies {
+    let mut added = Vec::new();
+    for action in group {
+        added.push(plan.add(action, dependencies.after.clone(), dependencies.once_over.clone()));
+    }
+    Dependencies { after: added, once_over: Vec::new() }
 }

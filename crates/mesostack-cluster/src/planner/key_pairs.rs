@@ -1,7 +1,7 @@
 //! Key pairs that were registered for the cluster. The file can name another one later. The network's tags
 //! list all of them, and an earlier one is deleted when no machine uses it any more.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, path::Path};
 
 use cloudstack::is_same_name;
 
@@ -35,54 +35,24 @@ pub(super) fn check(
     machines: &MachineChanges<'_>,
     obstacles: &mut Vec<Obstacle>,
 ) {
-    const TEAM: &str = "To share a cluster, its operator lists everybody's key in access.operators";
     let Some(name) = desired.spec.access.used_key_pair() else { return };
-    let file = desired.spec.access.private_key.display();
-    let mut refuse =
-        |path, message, help: String| obstacles.push(Obstacle::new(path, message).with_help(help));
+    let file = &desired.spec.access.private_key;
     match (&observed.key_pair, &desired.key) {
-        (Some(_), None) => refuse(
-            "access.private_key",
-            format!("key pair {name} exists in the cloud, but its private key {file} is missing"),
-            format!(
-                "copy the private key to that path; a new cluster can have another access.key_pair. {TEAM}"
-            ),
-        ),
-        (Some(registered), Some(key)) if key.fingerprint != *registered => refuse(
-            "access.key_pair",
-            format!(
-                "key pair {name} in the cloud ({registered}) does not match {file} ({})",
-                key.fingerprint
-            ),
-            format!(
-                "set access.private_key to the matching key; a new cluster can have another access.key_pair. {TEAM}"
-            ),
-        ),
+        (Some(_), None) => obstacles.push(KeyPairObstacle::NoPrivateKey { name, file }.into()),
+        (Some(registered), Some(key)) if key.fingerprint != *registered => obstacles
+            .push(KeyPairObstacle::OtherKey { name, file, registered, local: &key.fingerprint }.into()),
         _ => {}
     }
     if !registers(desired, observed, machines) {
         return;
     }
     let length = name.chars().count();
-    let longest = LONGEST_KEY_PAIR_NAME;
-    if length > longest {
-        refuse(
-            "access.key_pair",
-            format!("the key pair's name has {length} characters, and only {longest} fit into its tag"),
-            "choose a shorter name, or register the key pair yourself with `mesostack keypair register`"
-                .to_owned(),
-        );
+    if length > LONGEST_KEY_PAIR_NAME {
+        obstacles.push(KeyPairObstacle::LongName { length }.into());
     }
     // CloudStack refuses a second name for a key too, but only after the network is made.
     if let Some(other) = &observed.key_registered_as {
-        refuse(
-            "access.key_pair",
-            format!("the key {file} is registered in the cloud already, as {other}"),
-            format!(
-                "write key_pair = {} into [access]: a key cannot have two names",
-                toml::Value::from(other.as_str())
-            ),
-        );
+        obstacles.push(KeyPairObstacle::HasOtherName { file, other }.into());
     }
 }
 
@@ -110,6 +80,52 @@ pub(super) fn delete_earlier(
         if observed.machines.iter().filter(stays).all(unused) {
             let action = DeleteKeyPair { name: name.to_owned(), tag: Some(tag) };
             plan.add(action, discarded.to_vec(), []);
+        }
+    }
+}
+
+const TEAM: &str = "To share a cluster, its operator lists everybody's key in access.operators";
+
+/// The reason why the operator's key cannot be the file's key pair.
+#[derive(Debug, thiserror::Error)]
+enum KeyPairObstacle<'a> {
+    #[error("key pair {name} exists in the cloud, but its private key {file} is missing")]
+    NoPrivateKey { name: &'a str, file: &'a Path },
+    #[error("key pair {name} in the cloud ({registered}) does not match {file} ({local})")]
+    OtherKey { name: &'a str, file: &'a Path, registered: &'a str, local: &'a str },
+    #[error(
+        "the key pair's name has {length} characters, and only {longest} fit into its tag",
+        longest = LONGEST_KEY_PAIR_NAME
+    )]
+    LongName { length: usize },
+    #[error("the key {file} is registered in the cloud already, as {other}")]
+    HasOtherName { file: &'a Path, other: &'a str },
+}
+
+impl From<KeyPairObstacle<'_>> for Obstacle {
+    fn from(obstacle: KeyPairObstacle<'_>) -> Self {
+        let message = obstacle.to_string();
+        match obstacle {
+            KeyPairObstacle::NoPrivateKey { .. } => {
+                Self::new("access.private_key", message).with_help(format!(
+                    "copy the private key to that path; a new cluster can have another access.key_pair. \
+                 {TEAM}"
+                ))
+            }
+            KeyPairObstacle::OtherKey { .. } => Self::new("access.key_pair", message).with_help(format!(
+                "set access.private_key to the matching key; a new cluster can have another \
+                 access.key_pair. {TEAM}"
+            )),
+            KeyPairObstacle::LongName { .. } => Self::new("access.key_pair", message).with_help(
+                "choose a shorter name, or register the key pair yourself with `mesostack keypair \
+                 register`",
+            ),
+            KeyPairObstacle::HasOtherName { other, .. } => {
+                Self::new("access.key_pair", message).with_help(format!(
+                    "write key_pair = {} into [access]: a key cannot have two names",
+                    toml::Value::from(other)
+                ))
+            }
         }
     }
 }

@@ -12,9 +12,7 @@ use crate::{
 pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Obstacle>) {
     if desired.changes.only.is_some() && observed.protection().is_some() && desired.has_lost_secrets(observed)
     {
-        let message = "no master is left, and the cluster's passwords and data are lost";
-        let help = "`mesostack apply` gives all nodes new passwords, and `mesostack restore FILE` brings a backup back";
-        obstacles.push(Obstacle::new("cluster", message).with_help(help));
+        obstacles.push(LimitedPlanObstacle::LostPasswords.into());
     }
 }
 
@@ -31,5 +29,24 @@ impl MachineChanges<'_> {
         self.replaced.retain(|name, _| created.contains(name));
         self.to_remove.clear();
         self
+    }
+}
+
+/// A change that needs all nodes.
+#[derive(Debug, thiserror::Error)]
+enum LimitedPlanObstacle {
+    #[error("no master is left, and the cluster's passwords and data are lost")]
+    LostPasswords,
+}
+
+impl From<LimitedPlanObstacle> for Obstacle {
+    fn from(obstacle: LimitedPlanObstacle) -> Self {
+        let message = obstacle.to_string();
+        match obstacle {
+            LimitedPlanObstacle::LostPasswords => Self::new("cluster", message).with_help(
+                "`mesostack apply` gives all nodes new passwords, and `mesostack restore FILE` brings a \
+                 backup back",
+            ),
+        }
     }
 }

@@ -5,20 +5,36 @@ use std::collections::BTreeSet;
 
 use mesostack_config::Node;
 
-use super::machines;
-pub use crate::desired::Needs;
+use super::{
+    keys, machines,
+    shortage::{LimitHolder, Shortage},
+};
 use crate::{
     desired::Desired,
     plan::Resources,
-    state::{Allowance, Catalogue, LimitedResource::*, Observed, Obstacle, Quota},
+    state::{
+        Allowance, Catalogue,
+        LimitedResource::{self, *},
+        Observed, Obstacle, Quota,
+    },
 };
+
+pub use crate::desired::Needs;
+
+/// The end of the advice if the root disks of replaced machines count.
+const KEPT_DISKS_HELP: &str = ". This account may not expunge, so the root disk of a replaced machine still counts for \
+     a day or two";
 
 impl Needs {
     /// Returns what new machines take; none without new ones, or if their offerings have no known size.
     pub(crate) fn resources(&self) -> Option<Resources> {
-        let [machines, processors, memory_mib, disk_gib] =
-            [Machines, Processors, Memory, PrimaryStorage].map(|resource| self.rise(resource));
-        (machines > 0 && processors > 0).then_some(Resources { machines, processors, memory_mib, disk_gib })
+        let resources = Resources {
+            machines: self.rise(Machines),
+            processors: self.rise(Processors),
+            memory_mib: self.rise(Memory),
+            disk_gib: self.rise(PrimaryStorage),
+        };
+        (resources.machines > 0 && resources.processors > 0).then_some(resources)
     }
 
     /// Adds up what an image that is not built yet needs.
@@ -32,8 +48,10 @@ impl Needs {
 /// Reports the limits that a whole command would exceed: with its first plan, the machines `later` that it replaces afterwards,
 /// and its extra agents.
 pub(crate) fn of_command(
-    (desired, observed): (&Desired, &Observed),
-    (later, extra_agents): (&[String], &[Node]),
+    desired: &Desired,
+    observed: &Observed,
+    later: &[String],
+    extra_agents: &[Node],
     may_expunge: bool,
 ) -> Vec<Obstacle> {
     let mut desired = desired.clone();
@@ -51,8 +69,10 @@ pub(crate) fn of_command(
     let allowance = desired.restore().allowance_after_copies(observed);
     check(&needs.with_data_disks(&desired, observed, &machines), &allowance, &mut obstacles);
     let keeps_disks = needs_volumes > Needs::of(observed, &machines).rise(Volumes);
-    for help in obstacles.iter_mut().filter_map(|it| it.help.as_mut()).filter(|_| keeps_disks) {
-        help.push_str(". This account may not expunge, so the root disk of a replaced machine still counts for a day or two");
+    if keeps_disks {
+        for help in obstacles.iter_mut().filter_map(|obstacle| obstacle.help.as_mut()) {
+            help.push_str(KEPT_DISKS_HELP);
+        }
     }
     obstacles
 }
@@ -61,17 +81,18 @@ pub(crate) fn of_command(
 pub fn check(needs: &Needs, allowance: &Allowance, obstacles: &mut Vec<Obstacle>) {
     let mut seen = BTreeSet::new();
     for &Quota { resource, limit, used } in &allowance.quotas {
-        let owner = (allowance, !seen.insert(resource));
-        let noun = resource.to_string();
-        let found = needs
-            .peak(resource, used)
-            .and_then(|peak| shortage(owner, (&noun, resource.name()), [limit, used, peak]));
-        obstacles.extend(found.map(|found| Obstacle { path: resource.path().to_owned(), ..found }));
+        // A resource's first quota is the account's own.
+        let holder = if seen.insert(resource) { LimitHolder::Account } else { LimitHolder::Domain };
+        if let Some(peak) = needs.peak(resource, used)
+            && peak > limit
+        {
+            let noun = &resource.to_string();
+            let shortage = Shortage { allowance, holder, noun, name: resource.name(), limit, used, peak };
+            obstacles.push(LimitObstacle::Exceeded { resource, shortage }.into());
+        }
     }
     if needs.rise(Addresses) > 0 && allowance.free_address == Some(false) {
-        let message = "the zone has no free public address for the network";
-        let help = "release an address that is not needed, or ask the cloud's administrator for more";
-        obstacles.push(Obstacle::new("cloud.zone", message).with_help(help).about_limit());
+        obstacles.push(LimitObstacle::NoFreeAddress.into());
     }
 }
 
@@ -81,19 +102,31 @@ pub fn shortage(
     (noun, name): (&str, &str),
     [limit, used, peak]: [u64; 3],
 ) -> Option<Obstacle> {
-    let kind = if allowance.is_project { "project" } else { "account" };
-    let (whose, owner) = if is_of_domain { ("a domain of ", "domain") } else { ("", kind) };
-    let need = match peak.saturating_sub(used) {
-        0 => "so a removed machine could not be created again".to_owned(),
-        more => format!("{more} more needed"),
-    };
-    let account = &allowance.account;
-    let message =
-        format!("not enough {noun} for {whose}{kind} {account}: {limit} allowed, {used} in use, {need}");
-    let help = format!(
-        "ask an administrator to raise the limit {name} to {peak}, or remove what the {owner} no longer needs"
-    );
-    (peak > limit).then(|| Obstacle::new("", message).with_help(help).about_limit())
+    let holder = if is_of_domain { LimitHolder::Domain } else { LimitHolder::Account };
+    (peak > limit).then(|| Shortage { allowance, holder, noun, name, limit, used, peak }.into())
+}
+
+/// A resource of which the plan would need too much.
+#[derive(Debug, thiserror::Error)]
+enum LimitObstacle<'a> {
+    #[error("{shortage}")]
+    Exceeded { resource: LimitedResource, shortage: Shortage<'a> },
+    #[error("the zone has no free public address for the network")]
+    NoFreeAddress,
+}
+
+impl From<LimitObstacle<'_>> for Obstacle {
+    fn from(obstacle: LimitObstacle<'_>) -> Self {
+        let message = obstacle.to_string();
+        match obstacle {
+            LimitObstacle::Exceeded { resource, shortage } => {
+                Self::new(resource.path(), message).with_help(shortage.help()).about_limit()
+            }
+            LimitObstacle::NoFreeAddress => Self::new(keys::ZONE, message)
+                .with_help("release an address that is not needed, or ask the cloud's administrator for more")
+                .about_limit(),
+        }
+    }
 }
 
 #[cfg(test)]
@@ -101,7 +134,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::{LimitedResource, RequestedChanges, Size, discovery::adds_resources, planner::test_model::*};
+    use crate::{RequestedChanges, Size, discovery::adds_resources, planner::test_model::*};
 
     fn quota(resource: LimitedResource, limit: u64, used: u64) -> Quota {
         Quota { resource, limit, used }

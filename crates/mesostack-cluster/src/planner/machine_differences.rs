@@ -2,14 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mesostack_config::NodeName;
 use serde_json::Value;
 
 use super::machine_sizes::size_differences;
 use crate::{
     desired::{Desired, WantedMachine},
     discovery::MachineRows,
-    plan::NEW_MACHINE,
-    state::{Observed, ResourceRef, VirtualMachine, join_first_few},
+    plan::{DifferenceKind, MachineDifference, PropertyChange},
+    state::{Observed, ResourceRef, VirtualMachine},
 };
 
 /// The fields of a service offering that do not affect a machine, or that are compared with the machine itself.
@@ -19,44 +20,48 @@ const SKIPPED_OF_OFFERING: &str = "id name displaytext state created domain doma
 /// The starts of the names of details that choose a machine's hardware. CloudStack writes many other details itself.
 const HARDWARE_DETAILS: &str = "UEFI cpu.corespersocket guest.cpu. extraconfig io.policy iothreads nic. video. virtual.tpm. nestedVirtualizationFlag";
 
-/// Returns a remark for each difference, with the nodes that have it. An upgrade names the image of the machines `later` itself.
-pub(crate) fn remarks(
-    (desired, observed): (&Desired, &Observed),
-    (created, later): (&[String], &[String]),
+/// The host names of the machines that a command creates.
+#[derive(Clone, Copy)]
+pub(crate) struct NewMachines<'a> {
+    pub(crate) of_plan: &'a [String],
+    /// The machines that an upgrade replaces after the plan. The upgrade names their image itself.
+    pub(crate) later: &'a [String],
+}
+
+/// Lists the differences between new machines and the machines that they replace.
+pub(crate) fn of_replacements(
+    desired: &Desired,
+    observed: &Observed,
+    new: NewMachines<'_>,
     rows: &MachineRows,
     may_expunge: bool,
-) -> Vec<String> {
+) -> Vec<MachineDifference> {
     let desired = &desired.with_existing_agents(observed);
-    let mut nodes = BTreeMap::<(bool, String), Vec<String>>::new();
-    let is_replaced = |name: &String| created.contains(name) || later.contains(name);
-    for wanted in desired.machines.iter().filter(|wanted| is_replaced(&wanted.host_name)) {
-        let catalogue = &observed.catalogue;
-        let made_from = catalogue.offerings.get(&wanted.offering).zip(catalogue.template.as_ref());
-        let Some((old, (offering, image))) = observed.counted_machine(&wanted.host_name).zip(made_from)
-        else {
+    let Some(image) = &observed.catalogue.template else { return Vec::new() };
+    let mut nodes = BTreeMap::<PropertyChange, Vec<NodeName>>::new();
+    for wanted in &desired.machines {
+        let is_later = new.later.contains(&wanted.host_name);
+        if !is_later && !new.of_plan.contains(&wanted.host_name) {
             continue;
-        };
+        }
+        let Some(old) = observed.counted_machine(&wanted.host_name) else { continue };
+        let Some(offering) = observed.catalogue.offerings.get(&wanted.offering) else { continue };
         let machine = rows.machines.row(&old.reference.id);
-        let replacement = Replacement { desired, observed, rows, wanted, old, machine, offering, image };
         let is_reinstalled = !may_expunge && desired.expects_reinstall(observed, wanted, old);
-        let other_image =
-            reference("image", image, &old.template).filter(|_| !later.contains(&wanted.host_name));
-        let of_image = other_image.into_iter().chain(replacement.of_image()).map(|text| (false, text));
-        let others = [replacement.of_offering(), replacement.settings(), replacement.attachments()].concat();
-        let others = others.into_iter().map(|text| (is_reinstalled, text));
-        for difference in of_image.chain(replacement.root_disk(is_reinstalled)).chain(others) {
-            nodes.entry(difference).or_default().push(wanted.node.name());
+        let replacement =
+            Replacement { desired, observed, rows, wanted, old, machine, offering, image, is_reinstalled };
+        let mut changes = replacement.changes();
+        if !is_later && let Some(text) = reference("image", image, &old.template) {
+            changes.push(PropertyChange { is_avoided_by_reinstall: false, text });
+        }
+        for change in changes {
+            nodes.entry(change).or_default().push(NodeName::from(&wanted.node));
         }
     }
-    let remarks = nodes.into_iter().map(|((is_kept_by_reinstall, text), nodes)| {
-        let condition = if is_kept_by_reinstall {
-            ", if CloudStack refuses to reinstall the present machine"
-        } else {
-            ""
-        };
-        format!("{NEW_MACHINE} {}: {text}{condition}", join_first_few(&nodes))
-    });
-    remarks.collect()
+    nodes
+        .into_iter()
+        .map(|(change, nodes)| MachineDifference { nodes, kind: DifferenceKind::Property { change } })
+        .collect()
 }
 
 /// A present machine, with the offering and the image of the new machine.
@@ -70,47 +75,72 @@ struct Replacement<'a> {
     machine: &'a Value,
     offering: &'a ResourceRef,
     image: &'a ResourceRef,
+    is_reinstalled: bool,
 }
 
 impl Replacement<'_> {
+    fn changes(&self) -> Vec<PropertyChange> {
+        let mut changes = Vec::from_iter(self.root_disk());
+        for text in self.of_image() {
+            changes.push(PropertyChange { is_avoided_by_reinstall: false, text });
+        }
+        for text in [self.of_offering(), self.settings(), self.attachments()].concat() {
+            changes.push(PropertyChange { is_avoided_by_reinstall: self.is_reinstalled, text });
+        }
+        changes
+    }
+
     fn of_image(&self) -> Vec<String> {
-        let [new, old] = [self.image, &self.old.template].map(|image| self.rows.templates.row(&image.id));
-        let of_template = ["arch", "templatetag"].map(|field| (field, old));
-        let of_machine = ["hypervisor", "passwordenabled"].map(|field| (field, self.machine));
-        let known = of_template.into_iter().chain(of_machine).filter(|(_, old)| !old.is_null());
-        let fields = known.filter_map(|(field, old)| difference(field, &new[field], &old[field]));
-        let system =
-            self.machine.get("osdisplayname").and_then(|old| difference("OS type", &new["ostypename"], old));
-        fields.chain(system).collect()
+        let new = self.rows.templates.row(&self.image.id);
+        let old = self.rows.templates.row(&self.old.template.id);
+        let mut differences = Vec::new();
+        if !old.is_null() {
+            for field in ["arch", "templatetag"] {
+                differences.extend(difference(field, &new[field], &old[field]));
+            }
+        }
+        if !self.machine.is_null() {
+            for field in ["hypervisor", "passwordenabled"] {
+                differences.extend(difference(field, &new[field], &self.machine[field]));
+            }
+        }
+        if let Some(system) = self.machine.get("osdisplayname") {
+            differences.extend(difference("OS type", &new["ostypename"], system));
+        }
+        differences
     }
 
     fn of_offering(&self) -> Vec<String> {
-        let [new, old] = [self.offering, &self.old.offering].map(|one| self.rows.offerings.row(&one.id));
-        let mut found = size_differences(self.wanted, self.old, &self.observed.catalogue);
+        let new = self.rows.offerings.row(&self.offering.id);
+        let old = self.rows.offerings.row(&self.old.offering.id);
+        let mut differences = size_differences(self.wanted, self.old, &self.observed.catalogue);
         let unlisted =
             if old.is_null() { ", whose storage and limits the cloud no longer shows" } else { "" };
-        found.extend(
+        differences.extend(
             reference("service offering", self.offering, &self.old.offering).map(|text| text + unlisted),
         );
-        found.extend(difference("high availability", &new["offerha"], &self.machine["haenable"]));
+        differences.extend(difference("high availability", &new["offerha"], &self.machine["haenable"]));
         for field in ["gpucardname", "vgpuprofilename", "gpucount"] {
-            found.extend(difference(field, &new[field], &self.machine[field]));
+            differences.extend(difference(field, &new[field], &self.machine[field]));
         }
         let is_compared =
-            |field: &&str| !old.is_null() && !SKIPPED_OF_OFFERING.split(' ').any(|one| one == *field);
+            |field: &&str| !old.is_null() && !SKIPPED_OF_OFFERING.split(' ').any(|skipped| skipped == *field);
         let compared = fields(new, old).filter(is_compared);
-        found.extend(compared.filter_map(|field| difference(field, &new[field], &old[field])));
-        found
+        differences.extend(compared.filter_map(|field| difference(field, &new[field], &old[field])));
+        differences
     }
 
-    /// Returns the difference in size, and true if a reinstall avoids it. CloudStack keeps a size that is not the template's.
-    fn root_disk(&self, is_reinstalled: bool) -> Option<(bool, String)> {
+    /// Returns the difference in size. A reinstall keeps a size that is not the template's.
+    fn root_disk(&self) -> Option<PropertyChange> {
         let catalogue = &self.observed.catalogue;
         let old = self.volumes("ROOT").next()?["size"].as_u64()?.div_ceil(1 << 30);
         let new = self.wanted.new_root_disk_gib(catalogue).filter(|new| *new != old)?;
         let is_enlarged = catalogue.template_sizes.get(&self.old.template.id).is_some_and(|gib| old > *gib);
-        let is_kept = is_reinstalled && is_enlarged && old > new && self.wanted.root_disk.is_none();
-        Some((is_kept, format!("root disk {new}GB instead of {old}GB")))
+        let is_kept = self.is_reinstalled && is_enlarged && old > new && self.wanted.root_disk.is_none();
+        Some(PropertyChange {
+            is_avoided_by_reinstall: is_kept,
+            text: format!("root disk {new}GB instead of {old}GB"),
+        })
     }
 
     /// Compares what a user can change on a machine or its root disk, and what a new machine gets from its image or its offering.
@@ -119,16 +149,16 @@ impl Replacement<'_> {
         let old = &self.machine["details"];
         let details =
             fields(new, old).filter(|name| HARDWARE_DETAILS.split(' ').any(|start| name.starts_with(start)));
-        let mut found =
+        let mut differences =
             details.filter_map(|name| difference(name, &new[name], &old[name])).collect::<Vec<_>>();
         let offering = self.rows.offerings.row(&self.offering.id);
         for field in ["diskofferingname", "miniops", "maxiops"] {
             let own = self.volumes("ROOT").find_map(|root| root.get(field));
-            found.extend(
+            differences.extend(
                 own.and_then(|own| difference(&format!("root disk's {field}"), &offering[field], own)),
             );
         }
-        found
+        differences
     }
 
     /// Lists what others have given to the present machine.
@@ -161,7 +191,7 @@ impl Replacement<'_> {
                 "affinity group",
                 old.affinity_groups.iter().filter(|name| Some(*name) != own_group).cloned().collect(),
             ),
-            ("key pair", old.key_pairs.iter().filter(|_| has_key_pair == Some(false)).cloned().collect()),
+            ("key pair", if has_key_pair == Some(false) { old.key_pairs.clone() } else { Vec::new() }),
         ];
         let lost = lost.into_iter().filter(|(_, names)| !names.is_empty());
         let lost = lost.map(|(kind, names)| format!("without the {kind} {}", names.join(", ")));
@@ -179,8 +209,8 @@ fn items(list: &Value) -> impl Iterator<Item = &Value> {
 }
 
 /// Lists the fields that at least one of two objects has.
-fn fields<'a>(one: &'a Value, other: &'a Value) -> impl Iterator<Item = &'a str> {
-    let all = [one, other].into_iter().filter_map(Value::as_object).flatten();
+fn fields<'a>(object: &'a Value, other: &'a Value) -> impl Iterator<Item = &'a str> {
+    let all = [object, other].into_iter().filter_map(Value::as_object).flatten();
     all.map(|(name, _)| name.as_str()).collect::<BTreeSet<_>>().into_iter()
 }
 
@@ -196,7 +226,8 @@ fn texts<'a>(rows: impl IntoIterator<Item = &'a Value>, field: &str) -> Vec<Stri
 
 fn difference(name: &str, new: &Value, old: &Value) -> Option<String> {
     let missing = if new.is_boolean() || old.is_boolean() { "false" } else { "none" };
-    let [new, old] = [new, old].map(|value| text(value).unwrap_or_else(|| missing.to_owned()));
+    let new = text(new).unwrap_or_else(|| missing.to_owned());
+    let old = text(old).unwrap_or_else(|| missing.to_owned());
     (new != old).then(|| format!("{name} {new} instead of {old}"))
 }
 

@@ -5,7 +5,7 @@ use mesostack_config::{NodeName, Role};
 use super::empty_plan;
 use crate::{
     desired::Desired,
-    plan::Plan,
+    plan::{Plan, Remark},
     record::{Entry, TagKind},
     state::{Observed, ResourceRef},
     steps::{Action, SwitchMarathon, WriteTags},
@@ -20,11 +20,13 @@ pub fn plan_marathon(
     is_over: bool,
 ) -> Plan {
     let mut plan = empty_plan(desired, observed);
-    let marked = (!is_over && !observed.is_marathon_stopped())
-        .then(|| plan.add(WriteTags::setting(vec![Entry::MarathonStopped.tag()]), [], []));
+    let mut marked = None;
+    if !is_over && !observed.is_marathon_stopped() {
+        marked = Some(plan.add(WriteTags::setting(vec![Entry::MarathonStopped.tag()]), [], []));
+    }
     let mut switched = Vec::new();
     for (names, runs) in [(start, true), (stop, false)] {
-        let is_named = |number| names.contains(&NodeName { role: Role::Master, number });
+        let is_named = |number| names.contains(&NodeName::master(number));
         for wanted in desired.masters().filter(|wanted| is_named(wanted.node.number)) {
             let host_name = wanted.host_name.clone();
             let node = wanted.node.clone();
@@ -42,17 +44,13 @@ pub fn plan_marathon(
 /// If it would, `observed` gets the masters' image as that of new machines.
 pub fn plan_keeping_marathon(desired: &Desired, observed: &mut Observed) -> Plan {
     let plan = super::plan(desired, observed);
-    let Some(image) = image_of_other_marathon(desired, observed).filter(|_| plan.creates_master()) else {
+    if !plan.creates_master() {
         return plan;
-    };
-    let remark = format!(
-        "new nodes get the masters' image {} ({}), since the newer one has another version of Marathon; `mesostack upgrade` \
-         changes it",
-        image.name, image.id
-    );
-    observed.catalogue.template = Some(image);
+    }
+    let Some(image) = image_of_other_marathon(desired, observed) else { return plan };
+    observed.catalogue.template = Some(image.clone());
     let mut plan = super::plan(desired, observed);
-    plan.remarks.push(remark);
+    plan.add_remark(Remark::ImageOfMasters { image: &image });
     plan
 }
 
@@ -66,7 +64,7 @@ fn image_of_other_marathon(desired: &Desired, observed: &Observed) -> Option<Res
         .filter(|machine| machine.state.is_usable());
     let images = machines.map(|machine| &machine.template).collect::<Vec<_>>();
     let has_other = |image: &&ResourceRef| versions.get(&image.id).is_some_and(|version| version != new);
-    images.first().copied().filter(|_| images.iter().all(has_other)).cloned()
+    if images.iter().all(has_other) { images.first().copied().cloned() } else { None }
 }
 
 impl Plan {

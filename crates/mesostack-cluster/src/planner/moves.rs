@@ -37,7 +37,7 @@ pub fn plan_spreading(desired: &Desired, observed: &Observed) -> Plan {
 }
 
 fn is_extra(desired: &Desired, wanted: &WantedMachine) -> bool {
-    desired.moves.is_extra(NodeName { role: wanted.node.role, number: wanted.node.number })
+    desired.moves.is_extra(NodeName::from(&wanted.node))
 }
 
 /// Lists the records of the new extra agents. With them, a later run tells such an agent from an agent that its file lacks.

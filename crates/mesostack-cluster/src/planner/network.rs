@@ -4,6 +4,8 @@
 //! networks the cluster acquires an address.
 
 use cloudstack::Id;
+use ipnet::Ipv4Net;
+use mesostack_config::{Node, Role};
 
 use super::machines::MachineChanges;
 use crate::{
@@ -24,26 +26,23 @@ pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<
         return;
     };
     if !network.reference.matches(&wanted.name) {
-        let message = format!(
-            "cluster {} is in network {}, but the file says {}",
-            desired.cluster(),
-            network.reference.name,
-            wanted.name
-        );
         obstacles.push(
-            Obstacle::new("network.name", message)
-                .with_help("mesostack does not rename networks: write the existing name into the file"),
+            NetworkObstacle::OtherName {
+                cluster: desired.cluster(),
+                present: &network.reference.name,
+                wanted: &wanted.name,
+            }
+            .into(),
         );
     }
     if let Some(range) = network.range
         && range != wanted.range
     {
-        let message = format!("the network has the range {range}, which cannot be changed");
-        let help = match observed.network {
-            Some(_) => "restore the range in the file, or undo a reservation of addresses in CloudStack. For another range, destroy the cluster first".to_owned(),
-            None => format!("write `range = \"{range}\"` into [network]"),
+        let obstacle = match observed.network {
+            Some(_) => NetworkObstacle::OtherRange { range },
+            None => NetworkObstacle::OtherRangeBeforeJoining { range },
         };
-        obstacles.push(Obstacle::new("network.range", message).with_help(help));
+        obstacles.push(obstacle.into());
     }
 }
 
@@ -55,34 +54,26 @@ pub(super) fn check_taken(
     obstacles: &mut Vec<Obstacle>,
 ) {
     let others = &observed.surroundings;
-    for (is_master, key) in [(true, "first_master"), (false, "first_agent")] {
-        let of_role = |wanted: &&WantedMachine| wanted.is_master() == is_master;
-        let taken = machines.to_create.iter().copied().filter(of_role).filter_map(|wanted| {
-            let address = wanted.node.address;
-            let node = wanted.node.name();
-            Some(format!("{} has the address {address} of {node}", others.taken_addresses.get(&address)?))
-        });
-        let message = join_first_few(taken);
-        if message.is_empty() {
+    for role in [Role::Master, Role::Agent] {
+        let mut taken = Vec::new();
+        for WantedMachine { node, .. } in machines.to_create.iter().copied() {
+            if node.role == role
+                && let Some(holder) = others.taken_addresses.get(&node.address)
+            {
+                taken.push(TakenAddress { holder, node });
+            }
+        }
+        if taken.is_empty() {
             continue;
         }
-        let help = match free_offset(desired, observed, is_master).filter(|_| observed.machines.is_empty()) {
-            Some(offset) => {
-                format!("write `{key} = {offset}` into [cluster]: the addresses from there on are free")
-            }
-            None if is_master => {
-                "list free addresses in `cluster.master_addresses`, or move the other machine".to_owned()
-            }
-            None => "free some addresses of the network, or choose fewer agents".to_owned(),
-        };
-        obstacles.push(Obstacle::new(&format!("cluster.{key}"), message).with_help(help));
+        let free_offset =
+            if observed.machines.is_empty() { free_offset(desired, observed, role) } else { None };
+        obstacles.push(NetworkObstacle::TakenAddresses { role, taken, free_offset }.into());
     }
     let names = machines.to_create.iter().map(|wanted| wanted.host_name.clone());
-    let names = join_first_few(names.filter(|name| others.machine_names.contains(name)));
+    let names = names.filter(|name| others.machine_names.contains(name)).collect::<Vec<_>>();
     if !names.is_empty() {
-        let message = format!("the network has machines that are not this cluster's, with the names {names}");
-        obstacles
-            .push(Obstacle::new("cluster.name", message).with_help("choose another name for the cluster"));
+        obstacles.push(NetworkObstacle::TakenHostNames { host_names: names }.into());
     }
     let is_needed =
         |port: &u16| desired.open_ports.iter().any(|open| (open.first..=open.last).contains(port));
@@ -92,50 +83,40 @@ pub(super) fn check_taken(
 /// Reports the rules on these ports of the cluster's address that others have created.
 pub(super) fn taken_ports(observed: &Observed, is_needed: impl Fn(&u16) -> bool) -> Option<Obstacle> {
     let taken = observed.surroundings.taken_ports.iter().filter(|(port, _)| is_needed(port));
-    let rules = join_first_few(taken.map(|(port, machine)| format!("{port} → {machine}")));
-    let message = format!("the cluster's public address has rules that are not the cluster's: {rules}");
-    let help = "move these rules to another address. If somebody has renamed a load balancer rule of the cluster, give the rule \
-                its earlier name again";
-    (!rules.is_empty()).then(|| Obstacle::new("network.name", message).with_help(help))
+    let ports = taken.map(|(port, machine)| TakenPort { port: *port, machine }).collect::<Vec<_>>();
+    if ports.is_empty() {
+        return None;
+    }
+    Some(NetworkObstacle::TakenPorts { ports }.into())
 }
 
 /// Returns the lowest offset in the range from which all nodes of a role get free addresses.
-fn free_offset(desired: &Desired, observed: &Observed, is_master: bool) -> Option<u32> {
+fn free_offset(desired: &Desired, observed: &Observed, role: Role) -> Option<u32> {
     let (nodes, others): (Vec<_>, Vec<_>) =
-        desired.machines.iter().partition(|wanted| wanted.is_master() == is_master);
+        desired.machines.iter().partition(|wanted| wanted.node.role == role);
     let others = others.iter().map(|wanted| wanted.node.address).collect::<std::collections::BTreeSet<_>>();
     let mut free = 0;
     // The first address is the router's in a network that mesostack creates, so the file cannot give it to a node.
-    let last = (2_u32..).zip(desired.range().hosts().skip(1)).find(|(_, address)| {
+    for (offset, address) in (2_u32..).zip(desired.range().hosts().skip(1)) {
         let is_taken =
-            others.contains(address) || observed.surroundings.taken_addresses.contains_key(address);
+            others.contains(&address) || observed.surroundings.taken_addresses.contains_key(&address);
         free = if is_taken { 0 } else { free + 1 };
-        free == nodes.len()
-    });
-    Some(last?.0 + 1 - u32::try_from(nodes.len()).ok()?)
+        if free == nodes.len() {
+            return Some(offset + 1 - u32::try_from(nodes.len()).ok()?);
+        }
+    }
+    None
 }
 
 /// Reports that a network of others has the name of the cluster's network.
 fn taken_name(desired: &Desired, observed: &Observed, network: &Id) -> Obstacle {
-    let (what, help) = match (&observed.owner_of_same_name, &observed.changes_of_others.vpc_of_named_network) {
-        (Some(owner), _) => (
-            format!("belongs to cluster {owner}"),
-            format!("a cluster cannot be renamed: to manage the existing cluster, write `name = \"{owner}\"` in \
-                [cluster]. A second cluster needs another network.name"),
-        ),
-        (None, Some(vpc)) => (
-            format!("is a tier of the VPC {vpc} that does not belong to this cluster"),
-            "choose another name, or use that tier with `existing = true`".to_owned(),
-        ),
-        (None, None) => (
-            "does not belong to this cluster".to_owned(),
-            "`mesostack adopt` takes over a cluster that Terraform or another tool made in that network. For a new \
-             cluster, choose another name, or use that network with `existing = true`"
-                .to_owned(),
-        ),
+    let name = &desired.spec.network.name;
+    let obstacle = match (&observed.owner_of_same_name, &observed.changes_of_others.vpc_of_named_network) {
+        (Some(owner), _) => NetworkObstacle::OfOtherCluster { name, network, owner },
+        (None, Some(vpc)) => NetworkObstacle::TierOfOthers { name, network, vpc },
+        (None, None) => NetworkObstacle::OfOthers { name, network },
     };
-    let message = format!("network {} ({network}) exists and {what}", desired.spec.network.name);
-    Obstacle::new("network.name", message).with_help(help)
+    obstacle.into()
 }
 
 /// Adds the steps after which the network is the cluster's, and its router is not changing.
@@ -149,8 +130,9 @@ pub(super) fn steps(desired: &Desired, observed: &Observed, plan: &mut Plan) -> 
         let tier = observed.network.as_ref().map(|network| network.reference.clone());
         steps = vec![plan.add(ProvideAclList { vpc, tier }, steps, [])];
     }
-    if let (None, Some(zone), Some(offering)) =
-        (observed.present_network(), &observed.catalogue.zone, &observed.catalogue.network_offering)
+    if observed.present_network().is_none()
+        && let Some(zone) = &observed.catalogue.zone
+        && let Some(offering) = &observed.catalogue.network_offering
     {
         let action = CreateNetwork {
             name: desired.spec.network.name.clone(),
@@ -209,5 +191,111 @@ pub(super) fn removal_steps(
     let everything = (0..plan.steps.len()).collect::<Vec<_>>();
     for list in &observed.acl_lists {
         plan.add(DeleteAclList { list: list.clone() }, everything.clone(), []);
+    }
+}
+
+/// The reason why the cluster cannot use the network that the file names.
+#[derive(Debug, thiserror::Error)]
+enum NetworkObstacle<'a> {
+    #[error("cluster {cluster} is in network {present}, but the file says {wanted}")]
+    OtherName { cluster: &'a str, present: &'a str, wanted: &'a str },
+    #[error("the network has the range {range}, which cannot be changed")]
+    OtherRange { range: Ipv4Net },
+    #[error("the network has the range {range}, which cannot be changed")]
+    OtherRangeBeforeJoining { range: Ipv4Net },
+    #[error("{}", join_first_few(.taken))]
+    TakenAddresses { role: Role, taken: Vec<TakenAddress<'a>>, free_offset: Option<u32> },
+    #[error(
+        "the network has machines that are not this cluster's, with the names {names}",
+        names = join_first_few(.host_names)
+    )]
+    TakenHostNames { host_names: Vec<String> },
+    #[error(
+        "the cluster's public address has rules that are not the cluster's: {rules}",
+        rules = join_first_few(.ports)
+    )]
+    TakenPorts { ports: Vec<TakenPort<'a>> },
+    #[error("network {name} ({network}) exists and belongs to cluster {owner}")]
+    OfOtherCluster { name: &'a str, network: &'a Id, owner: &'a str },
+    #[error(
+        "network {name} ({network}) exists and is a tier of the VPC {vpc} that does not belong to this cluster"
+    )]
+    TierOfOthers { name: &'a str, network: &'a Id, vpc: &'a str },
+    #[error("network {name} ({network}) exists and does not belong to this cluster")]
+    OfOthers { name: &'a str, network: &'a Id },
+}
+
+impl From<NetworkObstacle<'_>> for Obstacle {
+    fn from(obstacle: NetworkObstacle<'_>) -> Self {
+        let message = obstacle.to_string();
+        match obstacle {
+            NetworkObstacle::OtherName { .. } => Self::new("network.name", message)
+                .with_help("mesostack does not rename networks: write the existing name into the file"),
+            NetworkObstacle::OtherRange { .. } => Self::new("network.range", message).with_help(
+                "restore the range in the file, or undo a reservation of addresses in CloudStack. For \
+                 another range, destroy the cluster first",
+            ),
+            NetworkObstacle::OtherRangeBeforeJoining { range } => Self::new("network.range", message)
+                .with_help(format!("write `range = \"{range}\"` into [network]")),
+            NetworkObstacle::TakenAddresses { role, free_offset, .. } => {
+                Self::new(&format!("cluster.{}", offset_key(role)), message)
+                    .with_help(taken_addresses_help(role, free_offset))
+            }
+            NetworkObstacle::TakenHostNames { .. } => {
+                Self::new("cluster.name", message).with_help("choose another name for the cluster")
+            }
+            NetworkObstacle::TakenPorts { .. } => Self::new("network.name", message).with_help(
+                "move these rules to another address. If somebody has renamed a load balancer rule of the \
+                 cluster, give the rule its earlier name again",
+            ),
+            NetworkObstacle::OfOtherCluster { owner, .. } => {
+                Self::new("network.name", message).with_help(format!(
+                    "a cluster cannot be renamed: to manage the existing cluster, write `name = \"{owner}\"` \
+                 in [cluster]. A second cluster needs another network.name"
+                ))
+            }
+            NetworkObstacle::TierOfOthers { .. } => Self::new("network.name", message)
+                .with_help("choose another name, or use that tier with `existing = true`"),
+            NetworkObstacle::OfOthers { .. } => Self::new("network.name", message).with_help(
+                "`mesostack adopt` takes over a cluster that Terraform or another tool made in that \
+                 network. For a new cluster, choose another name, or use that network with `existing = \
+                 true`",
+            ),
+        }
+    }
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error("{holder} has the address {} of {}", .node.address, .node.name())]
+struct TakenAddress<'a> {
+    holder: &'a str,
+    node: &'a Node,
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error("{port} → {machine}")]
+struct TakenPort<'a> {
+    port: u16,
+    machine: &'a str,
+}
+
+/// Returns the key in `[cluster]` that sets the first address of a role.
+fn offset_key(role: Role) -> &'static str {
+    match role {
+        Role::Master => "first_master",
+        Role::Agent => "first_agent",
+    }
+}
+
+fn taken_addresses_help(role: Role, free_offset: Option<u32>) -> String {
+    match free_offset {
+        Some(offset) => format!(
+            "write `{key} = {offset}` into [cluster]: the addresses from there on are free",
+            key = offset_key(role)
+        ),
+        None if role == Role::Master => {
+            "list free addresses in `cluster.master_addresses`, or move the other machine".to_owned()
+        }
+        None => "free some addresses of the network, or choose fewer agents".to_owned(),
     }
 }

@@ -6,9 +6,10 @@
 //! no port that something else uses. Former agents are known from their machines and from the network's tags.
 //! All other rules on these ports stay.
 
+use std::ops::RangeInclusive;
+
 use cloudstack::Id;
 use mesostack_config::{AgentAccess, NodeName, Role};
-use mesostack_node as node;
 
 use super::{Prerequisites, former_masters, public_address_id};
 use crate::{
@@ -25,8 +26,8 @@ const NO_AGENT_LEFT: &str = "no agent uses it any more";
 /// Rules that only served SSH to agents.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ObsoleteAgentRules<'a> {
-    /// Port forwarding rules to remove, with the agent's name.
-    port_forwarding_rules: Vec<(&'a PortForwardingRule, String)>,
+    /// Port forwarding rules to remove.
+    port_forwarding_rules: Vec<AgentForward<'a>>,
     /// Port forwarding rules of machines that are being removed. CloudStack removes them with the machine.
     removed_with_machine: Vec<&'a Id>,
     /// Firewall rules for the agents' ports.
@@ -36,13 +37,24 @@ pub(super) struct ObsoleteAgentRules<'a> {
     pub(super) master_ports: Vec<&'a FirewallRule>,
 }
 
+/// A port forwarding rule to an agent's SSH port.
+#[derive(Clone, Debug)]
+struct AgentForward<'a> {
+    forward: &'a PortForwardingRule,
+    host_name: String,
+}
+
 impl<'a> ObsoleteAgentRules<'a> {
     pub(super) fn of(desired: &Desired, observed: &'a Observed) -> Self {
-        let address = public_address_id(observed).filter(|_| desired.changes.only.is_none());
-        let Some(address) = address else { return Self::default() };
-        let behind = desired.spec.access.agents == AgentAccess::Bastion;
-        let mut leftovers =
-            Self { reason: if behind { AGENTS_BEHIND_MASTERS } else { NO_AGENT_LEFT }, ..Self::default() };
+        if desired.changes.only.is_some() {
+            return Self::default();
+        }
+        let Some(address) = public_address_id(observed) else { return Self::default() };
+        let uses_bastion = desired.spec.access.agents == AgentAccess::Bastion;
+        let mut leftovers = Self {
+            reason: if uses_bastion { AGENTS_BEHIND_MASTERS } else { NO_AGENT_LEFT },
+            ..Self::default()
+        };
         // An interrupted removal can leave a rule half removed; it is removed again.
         let all =
             observed.port_forwarding_rules.iter().chain(&observed.rules_being_removed.port_forwarding_rules);
@@ -50,20 +62,30 @@ impl<'a> ObsoleteAgentRules<'a> {
         for forward in all.filter(|forward| forward.address == *address) {
             let machine = machines.get(&forward.machine).copied();
             let target = |role| ssh_target(desired, observed, role, forward, machine);
-            if target(Role::Master).is_some_and(|(number, _)| number > desired.spec.cluster.masters) {
+            if target(Role::Master).is_some_and(|master| master.number > desired.spec.cluster.masters) {
                 leftovers.removed_with_machine.push(&forward.id);
             }
-            let Some((_, name)) = target(Role::Agent) else { continue };
-            match (desired.machine(&name).is_some(), machine.is_some()) {
-                (true, true) if !behind => {}
-                (false, false) => leftovers.port_forwarding_rules.push((forward, name)),
-                (_, true) if behind => leftovers.port_forwarding_rules.push((forward, name)),
+            let Some(agent) = target(Role::Agent) else { continue };
+            let host_name = agent.host_name(desired.cluster());
+            match (desired.machine(&host_name).is_some(), machine.is_some()) {
+                (true, true) if !uses_bastion => {}
+                (false, false) => leftovers.port_forwarding_rules.push(AgentForward { forward, host_name }),
+                (_, true) if uses_bastion => {
+                    leftovers.port_forwarding_rules.push(AgentForward { forward, host_name })
+                }
                 _ => leftovers.removed_with_machine.push(&forward.id),
             }
         }
+        leftovers.firewall_rules = leftovers.unused_firewall_rules(desired, observed);
+        leftovers.master_ports = former_masters::firewall_rules(desired, observed, &leftovers);
+        leftovers
+    }
+
+    /// Lists the firewall rules that start among the agents' ports, and that neither an agent nor anything else needs.
+    fn unused_firewall_rules(&self, desired: &Desired, observed: &'a Observed) -> Vec<&'a FirewallRule> {
         let others = observed.port_forwarding_rules.iter().filter(|forward| {
             let wanted = |port| (forward.public_ports.0..=forward.public_ports.1).contains(&port);
-            !leftovers.has_port_forwarding_rule(&forward.id)
+            !self.has_port_forwarding_rule(&forward.id)
                 && !desired.machines.iter().filter_map(|machine| machine.node.ssh_port).any(wanted)
         });
         let agents = desired.agent_ports();
@@ -73,26 +95,22 @@ impl<'a> ObsoleteAgentRules<'a> {
             .chain(desired.open_ports.iter().map(|opening| (opening.first, opening.last)))
             .filter(|ports| Some(*ports) != agents)
             .collect::<Vec<_>>();
-        let ports = ports(desired, observed);
+        let Some(ports) = ports(desired, observed) else { return Vec::new() };
         let left_over = |opening: &OpenPortRange| {
             // A range that is open for existing agents stays open, even if it is larger than needed.
-            let beyond = |(_, last)| {
-                opening.first > last
-                    || (opening.last > last && ports.is_some_and(|(_, end)| opening.last <= end))
-            };
-            ports.is_some_and(|(first, last)| (first..=last).contains(&opening.first))
+            let beyond =
+                |(_, last)| opening.first > last || (opening.last > last && opening.last <= *ports.end());
+            ports.contains(&opening.first)
                 && agents.is_none_or(beyond)
                 && others.iter().all(|(first, last)| opening.last < *first || *last < opening.first)
         };
         let firewall = observed.firewall_rules.iter().chain(&observed.rules_being_removed.firewall_rules);
-        leftovers.firewall_rules =
-            firewall.filter(|rule| rule.open_ports.as_ref().is_some_and(left_over)).collect();
-        leftovers.master_ports = former_masters::firewall_rules(desired, observed, &leftovers);
-        leftovers
+
+        firewall.filter(|rule| rule.open_ports.as_ref().is_some_and(left_over)).collect()
     }
 
     pub(super) fn has_port_forwarding_rule(&self, id: &Id) -> bool {
-        self.port_forwarding_rules.iter().any(|(forward, _)| forward.id == *id)
+        self.port_forwarding_rules.iter().any(|AgentForward { forward, .. }| forward.id == *id)
             || self.removed_with_machine.contains(&id)
     }
 
@@ -102,7 +120,7 @@ impl<'a> ObsoleteAgentRules<'a> {
 
     /// Adds steps that remove port forwarding rules, after the ports are `closed`.
     pub(super) fn remove(&self, before: &Prerequisites, closed: &[usize], plan: &mut Plan) -> Vec<usize> {
-        let remove = self.port_forwarding_rules.iter().map(|(forward, host_name)| {
+        let remove = self.port_forwarding_rules.iter().map(|AgentForward { forward, host_name }| {
             let action = DeletePortForwardingRule {
                 host_name: host_name.clone(),
                 public_port: forward.public_ports.0,
@@ -115,7 +133,7 @@ impl<'a> ObsoleteAgentRules<'a> {
     }
 }
 
-/// Returns the number and the host name of the node with this role to whose SSH port the rule leads, or led.
+/// Returns the node with this role to whose SSH port the rule leads, or led.
 /// `machine` is the rule's machine; none if the cloud does not show it.
 fn ssh_target(
     desired: &Desired,
@@ -123,26 +141,30 @@ fn ssh_target(
     role: Role,
     forward: &PortForwardingRule,
     machine: Option<&VirtualMachine>,
-) -> Option<(u16, String)> {
+) -> Option<NodeName> {
     let access = &desired.spec.access;
     let first = if role == Role::Master { access.first_master_port } else { access.first_agent_port };
-    let ours = forward.protocol == "tcp"
+    let is_single_ssh_port = forward.protocol == "tcp"
         && forward.public_ports.0 == forward.public_ports.1
         && forward.private_port == SSH;
-    let number = forward.public_ports.0.checked_sub(first).filter(|_| ours)?.checked_add(1)?;
-    let name = node::host_name_of(&desired.spec, NodeName { role, number });
+    if !is_single_ssh_port {
+        return None;
+    }
+    let number = forward.public_ports.0.checked_sub(first)?.checked_add(1)?;
+    let target = NodeName { role, number };
+    let name = target.host_name(desired.cluster());
     let led_there = match machine {
         Some(machine) => machine.reference.name == name,
         // CloudStack does not show a machine that is being removed, but its host key tag still exists.
         None => observed.record().host_key(&name).is_some(),
     };
-    led_there.then_some((number, name))
+    led_there.then_some(target)
 }
 
 /// Returns the range of ports of all existing, former and wanted agents.
-fn ports(desired: &Desired, observed: &Observed) -> Option<(u16, u16)> {
+fn ports(desired: &Desired, observed: &Observed) -> Option<RangeInclusive<u16>> {
     let agents = desired.known_agents(observed).into_iter().map(|agent| agent.name.number);
     let count = agents.chain([desired.spec.cluster.all_agents()]).max().filter(|count| *count > 0)?;
     let first = desired.spec.access.first_agent_port;
-    Some((first, first.saturating_add(count - 1)))
+    Some(first..=first.saturating_add(count - 1))
 }

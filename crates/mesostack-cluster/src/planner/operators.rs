@@ -17,22 +17,15 @@ pub(super) fn check(
     observed: &Observed,
     machines: &MachineChanges<'_>,
 ) -> Option<Obstacle> {
-    let (message, help) = if desired.spec.access.operators.is_empty() {
+    if desired.spec.access.operators.is_empty() {
         let recorded = observed.record().operators().names_without(&OperatorList::default());
-        let names = Some(recorded.join(", ")).filter(|names| !names.is_empty())?;
-        (
-            format!("the cluster has the operators {names}, and the file lists nobody"),
-            "get the team's present mesostack.toml, or list at least one operator in `access.operators`",
-        )
+        if !recorded.is_empty() {
+            return Some(OperatorObstacle::NobodyListed { recorded }.into());
+        }
     } else if !machines.to_create.is_empty() && desired.lacks_key_in_use(observed) {
-        (
-            "new machines admit only the listed operators, and your key is not among them".to_owned(),
-            "add your public key to `access.operators`. To remove your own key, first apply all other changes",
-        )
-    } else {
-        return None;
-    };
-    Some(Obstacle::new(PATH, message).with_help(help))
+        return Some(OperatorObstacle::KeyInUseNotListed.into());
+    }
+    None
 }
 
 /// Adds a last step if the operators change, or if a node has missed a change. New machines have the keys from their user-data.
@@ -58,11 +51,43 @@ pub(super) fn add_step(
                 .is_some_and(|machine| machine.state == MachineState::Running || is_started(host_name))
             && !machines.destroys(host_name)
     };
-    let host_names =
-        desired.machines.iter().filter(is_outdated).map(|one| one.host_name.clone()).collect::<Vec<_>>();
+    let host_names = desired
+        .machines
+        .iter()
+        .filter(is_outdated)
+        .map(|machine| machine.host_name.clone())
+        .collect::<Vec<_>>();
     if !host_names.is_empty() || wanted != recorded {
         let added = wanted.names_without(&recorded);
         let removed = recorded.names_without(&wanted);
         plan.add(AdmitOperators { added, removed, host_names }, [], 0..plan.steps.len());
+    }
+}
+
+/// A list of operators that would take away needed access.
+#[derive(Debug, thiserror::Error)]
+enum OperatorObstacle {
+    #[error(
+        "the cluster has the operators {names}, and the file lists nobody",
+        names = .recorded.join(", ")
+    )]
+    NobodyListed { recorded: Vec<String> },
+    #[error("new machines admit only the listed operators, and your key is not among them")]
+    KeyInUseNotListed,
+}
+
+impl From<OperatorObstacle> for Obstacle {
+    fn from(obstacle: OperatorObstacle) -> Self {
+        let message = obstacle.to_string();
+        match obstacle {
+            OperatorObstacle::NobodyListed { .. } => Self::new(PATH, message).with_help(
+                "get the team's present mesostack.toml, or list at least one operator in \
+                 `access.operators`",
+            ),
+            OperatorObstacle::KeyInUseNotListed => Self::new(PATH, message).with_help(
+                "add your public key to `access.operators`. To remove your own key, first apply all other \
+                 changes",
+            ),
+        }
     }
 }

@@ -5,8 +5,9 @@ use mesostack_messages::counted;
 use mesostack_node::{self as node, AgentInfo, Ensemble, RestartEffect, Unit};
 
 use super::{
-    ensemble::EnsembleState,
-    machines::{MachineChanges, NodesToConfigure, wanted_mark},
+    Comparison,
+    machines::MachineChanges,
+    set_up::{NodesToConfigure, wanted_mark},
 };
 use crate::{
     desired::{Desired, WantedMachine},
@@ -53,7 +54,7 @@ pub(super) fn for_configuring(
 ) -> String {
     let name = wanted.host_name.as_str();
     let masters = desired.spec.cluster.masters;
-    let broken_off = wanted.is_master() && observed.record().is_reconfiguring_masters();
+    let was_interrupted = wanted.is_master() && observed.record().is_reconfiguring_masters();
     let why = match observed.record().set_up_mark(name).filter(|mark| !mark.is_empty_replica()) {
         _ if to_configure.new_machines.contains(name) => "its machine is replaced",
         _ if observed.has_outdated_logins(name) => {
@@ -65,7 +66,7 @@ pub(super) fn for_configuring(
         _ if to_configure.started_machines.contains(name) => "its machine did not run",
         None => "it was never seen healthy",
         Some(_) if !observed.was_set_up(name) => "its machine is not the one that was set up",
-        Some(mark) if broken_off || mark.is_reconfiguring() => {
+        Some(mark) if was_interrupted || mark.is_reconfiguring() => {
             "a run that changed its configuration was interrupted"
         }
         Some(mark) if wanted.is_master() && mark.masters() != Some(masters) => {
@@ -108,8 +109,11 @@ fn restarts(before: &[&str], after: &[&str]) -> String {
 
 /// Returns why an agent needs a new id with the flags of the file. Returns `None` if it keeps its id, and for a master.
 pub(crate) fn new_id_reason(desired: &Desired, observed: &Observed, node: &Node) -> Option<String> {
-    let mark = observed.record().set_up_mark(&node::host_name(&desired.spec, node));
-    let before = mark.as_ref().filter(|_| node.role == Role::Agent)?.agent_info();
+    if node.role != Role::Agent {
+        return None;
+    }
+    let mark = observed.record().set_up_mark(&node::host_name(&desired.spec, node))?;
+    let before = mark.agent_info();
     let info = AgentInfo::from_flags(&desired.spec.agent_flags(node));
     let restart = match AgentInfo::decode(before) {
         _ if info.encode().unwrap_or_default() == before => RestartEffect::Continues,
@@ -129,21 +133,21 @@ pub(super) fn for_fewer_masters(desired: &Desired) -> String {
 
 /// Returns why masters are reconfigured one at a time.
 pub(super) fn for_rolling_out(
-    desired: &Desired,
-    those: &[&WantedMachine],
-    observed: &Observed,
-    (to_configure, ensemble_state): (&NodesToConfigure<'_>, &EnsembleState),
+    comparison: Comparison<'_>,
+    group: &[&WantedMachine],
+    to_configure: &NodesToConfigure<'_>,
 ) -> String {
+    let Comparison { desired, observed, ensemble_state, .. } = comparison;
     let masters = desired.spec.cluster.masters;
     if ensemble_state.grows(masters) {
         return format!("the number of masters grows from {} to {masters}", ensemble_state.masters);
     }
-    let reasons = those.iter().map(|wanted| for_configuring(desired, wanted, observed, to_configure));
+    let reasons = group.iter().map(|wanted| for_configuring(desired, wanted, observed, to_configure));
     let reasons = reasons.collect::<Vec<_>>();
     match reasons.first() {
         Some(first) if reasons.iter().all(|why| why == first) => first.clone(),
         _ => {
-            let each = those.iter().zip(&reasons);
+            let each = group.iter().zip(&reasons);
             let each = each.map(|(wanted, why)| format!("{}: {why}", wanted.node.name()));
             each.collect::<Vec<_>>().join("; ")
         }

@@ -18,9 +18,12 @@ pub fn plan_record_repair(desired: &Desired, mut observed: Observed) -> (Plan, O
 pub(super) fn add_step(desired: &Desired, observed: &Observed, plan: &mut Plan) {
     let copy = &observed.record_copy;
     // The plan may delete such a disk.
-    let disks =
-        observed.changes_of_others.untagged_disks.iter().filter(|_| !desired.changes.delete_data_disks);
-    let step = RepairRecord { deleted: copy.deleted.clone(), data_disks: disks.cloned().collect() };
+    let data_disks = if desired.changes.delete_data_disks {
+        Vec::new()
+    } else {
+        observed.changes_of_others.untagged_disks.clone()
+    };
+    let step = RepairRecord { deleted: copy.deleted.clone(), data_disks };
     if copy.rule.is_some() && !copy.is_current || !step.data_disks.is_empty() {
         plan.add(step, [], []);
     }

@@ -25,40 +25,13 @@ pub(super) fn discard_steps(
     before: &Prerequisites,
     plan: &mut Plan,
 ) -> BTreeMap<String, usize> {
-    let reason = |machine: &VirtualMachine| match desired.role_of(machine) {
-        Some(Role::Master) => reasons::for_fewer_masters(desired),
-        _ => agent_groups::removal_reason(desired, observed.record().group(&machine.reference.name)),
-    };
-    let failed =
-        machines.failed.values().map(|machine| (*machine, "its first start failed".to_owned(), false));
-    let replaced = machines.replaced.values().map(|machine| (*machine, "to be replaced".to_owned(), true));
-    let surplus = machines.to_remove.iter().map(|machine| (*machine, reason(machine), false));
-    let leaving = replaced.chain(surplus).collect::<Vec<_>>();
-    let mut tags = Vec::new();
-    let mut marked = Vec::new();
-    for (machine, _, replaced) in &leaving {
-        let name = &machine.reference.name;
-        let Some(agent) = observed.node(desired.cluster(), name).filter(|node| node.name.role == Role::Agent)
-        else {
-            continue;
-        };
-        // Without the mark, an agent with a data disk would count as lost after an interrupted run.
-        let needs_mark = *replaced || machine.state == MachineState::Running || agent.data_disk.is_some();
-        // A removal that an earlier run has marked keeps its kind.
-        if needs_mark && observed.pending_removal(machine).is_none() {
-            let kind = if *replaced { PendingRemoval::Replacement } else { PendingRemoval::Permanent };
-            tags.push(observed.removal_tag(machine, kind));
-            marked.push(name.clone());
-        }
-    }
-    let marked = (!tags.is_empty())
-        .then(|| plan.add(MarkPendingRemoval { host_names: marked, tags }, before.network.clone(), []));
+    let marked = mark_step(desired, observed, machines, before, plan);
     let masters_to_ask = desired.masters().any(|wanted| observed.is_in_service(&wanted.host_name));
     let mut steps = BTreeMap::new();
-    for (machine, why, _) in failed.chain(leaving) {
+    for (machine, why) in with_reasons(desired, observed, machines) {
         let host_name = machine.reference.name.clone();
         let runs = machine.state == MachineState::Running;
-        let first = desired.node_of(machine).and_then(|node| match node.role {
+        let preparation = desired.node_of(machine).and_then(|node| match node.role {
             Role::Agent if runs && masters_to_ask => {
                 Some(Action::Drain(Drain { host_name: host_name.clone(), node }))
             }
@@ -68,13 +41,16 @@ pub(super) fn discard_steps(
             _ => None,
         });
         let after = before.network.iter().copied().chain(marked).collect::<Vec<_>>();
-        let after = first.map(|first| vec![plan.add(first, after.clone(), [])]).unwrap_or(after);
+        let after =
+            preparation.map(|preparation| vec![plan.add(preparation, after.clone(), [])]).unwrap_or(after);
         let discard = Discard { host_name: host_name.clone(), machine: machine.reference.id.clone(), why };
         steps.insert(host_name, plan.add(discard, after, []));
     }
+    if desired.changes.only.is_some() {
+        return steps;
+    }
     // A retired machine of a wanted node is reinstalled or removed by the step that creates the node's machine.
-    let retired = observed.removed.retired.iter().filter(|_| desired.changes.only.is_none());
-    for (host_name, machine) in retired {
+    for (host_name, machine) in &observed.removed.retired {
         if desired.machine(host_name).is_none() && observed.machine(host_name).is_none() {
             let why = "an earlier run began to remove it".to_owned();
             let discard =
@@ -83,6 +59,63 @@ pub(super) fn discard_steps(
         }
     }
     steps
+}
+
+/// Lists the machines to remove, each with the reason that the plan shows.
+fn with_reasons<'a>(
+    desired: &Desired,
+    observed: &Observed,
+    machines: &MachineChanges<'a>,
+) -> Vec<(&'a VirtualMachine, String)> {
+    let mut removed = Vec::new();
+    for machine in machines.failed.values() {
+        removed.push((*machine, "its first start failed".to_owned()));
+    }
+    for machine in machines.replaced.values() {
+        removed.push((*machine, "to be replaced".to_owned()));
+    }
+    for machine in &machines.to_remove {
+        let reason = match desired.role_of(machine) {
+            Some(Role::Master) => reasons::for_fewer_masters(desired),
+            _ => agent_groups::removal_reason(desired, observed.record().group(&machine.reference.name)),
+        };
+        removed.push((*machine, reason));
+    }
+    removed
+}
+
+/// Adds the step that records which agents leave, unless no agent needs that record.
+fn mark_step(
+    desired: &Desired,
+    observed: &Observed,
+    machines: &MachineChanges<'_>,
+    before: &Prerequisites,
+    plan: &mut Plan,
+) -> Option<usize> {
+    let replaced = machines.replaced.values().map(|machine| (*machine, PendingRemoval::Replacement));
+    let surplus = machines.to_remove.iter().map(|machine| (*machine, PendingRemoval::Permanent));
+    let mut tags = Vec::new();
+    let mut host_names = Vec::new();
+    for (machine, kind) in replaced.chain(surplus) {
+        let name = &machine.reference.name;
+        let Some(agent) = observed.node(desired.cluster(), name).filter(|node| node.name.role == Role::Agent)
+        else {
+            continue;
+        };
+        // Without the mark, an agent with a data disk would count as lost after an interrupted run.
+        let needs_mark = kind == PendingRemoval::Replacement
+            || machine.state == MachineState::Running
+            || agent.data_disk.is_some();
+        // A removal that an earlier run has marked keeps its kind.
+        if needs_mark && observed.pending_removal(machine).is_none() {
+            tags.push(observed.removal_tag(machine, kind));
+            host_names.push(name.clone());
+        }
+    }
+    if tags.is_empty() {
+        return None;
+    }
+    Some(plan.add(MarkPendingRemoval { host_names, tags }, before.network.clone(), []))
 }
 
 /// Returns the steps among these that remove masters which are not in the file any more.

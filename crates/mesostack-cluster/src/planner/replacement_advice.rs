@@ -1,8 +1,10 @@
 //! Advice to replace machines. A plan gives such advice only if it knows no reason for a refusal.
 
-use mesostack_config::majority;
+use std::fmt;
 
-use super::{data_disks, protection_obstacle, root_disks};
+use mesostack_config::{NodeName, majority};
+
+use super::{data_disks, keys, protection_obstacle, root_disks};
 use crate::{
     desired::{Desired, WantedMachine},
     state::{Observed, Obstacle},
@@ -14,7 +16,7 @@ pub fn replacement_obstacles(desired: &Desired, observed: &Observed, host_names:
     let is_needed = |problem: &&Obstacle| {
         replaced
             .iter()
-            .any(|wanted| problem.path == "image.name" || wanted.offering_path == problem.path.as_str())
+            .any(|wanted| problem.path == keys::IMAGE_NAME || wanted.offering_path == problem.path.as_str())
     };
     let mut obstacles = observed.catalogue.problems.iter().filter(is_needed).cloned().collect::<Vec<_>>();
     root_disks::check(&replaced, &observed.catalogue, &mut obstacles);
@@ -24,8 +26,16 @@ pub fn replacement_obstacles(desired: &Desired, observed: &Observed, host_names:
 }
 
 /// Returns `advice`, which names a command that replaces these nodes, or else the reason why that command would be refused.
-pub(super) fn checked(cluster: (&Desired, &Observed), nodes: &[&WantedMachine], advice: &str) -> String {
-    replacement_refusal(cluster, nodes).unwrap_or_else(|| advice.to_owned())
+pub(super) fn checked(
+    desired: &Desired,
+    observed: &Observed,
+    nodes: &[&WantedMachine],
+    advice: &str,
+) -> String {
+    match refusal(desired, observed, nodes) {
+        Some(refusal) => refusal.to_string(),
+        None => advice.to_owned(),
+    }
 }
 
 /// Returns the reason why a command that replaces these nodes would be refused.
@@ -33,23 +43,25 @@ pub fn replacement_refusal(
     (desired, observed): (&Desired, &Observed),
     nodes: &[&WantedMachine],
 ) -> Option<String> {
+    refusal(desired, observed, nodes).map(|refusal| refusal.to_string())
+}
+
+pub(super) fn refusal(desired: &Desired, observed: &Observed, nodes: &[&WantedMachine]) -> Option<Refusal> {
     let has_master = nodes.iter().any(|wanted| wanted.is_master());
     let masters = desired.spec.cluster.masters;
     if has_master && masters < 3 {
-        return Some("a master can be replaced only in a cluster with at least 3 masters".to_owned());
+        return Some(Refusal::TooFewMasters);
     }
     let host_names = nodes.iter().map(|wanted| wanted.host_name.clone()).collect::<Vec<_>>();
     if let Some(Obstacle { message, help, .. }) =
-        replacement_obstacles(desired, observed, &host_names).first()
+        replacement_obstacles(desired, observed, &host_names).into_iter().next()
     {
-        let help = help.as_ref().map(|help| format!(" ({help})")).unwrap_or_default();
-        return Some(format!("no replacement is possible, since {message}{help}"));
+        return Some(Refusal::Obstacle { message, help });
     }
     if let [wanted] = nodes
         && let Some(holder) = holder_of_new_address(desired, observed, wanted)
     {
-        let node = wanted.node.name();
-        return Some(format!("no replacement is possible while {holder} has the address that {node} needs"));
+        return Some(Refusal::TakenAddress { holder: holder.to_owned(), node: NodeName::from(&wanted.node) });
     }
     let is_needed = |master: &&WantedMachine| has_master && host_names != [master.host_name.as_str()];
     let others = || desired.masters().filter(is_needed);
@@ -61,7 +73,7 @@ pub fn replacement_refusal(
     let spare = usize::from(masters - majority(masters)).saturating_sub(1);
     let stopped = others().find(|master| !observed.runs(&master.host_name));
     let master = stopped.or_else(|| others().filter(is_blocked).nth(spare))?;
-    Some(format!("no replacement is possible until {} works", master.node.name()))
+    Some(Refusal::BrokenMaster { master: NodeName::from(&master.node) })
 }
 
 /// Returns the name of another machine that has the address of a node's next machine.
@@ -79,4 +91,31 @@ fn holder_of_new_address<'a>(
     };
     let holders = observed.machines.iter().filter(|machine| machine.address == Some(address));
     holders.map(|machine| machine.reference.name.as_str()).find(|holder| *holder != name.as_str())
+}
+
+/// The reason why nodes cannot be replaced.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Refusal {
+    TooFewMasters,
+    Obstacle { message: String, help: Option<String> },
+    TakenAddress { holder: String, node: NodeName },
+    BrokenMaster { master: NodeName },
+}
+
+impl fmt::Display for Refusal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::TooFewMasters => {
+                write!(f, "a master can be replaced only in a cluster with at least 3 masters")
+            }
+            Self::Obstacle { message, help } => {
+                let help = help.as_ref().map(|help| format!(" ({help})")).unwrap_or_default();
+                write!(f, "no replacement is possible, since {message}{help}")
+            }
+            Self::TakenAddress { holder, node } => {
+                write!(f, "no replacement is possible while {holder} has the address that {node} needs")
+            }
+            Self::BrokenMaster { master } => write!(f, "no replacement is possible until {master} works"),
+        }
+    }
 }

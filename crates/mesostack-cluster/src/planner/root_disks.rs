@@ -1,5 +1,7 @@
 //! Root disks that CloudStack would refuse, or would give another size than the file says.
 
+use mesostack_config::DiskSize;
+
 use crate::{
     desired::WantedMachine,
     state::{Catalogue, Obstacle},
@@ -18,44 +20,70 @@ pub(super) fn check(new: &[&WantedMachine], catalogue: &Catalogue, obstacles: &m
 
 fn obstacle(wanted: &WantedMachine, catalogue: &Catalogue) -> Option<Obstacle> {
     let WantedMachine { offering, offering_path, root_disk, root_disk_path, .. } = wanted;
-    let smaller_image = "or build a smaller image with `image.root_disk`";
+
     let fixed = catalogue.template.as_ref().and_then(|template| catalogue.fixed_sizes.get(&template.id));
     let asked = wanted.offered_root_disk_gib(catalogue).or(root_disk.map(|size| size.gib()));
     let is_refused = fixed.zip(asked).is_some_and(|(only, gib)| *only != Some(gib << 30));
-    let (path, message, help) = match (
-        wanted.offered_root_disk_gib(catalogue),
-        *root_disk,
-        catalogue.image_gib(),
-    ) {
-        (Some(offered), Some(size), _) if offered != size.gib() => (
-            root_disk_path,
-            format!(
-                "root disks cannot get {size}: the service offering {offering} fixes them at {offered}GB"
-            ),
-            format!(
-                "write \"{offered}GB\", or set `{offering_path}` to an offering without a root disk size"
-            ),
-        ),
-        (Some(offered), _, Some(image)) if offered < image => (
-            offering_path,
-            format!(
-                "the service offering {offering} has root disks of {offered}GB, and the image needs {image}GB"
-            ),
-            format!("choose an offering with larger root disks or without a root disk size, {smaller_image}"),
-        ),
-        (None, Some(size), Some(image)) if size.gib() < image => (
-            root_disk_path,
-            format!("root disks cannot get {size}: the image needs {image}GB"),
-            format!("write \"{image}GB\" or more, {smaller_image}"),
-        ),
-        (offered, ..) if is_refused => (
-            if offered.is_some() { offering_path } else { root_disk_path },
-            "VMware cannot give root disks from this image another size".to_owned(),
-            "remove the size, or build from a base whose detail `rootDiskController` is not IDE".to_owned(),
-        ),
+    let obstacle = match (wanted.offered_root_disk_gib(catalogue), *root_disk, catalogue.image_gib()) {
+        (Some(offered), Some(size), _) if offered != size.gib() => {
+            RootDiskObstacle::FixedByOffering { root_disk_path, offering_path, offering, offered, size }
+        }
+        (Some(offered), _, Some(image)) if offered < image => {
+            RootDiskObstacle::OfferingBelowImage { offering_path, offering, offered, image }
+        }
+        (None, Some(size), Some(image)) if size.gib() < image => {
+            RootDiskObstacle::SizeBelowImage { root_disk_path, size, image }
+        }
+        (Some(_), ..) if is_refused => RootDiskObstacle::FixedByImage { path: offering_path },
+        (None, ..) if is_refused => RootDiskObstacle::FixedByImage { path: root_disk_path },
         _ => return None,
     };
-    Some(Obstacle::new(path, message).with_help(help))
+    Some(obstacle.into())
+}
+
+const SMALLER_IMAGE: &str = "or build a smaller image with `image.root_disk`";
+
+/// A size that a root disk cannot get. `offered` and `image` are sizes in GiB.
+#[derive(Debug, thiserror::Error)]
+enum RootDiskObstacle<'a> {
+    #[error("root disks cannot get {size}: the service offering {offering} fixes them at {offered}GB")]
+    FixedByOffering {
+        root_disk_path: &'a str,
+        offering_path: &'a str,
+        offering: &'a str,
+        offered: u64,
+        size: DiskSize,
+    },
+    #[error("the service offering {offering} has root disks of {offered}GB, and the image needs {image}GB")]
+    OfferingBelowImage { offering_path: &'a str, offering: &'a str, offered: u64, image: u64 },
+    #[error("root disks cannot get {size}: the image needs {image}GB")]
+    SizeBelowImage { root_disk_path: &'a str, size: DiskSize, image: u64 },
+    #[error("VMware cannot give root disks from this image another size")]
+    FixedByImage { path: &'a str },
+}
+
+impl From<RootDiskObstacle<'_>> for Obstacle {
+    fn from(obstacle: RootDiskObstacle<'_>) -> Self {
+        let message = obstacle.to_string();
+        match obstacle {
+            RootDiskObstacle::FixedByOffering { root_disk_path, offering_path, offered, .. } => {
+                Self::new(root_disk_path, message).with_help(format!(
+                    "write \"{offered}GB\", or set `{offering_path}` to an offering without a root disk size"
+                ))
+            }
+            RootDiskObstacle::OfferingBelowImage { offering_path, .. } => Self::new(offering_path, message)
+                .with_help(format!(
+                    "choose an offering with larger root disks or without a root disk size, {SMALLER_IMAGE}"
+                )),
+            RootDiskObstacle::SizeBelowImage { root_disk_path, image, .. } => {
+                Self::new(root_disk_path, message)
+                    .with_help(format!("write \"{image}GB\" or more, {SMALLER_IMAGE}"))
+            }
+            RootDiskObstacle::FixedByImage { path } => Self::new(path, message).with_help(
+                "remove the size, or build from a base whose detail `rootDiskController` is not IDE",
+            ),
+        }
+    }
 }
 
 #[cfg(test)]

@@ -1,33 +1,21 @@
-//! Steps for the network's rules: firewall, egress, load balancer and port forwarding.
-//!
-//! Firewall rules open ranges of ports, since the router applies all rules again at each change.
+//! Steps for load balancer rules and port forwarding rules.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use cloudstack::Id;
 use ipnet::Ipv4Net;
-use mesostack_config::Ingress;
 
 use super::{
-    Prerequisites, adopted_nodes,
-    blocked_nodes::BlockedNodes,
-    image_builds::ImageBuilds,
-    machines::MachineChanges,
-    obsolete_agent_rules::ObsoleteAgentRules,
+    Comparison, Prerequisites, machines::MachineChanges, obsolete_agent_rules::ObsoleteAgentRules,
     public_address_id,
-    unmanaged::{PruneSteps, Unmanaged, UnmanagedKind},
 };
 use crate::{
     desired::{Desired, WantedLoadBalancerRule, WantedMachine, adopted},
-    networks::Firewall,
-    plan::Plan,
-    state::{
-        EgressRule, FirewallRule, LoadBalancerRule, Observed, Obstacle, OpenPortRange, PortForwardingRule,
-        ResourceRef, VirtualMachine, open_ports,
-    },
+    plan::{Plan, RuleLabel},
+    state::{LoadBalancerRule, Observed, Obstacle, PortForwardingRule},
     steps::{
-        Action, AssignLoadBalancerRule, ClosePorts, CreateLoadBalancerRule, CreatePortForwardingRule,
-        DeletePortForwardingRule, OpenEgress, OpenPorts, RuleKind, SSH, rule_name,
+        AssignLoadBalancerRule, CreateLoadBalancerRule, CreatePortForwardingRule, DeletePortForwardingRule,
+        SSH,
     },
 };
 
@@ -35,7 +23,8 @@ use crate::{
 pub(super) fn check(
     desired: &Desired,
     observed: &Observed,
-    (machines, leftovers): (&MachineChanges<'_>, &ObsoleteAgentRules<'_>),
+    machines: &MachineChanges<'_>,
+    leftovers: &ObsoleteAgentRules<'_>,
     obstacles: &mut Vec<Obstacle>,
 ) {
     for wanted in &desired.machines {
@@ -49,16 +38,17 @@ pub(super) fn check(
                 && !leftovers.has_port_forwarding_rule(&forward.id)
                 && !is_stale(observed, wanted, forward)
         });
-        let rule = match (forward, load_balancer_rule_at(observed, port)) {
-            (Some(forward), _) => format!("port forwarding rule {}", forward.id),
-            (None, Some(balancer)) => format!("load balancer rule {}", balancer.id),
-            (None, None) => continue,
-        };
-        let path = if wanted.is_master() { "access.first_master_port" } else { "access.first_agent_port" };
-        let message =
-            format!("public port {port} does not lead to {}: another rule uses it", wanted.host_name);
-        let help = format!("remove {rule}, or change the ports in the file");
-        obstacles.push(Obstacle::new(path, message).with_help(help));
+        if let Some(rule) = forward {
+            obstacles.push(
+                RuleObstacle::TakenSshPort { wanted, port, label: RuleLabel::PortForwarding, id: &rule.id }
+                    .into(),
+            );
+        } else if let Some(rule) = load_balancer_rule_at(observed, port) {
+            obstacles.push(
+                RuleObstacle::TakenSshPort { wanted, port, label: RuleLabel::LoadBalancer, id: &rule.id }
+                    .into(),
+            );
+        }
     }
     for wanted in &desired.load_balancer_rules {
         let port = wanted.public_port;
@@ -74,11 +64,8 @@ pub(super) fn check(
         let forward = || port_forwarding_rules_at(observed, port).find(stays);
         let blocking = rule.map(|rule| &rule.id).or_else(|| forward().map(|forward| &forward.id));
         if let Some(id) = blocking {
-            let message = format!(
-                "public port {port} does not lead to the masters' port {}: another rule uses it",
-                wanted.private_port
-            );
-            obstacles.push(Obstacle::new("network.name", message).with_help(format!("remove rule {id}")));
+            obstacles
+                .push(RuleObstacle::TakenServicePort { port, private_port: wanted.private_port, id }.into());
         }
     }
 }
@@ -119,134 +106,19 @@ pub(super) fn load_balancer_rule_at(observed: &Observed, port: u16) -> Option<&L
     observed.load_balancer_rules.iter().find(|rule| rule.address == *address && rule.public_port == port)
 }
 
-/// Steps that close and open ports.
-#[derive(Clone, Debug, Default)]
-pub(super) struct FirewallSteps {
-    pub(super) closed: Vec<usize>,
-    /// Nodes can be reached after these steps.
-    pub(super) opened: Vec<usize>,
-}
-
-/// Reason for closing ports that others have opened in an adopted cluster, where their replacement cannot be
-/// created first.
-const CLOSED_FOR_A_MOMENT: &str = "not in access.allow; the new rule overlaps this rule and is created afterwards, so new connections are refused for \
-     some seconds";
-
-/// Adds steps that close and open ports, and one that allows outgoing traffic. If `--prune` removes an
-/// unmanaged rule that kept a needed port open, the cluster gets a rule of its own.
-///
-/// The rules that others made for an adopted cluster are removed after their replacement is in force.
-pub(super) fn firewall_steps(
-    desired: &Desired,
-    observed: &Observed,
-    leftovers: &ObsoleteAgentRules<'_>,
-    (before, pruned): (&Prerequisites, &PruneSteps<'_>),
-    plan: &mut Plan,
-) -> FirewallSteps {
-    let rules = observed.firewall_rules.iter().filter_map(|rule| Some((rule, rule.open_ports.clone()?)));
-    let rules = rules.collect::<Vec<_>>();
-    let present = rules.iter().map(|(_, opening)| opening.clone()).collect::<Vec<_>>();
-    let kind = observed.network_kind();
-    let Firewall { ports: wanted, repair_ports, opens_before_closing, is_acl, .. } = kind.firewall(desired);
-    if desired.changes.only.is_some() {
-        let missing = open_ports::missing(&repair_ports, &present).into_iter();
-        let opened =
-            missing.map(|opening| plan.add(OpenPorts { opening, is_acl }, before.address.clone(), []));
-        return FirewallSteps { opened: opened.collect(), closed: Vec::new() };
-    }
-    let excessive = if observed.keeps_adopted_rules() {
-        BTreeSet::new()
-    } else {
-        open_ports::disallowed(&wanted, &present)
-    };
-    let not_allowed = excessive.iter().map(|at| {
-        let (rule, range) = &rules[*at];
-        let mut ports = desired.spec.ingress.iter().flat_map(Ingress::public_ports);
-        let is_of_ingress = ports.any(|port| port == range.first);
-        (*rule, if is_of_ingress { "not in ingress.allow" } else { "not in access.allow" })
-    });
-    let left_over = leftovers.firewall_rules.iter().map(|rule| (*rule, leftovers.reason));
-    let left_over = left_over.filter(|(rule, _)| excessive.iter().all(|at| rules[*at].0.id != rule.id));
-    let closing = not_allowed.chain(left_over).collect::<Vec<_>>();
-    let gone = pruned.firewall.keys().copied().chain(closing.iter().map(|(rule, _)| &rule.id));
-    let gone = gone.collect::<BTreeSet<_>>();
-    let kept = rules.iter().filter(|(rule, _)| !gone.contains(&rule.id));
-    let kept = kept.map(|(_, opening)| opening.clone()).collect::<Vec<_>>();
-    let openings = open_ports::missing(&wanted, &kept);
-    let close = |(rule, why): (&FirewallRule, &str)| ClosePorts {
-        rule: rule.id.clone(),
-        text: rule.text.clone(),
-        why: why.to_owned(),
-        is_acl,
-    };
-    // CloudStack refuses a rule that shares a port and a source with an existing one.
-    let conflicts = |rule: &FirewallRule| openings.iter().any(|opening| rule.conflicts_with(opening));
-    let (first, last) = if observed.replaces_adopted_rules || opens_before_closing {
-        closing.into_iter().partition::<Vec<_>, _>(|(rule, _)| conflicts(rule))
-    } else {
-        (closing, Vec::new())
-    };
-    // A later plan knows the ports of new nodes as the cluster's own only if the record names these nodes.
-    let is_new = |wanted: &WantedMachine| {
-        wanted.node.ssh_port.is_some() && observed.record().host_key(&wanted.host_name).is_none()
-    };
-    let recorded =
-        before.tags.filter(|_| !observed.machines.is_empty() && desired.machines.iter().any(is_new));
-    let mut closed = Vec::new();
-    for (rule, why) in first {
-        let why = if observed.replaces_adopted_rules { CLOSED_FOR_A_MOMENT } else { why };
-        closed.push(plan.add(close((rule, why)), before.network.clone(), recorded));
-    }
-    let after = before.address.iter().chain(&closed).chain(pruned.firewall.values());
-    let after = after.copied().collect::<Vec<_>>();
-    let opened = openings
-        .iter()
-        .map(|opening| plan.add(OpenPorts { opening: opening.clone(), is_acl }, after.clone(), recorded))
-        .collect::<Vec<_>>();
-    let after = before.network.iter().chain(&opened).copied().collect::<Vec<_>>();
-    closed.extend(last.into_iter().map(|rule| plan.add(close(rule), after.clone(), [])));
-
-    if kind.needs_egress_rule(observed) {
-        plan.add(OpenEgress { range: desired.range() }, before.network.clone(), []);
-    }
-    FirewallSteps { closed, opened }
-}
-
-/// Warns of ports that are open before and after a plan, but not while their rule is replaced.
-pub(super) fn closed_for_a_moment(observed: &Observed, plan: &Plan) -> Option<String> {
-    let closed = |at: &usize| match &plan.steps[*at].action {
-        Action::ClosePorts(step) if step.why != CLOSED_FOR_A_MOMENT => {
-            observed.firewall_rules.iter().find(|rule| rule.id == step.rule)
-        }
-        _ => None,
-    };
-    let reopened = plan.steps.iter().filter_map(|step| match &step.action {
-        Action::OpenPorts(OpenPorts { opening, .. }) => step
-            .after
-            .iter()
-            .filter_map(closed)
-            .any(|rule| rule.conflicts_with(opening))
-            .then(|| opening.to_string()),
-        _ => None,
-    });
-    let reopened = reopened.collect::<Vec<_>>().join("; ");
-    (!reopened.is_empty()).then(|| {
-        format!("new connections are refused for some seconds, since CloudStack cannot change a firewall rule: {reopened}")
-    })
-}
-
 /// Adds steps that create these load balancer rules; returns them by public port. A rule that exists keeps its private port.
 pub(super) fn load_balancer_steps(
-    (desired, observed): (&Desired, &Observed),
+    desired: &Desired,
+    observed: &Observed,
     rules: &[WantedLoadBalancerRule],
-    (before, discarded): (&Prerequisites, &BTreeMap<String, usize>),
+    before: &Prerequisites,
     plan: &mut Plan,
 ) -> BTreeMap<u16, usize> {
     // A port that was forwarded to one machine is free when that machine is gone.
     let frees = |port| {
         let forwards = port_forwarding_rules_at(observed, port);
         let machines = forwards.filter_map(|forward| machine_name(observed, &forward.machine));
-        machines.filter_map(|name| discarded.get(name)).copied().collect::<Vec<_>>()
+        machines.filter_map(|name| before.discarded.get(name)).copied().collect::<Vec<_>>()
     };
     let kind = observed.network_kind();
     let mut steps = BTreeMap::new();
@@ -254,7 +126,7 @@ pub(super) fn load_balancer_steps(
         let sources = kind.balancer_sources(desired, wanted.public_port);
         let present = load_balancer_rule_at(observed, wanted.public_port);
         if present.is_some_and(|rule| {
-            !has_other_sources(desired, (rule.public_port, &rule.sources), sources.as_deref())
+            !has_other_sources(desired, rule.public_port, &rule.sources, sources.as_deref())
         }) {
             continue;
         }
@@ -285,11 +157,7 @@ pub(super) fn load_balancer_creation(
 
 /// Returns true if the rule of a public port has to be replaced, since it accepts other sources than `wanted`. Where a firewall rule
 /// decides instead, the rule only has to accept all sources that the file allows. A limited plan leaves the sources as they are.
-fn has_other_sources(
-    desired: &Desired,
-    (port, present): (u16, &[Ipv4Net]),
-    wanted: Option<&[Ipv4Net]>,
-) -> bool {
+fn has_other_sources(desired: &Desired, port: u16, present: &[Ipv4Net], wanted: Option<&[Ipv4Net]>) -> bool {
     let openings = desired.open_ports.iter().filter(|open| (open.first..=open.last).contains(&port));
     let is_refused =
         |allowed: &Ipv4Net| !present.is_empty() && !present.iter().any(|source| source.contains(allowed));
@@ -299,16 +167,20 @@ fn has_other_sources(
 
 /// Adds steps that assign masters to these load balancer rules.
 pub(super) fn member_steps(
-    (desired, observed): (&Desired, &Observed),
+    comparison: Comparison<'_>,
     rules: &[WantedLoadBalancerRule],
-    blocked: &BlockedNodes<'_>,
-    (made, deployed): (&BTreeMap<u16, usize>, &BTreeMap<String, usize>),
+    created: &BTreeMap<u16, usize>,
+    deployed: &BTreeMap<String, usize>,
     plan: &mut Plan,
 ) {
+    let Comparison { desired, observed, machines: MachineChanges { blocked, .. }, .. } = comparison;
     for wanted in rules {
-        let members = load_balancer_rule_at(observed, wanted.public_port)
-            .filter(|_| !made.contains_key(&wanted.public_port))
-            .map_or(&[] as &[Id], |rule| rule.members.as_slice());
+        let creation = created.get(&wanted.public_port).copied();
+        let fresh = creation.is_some();
+        let members = match load_balancer_rule_at(observed, wanted.public_port) {
+            Some(rule) if !fresh => rule.members.as_slice(),
+            _ => &[],
+        };
         let is_member = |host_name: &str| {
             !deployed.contains_key(host_name)
                 && observed.machine(host_name).is_some_and(|machine| members.contains(&machine.reference.id))
@@ -328,19 +200,22 @@ pub(super) fn member_steps(
         }
         // A master that could not be created does not keep the others from being assigned.
         let deployed = machines.iter().filter_map(|name| deployed.get(name)).copied().collect::<Vec<_>>();
-        let (made, fresh) = (made.get(&wanted.public_port).copied(), made.contains_key(&wanted.public_port));
-        plan.add(AssignLoadBalancerRule { public_port: wanted.public_port, machines, fresh }, made, deployed);
+        plan.add(
+            AssignLoadBalancerRule { public_port: wanted.public_port, machines, fresh },
+            creation,
+            deployed,
+        );
     }
 }
 
 /// Adds steps that forward SSH ports; returns them by machine name.
 pub(super) fn port_forwarding_steps(
-    desired: &Desired,
-    observed: &Observed,
-    blocked: &BlockedNodes<'_>,
-    (before, deployed): (&Prerequisites, &BTreeMap<String, usize>),
+    comparison: Comparison<'_>,
+    before: &Prerequisites,
+    deployed: &BTreeMap<String, usize>,
     plan: &mut Plan,
 ) -> BTreeMap<String, usize> {
+    let Comparison { desired, observed, machines: MachineChanges { blocked, .. }, .. } = comparison;
     let sources = observed.network_kind().forward_sources(desired, observed);
     let included = desired.machines.iter().filter(|wanted| desired.changes.include(&wanted.node));
     let mut steps = BTreeMap::new();
@@ -352,7 +227,7 @@ pub(super) fn port_forwarding_steps(
             if is_stale(observed, wanted, forward) {
                 Some((forward, "its machine is destroyed"))
             } else {
-                has_other_sources(desired, (public_port, &forward.sources), sources.as_deref())
+                has_other_sources(desired, public_port, &forward.sources, sources.as_deref())
                     .then_some((forward, "its sources are not those of access.allow"))
             }
         });
@@ -381,123 +256,27 @@ pub(super) fn port_forwarding_steps(
     steps
 }
 
-/// Collects unmanaged rules.
-pub(super) fn add_unmanaged_rules(
-    desired: &Desired,
-    observed: &Observed,
-    machines: &MachineChanges<'_>,
-    leftovers: &ObsoleteAgentRules<'_>,
-    builds: &ImageBuilds<'_>,
-    unmanaged: &mut Unmanaged,
-) {
-    let Firewall { ports: needed_ports, is_acl, .. } = observed.network_kind().firewall(desired);
-    let among = |judge: fn(&[OpenPortRange], &[OpenPortRange]) -> BTreeSet<usize>,
-                 opening: &OpenPortRange| {
-        !judge(&needed_ports, std::slice::from_ref(opening)).is_empty()
-    };
-    // A disallowed range has its own step that closes it.
-    let unasked = |opening: &OpenPortRange| {
-        among(open_ports::not_requested, opening) && !among(open_ports::disallowed, opening)
-    };
-    let firewall = observed.firewall_rules.iter().filter(|rule| !leftovers.has_firewall_rule(&rule.id));
-    for rule in firewall.filter(|rule| rule.open_ports.as_ref().is_none_or(unasked)) {
-        let text = format!("{} {}", rule_name(is_acl), rule.text);
-        if builds.has_firewall_rule(rule) {
-            unmanaged.add_protected(text, ImageBuilds::NOTE)
-        } else {
-            unmanaged.add(UnmanagedKind::Rule(RuleKind::Firewall, rule.id.clone()), text)
-        }
-    }
-    let by_protocol =
-        !observed.egress_rules.iter().any(|rule| rule.allows_all) && observed.is_egress_open_by_protocol();
-    // Where outgoing traffic is allowed by default, each egress rule denies traffic.
-    let denies = observed.network.as_ref().is_some_and(|network| network.egress_allowed);
-    let needed =
-        |rule: &EgressRule| !denies && (rule.allows_all || by_protocol && rule.open_protocol.is_some());
-    for rule in observed.egress_rules.iter().filter(|rule| !needed(rule)) {
-        let text = format!("egress rule {}", rule.text);
-        unmanaged.add(UnmanagedKind::Rule(RuleKind::Egress, rule.id.clone()), text);
-    }
-    // The cluster's rules are all on one address. The same port of another address is unmanaged.
-    let our_address = public_address_id(observed);
-    let ports = desired.machines.iter().filter_map(|machine| machine.node.ssh_port).collect::<Vec<_>>();
-    let wanted = |forward: &PortForwardingRule| {
-        Some(&forward.address) == our_address
-            && forward.protocol == "tcp"
-            && ports.iter().any(|port| (forward.public_ports.0..=forward.public_ports.1).contains(port))
-    };
-    let forwards = observed
-        .port_forwarding_rules
-        .iter()
-        .filter(|forward| !leftovers.has_port_forwarding_rule(&forward.id));
-    for forward in forwards.filter(|forward| !wanted(forward)) {
-        let protocol = &forward.protocol;
-        let port = forward.public_ports.0;
-        let text = format!(
-            "port forwarding rule {protocol} {port}{}",
-            other_address_text(observed, &forward.address)
-        );
-        if builds.has_port_forwarding_rule(forward) {
-            unmanaged.add_protected(text, ImageBuilds::NOTE);
-        } else if Some(&forward.address) == our_address
-            && adopted_nodes::serves_interface(desired, observed, forward.public_ports.0)
-        {
-            unmanaged.add_protected(text, adopted_nodes::INTERFACE_NOTE);
-        } else {
-            unmanaged.add(UnmanagedKind::Rule(RuleKind::PortForwarding, forward.id.clone()), text);
-        }
-    }
-    let ours = |rule: &LoadBalancerRule| {
-        Some(&rule.address) == our_address
-            && desired.load_balancer_rules.iter().any(|wanted| wanted.public_port == rule.public_port)
-    };
-    for rule in observed.load_balancer_rules.iter().filter(|rule| !ours(rule)) {
-        let text =
-            format!("load balancer rule {}{}", rule.public_port, other_address_text(observed, &rule.address));
-        if Some(&rule.address) == our_address
-            && adopted_nodes::serves_interface(desired, observed, rule.public_port)
-        {
-            unmanaged.add_protected(text, adopted_nodes::INTERFACE_NOTE)
-        } else {
-            unmanaged.add(UnmanagedKind::Rule(RuleKind::LoadBalancer, rule.id.clone()), text)
-        }
-    }
-    add_unmanaged_members(desired, observed, machines, unmanaged);
+/// A rule of others on a public port that the cluster needs.
+#[derive(Debug, thiserror::Error)]
+enum RuleObstacle<'a> {
+    #[error("public port {port} does not lead to {}: another rule uses it", .wanted.host_name)]
+    TakenSshPort { wanted: &'a WantedMachine, port: u16, label: RuleLabel, id: &'a Id },
+    #[error("public port {port} does not lead to the masters' port {private_port}: another rule uses it")]
+    TakenServicePort { port: u16, private_port: u16, id: &'a Id },
 }
 
-/// Collects members of the cluster's load balancer rules that are not masters. CloudStack removes a machine
-/// that is destroyed from its rules.
-fn add_unmanaged_members(
-    desired: &Desired,
-    observed: &Observed,
-    machines: &MachineChanges<'_>,
-    unmanaged: &mut Unmanaged,
-) {
-    let by_id = observed.machines_by_id();
-    let stays = |machine: &&VirtualMachine| {
-        let name = machine.reference.name.as_str();
-        machine.state.is_usable() && !machines.destroys(name)
-    };
-    let is_master = |machine: &VirtualMachine| {
-        desired.machine(&machine.reference.name).is_some_and(WantedMachine::is_master)
-    };
-    for wanted in &desired.load_balancer_rules {
-        let Some(rule) = load_balancer_rule_at(observed, wanted.public_port) else { continue };
-        let members = rule.members.iter().filter_map(|id| by_id.get(id).copied());
-        for machine in members.filter(stays).filter(|machine| !is_master(machine)) {
-            let ResourceRef { id, name } = &machine.reference;
-            let rule = rule.id.clone();
-            let public_port = wanted.public_port;
-            let text = format!("load balancer rule {public_port}: member {name}");
-            unmanaged.add(UnmanagedKind::Member { machine: id.clone(), rule, public_port }, text);
+impl From<RuleObstacle<'_>> for Obstacle {
+    fn from(obstacle: RuleObstacle<'_>) -> Self {
+        let message = obstacle.to_string();
+        match obstacle {
+            RuleObstacle::TakenSshPort { wanted, label, id, .. } => Self::new(
+                if wanted.is_master() { "access.first_master_port" } else { "access.first_agent_port" },
+                message,
+            )
+            .with_help(format!("remove {rule}, or change the ports in the file", rule = label.describe(id))),
+            RuleObstacle::TakenServicePort { id, .. } => {
+                Self::new("network.name", message).with_help(format!("remove rule {id}"))
+            }
         }
     }
-}
-
-/// Names the rule's public address if it is not the cluster's.
-fn other_address_text(observed: &Observed, address: &Id) -> String {
-    let ours = public_address_id(observed);
-    let mut others = observed.public_addresses.iter().filter(|other| Some(&other.id) != ours);
-    let other = others.find(|other| other.id == *address);
-    other.map(|other| format!(" of {}", other.address)).unwrap_or_default()
 }

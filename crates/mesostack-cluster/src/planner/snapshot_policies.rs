@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use super::{data_disks::steps_by_machine, insertions::Insertions, snapshots};
 use crate::{
     desired::{Desired, WantedMachine},
-    plan::Plan,
+    plan::{Plan, Remark},
     record::{Entry, TagKind},
-    state::{DataDisk, Observed, SnapshotPolicy},
+    state::{DataDisk, Observed, Obstacle, SnapshotPolicy},
     steps::{Action, DeleteSnapshotPolicy, SetSnapshotPolicy},
 };
 
@@ -19,10 +19,11 @@ pub(super) fn entry<'a>(
     to_create: &[&WantedMachine],
 ) -> Option<Entry<'a>> {
     let record = observed.record();
-    let is_written = match record.has(TagKind::SnapshotPolicies) {
-        false => !desired.spec.snapshots.is_empty(),
+    let is_written = if record.has(TagKind::SnapshotPolicies) {
         // The tag of 0.1.5 gets its numbers with the next machine, so that an unchanged cluster has an empty plan.
-        true => !desired.is_repair() && (record.policies().is_some() || !to_create.is_empty()),
+        !desired.is_repair() && (record.policies().is_some() || !to_create.is_empty())
+    } else {
+        !desired.spec.snapshots.is_empty()
     };
     is_written.then_some(Entry::SnapshotPolicies(&desired.spec.snapshots))
 }
@@ -48,7 +49,6 @@ pub(super) fn add_steps(desired: &Desired, observed: &Observed, plan: &mut Plan)
 fn add_lacking(desired: &Desired, observed: &Observed, plan: &mut Plan) {
     let by_machine = steps_by_machine(plan);
     let write_tags = plan.steps.iter().position(|step| matches!(step.action, Action::WriteTags(_)));
-    let known = &observed.snapshots;
     let mut added = Vec::new();
     let mut agents = Vec::new();
     let mut of_others = Vec::new();
@@ -67,44 +67,38 @@ fn add_lacking(desired: &Desired, observed: &Observed, plan: &mut Plan) {
             continue;
         }
         let present = desired.policies_of_next_disk(agent, observed);
-        let others = present
-            .iter()
-            .filter(|one| one.own_since.is_none() && desired.spec.snapshots.contains_key(&one.interval));
-        of_others.extend(others.map(|one| format!("{} snapshot policy of {agent}", one.interval.name())));
+        let others = present.iter().filter(|policy| {
+            policy.own_since.is_none() && desired.spec.snapshots.contains_key(&policy.interval)
+        });
+        of_others
+            .extend(others.map(|policy| format!("{} snapshot policy of {agent}", policy.interval.name())));
         for (interval, keep) in desired.lacking_policies(wanted, observed) {
-            let kept = present.iter().find(|one| one.interval == interval).map(|one| one.keep);
+            let kept = present.iter().find(|policy| policy.interval == interval).map(|policy| policy.keep);
             added.push((SetSnapshotPolicy { agent: agent.clone(), interval, keep, kept }, after.clone()));
         }
-        let restored_disk =
-            observed.lost_data_disk(agent).filter(|_| desired.restore().data_for(agent).is_some());
-        let disk =
-            observed.data_disks.by_agent.get(agent).map(|disk| disk.reference.id.as_str()).or(restored_disk);
-        let taken = known.of(agent).iter().filter(|one| desired.has_policy_of(one));
-        let taken = taken.filter(|one| disk == Some(one.volume.as_str())).count();
-        // The cloud deletes the oldest snapshot only after it has taken another snapshot.
-        needed += u64::from(desired.spec.snapshots.values().sum::<u32>()).saturating_sub(taken as u64) + 1;
+        needed += further_snapshots(desired, observed, agent);
         agents.push(wanted);
     }
     for policy in of_others {
         plan.add_unmanaged(policy, "made by others; kept in place of the file's policy");
     }
     if added.iter().any(|(step, _)| step.kept < Some(step.keep)) {
-        let obstacles = snapshots::check((desired, observed), &agents, needed, &[]);
+        let obstacles = snapshots::check(desired, observed, &agents, needed, &[]);
+        let obstacles = obstacles.into_iter().map(Obstacle::from).collect::<Vec<_>>();
         // A repair and a restore matter more than later snapshots.
         if desired.is_repair() || desired.restore().cluster.is_some() {
-            plan.remarks.extend(
-                obstacles.iter().map(|one| format!("! later snapshots will fail: {}", one.with_its_help())),
-            );
+            for obstacle in &obstacles {
+                plan.add_remark(Remark::LaterSnapshotsFail { obstacle });
+            }
             // CloudStack accepts a policy while the limit is used up, unless the policy alone exceeds the limit.
-            let most = known
-                .limits
-                .1
-                .iter()
-                .filter_map(|owner| Some(owner.snapshots()?.0))
-                .min()
-                .unwrap_or(u64::MAX);
-            added
-                .retain(|(step, _)| u64::from(step.keep) <= most && obstacles.iter().all(|one| one.is_limit));
+            let (_, owners) = &observed.snapshots.limits;
+            let limits = owners.iter().filter_map(|owner| owner.snapshots()).map(|(limit, _)| limit);
+            let lowest_limit = limits.min().unwrap_or(u64::MAX);
+            if obstacles.iter().all(|obstacle| obstacle.is_limit) {
+                added.retain(|(step, _)| u64::from(step.keep) <= lowest_limit);
+            } else {
+                added.clear();
+            }
         } else if !obstacles.is_empty() {
             plan.steps = Vec::new();
             plan.obstacles = obstacles;
@@ -114,6 +108,19 @@ fn add_lacking(desired: &Desired, observed: &Observed, plan: &mut Plan) {
     for (step, after) in added {
         plan.add(step, after.into_iter().chain(write_tags), []);
     }
+}
+
+/// Counts the snapshots that the file's policies add at most to the present snapshots of an agent's disk.
+fn further_snapshots(desired: &Desired, observed: &Observed, agent: &str) -> u64 {
+    let disk = match observed.data_disks.by_agent.get(agent) {
+        Some(disk) => Some(disk.reference.id.as_str()),
+        None if desired.restore().data_for(agent).is_some() => observed.lost_data_disk(agent),
+        None => None,
+    };
+    let of_policies = observed.snapshots.of(agent).iter().filter(|snapshot| desired.has_policy_of(snapshot));
+    let taken = of_policies.filter(|snapshot| disk == Some(snapshot.volume.as_str())).count();
+    // The cloud deletes the oldest snapshot only after it has taken another snapshot.
+    u64::from(desired.spec.snapshots.values().sum::<u32>()).saturating_sub(taken as u64) + 1
 }
 
 /// Inserts the deletion of mesostack's obsolete policies. The policy of a disk that the plan deletes ends with that disk.

@@ -2,90 +2,108 @@
 
 use std::collections::BTreeSet;
 
-use mesostack_config::Role;
+use mesostack_config::{NodeName, Role};
 use mesostack_messages::counted;
 use mesostack_node::host_name_of;
 
-use super::limits::shortage;
+use super::{
+    keys,
+    shortage::{LimitHolder, Shortage},
+};
 use crate::{
     desired::{Desired, WantedMachine},
-    plan::{Plan, Step},
+    plan::{Plan, Remark, Step},
     state::{Observed, Obstacle, Snapshot, SnapshotOrigin, identity, join_first_few},
     steps::{Action, DeleteSnapshot},
     storage::retention::{self, CleanUp, JudgedSnapshot, Owner},
 };
 
-const PATH: &str = "snapshots";
-
 /// Reports why the cloud cannot take `count` further snapshots of the disks of these agents, after the deletion of `deleted`.
-pub(super) fn check(
-    (desired, observed): (&Desired, &Observed),
+pub(super) fn check<'a>(
+    desired: &Desired,
+    observed: &'a Observed,
     agents: &[&WantedMachine],
     count: u64,
     deleted: &[&JudgedSnapshot],
-) -> Vec<Obstacle> {
-    let known = &observed.snapshots;
+) -> Vec<SnapshotObstacle<'a>> {
     let mut obstacles = Vec::new();
-    if known.needs_stopped_machines {
-        let message = "this cloud takes no snapshots of the disks of running KVM machines";
-        obstacles.push(
-            Obstacle::new(PATH, message)
-                .with_help("ask the cloud's administrator to turn on kvm.snapshot.enabled"),
-        );
+    if observed.snapshots.needs_stopped_machines {
+        obstacles.push(SnapshotObstacle::RunningMachines);
     }
-    let disks = &observed.data_disks;
-    let mut encrypted = Vec::new();
-    let mut largest = 0;
-    for wanted in agents {
-        let disk = disks.by_agent.get(&wanted.host_name);
-        let gib = desired.data_disk_gib(&wanted.node);
-        let offering = || Some(&disks.offerings.get(&gib?)?.as_ref().ok()?.reference.id);
-        if disk
-            .map(|disk| &disk.reference.id)
-            .or_else(offering)
-            .is_some_and(|id| known.encrypted.contains(id))
-        {
-            encrypted.push(wanted.node.name());
-        }
-        largest = largest.max(disk.map(|disk| disk.size_gib).or(gib).unwrap_or_default());
-    }
+    let encrypted = agents.iter().filter(|wanted| has_encrypted_disk(desired, observed, wanted));
+    let encrypted = encrypted.map(|wanted| NodeName::from(&wanted.node)).collect::<Vec<_>>();
     if !encrypted.is_empty() {
-        let message = format!(
-            "CloudStack cannot restore the encrypted data disks of {} from snapshots",
-            join_first_few(encrypted)
-        );
-        let help = "do without snapshots, or name an offering without encryption in cluster.data_disk_offering for new disks";
-        obstacles.push(Obstacle::new(PATH, message).with_help(help));
+        obstacles.push(SnapshotObstacle::EncryptedDisks { agents: encrypted });
     }
-    let count = count.saturating_sub(deleted.len() as u64);
+    let more_snapshots = count.saturating_sub(deleted.len() as u64);
+    // CloudStack asks for room for the whole volume, and then counts only the bytes that it has stored.
+    let largest_gib =
+        agents.iter().filter_map(|wanted| disk_gib(desired, observed, wanted)).max().unwrap_or_default();
     // A snapshot frees at most the size of its disk. If it frees too little, the cloud refuses the new snapshot.
-    let largest = largest.saturating_sub(deleted.iter().map(|one| one.snapshot.size_gib).sum());
-    let (allowance, owners) = &known.limits;
-    for (index, owner) in owners.iter().enumerate() {
-        // CloudStack asks for room for the whole volume, and then counts only the bytes that it has stored.
-        let limits = [
-            (("snapshots", "snapshot"), owner.snapshots(), count),
-            (("GiB of secondary storage", "secondary_storage"), owner.secondary_storage_gib(), largest),
-        ];
-        obstacles.extend(limits.into_iter().filter_map(|(names, limit, more)| {
-            let (limit, used) = limit.filter(|_| more > 0)?;
-            Some(Obstacle {
-                path: PATH.to_owned(),
-                ..shortage((allowance, index > 0), names, [limit, used, used + more])?
-            })
-        }));
-    }
-    let is_obsolete = |one: &JudgedSnapshot| CleanUp::Apply.deletes(one.reason) && !deleted.contains(&one);
-    for obstacle in obstacles.iter_mut().filter(|obstacle| obstacle.is_limit) {
+    let more_gib = largest_gib.saturating_sub(deleted.iter().map(|judged| judged.snapshot.size_gib).sum());
+    let is_obsolete =
+        |judged: &JudgedSnapshot| CleanUp::Apply.deletes(judged.reason) && !deleted.contains(&judged);
+    for shortage in shortages(observed, more_snapshots, more_gib) {
         let obsolete = judge(desired, observed, &[]).into_iter().filter(is_obsolete).count();
-        if let Some(help) = obstacle.help.as_mut().filter(|_| obsolete > 0) {
-            *help += &format!(
-                ". `mesostack apply --delete-snapshots` would delete {}",
-                counted(obsolete, "snapshot")
-            );
-        }
+        obstacles.push(SnapshotObstacle::Limit { shortage, obsolete, can_keep_fewer: false });
     }
     obstacles
+}
+
+/// Returns true if the agent's present disk is encrypted, or the empty disk that the agent gets.
+fn has_encrypted_disk(desired: &Desired, observed: &Observed, wanted: &WantedMachine) -> bool {
+    let encrypted = &observed.snapshots.encrypted;
+    if let Some(disk) = observed.data_disks.by_agent.get(&wanted.host_name) {
+        return encrypted.contains(&disk.reference.id);
+    }
+    let offering =
+        desired.data_disk_gib(&wanted.node).and_then(|gib| observed.data_disks.offerings.get(&gib));
+    matches!(offering, Some(Ok(offering)) if encrypted.contains(&offering.reference.id))
+}
+
+/// Returns the size in GiB of the agent's present disk, or else of the restored or empty disk that the agent gets.
+fn disk_gib(desired: &Desired, observed: &Observed, wanted: &WantedMachine) -> Option<u64> {
+    if let Some(disk) = observed.data_disks.by_agent.get(&wanted.host_name) {
+        return Some(disk.size_gib);
+    }
+    desired.data_disk_gib(&wanted.node)
+}
+
+/// Lists the limits that further snapshots and further secondary storage would exceed.
+fn shortages(observed: &Observed, more_snapshots: u64, more_gib: u64) -> Vec<Shortage<'_>> {
+    let (allowance, owners) = &observed.snapshots.limits;
+    let mut shortages = Vec::new();
+    for (index, owner) in owners.iter().enumerate() {
+        let holder = if index == 0 { LimitHolder::Account } else { LimitHolder::Domain };
+        if more_snapshots > 0
+            && let Some((limit, used)) = owner.snapshots()
+        {
+            shortages.push(Shortage {
+                allowance,
+                holder,
+                noun: "snapshots",
+                name: "snapshot",
+                limit,
+                used,
+                peak: used + more_snapshots,
+            });
+        }
+        if more_gib > 0
+            && let Some((limit, used)) = owner.secondary_storage_gib()
+        {
+            shortages.push(Shortage {
+                allowance,
+                holder,
+                noun: "GiB of secondary storage",
+                name: "secondary_storage",
+                limit,
+                used,
+                peak: used + more_gib,
+            });
+        }
+    }
+    shortages.retain(|shortage| shortage.peak > shortage.limit);
+    shortages
 }
 
 /// Judges the snapshots for the cluster after these steps. An agent that the file lacks stays unless a step removes that agent.
@@ -111,8 +129,8 @@ pub(super) fn judge(desired: &Desired, observed: &Observed, steps: &[Step]) -> V
 fn own<'a>(cluster: &'a str, observed: &'a Observed) -> impl Iterator<Item = (&'a String, &'a Snapshot)> {
     let agents =
         observed.snapshots.by_agent.iter().filter(move |(agent, _)| identity::is_node_name(cluster, agent));
-    let all = agents.flat_map(|(agent, all)| all.iter().map(move |one| (agent, one)));
-    all.filter(|(_, one)| one.origin != SnapshotOrigin::Others)
+    let all = agents.flat_map(|(agent, all)| all.iter().map(move |snapshot| (agent, snapshot)));
+    all.filter(|(_, snapshot)| snapshot.origin != SnapshotOrigin::Others)
 }
 
 impl Plan {
@@ -121,25 +139,23 @@ impl Plan {
     pub fn delete_snapshots(&mut self, desired: &Desired, observed: &Observed, destroys: bool) {
         let clean_up = if destroys { CleanUp::Destroy } else { CleanUp::Apply };
         let mut obsolete = judge(&desired.with_existing_agents(observed), observed, &self.steps);
-        obsolete.retain(|one| clean_up.deletes(one.reason));
-        if obsolete.is_empty() || self.obstacles.iter().any(|one| !one.is_limit || one.path != PATH) {
+        obsolete.retain(|judged| clean_up.deletes(judged.reason));
+        if obsolete.is_empty() || !self.obstacles.iter().all(is_snapshot_limit) {
             return;
         }
         for obstacle in std::mem::take(&mut self.obstacles) {
             self.add_unresolved(obstacle.message, "this run only deletes snapshots; apply again afterwards");
         }
         let others = 0..self.steps.len();
-        let of_backups = obsolete.iter().map(|one| &one.snapshot).filter(|one| {
-            one.origin == SnapshotOrigin::Backup
-                && !observed.snapshots.of_unfinished_backups.contains(&one.id)
+        let of_backups = obsolete.iter().map(|judged| &judged.snapshot).filter(|snapshot| {
+            snapshot.origin == SnapshotOrigin::Backup
+                && !observed.snapshots.of_unfinished_backups.contains(&snapshot.id)
         });
-        let backups =
-            of_backups.map(|one| one.backup_name().escape_debug().to_string()).collect::<BTreeSet<_>>();
+        let backups = of_backups
+            .map(|snapshot| snapshot.backup_name().escape_debug().to_string())
+            .collect::<BTreeSet<_>>();
         if !backups.is_empty() {
-            self.remarks.push(format!(
-                "! the backups of these times lose snapshots, and cannot be restored whole afterwards: {}",
-                join_first_few(backups)
-            ));
+            self.add_remark(Remark::BackupsLoseSnapshots { backups });
         }
         for JudgedSnapshot { agent, snapshot, .. } in obsolete {
             self.add(DeleteSnapshot { agent, snapshot }, others.clone(), []);
@@ -156,49 +172,91 @@ impl Plan {
                 _ => continue,
             };
         }
-        let known = &observed.snapshots;
-        let mut texts = Vec::new();
+        let snapshots = &observed.snapshots;
+        let mut remarks = Vec::new();
         let mut staying = Vec::new();
         for (agent, disk) in
-            observed.all_data_disks().chain(known.unused_copies.iter().map(|(agent, disk)| (agent, disk)))
+            observed.all_data_disks().chain(snapshots.unused_copies.iter().map(|(agent, disk)| (agent, disk)))
         {
             let id = &disk.reference.id;
             if !deleted.contains(id) {
                 staying.push(disk);
             } else if !disk.is_new {
-                let data = match known
+                let newest_snapshot = snapshots
                     .of(agent)
                     .iter()
-                    .find(|one| one.volume == *id && !deleted.contains(&one.id))
-                {
-                    Some(newest) => format!("the writes since {}", newest.time()),
-                    None => "all of its data that no snapshot has".to_owned(),
-                };
-                texts.push(format!("! the data disk {id} of {agent} is the last copy of {data}"));
+                    .find(|snapshot| snapshot.volume == *id && !deleted.contains(&snapshot.id));
+                remarks.push(Remark::DiskIsLastCopy { id, agent, newest_snapshot });
             }
         }
-        let last = retention::last_copies(known.by_agent.values().flatten(), &staying);
+        let last = retention::last_copies(snapshots.by_agent.values().flatten(), &staying);
         for (agent, snapshot) in own(&self.cluster, observed) {
             if deleted.contains(&snapshot.id) && last.contains(snapshot.id.as_str()) {
-                texts.push(format!(
-                    "! the snapshot {} is the last copy of the data that {agent} had at {}",
-                    snapshot.id,
-                    snapshot.time()
-                ));
+                remarks.push(Remark::SnapshotIsLastCopy { agent, snapshot });
             }
         }
-        texts
+        remarks.iter().map(ToString::to_string).collect()
     }
 
     /// Says how many snapshots outlast the cluster.
     pub fn remark_on_kept_snapshots(&mut self, observed: &Observed) {
         let count = own(&self.cluster, observed).count();
-        let remark = format!(
-            "kept: {} of data disks. `mesostack list` shows them, and --delete-snapshots deletes them",
-            counted(count, "snapshot")
-        );
         if count > 0 {
-            self.remarks.push(remark);
+            self.add_remark(Remark::SnapshotsKept { count });
         }
     }
+}
+
+/// The reason why the cloud cannot take snapshots.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum SnapshotObstacle<'a> {
+    #[error("no agent has a data disk, so no snapshot can be taken")]
+    NoDataDisks,
+    #[error("this cloud takes no snapshots of the disks of running KVM machines")]
+    RunningMachines,
+    #[error(
+        "CloudStack cannot restore the encrypted data disks of {} from snapshots",
+        join_first_few(.agents)
+    )]
+    EncryptedDisks { agents: Vec<NodeName> },
+    #[error("{shortage}")]
+    Limit { shortage: Shortage<'a>, obsolete: usize, can_keep_fewer: bool },
+}
+
+impl From<SnapshotObstacle<'_>> for Obstacle {
+    fn from(obstacle: SnapshotObstacle<'_>) -> Self {
+        let message = obstacle.to_string();
+        match obstacle {
+            SnapshotObstacle::NoDataDisks => Self::new("cluster", message).with_help("leave out --snapshots"),
+            SnapshotObstacle::RunningMachines => Self::new(keys::SNAPSHOTS, message)
+                .with_help("ask the cloud's administrator to turn on kvm.snapshot.enabled"),
+            SnapshotObstacle::EncryptedDisks { .. } => Self::new(keys::SNAPSHOTS, message).with_help(
+                "do without snapshots, or name an offering without encryption in \
+                 cluster.data_disk_offering for new disks",
+            ),
+            SnapshotObstacle::Limit { shortage, obsolete, can_keep_fewer } => {
+                Self::new(keys::SNAPSHOTS, message)
+                    .with_help(limit_help(shortage, obsolete, can_keep_fewer))
+                    .about_limit()
+            }
+        }
+    }
+}
+
+/// Returns true for the written form of [`SnapshotObstacle::Limit`]. The released `Obstacle` can get no field for its kind.
+fn is_snapshot_limit(obstacle: &Obstacle) -> bool {
+    obstacle.is_limit && obstacle.path == keys::SNAPSHOTS
+}
+
+/// Returns the advice at a limit. `obsolete` is the number of snapshots that nothing needs.
+fn limit_help(shortage: Shortage<'_>, obsolete: usize, can_keep_fewer: bool) -> String {
+    let mut help = shortage.help();
+    if obsolete > 0 {
+        help +=
+            &format!(". `mesostack apply --delete-snapshots` would delete {}", counted(obsolete, "snapshot"));
+    }
+    if can_keep_fewer {
+        help += ". With --keep 1, a backup first deletes the snapshots of all but the newest backup";
+    }
+    help
 }

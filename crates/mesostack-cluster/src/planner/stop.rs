@@ -26,8 +26,10 @@ pub fn plan_stop(desired: &Desired, observed: &Observed, now: Timestamp, is_forc
     if !plan.obstacles.is_empty() {
         return plan;
     }
-    let tag = observed.stopped_since().is_none().then(|| WriteTags::setting(vec![Entry::Stopped(now).tag()]));
-    let mut before = Vec::from_iter(tag.map(|step| plan.add(step, [], [])));
+    let mut before = Vec::new();
+    if observed.stopped_since().is_none() {
+        before.push(plan.add(WriteTags::setting(vec![Entry::Stopped(now).tag()]), [], []));
+    }
     let masters = machines(desired, observed, Role::Master);
     let agents = machines(desired, observed, Role::Agent);
     let running = agents.iter().filter(|machine| machine.state != MachineState::Stopped);
@@ -53,7 +55,10 @@ pub fn plan_start(desired: &Desired, observed: &Observed) -> Plan {
         return plan;
     }
     // CloudStack stops the router of a network without running machines.
-    let network = Vec::from_iter(observed.router_is_changing().then(|| plan.add(AwaitNetwork, [], [])));
+    let mut network = Vec::new();
+    if observed.router_is_changing() {
+        network.push(plan.add(AwaitNetwork, [], []));
+    }
     let mut over = Vec::new();
     for role in [Role::Master, Role::Agent] {
         let stopped = machines(desired, observed, role)
@@ -94,20 +99,32 @@ fn checked_plan(desired: &Desired, observed: &Observed) -> Plan {
     plan.obstacles.extend(observed.changes_of_others.lost_record.clone());
     super::recovery::check(desired, observed, &mut plan.obstacles);
     if observed.record().cluster().is_none() && plan.obstacles.is_empty() {
-        let obstacle = Obstacle::new("cluster", format!("there is no cluster {}", desired.cluster()));
-        plan.obstacles
-            .push(obstacle.with_help(
-                "`mesostack apply` creates it, and `mesostack list` shows the account's clusters",
-            ));
+        plan.obstacles.push(StopObstacle::NoCluster { cluster: desired.cluster() }.into());
     }
     if let Some(machine) = observed.machines.iter().find(|machine| observed.is_adopted(machine)) {
-        let message = format!(
-            "others have set up {}, so its services may not return after a stop",
-            machine.reference.name
-        );
-        plan.obstacles.push(
-            Obstacle::new("cluster", message).with_help("`mesostack upgrade` replaces the adopted nodes"),
-        );
+        plan.obstacles.push(StopObstacle::AdoptedNode { host_name: &machine.reference.name }.into());
     }
     plan
+}
+
+/// The reason why a cluster can be neither stopped nor started.
+#[derive(Debug, thiserror::Error)]
+enum StopObstacle<'a> {
+    #[error("there is no cluster {cluster}")]
+    NoCluster { cluster: &'a str },
+    #[error("others have set up {host_name}, so its services may not return after a stop")]
+    AdoptedNode { host_name: &'a str },
+}
+
+impl From<StopObstacle<'_>> for Obstacle {
+    fn from(obstacle: StopObstacle<'_>) -> Self {
+        let message = obstacle.to_string();
+        match obstacle {
+            StopObstacle::NoCluster { .. } => Self::new("cluster", message)
+                .with_help("`mesostack apply` creates it, and `mesostack list` shows the account's clusters"),
+            StopObstacle::AdoptedNode { .. } => {
+                Self::new("cluster", message).with_help("`mesostack upgrade` replaces the adopted nodes")
+            }
+        }
+    }
 }

@@ -21,10 +21,20 @@ pub(super) struct UnmanagedItem {
     pub(super) text: String,
 }
 
+/// An unmanaged resource that `--prune` keeps.
+#[derive(Clone, Debug)]
+struct ProtectedItem {
+    text: String,
+    why: &'static str,
+}
+
 /// Kind and id of an unmanaged resource.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum UnmanagedKind {
-    Rule(RuleKind, Id),
+    Rule {
+        kind: RuleKind,
+        id: Id,
+    },
     /// A machine that is assigned to one of the cluster's load balancer rules and is not a master.
     Member {
         machine: Id,
@@ -33,7 +43,10 @@ pub(super) enum UnmanagedKind {
     },
     /// A public address other than the source NAT address.
     Address(Id),
-    Machine(Id, String),
+    Machine {
+        id: Id,
+        name: String,
+    },
 }
 
 /// Unmanaged resources of a cluster.
@@ -42,7 +55,7 @@ pub(super) struct Unmanaged {
     /// Resources that `--prune` removes.
     removable: Vec<UnmanagedItem>,
     /// Resources that `--prune` keeps, with the reason.
-    protected: Vec<(String, &'static str)>,
+    protected: Vec<ProtectedItem>,
 }
 
 /// Steps that remove unmanaged resources.
@@ -55,13 +68,13 @@ pub(super) struct PruneSteps<'a> {
 }
 
 impl Unmanaged {
-    pub(super) fn add(&mut self, what: UnmanagedKind, text: String) {
-        self.removable.push(UnmanagedItem { kind: what, text });
+    pub(super) fn add(&mut self, kind: UnmanagedKind, text: String) {
+        self.removable.push(UnmanagedItem { kind, text });
     }
 
     /// Adds a resource that `--prune` keeps.
     pub(super) fn add_protected(&mut self, text: String, why: &'static str) {
-        self.protected.push((text, why));
+        self.protected.push(ProtectedItem { text, why });
     }
 
     /// Adds public addresses that the cluster does not use.
@@ -81,17 +94,17 @@ impl Unmanaged {
 
     /// Reports the resources as drift.
     pub(super) fn describe(&self, desired: &Desired, plan: &mut Plan) {
-        for (text, why) in &self.protected {
+        for ProtectedItem { text, why } in &self.protected {
             plan.add_unmanaged(text.clone(), *why);
         }
         if desired.changes.prune {
             return;
         }
-        for UnmanagedItem { kind: what, text } in &self.removable {
-            let note = match what {
-                UnmanagedKind::Machine(..) => "not part of this cluster; kept (`--prune` destroys it)",
+        for UnmanagedItem { kind, text } in &self.removable {
+            let note = match kind {
+                UnmanagedKind::Machine { .. } => "not part of this cluster; kept (`--prune` destroys it)",
                 UnmanagedKind::Member { .. } => "not a master; kept (`--prune` removes it from the rule)",
-                UnmanagedKind::Rule(..) | UnmanagedKind::Address(_) => {
+                UnmanagedKind::Rule { .. } | UnmanagedKind::Address(_) => {
                     "not in the file; kept (`--prune` removes it)"
                 }
             };
@@ -107,9 +120,9 @@ impl Unmanaged {
         plan: &mut Plan,
     ) -> PruneSteps<'_> {
         let mut removed = PruneSteps::default();
-        for UnmanagedItem { kind: what, text } in self.removable.iter().filter(|_| desired.changes.prune) {
-            let action = match what {
-                UnmanagedKind::Rule(rule, id) => {
+        for UnmanagedItem { kind, text } in self.pruned(desired) {
+            let action = match kind {
+                UnmanagedKind::Rule { kind: rule, id } => {
                     Action::RemoveRule(RemoveRule { rule: *rule, id: id.clone(), text: text.clone() })
                 }
                 // CloudStack removes a destroyed machine from its load balancer rules.
@@ -125,17 +138,22 @@ impl Unmanaged {
             };
             let step = plan.add(action, before.network.clone(), []);
             removed.rules.push(step);
-            if let UnmanagedKind::Rule(RuleKind::Firewall, id) = what {
+            if let UnmanagedKind::Rule { kind: RuleKind::Firewall, id } = kind {
                 removed.firewall.insert(id, step);
             }
         }
         removed
     }
 
+    /// Lists the resources that the command removes.
+    fn pruned(&self, desired: &Desired) -> &[UnmanagedItem] {
+        if desired.changes.prune { &self.removable } else { &[] }
+    }
+
     fn removes_machine(&self, machine: &Id) -> bool {
         self.removable
             .iter()
-            .any(|foreign| matches!(&foreign.kind, UnmanagedKind::Machine(id, _) if id == machine))
+            .any(|foreign| matches!(&foreign.kind, UnmanagedKind::Machine { id, .. } if id == machine))
     }
 
     /// Adds steps that remove addresses and machines. An address is released after its rules are removed.
@@ -146,14 +164,14 @@ impl Unmanaged {
         rules: &[usize],
         plan: &mut Plan,
     ) {
-        for UnmanagedItem { kind: what, text } in self.removable.iter().filter(|_| desired.changes.prune) {
-            match what {
-                UnmanagedKind::Rule(..) | UnmanagedKind::Member { .. } => {}
+        for UnmanagedItem { kind, text } in self.pruned(desired) {
+            match kind {
+                UnmanagedKind::Rule { .. } | UnmanagedKind::Member { .. } => {}
                 UnmanagedKind::Address(id) => {
                     let action = ReleaseAddress { id: id.clone(), text: text.clone() };
                     plan.add(action, before.network.iter().chain(rules).copied().collect::<Vec<_>>(), []);
                 }
-                UnmanagedKind::Machine(id, name) => {
+                UnmanagedKind::Machine { id, name } => {
                     let why = "not part of this cluster".to_owned();
                     let action = Discard { host_name: name.clone(), machine: id.clone(), why };
                     plan.add(action, before.network.clone(), []);

@@ -1,11 +1,9 @@
 //! Steps that record an upgrade for later runs.
 
-use mesostack_node::quote;
-
 use super::{empty_plan, record_repair};
 use crate::{
     desired::Desired,
-    plan::Plan,
+    plan::{Plan, Remark},
     record::{Soak, TagKind},
     state::Observed,
     steps::WriteTags,
@@ -36,12 +34,15 @@ pub fn plan_upgrade_tags(desired: &Desired, observed: &Observed, soak: Option<So
 
 /// Says that an earlier upgrade chose another image than the newest one, if it did.
 pub fn upgrade_target_remark(desired: &Desired, observed: &Observed) -> Option<String> {
-    let is_chosen = observed.catalogue.passed_over.is_some() && desired.changes.image.is_none();
-    let image = observed.catalogue.template.as_ref().filter(|_| is_chosen)?;
-    Some(format!(
-        "nodes get the image {} ({}), since an upgrade chose it: `mesostack upgrade --image {}` changes to the newest one",
-        image.name,
-        image.id,
-        quote(&desired.spec.image.name)
-    ))
+    chosen_image(desired, observed).map(|remark| remark.to_string())
+}
+
+pub(super) fn chosen_image<'a>(desired: &'a Desired, observed: &'a Observed) -> Option<Remark<'a>> {
+    if observed.catalogue.passed_over.is_none() || desired.changes.image.is_some() {
+        return None;
+    }
+    Some(Remark::ImageOfUpgrade {
+        image: observed.catalogue.template.as_ref()?,
+        name_in_file: &desired.spec.image.name,
+    })
 }

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{
     Facts, SavedPlan,
-    facts::with_current_states,
+    facts::{WHOLE_FILE, with_current_states},
     updates::{Updates, is_bookkeeping},
 };
 
@@ -115,11 +115,11 @@ pub(super) fn added_lines<'a>(then: &SavedPlan, now: &'a SavedPlan) -> Vec<&'a s
 /// Lists the persistent volumes that only the current plan destroys, and the agents that only it could not check.
 fn new_volumes(then: &Value, now: &Value) -> Vec<ChangedFact> {
     let added = |field: &'static str| {
-        let is_new = move |one: &&Value| !then[field].as_array().is_some_and(|known| known.contains(one));
+        let is_new = move |item: &&Value| !then[field].as_array().is_some_and(|known| known.contains(item));
         now[field].as_array().into_iter().flatten().filter(is_new)
     };
     let volumes =
-        added("volumes").map(|one| format!("persistent volume {} on {} is new", one["id"], one["agent"]));
+        added("volumes").map(|item| format!("persistent volume {} on {} is new", item["id"], item["agent"]));
     let agents =
         added("unchecked_agents").map(|agent| format!("{agent} cannot be checked for persistent volumes"));
     volumes.chain(agents).map(|what| ChangedFact { what, then: None, now: None }).collect()
@@ -136,20 +136,20 @@ fn action(step: &Value) -> Value {
 
 fn changed_facts(then: &Facts, now: &Facts) -> Vec<ChangedFact> {
     let keys = then.keys().chain(now.keys().filter(|key| !then.contains_key(*key)));
-    let mut moved = keys
+    let mut changed = keys
         .map(|what| ChangedFact {
             what: what.clone(),
             then: then.get(what).cloned(),
             now: now.get(what).cloned(),
         })
-        .filter(|moved| moved.then != moved.now)
+        .filter(|changed| changed.then != changed.now)
         .collect::<Vec<_>>();
-    moved.sort_by(|one, other| one.what.cmp(&other.what));
+    changed.sort_by(|item, other| item.what.cmp(&other.what));
     // For the whole file only a digest is known. It is useful only if no setting shows the difference.
-    if moved.len() > 1 {
-        moved.retain(|moved| moved.what != "the file as a whole");
+    if changed.len() > 1 {
+        changed.retain(|changed| changed.what != WHOLE_FILE);
     }
-    moved
+    changed
 }
 
 impl fmt::Display for Difference {

@@ -13,9 +13,12 @@ use secrecy::ExposeSecret;
 
 use super::{Facts, sha256};
 use crate::{
-    desired::Desired,
+    desired::{Desired, RequestedChanges},
     state::{MachineState, NetworkState, Observed, ResourceRef, VirtualMachine},
 };
+
+/// The key of the fact that has the digest of all settings.
+pub(super) const WHOLE_FILE: &str = "the file as a whole";
 
 /// Returns the file's settings.
 pub(super) fn wanted_facts(desired: &Desired) -> Facts {
@@ -30,18 +33,7 @@ pub(super) fn wanted_facts(desired: &Desired) -> Facts {
         AgentAccess::PortForwarding => "forward",
         AgentAccess::Bastion => "bastion",
     };
-    let key = desired.key.as_ref().map_or("none yet", |key| key.fingerprint.as_str());
-    let changes = &desired.changes;
-    let remove = changes.remove.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
-    let asked = [
-        ("cloud.project", spec.cloud.project.clone()),
-        ("the option --remove", (!changes.remove.is_empty()).then_some(remove)),
-        ("the option --prune", changes.prune.then(|| "given".to_owned())),
-        ("the option --delete-data-disks", changes.delete_data_disks.then(|| "given".to_owned())),
-        ("the protection of the services", changes.protection.map(|protection| protection.to_string())),
-        ("the option --replace-rules", changes.replace_rules.then(|| "given".to_owned())),
-    ];
-    let asked = asked.into_iter().filter_map(|(what, value)| Some((what, value?)));
+
     let network = &spec.network;
     let cluster = &spec.cluster;
     let file = [
@@ -62,24 +54,53 @@ pub(super) fn wanted_facts(desired: &Desired) -> Facts {
         ("cluster.agent_offering", cluster.agent_offering.clone()),
         ("cluster.first_master", cluster.first_master.to_string()),
         ("cluster.first_agent", cluster.first_agent.to_string()),
-        ("the file as a whole", digest(spec)),
+        (WHOLE_FILE, digest(spec)),
     ];
-    let groups = cluster.groups.iter().flat_map(|group| {
-        let fact = |key: &str, value: &str| (AgentGroup::path_of(&group.name, key), value.to_owned());
-        let (path, offering) = cluster.agent_offering_of(Some(&group.name));
-        let offering = group.offering.is_some().then(|| (path.into_owned(), offering.to_owned()));
-        [fact("agents", &group.agents.to_string())].into_iter().chain(offering)
-    });
-    // Each operator can apply the plan that another operator has saved.
-    let keys = match access.operators.is_empty() {
-        true => ("the operator's key", key.to_owned()),
-        false => {
-            let with_key = |one: &Operator| Some(format!("{} {}", one.name, one.key()?.fingerprint()));
-            ("access.operators", access.operators.iter().filter_map(with_key).collect::<Vec<_>>().join(", "))
+    let mut facts = file.into_iter().map(|(what, value)| (what.to_owned(), value)).collect::<Facts>();
+    if access.operators.is_empty() {
+        let key = desired.key.as_ref().map_or("none yet", |key| key.fingerprint.as_str());
+        facts.insert("the operator's key".to_owned(), key.to_owned());
+    } else {
+        // Each operator can apply the plan that another operator has saved.
+        let with_key =
+            |operator: &Operator| Some(format!("{} {}", operator.name, operator.key()?.fingerprint()));
+        let operators = access.operators.iter().filter_map(with_key).collect::<Vec<_>>();
+        facts.insert("access.operators".to_owned(), operators.join(", "));
+    }
+    if let Some(project) = &spec.cloud.project {
+        facts.insert("cloud.project".to_owned(), project.clone());
+    }
+    add_options(&desired.changes, &mut facts);
+    for group in &cluster.groups {
+        facts.insert(AgentGroup::path_of(&group.name, "agents"), group.agents.to_string());
+        if group.offering.is_some() {
+            let (path, offering) = cluster.agent_offering_of(Some(&group.name));
+            facts.insert(path.into_owned(), offering.to_owned());
         }
-    };
-    let facts = file.into_iter().chain([keys]).chain(asked).map(|(what, value)| (what.to_owned(), value));
-    facts.chain(groups).chain(disk_settings(spec)).chain(cloud_settings(spec)).collect()
+    }
+    facts.extend(disk_settings(spec));
+    facts.extend(cloud_settings(spec));
+    facts
+}
+
+/// Adds the options that the command was given.
+fn add_options(changes: &RequestedChanges, facts: &mut Facts) {
+    if !changes.remove.is_empty() {
+        let nodes = changes.remove.iter().map(ToString::to_string).collect::<Vec<_>>();
+        facts.insert("the option --remove".to_owned(), nodes.join(", "));
+    }
+    if changes.prune {
+        facts.insert("the option --prune".to_owned(), "given".to_owned());
+    }
+    if changes.delete_data_disks {
+        facts.insert("the option --delete-data-disks".to_owned(), "given".to_owned());
+    }
+    if changes.replace_rules {
+        facts.insert("the option --replace-rules".to_owned(), "given".to_owned());
+    }
+    if let Some(protection) = changes.protection {
+        facts.insert("the protection of the services".to_owned(), protection.to_string());
+    }
 }
 
 /// Lists the keys about the nodes' disks that the file has, with their values.
@@ -114,17 +135,24 @@ fn cloud_settings(spec: &Spec) -> Vec<(String, String)> {
     let of_roles = [("masters".to_owned(), cluster.master_size), ("agents".to_owned(), cluster.agent_size)];
     let of_groups = cluster.groups.iter().map(|group| (format!("group {}", group.name), group.size));
     let sizes = of_roles.into_iter().chain(of_groups).filter(|(_, size)| !size.is_empty());
-    let sizes = sizes.map(|(nodes, size)| (format!("the size of the {nodes}"), size.to_string()));
-    let placement = (cluster.anti_affinity != AntiAffinity::Strict)
-        .then(|| ("cluster.anti_affinity".to_owned(), cluster.anti_affinity.name().to_owned()));
-    let address =
-        spec.network.public_address.map(|address| ("network.public_address".to_owned(), address.to_string()));
-    let existing = spec.network.existing.then(|| ("network.existing".to_owned(), "true".to_owned()));
-    let vpc = spec.network.vpc.clone().map(|vpc| ("network.vpc".to_owned(), vpc));
-    let without_disks = cluster.groups.iter().filter(|group| group.has_no_data_disk);
-    let without_disks =
-        without_disks.map(|group| (AgentGroup::path_of(&group.name, "data_disk"), "none".to_owned()));
-    sizes.chain(placement).chain(address).chain(existing).chain(vpc).chain(without_disks).collect()
+    let mut settings =
+        sizes.map(|(nodes, size)| (format!("the size of the {nodes}"), size.to_string())).collect::<Vec<_>>();
+    if cluster.anti_affinity != AntiAffinity::Strict {
+        settings.push(("cluster.anti_affinity".to_owned(), cluster.anti_affinity.name().to_owned()));
+    }
+    if let Some(address) = spec.network.public_address {
+        settings.push(("network.public_address".to_owned(), address.to_string()));
+    }
+    if spec.network.existing {
+        settings.push(("network.existing".to_owned(), "true".to_owned()));
+    }
+    if let Some(vpc) = &spec.network.vpc {
+        settings.push(("network.vpc".to_owned(), vpc.clone()));
+    }
+    for group in cluster.groups.iter().filter(|group| group.has_no_data_disk) {
+        settings.push((AgentGroup::path_of(&group.name, "data_disk"), "none".to_owned()));
+    }
+    settings
 }
 
 /// Returns a digest of all settings that matter to the cluster, with those that have no line of their own.
@@ -258,7 +286,7 @@ fn digest(spec: &Spec) -> String {
 /// named by their effect, so that a replaced rule is shown as changed.
 pub(super) fn observed_facts(observed: &Observed) -> Facts {
     let mut facts = Facts::new();
-    let mut see = |what: String, how: String| {
+    let mut add_fact = |what: String, how: String| {
         let entry = facts.entry(what).or_default();
         if !entry.is_empty() {
             entry.push_str("; ");
@@ -273,38 +301,63 @@ pub(super) fn observed_facts(observed: &Observed) -> Facts {
             network_state(network.state),
             named(&network.offering)
         );
-        see(format!("network {}", named(&network.reference)), how);
+        add_fact(format!("network {}", named(&network.reference)), how);
         for (key, value) in network.record().texts() {
-            see(format!("tag {key}"), value.to_owned());
+            add_fact(format!("tag {key}"), value.to_owned());
         }
     }
     for disk in observed.data_disks.by_agent.values() {
         let machine = disk.machine.as_ref().map_or_else(|| "no machine".to_owned(), named);
-        see(
+        add_fact(
             format!("data disk {}", named(&disk.reference)),
             format!("{}GB, attached to {machine}", disk.size_gib),
         );
     }
     for id in &observed.duplicate_networks {
-        see(format!("network {id}"), "made twice, and empty".to_owned());
+        add_fact(format!("network {id}"), "made twice, and empty".to_owned());
     }
     for id in &observed.networks_of_same_name {
-        see(format!("network {id} of the same name"), "not this cluster's".to_owned());
+        add_fact(format!("network {id} of the same name"), "not this cluster's".to_owned());
     }
     for address in &observed.public_addresses {
         let how = if address.source_nat { "source NAT" } else { "no source NAT" };
-        see(format!("public address {}", address.address), format!("{how} ({})", address.id));
+        add_fact(format!("public address {}", address.address), format!("{how} ({})", address.id));
     }
+    add_rules(observed, &mut add_fact);
+    for machine in &observed.machines {
+        add_fact(format!("virtual machine {}", named(&machine.reference)), machine_facts(machine));
+    }
+    if let Some(fingerprint) = &observed.key_pair {
+        add_fact("key pair".to_owned(), fingerprint.clone());
+    }
+    if let Some(group) = &observed.affinity_group {
+        let ours = if group.managed { "this cluster's" } else { "not this cluster's" };
+        add_fact("affinity group".to_owned(), format!("{ours} ({})", group.id));
+    }
+    // Other parts of the catalogue are read only when they are needed.
+    let catalogue = &observed.catalogue;
+    let kinds = [("zone", &catalogue.zone), ("image", &catalogue.template)];
+    for (what, resource) in kinds.into_iter().filter_map(|(what, resource)| Some((what, resource.as_ref()?)))
+    {
+        add_fact(what.to_owned(), named(resource));
+    }
+    for (wanted, offering) in &catalogue.offerings {
+        add_fact(format!("service offering {wanted}"), named(offering));
+    }
+    facts
+}
+
+fn add_rules(observed: &Observed, add_fact: &mut impl FnMut(String, String)) {
     let firewall = observed.firewall_rules.iter().map(|rule| (rule, ""));
     for (rule, state) in
         firewall.chain(observed.rules_being_removed.firewall_rules.iter().map(|rule| (rule, BEING_REMOVED)))
     {
         let place =
             if rule.open_ports.is_some() { "" } else { ", on another address or of another protocol" };
-        see(format!("firewall rule {}", rule.text), format!("{}{place}{state}", rule.id));
+        add_fact(format!("firewall rule {}", rule.text), format!("{}{place}{state}", rule.id));
     }
     for rule in &observed.egress_rules {
-        see(format!("egress rule {}", rule.text), rule.id.to_string());
+        add_fact(format!("egress rule {}", rule.text), rule.id.to_string());
     }
     let machines = observed.machines_by_id();
     let machine =
@@ -321,35 +374,21 @@ pub(super) fn observed_facts(observed: &Observed) -> Facts {
         let leads_to = machine(&rule.machine);
         let ports = if first == last { first.to_string() } else { format!("{first}-{last}") };
         let how = format!("→ {leads_to}:{}{state} ({})", rule.private_port, rule.id);
-        see(format!("port forwarding rule {} {ports} of {}", rule.protocol, address(&rule.address)), how);
+        add_fact(
+            format!("port forwarding rule {} {ports} of {}", rule.protocol, address(&rule.address)),
+            how,
+        );
     }
     for rule in &observed.load_balancer_rules {
         let mut members = rule.members.iter().map(machine).collect::<Vec<_>>();
         members.sort_unstable();
         let protocol = if rule.is_tcp { "tcp" } else { "not tcp" };
         let how = format!("→ {} on {} ({})", rule.private_port, members.join(", "), rule.id);
-        see(format!("load balancer rule {protocol} {} of {}", rule.public_port, address(&rule.address)), how);
+        add_fact(
+            format!("load balancer rule {protocol} {} of {}", rule.public_port, address(&rule.address)),
+            how,
+        );
     }
-    for machine in &observed.machines {
-        see(format!("virtual machine {}", named(&machine.reference)), machine_facts(machine));
-    }
-    if let Some(fingerprint) = &observed.key_pair {
-        see("key pair".to_owned(), fingerprint.clone());
-    }
-    if let Some(group) = &observed.affinity_group {
-        let ours = if group.managed { "this cluster's" } else { "not this cluster's" };
-        see("affinity group".to_owned(), format!("{ours} ({})", group.id));
-    }
-    // Other parts of the catalogue are read only when they are needed.
-    let catalogue = &observed.catalogue;
-    let kinds = [("zone", &catalogue.zone), ("image", &catalogue.template)];
-    for (what, thing) in kinds.into_iter().filter_map(|(what, thing)| Some((what, thing.as_ref()?))) {
-        see(what.to_owned(), named(thing));
-    }
-    for (wanted, offering) in &catalogue.offerings {
-        see(format!("service offering {wanted}"), named(offering));
-    }
-    facts
 }
 
 /// Added to a rule whose removal has started.
@@ -407,6 +446,6 @@ fn listed(names: &[String]) -> String {
     if names.is_empty() { "none".to_owned() } else { names.join(", ") }
 }
 
-fn named(thing: &ResourceRef) -> String {
-    format!("{} ({})", thing.name, thing.id)
+fn named(resource: &ResourceRef) -> String {
+    format!("{} ({})", resource.name, resource.id)
 }

@@ -15,12 +15,13 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 
-pub use self::difference::{ChangedFact, Difference};
 use crate::{
     desired::Desired,
-    plan::Plan,
-    state::{Observed, join_first_few},
+    plan::{Plan, Remark},
+    state::Observed,
 };
+
+pub use self::difference::{ChangedFact, Difference};
 
 /// Version of the document. Other versions are refused.
 const VERSION: u64 = 1;
@@ -196,10 +197,11 @@ impl SavedPlan {
 
     /// Returns the remark that names the steps which this version adds to a valid saved plan, if it adds any.
     pub fn remark_on_updates(&self, now: &Self) -> Option<String> {
-        let names = join_first_few(difference::added_lines(self, now));
-        (!names.is_empty()).then(|| {
-            format!("this version of mesostack updates the cluster, and adds these steps to the saved plan: {names}")
-        })
+        let steps = difference::added_lines(self, now);
+        if steps.is_empty() {
+            return None;
+        }
+        Some(Remark::StepsAddedToSavedPlan { steps }.to_string())
     }
 
     fn steps(&self) -> impl Iterator<Item = &Value> {

@@ -27,19 +27,17 @@ impl LostDisk {
     pub(crate) fn of(desired: &Desired, wanted: &WantedMachine, observed: &Observed) -> Option<Self> {
         let host_name = wanted.host_name.clone();
         observed.lost_data_disk(&host_name)?;
-        let known = &observed.snapshots;
+        let snapshots = &observed.snapshots;
         let may_use_snapshot = match desired.restore().disks.get(&host_name) {
             Some(DiskSource::Snapshot(_) | DiskSource::Disk(_)) => return None,
             Some(DiskSource::Empty) => false,
             None => true,
         };
-        let snapshot = observed
-            .snapshot_to_restore(&host_name)
-            .filter(|_| may_use_snapshot)
-            .map(|one| known.time_and_age(one));
+        let newest = if may_use_snapshot { observed.snapshot_to_restore(&host_name) } else { None };
+        let snapshot = newest.map(|newest| snapshots.time_and_age(newest));
         Some(Self {
             agent: wanted.node.clone(),
-            needs_decision: may_use_snapshot && known.may_exist_for(&host_name),
+            needs_decision: may_use_snapshot && snapshots.may_exist_for(&host_name),
             host_name,
             snapshot,
             volumes: None,

@@ -131,32 +131,36 @@ pub(crate) struct Owner<'a> {
 
 /// Gives each snapshot of a cluster its reason. Each agent's snapshots follow one another, the newest first.
 pub(crate) fn judge(owner: &Owner<'_>, observed: &Observed) -> Vec<JudgedSnapshot> {
-    let known = &observed.snapshots;
-    let own = || known.by_agent.iter().filter(|(agent, _)| identity::is_node_name(owner.cluster, agent));
+    let snapshots = &observed.snapshots;
+    let own = || snapshots.by_agent.iter().filter(|(agent, _)| identity::is_node_name(owner.cluster, agent));
     // A backup marks its snapshots only after it has written its file, so one mark is enough.
-    let marked = own()
-        .flat_map(|(_, all)| all)
-        .filter(|one| one.origin == SnapshotOrigin::Backup && !known.of_unfinished_backups.contains(&one.id));
-    let newest_backup = marked.clone().max_by_key(|one| one.created).map(Snapshot::backup_name);
+    let marked = own().flat_map(|(_, all)| all).filter(|snapshot| {
+        snapshot.origin == SnapshotOrigin::Backup && !snapshots.of_unfinished_backups.contains(&snapshot.id)
+    });
+    let newest_backup = marked.clone().max_by_key(|snapshot| snapshot.created).map(Snapshot::backup_name);
     let finished = marked.map(Snapshot::backup_name).collect::<BTreeSet<_>>();
     let disks = Vec::from_iter(observed.all_data_disks().map(|(_, disk)| disk));
     let last_copies = last_copies(own().flat_map(|(_, all)| all), &disks);
     let mut judged = Vec::new();
     for (agent, all) in own() {
         let stays = owner.agents.contains(agent);
-        let disk = observed.mounted_data_disk(agent).filter(|_| stays).map(|disk| &disk.reference.id);
-        let next_restore = observed.snapshot_to_restore(agent).filter(|_| stays);
-        let is_of_disk = |one: &Snapshot| Some(&one.volume) == disk;
-        let is_finished =
-            |one: &Snapshot| one.origin == SnapshotOrigin::Backup && finished.contains(one.backup_name());
-        let has_policy = |one: &Snapshot| {
-            one.origin == SnapshotOrigin::Policy
-                && one.interval.is_none_or(|interval| owner.policies.contains_key(&interval))
+        let mounted = if stays { observed.mounted_data_disk(agent) } else { None };
+        let disk = mounted.map(|disk| &disk.reference.id);
+        let next_restore = if stays { observed.snapshot_to_restore(agent) } else { None };
+        let is_of_disk = |snapshot: &Snapshot| Some(&snapshot.volume) == disk;
+        let is_finished = |snapshot: &Snapshot| {
+            snapshot.origin == SnapshotOrigin::Backup && finished.contains(snapshot.backup_name())
+        };
+        let has_policy = |snapshot: &Snapshot| {
+            snapshot.origin == SnapshotOrigin::Policy
+                && snapshot.interval.is_none_or(|interval| owner.policies.contains_key(&interval))
         };
         let has_own_snapshot = all.iter().any(is_of_disk);
-        let has_lasting_snapshot =
-            all.iter().any(|one| is_of_disk(one) && (is_finished(one) || has_policy(one)));
-        let last_backup = all.iter().find(|one| is_of_disk(one) && one.origin == SnapshotOrigin::Backup);
+        let has_lasting_snapshot = all
+            .iter()
+            .any(|snapshot| is_of_disk(snapshot) && (is_finished(snapshot) || has_policy(snapshot)));
+        let last_backup =
+            all.iter().find(|snapshot| is_of_disk(snapshot) && snapshot.origin == SnapshotOrigin::Backup);
         let mut rank = 0;
         for snapshot in all {
             let reason = match snapshot.origin {

@@ -3,7 +3,7 @@
 //! The leading master lists those of registered agents. The disk of any other agent is read. Marathon is asked about agents
 //! that do not answer.
 
-use std::{net::Ipv4Addr, sync::Arc, time::Duration};
+use std::{fmt, net::Ipv4Addr, sync::Arc, time::Duration};
 
 use futures::{StreamExt, stream};
 use mesos::AgentVolumes;
@@ -36,7 +36,14 @@ pub struct VolumeSearch<'a> {
     observed: &'a Observed,
     /// `None` without the operator's key.
     nodes: Option<&'a dyn Nodes>,
-    last: Mutex<Option<(Instant, Arc<[AgentVolumes]>)>>,
+    last: Mutex<Option<RegisteredAgents>>,
+}
+
+/// The leading master's list of agents.
+#[derive(Debug)]
+struct RegisteredAgents {
+    read_at: Instant,
+    agents: Arc<[AgentVolumes]>,
 }
 
 impl<'a> VolumeSearch<'a> {
@@ -52,10 +59,10 @@ impl<'a> VolumeSearch<'a> {
 
     /// Returns the volumes that Marathon knows, also on agents without a machine. Returns `None` if Marathon does not answer.
     pub async fn of_marathon(&self) -> Option<Vec<PersistentVolume>> {
-        let known =
+        let listed =
             self.nodes?.framework_volumes(&self.desired.running_masters(self.observed)).await.marathon?;
         let mut volumes =
-            known.iter().map(|volume| PersistentVolume::new(&volume.host, &volume.id)).collect::<Vec<_>>();
+            listed.iter().map(|volume| PersistentVolume::new(&volume.host, &volume.id)).collect::<Vec<_>>();
         volumes.sort();
         Some(volumes)
     }
@@ -72,12 +79,12 @@ impl<'a> VolumeSearch<'a> {
         }
         let masters = self.desired.running_masters(self.observed);
         let registered = self.registered(&masters).await;
-        let reads = machines.into_iter().map(|machine| self.read(machine, &registered, &masters));
+        let reads = machines.iter().map(|&machine| self.read(machine, &registered, &masters));
         let read =
             stream::iter(reads.collect::<Vec<_>>()).buffered(MAX_CONCURRENT_DISKS).collect::<Vec<_>>().await;
         let mut found = FoundVolumes::default();
         let mut silent = Vec::new();
-        for (machine, ids) in read {
+        for (machine, ids) in machines.into_iter().zip(read) {
             let volume = |id: &String| PersistentVolume::new(&machine.reference.name, id);
             match ids {
                 Some(ids) => found.loss.volumes.extend(ids.iter().map(volume)),
@@ -99,34 +106,35 @@ impl<'a> VolumeSearch<'a> {
     /// Returns the agents that the leading master lists. There are none without a leader.
     async fn registered(&self, masters: &[NodeEndpoint]) -> Arc<[AgentVolumes]> {
         let mut last = self.last.lock().await;
-        if let Some((_, agents)) = last.as_ref().filter(|(at, _)| at.elapsed() < MAX_AGE) {
+        if let Some(RegisteredAgents { read_at, agents }) = last.as_ref()
+            && read_at.elapsed() < MAX_AGE
+        {
             return Arc::clone(agents);
         }
         let agents = match self.nodes {
             Some(nodes) => nodes.registered_volumes(masters).await.unwrap_or_default().into(),
             None => Arc::default(),
         };
-        Arc::clone(&last.insert((Instant::now(), agents)).1)
+        *last = Some(RegisteredAgents { read_at: Instant::now(), agents: Arc::clone(&agents) });
+        agents
     }
 
-    /// Returns the machine with the ids of its volumes, from the master's list or else from its disk.
+    /// Returns the ids of a machine's volumes, from the master's list or else from its disk.
     async fn read(
         &self,
         machine: &'a VirtualMachine,
         registered: &[AgentVolumes],
         masters: &Arc<[NodeEndpoint]>,
-    ) -> (&'a VirtualMachine, Option<Vec<String>>) {
-        let is_own = |known: &&AgentVolumes| {
-            known.agent.address.as_ref().is_some_and(|address| has_host(machine, &address.host))
+    ) -> Option<Vec<String>> {
+        let is_own = |listed: &&AgentVolumes| {
+            listed.agent.address.as_ref().is_some_and(|address| has_host(machine, &address.host))
         };
         let own = registered.iter().filter(is_own).collect::<Vec<_>>();
         if !own.is_empty() {
-            return (machine, Some(own.into_iter().flat_map(|known| known.volumes.clone()).collect()));
+            return Some(own.into_iter().flat_map(|listed| listed.volumes.clone()).collect());
         }
-        match self.nodes.zip(self.desired.endpoint(self.observed, machine, masters)) {
-            Some((nodes, at)) => (machine, nodes.volumes_on_disk(&at).await),
-            None => (machine, None),
-        }
+        let endpoint = self.desired.endpoint(self.observed, machine, masters)?;
+        self.nodes?.volumes_on_disk(&endpoint).await
     }
 
     /// Adds what the frameworks know about machines that are not registered and do not answer.
@@ -145,19 +153,17 @@ impl<'a> VolumeSearch<'a> {
         }
         let agents = silent.iter().map(|machine| machine.reference.name.clone());
         let agents = agents.filter(|name| self.observed.was_set_up(name)).collect::<Vec<_>>();
-        let why = match (&frameworks.marathon, frameworks.unknown.as_slice()) {
-            _ if agents.is_empty() => return,
-            (Some(_), []) => return,
-            (None, _) => "Marathon does not answer either".to_owned(),
-            (Some(_), others) => {
-                let others = join_first_few(others.iter().map(|name| name.escape_debug()));
-                format!("frameworks other than Marathon may have volumes ({others})")
-            }
+        if agents.is_empty() {
+            return;
+        }
+        let reason = if frameworks.marathon.is_none() {
+            UncheckedReason::MarathonIsSilent
+        } else if !frameworks.unknown.is_empty() {
+            UncheckedReason::OtherFrameworks { names: &frameworks.unknown }
+        } else {
+            return;
         };
-        found.remark = Some(format!(
-            "persistent volumes could not be checked on {}: no master lists them, their disks cannot be read, and {why}",
-            join_first_few(&agents)
-        ));
+        found.remark = Some(reason.remark(&agents));
         // Only a framework with a role can create volumes. An outdated file can lack the role, but data disks exist for volumes.
         let has_stopped_disks = self.observed.stopped_since().is_some()
             && agents.iter().any(|name| self.observed.mounted_data_disk(name).is_some());
@@ -177,4 +183,34 @@ fn has_host(machine: &VirtualMachine, host: &str) -> bool {
     }
     let name = host.split('.').next().unwrap_or_default();
     name == machine.reference.name || machine.name_in_cloud.as_deref() == Some(name)
+}
+
+/// The reason why the frameworks cannot say which volumes a silent agent has.
+#[derive(Debug)]
+enum UncheckedReason<'a> {
+    MarathonIsSilent,
+    OtherFrameworks { names: &'a [String] },
+}
+
+impl fmt::Display for UncheckedReason<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::MarathonIsSilent => write!(f, "Marathon does not answer either"),
+            Self::OtherFrameworks { names } => write!(
+                f,
+                "frameworks other than Marathon may have volumes ({others})",
+                others = join_first_few(names.iter().map(|name| name.escape_debug()))
+            ),
+        }
+    }
+}
+
+impl UncheckedReason<'_> {
+    fn remark(&self, agents: &[String]) -> String {
+        format!(
+            "persistent volumes could not be checked on {}: no master lists them, their disks cannot \
+                 be read, and {self}",
+            join_first_few(agents)
+        )
+    }
 }

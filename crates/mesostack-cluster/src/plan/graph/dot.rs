@@ -12,13 +12,13 @@ pub(super) fn dot(plan: &Plan, graph: &Graph) -> String {
          node [shape=box, style=\"rounded,filled\", fontname=\"Helvetica\", fontsize=10, color=\"#00000040\"];\n  \
          edge [color=\"#777777\", arrowsize=0.6];\n"
     );
-    for (at, one) in graph.boxes.iter().enumerate() {
+    for (at, step_box) in graph.boxes.iter().enumerate() {
         let _ = writeln!(
             out,
             "  s{at} [label={}, fillcolor=\"{}\", tooltip={}];",
-            quoted(&one.label.join("\n")),
-            fill_color(one.color),
-            quoted(&details(plan, one).join("\n")),
+            quoted(&step_box.label.join("\n")),
+            fill_color(step_box.color),
+            quoted(&details(plan, step_box).join("\n")),
         );
     }
     for link in &graph.links {
@@ -30,8 +30,8 @@ pub(super) fn dot(plan: &Plan, graph: &Graph) -> String {
     out
 }
 
-fn fill_color(look: BoxColor) -> &'static str {
-    match look {
+fn fill_color(color: BoxColor) -> &'static str {
+    match color {
         BoxColor::Signed(Sign::Add) => "#cfe8cf",
         BoxColor::Signed(Sign::Change) => "#f6dfa8",
         BoxColor::Signed(Sign::Remove) => "#f0bcbc",

@@ -77,16 +77,24 @@ struct Link {
 impl Graph {
     fn of(plan: &Plan) -> Self {
         let layers = layers(&plan.steps);
-        let (boxes, places) = boxes(&plan.steps, &layers);
+        let boxes = boxes(&plan.steps, &layers);
+        let mut box_of_step = vec![0; plan.steps.len()];
+        for (index, step_box) in boxes.iter().enumerate() {
+            for step in &step_box.steps {
+                box_of_step[*step] = index;
+            }
+        }
         let mut links: BTreeMap<(usize, usize), bool> = BTreeMap::new();
         for (at, step) in plan.steps.iter().enumerate() {
-            let well = step.after.iter().map(|before| (before, true));
-            for (before, well) in well.chain(step.once_over.iter().map(|before| (before, false))) {
-                *links.entry((places[*before], places[at])).or_default() |= well;
+            for before in &step.after {
+                links.insert((box_of_step[*before], box_of_step[at]), true);
+            }
+            for before in &step.once_over {
+                links.entry((box_of_step[*before], box_of_step[at])).or_insert(false);
             }
         }
         let links =
-            links.into_iter().map(|((from, to), well)| Link { from, to, must_succeed: well }).collect();
+            links.into_iter().map(|((from, to), must_succeed)| Link { from, to, must_succeed }).collect();
         let links = without_implied_links(boxes.len(), links);
         Self { boxes, links }
     }
@@ -102,29 +110,29 @@ fn layers(steps: &[Step]) -> Vec<usize> {
     layers
 }
 
-/// Returns the boxes in the order of their layers, and the index of each step's box.
-fn boxes(steps: &[Step], layers: &[usize]) -> (Vec<StepBox>, Vec<usize>) {
+/// Returns the boxes in the order of their layers.
+fn boxes(steps: &[Step], layers: &[usize]) -> Vec<StepBox> {
     let mut groups = if steps.len() > LARGE_PLAN { by_kind(steps, layers) } else { by_place(steps) };
     groups.sort_by_key(|group| (layers[group[0]], group[0]));
-    let mut places = vec![0; steps.len()];
-    for (place, group) in groups.iter().enumerate() {
-        group.iter().for_each(|at| places[*at] = place);
-    }
     let boxes = groups.into_iter().map(|group| StepBox {
         layer: layers[group[0]],
         label: label(steps, &group),
         color: box_color(&steps[group[0]]),
         steps: group,
     });
-    (boxes.collect(), places)
+    boxes.collect()
 }
 
 /// Groups steps of one kind with the same dependencies and dependents.
 fn by_place(steps: &[Step]) -> Vec<Vec<usize>> {
     let mut waiting: Vec<Vec<(usize, bool)>> = vec![Vec::new(); steps.len()];
     for (at, step) in steps.iter().enumerate() {
-        step.after.iter().for_each(|before| waiting[*before].push((at, true)));
-        step.once_over.iter().for_each(|before| waiting[*before].push((at, false)));
+        for before in &step.after {
+            waiting[*before].push((at, true));
+        }
+        for before in &step.once_over {
+            waiting[*before].push((at, false));
+        }
     }
     let mut places: BTreeMap<_, Vec<usize>> = BTreeMap::new();
     for (at, step) in steps.iter().enumerate() {
@@ -151,7 +159,7 @@ fn by_kind(steps: &[Step], layers: &[usize]) -> Vec<Vec<usize>> {
     groups.collect()
 }
 
-/// Removes the number from a host name.
+/// Removes the number from a machine's name. A machine that `--prune` destroys has no node's name, and is grouped too.
 fn role(host_name: &str) -> &str {
     host_name.trim_end_matches(|character: char| character.is_ascii_digit())
 }
@@ -179,7 +187,7 @@ fn box_color(step: &Step) -> BoxColor {
 }
 
 /// Returns a line for each step of the box.
-fn details(plan: &Plan, one: &StepBox) -> Vec<String> {
+fn details(plan: &Plan, step_box: &StepBox) -> Vec<String> {
     let line = |at: &usize| {
         let step = &plan.steps[*at];
         match step.line() {
@@ -187,9 +195,9 @@ fn details(plan: &Plan, one: &StepBox) -> Vec<String> {
             None => step.action.name(),
         }
     };
-    let mut lines = one.steps.iter().take(MAX_NAMED_STEPS).map(line).collect::<Vec<_>>();
-    if one.steps.len() > MAX_NAMED_STEPS {
-        lines.push(format!("and {} more", one.steps.len() - MAX_NAMED_STEPS));
+    let mut lines = step_box.steps.iter().take(MAX_NAMED_STEPS).map(line).collect::<Vec<_>>();
+    if step_box.steps.len() > MAX_NAMED_STEPS {
+        lines.push(format!("and {} more", step_box.steps.len() - MAX_NAMED_STEPS));
     }
     lines
 }
@@ -202,33 +210,45 @@ fn title(plan: &Plan) -> String {
 /// Removes links that longer paths imply. A link that requires success is implied only by a path of such
 /// links. Boxes are in the order of their layers, so every path to a box leads through earlier ones.
 fn without_implied_links(boxes: usize, links: Vec<Link>) -> Vec<Link> {
-    let mut to: Vec<Vec<Link>> = vec![Vec::new(); boxes];
-    links.iter().for_each(|link| to[link.to].push(*link));
-    // Boxes before this one: on any path, and on paths that require success throughout.
-    let mut before: Vec<[BTreeSet<usize>; 2]> = Vec::with_capacity(boxes);
+    let mut incoming: Vec<Vec<Link>> = vec![Vec::new(); boxes];
+    for link in links {
+        incoming[link.to].push(link);
+    }
+    let mut predecessors: Vec<Predecessors> = Vec::with_capacity(boxes);
     let mut kept = Vec::new();
-    for links in &to {
-        let implied = |link: &Link| {
-            let way = usize::from(link.must_succeed);
-            let others = links
-                .iter()
-                .filter(|other| other.from != link.from && (!link.must_succeed || other.must_succeed));
-            others.into_iter().any(|other| before[other.from][way].contains(&link.from))
-        };
-        kept.extend(links.iter().filter(|link| !implied(link)).copied());
-        let mut own: [BTreeSet<usize>; 2] = Default::default();
-        for link in links {
-            own[0].insert(link.from);
-            own[0].extend(&before[link.from][0]);
+    for links in &incoming {
+        let is_implied = |link: &Link| {
+            let mut others = links.iter().filter(|other| other.from != link.from);
             if link.must_succeed {
-                own[1].insert(link.from);
-                own[1].extend(&before[link.from][1]);
+                others.any(|other| {
+                    other.must_succeed && predecessors[other.from].must_succeed.contains(&link.from)
+                })
+            } else {
+                others.any(|other| predecessors[other.from].all.contains(&link.from))
+            }
+        };
+        kept.extend(links.iter().filter(|link| !is_implied(link)).copied());
+        let mut own = Predecessors::default();
+        for link in links {
+            own.all.insert(link.from);
+            own.all.extend(&predecessors[link.from].all);
+            if link.must_succeed {
+                own.must_succeed.insert(link.from);
+                own.must_succeed.extend(&predecessors[link.from].must_succeed);
             }
         }
-        before.push(own);
+        predecessors.push(own);
     }
     kept.sort_unstable();
     kept
+}
+
+/// The boxes from which paths lead to a box.
+#[derive(Default)]
+struct Predecessors {
+    all: BTreeSet<usize>,
+    /// The boxes with a path that requires success throughout.
+    must_succeed: BTreeSet<usize>,
 }
 
 #[cfg(test)]
@@ -250,24 +270,25 @@ mod tests {
     #[test]
     fn small_plans_show_every_step_and_large_ones_group_them() {
         let small = Graph::of(&first_plan(3, 3));
-        let shared = small.boxes.iter().filter(|one| one.steps.len() > 1);
-        assert_eq!(shared.map(|one| &*one.label[0]).collect::<Vec<_>>(), ["open ports (4)"]);
+        let shared = small.boxes.iter().filter(|step_box| step_box.steps.len() > 1);
+        assert_eq!(shared.map(|step_box| &*step_box.label[0]).collect::<Vec<_>>(), ["open ports (4)"]);
         for agents in [3, 50, 150] {
             let plan = first_plan(3, agents);
             let graph = Graph::of(&plan);
             assert!(graph.boxes.len() < 40, "{}", graph.boxes.len());
-            let mut drawn = graph.boxes.iter().flat_map(|one| one.steps.clone()).collect::<Vec<_>>();
+            let mut drawn =
+                graph.boxes.iter().flat_map(|step_box| step_box.steps.clone()).collect::<Vec<_>>();
             drawn.sort_unstable();
             assert_eq!(drawn, (0..plan.steps.len()).collect::<Vec<_>>());
         }
         let large = Graph::of(&first_plan(3, 50));
-        let agents = large.boxes.iter().find(|one| one.steps.len() == 50).expect("agents");
+        let agents = large.boxes.iter().find(|step_box| step_box.steps.len() == 50).expect("agents");
         assert_eq!(agents.label, ["deploy (50)", "mesos-agent-1 … 50"]);
     }
 
     #[test]
     fn longer_path_implies_a_link_only_if_it_requires_success_throughout() {
-        let link = |from, to, well| Link { from, to, must_succeed: well };
+        let link = |from, to, must_succeed| Link { from, to, must_succeed };
         let all = vec![link(0, 1, true), link(0, 2, true), link(1, 2, true)];
         assert_eq!(without_implied_links(3, all), [link(0, 1, true), link(1, 2, true)]);
         let some = vec![link(0, 1, true), link(0, 2, true), link(1, 2, false)];
@@ -315,10 +336,10 @@ mod tests {
         ) {
             let links = edges.into_iter().filter(|((from, to), _)| from < to)
                 .map(|((from, to), must_succeed)| Link { from, to, must_succeed }).collect::<Vec<_>>();
-            let reachable = |links: &[Link], well: bool| {
+            let reachable = |links: &[Link], strict: bool| {
                 let mut reached = vec![BTreeSet::new(); 12];
                 for to in 0..12usize {
-                    for link in links.iter().filter(|link| link.to == to && (link.must_succeed || !well)) {
+                    for link in links.iter().filter(|link| link.to == to && (link.must_succeed || !strict)) {
                         let further = reached[link.from].clone();
                         reached[to].extend(further);
                         reached[to].insert(link.from);
@@ -328,8 +349,8 @@ mod tests {
             };
             let kept = without_implied_links(12, links.clone());
             prop_assert!(kept.len() <= links.len());
-            for well in [false, true] {
-                prop_assert_eq!(reachable(&kept, well), reachable(&links, well));
+            for strict in [false, true] {
+                prop_assert_eq!(reachable(&kept, strict), reachable(&links, strict));
             }
         }
 

@@ -32,7 +32,7 @@ const ARROW_TIP: &str = "<defs><marker id=\"tip\" viewBox=\"0 0 6 6\" refX=\"6\"
                    orient=\"auto\"><path class=\"tip\" d=\"M0 0L6 3L0 6z\"/></marker></defs>\n";
 
 pub(super) fn svg(plan: &Plan, graph: &Graph) -> String {
-    let (places, bottom) = places(graph);
+    let Layout { places, bottom } = layout(graph);
     let mut out = drawing::open_svg(&title(plan), bottom.max(TOP) + 20.0, STYLE);
     out.push_str(ARROW_TIP);
     if graph.boxes.is_empty() {
@@ -41,11 +41,10 @@ pub(super) fn svg(plan: &Plan, graph: &Graph) -> String {
     }
     legend(&mut out);
     for link in &graph.links {
-        let (from_x, from_y) = places[link.from];
-        let (x, y) = places[link.to];
-        let from_x = from_x + BOX_WIDTH / 2.0;
-        let x = x + BOX_WIDTH / 2.0;
-        let from_y = from_y + BOX_HEIGHT;
+        let from_x = places[link.from].x + BOX_WIDTH / 2.0;
+        let from_y = places[link.from].y + BOX_HEIGHT;
+        let x = places[link.to].x + BOX_WIDTH / 2.0;
+        let y = places[link.to].y;
         let bend = ((y - from_y) / 2.0).min(40.0);
         let class = if link.must_succeed { "link" } else { "link over" };
         let _ = writeln!(
@@ -55,50 +54,68 @@ pub(super) fn svg(plan: &Plan, graph: &Graph) -> String {
             y - bend
         );
     }
-    for (one, place) in graph.boxes.iter().zip(&places) {
-        draw(&mut out, plan, one, *place);
+    for (step_box, place) in graph.boxes.iter().zip(&places) {
+        draw(&mut out, plan, step_box, *place);
     }
     out.push_str("</svg>\n");
     out
 }
 
-/// Returns the left and top of each box, and the bottom of the last one. Within a layer, boxes are placed
-/// below the ones that they depend on, as far as there is room.
-fn places(graph: &Graph) -> (Vec<(f64, f64)>, f64) {
-    let mut places = vec![(0.0, 0.0); graph.boxes.len()];
+#[derive(Clone, Copy, Default)]
+struct Point {
+    x: f64,
+    y: f64,
+}
+
+struct Layout {
+    /// The upper left corner of each box.
+    places: Vec<Point>,
+    /// The lower edge of the last box.
+    bottom: f64,
+}
+
+/// Places the boxes. Within a layer, boxes are below the boxes that they depend on, as far as there is room.
+fn layout(graph: &Graph) -> Layout {
+    let mut places = vec![Point::default(); graph.boxes.len()];
     let mut top = TOP;
     let mut begin = 0;
     while begin < graph.boxes.len() {
         let layer = graph.boxes[begin].layer;
-        let end = begin + graph.boxes[begin..].iter().take_while(|one| one.layer == layer).count();
+        let end = begin + graph.boxes[begin..].iter().take_while(|step_box| step_box.layer == layer).count();
         let middle = |at: usize| -> f64 {
-            let before = graph.links.iter().filter(|link| link.to == at).map(|link| places[link.from].0);
-            let (sum, count) = before.fold((0.0_f64, 0.0_f64), |(sum, count), x| (sum + x, count + 1.0));
-            if count > 0.0 { sum / count } else { 0.0 }
+            let before = graph
+                .links
+                .iter()
+                .filter(|link| link.to == at)
+                .map(|link| places[link.from].x)
+                .collect::<Vec<_>>();
+            if before.is_empty() { 0.0 } else { before.iter().sum::<f64>() / before.len() as f64 }
         };
         let mut order = (begin..end).map(|at| (middle(at), at)).collect::<Vec<_>>();
-        order.sort_by(|one, other| one.0.total_cmp(&other.0).then(one.1.cmp(&other.1)));
+        order.sort_by(|(x, at), (other_x, other_at)| x.total_cmp(other_x).then(at.cmp(other_at)));
         for row in order.chunks(BOXES_PER_ROW) {
-            let wide = row.len() as f64 * (BOX_WIDTH + COLUMN_GAP) - COLUMN_GAP;
+            let width = row.len() as f64 * (BOX_WIDTH + COLUMN_GAP) - COLUMN_GAP;
             for (column, (_, at)) in row.iter().enumerate() {
-                places[*at] = ((WIDTH - wide) / 2.0 + column as f64 * (BOX_WIDTH + COLUMN_GAP), top);
+                places[*at] =
+                    Point { x: (WIDTH - width) / 2.0 + column as f64 * (BOX_WIDTH + COLUMN_GAP), y: top };
             }
             top += BOX_HEIGHT + ROW_GAP;
         }
         top += LAYER_GAP - ROW_GAP;
         begin = end;
     }
-    (places, top - LAYER_GAP)
+    Layout { places, bottom: top - LAYER_GAP }
 }
 
-fn draw(out: &mut String, plan: &Plan, one: &StepBox, (x, y): (f64, f64)) {
+fn draw(out: &mut String, plan: &Plan, step_box: &StepBox, corner: Point) {
+    let Point { x, y } = corner;
     let _ = write!(
         out,
         "<g class=\"step\"><title>{}</title><rect class=\"box {}\" x=\"{x:.0}\" y=\"{y:.0}\" width=\"{BOX_WIDTH}\" height=\"{BOX_HEIGHT}\" rx=\"5\"/>",
-        escaped(&details(plan, one).join("\n")),
-        class(one.color),
+        escaped(&details(plan, step_box).join("\n")),
+        class(step_box.color),
     );
-    let lines = lines(&one.label);
+    let lines = lines(&step_box.label);
     let first = y + BOX_HEIGHT / 2.0 + 4.0 - 6.5 * (lines.len() as f64 - 1.0);
     for (at, line) in lines.iter().enumerate() {
         let _ = write!(
@@ -123,8 +140,8 @@ fn lines(label: &[String]) -> Vec<String> {
     let mut first = String::new();
     let mut words = text.split(' ').peekable();
     while let Some(word) = words.peek() {
-        let wide = first.chars().count() + word.chars().count() + usize::from(!first.is_empty());
-        if wide > LINE_LENGTH {
+        let width = first.chars().count() + word.chars().count() + usize::from(!first.is_empty());
+        if width > LINE_LENGTH {
             break;
         }
         if !first.is_empty() {
@@ -141,8 +158,8 @@ fn lines(label: &[String]) -> Vec<String> {
     }
 }
 
-fn class(look: BoxColor) -> &'static str {
-    match look {
+fn class(color: BoxColor) -> &'static str {
+    match color {
         BoxColor::Signed(Sign::Add) => "add",
         BoxColor::Signed(Sign::Change) => "change",
         BoxColor::Signed(Sign::Remove) => "remove",
@@ -153,14 +170,14 @@ fn class(look: BoxColor) -> &'static str {
 
 fn legend(out: &mut String) {
     let mut x = 12.0;
-    for (look, text) in [
+    for (color, text) in [
         (BoxColor::Signed(Sign::Add), "added"),
         (BoxColor::Signed(Sign::Change), "changed"),
         (BoxColor::Signed(Sign::Remove), "removed"),
         (BoxColor::Node, "on a node"),
         (BoxColor::Plain, "other"),
     ] {
-        let class = class(look);
+        let class = class(color);
         let _ = writeln!(
             out,
             "<rect class=\"box {class}\" x=\"{x:.0}\" y=\"33\" width=\"12\" height=\"12\" rx=\"3\"/><text class=\"faint\" x=\"{:.0}\" y=\"43\">{text}</text>",

@@ -3,14 +3,11 @@
 use mesostack_config::{NodeName, Role, majority};
 use mesostack_node as node;
 
-use super::{EnsembleState, not_manageable, not_serving};
+use super::{EnsembleState, obstacle::EnsembleObstacle};
 use crate::{
     desired::Desired,
     plan::Plan,
-    planner::{
-        machines::{AccessSteps, MachineChanges},
-        reasons,
-    },
+    planner::{machines::MachineChanges, reasons, set_up::AccessSteps},
     record::PendingRemoval,
     state::{MachineState, Observed, Obstacle},
     steps::{Discard, RemoveMaster},
@@ -25,33 +22,24 @@ pub(in crate::planner) struct RemovalSteps {
     pub(in crate::planner) discarded: Vec<usize>,
 }
 
-fn master(number: u16) -> NodeName {
-    NodeName { role: Role::Master, number }
-}
-
 /// Reports what prevents the removal of masters.
 pub(in crate::planner) fn check_fewer(
     desired: &Desired,
     observed: &Observed,
-    (machines, ensemble_state): (&MachineChanges<'_>, &EnsembleState),
+    machines: &MachineChanges<'_>,
+    ensemble_state: &EnsembleState,
     obstacles: &mut Vec<Obstacle>,
 ) {
-    let mut refuse = |message: String, help: String| {
-        obstacles.push(Obstacle::new("cluster.masters", message).with_help(help));
-    };
     let from = ensemble_state.masters;
     let to = desired.spec.cluster.masters;
-    let host_name = |number| node::host_name_of(&desired.spec, master(number));
+    let host_name = |number| NodeName::master(number).host_name(desired.cluster());
     // The others may count on a smaller quorum already, so its replica of the registry must not return.
     let returns = (1..=to).find(|number| {
         let machine = observed.machine(&host_name(*number));
         machine.and_then(|machine| observed.pending_removal(machine)) == Some(PendingRemoval::Permanent)
     });
     if let Some(number) = returns {
-        refuse(
-            format!("an earlier run began to remove {}, and the removal cannot be undone", master(number)),
-            format!("run `mesostack apply` with `masters = {}` first, to complete the removal", number - 1),
-        );
+        obstacles.push(EnsembleObstacle::RemovalHasBegun { master: NodeName::master(number) }.into());
         return;
     }
     // While masters are being added, the next one may already be known to the others.
@@ -63,22 +51,16 @@ pub(in crate::planner) fn check_fewer(
         return;
     }
     if desired.changes.replace.iter().any(|node| node.role == Role::Master) {
-        let message = "masters are being removed, and none can be replaced meanwhile".to_owned();
-        refuse(message, "run `mesostack apply` first".to_owned());
+        obstacles.push(EnsembleObstacle::ReplacementDuringRemoval.into());
         return;
     }
     // The others are restarted without it. Each time two servers of the old ensemble are missing.
     let is_expendable = |number: u16| number == from && number > to && from - 2 >= majority(from);
     let absent = (1..=from)
-        .filter(|number| !ensemble_state.serves(desired, observed, *number) && !is_expendable(*number));
-    let absent = absent.map(|number| master(number).to_string()).collect::<Vec<_>>();
-    let repair =
-        format!("run `mesostack apply` with `masters = {from}` first, to repair the existing masters");
+        .filter(|number| !ensemble_state.serves(desired, observed, *number) && !is_expendable(*number))
+        .collect::<Vec<_>>();
     if !absent.is_empty() {
-        refuse(
-            format!("{}: masters can be removed only while all others serve", not_serving(&absent)),
-            repair,
-        );
+        obstacles.push(EnsembleObstacle::RemovalWithAbsent { absent, from }.into());
         return;
     }
     let is_unmanageable = |number: &u16| {
@@ -90,16 +72,9 @@ pub(in crate::planner) fn check_fewer(
             || observed.record().host_key(&name).is_none()
             || observed.is_adopted(machine)
     };
-    let unmanageable = (1..=from).filter(is_unmanageable).map(|number| master(number).to_string());
-    let unmanageable = unmanageable.collect::<Vec<_>>();
+    let unmanageable = (1..=from).filter(is_unmanageable).collect::<Vec<_>>();
     if !unmanageable.is_empty() {
-        refuse(
-            format!(
-                "{}: masters can be removed only while mesostack manages all of them",
-                not_manageable(&unmanageable)
-            ),
-            format!("set `masters = {from}`: `mesostack plan` then shows the reason and the remedy"),
-        );
+        obstacles.push(EnsembleObstacle::RemovalWithUnmanageable { unmanageable, from }.into());
     }
 }
 
@@ -122,7 +97,8 @@ pub(in crate::planner) fn remove_others_at_once(
 /// Adds the steps that take masters out of the ensemble, the highest number first, and destroy their machines.
 pub(in crate::planner) fn removal_steps(
     desired: &Desired,
-    (machines, ensemble_state): (&MachineChanges<'_>, &EnsembleState),
+    machines: &MachineChanges<'_>,
+    ensemble_state: &EnsembleState,
     access_steps: &AccessSteps,
     plan: &mut Plan,
 ) -> RemovalSteps {

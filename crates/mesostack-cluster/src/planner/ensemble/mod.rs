@@ -13,7 +13,7 @@
 //! 3. The existing masters are configured for the new ensemble.
 //!
 //! Each new list of ZooKeeper's servers restarts its leader, and all instances of Marathon with it. So an even number of
-//! masters on the way, in either direction, has the list of the next odd one: see [`node::listed_servers`].
+//! masters on the way, in either direction, has the list of the next odd one: see [`mesostack_node::listed_servers`].
 //!
 //! Mesos' registry is a log with a replica on each master (`src/log/recover.cpp` in Mesos). It reacts to
 //! these steps as follows:
@@ -63,13 +63,14 @@
 //! - Of two masters, each has all data. The last one waits for the other until it is configured to serve alone.
 
 mod fewer;
+mod obstacle;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use mesostack_config::{Node, NodeName, Role, Spec, majority};
-use mesostack_node::{self as node, Ensemble};
+use mesostack_node::Ensemble;
 
-pub(super) use self::fewer::{check_fewer, removal_steps, remove_others_at_once};
+use self::obstacle::EnsembleObstacle;
 use super::blocked_nodes::BlockedNodes;
 use crate::{
     desired::Desired,
@@ -77,6 +78,8 @@ use crate::{
     state::{Observed, Obstacle},
     steps::Stage,
 };
+
+pub(super) use self::fewer::{check_fewer, removal_steps, remove_others_at_once};
 
 /// State of the masters' ensemble according to the network's tags and the machines.
 #[derive(Debug)]
@@ -96,7 +99,7 @@ pub(super) struct EnsembleState {
 
 impl EnsembleState {
     pub(super) fn of(desired: &Desired, observed: &Observed) -> Self {
-        let name = |number| node::host_name_of(&desired.spec, NodeName { role: Role::Master, number });
+        let name = |number| NodeName::master(number).host_name(desired.cluster());
         let record = observed.record();
         let mark = |number| record.set_up_mark(&name(number));
         let machine = |number| observed.machine(&name(number)).filter(|machine| machine.state.is_usable());
@@ -106,34 +109,36 @@ impl EnsembleState {
         });
         let marked = marked.max();
         // Without machines and marks, no master was configured for the number in the tag.
-        let any =
+        let has_any_master =
             marked.is_some() || desired.masters().any(|master| observed.machine(&master.host_name).is_some());
-        let written = record.master_counts().max().filter(|_| any);
-        let knows = |number, of: u16| {
+        let written = if has_any_master { record.master_counts().max() } else { None };
+        let is_configured_for = |number, of: u16| {
             mark(number).and_then(|mark| mark.masters()).is_some_and(|masters| masters >= of)
         };
         // While a master may still be configured for fewer, the ensemble grows from that number: see
         // `stages`.
-        let known =
-            (1..=desired.spec.cluster.masters).rev().find(|of| (1..=*of).all(|number| knows(number, *of)));
-        let masters = written.map_or(marked, |written| known.max(Some(written))).unwrap_or(0);
-        let holds = |number: &u16| {
+        let configured_by_all = (1..=desired.spec.cluster.masters)
+            .rev()
+            .find(|of| (1..=*of).all(|number| is_configured_for(number, *of)));
+        let masters = written.map_or(marked, |written| configured_by_all.max(Some(written))).unwrap_or(0);
+        let may_have_data = |number: &u16| {
             machine(*number)
                 .is_some_and(|machine| mark(*number).is_none_or(|mark| mark.is_of(&machine.reference.id)))
         };
-        let holders = (1..=masters).filter(holds).collect::<BTreeSet<_>>();
-        let once = |number: &u16| mark(*number).is_some_and(|mark| !mark.is_empty_replica());
-        let gone = (1..=masters).filter(|number| once(number) && !holders.contains(number)).collect();
+        let holders = (1..=masters).filter(may_have_data).collect::<BTreeSet<_>>();
+        let was_set_up = |number: &u16| mark(*number).is_some_and(|mark| !mark.is_empty_replica());
+        let gone = (1..=masters).filter(|number| was_set_up(number) && !holders.contains(number)).collect();
         // Marks are deleted and written again while masters are reconfigured. An interrupted run can leave
         // none.
-        let proven = record.is_reconfiguring_masters() || (1..=masters).any(|number| once(&number));
+        let was_healthy =
+            record.is_reconfiguring_masters() || (1..=masters).any(|number| was_set_up(&number));
         let initializers = (1..=masters).filter_map(|number| {
             let id = record.initializer(&name(number))?;
             Some((number, machine(number).is_some_and(|machine| machine.reference.id.as_str() == id)))
         });
         Self {
             masters,
-            was_healthy: proven,
+            was_healthy,
             masters_with_data: holders,
             lost: gone,
             registry_initializers: initializers.collect(),
@@ -143,7 +148,7 @@ impl EnsembleState {
     /// Returns the tags for initializing a registry that is initialized already. An interrupted run did not
     /// delete them.
     pub(super) fn obsolete_initializer_tags(&self, observed: &Observed) -> Vec<String> {
-        observed.record().keys(TagKind::Initializer).filter(|_| self.was_healthy).collect()
+        if self.was_healthy { observed.record().keys(TagKind::Initializer).collect() } else { Vec::new() }
     }
 
     /// Returns true if a tag must say which masters initialize the registry. Mesos initializes that of an odd
@@ -177,7 +182,7 @@ impl EnsembleState {
     /// Returns true if the master serves, as far as the record says. Its mark may be missing while masters are reconfigured. The
     /// step asks the master itself before it changes the master.
     fn serves(&self, desired: &Desired, observed: &Observed, number: u16) -> bool {
-        let name = node::host_name_of(&desired.spec, NodeName { role: Role::Master, number });
+        let name = NodeName::master(number).host_name(desired.cluster());
         let may_lack_mark = observed.record().is_reconfiguring_masters() && self.has_data(number);
         observed.runs(&name) && (observed.was_set_up(&name) || may_lack_mark)
     }
@@ -190,40 +195,22 @@ impl EnsembleState {
     /// Returns an obstacle if a majority of the masters was set up and is gone. New masters could elect each other,
     /// and the remaining ones would then adopt their empty data.
     pub(super) fn lost_majority(&self) -> Option<Obstacle> {
-        // These masters were never seen healthy, but may have been. No other master may have their vote.
-        let initializers = self.registry_initializers.values().filter(|there| **there).count();
-        let is_initializing = !self.was_healthy && !self.registry_initializers.is_empty();
-        let (gone, holders) = match is_initializing {
-            true if initializers >= usize::from(majority(self.masters)) => return None,
-            true => {
-                let (left, gone): (Vec<_>, Vec<_>) =
-                    self.registry_initializers.iter().partition(|(_, there)| **there);
-                let numbers =
-                    |those: Vec<(&u16, &bool)>| those.into_iter().map(|(number, _)| *number).collect();
-                (numbers(gone), numbers(left))
+        let mut gone = self.lost.clone();
+        let mut holders = self.masters_with_data.clone();
+        if !self.was_healthy && !self.registry_initializers.is_empty() {
+            // These masters were never seen healthy, but may have been. No other master may have their vote.
+            let initializers = self.registry_initializers.keys().copied();
+            holders = initializers.clone().filter(|number| self.registry_initializers[number]).collect();
+            gone = initializers.filter(|number| !holders.contains(number)).collect();
+            if holders.len() >= usize::from(majority(self.masters)) {
+                return None;
             }
-            false => (self.lost.clone(), self.masters_with_data.clone()),
-        };
+        }
         // A single master is replaced: no other master has data that could be overwritten.
         if self.masters < 2 || gone.is_empty() || self.has_majority_with_data() {
             return None;
         }
-        let names = |numbers: &BTreeSet<u16>| {
-            numbers.iter().map(|number| format!("master-{number}")).collect::<Vec<_>>().join(", ")
-        };
-        let left = if holders.is_empty() {
-            "and no master has the data".to_owned()
-        } else {
-            format!("and {} would adopt their empty data", names(&holders))
-        };
-        let message = format!(
-            "{} of {} masters and their data are lost ({}): new masters without data could elect a leader among \
-             themselves, {left}",
-            usize::from(self.masters) - holders.len(),
-            self.masters,
-            names(&gone),
-        );
-        Some(Obstacle::new("cluster", message).with_help(node::LOST_MASTERS_HELP))
+        Some(EnsembleObstacle::LostMajority { masters: self.masters, gone, holders }.into())
     }
 }
 
@@ -257,7 +244,8 @@ pub(super) fn stages(spec: &Spec, from: u16, to: u16) -> Vec<Stage> {
 pub(super) fn check(
     desired: &Desired,
     observed: &Observed,
-    (blocked, ensemble_state): (&BlockedNodes<'_>, &EnsembleState),
+    blocked: &BlockedNodes<'_>,
+    ensemble_state: &EnsembleState,
     obstacles: &mut Vec<Obstacle>,
 ) {
     if let Some(obstacle) = ensemble_state.lost_majority() {
@@ -266,75 +254,68 @@ pub(super) fn check(
     }
     let from = ensemble_state.masters;
     let to = desired.spec.cluster.masters;
-    let serves = |number| ensemble_state.serves(desired, observed, number);
-    let named = |number| format!("master-{number}");
-    let is_blocked = |number| {
-        blocked.contains(&node::host_name_of(&desired.spec, NodeName { role: Role::Master, number }))
-    };
-    let (blocked, usable): (Vec<_>, Vec<_>) = (1..=from).partition(|number| is_blocked(*number));
-    let (serving, absent): (Vec<_>, Vec<_>) = usable.into_iter().partition(|number| serves(*number));
-    let blocked = blocked.into_iter().map(named).collect::<Vec<_>>();
-    let absent = absent.into_iter().map(named).collect::<Vec<_>>();
-    if ensemble_state.grows(to) {
-        if !absent.is_empty() {
-            let message =
-                format!("{}: masters can be added only while all existing ones serve", not_serving(&absent));
-            let help = format!(
-                "run `mesostack apply` with `masters = {from}` first, to repair the existing masters"
-            );
-            obstacles.push(Obstacle::new("cluster.masters", message).with_help(help));
-        } else if let Some(new) = (from + 1..=to).find(|number| is_blocked(*number)) {
-            let message = format!("{}, so it cannot be added", not_manageable(&[named(new)]));
-            let help = "the new master has no data yet: destroy its machine in the cloud, and `mesostack apply` creates \
-                the master again";
-            obstacles.push(Obstacle::new("cluster.masters", message).with_help(help));
-        } else if !blocked.is_empty() {
-            let message = format!(
-                "{}: masters can be added only while all existing ones serve",
-                not_manageable(&blocked)
-            );
-            let help = format!(
-                "set `masters = {from}` in the file: `mesostack plan` then shows the reason and the remedy"
-            );
-            obstacles.push(Obstacle::new("cluster.masters", message).with_help(help));
+    let is_blocked = |number| blocked.contains(&NodeName::master(number).host_name(desired.cluster()));
+    let mut present = PresentMasters::default();
+    for number in 1..=from {
+        if is_blocked(number) {
+            present.blocked.push(number);
+        } else if ensemble_state.serves(desired, observed, number) {
+            present.serving.push(number);
+        } else {
+            present.absent.push(number);
         }
     }
-    let mut masters = desired.changes.replace.iter().filter(|node| node.role == Role::Master);
-    let Some(replaced) = masters.next().copied() else { return };
-    if let Some(other) = masters.next() {
-        let message = format!("{replaced} and {other} cannot be replaced at the same time");
-        obstacles.push(Obstacle::new("cluster.masters", message).with_help("replace one after the other"));
-        return;
+    if ensemble_state.grows(to) {
+        if !present.absent.is_empty() {
+            obstacles
+                .push(EnsembleObstacle::GrowthWithAbsent { absent: present.absent.clone(), from }.into());
+        } else if let Some(new) = (from + 1..=to).find(|number| is_blocked(*number)) {
+            obstacles.push(EnsembleObstacle::NewMasterBlocked { new: NodeName::master(new) }.into());
+        } else if !present.blocked.is_empty() {
+            obstacles
+                .push(EnsembleObstacle::GrowthWithBlocked { blocked: present.blocked.clone(), from }.into());
+        }
     }
-    let others = absent.into_iter().filter(|name| *name != replaced.to_string()).collect::<Vec<_>>();
+    obstacles.extend(replacement_obstacle(desired, ensemble_state, present).map(Obstacle::from));
+}
+
+/// The numbers of the ensemble's masters, by their condition.
+#[derive(Default)]
+struct PresentMasters {
+    serving: Vec<u16>,
+    absent: Vec<u16>,
+    blocked: Vec<u16>,
+}
+
+/// Returns the reason why the master that the command names cannot be replaced.
+fn replacement_obstacle(
+    desired: &Desired,
+    ensemble_state: &EnsembleState,
+    present: PresentMasters,
+) -> Option<EnsembleObstacle> {
+    let mut named = desired.changes.replace.iter().copied().filter(|node| node.role == Role::Master);
+    let replaced = named.next()?;
+    if let Some(other) = named.next() {
+        return Some(EnsembleObstacle::TwoReplacements { replaced, other });
+    }
+    let PresentMasters { serving, mut absent, blocked } = present;
+    absent.retain(|number| *number != replaced.number);
     // A blocked master cannot be asked whether it serves, so it does not count.
     let left = serving.iter().filter(|number| **number != replaced.number).count();
-    let refused = match (to, others.is_empty()) {
-        (1, _) => Some(format!("{replaced} is the only master: its data would be lost")),
-        (2, _) => Some(format!("{replaced} is one of two masters: the quorum needs both")),
-        (_, false) => Some(format!("{}: without {replaced} the quorum could be lost", not_serving(&others))),
-        _ if !blocked.is_empty() && left < usize::from(majority(to)) => {
-            Some(format!("{}: without {replaced} the quorum could be lost", not_manageable(&blocked)))
-        }
-        _ if ensemble_state.grows(to) => {
-            Some(format!("masters are being added: {replaced} can be replaced afterwards"))
-        }
-        _ => None,
-    };
-    if let Some(message) = refused {
-        let help = "a master can be replaced only while the other masters work: `mesostack apply` repairs missing \
-            masters, and `mesostack plan` shows what else is needed";
-        obstacles.push(Obstacle::new("cluster.masters", message).with_help(help));
+    let masters = desired.spec.cluster.masters;
+    if masters == 1 {
+        Some(EnsembleObstacle::ReplacesOnlyMaster { replaced })
+    } else if masters == 2 {
+        Some(EnsembleObstacle::ReplacesOneOfTwo { replaced })
+    } else if !absent.is_empty() {
+        Some(EnsembleObstacle::ReplacementWithAbsent { replaced, absent })
+    } else if !blocked.is_empty() && left < usize::from(majority(masters)) {
+        Some(EnsembleObstacle::ReplacementWithBlocked { replaced, blocked })
+    } else if ensemble_state.grows(masters) {
+        Some(EnsembleObstacle::ReplacementDuringGrowth { replaced })
+    } else {
+        None
     }
-}
-
-fn not_serving(masters: &[String]) -> String {
-    let do_not = if masters.len() == 1 { "does not" } else { "do not" };
-    format!("{} {do_not} serve", masters.join(", "))
-}
-
-fn not_manageable(masters: &[String]) -> String {
-    format!("{} cannot be configured", masters.join(", "))
 }
 
 #[cfg(test)]

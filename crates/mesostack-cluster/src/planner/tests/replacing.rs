@@ -45,7 +45,7 @@ fn remaining(plan: &Plan) -> Vec<String> {
 }
 
 #[track_caller]
-fn mended_one_after_the_other(observed: &mut Observed, (masters, agents): (u16, u16), nodes: &[&str]) {
+fn mended_one_after_the_other(observed: &mut Observed, masters: u16, agents: u16, nodes: &[&str]) {
     let wanted = desired(masters, agents);
     for (at, node) in nodes.iter().enumerate() {
         let now = plan(&wanted, observed);
@@ -76,7 +76,7 @@ fn two_agents_with_wrong_addresses_are_replaced_one_after_another() {
              machine keeps its address. Restore the address in the file or in CloudStack; or run `mesostack replace agent-2`",
         ]
     );
-    mended_one_after_the_other(&mut observed, (3, 2), &["agent-1", "agent-2"]);
+    mended_one_after_the_other(&mut observed, 3, 2, &["agent-1", "agent-2"]);
 }
 
 #[test]
@@ -87,7 +87,7 @@ fn two_agents_without_host_keys_are_replaced_one_after_another() {
     }
     let notes = remaining(&plan(&desired(3, 2), &observed));
     assert!(notes[0].contains("host key unknown") && notes[0].contains("mesostack replace agent-1"));
-    mended_one_after_the_other(&mut observed, (3, 2), &["agent-2", "agent-1"]);
+    mended_one_after_the_other(&mut observed, 3, 2, &["agent-2", "agent-1"]);
 }
 
 #[test]
@@ -99,7 +99,7 @@ fn masters_without_host_keys_are_replaced_if_the_others_have_a_quorum() {
         }
         observed
     };
-    mended_one_after_the_other(&mut lost(5), (5, 1), &["master-2", "master-1"]);
+    mended_one_after_the_other(&mut lost(5), 5, 1, &["master-2", "master-1"]);
     // Of three masters, one alone cannot show that the quorum survives without another.
     let refused = plan(&replacing(3, 1, "master-1"), &lost(3));
     blocked(&refused, "master-2 cannot be configured: without master-1 the quorum could be lost");
@@ -108,7 +108,7 @@ fn masters_without_host_keys_are_replaced_if_the_others_have_a_quorum() {
     network(&mut observed)
         .tags
         .insert(TagKind::HostKey.key_for("mesos-master-1"), "ssh-ed25519 AAAA".to_owned());
-    mended_one_after_the_other(&mut observed, (3, 1), &["master-2"]);
+    mended_one_after_the_other(&mut observed, 3, 1, &["master-2"]);
 }
 
 #[test]
@@ -228,7 +228,7 @@ fn wrong_addresses_of_most_masters_are_an_obstacle() {
     // One of three masters may have a wrong address: the other two have the configured ones.
     let mut observed = complete_cluster(&desired(3, 1));
     observed.machines[1].address = "172.16.0.7".parse().ok();
-    mended_one_after_the_other(&mut observed, (3, 1), &["master-2"]);
+    mended_one_after_the_other(&mut observed, 3, 1, &["master-2"]);
 }
 
 #[test]

@@ -1,0 +1,94 @@
+//! The remarks on new machines, which commands show even if they do not show the whole plan.
+
+use std::fmt;
+
+use mesostack_config::NodeName;
+
+use crate::{
+    state::{Snapshot, join_first_few},
+    storage::lost_disks::LostDisk,
+};
+
+/// The start of the text of each difference.
+pub(super) const NEW_MACHINE: &str = "! new machine for";
+
+/// A way in which the new machines of some nodes differ from present machines.
+#[derive(Clone, Debug)]
+pub struct MachineDifference {
+    pub(crate) nodes: Vec<NodeName>,
+    pub(crate) kind: DifferenceKind,
+}
+
+impl MachineDifference {
+    /// Describes the empty disk that takes the place of a lost disk.
+    pub(crate) fn after_loss(disk: &LostDisk) -> Self {
+        Self {
+            nodes: vec![NodeName::from(&disk.agent)],
+            kind: DifferenceKind::EmptyDiskAfterLoss { disk: disk.clone() },
+        }
+    }
+
+    /// Adds the applications that had volumes, if the difference is about one of these disks. `Plan::inspect` returns the disks.
+    pub fn name_lost_volumes(&mut self, lost_disks: &[LostDisk]) {
+        if let DifferenceKind::EmptyDiskAfterLoss { disk } = &self.kind
+            && let Some(inspected) = lost_disks.iter().find(|lost| lost.host_name == disk.host_name)
+        {
+            self.kind = DifferenceKind::EmptyDiskAfterInspectedLoss { disk: inspected.clone() };
+        }
+    }
+}
+
+impl fmt::Display for MachineDifference {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{NEW_MACHINE} {}: {}", join_first_few(&self.nodes), self.kind)
+    }
+}
+
+/// The part of a new machine that differs.
+#[derive(Clone, Debug)]
+pub(crate) enum DifferenceKind {
+    SizeOfOtherNode { differences: Vec<String>, other: String },
+    EmptyDiskAfterLoss { disk: LostDisk },
+    EmptyDiskAfterInspectedLoss { disk: LostDisk },
+    EmptyDiskDespiteSnapshot { newest: Snapshot },
+    Property { change: PropertyChange },
+}
+
+impl fmt::Display for DifferenceKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::SizeOfOtherNode { differences, other } => {
+                write!(f, "{}, compared with {other}", differences.join(", "))
+            }
+            Self::EmptyDiskAfterLoss { disk } => {
+                write!(f, "an empty data disk, since {}", disk.loss_in_cloud())
+            }
+            Self::EmptyDiskAfterInspectedLoss { disk } => {
+                write!(f, "an empty data disk, since {}", disk.loss())
+            }
+            Self::EmptyDiskDespiteSnapshot { newest } => {
+                f.write_str("an empty data disk, ")?;
+                write!(
+                    f,
+                    "although an earlier disk has a snapshot from {}. `mesostack restore` brings data back",
+                    newest.time()
+                )
+            }
+            Self::Property { change } => {
+                f.write_str(&change.text)?;
+                if change.is_avoided_by_reinstall {
+                    f.write_str(", if CloudStack refuses to reinstall the present machine")?;
+                }
+                Ok(())
+            }
+        }
+    }
+}
+
+/// A property of a present machine that its successor does not have. The order of the fields sorts the remarks.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct PropertyChange {
+    pub(crate) is_avoided_by_reinstall: bool,
+    /// The property with its values, as CloudStack names them.
+    pub(crate) text: String,
+}

@@ -1,0 +1,326 @@
+//! The remarks of plans. [`Plan::remarks`](super::Plan::remarks) has their texts.
+
+use std::{collections::BTreeSet, fmt};
+
+use cloudstack::Id;
+use mesostack_config::{Measures, Role, TaskFeatures};
+use mesostack_messages::counted;
+use mesostack_node::quote;
+
+use crate::{
+    moves::InstanceLoss,
+    plan::MachineDifference,
+    state::{Obstacle, OpenPortRange, ResourceRef, Snapshot, join_first_few},
+    steps::smaller_disk_remark,
+};
+
+/// A finding that does not prevent a plan.
+#[derive(Debug)]
+pub(crate) enum Remark<'a> {
+    SameClusterInOtherZone {
+        zone: &'a str,
+        cluster: &'a str,
+    },
+    OtherProtection {
+        missing: Measures,
+        surplus: Measures,
+    },
+    NoRulesToReplace,
+    PortsClosedBriefly {
+        ranges: Vec<OpenPortRange>,
+    },
+    NetworkStays {
+        kept: &'a str,
+    },
+    NetworkMayStay {
+        name: String,
+    },
+    ImageOfUpgrade {
+        image: &'a ResourceRef,
+        name_in_file: &'a str,
+    },
+    ImageOfMasters {
+        image: &'a ResourceRef,
+    },
+    NewMachine {
+        difference: &'a MachineDifference,
+    },
+    LowMemory {
+        key: String,
+        role: Role,
+        mib: u64,
+        problem: MemoryProblem,
+    },
+    AgentsKeepTheirGroups {
+        shrinking: Vec<Option<&'a str>>,
+        new: Vec<&'a str>,
+    },
+    OtherTaskFeatures {
+        wanted: TaskFeatures,
+        present: TaskFeatures,
+        agents: Vec<String>,
+        commands: UpgradeAdvice,
+    },
+    MarathonWithoutPrincipal,
+    UnknownRoles {
+        role: &'a str,
+    },
+    OutageAllowed,
+    UnknownWorkloads,
+    FewerInstances {
+        loss: InstanceLoss,
+    },
+    DataDisksKept {
+        names: Vec<&'a str>,
+    },
+    LostAgentGivenUp {
+        agent: &'a str,
+        disk: &'a str,
+    },
+    SmallerRestoredDisk {
+        agent: &'a str,
+        gib: u64,
+        wanted_gib: u64,
+    },
+    DiskGetsNoSnapshot {
+        agent: &'a str,
+    },
+    LaterSnapshotsFail {
+        obstacle: &'a Obstacle,
+    },
+    BackupsLoseSnapshots {
+        backups: BTreeSet<String>,
+    },
+    SnapshotsKept {
+        count: usize,
+    },
+    DiskIsLastCopy {
+        id: &'a Id,
+        agent: &'a str,
+        newest_snapshot: Option<&'a Snapshot>,
+    },
+    SnapshotIsLastCopy {
+        agent: &'a str,
+        snapshot: &'a Snapshot,
+    },
+    StepsAddedToSavedPlan {
+        steps: Vec<&'a str>,
+    },
+}
+
+impl fmt::Display for Remark<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::SameClusterInOtherZone { zone, cluster } => write!(
+                f,
+                "zone {zone} has a cluster {cluster} too. If the cloud requires unique host names beyond \
+                 a network (vm.distinct.hostname.scope), it refuses this cluster's machines; another \
+                 cluster.name avoids that"
+            ),
+            Self::OtherProtection { missing, surplus } => write!(
+                f,
+                "the services are {differences}. `mesostack apply --secure` changes the protection in \
+                 steps, while the cluster stays in service",
+                differences = protection_differences(*missing, *surplus)
+            ),
+            Self::NoRulesToReplace => {
+                write!(f, "--replace-rules changes nothing: the cluster has its own rules")
+            }
+            Self::PortsClosedBriefly { ranges } => write!(
+                f,
+                "new connections are refused for some seconds, since CloudStack cannot change a firewall \
+                 rule: {reopened}",
+                reopened = ranges.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ")
+            ),
+            Self::NetworkStays { kept } => write!(
+                f,
+                "the network keeps {kept}, and the machines keep their root disks. The cloud expunges the \
+                 machines after one or two days by default; `mesostack destroy` can then delete the \
+                 network"
+            ),
+            Self::NetworkMayStay { name } => {
+                write!(f, "network {name} stays if the cloud has not yet expunged all machines in it")
+            }
+            Self::ImageOfUpgrade { image, name_in_file } => write!(
+                f,
+                "nodes get the image {} ({}), since an upgrade chose it: `mesostack upgrade --image {}` \
+                 changes to the newest one",
+                image.name,
+                image.id,
+                quote(name_in_file)
+            ),
+            Self::ImageOfMasters { image } => write!(
+                f,
+                "new nodes get the masters' image {} ({}), since the newer one has another version of \
+                 Marathon; `mesostack upgrade` changes it",
+                image.name, image.id
+            ),
+            Self::NewMachine { difference } => write!(f, "{difference}"),
+            Self::LowMemory { key, role, mib, problem } => {
+                write!(f, "`{key}` gives {}s only {mib}MB of memory: {problem}", role.name())
+            }
+            Self::AgentsKeepTheirGroups { shrinking, new } => write!(
+                f,
+                "agents do not change their group: {} are removed, and new ones are created for group {}. \
+                 To keep agents of a renamed group, write its earlier name",
+                agents_of_groups(shrinking),
+                new.join(", ")
+            ),
+            Self::OtherTaskFeatures { wanted, present, agents, commands } => write!(
+                f,
+                "the file asks for {}, but the image of {agents} has {has}. {commands} one after another, \
+                 and their tasks restart on other agents",
+                features_text(*wanted),
+                agents = names_or_count(agents),
+                has = features_text(*present)
+            ),
+            Self::MarathonWithoutPrincipal => write!(
+                f,
+                "persistent volumes don't work in this cluster: Marathon has no principal, and can get \
+                 one only before its first start, from `security.authentication` or \
+                 `marathon.mesos_authentication_principal`"
+            ),
+            Self::UnknownRoles { role } => write!(
+                f,
+                "Marathon does not answer: applications directly under / restart unless they have the \
+                 role {role}"
+            ),
+            Self::OutageAllowed => {
+                write!(f, "with --allow-outage, tasks end with their agent before others take their place")
+            }
+            Self::UnknownWorkloads => write!(
+                f,
+                "Mesos or Marathon does not answer: it is not known whether applications lose instances"
+            ),
+            Self::FewerInstances { loss } => write!(f, "! {loss}"),
+            Self::DataDisksKept { names } => write!(
+                f,
+                "data disks are kept with their persistent volumes: {}. A later agent of the same name \
+                 gets its disk again; --delete-data-disks deletes them",
+                join_first_few(names)
+            ),
+            Self::LostAgentGivenUp { agent, disk } => write!(
+                f,
+                "{agent} is lost, and is not created again because the file asks for fewer agents. Its \
+                 data disk {disk} is kept. To get the agent back instead, restore the number in the file, \
+                 or name another agent with --remove"
+            ),
+            Self::SmallerRestoredDisk { agent, gib, wanted_gib } => {
+                write!(f, "! {}", smaller_disk_remark(agent, *gib, *wanted_gib))
+            }
+            Self::DiskGetsNoSnapshot { agent } => {
+                write!(f, "! the data disk of {agent} is lost or not ready, and gets no snapshot")
+            }
+            Self::LaterSnapshotsFail { obstacle } => {
+                write!(f, "! later snapshots will fail: {}", obstacle.with_its_help())
+            }
+            Self::BackupsLoseSnapshots { backups } => write!(
+                f,
+                "! the backups of these times lose snapshots, and cannot be restored whole afterwards: {}",
+                join_first_few(backups)
+            ),
+            Self::SnapshotsKept { count } => write!(
+                f,
+                "kept: {} of data disks. `mesostack list` shows them, and --delete-snapshots deletes them",
+                counted(*count, "snapshot")
+            ),
+            Self::DiskIsLastCopy { id, agent, newest_snapshot } => {
+                let data = match newest_snapshot {
+                    Some(newest) => format!("the writes since {}", newest.time()),
+                    None => "all of its data that no snapshot has".to_owned(),
+                };
+                write!(f, "! the data disk {id} of {agent} is the last copy of {data}")
+            }
+            Self::SnapshotIsLastCopy { agent, snapshot } => write!(
+                f,
+                "! the snapshot {} is the last copy of the data that {agent} had at {}",
+                snapshot.id,
+                snapshot.time()
+            ),
+            Self::StepsAddedToSavedPlan { steps } => write!(
+                f,
+                "this version of mesostack updates the cluster, and adds these steps to the saved plan: \
+                 {names}",
+                names = join_first_few(steps)
+            ),
+        }
+    }
+}
+
+/// The reason why a node needs more memory.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum MemoryProblem {
+    SmallMaster { least_mib: u64 },
+    LargeHeaps { heaps_mib: u64 },
+    SmallAgent { least_mib: u64 },
+}
+
+impl fmt::Display for MemoryProblem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::SmallMaster { least_mib } => write!(
+                f,
+                "ZooKeeper, Mesos and Marathon may run out of memory. Give the masters {least_mib}MB or \
+                 more"
+            ),
+            Self::LargeHeaps { heaps_mib } => write!(
+                f,
+                "[heap] takes {heaps_mib}MB, more than three quarters of the memory. Lower the heaps, or give \
+                 the masters more memory"
+            ),
+            Self::SmallAgent { least_mib } => {
+                write!(f, "little memory is left for tasks. Give the agents {least_mib}MB or more")
+            }
+        }
+    }
+}
+
+/// The commands that give the agents an image with the file's features.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct UpgradeAdvice {
+    pub(crate) needs_new_image: bool,
+    pub(crate) can_replace_masters: bool,
+}
+
+impl fmt::Display for UpgradeAdvice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let only = if self.can_replace_masters { "" } else { " --only agents" };
+        if self.needs_new_image {
+            write!(f, "`mesostack image build` and then `mesostack upgrade{only}` replace the nodes")
+        } else {
+            write!(f, "`mesostack upgrade{only}` replaces the nodes")
+        }
+    }
+}
+
+pub(crate) fn features_text(features: TaskFeatures) -> &'static str {
+    match (features.limits, features.docker) {
+        (true, true) => "limits and Docker",
+        (true, false) => "limits without Docker",
+        (false, true) => "Docker without limits",
+        (false, false) => "neither limits nor Docker",
+    }
+}
+
+fn names_or_count(agents: &[String]) -> String {
+    if agents.len() > 5 { format!("{} agents", agents.len()) } else { agents.join(", ") }
+}
+
+fn agents_of_groups(groups: &[Option<&str>]) -> String {
+    let texts = groups.iter().map(|group| match group {
+        Some(name) => format!("agents of group {name}"),
+        None => "agents without a group".to_owned(),
+    });
+    texts.collect::<Vec<_>>().join(", ")
+}
+
+fn protection_differences(missing: Measures, surplus: Measures) -> String {
+    let mut differences = Vec::new();
+    if !missing.is_empty() {
+        differences.push(format!("not protected by: {}", missing.names().join(", ")));
+    }
+    if !surplus.is_empty() {
+        differences.push(format!("still protected by: {}", surplus.names().join(", ")));
+    }
+    differences.join("; ")
+}

@@ -1,0 +1,41 @@
+//! The names of rules in a plan's drift.
+
+use std::fmt;
+
+use crate::steps::rule_name;
+
+/// The kind of a rule, with which the rule's description begins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum RuleLabel {
+    Firewall,
+    Acl,
+    Egress,
+    PortForwarding,
+    LoadBalancer,
+}
+
+impl RuleLabel {
+    const ALL: [Self; 5] =
+        [Self::Firewall, Self::Acl, Self::Egress, Self::PortForwarding, Self::LoadBalancer];
+
+    /// Returns the label of the rules that open ports.
+    pub(crate) fn of_firewall(is_acl: bool) -> Self {
+        if is_acl { Self::Acl } else { Self::Firewall }
+    }
+
+    /// Describes a rule of this kind.
+    pub(crate) fn describe(self, details: impl fmt::Display) -> String {
+        let name = match self {
+            Self::Firewall | Self::Acl => rule_name(self == Self::Acl),
+            Self::Egress => "egress rule",
+            Self::PortForwarding => "port forwarding rule",
+            Self::LoadBalancer => "load balancer rule",
+        };
+        format!("{name} {details}")
+    }
+
+    /// Reverses [`Self::describe`]. The released `Drift` has only the description, and can get no field for the label.
+    pub(super) fn of_description(description: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|label| description.starts_with(&label.describe("")))
+    }
+}
