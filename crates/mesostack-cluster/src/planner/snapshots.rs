@@ -57,7 +57,7 @@ fn has_encrypted_disk(desired: &Desired, observed: &Observed, wanted: &WantedMac
         return encrypted.contains(&disk.reference.id);
     }
     let offering =
-        desired.data_disk_gib(&wanted.node).and_then(|gib| observed.data_disks.offerings.get(&gib));
+        desired.new_data_disk_gib(wanted, observed).and_then(|gib| observed.data_disks.offerings.get(&gib));
     matches!(offering, Some(Ok(offering)) if encrypted.contains(&offering.reference.id))
 }
 
@@ -66,7 +66,10 @@ fn disk_gib(desired: &Desired, observed: &Observed, wanted: &WantedMachine) -> O
     if let Some(disk) = observed.data_disks.by_agent.get(&wanted.host_name) {
         return Some(disk.size_gib);
     }
-    desired.data_disk_gib(&wanted.node)
+    match desired.restore().data_for(&wanted.host_name) {
+        Some(source) => source.size_gib(observed),
+        None => desired.data_disk_gib(&wanted.node),
+    }
 }
 
 /// Lists the limits that further snapshots and further secondary storage would exceed.
