@@ -48,26 +48,10 @@ pub struct Backup {
 }
 
 impl Backup {
-    /// Reads a backup and checks everything in it.
-    ///
-    /// # Errors
-    /// The file is no backup, damaged, too large, or has a newer format.
-    pub fn read(path: &Path) -> Result<Self, Error> {
-        Self::read_with(path, &Keys::default())
-    }
-
-    /// Reads a backup like [`Self::read`], also if the whole backup is encrypted.
-    ///
-    /// # Errors
-    /// Those of [`Self::read`], and [`Error::WrongKey`].
-    pub fn read_with(path: &Path, keys: &Keys) -> Result<Self, Error> {
-        Self::of(&BackupFile::open(path)?, keys)
-    }
-
     /// Checks everything in the bytes of a backup.
     ///
     /// # Errors
-    /// Those of [`Self::read_with`].
+    /// The file is no backup, damaged, too large, or has a newer format; or no key fits.
     pub fn of(file: &BackupFile, keys: &Keys) -> Result<Self, Error> {
         read(file, keys, None)
     }
@@ -88,24 +72,38 @@ pub(super) enum NewFile {
     Text { path: &'static str, text: Vec<u8> },
 }
 
+/// A [`NewFile`] that can be read.
+struct OpenFile<'a> {
+    /// The path in the archive.
+    path: String,
+    bytes: u64,
+    data: Box<dyn Read + 'a>,
+}
+
 impl NewFile {
     /// Returns the files with Marathon's definitions.
     pub(super) fn of_definitions(definitions: &Definitions) -> [Self; 3] {
         let Definitions { groups, apps, pods } = definitions;
-        [(GROUPS, groups), (APPS, apps), (PODS, pods)].map(|(path, list)| {
-            let mut text = format!("{:#}", Value::from(list.clone())).into_bytes();
-            text.push(b'\n');
-            Self::Text { path, text }
-        })
+        let file = |path, list: &[Value]| {
+            let text = format!("{:#}\n", Value::from(list.to_vec()));
+            Self::Text { path, text: text.into_bytes() }
+        };
+        [file(GROUPS, groups), file(APPS, apps), file(PODS, pods)]
     }
 
-    fn open(&self) -> io::Result<(String, u64, Box<dyn Read + '_>)> {
+    fn open(&self) -> io::Result<OpenFile<'_>> {
         match self {
             Self::Stored { name, path } => {
                 let file = File::open(path)?;
-                Ok((format!("{ZOOKEEPER}{name}"), file.metadata()?.len(), Box::new(BufReader::new(file))))
+                Ok(OpenFile {
+                    path: format!("{ZOOKEEPER}{name}"),
+                    bytes: file.metadata()?.len(),
+                    data: Box::new(BufReader::new(file)),
+                })
             }
-            Self::Text { path, text } => Ok(((*path).to_owned(), text.len() as u64, Box::new(&text[..]))),
+            Self::Text { path, text } => {
+                Ok(OpenFile { path: (*path).to_owned(), bytes: text.len() as u64, data: Box::new(&text[..]) })
+            }
         }
     }
 }
@@ -156,32 +154,11 @@ pub(super) fn write(
         tempfile::Builder::new().prefix(".mesostack-backup.").tempfile_in(folder).map_err(local(folder))
     };
     let mut new = create(&folder_for_plain_data(target, recipients))?;
-    let mut write = || -> io::Result<u64> {
-        for file in files {
-            let (path, bytes, data) = file.open()?;
-            let mut data = Hashing { from: data, hash: Sha256::new() };
-            io::copy(&mut data, &mut io::sink())?;
-            manifest.files.push(FileEntry { path, bytes, sha256: hex::encode(data.hash.finalize()) });
-        }
-        let mut archive = Builder::new(GzEncoder::new(BufWriter::new(new.as_file()), Compression::default()));
-        let mut add = |path: &str, bytes: u64, data: &mut dyn Read| {
-            let mut header = Header::new_ustar();
-            header.set_mode(0o600);
-            header.set_size(bytes);
-            header.set_mtime(manifest.created.as_second().max(0).cast_unsigned());
-            archive.append_data(&mut header, path, data)
-        };
-        let text = serde_json::to_vec_pretty(&manifest)?;
-        add(MANIFEST, text.len() as u64, &mut &text[..])?;
-        for file in files {
-            let (path, bytes, mut data) = file.open()?;
-            add(&path, bytes, &mut data)?;
-        }
-        archive.into_inner()?.finish()?.flush()?;
-        new.as_file().sync_all()?;
-        Ok(manifest.files.iter().map(|file| file.bytes).sum())
-    };
-    let bytes = write().map_err(local(target))?;
+    for file in files {
+        manifest.files.push(entry_of(file).map_err(local(target))?);
+    }
+    write_archive(new.as_file(), &manifest, files).map_err(local(target))?;
+    let bytes: u64 = manifest.files.iter().map(|file| file.bytes).sum();
     if bytes > MAX_BYTES {
         return Err(Error::TooLarge { path: target.to_owned() });
     }
@@ -195,6 +172,34 @@ pub(super) fn write(
     new.persist(target).map_err(|error| Error::Local { path: target.to_owned(), source: error.error })?;
     File::open(folder).and_then(|folder| folder.sync_all()).map_err(local(folder))?;
     Ok(manifest)
+}
+
+/// Reads a file, and returns its entry for the manifest.
+fn entry_of(file: &NewFile) -> io::Result<FileEntry> {
+    let OpenFile { path, bytes, data } = file.open()?;
+    let mut data = Hashing { from: data, hash: Sha256::new() };
+    io::copy(&mut data, &mut io::sink())?;
+    Ok(FileEntry { path, bytes, sha256: hex::encode(data.hash.finalize()) })
+}
+
+/// Writes the compressed archive, with the manifest first.
+fn write_archive(to: &File, manifest: &Manifest, files: &[NewFile]) -> io::Result<()> {
+    let mut archive = Builder::new(GzEncoder::new(BufWriter::new(to), Compression::default()));
+    let mut add = |path: &str, bytes: u64, data: &mut dyn Read| {
+        let mut header = Header::new_ustar();
+        header.set_mode(0o600);
+        header.set_size(bytes);
+        header.set_mtime(manifest.created.as_second().max(0).cast_unsigned());
+        archive.append_data(&mut header, path, data)
+    };
+    let text = serde_json::to_vec_pretty(manifest)?;
+    add(MANIFEST, text.len() as u64, &mut &text[..])?;
+    for file in files {
+        let OpenFile { path, bytes, mut data } = file.open()?;
+        add(&path, bytes, &mut data)?;
+    }
+    archive.into_inner()?.finish()?.flush()?;
+    to.sync_all()
 }
 
 /// Reads a backup and checks everything in it. `unpack_to` gets ZooKeeper's files.
@@ -241,18 +246,8 @@ fn read_from(from: impl Read, keys: &Keys, path: &Path, unpack_to: Option<&Path>
             path,
         ));
     }
-    let manifest = read_text(&mut first, MAX_MANIFEST).map_err(failed)?;
     let mut budget = JsonBudget::default();
-    let manifest = budget.read(&manifest[..]).map_err(failed)?;
-    let mut manifest = Manifest::parse(&manifest).map_err(|refused| match refused {
-        Refused::NotAManifest(reason) => not_a_backup(reason),
-        Refused::Damaged(reason) => damaged(format!("{MANIFEST}: {reason}")),
-        Refused::Newer(found) => Error::Newer { path: path.to_owned(), found },
-    })?;
-    let total = manifest.files.iter().try_fold(0_u64, |sum, file| sum.checked_add(file.bytes));
-    if total.is_none_or(|total| total > MAX_BYTES) {
-        return Err(Error::TooLarge { path: path.to_owned() });
-    }
+    let mut manifest = read_manifest(&mut first, &mut budget, path)?;
     let mut definitions = Definitions::default();
     let mut replay = None;
     for file in &manifest.files {
@@ -298,10 +293,30 @@ fn read_from(from: impl Read, keys: &Keys, path: &Path, unpack_to: Option<&Path>
         return Err(damaged(format!("{} is no id of Marathon", wrong["id"])));
     }
     let part = &manifest.zookeeper;
-    if (contents.nodes, contents.ephemeral_nodes) != (part.nodes, part.ephemeral_nodes) {
+    if contents.nodes != part.nodes || contents.ephemeral_nodes != part.ephemeral_nodes {
         return Err(damaged("ZooKeeper's data has another number of nodes than the manifest".to_owned()));
     }
     Ok(Backup { manifest, definitions, contents })
+}
+
+/// Reads the manifest of the backup at `path`, and checks the total size of the files that the manifest lists.
+fn read_manifest(from: &mut impl Read, budget: &mut JsonBudget, path: &Path) -> Result<Manifest, Error> {
+    let failed = |error: io::Error| unreadable(path, &error);
+    let text = read_text(from, MAX_MANIFEST).map_err(failed)?;
+    let text = budget.read(&text[..]).map_err(failed)?;
+    let manifest = Manifest::parse(&text).map_err(|refused| {
+        let path = path.to_owned();
+        match refused {
+            Refused::NotAManifest(reason) => Error::NotABackup { path, reason },
+            Refused::Damaged(reason) => Error::Damaged { path, reason: format!("{MANIFEST}: {reason}") },
+            Refused::Newer(found) => Error::Newer { path, found },
+        }
+    })?;
+    let total = manifest.files.iter().try_fold(0_u64, |sum, file| sum.checked_add(file.bytes));
+    if total.is_none_or(|total| total > MAX_BYTES) {
+        return Err(Error::TooLarge { path: path.to_owned() });
+    }
+    Ok(manifest)
 }
 
 /// Reads one of ZooKeeper's files. Its name decides where it is unpacked, so only ZooKeeper's own names are accepted.

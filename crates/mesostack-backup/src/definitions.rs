@@ -28,7 +28,7 @@ impl Definitions {
 
     fn of(root: &Value, apps: Vec<Value>, pods: Vec<Value>) -> Self {
         let mut groups = Vec::new();
-        add_groups(root, true, &mut groups);
+        add_groups(root, 1, &mut groups);
         let clean = |definitions: Vec<Value>| {
             let mut definitions = definitions.into_iter().map(cleaned).collect::<Vec<_>>();
             definitions.sort_by(|one, other| id(one).cmp(id(other)));
@@ -58,8 +58,8 @@ pub(super) fn id(definition: &Value) -> &str {
     definition["id"].as_str().unwrap_or_default()
 }
 
-/// Adds the groups below `group`, each before those in it.
-fn add_groups(group: &Value, is_root: bool, groups: &mut Vec<Value>) {
+/// Adds the groups below `group`, each before those in it. `level` is the depth of its children: 1 for those of the root.
+fn add_groups(group: &Value, level: usize, groups: &mut Vec<Value>) {
     for child in group["groups"].as_array().into_iter().flatten() {
         let mut fields = Map::new();
         fields.insert("id".to_owned(), child["id"].clone());
@@ -68,11 +68,11 @@ fn add_groups(group: &Value, is_root: bool, groups: &mut Vec<Value>) {
             child["dependencies"].as_array().cloned().unwrap_or_default().into(),
         );
         // Only a group of the first level can have a role.
-        if let Some(enforce) = child.get("enforceRole").filter(|enforce| is_root && enforce.is_boolean()) {
+        if let Some(enforce) = child.get("enforceRole").filter(|enforce| level == 1 && enforce.is_boolean()) {
             fields.insert("enforceRole".to_owned(), enforce.clone());
         }
         groups.push(Value::Object(fields));
-        add_groups(child, false, groups);
+        add_groups(child, level + 1, groups);
     }
 }
 

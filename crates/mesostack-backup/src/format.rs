@@ -65,7 +65,9 @@ impl Format {
             return Ok(Self::Age);
         }
         let path = path.to_owned();
-        if let Some(Foreign { form, command, .. }) = FOREIGN.iter().find(|one| head.starts_with(one.magic)) {
+        if let Some(Foreign { form, command, .. }) =
+            FOREIGN.iter().find(|foreign| head.starts_with(foreign.magic))
+        {
             return Err(Error::Packed { path, form, command });
         }
         if head.starts_with(b"manifest.json\0") || head.get(257..262) == Some(b"ustar") {

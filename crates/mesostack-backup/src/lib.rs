@@ -18,7 +18,7 @@ mod layers;
 mod manifest;
 mod merge;
 mod new_masters;
-mod over_ssh;
+mod released_names;
 mod restore;
 mod saved_secrets;
 mod servers;
@@ -36,7 +36,8 @@ pub use self::{
     file::BackupFile,
     manifest::{ClusterPart, Manifest, MarathonPart, SavedAgent, ZooKeeperPart},
     merge::{Change, Comparison, Merge, compare, merge, send},
-    over_ssh::{Restore, Taking},
+    new_masters::Filling,
+    released_names::{Restore, Taking},
     restore::{RestoreTarget, Restored},
     saved_secrets::{SavedSecrets, SecretsPart},
     servers::{Readiness, check_masters},

@@ -57,16 +57,24 @@ fn by_id(definitions: &Definitions) -> ById<'_> {
 pub fn compare(present: &Definitions, backup: &Definitions) -> Comparison {
     let present = by_id(present);
     let backup = by_id(backup);
-    let ids = |of: &ById<'_>, selected: &dyn Fn(&(DefinitionKind, &str)) -> bool| {
-        let keys =
-            of.keys().filter(|key| key.0 != DefinitionKind::Group && !is_job(of[key]) && selected(key));
-        keys.map(|(_, id)| (*id).to_owned()).collect()
-    };
-    Comparison {
-        missing: ids(&backup, &|key| !present.contains_key(key)),
-        different: ids(&backup, &|key| present.get(key).is_some_and(|own| *own != backup[key])),
-        newer: ids(&present, &|key| !backup.contains_key(key)),
+    let is_compared = |kind, definition: &Value| kind != DefinitionKind::Group && !is_job(definition);
+    let mut comparison = Comparison::default();
+    for (&(kind, id), &saved) in &backup {
+        if !is_compared(kind, saved) {
+            continue;
+        }
+        match present.get(&(kind, id)) {
+            None => comparison.missing.push(id.to_owned()),
+            Some(&own) if own != saved => comparison.different.push(id.to_owned()),
+            Some(_) => {}
+        }
     }
+    for (&(kind, id), &own) in &present {
+        if is_compared(kind, own) && !backup.contains_key(&(kind, id)) {
+            comparison.newer.push(id.to_owned());
+        }
+    }
+    comparison
 }
 
 /// Finds what to send to Marathon, so that it has all applications and pods of a backup. Existing ones are only changed with
@@ -99,10 +107,9 @@ impl Definitions {
     pub fn accepted_by(&self, role: &str, present: &Self) -> Self {
         let mut accepted = self.clone();
         let own = by_id(present);
-        let kinds = [(DefinitionKind::App, &mut accepted.apps), (DefinitionKind::Pod, &mut accepted.pods)];
-        for (kind, definition) in
-            kinds.into_iter().flat_map(|(kind, all)| all.iter_mut().map(move |one| (kind, one)))
-        {
+        let apps = accepted.apps.iter_mut().map(|app| (DefinitionKind::App, app));
+        let pods = accepted.pods.iter_mut().map(|pod| (DefinitionKind::Pod, pod));
+        for (kind, definition) in apps.chain(pods) {
             let Some(stored) = definition["role"].as_str() else { continue };
             let group =
                 id(definition).trim_start_matches('/').split_once('/').map(|(group, _)| group.to_owned());
@@ -125,7 +132,8 @@ impl Definitions {
 /// Returns false for a group that Marathon creates by itself, with the first application in it.
 fn is_needed(group: &Value, backup: &Definitions) -> bool {
     let prefix = format!("{}/", id(group));
-    let is_empty = !backup.apps.iter().chain(&backup.pods).any(|one| id(one).starts_with(&prefix));
+    let is_empty =
+        !backup.apps.iter().chain(&backup.pods).any(|definition| id(definition).starts_with(&prefix));
     let has_dependencies = group["dependencies"].as_array().is_some_and(|all| !all.is_empty());
     is_empty || has_dependencies || group["enforceRole"] == true
 }

@@ -4,7 +4,7 @@
 //! transactions, and a server with other data loses every election. A server that has its new data does not start before the
 //! others have theirs: after an interruption at any moment, only a restore continues.
 
-use std::{collections::BTreeMap, fs, path::Path, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, fs, sync::Arc, time::Duration};
 
 use futures::{
     FutureExt,
@@ -68,29 +68,13 @@ impl RestoreTarget<'_> {
     ///
     /// # Errors
     /// The file is no intact backup, or a master does not get all of it. Nothing is stopped or replaced yet.
-    pub async fn send(&self, file: &Path, readiness: &[Readiness]) -> Result<Backup, Error> {
-        self.send_with(file, Keys::default(), readiness).await
-    }
-
-    /// Copies the data like [`Self::send`], also if the whole backup is encrypted.
-    ///
-    /// # Errors
-    /// Those of [`Self::send`].
-    pub async fn send_with(&self, file: &Path, keys: Keys, readiness: &[Readiness]) -> Result<Backup, Error> {
-        self.send_from(open(file).await?, keys, readiness).await
-    }
-
-    /// Copies the data like [`Self::send_with`], from bytes that were read before.
-    ///
-    /// # Errors
-    /// Those of [`Self::send`].
-    pub async fn send_from(
+    pub async fn copy_to_masters(
         &self,
         file: BackupFile,
         keys: Keys,
         readiness: &[Readiness],
     ) -> Result<Backup, Error> {
-        let (backup, folder) = unpack(file, keys, readiness).await?;
+        let Unpacked { backup, folder } = unpack(file, keys, readiness).await?;
         let all = self.masters.iter().zip(readiness);
         let sending = try_join_all(all.map(|(at, own)| servers::send(self.nodes, at, own, folder.path())));
         self.steps().run("copy the data to all masters", sending.boxed_local(), |_| None).await?;
@@ -156,7 +140,7 @@ impl RestoreTarget<'_> {
                 let left = serving.iter().map(|counts| counts.ephemeral).max().unwrap_or(0);
                 // Other programs can have sessions that go on.
                 if left == 0 || since.elapsed() > SESSION_TIMEOUT {
-                    return Ok(serving.first().copied().filter(|_| !is_complete));
+                    return Ok(if is_complete { None } else { serving.first().copied() });
                 }
                 steps.waiting(START_ZOOKEEPER, "earlier sessions to end", &mut reported);
             } else if started.elapsed() > ELECTION_TIMEOUT {
@@ -197,28 +181,30 @@ impl RestoreTarget<'_> {
         };
         let Comparison { missing, different, newer } =
             compare(&Definitions::read(&marathon, soon).await?, backup);
-        let found = [("lacks", missing), ("has another definition of", different), ("still has", newer)];
-        let found = found.into_iter().filter(|(_, ids)| !ids.is_empty());
-        Ok(found.map(|(what, ids)| format!("Marathon {what} {}", ids.join(", "))).collect())
+        let mut differences = Vec::new();
+        let mut add = |what: &str, ids: &[String]| {
+            if !ids.is_empty() {
+                differences.push(format!("Marathon {what} {}", ids.join(", ")));
+            }
+        };
+        add("lacks", &missing);
+        add("has another definition of", &different);
+        add("still has", &newer);
+        Ok(differences)
     }
 }
 
 const START_ZOOKEEPER: &str = "start ZooKeeper";
 const START_OTHERS: &str = "start the Mesos masters and Marathon";
 
-/// Reads a file in its own thread.
-pub(super) async fn open(path: &Path) -> Result<BackupFile, Error> {
-    let path = path.to_owned();
-    let opening = tokio::task::spawn_blocking(move || BackupFile::open(&path));
-    opening.await.map_err(|error| Error::Incomplete(error.to_string()))?
+/// A backup, and the temporary folder with its files for ZooKeeper.
+pub(super) struct Unpacked {
+    pub(super) backup: Backup,
+    pub(super) folder: tempfile::TempDir,
 }
 
 /// Unpacks the files that all servers get into a temporary folder.
-pub(super) async fn unpack(
-    file: BackupFile,
-    keys: Keys,
-    readiness: &[Readiness],
-) -> Result<(Backup, tempfile::TempDir), Error> {
+pub(super) async fn unpack(file: BackupFile, keys: Keys, readiness: &[Readiness]) -> Result<Unpacked, Error> {
     let folder = tempfile::tempdir().map_err(local(std::env::temp_dir()))?;
     let to = folder.path().to_owned();
     let unpacking = tokio::task::spawn_blocking(move || archive::read(&file, &keys, Some(&to)));
@@ -228,7 +214,7 @@ pub(super) async fn unpack(
         let path = folder.path().join(name);
         fs::write(&path, epoch.to_string()).map_err(local(path))?;
     }
-    Ok((backup, folder))
+    Ok(Unpacked { backup, folder })
 }
 
 /// Returns an epoch after those of all servers and of the backup. A transaction's upper half is its epoch.

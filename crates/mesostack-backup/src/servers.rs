@@ -37,17 +37,30 @@ pub(super) enum Script {
 }
 
 impl Script {
-    /// Returns what the script does, for errors, and its text.
-    fn parts(self) -> (&'static str, &'static str) {
+    /// Describes what the script does, for errors.
+    fn doing(self) -> &'static str {
         match self {
-            Self::List => ("looking at ZooKeeper's data", include_str!("scripts/list.sh")),
-            Self::Prepare => ("preparing the restore", include_str!("scripts/prepare.sh")),
-            Self::Clear => ("removing the copy of an earlier restore", include_str!("scripts/clear.sh")),
-            Self::Stop => ("stopping Marathon, Mesos and ZooKeeper", include_str!("scripts/stop.sh")),
-            Self::Replace => ("replacing ZooKeeper's data", include_str!("scripts/replace.sh")),
-            Self::StartZooKeeper => ("starting ZooKeeper", include_str!("scripts/start-zookeeper.sh")),
-            Self::StartOthers => ("starting Mesos and Marathon", include_str!("scripts/start-others.sh")),
-            Self::Finish => ("finishing the restore", include_str!("scripts/finish.sh")),
+            Self::List => "looking at ZooKeeper's data",
+            Self::Prepare => "preparing the restore",
+            Self::Clear => "removing the copy of an earlier restore",
+            Self::Stop => "stopping Marathon, Mesos and ZooKeeper",
+            Self::Replace => "replacing ZooKeeper's data",
+            Self::StartZooKeeper => "starting ZooKeeper",
+            Self::StartOthers => "starting Mesos and Marathon",
+            Self::Finish => "finishing the restore",
+        }
+    }
+
+    fn text(self) -> &'static str {
+        match self {
+            Self::List => include_str!("scripts/list.sh"),
+            Self::Prepare => include_str!("scripts/prepare.sh"),
+            Self::Clear => include_str!("scripts/clear.sh"),
+            Self::Stop => include_str!("scripts/stop.sh"),
+            Self::Replace => include_str!("scripts/replace.sh"),
+            Self::StartZooKeeper => include_str!("scripts/start-zookeeper.sh"),
+            Self::StartOthers => include_str!("scripts/start-others.sh"),
+            Self::Finish => include_str!("scripts/finish.sh"),
         }
     }
 }
@@ -84,19 +97,21 @@ pub fn check_masters(wanted: &[NodeName], existing: &[NodeName]) -> Result<(), S
         others.map(ToString::to_string).collect::<Vec<_>>().join(", ")
     };
     let missing = masters(wanted, existing);
-    let surplus = masters(existing, wanted);
-    match (missing.is_empty(), surplus.is_empty()) {
-        (false, _) => Err(format!("{missing} does not exist or does not run")),
-        (true, false) => Err(format!("the cluster has {surplus}, and the file does not")),
-        (true, true) => Ok(()),
+    if !missing.is_empty() {
+        return Err(format!("{missing} does not exist or does not run"));
     }
+    let surplus = masters(existing, wanted);
+    if !surplus.is_empty() {
+        return Err(format!("the cluster has {surplus}, and the file does not"));
+    }
+    Ok(())
 }
 
 /// Runs a script on one master. Returns its output.
 pub(super) async fn run(nodes: &dyn Masters, at: &NodeEndpoint, script: Script) -> Result<String, Error> {
     let deadline = Instant::now() + SCRIPT_TIMEOUT;
-    let (doing, text) = script.parts();
-    nodes.run_script(at, doing, &with_prelude(text), deadline).await
+
+    nodes.run_script(at, script.doing(), &with_prelude(script.text()), deadline).await
 }
 
 /// Runs a script on all masters at the same time.
@@ -136,6 +151,12 @@ pub(super) async fn list(nodes: &dyn Masters, at: &NodeEndpoint) -> Result<Vec<D
     Ok(files.collect())
 }
 
+/// The data of a ZooKeeper server, copied to this machine.
+pub(super) struct Fetched {
+    pub(super) files: Vec<NewFile>,
+    pub(super) contents: Contents,
+}
+
 /// Copies a snapshot and its logs from a server to `folder`, and reads them on the way. The logs go on growing.
 ///
 /// Logs without a snapshot get an empty one.
@@ -144,7 +165,7 @@ pub(super) async fn fetch(
     at: &NodeEndpoint,
     names: &[&str],
     folder: &Path,
-) -> Result<(Vec<NewFile>, Contents), Error> {
+) -> Result<Fetched, Error> {
     let deadline = Instant::now() + SCRIPT_TIMEOUT;
     let names = quote_all(names);
     let text = with_prelude(&format!("names=({names})\n{}", include_str!("scripts/send.sh")));
@@ -153,16 +174,14 @@ pub(super) async fn fetch(
     let reading = tokio::task::spawn_blocking(move || unpack(reader, &target));
     let sent = nodes.stream_script(at, &text, writer, deadline).await;
     let read = reading.await.map_err(|error| Error::Incomplete(error.to_string()))?;
-    match (sent, read) {
+    match sent {
         // The node only noticed that nobody reads any more.
-        (Ok(()) | Err(Error::Transfer(transfer::Error::Remote(remote::Error::Terminal { .. }))), read) => {
-            read
-        }
-        (Err(error), _) => Err(error),
+        Ok(()) | Err(Error::Transfer(transfer::Error::Remote(remote::Error::Terminal { .. }))) => read,
+        Err(error) => Err(error),
     }
 }
 
-fn unpack(from: impl io::Read, folder: &Path) -> Result<(Vec<NewFile>, Contents), Error> {
+fn unpack(from: impl io::Read, folder: &Path) -> Result<Fetched, Error> {
     let incomplete = |error: io::Error| Error::Incomplete(error.to_string());
     let mut archive = tar::Archive::new(GzDecoder::new(from));
     let mut replay = None;
@@ -201,7 +220,7 @@ fn unpack(from: impl io::Read, folder: &Path) -> Result<(Vec<NewFile>, Contents)
     // An archive has zeros after its end, which the node wants to send too.
     io::copy(&mut archive.into_inner(), &mut io::sink()).map_err(incomplete)?;
     let replay = replay.ok_or_else(|| Error::Incomplete("the server sent no file".to_owned()))?;
-    Ok((files, replay.finish().map_err(Error::Incomplete)?))
+    Ok(Fetched { files, contents: replay.finish().map_err(Error::Incomplete)? })
 }
 
 #[cfg(test)]
@@ -214,7 +233,7 @@ mod tests {
     fn run_in(folder: &Path, script: Script) -> bool {
         let settings = folder.join("zoo.cfg");
         fs::write(&settings, format!("dataDir={}\n", folder.display())).unwrap();
-        let text = with_prelude(script.parts().1);
+        let text = with_prelude(script.text());
         let text = text.replace("/etc/mesostack/zookeeper/zoo.cfg", settings.to_str().unwrap());
         let output = std::process::Command::new("bash").args(["--noprofile", "--norc", "-c", &text]).output();
         output.unwrap().status.success()
@@ -238,7 +257,7 @@ mod tests {
         archive.append_data(&mut header, name, &log[..]).unwrap();
         let sent = archive.into_inner().unwrap().finish().unwrap();
         let folder = tempfile::tempdir().unwrap();
-        let (files, contents) = unpack(&sent[..], folder.path()).unwrap();
+        let Fetched { files, contents } = unpack(&sent[..], folder.path()).unwrap();
         assert!(matches!(&files[..], [NewFile::Stored { name, .. }, _] if name == "snapshot.0"), "{files:?}");
         assert_eq!(
             (contents.last_transaction, contents.paths["/a"], contents.paths["/zookeeper"]),

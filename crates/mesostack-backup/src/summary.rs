@@ -61,7 +61,8 @@ impl<'a> Summary<'a> {
             text.push_str("secrets    not in this backup\n");
         }
         let agents = || self.of_cluster.agents.iter();
-        if let disks @ 1.. = agents().flat_map(|agent| &agent.data_disk).count() {
+        let disks = agents().flat_map(|agent| &agent.data_disk).count();
+        if disks > 0 {
             let snapshots = agents().flat_map(|agent| &agent.snapshot).count();
             let _ = writeln!(
                 text,

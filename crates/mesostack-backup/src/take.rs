@@ -18,10 +18,10 @@ use mesostack_node::NodeEndpoint;
 use tokio::time::{Instant, sleep};
 
 use super::{
-    ClusterPart, Contents, Definitions, Error, Manifest, MarathonPart, Masters, Recipient, ZooKeeperPart,
+    ClusterPart, Definitions, Error, Manifest, MarathonPart, Masters, Recipient, ZooKeeperPart,
     archive::{self, NewFile},
     error::local,
-    servers,
+    servers::{self, Fetched},
     zookeeper::select,
 };
 
@@ -51,10 +51,39 @@ pub struct Taken {
     pub manifest: Manifest,
 }
 
-/// Data of the leading ZooKeeper server, copied to this machine.
-struct Copy {
-    files: Vec<NewFile>,
-    contents: Contents,
+/// The leading ZooKeeper server, or the only server.
+struct Leader {
+    at: NodeEndpoint,
+    version: Option<String>,
+}
+
+/// The data for a backup, copied to this machine.
+struct Copied {
+    /// The folder of ZooKeeper's files. They disappear with this value.
+    _stage: tempfile::TempDir,
+    zookeeper: Fetched,
+    /// `None` if Marathon has not answered.
+    definitions: Option<Definitions>,
+}
+
+impl Copied {
+    fn describe(&self) -> String {
+        counted(self.zookeeper.contents.nodes, "node")
+    }
+
+    fn last_transaction(&self) -> u64 {
+        self.zookeeper.contents.last_transaction
+    }
+
+    fn zookeeper_part(&self, version: Option<String>) -> ZooKeeperPart {
+        let contents = &self.zookeeper.contents;
+        ZooKeeperPart {
+            version,
+            last_transaction: format!("{:x}", contents.last_transaction),
+            nodes: contents.nodes,
+            ephemeral_nodes: contents.ephemeral_nodes,
+        }
+    }
 }
 
 /// Returns the name of a new backup, such as `mesos-20261218T134500Z.tar.gz`.
@@ -63,14 +92,6 @@ pub fn default_name(cluster: &str, now: Timestamp) -> String {
 }
 
 impl BackupSource<'_> {
-    /// Writes a backup to `target`, which has it completely or is as it was.
-    ///
-    /// # Errors
-    /// [`Error::NoLeader`] if ZooKeeper has no quorum.
-    pub async fn take(&self, target: &Path) -> Result<Taken, Error> {
-        self.take_with(target, ClusterPart::default(), &[]).await
-    }
-
     /// Checks that a backup can be written to `target`, and overwrites at most an earlier backup.
     ///
     /// # Errors
@@ -80,11 +101,11 @@ impl BackupSource<'_> {
         stage(parent_folder(target)).map(drop)
     }
 
-    /// Writes a backup like [`Self::take`], with the cluster's part. The whole backup is encrypted if there are `recipients`.
+    /// Writes a backup to `target`, which has it completely or is as it was. The whole backup is encrypted if there are `recipients`.
     ///
     /// # Errors
-    /// Those of [`Self::take`].
-    pub async fn take_with(
+    /// [`Error::NoLeader`] if ZooKeeper has no quorum.
+    pub async fn write_backup(
         &self,
         target: &Path,
         part: ClusterPart,
@@ -92,24 +113,23 @@ impl BackupSource<'_> {
     ) -> Result<Taken, Error> {
         archive::check_target(target)?;
         let steps = Steps { phase: "backup", listener: Arc::clone(&self.listener) };
-        let found =
-            steps.run("find ZooKeeper's leader", self.leader().boxed_local(), |(at, _)| Some(at.node.name()));
-        let (leader, version) = found.await?;
+        let finding = self.leader().boxed_local();
+        let leader =
+            steps.run("find ZooKeeper's leader", finding, |leader| Some(leader.at.node.name())).await?;
         let soon = Instant::now() + ANSWER_TIMEOUT;
         let marathon = self.nodes.marathon(self.masters, soon).await;
         let folder = &archive::folder_for_plain_data(target, recipients);
-        let copying = self.copy(&leader, marathon.as_ref(), folder);
-        let detail = |(_, copy, _): &(_, Copy, _)| Some(counted(copy.contents.nodes, "node"));
-        // The files disappear with their folder.
-        let (_stage, copy, definitions) = steps
-            .run("copy ZooKeeper's data and Marathon's applications", copying.boxed_local(), detail)
-            .await?;
-        let marathon = match (&marathon, &definitions) {
+        let copying = self.copy(&leader.at, marathon.as_ref(), folder).boxed_local();
+        let step = "copy ZooKeeper's data and Marathon's applications";
+        let copied = steps.run(step, copying, |copied| Some(copied.describe())).await?;
+        let marathon = match (&marathon, &copied.definitions) {
             (Some(marathon), Some(definitions)) => marathon_part(marathon, definitions).await.ok(),
             _ => None,
         };
-        self.write(&steps, target, copy, version, marathon.zip(definitions), (part, recipients.to_vec()))
-            .await
+        let zookeeper = copied.zookeeper_part(leader.version);
+        let mut manifest = Manifest::new(self.cluster, Timestamp::now(), zookeeper, marathon);
+        manifest.of_cluster = part;
+        write(&steps, target, manifest, copied, recipients.to_vec()).await
     }
 
     /// Writes a backup of the newest data that any of the masters has, though ZooKeeper has no quorum.
@@ -119,84 +139,44 @@ impl BackupSource<'_> {
     pub async fn take_without_quorum(&self, target: &Path) -> Result<Taken, Error> {
         archive::check_target(target)?;
         let steps = Steps { phase: "backup", listener: Arc::clone(&self.listener) };
-        let folder = parent_folder(target);
-        let copying = async {
-            let mut newest = None::<(tempfile::TempDir, Copy)>;
-            let mut problem = Error::NoLeader;
-            for at in self.masters {
-                let stage = stage(folder)?;
-                match self.copy_data(at, stage.path()).await {
-                    Ok(copy) => {
-                        let last = |copy: &Copy| copy.contents.last_transaction;
-                        if newest.as_ref().is_none_or(|(_, known)| last(known) < last(&copy)) {
-                            newest = Some((stage, copy));
-                        }
-                    }
-                    Err(error) => problem = error,
-                }
-            }
-            newest.ok_or(problem)
-        };
-        let detail = |(_, copy): &(_, Copy)| Some(counted(copy.contents.nodes, "node"));
-        let (_stage, copy) =
-            steps.run("copy the newest data of the remaining masters", copying.boxed_local(), detail).await?;
-        self.write(&steps, target, copy, None, None, Default::default()).await
+        let copying = self.copy_newest(parent_folder(target)).boxed_local();
+        let step = "copy the newest data of the remaining masters";
+        let copied = steps.run(step, copying, |copied| Some(copied.describe())).await?;
+        let manifest = Manifest::new(self.cluster, Timestamp::now(), copied.zookeeper_part(None), None);
+        write(&steps, target, manifest, copied, Vec::new()).await
     }
 
-    /// Writes the file, and reads it back.
-    async fn write(
-        &self,
-        steps: &Steps,
-        target: &Path,
-        copy: Copy,
-        version: Option<String>,
-        marathon: Option<(MarathonPart, Definitions)>,
-        (of_cluster, recipients): (ClusterPart, Vec<Recipient>),
-    ) -> Result<Taken, Error> {
-        let Copy { mut files, contents } = copy;
-        let part = ZooKeeperPart {
-            version,
-            last_transaction: format!("{:x}", contents.last_transaction),
-            nodes: contents.nodes,
-            ephemeral_nodes: contents.ephemeral_nodes,
-        };
-        let (marathon, definitions) = marathon.unzip();
-        let mut manifest = Manifest::new(self.cluster, Timestamp::now(), part, marathon);
-        files.extend(
-            of_cluster
-                .secrets
-                .iter()
-                .map(|part| NewFile::Text { path: archive::SECRETS, text: part.encrypted.clone() }),
-        );
-        manifest.of_cluster = of_cluster;
-        if let Some(definitions) = &definitions {
-            files.splice(0..0, NewFile::of_definitions(definitions));
+    /// Copies the data of each master, and keeps the copy with the latest transaction.
+    async fn copy_newest(&self, folder: &Path) -> Result<Copied, Error> {
+        let mut newest: Option<Copied> = None;
+        let mut problem = Error::NoLeader;
+        for at in self.masters {
+            let stage = stage(folder)?;
+            match self.copy_data(at, stage.path()).await {
+                Ok(zookeeper) => {
+                    let copied = Copied { _stage: stage, zookeeper, definitions: None };
+                    if newest
+                        .as_ref()
+                        .is_none_or(|newest| newest.last_transaction() < copied.last_transaction())
+                    {
+                        newest = Some(copied);
+                    }
+                }
+                Err(error) => problem = error,
+            }
         }
-        let path = target.to_owned();
-        let writing = async {
-            let written = tokio::task::spawn_blocking(move || {
-                let manifest = archive::write(&path, manifest, &files, &recipients)?;
-                let bytes = std::fs::metadata(&path).map_err(local(&path))?.len();
-                Ok(Taken { file: path, bytes, manifest })
-            });
-            written.await.map_err(|error| Error::Incomplete(error.to_string()))?
-        };
-        steps
-            .run("write and check the file", writing.boxed_local(), |taken| {
-                Some(taken.file.display().to_string())
-            })
-            .await
+        newest.ok_or(problem)
     }
 
     /// Returns the leading server, or the only one, with its version.
-    async fn leader(&self) -> Result<(NodeEndpoint, Option<String>), Error> {
+    async fn leader(&self) -> Result<Leader, Error> {
         let asked = self.masters.iter().map(async |at| {
             let deadline = Instant::now() + ANSWER_TIMEOUT;
             let answer = self.nodes.zookeeper_state(at, deadline).await?;
             // Builds of distributions have more after the version.
             let version =
                 answer.version.map(|version| version.split('-').next().unwrap_or_default().to_owned());
-            matches!(answer.mode, Mode::Leader | Mode::Standalone).then(|| (at.clone(), version))
+            matches!(answer.mode, Mode::Leader | Mode::Standalone).then(|| Leader { at: at.clone(), version })
         });
         let mut asked = asked.collect::<FuturesUnordered<_>>();
         while let Some(answer) = asked.next().await {
@@ -215,7 +195,7 @@ impl BackupSource<'_> {
         leader: &NodeEndpoint,
         marathon: Option<&Marathon>,
         folder: &Path,
-    ) -> Result<(tempfile::TempDir, Copy, Option<Definitions>), Error> {
+    ) -> Result<Copied, Error> {
         let read = async || Definitions::read(marathon?, Instant::now() + ANSWER_TIMEOUT).await.ok();
         let mut before = read().await;
         for attempt in 1.. {
@@ -223,7 +203,9 @@ impl BackupSource<'_> {
             let copied = self.copy_data(leader, stage.path()).await;
             let after = read().await;
             match copied {
-                Ok(copy) if after == before || attempt >= ATTEMPTS => return Ok((stage, copy, after)),
+                Ok(zookeeper) if after == before || attempt >= ATTEMPTS => {
+                    return Ok(Copied { _stage: stage, zookeeper, definitions: after });
+                }
                 Err(error) if attempt >= ATTEMPTS || !matches!(error, Error::Incomplete(_)) => {
                     return Err(error);
                 }
@@ -234,14 +216,48 @@ impl BackupSource<'_> {
         Err(Error::NoLeader)
     }
 
-    async fn copy_data(&self, leader: &NodeEndpoint, folder: &Path) -> Result<Copy, Error> {
+    async fn copy_data(&self, leader: &NodeEndpoint, folder: &Path) -> Result<Fetched, Error> {
         let files = servers::list(self.nodes, leader).await?;
         let names = select(&files);
         let names =
             names.ok_or_else(|| Error::Incomplete("the server has no complete snapshot".to_owned()))?;
-        let (files, contents) = servers::fetch(self.nodes, leader, &names, folder).await?;
-        Ok(Copy { files, contents })
+        servers::fetch(self.nodes, leader, &names, folder).await
     }
+}
+
+/// Writes the file, and reads it back.
+async fn write(
+    steps: &Steps,
+    target: &Path,
+    manifest: Manifest,
+    copied: Copied,
+    recipients: Vec<Recipient>,
+) -> Result<Taken, Error> {
+    let Copied { _stage, zookeeper, definitions } = copied;
+    let mut files = Vec::new();
+    if manifest.marathon.is_some()
+        && let Some(definitions) = &definitions
+    {
+        files.extend(NewFile::of_definitions(definitions));
+    }
+    files.extend(zookeeper.files);
+    if let Some(secrets) = &manifest.of_cluster.secrets {
+        files.push(NewFile::Text { path: archive::SECRETS, text: secrets.encrypted.clone() });
+    }
+    let path = target.to_owned();
+    let writing = async {
+        let written = tokio::task::spawn_blocking(move || {
+            let manifest = archive::write(&path, manifest, &files, &recipients)?;
+            let bytes = std::fs::metadata(&path).map_err(local(&path))?.len();
+            Ok(Taken { file: path, bytes, manifest })
+        });
+        written.await.map_err(|error| Error::Incomplete(error.to_string()))?
+    };
+    steps
+        .run("write and check the file", writing.boxed_local(), |taken| {
+            Some(taken.file.display().to_string())
+        })
+        .await
 }
 
 /// Creates a folder for the copied files. They disappear with it.

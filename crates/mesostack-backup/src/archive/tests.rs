@@ -80,7 +80,7 @@ fn a_written_backup_is_read_back_and_only_its_owner_can_do_so() {
 fn a_backup_is_unpacked_although_its_file_has_changed_since_it_was_read() {
     let folder = tempfile::tempdir().unwrap();
     let path = written(&folder);
-    let backup = Backup::read(&path).unwrap();
+    let backup = Backup::of(&BackupFile::open(&path).unwrap(), &Keys::default()).unwrap();
     fs::write(&path, "something else").unwrap();
     let unpacked = tempfile::tempdir().unwrap();
     read(&backup.file(&path).unwrap(), &Keys::default(), Some(unpacked.path())).unwrap();

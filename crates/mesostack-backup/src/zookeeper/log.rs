@@ -23,18 +23,30 @@ pub(super) enum End {
     WrongChecksum,
 }
 
-/// Reads a log, and copies it up to its last valid record. `on_record` gets each transaction's number and its bytes. Returns the
-/// number of copied bytes, which is 0 without any record.
+/// The part of a log that was copied.
+pub(super) struct Copied {
+    /// 0 for a log without any record.
+    pub(super) bytes: u64,
+    pub(super) end: End,
+}
+
+/// A record, with the checksum that the log has for it.
+struct Entry {
+    checksum: i64,
+    record: Vec<u8>,
+}
+
+/// Reads a log, and copies it up to its last valid record. `on_record` gets each transaction's number and its bytes.
 pub(super) fn read(
     from: impl Read,
     mut to: impl Write,
     mut on_record: impl FnMut(u64, &[u8]) -> io::Result<()>,
-) -> io::Result<(u64, End)> {
+) -> io::Result<Copied> {
     let mut input = Input(BufReader::new(from));
     let mut header = [0; HEADER as usize];
     if let Err(error) = input.0.read_exact(&mut header) {
         return if error.kind() == ErrorKind::UnexpectedEof {
-            Ok((0, End::AfterARecord))
+            Ok(Copied { bytes: 0, end: End::AfterARecord })
         } else {
             Err(error)
         };
@@ -44,7 +56,7 @@ pub(super) fn read(
     }
     let mut bytes = 0;
     let end = loop {
-        let (checksum, record) = match next(&mut input) {
+        let Entry { checksum, record } = match next(&mut input) {
             Ok(Some(next)) => next,
             Ok(None) => break End::AfterARecord,
             Err(error) if matches!(error.kind(), ErrorKind::UnexpectedEof | ErrorKind::InvalidData) => {
@@ -68,7 +80,7 @@ pub(super) fn read(
     to.flush()?;
     // The sender has to get rid of the rest.
     io::copy(&mut input.0, &mut io::sink())?;
-    Ok((bytes, end))
+    Ok(Copied { bytes, end })
 }
 
 /// Writes a log whose transactions end these sessions. The first transaction has the number `first`.
@@ -92,16 +104,21 @@ pub(super) fn write_ends_of_sessions(mut to: impl Write, sessions: &[i64], first
 }
 
 fn write_record(to: &mut impl Write, checksum: i64, record: &[u8]) -> io::Result<()> {
-    [&checksum.to_be_bytes()[..], &(record.len() as u32).to_be_bytes(), record, &[END_OF_RECORD]]
-        .iter()
-        .try_for_each(|part| to.write_all(part))
+    to.write_all(&checksum.to_be_bytes())?;
+    to.write_all(&(record.len() as u32).to_be_bytes())?;
+    to.write_all(record)?;
+    to.write_all(&[END_OF_RECORD])
 }
 
 /// Reads a record with its checksum. Returns `None` at the zeros after the last one.
-fn next(input: &mut Input<impl Read>) -> io::Result<Option<(i64, Vec<u8>)>> {
+fn next(input: &mut Input<impl Read>) -> io::Result<Option<Entry>> {
     let checksum = input.long()?;
     let record = input.buffer()?;
-    if record.is_empty() || input.byte()? != END_OF_RECORD { Ok(None) } else { Ok(Some((checksum, record))) }
+    if record.is_empty() || input.byte()? != END_OF_RECORD {
+        Ok(None)
+    } else {
+        Ok(Some(Entry { checksum, record }))
+    }
 }
 
 /// Returns the number of a record's transaction, which is after the session and its request.

@@ -99,7 +99,7 @@ impl Replay {
         let snapshot = self.snapshot;
         let tree = &mut self.tree;
         let mut last = self.last;
-        let (bytes, end) = log::read(from, to, |transaction, record| {
+        let log::Copied { bytes, end } = log::read(from, to, |transaction, record| {
             last = last.max(transaction);
             if transaction > snapshot { tree.apply(record) } else { Ok(()) }
         })?;
@@ -123,7 +123,7 @@ impl Replay {
             sessions: self.tree.sessions(),
             ..Contents::default()
         };
-        for (path, is_ephemeral) in self.tree.nodes() {
+        for tree::Node { path, is_ephemeral } in self.tree.nodes() {
             if is_ephemeral {
                 contents.ephemeral_nodes += 1;
                 continue;

@@ -15,7 +15,7 @@ const SEALED: &str = "000000012f";
 pub(crate) fn transaction_in(name: &str, kind: &str) -> Option<u64> {
     let number = name.strip_prefix(kind)?.strip_prefix('.')?;
     let is_plain = !number.is_empty() && number.bytes().all(|byte| byte.is_ascii_hexdigit());
-    u64::from_str_radix(number, 16).ok().filter(|_| is_plain)
+    if is_plain { u64::from_str_radix(number, 16).ok() } else { None }
 }
 
 /// Selects the last complete snapshot, and the logs with all transactions after it, in their order.

@@ -70,8 +70,11 @@ pub(super) fn read(from: impl Read, to: impl Write, tree: &mut Tree) -> io::Resu
         input.long()?;
         let created = input.long()?;
         let modified = input.long()?;
-        let _times = (input.long()?, input.long()?);
-        let _versions = (input.int()?, input.int()?, input.int()?);
+        let _created_at = input.long()?;
+        let _modified_at = input.long()?;
+        let _data_version = input.int()?;
+        let _children_version = input.int()?;
+        let _acl_version = input.int()?;
         let owner = input.long()?;
         let children_modified = input.long()?;
         newest = newest.max(created).max(modified).max(children_modified);

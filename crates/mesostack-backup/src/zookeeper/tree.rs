@@ -35,6 +35,12 @@ fn over_limit(message: String) -> io::Error {
     io::Error::new(io::ErrorKind::OutOfMemory, message)
 }
 
+/// A node of ZooKeeper.
+pub(super) struct Node<'a> {
+    pub(super) path: &'a str,
+    pub(super) is_ephemeral: bool,
+}
+
 /// All nodes by their path.
 #[derive(Debug, Default)]
 pub(super) struct Tree {
@@ -52,10 +58,10 @@ impl Tree {
         self.create(path, is_session.then_some(owner))
     }
 
-    /// Returns each node's path, and whether it is ephemeral. The root is left out.
-    pub(super) fn nodes(&self) -> impl Iterator<Item = (&str, bool)> {
-        let all = self.nodes.iter().map(|(path, owner)| (path.as_str(), owner.is_some()));
-        all.filter(|(path, _)| path.starts_with('/') && path.len() > 1)
+    /// Lists the nodes without the root.
+    pub(super) fn nodes(&self) -> impl Iterator<Item = Node<'_>> {
+        let all = self.nodes.iter().map(|(path, owner)| Node { path, is_ephemeral: owner.is_some() });
+        all.filter(|node| node.path.starts_with('/') && node.path.len() > 1)
     }
 
     /// Lists the sessions that have created ephemeral nodes.
@@ -72,7 +78,8 @@ impl Tree {
         let mut input = Input(record);
         let session = input.long()?;
         let _request = input.int()?;
-        let _transaction = (input.long()?, input.long()?);
+        let _transaction = input.long()?;
+        let _time = input.long()?;
         let kind = input.int()?;
         if kind != kind::MULTI {
             return self.change(kind, session, input);
@@ -89,7 +96,10 @@ impl Tree {
         if parts.iter().any(|(kind, _)| *kind == kind::ERROR) {
             return Ok(());
         }
-        parts.iter().try_for_each(|(kind, data)| self.change(*kind, session, Input(data)))
+        for (kind, data) in &parts {
+            self.change(*kind, session, Input(data))?;
+        }
+        Ok(())
     }
 
     fn change(&mut self, kind: i32, session: Session, mut input: Input<&[u8]>) -> io::Result<()> {
