@@ -41,7 +41,7 @@ pub fn critical_path(record: &RecordedRun) -> Vec<PathStep> {
         record.steps.iter().enumerate().filter(has_started).max_by_key(|(_, step)| record.end_of(step));
     let Some((mut at, _)) = last else { return Vec::new() };
     let mut path = Vec::new();
-    while let Some((before, reason)) = previous(record, &groups, at) {
+    while let Some(Previous { index: before, reason }) = previous(record, &groups, at) {
         path.push(PathStep { step: at, reason });
         at = before;
     }
@@ -56,56 +56,67 @@ pub fn path_duration(record: &RecordedRun, path: &[PathStep]) -> Duration {
     steps.filter_map(|step| record.end_of(step).checked_sub(step.started?)).sum()
 }
 
-/// Returns the step before `index` on the path, and the reason why `index` waited for it.
-fn previous(
-    record: &RecordedRun,
-    groups: &ConcurrencyGroups<'_>,
+/// The step before another step on the path.
+struct Previous {
     index: usize,
-) -> Option<(usize, PathReason)> {
+    /// The reason why the other step has waited.
+    reason: PathReason,
+}
+
+/// A step that has ended. Values are ordered by that time.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct EndedStep {
+    ended: Duration,
+    index: usize,
+}
+
+/// Returns the step before `index` on the path, and the reason why `index` waited for it.
+fn previous(record: &RecordedRun, groups: &ConcurrencyGroups<'_>, index: usize) -> Option<Previous> {
     let step = &record.steps[index];
     let started = step.started?;
-    // The end of an earlier step, if it ended before this one started.
-    let end_of = |earlier: usize| {
+    let ended_before = |earlier: usize| {
         let before = &record.steps[earlier];
         let is_earlier = (before.started?, earlier) < (started, index);
-        before.ended.filter(|ended| is_earlier && *ended <= started)
+        let ended = before.ended?;
+        (is_earlier && ended <= started).then_some(EndedStep { ended, index: earlier })
     };
-    let dependency = step.after.iter().filter_map(|earlier| Some((end_of(*earlier)?, *earlier))).max();
-    let in_group = groups.last_ended_before(step, started);
-    let in_group = in_group.and_then(|earlier| Some((end_of(earlier)?, earlier)));
-    match (dependency, in_group) {
-        (Some((needed_until, _)), Some((used_until, earlier))) if used_until > needed_until => {
-            Some((earlier, PathReason::ConcurrencyGroup))
-        }
-        (Some((_, earlier)), _) => Some((earlier, PathReason::Dependency)),
-        (None, Some((_, earlier))) => Some((earlier, PathReason::ConcurrencyGroup)),
-        (None, None) => None,
+    let dependency = step.after.iter().copied().filter_map(ended_before).max();
+    if let Some(in_group) = groups.last_ended_before(step, started).and_then(ended_before)
+        && dependency.is_none_or(|dependency| in_group.ended > dependency.ended)
+    {
+        return Some(Previous { index: in_group.index, reason: PathReason::ConcurrencyGroup });
     }
+    Some(Previous { index: dependency?.index, reason: PathReason::Dependency })
 }
 
 /// The steps of each concurrency group that reached its limit, by end.
-struct ConcurrencyGroups<'a>(BTreeMap<&'a str, Vec<(Duration, usize)>>);
+struct ConcurrencyGroups<'a>(BTreeMap<&'a str, Vec<EndedStep>>);
 
 impl<'a> ConcurrencyGroups<'a> {
     fn of(record: &'a RecordedRun) -> Self {
         let mut groups: BTreeMap<&str, Vec<_>> = BTreeMap::new();
         for (at, step) in record.steps.iter().enumerate() {
-            if let (Some(group), Some(ended), Some(_)) = (&step.concurrency_group, step.ended, step.started) {
-                groups.entry(group).or_default().push((ended, at));
+            if step.started.is_some()
+                && let Some(ended) = step.ended
+                && let Some(group) = &step.concurrency_group
+            {
+                groups.entry(group).or_default().push(EndedStep { ended, index: at });
             }
         }
         groups.retain(|group, steps| {
             record.concurrency_groups.get(*group).is_some_and(|width| steps.len() > *width)
         });
-        groups.values_mut().for_each(|steps| steps.sort_unstable());
+        for steps in groups.values_mut() {
+            steps.sort_unstable();
+        }
         Self(groups)
     }
 
     /// Returns the step of the same group that ended last before `started`.
     fn last_ended_before(&self, step: &Step, started: Duration) -> Option<usize> {
         let steps = self.0.get(step.concurrency_group.as_deref()?)?;
-        let count = steps.partition_point(|(ended, _)| *ended <= started);
-        steps[..count].last().map(|(_, index)| *index)
+        let count = steps.partition_point(|earlier| earlier.ended <= started);
+        steps[..count].last().map(|earlier| earlier.index)
     }
 }
 
@@ -213,7 +224,8 @@ pub(super) mod tests {
             prop_assert_eq!(path.is_empty(), record.steps.is_empty());
             prop_assert!(path_duration(&record, &path) <= record.duration);
             for pair in path.windows(2) {
-                let (one, next) = (&record.steps[pair[0].step], &record.steps[pair[1].step]);
+                let one = &record.steps[pair[0].step];
+                let next = &record.steps[pair[1].step];
                 prop_assert!(one.ended.unwrap() <= next.started.unwrap());
                 match pair[1].reason {
                     PathReason::Dependency => prop_assert!(next.after.contains(&pair[0].step)),

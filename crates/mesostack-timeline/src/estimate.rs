@@ -96,21 +96,24 @@ impl StepDurations {
                 continue;
             }
             // The successful steps of a stopped run count too.
-            let mut any = false;
+            let mut has_durations = false;
             for (at, step) in record.steps.iter().enumerate() {
-                if let (StepEnd::Done(_), Some(took)) = (&step.end, record.duration_of(at)) {
+                if let StepEnd::Done(_) = step.end
+                    && let Some(took) = record.duration_of(at)
+                {
                     // Journals of earlier versions lack the number of repetitions.
-                    match step.parts {
-                        None if step.kind == REPEATED_KIND => continue,
-                        parts => {
-                            seen.entry(step.kind.clone()).or_default().push(took / parts.unwrap_or(1).max(1))
-                        }
+                    if step.parts.is_none() && step.kind == REPEATED_KIND {
+                        continue;
                     }
-                    any = true;
+                    let repetitions = step.parts.unwrap_or(1).max(1);
+                    seen.entry(step.kind.clone()).or_default().push(took / repetitions);
+                    has_durations = true;
                 }
             }
             let ended = record.ended.is_some_and(|ended| ended.outcome == Outcome::Done);
-            runs += usize::from(any && ended);
+            if has_durations && ended {
+                runs += 1;
+            }
         }
         let middle = |mut took: Vec<Duration>| {
             took.sort_unstable();
@@ -152,10 +155,10 @@ pub struct Estimate {
 impl fmt::Display for Estimate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "about {}, from ", RoughDuration(self.takes))?;
-        match (self.runs, self.partly) {
-            (0, _) => f.write_str("default durations, since no earlier run is recorded"),
-            (1, _) => f.write_str("an earlier run"),
-            (runs, _) => write!(f, "{runs} earlier runs"),
+        match self.runs {
+            0 => f.write_str("default durations, since no earlier run is recorded"),
+            1 => f.write_str("an earlier run"),
+            runs => write!(f, "{runs} earlier runs"),
         }?;
         if self.partly { f.write_str(" and default durations for new kinds of steps") } else { Ok(()) }
     }

@@ -44,15 +44,12 @@ impl Layout {
         let path = critical_path(record);
         let mut bars = bars(record);
         bars.sort_by_key(|bar| (bar.from, bar.step));
-        let alone = |bar: &Bar| {
+        let is_small_run = bars.len() <= MAX_SINGLE_ROWS;
+        let has_own_row = |bar: &Bar| {
             let failed = matches!(record.steps[bar.step].end, StepEnd::Failed(_));
-            failed || path.iter().any(|link| link.step == bar.step)
+            is_small_run || failed || path.iter().any(|link| link.step == bar.step)
         };
-        let (alone, shared): (Vec<_>, Vec<_>) = if bars.len() <= MAX_SINGLE_ROWS {
-            (bars, Vec::new())
-        } else {
-            bars.into_iter().partition(alone)
-        };
+        let (alone, shared): (Vec<_>, Vec<_>) = bars.into_iter().partition(has_own_row);
         let mut rows: Vec<Row> = alone
             .into_iter()
             .map(|bar| Row {

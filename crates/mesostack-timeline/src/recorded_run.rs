@@ -130,7 +130,7 @@ impl RecordedRun {
         for line in lines.filter(|line| line.v == SCHEMA) {
             reading.take(line);
         }
-        reading.any.then(|| reading.finish())
+        if reading.has_lines { Some(reading.finish()) } else { None }
     }
 
     /// Returns the duration of a step that has ended.
@@ -152,14 +152,14 @@ impl RecordedRun {
 
 #[derive(Default)]
 struct RecordBuilder {
-    any: bool,
+    has_lines: bool,
     record: RecordedRun,
     places: HashMap<Work, usize>,
 }
 
 impl RecordBuilder {
     fn take(&mut self, Line { t, at, event, .. }: Line) {
-        self.any = true;
+        self.has_lines = true;
         // Times in a damaged journal must not decrease.
         let t = t.max(self.record.duration);
         self.record.duration = t;
@@ -190,9 +190,9 @@ impl RecordBuilder {
             }
             Event::JobDone { work, job, error } => {
                 let mut jobs = self.step(&work).jobs.iter_mut();
-                if let Some(known) = jobs.find(|known| known.id == job) {
-                    known.to = t;
-                    known.error = error;
+                if let Some(started) = jobs.find(|started| started.id == job) {
+                    started.to = t;
+                    started.error = error;
                 }
             }
             Event::Done { work, detail, .. } => self.end(&work, t, StepEnd::Done(detail)),
@@ -206,14 +206,14 @@ impl RecordBuilder {
         self.record.concurrency_groups.extend(groups);
         let first = self.record.steps.len();
         let count = steps.len();
-        for (at, promised) in steps.into_iter().enumerate() {
-            let step = self.step(&promised.work);
-            step.kind = promised.kind;
-            step.phase = promised.phase;
-            step.concurrency_group = promised.concurrency_group;
-            step.node = promised.node;
-            step.parts = promised.parts;
-            let earlier = promised.after.into_iter().filter(|before| *before < at.min(count));
+        for (at, planned) in steps.into_iter().enumerate() {
+            let step = self.step(&planned.work);
+            step.kind = planned.kind;
+            step.phase = planned.phase;
+            step.concurrency_group = planned.concurrency_group;
+            step.node = planned.node;
+            step.parts = planned.parts;
+            let earlier = planned.after.into_iter().filter(|before| *before < at.min(count));
             step.after = earlier.map(|before| first + before).collect();
         }
     }
@@ -242,16 +242,23 @@ impl RecordBuilder {
         let end = self.record.duration;
         for step in &mut self.record.steps {
             let end = step.ended.unwrap_or(end);
-            step.waits.iter_mut().for_each(|wait| wait.to = wait.to.min(end).max(wait.from));
-            step.jobs.iter_mut().for_each(|job| job.to = job.to.min(end).max(job.from));
+            for wait in &mut step.waits {
+                wait.to = wait.to.min(end).max(wait.from);
+            }
+            for job in &mut step.jobs {
+                job.to = job.to.min(end).max(job.from);
+            }
         }
         self.record
     }
 }
 
 fn end_wait(step: &mut Step, node: &Option<String>, t: Duration) {
-    let open = step.waits.iter_mut().filter(|wait| wait.to == Duration::MAX && wait.node == *node);
-    open.for_each(|wait| wait.to = t);
+    for wait in &mut step.waits {
+        if wait.to == Duration::MAX && wait.node == *node {
+            wait.to = t;
+        }
+    }
 }
 
 #[cfg(test)]

@@ -132,7 +132,9 @@ fn spent_on(step: &super::Step) -> Option<String> {
 fn kinds(record: &RecordedRun) -> Vec<Kind> {
     let mut kinds: BTreeMap<&str, Vec<(Duration, &str)>> = BTreeMap::new();
     for (at, step) in record.steps.iter().enumerate() {
-        if let (StepEnd::Done(_), Some(took)) = (&step.end, record.duration_of(at)) {
+        if let StepEnd::Done(_) = step.end
+            && let Some(took) = record.duration_of(at)
+        {
             kinds.entry(&step.kind).or_default().push((took, &step.name));
         }
     }

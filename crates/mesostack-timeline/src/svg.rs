@@ -89,6 +89,23 @@ impl Scale {
     }
 }
 
+/// A sample of a bar, with its meaning.
+struct LegendEntry {
+    class: &'static str,
+    label: &'static str,
+    /// The space for the label.
+    width: f64,
+    y: f64,
+    height: f64,
+}
+
+const LEGEND: [LegendEntry; 4] = [
+    LegendEntry { class: "bar c", label: "critical path", width: 112.0, y: 31.0, height: 10.0 },
+    LegendEntry { class: "bar", label: "step", width: 56.0, y: 31.0, height: 10.0 },
+    LegendEntry { class: "job", label: "job", width: 50.0, y: 38.0, height: 3.0 },
+    LegendEntry { class: "bar f", label: "failed", width: 60.0, y: 31.0, height: 10.0 },
+];
+
 fn legend(out: &mut String, record: &RecordedRun, picture: &Layout) {
     let critical = super::path_duration(record, &picture.path);
     let calls = record.ended.map(|ended| format!(", {}", counted(ended.calls, "call"))).unwrap_or_default();
@@ -101,16 +118,10 @@ fn legend(out: &mut String, record: &RecordedRun, picture: &Layout) {
     );
     let _ = writeln!(out, "<text class=\"faint\" x=\"12\" y=\"40\">{}</text>", escaped(&text));
     let mut x = WIDTH - 352.0;
-    for (class, label, width) in [
-        ("bar c", "critical path", 112.0),
-        ("bar", "step", 56.0),
-        ("job", "job", 50.0),
-        ("bar f", "failed", 60.0),
-    ] {
-        let (y, high) = if class == "job" { (38.0, 3.0) } else { (31.0, 10.0) };
+    for LegendEntry { class, label, width, y, height } in LEGEND {
         let _ = writeln!(
             out,
-            "<rect class=\"{class}\" x=\"{x}\" y=\"{y}\" width=\"12\" height=\"{high}\" rx=\"2\"/><text class=\"faint\" x=\"{}\" y=\"40\">{label}</text>",
+            "<rect class=\"{class}\" x=\"{x}\" y=\"{y}\" width=\"12\" height=\"{height}\" rx=\"2\"/><text class=\"faint\" x=\"{}\" y=\"40\">{label}</text>",
             x + 16.0
         );
         x += width + 16.0;
@@ -211,9 +222,8 @@ fn draw_path(out: &mut String, picture: &Layout, scale: &Scale) {
         bars.find(|(_, bar)| bar.step == step).map(|(at, bar)| (TOP + ROW * at as f64 + 9.0, *bar))
     };
     for pair in picture.path.windows(2) {
-        let (Some((from_y, from)), Some((to_y, to))) = (place(pair[0].step), place(pair[1].step)) else {
-            continue;
-        };
+        let Some((from_y, from)) = place(pair[0].step) else { continue };
+        let Some((to_y, to)) = place(pair[1].step) else { continue };
         let x = scale.x(from.to);
         let next = scale.x(to.from);
         let _ = writeln!(out, "<path class=\"path\" d=\"M{x:.1} {from_y}V{to_y}H{next:.1}\"/>");
