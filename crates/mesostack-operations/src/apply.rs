@@ -9,13 +9,15 @@ use miette::Result;
 use tokio::time::Instant;
 
 use super::{
-    OBSERVE_TIMEOUT, Operation, Planned,
+    OBSERVE_TIMEOUT, Operation, Planned, Remark,
     change::{
-        Confirmed, Proposal,
+        Confirmed, Proposal, Volumes,
         permit::{self, Permit},
     },
     check_obstacles, kept_secrets,
 };
+
+pub use crate::released_names::{apply, apply_plan, apply_with_snapshots};
 
 /// Time limit for the masters to return the address that this run connects from.
 const CALLER_ADDRESS_TIMEOUT: Duration = Duration::from_secs(10);
@@ -33,6 +35,20 @@ pub struct ApplyRequest<'a> {
     pub saved: Option<&'a SavedPlan>,
 }
 
+impl ApplyRequest<'_> {
+    fn volumes(self) -> Volumes {
+        if self.destroy_volumes { Volumes::MayBeDestroyed } else { Volumes::MustStay }
+    }
+}
+
+/// The user's decision about the existing snapshots of data disks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Snapshots {
+    Keep,
+    /// [`Plan::delete_snapshots`](mesostack_cluster::Plan::delete_snapshots) chooses the snapshots to delete.
+    Delete,
+}
+
 /// The end of a command.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -43,7 +59,7 @@ pub struct ApplyOutcome {
     pub applied: Option<Applied>,
 }
 
-/// Returns the plan that [`apply`] would carry out. Changes nothing, and needs no lease.
+/// Returns the plan that [`apply_or_destroy`] would carry out. Changes nothing, and needs no lease.
 ///
 /// # Errors
 /// The cloud cannot be read, or the saved plan is not current.
@@ -58,39 +74,17 @@ fn name_last_copies(Planned { plan, observed, .. }: &mut Planned) {
     plan.remarks.extend(texts);
 }
 
+/// Makes the requested plan, adds what only the nodes know, and compares the plan with the saved plan of the request.
 async fn inspected_plan(operation: &Operation<'_>, request: ApplyRequest<'_>) -> Result<Planned> {
     let mut planned = if request.destroys {
-        // Resources of a cluster can be left without its network.
-        let mut observed = operation.observe_existing().await?;
-        operation.read(observed.read_policies(&operation.client, &operation.desired)).await?;
-        operation.lease.inspect(|lease| lease.expect_leftover_groups());
-        let mut plan = plan_destruction(&operation.desired, &observed);
-        if plan.steps.iter().any(|step| matches!(step.action, Action::DeleteNetwork(_))) {
-            let command = ListCapabilities::new();
-            let asking = async { Ok(operation.client.call(&command).await) };
-            // Without an answer, the steps find out what the account may do.
-            let answer = operation.cancellable(OBSERVE_TIMEOUT, asking).await?;
-            if answer.is_ok_and(|capabilities| !capabilities.allow_user_expunge_recover_vm) {
-                plan.describe_without_expunge(&observed);
-            }
-        }
-        Planned::new(&operation.desired, observed, plan)
+        Box::pin(plan_to_destroy(operation)).await?
     } else {
-        let mut planned = operation.plan(&operation.desired, None).await?;
-        spread_after_replacement(&planned.desired, &planned.observed, &mut planned.plan);
-        if planned.desired.changes.replace.is_empty() {
-            planned.plan.apply_prevent_destroy(&planned.desired, &planned.observed);
-        }
-        planned
+        Box::pin(plan_to_match_file(operation)).await?
     };
+    // A saved plan has all steps, so the comparison comes before any step is left out.
     if let Some(saved) = request.saved {
-        operation.inspect(&mut planned, request.destroy_volumes).await?;
-        check_obstacles(&planned.plan.obstacles, &operation.source)?;
-        saved.check_current(&saved_plan(operation, &planned)?)?;
-        if planned.removes_key_in_use() {
-            let help = "let an operator who stays apply the plan, or run `mesostack apply` without a saved plan, which asks first";
-            return Err(UserError::new("after this plan, the nodes would refuse your SSH key", help).into());
-        }
+        operation.inspect(&mut planned, request.volumes()).await?;
+        check_saved_plan(operation, saved, &planned)?;
     }
     if request.only_infrastructure {
         planned.plan = planned.plan.infrastructure_only();
@@ -99,9 +93,47 @@ async fn inspected_plan(operation: &Operation<'_>, request: ApplyRequest<'_>) ->
         let remark = saved.remark_on_updates(&saved_plan(operation, &planned)?);
         planned.plan.remarks.extend(remark);
     } else {
-        operation.inspect(&mut planned, request.destroy_volumes).await?;
+        operation.inspect(&mut planned, request.volumes()).await?;
     }
     Ok(planned)
+}
+
+async fn plan_to_destroy(operation: &Operation<'_>) -> Result<Planned> {
+    // Resources of a cluster can be left without its network.
+    let mut observed = operation.observe_existing().await?;
+    operation.read(observed.read_policies(&operation.client, &operation.desired)).await?;
+    operation.expect_leftover_groups();
+    let mut plan = plan_destruction(&operation.desired, &observed);
+    if plan.steps.iter().any(|step| matches!(step.action, Action::DeleteNetwork(_))) {
+        let command = ListCapabilities::new();
+        let asking = async { Ok(operation.client.call(&command).await) };
+        // Without an answer, the steps find out what the account may do.
+        let answer = operation.cancellable(OBSERVE_TIMEOUT, asking).await?;
+        if answer.is_ok_and(|capabilities| !capabilities.allow_user_expunge_recover_vm) {
+            plan.describe_without_expunge(&observed);
+        }
+    }
+    Ok(Planned::new(&operation.desired, observed, plan))
+}
+
+async fn plan_to_match_file(operation: &Operation<'_>) -> Result<Planned> {
+    let mut planned = operation.plan(&operation.desired, None).await?;
+    spread_after_replacement(&planned.desired, &planned.observed, &mut planned.plan);
+    if planned.desired.changes.replace.is_empty() {
+        planned.plan.apply_prevent_destroy(&planned.desired, &planned.observed);
+    }
+    Ok(planned)
+}
+
+/// Checks that a saved plan equals the new plan, and may be applied without a question.
+fn check_saved_plan(operation: &Operation<'_>, saved: &SavedPlan, planned: &Planned) -> Result<()> {
+    check_obstacles(&planned.plan.obstacles, &operation.source)?;
+    saved.check_current(&saved_plan(operation, planned)?)?;
+    if planned.removes_key_in_use() {
+        let help = "let an operator who stays apply the plan, or run `mesostack apply` without a saved plan, which asks first";
+        return Err(UserError::new("after this plan, the nodes would refuse your SSH key", help).into());
+    }
+    Ok(())
 }
 
 /// Makes a saved plan, which includes the desired and the observed state.
@@ -122,32 +154,26 @@ pub fn saved_plan(operation: &Operation<'_>, planned: &Planned) -> Result<SavedP
 ///
 /// # Errors
 /// The plan was refused, or did not finish. The next apply continues it.
-pub async fn apply(operation: &Operation<'_>, request: ApplyRequest<'_>) -> Result<Option<ApplyOutcome>> {
-    apply_with_snapshots(operation, request, false).await
-}
-
-/// Works like [`apply`]. If it `deletes` snapshots, [`Plan::delete_snapshots`](mesostack_cluster::Plan::delete_snapshots) chooses them.
-///
-/// # Errors
-/// Those of [`apply`].
-pub async fn apply_with_snapshots(
+pub async fn apply_or_destroy(
     operation: &Operation<'_>,
     request: ApplyRequest<'_>,
-    deletes: bool,
+    snapshots: Snapshots,
 ) -> Result<Option<ApplyOutcome>> {
     let question = if request.destroys { "Destroy all of this?" } else { "Apply this plan?" };
     let make_plan = async |operation: &Operation<'_>| {
         let mut planned = inspected_plan(operation, request).await?;
         let Planned { desired, observed, plan, .. } = &mut planned;
-        if deletes {
+        if snapshots == Snapshots::Delete {
             operation.read(observed.read_snapshots(&operation.client)).await?;
             plan.delete_snapshots(desired, observed, request.destroys);
         } else if request.destroys && desired.spec.cluster.has_data_disks() {
             operation.read(observed.read_snapshots(&operation.client)).await?;
             plan.remark_on_kept_snapshots(observed);
         }
-        if request.destroys {
-            plan.remarks.extend(ending_secrets(operation, observed).await);
+        if request.destroys
+            && let Some(remark) = ending_secrets(operation, observed).await
+        {
+            planned.add_remark(&remark);
         }
         name_last_copies(&mut planned);
         Ok(planned)
@@ -163,33 +189,15 @@ pub async fn apply_with_snapshots(
 }
 
 /// Says how many secrets and logins end with the cluster, if it has ever had any.
-async fn ending_secrets(operation: &Operation<'_>, observed: &Observed) -> Option<String> {
-    observed.protection().filter(|recorded| recorded.logins.all > 0 || recorded.task_secrets > 0)?;
-    let secrets = Box::pin(kept_secrets::read(operation, observed, true)).await.ok().flatten();
-    let counts = secrets
-        .map_or("all named logins and secrets of applications (no master says how many)".to_owned(), |all| {
-            all.counts_text()
-        });
-    Some(format!(
-        "! {counts}, and the certificate authority end with the cluster. Only a file of `mesostack backup` keeps them"
-    ))
+async fn ending_secrets(operation: &Operation<'_>, observed: &Observed) -> Option<Remark> {
+    if !observed.protection().is_some_and(kept_secrets::has_had_any) {
+        return None;
+    }
+    let answers = Box::pin(kept_secrets::read(operation, observed)).await.unwrap_or_default();
+    Some(Remark::SecretsEnd { counts: answers.newest.map(|secrets| secrets.counts_text()) })
 }
 
-/// Works like [`apply`], with the plan that `make_plan` returns while the operation has the lease.
-///
-/// The plan may have any step, so this function is only for other programs.
-///
-/// # Errors
-/// The plan was refused, or did not finish.
-pub async fn apply_plan(
-    operation: &Operation<'_>,
-    question: &str,
-    make_plan: impl AsyncFnOnce(&Operation<'_>) -> Result<Planned>,
-) -> Result<Option<ApplyOutcome>> {
-    run_plan(operation, &permit::OF_OTHER_PROGRAM, question, make_plan).await
-}
-
-/// Works like [`apply_plan`], for a plan that may only write tags.
+/// Shows the plan that `make_plan` returns, asks the user, and carries the plan out. The plan may only write tags.
 ///
 /// # Errors
 /// The plan was refused, or did not finish.
@@ -213,10 +221,13 @@ pub(crate) async fn run_plan(
         if operation.command.is_dry_run() {
             if planned.plan.obstacles.is_empty() {
                 let harms = operation.check_permit(permit, &planned).await?;
-                planned.plan.remarks.extend(harms.warning());
+                if let Some(warning) = harms.warning() {
+                    planned.add_remark(&warning);
+                }
             }
-            let warning = lock_out_warning(operation, &planned).await?;
-            planned.plan.remarks.extend(warning);
+            if let Some(warning) = lock_out_warning(operation, &planned).await? {
+                planned.add_remark(&warning);
+            }
             return Ok(Proposal::Done(ApplyOutcome { planned, applied: None }));
         }
         planned.estimate = operation.command.estimate(&planned.plan);
@@ -227,8 +238,8 @@ pub(crate) async fn run_plan(
             return Ok(Proposal::Done(ApplyOutcome { planned, applied: None }));
         }
         let mut question = question.to_owned();
-        if let Some(message) = lock_out_warning(operation, &planned).await? {
-            operation.listener.on_event(Event::Warning { message });
+        if let Some(warning) = lock_out_warning(operation, &planned).await? {
+            operation.listener.on_event(Event::Warning { message: warning.to_string() });
             question.push_str(" You will lose your own access.");
         }
         Ok(Proposal::ask(question, planned, carry_out))
@@ -240,10 +251,10 @@ async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned) -> Result<Ap
     let operation = confirmed.operation;
     if operation.command.waits_for_answers() {
         // The cluster has gone on while the question was open.
-        let mut now = planned.clone();
-        operation.inspect(&mut now, false).await?;
-        check_obstacles(&now.plan.obstacles, &operation.source)?;
-        planned.plan.volume_loss.check_covers(now.plan.volume_loss)?;
+        let mut inspected_again = planned.clone();
+        operation.inspect(&mut inspected_again, Volumes::MustStay).await?;
+        check_obstacles(&inspected_again.plan.obstacles, &operation.source)?;
+        planned.plan.volume_loss.check_covers(inspected_again.plan.volume_loss)?;
     }
     provide_key(operation, &mut planned).await?;
     let applied = confirmed.apply_with_extra_agents(planned.clone()).await?;
@@ -254,24 +265,21 @@ async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned) -> Result<Ap
 ///
 /// # Errors
 /// The run was interrupted.
-pub async fn lock_out_warning(operation: &Operation<'_>, planned: &Planned) -> Result<Option<String>> {
+pub async fn lock_out_warning(operation: &Operation<'_>, planned: &Planned) -> Result<Option<Remark>> {
     if planned.removes_key_in_use() {
-        return Ok(Some(
-            "after this, the nodes refuse your SSH key: access.operators does not list it".to_owned(),
-        ));
+        return Ok(Some(Remark::KeyLockedOut));
     }
     if !planned.plan.closes_ports() {
         return Ok(None);
     }
     let deadline = Instant::now() + CALLER_ADDRESS_TIMEOUT;
     let asking = async { Ok(operation.command.caller_address(&planned.observed, deadline).await) };
-    let address = operation.cancellable(OBSERVE_TIMEOUT, asking).await?;
-    Ok(address.filter(|address| !planned.desired.spec.access.lets_in(*address)).map(|address| {
-        format!(
-            "after this, the cluster cannot be reached from here: access.allow does not include {address}, the address of this \
-             run"
-        )
-    }))
+    match operation.cancellable(OBSERVE_TIMEOUT, asking).await? {
+        Some(address) if !planned.desired.spec.access.lets_in(address) => {
+            Ok(Some(Remark::AddressLockedOut { address }))
+        }
+        _ => Ok(None),
+    }
 }
 
 /// Creates the operator's key, if the plan of a new cluster needs a key and there is none.

@@ -17,6 +17,26 @@ pub const HEALTH_TIMEOUT: Duration = Duration::from_secs(30);
 /// Interval between two readings of a cluster that is watched.
 pub const HEALTH_INTERVAL: Duration = Duration::from_secs(5);
 
+/// A problem without its details, which can change with each reading.
+#[derive(Debug, PartialEq, Eq)]
+struct ProblemKind {
+    node: Option<String>,
+    cause: Discriminant<Cause>,
+}
+
+impl ProblemKind {
+    fn of(problem: &Problem) -> Self {
+        Self { node: problem.node.clone(), cause: discriminant(&problem.cause) }
+    }
+
+    fn is_absent_machine(&self) -> bool {
+        let lost = Cause::MastersLost(Box::new(Cause::MachineMissing));
+        [Cause::MachineStopped, Cause::MachineMissing, lost]
+            .iter()
+            .any(|cause| discriminant(cause) == self.cause)
+    }
+}
+
 /// State of the cloud, as it was read last.
 #[derive(Debug, Default)]
 pub struct KnownCloud {
@@ -25,7 +45,7 @@ pub struct KnownCloud {
     /// Error of the last reading.
     error: Option<String>,
     /// Problems of the cluster at that time; none if the cluster could not be asked.
-    problems: Option<Vec<(Option<String>, Discriminant<Cause>)>>,
+    problems: Option<Vec<ProblemKind>>,
     /// True if the cluster has had other problems since.
     has_changed: bool,
 }
@@ -59,14 +79,11 @@ impl KnownCloud {
 
     /// Returns the time between two readings. Problems can have their cause in the cloud, and end there.
     fn interval(&self) -> Duration {
-        let lost = Cause::MastersLost(Box::new(Cause::MachineMissing));
-        let absent = [Cause::MachineStopped, Cause::MachineMissing, lost].map(|cause| discriminant(&cause));
-        let is_absent = |(_, cause): &(_, Discriminant<Cause>)| absent.contains(cause);
         Duration::from_secs(match &self.problems {
             _ if self.has_changed || self.error.is_some() => 15,
             None => 15,
             Some(problems) if problems.is_empty() => 300,
-            Some(problems) if problems.iter().any(is_absent) => 15,
+            Some(problems) if problems.iter().any(ProblemKind::is_absent_machine) => 15,
             Some(_) => 60,
         })
     }
@@ -94,10 +111,7 @@ impl KnownCloud {
 
     /// Takes note of the problems that the nodes have; none if they could not be asked.
     pub fn note_problems(&mut self, problems: Option<&[Problem]>) {
-        let kinds = |problems: &[Problem]| {
-            problems.iter().map(|one| (one.node.clone(), discriminant(&one.cause))).collect::<Vec<_>>()
-        };
-        let problems = problems.map(kinds);
+        let problems = problems.map(|problems| problems.iter().map(ProblemKind::of).collect());
         self.has_changed |= self.problems.is_some() && self.problems != problems;
         self.problems = problems;
     }

@@ -35,8 +35,10 @@ impl<'a> Inventory<'a> {
     /// # Errors
     /// The cluster is stopped.
     pub fn check_not_stopped(self) -> Result<(), UserError> {
-        stop_obstacle(self.observed)
-            .map_or(Ok(()), |stopped| Err(UserError::new(stopped.message, stopped.help.unwrap_or_default())))
+        match stop_obstacle(self.observed) {
+            Some(stopped) => Err(UserError::new(stopped.message, stopped.help.unwrap_or_default())),
+            None => Ok(()),
+        }
     }
 
     /// Returns the addresses and the host key of a node.
@@ -81,11 +83,8 @@ impl<'a> Inventory<'a> {
     /// # Errors
     /// None has one, or an endpoint is not known.
     pub fn existing_endpoints(self, nodes: Vec<Node>) -> Result<Vec<NodeEndpoint>> {
-        if !nodes
-            .iter()
-            .filter_map(|node| self.machine(node))
-            .any(|machine| machine.state == MachineState::Running)
-        {
+        let mut machines = nodes.iter().filter_map(|node| self.machine(node));
+        if !machines.any(|machine| machine.state == MachineState::Running) {
             self.check_not_stopped()?;
         }
         let endpoints =
@@ -161,10 +160,13 @@ impl<'a> Inventory<'a> {
     /// A run that was killed while it wrote the key of a master's next machine leaves such a master.
     pub(super) fn masters_without_key(self) -> Vec<Node> {
         let masters = self.desired.spec.masters().into_iter();
-        let (mut without, with): (Vec<_>, Vec<_>) =
+        let (mut without_key, with_key): (Vec<_>, Vec<_>) =
             masters.partition(|master| self.endpoint(master.clone()).is_err());
-        without.retain(|master| !with.is_empty() && self.machine(master).is_none());
-        without
+        if with_key.is_empty() {
+            return Vec::new();
+        }
+        without_key.retain(|master| self.machine(master).is_none());
+        without_key
     }
 
     /// Reads the health of the cluster. The `missing` masters need no endpoint.
@@ -189,47 +191,59 @@ impl<'a> Inventory<'a> {
         let gateways = !machines.any(|machine| observed.is_adopted(machine));
         let absent = self.absent_nodes();
         let members = Members { masters: &masters, agents: &agents, absent: &absent, gateways };
-        let status = nodes.status_of(members, deadline).await;
+        let mut status = nodes.status_of(members, deadline).await;
         // An earlier reading can have left the refusal of a node that was not asked this time.
         let is_asked =
             |name: String| masters.iter().any(|at| at.node.name() == name) && !absent.contains_key(&name);
-        let runs = |refused: &RefusedLogin| refused.problem().node.is_some_and(is_asked);
-        if let Some(refused) = nodes.refused_login().filter(runs) {
+        let is_of_asked_master = |refused: &RefusedLogin| refused.problem().node.is_some_and(is_asked);
+        if let Some(refused) = nodes.refused_login().filter(is_of_asked_master) {
             return Err(refused.into());
         }
-        let mut status = missing.iter().map(Node::name).fold(status, Status::with_missing_master);
+        for master in missing {
+            status = status.with_missing_master(master.name());
+        }
         let all = masters.iter().map(|master| &master.node).chain(&agents);
-        let new = all.filter(|node| observed.lacks_set_up(node.role, &node::host_name(spec, node)));
-        status.explain_unfinished_set_ups(&new.map(Node::name).collect());
-        for lost in Box::pin(LostDisk::find_all(self.desired, observed, nodes)).await {
-            // The remedies of the agent's other problems would be refused.
-            status.problems.retain(|other| !lost.needs_decision || other.node != Some(lost.agent.name()));
-            status.problems.push(lost.problem());
-            status.healthy = false;
-        }
-        for agent in agents.iter().filter(|agent| self.runs_without_disk(&node::host_name(spec, agent))) {
-            // The agent's other problems end with this one.
-            status.problems.retain(|other| other.node != Some(agent.name()));
-            status.problems.push(Problem::of(&agent.name(), Cause::DataDiskDetached));
-            status.healthy = false;
-        }
+        let not_set_up = all.filter(|node| observed.lacks_set_up(node.role, &node::host_name(spec, node)));
+        status.explain_unfinished_set_ups(&not_set_up.map(Node::name).collect());
+        self.add_disk_problems(&mut status, &agents, nodes).await;
         if has_lost_masters(self.desired, observed) {
             status.explain_lost_masters();
         }
         Ok(status)
     }
 
+    /// Adds the lost and the detached data disks to the problems.
+    async fn add_disk_problems(self, status: &mut Status, agents: &[Node], nodes: &dyn Services) {
+        for lost in Box::pin(LostDisk::find_all(self.desired, self.observed, nodes)).await {
+            if lost.needs_decision {
+                // The remedies of the agent's other problems would be refused.
+                status.problems.retain(|other| other.node != Some(lost.agent.name()));
+            }
+            status.problems.push(lost.problem());
+            status.healthy = false;
+        }
+        let spec = &self.desired.spec;
+        for agent in agents.iter().filter(|agent| self.runs_without_disk(&node::host_name(spec, agent))) {
+            // The agent's other problems end with this one.
+            status.problems.retain(|other| other.node != Some(agent.name()));
+            status.problems.push(Problem::of(&agent.name(), Cause::DataDiskDetached));
+            status.healthy = false;
+        }
+    }
+
     /// Selects the nodes whose conditions are read: the masters, and all agents if there are few or `deep` is set. Otherwise
     /// only broken agents are selected.
     pub fn condition_endpoints(self, status: &Status, deep: bool) -> Vec<NodeEndpoint> {
+        let mut agents = self.desired.agents(self.observed);
+        if !deep && agents.len() > FEW_AGENTS {
+            let is_broken =
+                |name: &str| status.agents.iter().any(|agent| agent.node == name && agent.state.is_broken());
+            agents.retain(|agent| is_broken(&agent.name()));
+            agents.truncate(MAX_BROKEN_AGENTS);
+        }
         let absent = self.absent_nodes();
-        let agents = self.desired.agents(self.observed);
-        let is_broken =
-            |name: &str| status.agents.iter().any(|agent| agent.node == name && agent.state.is_broken());
-        let limit = if deep || agents.len() <= FEW_AGENTS { usize::MAX } else { MAX_BROKEN_AGENTS };
-        let agents = agents.into_iter().filter(|agent| limit == usize::MAX || is_broken(&agent.name()));
-        let asked = self.desired.spec.masters().into_iter().chain(agents.take(limit));
-        let asked = asked.filter(|node| !absent.contains_key(&node.name()));
-        asked.filter_map(|node| self.endpoint(node).ok()).collect()
+        let mut asked = [self.desired.spec.masters(), agents].concat();
+        asked.retain(|node| !absent.contains_key(&node.name()));
+        asked.into_iter().filter_map(|node| self.endpoint(node).ok()).collect()
     }
 }

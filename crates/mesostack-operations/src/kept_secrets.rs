@@ -21,34 +21,42 @@ use tokio::time::Instant;
 
 use crate::{HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Operation, Planned, change::Confirmed};
 
+/// The advice of `recover` for a master whose secrets cannot be read.
+const UNREAD_MASTER_HELP: &str = "nothing was changed. Run the command again when that master answers, or give up all of its data with --without-data";
+
 /// Returns the path of the file that belongs to a backup.
 pub(super) fn path(backup: &Path) -> PathBuf {
     backup.with_extension("").with_extension("secrets")
 }
 
-/// Reads the secrets of the remaining masters. Returns `None` if the cluster has never had a named login or a secret.
-///
-/// Fails if a master does not answer that may be the only one with the present secrets, unless the user `gives_up` its data.
-pub(super) async fn read(
-    operation: &Operation<'_>,
-    observed: &Observed,
-    gives_up: bool,
-) -> Result<Option<Secrets>> {
-    let has_any = |recorded: &Protection| recorded.logins.all > 0 || recorded.task_secrets > 0;
-    let Some(recorded) = observed.protection().filter(has_any) else { return Ok(None) };
-    let help = "nothing was changed. Run the command again when that master answers, or give up all of its data with --without-data";
-    let (newest, error) = ask_masters(operation, observed, recorded, help).await?;
-    error.filter(|_| !gives_up).map_or(Ok(newest), |error| Err(error.into()))
+/// The answers of the running masters about their secrets.
+#[derive(Default)]
+pub(super) struct Answers {
+    /// The newest secrets, without the cluster's own passwords.
+    pub(super) newest: Option<Secrets>,
+    /// The error of a master that does not answer, if no other master has the recorded changes.
+    pub(super) error: Option<UserError>,
 }
 
-/// Returns the newest secrets of the running masters, without the cluster's own passwords. Also returns the error of a master that
-/// does not answer, with this `help`, if no other master has the `recorded` changes.
+/// Returns true if the cluster has ever had a named login or a secret of applications.
+pub(super) fn has_had_any(recorded: Protection) -> bool {
+    recorded.logins.all > 0 || recorded.task_secrets > 0
+}
+
+/// Reads the secrets of the remaining masters. Asks no master if the cluster has never had a named login or a secret.
+pub(super) async fn read(operation: &Operation<'_>, observed: &Observed) -> Result<Answers> {
+    match observed.protection() {
+        Some(recorded) if has_had_any(recorded) => ask_masters(operation, observed, recorded).await,
+        _ => Ok(Answers::default()),
+    }
+}
+
+/// Asks the running masters for their secrets.
 pub(super) async fn ask_masters(
     operation: &Operation<'_>,
     observed: &Observed,
     recorded: Protection,
-    help: &str,
-) -> Result<(Option<Secrets>, Option<UserError>)> {
+) -> Result<Answers> {
     let nodes = operation.nodes()?;
     let deadline = Instant::now() + HEALTH_TIMEOUT;
     let spec = &operation.desired.spec;
@@ -56,24 +64,28 @@ pub(super) async fn ask_masters(
     let masters = spec.masters().into_iter().filter(|master| observed.runs(&node::host_name(spec, master)));
     let reading = masters.map(async |master| {
         let failure = format!("the named logins and the secrets of {} could not be read", master.name());
-        let Ok(at) = inventory.endpoint(master) else { return Err(UserError::new(failure, help)) };
+        let Ok(at) = inventory.endpoint(master) else {
+            return Err(UserError::new(failure, UNREAD_MASTER_HELP));
+        };
         let text = nodes.read_secrets(&at, deadline).await;
-        let text = text.map_err(|error| UserError::new(failure.clone(), help).caused_by(error))?;
+        let text =
+            text.map_err(|error| UserError::new(failure.clone(), UNREAD_MASTER_HELP).caused_by(error))?;
         let secrets = text.as_ref().map(Secrets::parse).transpose();
-        let mut secrets = secrets.map_err(|error| UserError::new(failure, help).caused_by(error))?;
-        if let Some(secrets) =
-            secrets.as_mut().filter(|_| observed.has_outdated_logins(&node::host_name(spec, &at.node)))
+        let mut secrets =
+            secrets.map_err(|error| UserError::new(failure, UNREAD_MASTER_HELP).caused_by(error))?;
+        if let Some(secrets) = secrets.as_mut()
+            && observed.has_outdated_logins(&node::host_name(spec, &at.node))
         {
             secrets.logins = Logins::default();
         }
         Ok(secrets)
     });
     let answers = operation.cancellable(OBSERVE_TIMEOUT, async { Ok(join_all(reading).await) }).await?;
-    let newest = answers.iter().flatten().flatten().max_by_key(|one| one.changes()).cloned();
+    let newest = answers.iter().flatten().flatten().max_by_key(|secrets| secrets.changes()).cloned();
     let is_current =
-        newest.as_ref().is_some_and(|one| one.changes() >= (recorded.logins, recorded.task_secrets));
-    let error = answers.into_iter().find_map(Result::err).filter(|_| !is_current);
-    Ok((newest.map(|secrets| secrets.for_new_masters(recorded)), error))
+        newest.as_ref().is_some_and(|secrets| secrets.changes() >= (recorded.logins, recorded.task_secrets));
+    let error = if is_current { None } else { answers.into_iter().find_map(Result::err) };
+    Ok(Answers { newest: newest.map(|secrets| secrets.for_new_masters(recorded)), error })
 }
 
 /// Writes the file, which only its owner can read.
@@ -98,21 +110,20 @@ pub(super) async fn give_to_new_masters(
     mut planned: Planned,
     kept: Option<&Secrets>,
 ) -> Result<Planned> {
+    let Some(secrets) = kept else { return Ok(planned) };
     let operation = confirmed.operation;
-    if let Some(secrets) = kept {
-        // A set-up makes new secrets unless a master has some. So the machines start first, and are set up afterwards.
-        let mut desired = planned.desired.clone();
-        let image = planned.observed.catalogue.template.clone();
-        planned.plan = planned.plan.infrastructure_only();
-        let applied = confirmed.apply(planned).await;
-        // The next plan has the steps that have failed, and reports their errors. It does not know the disks of a restore.
-        if desired.restore().cluster.is_some() {
-            applied?;
-        }
-        desired.restore_mut().disks.clear();
-        planned = operation.plan(&desired, image).await?;
-        confirmed.with_journal(async |_| deliver(operation, &planned.observed, secrets).await).await?;
+    // A set-up makes new secrets unless a master has some. So the machines start first, and are set up afterwards.
+    let mut desired = planned.desired.clone();
+    let image = planned.observed.catalogue.template.clone();
+    planned.plan = planned.plan.infrastructure_only();
+    let applied = confirmed.apply(planned).await;
+    // The next plan has the steps that have failed, and reports their errors. It does not know the disks of a restore.
+    if desired.restore().cluster.is_some() {
+        applied?;
     }
+    desired.restore_mut().disks.clear();
+    planned = operation.plan(&desired, image).await?;
+    confirmed.with_journal(async |_| deliver(operation, &planned.observed, secrets).await).await?;
     Ok(planned)
 }
 
@@ -128,5 +139,6 @@ async fn deliver(operation: &Operation<'_>, observed: &Observed, secrets: &Secre
         None => nodes.save_secrets(at, &text, deadline).await,
     });
     let saved = operation.cancellable(limit + OBSERVE_TIMEOUT, async { Ok(join_all(saving).await) }).await?;
-    saved.into_iter().reduce(Result::or).unwrap_or(Ok(())).context("no new master could get the secrets")
+    let on_any_master = saved.into_iter().reduce(Result::or).unwrap_or(Ok(()));
+    on_any_master.context("no new master could get the secrets")
 }

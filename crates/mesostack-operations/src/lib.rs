@@ -22,6 +22,8 @@ mod node_requests;
 pub mod protect;
 mod public_groups;
 pub mod recover;
+mod released_names;
+mod remark;
 pub mod renew;
 mod repairs;
 pub mod restore;
@@ -59,6 +61,7 @@ pub use self::{
     journal::Journal,
     node_images::{NodeImage, image_problem},
     node_requests::Services,
+    remark::Remark,
     snapshot_health::read_snapshot_health,
     time::{CONFIRMATION_TIMEOUT, OBSERVE_TIMEOUT, TimeBudget, cancellable},
 };
@@ -166,6 +169,13 @@ impl Operation<'_> {
     async fn read(&self, calls: impl Future<Output = Result<(), cloudstack::Error>>) -> Result<()> {
         self.cancellable(OBSERVE_TIMEOUT, async { Ok(calls.await.map_err(mesostack_cluster::Error::from)?) })
             .await
+    }
+
+    /// Calls [`Lease::expect_leftover_groups`], if the operation has the lease.
+    fn expect_leftover_groups(&self) {
+        if let Some(lease) = self.lease {
+            lease.expect_leftover_groups();
+        }
     }
 
     /// Waits. An interruption ends that with an error.

@@ -7,11 +7,11 @@
 
 use futures::future::try_join_all;
 use mesostack_cluster::{Desired, Observed, RequestedChanges};
-use mesostack_config::{NodeName, Role};
+use mesostack_config::NodeName;
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::{
     self as node, NodeEndpoint,
-    protection::{LoginGroup, LoginKind, LoginName, Protection, Secrets},
+    protection::{LoginChanges, LoginGroup, LoginKind, LoginName, Protection, Secrets},
 };
 use miette::Result;
 use serde_json::json;
@@ -20,8 +20,7 @@ use tokio::time::Instant;
 use super::{
     HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Operation, Planned, Repairs,
     change::{Confirmed, Proposal, permit},
-    protect,
-    protect::{APPLY_FIRST, Change, after_plan, change_state, protection_of},
+    protect::{self, APPLY_FIRST, Change, after_plan, change_state, protection_of},
 };
 
 /// A change to the logins.
@@ -34,43 +33,80 @@ pub enum LoginChange {
 }
 
 impl LoginChange {
-    /// Returns the name, and the kind and the group of a login that is added.
-    fn parts(&self) -> (&LoginName, Option<(LoginKind, LoginGroup)>) {
-        match self {
-            Self::Add(name, kind) => (name, Some((*kind, LoginGroup::default()))),
-            Self::AddForGroup(name, group) => (name, Some((LoginKind::Deploy, group.clone()))),
-            Self::Remove(name) => (name, None),
-        }
-    }
-
     /// Returns the secrets with this change. They have it already after an interrupted run.
     fn apply_to(&self, mut secrets: Secrets) -> Result<Secrets, UserError> {
-        match self.parts() {
-            (name, Some((kind, group))) => {
-                let other_kind = secrets.logins.get(name).filter(|login| login.kind != kind);
-                let other_group = secrets.logins.groups().get(name).filter(|other| **other != group);
-                let other_kind = other_kind.map(|other| format!("is of the kind {}", other.kind));
-                if let Some(other) = other_kind.or(other_group.map(|other| format!("has the group {other}")))
-                {
-                    let help = format!("`mesostack credentials remove {name}` removes it");
-                    return Err(UserError::new(format!("the login {name} exists, and {other}"), help));
-                }
-                secrets.logins.add_for_group(name, kind, &group);
-            }
-            (name, None) => secrets.logins.remove(name),
+        match self {
+            Self::Add(name, kind) => add_login(&mut secrets, name, *kind, &LoginGroup::default())?,
+            Self::AddForGroup(name, group) => add_login(&mut secrets, name, LoginKind::Deploy, group)?,
+            Self::Remove(name) => secrets.logins.remove(name),
         }
         Ok(secrets)
     }
 
     fn describe(&self) -> String {
-        match self.parts() {
-            (name, Some((LoginKind::Deploy, group))) => {
-                format!("The login {name} is added, for deployments in the group {group}.")
-            }
-            (name, Some((kind, _))) => format!("The login {name} is added, of the kind {kind}."),
-            (name, None) => format!("The login {name} is removed."),
+        let for_deployments = |name: &LoginName, group: &LoginGroup| {
+            format!("The login {name} is added, for deployments in the group {group}.")
+        };
+        match self {
+            Self::Add(name, LoginKind::Deploy) => for_deployments(name, &LoginGroup::default()),
+            Self::AddForGroup(name, group) => for_deployments(name, group),
+            Self::Add(name, kind) => format!("The login {name} is added, of the kind {kind}."),
+            Self::Remove(name) => format!("The login {name} is removed."),
         }
     }
+
+    /// Checks that a cluster with this protection can use the new login.
+    fn check(&self, current: Protection) -> Result<()> {
+        if !current.required.password && !matches!(self, LoginChange::Remove(_)) {
+            let help = "remove `password = false` from [security], and run `mesostack apply --secure`";
+            return Err(UserError::new("Mesos and Marathon in this cluster ask for no login", help).into());
+        }
+        let has_principals = current.frameworks && current.required.authentication;
+        if !has_principals && matches!(self, LoginChange::Add(_, LoginKind::Framework)) {
+            let message = "frameworks do not log in to this cluster's masters, so a framework could pretend to be Marathon";
+            let help = "add a login of the kind full. Only a cluster that was created with `security.authentication` keeps \
+                        frameworks apart";
+            return Err(UserError::new(message, help).into());
+        }
+        Ok(())
+    }
+}
+
+/// Adds a login. Fails if the name exists with another kind or another group.
+fn add_login(
+    secrets: &mut Secrets,
+    name: &LoginName,
+    kind: LoginKind,
+    group: &LoginGroup,
+) -> Result<(), UserError> {
+    let conflict = |difference: String| {
+        let help = format!("`mesostack credentials remove {name}` removes it");
+        UserError::new(format!("the login {name} exists, and {difference}"), help)
+    };
+    if let Some(login) = secrets.logins.get(name)
+        && login.kind != kind
+    {
+        return Err(conflict(format!("is of the kind {}", login.kind)));
+    }
+    if let Some(other) = secrets.logins.groups().get(name)
+        && other != group
+    {
+        return Err(conflict(format!("has the group {other}")));
+    }
+    secrets.logins.add_for_group(name, kind, group);
+    Ok(())
+}
+
+/// Names the services that restart for a change of the logins.
+fn restarted_services(current: LoginChanges, next: LoginChanges) -> Vec<&'static str> {
+    let mut services = Vec::new();
+    if next != current {
+        services.push("the gateways");
+    }
+    if next.frameworks != current.frameworks {
+        services.push("the Mesos masters");
+    }
+    services
 }
 
 /// Changes the logins of a running cluster. Returns false if it had this change before, and `None` if the user does not want it.
@@ -89,48 +125,36 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
         };
         let mut planned = plan(operation, &desired, observed).await?;
         let current = protection_of(&planned);
-        if !current.required.password && !matches!(change, LoginChange::Remove(_)) {
-            let help = "remove `password = false` from [security], and run `mesostack apply --secure`";
-            return Err(UserError::new("Mesos and Marathon in this cluster ask for no login", help).into());
-        }
-        let has_principals = current.frameworks && current.required.authentication;
-        if !has_principals && matches!(change, LoginChange::Add(_, LoginKind::Framework)) {
-            let message = "frameworks do not log in to this cluster's masters, so a framework could pretend to be Marathon";
-            let help = "add a login of the kind full. Only a cluster that was created with `security.authentication` keeps \
-                        frameworks apart";
-            return Err(UserError::new(message, help).into());
-        }
+        change.check(current)?;
         operation.check(&mut planned, APPLY_FIRST).await?;
         let secrets = read_secrets(operation, &planned).await?;
-        let is_unknown = matches!(change, LoginChange::Remove(name) if secrets.logins.get(name).is_none());
+        let removes_unknown_name =
+            matches!(change, LoginChange::Remove(name) if secrets.logins.get(name).is_none());
         let logins = change.apply_to(secrets)?.logins.changes();
         // An interrupted change has saved the secrets without their tag, or has not configured all masters.
         let is_configuring = current.logins.all > 0 && planned.observed.record().is_reconfiguring_masters();
-        if is_unknown && logins == current.logins && !is_configuring {
+        if removes_unknown_name && logins == current.logins && !is_configuring {
             return Ok(Proposal::Done(false));
         }
-        let restarts = [
-            ("the gateways", logins != current.logins),
-            ("the Mesos masters", logins.frameworks != current.logins.frameworks),
-        ];
-        let restarts =
-            restarts.into_iter().filter_map(|(what, restarts)| restarts.then_some(what)).collect::<Vec<_>>();
+
+        let restarts = restarted_services(current.logins, logins);
+        let effect = if removes_unknown_name {
+            "An interrupted change of the masters is finished.".to_owned()
+        } else if restarts.is_empty() {
+            "The logins stay as they are.".to_owned()
+        } else {
+            format!(
+                "{} One at a time, {} restart. Tasks keep running.",
+                change.describe(),
+                restarts.join(" and ")
+            )
+        };
         let plan = &planned.plan;
-        let mut effects = after_plan(
-            plan,
-            &match restarts.is_empty() {
-                _ if is_unknown => "An interrupted change of the masters is finished.".to_owned(),
-                true => "The logins stay as they are.".to_owned(),
-                false => format!(
-                    "{} One at a time, {} restart. Tasks keep running.",
-                    change.describe(),
-                    restarts.join(" and ")
-                ),
-            },
-        );
+        let mut effects = after_plan(plan, &effect);
         let absent = desired.changes.absent_masters.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
         if !absent.is_empty() && logins.frameworks != current.logins.frameworks {
-            effects += &format!(" Without {absent}, the registry of Mesos can lack its quorum during each restart.");
+            effects +=
+                &format!(" Without {absent}, the registry of Mesos can lack its quorum during each restart.");
         }
         if operation.command.is_dry_run() {
             let fields = json!({ "cluster": plan.cluster, "changes": !restarts.is_empty(), "plan": plan });
@@ -142,18 +166,22 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
         Ok(Proposal::ask(format!("{effects}\nContinue?"), planned, async move |confirmed, planned| {
             carry_out(confirmed, planned, |_, secrets| Ok(change.apply_to(secrets)?)).await?;
             if !absent.is_empty() {
-                confirmed.operation.command.note(&format!(
-                    "the change has not reached {absent}. A master that has missed it gets no public requests for Mesos and Marathon, \
-                     but knows the earlier logins inside the cluster's network. `mesostack heal` or `mesostack apply` sets it up again"
-                ));
+                confirmed.operation.command.note(&absent_masters_note(&absent));
             }
-            if is_unknown {
+            if removes_unknown_name {
                 confirmed.operation.command.note("the interrupted change is finished");
             }
-            Ok(!is_unknown)
+            Ok(!removes_unknown_name)
         }))
     });
     changing.await
+}
+
+fn absent_masters_note(absent: &str) -> String {
+    format!(
+        "the change has not reached {absent}. A master that has missed it gets no public requests for Mesos and Marathon, \
+                     but knows the earlier logins inside the cluster's network. `mesostack heal` or `mesostack apply` sets it up again"
+    )
 }
 
 /// Carries out the plan, and then gives the masters the secrets that `change` makes of the present ones.
@@ -174,7 +202,7 @@ pub(super) async fn carry_out(
     let current = protection_of(&planned);
     let logins = secrets.logins.changes();
     let task_secrets = secrets.of_tasks.changes.max(current.task_secrets);
-    if (logins, task_secrets) == (current.logins, current.task_secrets) {
+    if logins == current.logins && task_secrets == current.task_secrets {
         return Ok(());
     }
     let next = Protection { revision: current.revision + 1, logins, task_secrets, ..current };
@@ -189,7 +217,10 @@ pub(super) async fn carry_out(
 
 /// Checks that a plan sets masters up. The planner postpones their restarts while another master cannot be created.
 fn check_reaches_masters(Planned { plan, .. }: &Planned) -> Result<(), UserError> {
-    match plan.drift.iter().find(|drift| drift.holds_up).filter(|_| !plan.has_steps_on_nodes()) {
+    if plan.has_steps_on_nodes() {
+        return Ok(());
+    }
+    match plan.drift.iter().find(|drift| drift.holds_up) {
         Some(drift) => Err(UserError::new(
             format!(
                 "the logins were not changed, since the masters cannot restart now: {}: {}",
@@ -233,8 +264,7 @@ async fn without_absent_masters(operation: &Operation<'_>, observed: &Observed) 
     if absent.is_empty() || present.len() < usize::from(spec.quorum()) {
         return Ok(operation.desired.clone());
     }
-    let only =
-        Some(present.iter().map(|master| NodeName { role: Role::Master, number: master.number }).collect());
+    let only = Some(present.iter().map(NodeName::from).collect());
     let absent_masters = absent.iter().map(|master| node::host_name(spec, master)).collect();
     Ok(existing.with_changes(RequestedChanges { only, absent_masters, ..RequestedChanges::default() }))
 }
@@ -245,8 +275,9 @@ fn masters(
     Planned { desired, observed, .. }: &Planned,
 ) -> Result<Vec<NodeEndpoint>> {
     let mut masters = desired.spec.masters();
-    masters.retain(|one| {
-        desired.changes.include(one) && !observed.has_outdated_logins(&node::host_name(&desired.spec, one))
+    masters.retain(|master| {
+        desired.changes.include(master)
+            && !observed.has_outdated_logins(&node::host_name(&desired.spec, master))
     });
     operation.inventory(observed).existing_endpoints(masters)
 }
@@ -262,10 +293,11 @@ pub(super) async fn read_secrets(operation: &Operation<'_>, planned: &Planned) -
             "a new login, or a change of a secret, needs all masters, and removing a login needs a majority of them; `mesostack status` \
              shows what a master lacks",
         )?;
-        let all = texts.iter().flatten().map(Secrets::parse).collect::<Result<Vec<_>, _>>();
-        let all = all.context("the secrets of a master cannot be used")?;
-        let newest =
-            all.into_iter().max_by_key(|one| (one.newest().map(|(generation, _)| generation), one.changes()));
+        let copies = texts.iter().flatten().map(Secrets::parse).collect::<Result<Vec<_>, _>>();
+        let copies = copies.context("the secrets of a master cannot be used")?;
+        let newest = copies
+            .into_iter()
+            .max_by_key(|secrets| (secrets.newest().map(|(generation, _)| generation), secrets.changes()));
         let help = "`mesostack apply` finishes the set-up of the masters";
         Ok(newest.ok_or_else(|| UserError::new("no master has the passwords", help))?)
     };

@@ -22,7 +22,7 @@ impl Inventory<'_> {
     /// Lists the masters that have missed the removal of a login. They do not make the cluster unhealthy.
     pub fn outdated_logins(self) -> Vec<Problem> {
         let masters = self.desired.spec.masters().into_iter();
-        let masters = masters.filter(|one| self.observed.has_outdated_logins(&self.host_name(one)));
+        let masters = masters.filter(|master| self.observed.has_outdated_logins(&self.host_name(master)));
         masters.map(|master| Problem::of(&master.name(), Cause::LoginsOutdated)).collect()
     }
 
@@ -32,12 +32,15 @@ impl Inventory<'_> {
         let operators = record.operators();
         let machines = self.observed.machines.iter().filter(|machine| machine.state.is_usable());
         let listed = &self.desired.spec.access.operators;
-        let outdated =
-            machines.map(|machine| &machine.reference.name).filter(|name| match operators.is_empty() {
+        let is_outdated = |name: &&String| {
+            if operators.is_empty() {
                 // A run has created this machine and was interrupted, and the file has lost its first operators since.
-                true => listed.is_empty() && record.admits_operators(name),
-                false => !self.observed.admits_only(name, &operators),
-            });
+                listed.is_empty() && record.admits_operators(name)
+            } else {
+                !self.observed.admits_only(name, &operators)
+            }
+        };
+        let outdated = machines.map(|machine| &machine.reference.name).filter(is_outdated);
         let nodes = outdated.filter_map(|name| NodeName::of_host(self.desired.cluster(), name));
         nodes.map(|node| Problem::of(&node.to_string(), Cause::OperatorsOutdated)).collect()
     }
@@ -50,8 +53,10 @@ impl Inventory<'_> {
         let mut names = [recorded.names_without(&listed), listed.names_without(&recorded)].concat();
         names.sort();
         names.dedup();
-        (!names.is_empty() && operators.iter().all(|one| one.key().is_some()))
-            .then(|| Problem { node: None, cause: Cause::OperatorsUnapplied(names.join(", ")) })
+        if names.is_empty() || operators.iter().any(|operator| operator.key().is_none()) {
+            return None;
+        }
+        Some(Problem { node: None, cause: Cause::OperatorsUnapplied(names.join(", ")) })
     }
 
     /// Lists the nodes that may lack the last change of the named logins or of the secrets of applications.
@@ -61,40 +66,61 @@ impl Inventory<'_> {
     pub async fn outdated_secrets(self, nodes: &dyn Services, deadline: Instant) -> Vec<Problem> {
         let Some(recorded) = self.observed.protection() else { return Vec::new() };
         let deadline = deadline.min(Instant::now() + TIMEOUT);
+        let (saved, agents_behind) =
+            tokio::join!(self.saved_secrets(nodes, deadline), self.agents_behind(recorded, nodes, deadline));
+
+        let mut problems = Vec::new();
+        let mut add = |outdated: Vec<Node>, cause: Cause| {
+            problems.extend(outdated.iter().map(|node| Problem::of(&node.name(), cause.clone())));
+        };
+        if saved.iter().any(|secrets| secrets.logins.changes() > recorded.logins) {
+            add(self.with_machines(Role::Master), Cause::ChangeInterrupted("credentials"));
+        } else {
+            add(self.masters_behind(recorded), Cause::ChangeMissed("credentials"));
+        }
+        if saved.iter().any(|secrets| secrets.of_tasks.changes > recorded.task_secrets) {
+            add(self.with_machines(Role::Agent), Cause::ChangeInterrupted("secrets"));
+        } else {
+            add(agents_behind, Cause::ChangeMissed("secrets"));
+        }
+        problems
+    }
+
+    /// Reads the secrets of each running master that answers, and whose logins are not outdated.
+    async fn saved_secrets(self, nodes: &dyn Services, deadline: Instant) -> Vec<Secrets> {
         let mut masters = self.masters().unwrap_or_default();
         masters.retain(|at| {
             let name = self.host_name(&at.node);
             self.observed.runs(&name) && !self.observed.has_outdated_logins(&name)
         });
         let reading = masters.iter().map(async |at| {
-            Secrets::parse(&timeout_at(deadline, nodes.read_secrets(at, deadline)).await.ok()?.ok()??).ok()
+            match timeout_at(deadline, nodes.read_secrets(at, deadline)).await {
+                Ok(Ok(Some(text))) => Secrets::parse(&text).ok(),
+                _ => None,
+            }
         });
-        let (saved, mut agents) =
-            tokio::join!(join_all(reading), self.agents_behind(recorded, nodes, deadline));
+        join_all(reading).await.into_iter().flatten().collect()
+    }
+
+    /// Lists the masters that are not known to have the recorded change of the named logins.
+    fn masters_behind(self, recorded: Protection) -> Vec<Node> {
+        if recorded.logins.all == 0 {
+            return Vec::new();
+        }
         let mut masters = self.with_machines(Role::Master);
-        let saved = saved.iter().flatten();
-        let of_agents = if saved.clone().any(|one| one.of_tasks.changes > recorded.task_secrets) {
-            agents = self.with_machines(Role::Agent);
-            Cause::ChangeInterrupted("secrets")
-        } else {
-            Cause::ChangeMissed("secrets")
-        };
-        let of_masters = if saved.clone().any(|one| one.logins.changes() > recorded.logins) {
-            Cause::ChangeInterrupted("credentials")
-        } else {
-            let is_unfinished = self.observed.record().is_reconfiguring_masters();
-            masters
-                .retain(|one| recorded.logins.all > 0 && (is_unfinished || !self.has_finished_set_up(one)));
-            Cause::ChangeMissed("credentials")
-        };
-        let masters = masters.iter().map(|one| Problem::of(&one.name(), of_masters.clone()));
-        masters.chain(agents.iter().map(|one| Problem::of(&one.name(), of_agents.clone()))).collect()
+        if !self.observed.record().is_reconfiguring_masters() {
+            masters.retain(|master| !self.has_finished_set_up(master));
+        }
+        masters
     }
 
     /// Lists the agents that are not known to have the recorded change of the secrets of applications.
     async fn agents_behind(self, recorded: Protection, nodes: &dyn Services, deadline: Instant) -> Vec<Node> {
+        if recorded.task_secrets == 0 {
+            return Vec::new();
+        }
         let mut agents = self.with_machines(Role::Agent);
-        agents.retain(|agent| recorded.task_secrets > 0 && !self.has_finished_set_up(agent));
+        agents.retain(|agent| !self.has_finished_set_up(agent));
         let asked = stream::iter(agents).map(async |agent| {
             let asking =
                 async { nodes.last_change_of_secrets(&self.endpoint(agent.clone()).ok()?, deadline).await };

@@ -6,7 +6,7 @@ use cloudstack::Id;
 use futures::future::{join_all, select_ok};
 use jiff::Timestamp;
 use mesostack_cluster::Observed;
-use mesostack_config::Node;
+use mesostack_config::{HostName, Node};
 use mesostack_image::manifest::Manifest;
 use mesostack_node::{Cause, MAX_IMAGE_DAYS, Problem, SshNodes};
 use tokio::time::Instant;
@@ -29,8 +29,10 @@ impl NodeImage {
     /// Returns the remark on an image that is too old.
     pub fn age_problem(&self, now: Timestamp) -> Option<Problem> {
         let days = now.duration_since(self.manifest.as_ref()?.head.built).as_hours() / 24;
-        (days >= MAX_IMAGE_DAYS)
-            .then(|| Problem { node: None, cause: Cause::OldImage { days, nodes: self.nodes.clone() } })
+        if days < MAX_IMAGE_DAYS {
+            return None;
+        }
+        Some(Problem { node: None, cause: Cause::OldImage { days, nodes: self.nodes.clone() } })
     }
 }
 
@@ -66,16 +68,16 @@ impl Inventory<'_> {
 
 /// Finds out whether the cluster's nodes come from different images. Nodes that others set up do not count.
 pub fn image_problem(cluster: &str, observed: &Observed) -> Option<Problem> {
-    let prefix = format!("{cluster}-");
     let mut images = BTreeMap::<String, Vec<String>>::new();
     for machine in observed.machines.iter().filter(|machine| !observed.is_adopted(machine)) {
-        let Some(node) = machine.reference.name.strip_prefix(&prefix) else { continue };
+        let Some(node) = HostName::without_cluster(cluster, &machine.reference.name) else { continue };
         let image = format!("{} ({})", machine.template.name, machine.template.id);
         images.entry(image).or_default().push(node.to_owned());
     }
-    let cause = Cause::DifferentImages(images.into_iter().collect());
-    matches!(&cause, Cause::DifferentImages(images) if images.len() > 1)
-        .then_some(Problem { node: None, cause })
+    if images.len() <= 1 {
+        return None;
+    }
+    Some(Problem { node: None, cause: Cause::DifferentImages(images.into_iter().collect()) })
 }
 
 #[cfg(test)]

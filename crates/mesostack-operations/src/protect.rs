@@ -46,19 +46,28 @@ impl Change {
 
     /// Checks that the change can begin, and does not undo what an interrupted command has done.
     fn check(self, current: Protection, is_marathon_stopped: bool) -> Result<(), UserError> {
-        let (message, help) = match self {
-            _ if is_marathon_stopped => {
-                ("an upgrade of Marathon was interrupted", "`mesostack upgrade` continues it")
-            }
-            Self::NewPasswords { .. } if current.accepted.is_empty() => {
-                ("the services of this cluster have no passwords", "`mesostack apply --secure` protects them")
-            }
-            Self::NewPasswords { .. } if current.accepted != current.required => {
-                ("a change of the protection was interrupted", "`mesostack apply --secure` continues it")
-            }
-            _ => return Ok(()),
-        };
-        Err(UserError::new(message, help))
+        if is_marathon_stopped {
+            return Err(UserError::new(
+                "an upgrade of Marathon was interrupted",
+                "`mesostack upgrade` continues it",
+            ));
+        }
+        if self == Self::ToFile {
+            return Ok(());
+        }
+        if current.accepted.is_empty() {
+            return Err(UserError::new(
+                "the services of this cluster have no passwords",
+                "`mesostack apply --secure` protects them",
+            ));
+        }
+        if current.accepted != current.required {
+            return Err(UserError::new(
+                "a change of the protection was interrupted",
+                "`mesostack apply --secure` continues it",
+            ));
+        }
+        Ok(())
     }
 
     /// Returns the goal for a cluster in its first round. An interrupted change of passwords continues.
@@ -104,9 +113,10 @@ pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option
         }
         let current = protection_of(&planned);
         let goal = change.goal(current, &operation.desired.spec);
-        let obstacle =
-            encryption_obstacle(&planned.desired, &planned.observed).filter(|_| goal.measures.encryption);
-        check_obstacles(obstacle.as_slice(), &operation.source)?;
+        if goal.measures.encryption {
+            let obstacle = encryption_obstacle(&planned.desired, &planned.observed);
+            check_obstacles(obstacle.as_slice(), &operation.source)?;
+        }
         operation.check(&mut planned, APPLY_FIRST).await?;
         if operation.command.is_dry_run() {
             show_effects(operation, &planned.plan, current, goal)?;
@@ -131,7 +141,9 @@ pub(super) async fn reach_goal(
     let mut repairs = Repairs::default();
     loop {
         let current = protection_of(&planned);
-        if let Some(next) = tunnels::abandoned(&planned, current).filter(|_| !goal.measures.encryption) {
+        if !goal.measures.encryption
+            && let Some(next) = tunnels::abandoned(&planned, current)
+        {
             change_state(confirmed, plan_state(planned, next), current, next).await?;
         } else if repairs.needs(&planned.plan)? {
             if current.may_have_mixed_clients() && !current.used.authentication {
@@ -238,19 +250,22 @@ fn show_effects(operation: &Operation<'_>, plan: &Plan, current: Protection, goa
 
 /// Returns the question before the first change. Returns `None` without a change.
 fn question(plan: &Plan, current: Protection, goal: Goal) -> Option<String> {
-    let question = overview(current, goal).map(|text| text + "\nChange the protection of the services?");
-    let question = question.or_else(|| (!plan.is_empty()).then(|| "Continue?".to_owned()))?;
+    let question = match overview(current, goal) {
+        Some(overview) => overview + "\nChange the protection of the services?",
+        None if plan.is_empty() => return None,
+        None => "Continue?".to_owned(),
+    };
     Some(after_plan(plan, &question))
 }
 
 /// Puts a plan before a text, if it has steps.
 pub(super) fn after_plan(plan: &Plan, text: &str) -> String {
-    match plan.is_empty() {
-        true => text.to_owned(),
-        false if plan.steps.iter().any(|step| matches!(step.action, Action::ExcludeMaster(_))) => {
-            format!("First, since not all masters serve:\n{plan}\n\n{text}")
-        }
-        false => format!("First, as `mesostack apply` would do:\n{plan}\n\n{text}"),
+    if plan.is_empty() {
+        text.to_owned()
+    } else if plan.steps.iter().any(|step| matches!(step.action, Action::ExcludeMaster(_))) {
+        format!("First, since not all masters serve:\n{plan}\n\n{text}")
+    } else {
+        format!("First, as `mesostack apply` would do:\n{plan}\n\n{text}")
     }
 }
 
@@ -260,14 +275,15 @@ fn overview(current: Protection, goal: Goal) -> Option<String> {
     let added = goal.measures.without(current.required);
     let removed = current.required.without(goal.measures);
     let changed = added.or(current.accepted.without(goal.measures));
-    let mut text = match changed.names() == ["encryption"]
+    let changes_only_encryption = changed.names() == ["encryption"]
         && current.other_generation.is_none()
-        && goal.generation == current.generation
-    {
-        true => "The nodes change how they reach each other, and Mesos, Marathon and all tasks keep running.",
-        false => "Masters restart one at a time, and agents keep their tasks.",
-    }
-    .to_owned();
+        && goal.generation == current.generation;
+    let mut text = if changes_only_encryption {
+        "The nodes change how they reach each other, and Mesos, Marathon and all tasks keep running."
+            .to_owned()
+    } else {
+        "Masters restart one at a time, and agents keep their tasks.".to_owned()
+    };
     if added.tls || added.password {
         text += " Clients of Mesos and Marathon will need https and a password afterwards.";
     }

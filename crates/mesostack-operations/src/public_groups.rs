@@ -18,14 +18,14 @@ impl Operation<'_> {
         let asking = select_ok(
             masters.iter().map(|at| Box::pin(async { nodes.public_groups(at, deadline).await.ok_or(()) })),
         );
-        self.cancellable(OBSERVE_TIMEOUT, async { Ok(asking.await.ok().map(|first| first.0)) }).await
+        self.cancellable(OBSERVE_TIMEOUT, async { Ok(asking.await.ok().map(|(groups, _)| groups)) }).await
     }
 
     /// Returns the file's cluster with the applied groups, so that a repaired master publishes what the other masters publish.
     pub(crate) async fn with_public_groups(&self, observed: &Observed) -> Result<Desired> {
         let mut desired = self.desired.clone();
-        if let Some((ingress, groups)) =
-            desired.spec.ingress.as_mut().zip(self.public_groups(observed).await?)
+        if let Some(groups) = self.public_groups(observed).await?
+            && let Some(ingress) = &mut desired.spec.ingress
         {
             ingress.groups = groups;
         }

@@ -16,12 +16,15 @@ use serde_json::json;
 
 use super::{
     Operation, Planned,
-    change::{Proposal, permit},
-    logins, protect,
-    protect::{APPLY_FIRST, Change, after_plan, protection_of},
+    change::{Confirmed, Proposal, permit},
+    logins,
+    protect::{self, APPLY_FIRST, Change, after_plan, protection_of},
 };
 
 const ALL_PASSWORDS: Change = Change::NewPasswords { all: true };
+
+const EFFECTS: &str = "All passwords, all named logins and the certificate authority change. Masters restart one at a time, and \
+                       applications keep answering.";
 
 /// The work that a renewal leaves to people.
 #[derive(Clone, Debug, Serialize)]
@@ -35,68 +38,7 @@ pub struct Renewal {
 
 impl Renewal {
     fn of(spec: &Spec, secrets: &Secrets) -> Self {
-        let logins = secrets.logins.iter().map(|(name, login)| {
-            let option = if login.kind == LoginKind::Framework { "--password" } else { "--login-file" };
-            format!("the login {name} ({}): mesostack credentials --login {name} {option} FILE", login.kind)
-        });
-        let of_ingress = if spec.ingress.is_some() { ", also for HTTPS to applications" } else { "" };
-        let others = [
-            "users of the login mesos: mesostack credentials".to_owned(),
-            format!(
-                "clients that trust the cluster's authority{of_ingress}: mesostack credentials --certificate FILE"
-            ),
-        ];
-        let has_certificates =
-            spec.security.certificate.is_some() || spec.ingress.iter().any(|it| !it.certificates.is_empty());
-        let not_renewed = [
-            (
-                true,
-                "the cloud's API keys: remove the person's user in CloudStack, and regenerate keys that were shared",
-            ),
-            (
-                spec.access.operators.is_empty(),
-                "the SSH key of the nodes: give each person an own key in access.operators",
-            ),
-            (
-                has_certificates,
-                "the private keys of your own certificates: get new certificates, and run `mesostack apply`",
-            ),
-            (
-                spec.tasks.iter().any(|tasks| tasks.registry_logins.is_some()),
-                "the passwords in tasks.registry_logins",
-            ),
-            (
-                spec.proxy.as_ref().is_some_and(mesostack_config::Proxy::has_login),
-                "the password of the proxy: change it at the proxy and in network.proxy_login or network.proxy, and run `mesostack apply`",
-            ),
-            (
-                secrets.of_tasks.iter().next().is_some(),
-                "the secrets of applications, which `mesostack secrets list` names: change each where it is checked, such as in a \
-                 database, then run `mesostack secrets set` and `mesostack apps restart`",
-            ),
-            (
-                spec.ingress.iter().any(|it| it.acme.is_some()),
-                "the keys of the ACME account and of its certificates: save each certificate (`mesostack ssh master-1 -- sudo cat \
-                 /var/lib/mesostack-acme/certificates/NAME.pem >NAME.pem`), change `ingress.acme_mail`, run \
-                 `mesostack apply`, and revoke the saved certificates (`certbot revoke --cert-path NAME.pem --key-path NAME.pem`), \
-                 whose copies stay valid until then. The old account can order \
-                 more as long as the authority remembers its challenges",
-            ),
-            (true, "passwords in the definitions of applications, in flags and in backups"),
-            (
-                true,
-                "the nodes' host keys, the agents' keys for the tokens of pods, and whatever root has left on a node: `mesostack image \
-                 build` and `mesostack upgrade` give every node a new machine",
-            ),
-        ];
-        Self {
-            new_files: logins.chain(others).collect(),
-            not_renewed: not_renewed
-                .into_iter()
-                .filter(|(applies, _)| *applies)
-                .map(|(_, text)| text.to_owned())
-                .collect(),
-        }
+        Self { new_files: new_files(spec, secrets), not_renewed: not_renewed(spec, secrets) }
     }
 
     /// Returns both lists as text.
@@ -110,6 +52,70 @@ impl Renewal {
     }
 }
 
+/// Makes the lines of [`Renewal::new_files`].
+fn new_files(spec: &Spec, secrets: &Secrets) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (name, login) in secrets.logins.iter() {
+        let option = if login.kind == LoginKind::Framework { "--password" } else { "--login-file" };
+        lines.push(format!(
+            "the login {name} ({}): mesostack credentials --login {name} {option} FILE",
+            login.kind
+        ));
+    }
+    lines.push("users of the login mesos: mesostack credentials".to_owned());
+    let of_ingress = if spec.ingress.is_some() { ", also for HTTPS to applications" } else { "" };
+    lines.push(format!(
+        "clients that trust the cluster's authority{of_ingress}: mesostack credentials --certificate FILE"
+    ));
+    lines
+}
+
+/// Makes the lines of [`Renewal::not_renewed`].
+fn not_renewed(spec: &Spec, secrets: &Secrets) -> Vec<String> {
+    let mut lines = vec![
+        "the cloud's API keys: remove the person's user in CloudStack, and regenerate keys that were shared",
+    ];
+    if spec.access.operators.is_empty() {
+        lines.push("the SSH key of the nodes: give each person an own key in access.operators");
+    }
+    let ingress = spec.ingress.as_ref();
+    if spec.security.certificate.is_some() || ingress.is_some_and(|ingress| !ingress.certificates.is_empty())
+    {
+        lines.push(
+            "the private keys of your own certificates: get new certificates, and run `mesostack apply`",
+        );
+    }
+    if spec.tasks.as_ref().is_some_and(|tasks| tasks.registry_logins.is_some()) {
+        lines.push("the passwords in tasks.registry_logins");
+    }
+    if spec.proxy.as_ref().is_some_and(mesostack_config::Proxy::has_login) {
+        lines.push(
+            "the password of the proxy: change it at the proxy and in network.proxy_login or network.proxy, and run `mesostack apply`",
+        );
+    }
+    if secrets.of_tasks.iter().next().is_some() {
+        lines.push(
+            "the secrets of applications, which `mesostack secrets list` names: change each where it is checked, such as in a \
+                 database, then run `mesostack secrets set` and `mesostack apps restart`",
+        );
+    }
+    if ingress.is_some_and(|ingress| ingress.acme.is_some()) {
+        lines.push(
+            "the keys of the ACME account and of its certificates: save each certificate (`mesostack ssh master-1 -- sudo cat \
+                 /var/lib/mesostack-acme/certificates/NAME.pem >NAME.pem`), change `ingress.acme_mail`, run \
+                 `mesostack apply`, and revoke the saved certificates (`certbot revoke --cert-path NAME.pem --key-path NAME.pem`), \
+                 whose copies stay valid until then. The old account can order \
+                 more as long as the authority remembers its challenges",
+        );
+    }
+    lines.push("passwords in the definitions of applications, in flags and in backups");
+    lines.push(
+        "the nodes' host keys, the agents' keys for the tokens of pods, and whatever root has left on a node: `mesostack image \
+                 build` and `mesostack upgrade` give every node a new machine",
+    );
+    lines.into_iter().map(str::to_owned).collect()
+}
+
 /// Renews the secrets of a running cluster. Returns `None` if the user does not want that.
 ///
 /// # Errors
@@ -119,36 +125,50 @@ pub async fn renew(operation: &Operation<'_>) -> Result<Option<Renewal>> {
         let mut planned = protect::plan(operation, ALL_PASSWORDS).await?;
         operation.check(&mut planned, APPLY_FIRST).await?;
         let renewal = Renewal::of(&planned.desired.spec, &logins::read_secrets(operation, &planned).await?);
-        let effects = "All passwords, all named logins and the certificate authority change. Masters restart one at a time, and \
-                       applications keep answering.";
-        let effects = after_plan(&planned.plan, &format!("{effects}\n{}", renewal.text()));
+
+        let effects = after_plan(&planned.plan, &format!("{EFFECTS}\n{}", renewal.text()));
         if operation.command.is_dry_run() {
-            let Renewal { new_files, not_renewed } = &renewal;
-            let plan = &planned.plan;
-            let fields = json!({ "cluster": plan.cluster, "new_files": new_files, "not_renewed": not_renewed, "plan": plan });
+            let fields = json!({
+                "cluster": planned.plan.cluster,
+                "new_files": renewal.new_files,
+                "not_renewed": renewal.not_renewed,
+                "plan": planned.plan,
+            });
             operation.show("renewal", &fields, &effects)?;
         }
-        Ok(Proposal::ask(format!("{effects}\nReplace the passwords and the authority?"), planned, async move |confirmed, planned| {
-            let operation = confirmed.operation;
-            logins::carry_out(confirmed, planned, |planned, secrets| {
-                check_operators(operation, planned)?;
-                secrets.renewed(planned.desired.cluster(), Zoned::now().date()).context("could not make a certificate authority")
-            })
-            .await?;
-            loop {
-                let planned = protect::plan(operation, ALL_PASSWORDS).await?;
-                // The passwords of an interrupted rotation can be known too. So that rotation is finished, and another one follows.
-                let current = protection_of(&planned);
-                let change = Change::NewPasswords { all: current.other_generation.is_none() };
-                let goal = change.goal(current, &planned.desired.spec);
-                protect::reach_goal(confirmed, planned, change, goal).await?;
-                if change == ALL_PASSWORDS {
-                    return Ok(renewal);
-                }
-            }
+        let question = format!("{effects}\nReplace the passwords and the authority?");
+        Ok(Proposal::ask(question, planned, async move |confirmed, planned| {
+            Box::pin(renew_logins_and_authority(confirmed, planned)).await?;
+            Box::pin(renew_passwords(confirmed)).await?;
+            Ok(renewal)
         }))
     });
     renewing.await
+}
+
+async fn renew_logins_and_authority(confirmed: &Confirmed<'_>, planned: Planned) -> Result<()> {
+    let change = |planned: &Planned, secrets: Secrets| {
+        check_operators(confirmed.operation, planned)?;
+        secrets
+            .renewed(planned.desired.cluster(), Zoned::now().date())
+            .context("could not make a certificate authority")
+    };
+    logins::carry_out(confirmed, planned, change).await
+}
+
+async fn renew_passwords(confirmed: &Confirmed<'_>) -> Result<()> {
+    let operation = confirmed.operation;
+    loop {
+        let planned = protect::plan(operation, ALL_PASSWORDS).await?;
+        // The passwords of an interrupted rotation can be known too. So that rotation is finished, and another one follows.
+        let current = protection_of(&planned);
+        let change = Change::NewPasswords { all: current.other_generation.is_none() };
+        let goal = change.goal(current, &planned.desired.spec);
+        protect::reach_goal(confirmed, planned, change, goal).await?;
+        if change == ALL_PASSWORDS {
+            return Ok(());
+        }
+    }
 }
 
 /// Checks that no removed operator could read the new secrets on a node.

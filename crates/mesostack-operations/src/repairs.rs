@@ -9,7 +9,9 @@ const MAX_REPAIRS: u32 = 3;
 
 /// Counts the rounds in a row that only make the cluster match the file.
 #[derive(Debug, Default)]
-pub(crate) struct Repairs(u32);
+pub(crate) struct Repairs {
+    in_a_row: u32,
+}
 
 impl Repairs {
     /// Returns true if the plan has to be carried out before the operation goes on.
@@ -17,7 +19,11 @@ impl Repairs {
     /// # Errors
     /// The cluster does not become as the file says.
     pub(crate) fn needs(&mut self, plan: &Plan) -> Result<bool, Error> {
-        self.0 = if plan.is_empty() { 0 } else { self.0 + 1 };
-        if self.0 > MAX_REPAIRS { Err(Error::StillDiffers) } else { Ok(self.0 > 0) }
+        if plan.is_empty() {
+            self.in_a_row = 0;
+            return Ok(false);
+        }
+        self.in_a_row += 1;
+        if self.in_a_row > MAX_REPAIRS { Err(Error::StillDiffers) } else { Ok(true) }
     }
 }

@@ -55,52 +55,65 @@ impl Inventory<'_> {
 
     /// Judges a disk by the shortest interval of its policies and of the file.
     fn lacking_snapshot(self, host_name: &str, disk: &DataDisk) -> Option<Cause> {
-        let known = &self.observed.snapshots;
-        let newest = known.of(host_name).iter().find(|one| one.volume == disk.reference.id);
-        if let Some(failed) = known.last_failure(disk)
+        let snapshots = &self.observed.snapshots;
+        let newest = snapshots.of(host_name).iter().find(|snapshot| snapshot.volume == disk.reference.id);
+        if let Some(failed) = snapshots.last_failure(disk)
             && newest.is_none_or(|newest| newest.created < failed)
         {
             return Some(Cause::SnapshotFailed(failed.strftime("%Y-%m-%d %H:%M:%S UTC").to_string()));
         }
         let of_file = self.desired.spec.snapshots.keys().copied();
-        let Some(interval) = of_file.chain(known.shortest_interval(disk)).min() else {
+        let Some(interval) = of_file.chain(snapshots.shortest_interval(disk)).min() else {
             let mut disks = self.observed.data_disks.by_agent.values();
-            return disks.any(|other| known.has_own_policy(other)).then_some(Cause::SnapshotPolicyMissing);
+            return disks
+                .any(|other| snapshots.has_own_policy(other))
+                .then_some(Cause::SnapshotPolicyMissing);
         };
-        let is_overdue = known.is_overdue((host_name, disk), interval);
-        is_overdue.then(|| Cause::SnapshotOverdue(newest.map(|one| known.time_and_age(one))))
+        if !snapshots.is_overdue((host_name, disk), interval) {
+            return None;
+        }
+        Some(Cause::SnapshotOverdue(newest.map(|snapshot| snapshots.time_and_age(snapshot))))
     }
 
     /// Says that a restore has not finished, or that the snapshots could not be checked.
     pub fn notes_on_restores(self) -> impl Iterator<Item = String> {
-        let is_unknown = self.may_have_policies() && self.has_unknown_snapshots();
-        let unknown = is_unknown.then(|| {
-            "the cloud has not listed the snapshots or their policies, so a snapshot may be overdue"
-                .to_owned()
-        });
-        let unfinished = self.observed.interrupted_restore().map(|backup| {
-            format!("the restore from the backup of {backup} has not finished. If it was interrupted, run the same `mesostack restore` again")
-        });
-        unfinished.into_iter().chain(unknown)
+        let mut notes = Vec::new();
+        if let Some(backup) = self.observed.interrupted_restore() {
+            notes.push(format!(
+                "the restore from the backup of {backup} has not finished. If it was interrupted, run the same `mesostack restore` again"
+            ));
+        }
+        if self.may_have_policies() && self.has_unknown_snapshots() {
+            notes.push(
+                "the cloud has not listed the snapshots or their policies, so a snapshot may be overdue"
+                    .to_owned(),
+            );
+        }
+        notes.into_iter()
     }
 
     /// Names the agents whose persistent volumes have no snapshot, and will get none.
     pub async fn volumes_without_snapshots(self, nodes: &dyn Services) -> Option<String> {
         let is_covered = |name: &String| {
-            let known = &self.observed.snapshots;
+            let snapshots = &self.observed.snapshots;
             self.observed.mounted_data_disk(name).is_some_and(|disk| {
                 let gets_snapshots =
-                    !self.desired.spec.snapshots.is_empty() || known.shortest_interval(disk).is_some();
-                gets_snapshots || known.read_at.is_none() || known.may_exist_for(name)
+                    !self.desired.spec.snapshots.is_empty() || snapshots.shortest_interval(disk).is_some();
+                gets_snapshots || snapshots.read_at.is_none() || snapshots.may_exist_for(name)
             })
         };
         let agents = nodes.registered_volumes(&self.masters_in_service()).await?.into_iter();
-        let names = agents.filter(|one| !one.volumes.is_empty()).map(|one| one.agent.hostname);
+        let names = agents
+            .filter(|registered| !registered.volumes.is_empty())
+            .map(|registered| registered.agent.hostname);
         let mut names = names
             .filter(|name| !is_covered(name) && self.observed.lost_data_disk(name).is_none())
             .collect::<Vec<_>>();
+        if names.is_empty() {
+            return None;
+        }
         names.sort();
-        (!names.is_empty()).then(|| format!(
+        Some(format!(
             "the persistent volumes on {} have no snapshots. With data disks and `daily = 3` in [snapshots], the cloud takes some",
             first_few(&names, 5).escape_debug()
         ))

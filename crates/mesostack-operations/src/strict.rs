@@ -116,12 +116,17 @@ fn kind_of(cause: &Cause) -> Option<ReasonKind> {
 impl Inventory<'_> {
     /// Lists the snapshots and the certificates about which the cloud and the masters' answers say nothing.
     pub fn unchecked(self, conditions: &[Condition], ingress: &[IngressReport]) -> Vec<Unchecked> {
-        let mut unchecked = Vec::from_iter(self.has_unknown_snapshots().then_some(Unchecked::Snapshots));
+        let mut unchecked = Vec::new();
+        if self.has_unknown_snapshots() {
+            unchecked.push(Unchecked::Snapshots);
+        }
         let has_tls = self.observed.protection().is_some_and(|protection| protection.accepted.tls);
         let has_ingress = ingress.iter().any(|report| !report.is_absent());
         for master in self.desired.spec.masters().iter().map(mesostack_config::Node::name) {
             if has_tls
-                && !conditions.iter().any(|one| one.node == master && one.certificate_days_left.is_some())
+                && !conditions
+                    .iter()
+                    .any(|condition| condition.node == master && condition.certificate_days_left.is_some())
             {
                 unchecked.push(Unchecked::GatewayCertificate { master: master.clone() });
             }

@@ -1,5 +1,6 @@
 //! Sets and removes the secrets of applications, in the same steps as [named logins](super::logins).
 
+use mesostack_config::Spec;
 use mesostack_messages::UserError;
 use mesostack_node::{
     Cause,
@@ -24,15 +25,7 @@ pub async fn put_secret(
     name: &SecretName,
     secret: &TaskSecret,
 ) -> Result<Option<bool>> {
-    let tasks = operation.desired.spec.tasks.as_ref();
-    let is_known = |user: &str| {
-        matches!(user, "root" | "nobody")
-            || tasks.is_some_and(|it| it.user == user || it.users.contains_key(user))
-    };
-    if let Some(user) = secret.users.iter().find(|user| !is_known(user)) {
-        let help = "add the user to `users` in [tasks], so that every agent has that user";
-        return Err(UserError::new(format!("mesostack.toml has no user {user:?}"), help).into());
-    }
+    check_users(&operation.desired.spec, secret)?;
     let change = |planned: &Planned, mut secrets: Secrets| {
         secrets.of_tasks.put(name, secret, protection_of(planned).task_secrets);
         if secrets.of_tasks.is_too_large() {
@@ -53,10 +46,12 @@ pub async fn put_secret(
             return Err(UserError::new(message, "`mesostack secrets list` shows its secrets").into());
         }
         let changes = secrets.changes > protection_of(&planned).task_secrets;
-        let effect = match changes {
-            false => "The secrets stay as they are.".to_owned(),
-            true if secret.users.is_empty() => format!("All nodes lose the secret {name}. No task restarts."),
-            true => format!("All agents get the secret {name}. No task restarts."),
+        let effect = if !changes {
+            "The secrets stay as they are.".to_owned()
+        } else if secret.users.is_empty() {
+            format!("All nodes lose the secret {name}. No task restarts.")
+        } else {
+            format!("All agents get the secret {name}. No task restarts.")
         };
         let plan = &planned.plan;
         let effects = after_plan(plan, &effect);
@@ -68,22 +63,36 @@ pub async fn put_secret(
             )?;
         }
         // The plan leaves out the nodes that others have made unreachable.
-        let leaves_out = plan.drift.iter().any(|drift| drift.holds_up);
+        let leaves_out_nodes = plan.drift.iter().any(|drift| drift.holds_up);
         if plan.is_empty() && !changes {
-            if leaves_out {
+            if leaves_out_nodes {
                 check_agents(operation).await?;
             }
             return Ok(Proposal::Done(false));
         }
         Ok(Proposal::ask(format!("{effects}\nContinue?"), planned, async move |confirmed, planned| {
             carry_out(confirmed, planned, change).await?;
-            if leaves_out {
+            if leaves_out_nodes {
                 check_agents(confirmed.operation).await?;
             }
             Ok(true)
         }))
     });
     changing.await
+}
+
+/// Checks that the agents have each user of a secret.
+fn check_users(spec: &Spec, secret: &TaskSecret) -> Result<()> {
+    let tasks = spec.tasks.as_ref();
+    let is_known = |user: &str| {
+        matches!(user, "root" | "nobody")
+            || tasks.is_some_and(|tasks| tasks.user == user || tasks.users.contains_key(user))
+    };
+    if let Some(user) = secret.users.iter().find(|user| !is_known(user)) {
+        let help = "add the user to `users` in [tasks], so that every agent has that user";
+        return Err(UserError::new(format!("mesostack.toml has no user {user:?}"), help).into());
+    }
+    Ok(())
 }
 
 /// Checks that each agent has the last change.

@@ -29,9 +29,12 @@ fn without_key(planned: &Planned, generation: u32) -> Vec<String> {
 /// need not be completed first.
 pub(super) fn abandoned(planned: &Planned, current: Protection) -> Option<Protection> {
     let is_begun = current.accepted.encryption && !current.used.encryption;
+    if !is_begun || without_key(planned, current.key_generation).is_empty() {
+        return None;
+    }
     let mut next = Protection { revision: current.revision + 1, key_generation: 1, ..current };
     next.accepted.encryption = false;
-    (is_begun && !without_key(planned, current.key_generation).is_empty()).then_some(next)
+    Some(next)
 }
 
 /// Checks that all nodes have keys and reach each other, if they begin to send with these keys in the `next` state.
@@ -41,8 +44,13 @@ pub(super) async fn check(
     current: Protection,
     next: Protection,
 ) -> Result<()> {
-    let used = |state: Protection| state.used.encryption.then(|| state.used_key_generation());
-    let Some(generation) = used(next).filter(|_| used(next) != used(current)) else { return Ok(()) };
+    if !next.used.encryption {
+        return Ok(());
+    }
+    let generation = next.used_key_generation();
+    if current.used.encryption && current.used_key_generation() == generation {
+        return Ok(());
+    }
     if let Some(node) = without_key(planned, generation).first() {
         let help =
             "`mesostack plan` says why the node cannot be set up. Run this command again when that is mended";
@@ -65,6 +73,8 @@ pub(super) async fn check(
     };
     let help = "the nodes still reach each other as before. Let the UDP ports 507 and 508 pass between them and run this command \
                 again, or set `security.encryption = false` and run `mesostack apply --secure`";
-    let broken = operation.cancellable(TUNNELS_TIMEOUT, trying).await?;
-    broken.map_or(Ok(()), |problem| Err(UserError::new(problem.to_string(), help).into()))
+    match operation.cancellable(TUNNELS_TIMEOUT, trying).await? {
+        Some(problem) => Err(UserError::new(problem.to_string(), help).into()),
+        None => Ok(()),
+    }
 }

@@ -20,6 +20,13 @@ use crate::{Inventory, OBSERVE_TIMEOUT, Operation, check_machines_are_real};
 /// Time limit for the login that tries the key in use.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(8);
 
+/// The user's decision about the persistent volumes that a plan would destroy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Volumes {
+    MustStay,
+    MayBeDestroyed,
+}
+
 /// The reason why an operation does not begin.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Refusal {
@@ -45,13 +52,15 @@ impl fmt::Display for Refusal {
 
 impl Operation<'_> {
     /// Adds to a plan what only the nodes know, such as the persistent volumes that it destroys.
-    pub(crate) async fn inspect(&self, planned: &mut Planned, destroy_volumes: bool) -> Result<()> {
+    pub(crate) async fn inspect(&self, planned: &mut Planned, volumes: Volumes) -> Result<()> {
         let Planned { desired, observed, plan, .. } = planned;
         let nodes = self.any_nodes(observed).ok();
         let asking = async {
             inspect(plan, (desired, observed), nodes.as_deref(), &[]).await;
-            plan.volume_loss.is_allowed = destroy_volumes;
-            if let Some(nodes) = nodes.as_deref().filter(|_| plan.has_steps_on_nodes()) {
+            plan.volume_loss.is_allowed = volumes == Volumes::MayBeDestroyed;
+            if let Some(nodes) = nodes.as_deref()
+                && plan.has_steps_on_nodes()
+            {
                 try_key(nodes, Inventory { desired, observed }).await;
             }
             Ok(())
@@ -76,7 +85,7 @@ impl Operation<'_> {
     /// Inspects the plan of a command that works on the nodes, and may destroy no persistent volume.
     pub(crate) async fn refusal(&self, planned: &mut Planned) -> Result<Option<Refusal>> {
         check_machines_are_real(&planned.observed)?;
-        self.inspect(planned, false).await?;
+        self.inspect(planned, Volumes::MustStay).await?;
         Ok(match planned.plan.obstacles.as_slice() {
             [] => planned.plan.volume_loss.check().err().map(Refusal::Volumes),
             obstacles => Some(Refusal::Obstacles(obstacles.to_vec())),
@@ -96,11 +105,8 @@ impl Operation<'_> {
     ///
     /// The driver calls this for each command. A command calls it too where the refusal has to come earlier, or in a dry run.
     pub(crate) async fn check_permit(&self, permit: &Permit, planned: &Planned) -> Result<Harms> {
-        permit.check_state(&planned.observed, &self.source)?;
-        permit.check_effects(&planned.plan)?;
-        let allowed = permit.harms.concat();
-        let mut harms = Harms::of(planned, &self.desired.spec).without(&allowed);
-        if !allowed.contains(&Harm::WiderAccess) {
+        let mut harms = permit.check(self, planned)?;
+        if !permit.allows(Harm::WiderAccess) {
             harms.add_public_groups(self, planned).await?;
         }
         harms.check(permit.harms_if_read)?;
@@ -142,5 +148,8 @@ async fn try_key(nodes: &dyn Nodes, inventory: Inventory<'_>) {
 /// # Errors
 /// The obstacles, with their lines in the file.
 pub fn check_obstacles(obstacles: &[Obstacle], source: &Source) -> Result<()> {
-    obstacles_error(obstacles, source).map_or(Ok(()), |refused| Err(refused.into()))
+    match obstacles_error(obstacles, source) {
+        Some(error) => Err(error.into()),
+        None => Ok(()),
+    }
 }

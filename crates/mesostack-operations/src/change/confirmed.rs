@@ -3,15 +3,14 @@
 use std::sync::Arc;
 
 use futures::FutureExt;
-use mesostack_cluster::{self as cluster, Applied, Context, Failure, Limits, Observed, Plan};
+use mesostack_cluster::{self as cluster, Applied, Context, Failure, Limits, Plan};
 use mesostack_config::Access;
 use mesostack_messages::events::{Event, Listener, Outcome};
-use mesostack_timeline::Estimate;
 use miette::Result;
 
 use super::{
     Consent, Planned,
-    harm::{Harm, Harms},
+    harm::Harm,
     permit::{self, Permit},
 };
 use crate::{Interrupted, Operation};
@@ -27,19 +26,18 @@ pub(crate) struct Confirmed<'a> {
 
 impl<'a> Confirmed<'a> {
     /// Takes the word of another program that its user has confirmed the plan.
-    fn by_other_program(operation: &'a Operation<'a>, plan: &Plan) -> Self {
+    pub(crate) fn by_other_program(operation: &'a Operation<'a>, plan: &Plan) -> Self {
         Self { operation, permit: &permit::OF_OTHER_PROGRAM, harms: Vec::new(), consent: Consent::to(plan) }
     }
 
     /// Checks a plan against the permit, and against what the user has confirmed.
     fn check(&self, planned: &Planned) -> Result<()> {
         self.operation.check_can_run(planned)?;
-        self.permit.check_state(&planned.observed, &self.operation.source)?;
-        self.permit.check_effects(&planned.plan)?;
+        let harms = self.permit.check(self.operation, planned)?;
         self.consent.check(planned)?;
         // The consent has named each node that may be removed.
-        let allowed = [self.permit.harms.concat(), self.harms.clone(), vec![Harm::FewerNodes]].concat();
-        Ok(Harms::of(planned, &self.operation.desired.spec).without(&allowed).check(&[])?)
+        let unconfirmed = harms.without(&self.harms).without(&[Harm::FewerNodes]);
+        Ok(unconfirmed.check(&[])?)
     }
 
     /// Carries out a plan, and writes the journal of the run. Refuses a plan that removes more than the user has confirmed.
@@ -99,38 +97,6 @@ impl<'a> Confirmed<'a> {
         let ended = work(journal.listener()).boxed_local().await;
         journal.finish(&ended, &operation.stop);
         ended
-    }
-}
-
-impl Operation<'_> {
-    /// Carries out a plan that the user has confirmed, and writes the journal of the run.
-    ///
-    /// # Errors
-    /// The nodes cannot be reached at all, or the run did not finish.
-    #[deprecated = "use `operations::apply::apply_plan`, which takes the lease and asks the user"]
-    pub async fn apply(
-        &self,
-        observed: Observed,
-        plan: &Plan,
-        estimate: Option<Estimate>,
-    ) -> Result<Applied> {
-        let planned = Planned { estimate, ..Planned::new(&self.desired, observed, plan.clone()) };
-        Confirmed::by_other_program(self, plan).apply(planned).await
-    }
-
-    /// Carries out a plan that the user has confirmed, with the extra agents that it names.
-    ///
-    /// # Errors
-    /// The nodes cannot be reached at all, or a run did not finish.
-    #[deprecated = "use `operations::apply::apply`, which takes the lease and asks the user"]
-    pub async fn apply_with_extra_agents(
-        &self,
-        observed: Observed,
-        plan: &Plan,
-        estimate: Option<Estimate>,
-    ) -> Result<Applied> {
-        let planned = Planned { estimate, ..Planned::new(&self.desired, observed, plan.clone()) };
-        Confirmed::by_other_program(self, plan).apply_with_extra_agents(planned).await
     }
 }
 

@@ -33,10 +33,7 @@ impl Consent {
             extra_ports: extra_agents.clone().filter_map(|agent| agent.ssh_port).collect(),
             volume_loss: plan.volume_loss.clone(),
         };
-        consent.and_machines_of(
-            &plan.cluster,
-            extra_agents.map(|agent| NodeName { role: agent.role, number: agent.number }),
-        )
+        consent.and_machines_of(&plan.cluster, extra_agents.map(NodeName::from))
     }
 
     /// Adds nodes whose machines later plans replace.
@@ -45,7 +42,7 @@ impl Consent {
         cluster: &str,
         nodes: impl IntoIterator<Item = NodeName>,
     ) -> Self {
-        self.nodes.extend(nodes.into_iter().map(|node| format!("{cluster}-{node}")));
+        self.nodes.extend(nodes.into_iter().map(|node| node.host_name(cluster)));
         self
     }
 

@@ -18,8 +18,8 @@ pub(crate) async fn with_extra_agents<T, E>(
     let reached = Box::pin(reach(&desired.with_extra_agents(extra_agents))).await?;
     note("removing the extra agents");
     let RequestedChanges { delete_data_disks, image, .. } = desired.changes.clone();
-    let last = RequestedChanges { delete_data_disks, image, ..RequestedChanges::default() };
-    Box::pin(reach(&desired.clone().with_changes(last))).await?;
+    let remaining_changes = RequestedChanges { delete_data_disks, image, ..RequestedChanges::default() };
+    Box::pin(reach(&desired.clone().with_changes(remaining_changes))).await?;
     Ok(reached)
 }
 
@@ -35,10 +35,12 @@ impl Confirmed<'_> {
         let image = &observed.catalogue.template;
         let reach =
             async |desired: &Desired| self.apply(self.operation.plan(desired, image.clone()).await?).await;
-        let only = extra_agents.iter().map(|agent| NodeName { role: agent.role, number: agent.number });
-        let remove = desired.changes.remove.clone();
-        let first = RequestedChanges { only: Some(only.collect()), remove, ..RequestedChanges::default() };
-        reach(&desired.with_extra_agents(extra_agents).with_changes(first)).await?;
+        let only_extra_agents = RequestedChanges {
+            only: Some(extra_agents.iter().map(NodeName::from).collect()),
+            remove: desired.changes.remove.clone(),
+            ..RequestedChanges::default()
+        };
+        reach(&desired.with_extra_agents(extra_agents).with_changes(only_extra_agents)).await?;
         let applied =
             with_extra_agents(desired, extra_agents, |text| self.operation.command.note(text), reach).await?;
         if plan.steps.iter().any(|step| matches!(step.action, Action::SpreadInstances(_))) {

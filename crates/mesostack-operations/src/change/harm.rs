@@ -1,16 +1,16 @@
 //! The harm that a plan does if its file is outdated, or if nobody reads the plan.
 //!
-//! A step with a risky effect counts as harmful, unless a rule here shows that the step is harmless.
+//! A step with a risky effect counts as harmful, unless a rule of [`StepRisks`] shows that the step is harmless.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use mesostack_cluster::{Action, Effect, OpenPortRange, Step, missing_ports};
-use mesostack_config::{Role, Spec};
+use mesostack_cluster::{Action, Effect, Step};
+use mesostack_config::Spec;
 use mesostack_messages::UserError;
 use miette::Result;
 
-use super::Planned;
-use crate::Operation;
+use super::{Planned, step_risks::StepRisks};
+use crate::{Operation, Remark};
 
 /// Largest number of steps that a message lists for each kind of harm.
 const MAX_LINES: usize = 5;
@@ -38,68 +38,59 @@ pub(crate) struct Harms(BTreeMap<Harm, Vec<String>>);
 impl Harms {
     /// Finds the harms that the steps show. `file` is mesostack.toml, without the groups that a repair has added.
     pub(super) fn of(planned: &Planned, file: &Spec) -> Self {
-        let Planned { desired, observed, plan, .. } = planned;
-        let scope = Scope::of(planned);
+        let risks = StepRisks::of(planned, file);
         let mut harms = Self::default();
-        for step in &plan.steps {
-            let action = &step.action;
-            match action.effect() {
-                Effect::RemovesNode if scope.removes_node(action) => harms.add(Harm::FewerNodes, line(step)),
-                Effect::OpensAccess if scope.widens_access(action) => {
-                    harms.add(Harm::WiderAccess, line(step))
-                }
-                Effect::ReducesPolicy if scope.reduces_needed_policy(action) => {
-                    harms.add(Harm::FewerSnapshots, line(step))
-                }
-                Effect::RemovesNode | Effect::OpensAccess | Effect::ReducesPolicy => {}
-                Effect::ChangesOperators => harms
-                    .add(Harm::OtherOperators, step.line().map_or_else(|| action.name(), |(_, text)| text)),
-                Effect::StartsNodes => {
-                    if let Action::AttachDataDisk(step) = action
-                        && scope.is_removed_agent(&step.host_name)
-                    {
-                        harms.add(
-                            Harm::KeptDiskReused,
-                            format!("+ the removed agent {}, with its kept data disk", step.host_name),
-                        );
-                    }
-                }
-                Effect::CreatesMachine | Effect::ConfiguresNodes => {
-                    let group = action.host_name().and_then(|name| observed.record().group(name));
-                    let is_unknown = |group: &&str| {
-                        file.cluster.group(group).is_none() && desired.spec.cluster.group(group).is_some()
-                    };
-                    if let Some(group) = group.filter(is_unknown) {
-                        harms.add(Harm::UnknownGroup, group.escape_debug().to_string());
-                    }
-                }
-                Effect::WritesTags => {
-                    if let Action::WriteTags(tags) = action
-                        && tags.set.iter().any(|tag| observed.record().is_reduction_of_policies(tag))
-                    {
-                        harms.add(
-                            Harm::FewerSnapshots,
-                            "~ [snapshots]: fewer than the cluster has".to_owned(),
-                        );
-                    }
-                }
-                // The last copies depend on all deletions together, and follow below.
-                Effect::DeletesDisk | Effect::DeletesSnapshot => {}
-                // These effects are harmless, or only a command that exists for them has them in its permit.
-                Effect::Waits
-                | Effect::ChangesResources
-                | Effect::MovesTasks
-                | Effect::StopsNodes
-                | Effect::DisbandsMasters
-                | Effect::RestoresDisk
-                | Effect::TakesSnapshot
-                | Effect::AllowsDestruction => {}
-            }
+        for step in &planned.plan.steps {
+            harms.add_step(step, &risks);
         }
-        for text in plan.last_copies(observed) {
+        for text in planned.plan.last_copies(&planned.observed) {
             harms.add(Harm::LastCopy, text);
         }
         harms
+    }
+
+    /// Adds the harm of a step, if the step does any.
+    fn add_step(&mut self, step: &Step, risks: &StepRisks<'_>) {
+        let action = &step.action;
+        match action.effect() {
+            Effect::RemovesNode if risks.removes_node(action) => self.add(Harm::FewerNodes, line(step)),
+            Effect::OpensAccess if risks.widens_access(action) => self.add(Harm::WiderAccess, line(step)),
+            Effect::ReducesPolicy if risks.reduces_needed_policy(action) => {
+                self.add(Harm::FewerSnapshots, line(step));
+            }
+            Effect::WritesTags if risks.records_fewer_snapshots(action) => {
+                self.add(Harm::FewerSnapshots, "~ [snapshots]: fewer than the cluster has".to_owned());
+            }
+            Effect::RemovesNode | Effect::OpensAccess | Effect::ReducesPolicy | Effect::WritesTags => {}
+            Effect::ChangesOperators => {
+                let text = step.line().map_or_else(|| action.name(), |(_, text)| text);
+                self.add(Harm::OtherOperators, text);
+            }
+            Effect::StartsNodes => {
+                if let Action::AttachDataDisk(step) = action
+                    && risks.is_removed_agent(&step.host_name)
+                {
+                    let text = format!("+ the removed agent {}, with its kept data disk", step.host_name);
+                    self.add(Harm::KeptDiskReused, text);
+                }
+            }
+            Effect::CreatesMachine | Effect::ConfiguresNodes => {
+                if let Some(group) = risks.unknown_group(action) {
+                    self.add(Harm::UnknownGroup, group.escape_debug().to_string());
+                }
+            }
+            // The last copies depend on all deletions together.
+            Effect::DeletesDisk | Effect::DeletesSnapshot => {}
+            // These effects are harmless, or only a command that exists for them has them in its permit.
+            Effect::Waits
+            | Effect::ChangesResources
+            | Effect::MovesTasks
+            | Effect::StopsNodes
+            | Effect::DisbandsMasters
+            | Effect::RestoresDisk
+            | Effect::TakesSnapshot
+            | Effect::AllowsDestruction => {}
+        }
     }
 
     /// Adds the harm that only the masters know.
@@ -144,13 +135,11 @@ impl Harms {
     }
 
     /// Returns the text that a person reads before the question.
-    pub(crate) fn warning(&self) -> Option<String> {
-        (!self.0.is_empty()).then(|| {
-            format!(
-                "! mesostack.toml may be outdated. With --yes, the command would refuse these changes:{}",
-                self.lines()
-            )
-        })
+    pub(crate) fn warning(&self) -> Option<Remark> {
+        if self.0.is_empty() {
+            return None;
+        }
+        Some(Remark::OutdatedFile { harmful_steps: self.lines() })
     }
 
     /// Fails unless each harm is `allowed`.
@@ -206,124 +195,4 @@ impl Harms {
 
 fn line(step: &Step) -> String {
     step.line().map_or_else(|| step.action.name(), |(sign, text)| format!("{} {text}", sign.as_char()))
-}
-
-/// A plan, with the facts that decide whether one of its steps is harmless.
-struct Scope<'a> {
-    planned: &'a Planned,
-    /// The roles of the nodes, by their public SSH ports.
-    ssh_ports: BTreeMap<u16, Role>,
-    /// The host names of the nodes that get a new machine.
-    created: BTreeSet<&'a str>,
-    /// The ids of the disks that agents use before and after the plan.
-    used_disks: BTreeSet<&'a str>,
-}
-
-impl<'a> Scope<'a> {
-    fn of(planned: &'a Planned) -> Self {
-        let Planned { desired, observed, plan, .. } = planned;
-        let nodes = [desired.spec.masters(), desired.agents(observed)].concat();
-        let actions = || plan.steps.iter().map(|step| &step.action);
-        let switched = BTreeSet::from_iter(actions().filter_map(|action| match action {
-            Action::SwitchDataDisk(step) => Some(&step.agent),
-            _ => None,
-        }));
-        let is_leaving =
-            |agent: &str| observed.node(desired.cluster(), agent).is_some_and(|node| node.is_leaving());
-        let agents = observed
-            .data_disks
-            .by_agent
-            .keys()
-            .filter(|agent| !switched.contains(agent) && !is_leaving(agent));
-        Self {
-            planned,
-            ssh_ports: nodes.iter().filter_map(|node| Some((node.ssh_port?, node.role))).collect(),
-            created: actions()
-                .filter(|action| action.creates_machine())
-                .filter_map(Action::host_name)
-                .collect(),
-            used_disks: agents
-                .filter_map(|agent| observed.mounted_data_disk(agent))
-                .map(|disk| disk.reference.id.as_str())
-                .collect(),
-        }
-    }
-
-    /// Returns true if the cluster has nothing of an agent but a disk with data.
-    fn is_removed_agent(&self, host_name: &str) -> bool {
-        let Planned { desired, observed, .. } = self.planned;
-        let has_data = observed.data_disks.by_agent.get(host_name).is_some_and(|disk| !disk.is_new);
-        let has_served = observed.node(desired.cluster(), host_name).is_some_and(|node| node.has_served());
-        has_data && !has_served && observed.machine(host_name).is_none()
-    }
-
-    fn reduces_needed_policy(&self, action: &Action) -> bool {
-        match action {
-            Action::DeleteSnapshotPolicy(step) => self.used_disks.contains(step.disk.id.as_str()),
-            _ => true,
-        }
-    }
-
-    fn removes_node(&self, action: &Action) -> bool {
-        let Planned { desired, observed, .. } = self.planned;
-        // An operator has confirmed the removal of these nodes in an earlier run.
-        let is_given_up = |name: &str| {
-            observed.node(desired.cluster(), name).is_some_and(|node| {
-                node.is_leaving() || node.data_disk.is_none() && observed.record().is_extra_agent(name)
-            })
-        };
-        match action {
-            // A retired machine is no node any more.
-            Action::Discard(_) | Action::Destroy(_) => action.host_name().is_none_or(|name| {
-                observed.machine(name).is_some() && !self.created.contains(name) && !is_given_up(name)
-            }),
-            // An agent without a machine would return.
-            Action::RemoveNodeTags(step) => step.host_names.iter().any(|name| {
-                let has_served = observed.node(desired.cluster(), name).is_some_and(|node| node.has_served());
-                has_served && observed.machine(name).is_none() && !is_given_up(name)
-            }),
-            _ => true,
-        }
-    }
-
-    fn widens_access(&self, action: &Action) -> bool {
-        let Self { planned: Planned { desired, observed, .. }, ssh_ports, .. } = self;
-        let is_open = |ports: OpenPortRange| {
-            let open = observed.firewall_rules.iter().filter_map(|rule| rule.open_ports.clone());
-            missing_ports(&[ports], &open.collect::<Vec<_>>()).is_empty()
-        };
-        match action {
-            // A narrower rule can replace another rule. A further node gets its SSH port for those who reach the first master.
-            Action::OpenPorts(step) => {
-                let opening = &step.opening;
-                let port = desired.spec.access.first_master_port;
-                // The agents have one range of ports, which includes the ports of removed agents.
-                let is_among_agents = opening.first >= desired.spec.access.first_agent_port
-                    && ssh_ports.range(opening.last..).next().is_some_and(|(_, role)| *role == Role::Agent);
-                let is_ssh = ssh_ports.contains_key(&opening.last) || is_among_agents;
-                let of_master = OpenPortRange { first: port, last: port, ..opening.clone() };
-                // A new rule of an ACL list can come before a denial.
-                opening.sources.iter().any(|range| observed.changes_of_others.denies_ssh(range))
-                    || !(is_open(opening.clone()) || is_ssh && is_open(of_master))
-            }
-            // In a VPC, the rule itself has the sources.
-            Action::CreateLoadBalancerRule(step) => {
-                let earlier = observed
-                    .load_balancer_rules
-                    .iter()
-                    .filter(|rule| Some(&rule.id) == step.replaces.as_ref());
-                let earlier = earlier.flat_map(|rule| &rule.sources);
-                step.sources.iter().any(|source| !earlier.clone().any(|open| open.contains(source)))
-            }
-            // The agents were reached only through the masters so far.
-            Action::CreatePortForwardingRule(step) => {
-                let is_of_agent = |port| ssh_ports.get(&port) == Some(&Role::Agent);
-                observed.was_set_up(&step.host_name)
-                    && !self.created.contains(step.host_name.as_str())
-                    && is_of_agent(step.public_port)
-                    && !observed.port_forwarding_rules.iter().any(|rule| is_of_agent(rule.public_ports.0))
-            }
-            _ => true,
-        }
-    }
 }

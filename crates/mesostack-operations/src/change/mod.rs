@@ -16,40 +16,56 @@ mod extra_agents;
 mod harm;
 pub(super) mod permit;
 mod planned;
+mod step_risks;
 
 use futures::FutureExt;
 use mesostack_cluster::{
-    lease,
-    lease::{Lease, ReleaseOutcome},
+    Plan,
+    lease::{self, Lease, ReleaseOutcome},
 };
 use mesostack_config::NodeName;
 use miette::Result;
 
+use self::{consent::Consent, harm::Harms, permit::Permit};
+use super::{CONFIRMATION_TIMEOUT, Operation};
+
+pub(super) use self::{
+    check::Volumes,
+    confirmed::Confirmed,
+    extra_agents::with_extra_agents,
+    planned::{running_image, use_image},
+};
 pub use self::{
     check::{Refusal, check_obstacles},
     confirmed::allowed_networks_hint,
     planned::Planned,
 };
-pub(super) use self::{
-    confirmed::Confirmed,
-    extra_agents::with_extra_agents,
-    planned::{running_image, use_image},
-};
-use self::{consent::Consent, permit::Permit};
-use super::{CONFIRMATION_TIMEOUT, Operation};
 
 /// The result of a command's first half, which changes nothing.
 pub(super) enum Proposal<T, F> {
     /// The command has nothing to change, and ends with this result.
     Done(T),
-    /// The command has a change: its question, its first plan, the nodes that it replaces, and its second half.
-    Change(Option<String>, Box<Planned>, Vec<NodeName>, F),
+    /// The command has a change.
+    Change {
+        /// `None` if the user has agreed earlier.
+        question: Option<String>,
+        first_plan: Box<Planned>,
+        /// The nodes whose machines any plan of the command may replace.
+        replaced_nodes: Vec<NodeName>,
+        /// The command's second half.
+        carry_out: F,
+    },
 }
 
 impl<T, F: AsyncFnOnce(&Confirmed<'_>, Planned) -> Result<T>> Proposal<T, F> {
     /// Proposes a change that removes only what its first plan removes. `carry_out` gets that plan after the user's yes.
     pub(super) fn ask(question: impl Into<String>, planned: Planned, carry_out: F) -> Self {
-        Self::Change(Some(question.into()), Box::new(planned), Vec::new(), carry_out)
+        Self::Change {
+            question: Some(question.into()),
+            first_plan: Box::new(planned),
+            replaced_nodes: Vec::new(),
+            carry_out,
+        }
     }
 
     /// Proposes a change that may also replace the machines of these nodes, in any of its plans.
@@ -61,7 +77,12 @@ impl<T, F: AsyncFnOnce(&Confirmed<'_>, Planned) -> Result<T>> Proposal<T, F> {
         planned: Planned,
         carry_out: F,
     ) -> Self {
-        Self::Change(question.map(str::to_owned), Box::new(planned), nodes, carry_out)
+        Self::Change {
+            question: question.map(str::to_owned),
+            first_plan: Box::new(planned),
+            replaced_nodes: nodes,
+            carry_out,
+        }
     }
 }
 
@@ -74,37 +95,20 @@ impl Operation<'_> {
         permit: &'static Permit,
         propose: impl AsyncFnOnce(&Operation<'_>) -> Result<Proposal<T, F>>,
     ) -> Result<Option<T>> {
-        let work = async |operation: &Operation<'_>| {
-            let (question, planned, nodes, carry_out) = match propose(operation).boxed_local().await? {
-                Proposal::Done(result) => return Ok(Some(result)),
-                Proposal::Change(question, planned, nodes, carry_out) => {
-                    (question, planned, nodes, carry_out)
-                }
-            };
-            operation.check_can_run(&planned)?;
-            let harms = operation.check_permit(permit, &planned).boxed_local().await?;
-            planned.plan.volume_loss.check()?;
-            let question = match (question, harms.warning()) {
-                (Some(question), Some(warning)) if !operation.command.is_dry_run() => {
-                    Some(format!("{warning}\n{question}"))
-                }
-                (Some(question), Some(warning)) => {
-                    operation.command.note(&warning);
-                    Some(question)
-                }
-                (question, _) => {
-                    harms.check(&[])?;
-                    question
-                }
-            };
-            let consent = match question {
-                Some(question) if operation.confirm(&question).await? => Consent::to(&planned.plan),
-                None if !operation.command.is_dry_run() => Consent::default(),
-                _ => return Ok(None),
-            };
-            let consent = consent.and_machines_of(operation.desired.cluster(), nodes);
-            let confirmed = Confirmed { operation, permit, harms: harms.kinds().collect(), consent };
-            carry_out(&confirmed, *planned).boxed_local().await.map(Some)
+        let work = async |operation: &Operation<'_>| match propose(operation).boxed_local().await? {
+            Proposal::Done(result) => Ok(Some(result)),
+            Proposal::Change { question, first_plan, replaced_nodes, carry_out } => {
+                operation.check_can_run(&first_plan)?;
+                let harms = operation.check_permit(permit, &first_plan).boxed_local().await?;
+                first_plan.plan.volume_loss.check()?;
+                let Some(consent) = operation.ask_for_consent(question, &first_plan.plan, &harms).await?
+                else {
+                    return Ok(None);
+                };
+                let consent = consent.and_machines_of(operation.desired.cluster(), replaced_nodes);
+                let confirmed = Confirmed { operation, permit, harms: harms.kinds().collect(), consent };
+                carry_out(&confirmed, *first_plan).boxed_local().await.map(Some)
+            }
         };
         if self.command.is_dry_run() {
             return work(self).boxed_local().await;
@@ -115,6 +119,28 @@ impl Operation<'_> {
         let leased = Operation { client, stop, lease: Some(&lease), ..self.clone() };
         let ended = lease.run_with_renewal(work(&leased).boxed_local()).await;
         release_lease(lease, ended, |text| self.command.note(text)).await
+    }
+
+    /// Warns of the harms, and asks the question. Returns `None` if the user says no, and in a dry run.
+    async fn ask_for_consent(
+        &self,
+        question: Option<String>,
+        plan: &Plan,
+        harms: &Harms,
+    ) -> Result<Option<Consent>> {
+        let Some(mut question) = question else {
+            // Nobody reads this plan, so nobody confirms its harms or its removals.
+            harms.check(&[])?;
+            return Ok(if self.command.is_dry_run() { None } else { Some(Consent::default()) });
+        };
+        if let Some(warning) = harms.warning() {
+            if self.command.is_dry_run() {
+                self.command.note(&warning.to_string());
+            } else {
+                question = format!("{warning}\n{question}");
+            }
+        }
+        if self.confirm(&question).await? { Ok(Some(Consent::to(plan))) } else { Ok(None) }
     }
 
     /// Asks whether to begin, and returns true for yes. A dry run does not ask, and does not begin.
@@ -138,7 +164,10 @@ impl Operation<'_> {
 /// # Errors
 /// The error of the work. If the lease was lost, that loss takes its place.
 pub async fn release_lease<T>(lease: Lease, ended: Result<T>, note: impl FnOnce(&str)) -> Result<T> {
-    let ended = ended.map_err(|error| lease.check().err().map_or(error, Into::into));
+    let ended = ended.map_err(|error| match lease.check() {
+        Ok(()) => error,
+        Err(lost_lease) => lost_lease.into(),
+    });
     if let ReleaseOutcome::LeftToExpire(until) = lease.release().await {
         note(&format!("the lease could not be released; it expires at {}", lease::format_time(until)));
     }

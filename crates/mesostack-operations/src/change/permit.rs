@@ -5,7 +5,11 @@ use mesostack_config::Source;
 use mesostack_messages::UserError;
 use miette::Result;
 
-use super::{check_obstacles, harm::Harm};
+use super::{
+    Planned, check_obstacles,
+    harm::{Harm, Harms},
+};
+use crate::Operation;
 
 /// The states in which a command may run, and the changes that its plans may make.
 #[derive(Debug)]
@@ -14,7 +18,7 @@ pub(crate) struct Permit {
     also_runs_in: fn(ClusterState<'_>) -> bool,
     effects: &'static [&'static [Effect]],
     /// The harms that the command may do, also with `--yes`.
-    pub(super) harms: &'static [&'static [Harm]],
+    harms: &'static [&'static [Harm]],
     /// The further harms that a person may confirm who has read them in the question.
     pub(super) harms_if_read: &'static [Harm],
 }
@@ -149,13 +153,27 @@ pub(crate) const OF_OTHER_PROGRAM: Permit = Permit {
 };
 
 impl Permit {
+    /// Checks the state of the cluster and the effects of a plan. Returns the plan's harms that this permit does not allow by itself.
+    pub(super) fn check(&self, operation: &Operation<'_>, planned: &Planned) -> Result<Harms> {
+        self.check_state(&planned.observed, &operation.source)?;
+        self.check_effects(&planned.plan)?;
+        Ok(Harms::of(planned, &operation.desired.spec).without(&self.harms.concat()))
+    }
+
+    pub(super) fn allows(&self, harm: Harm) -> bool {
+        self.harms.concat().contains(&harm)
+    }
+
     /// Checks the state of the cluster. A command calls this itself if it asks the nodes before it has a plan.
     pub(crate) fn check_state(&self, observed: &Observed, source: &Source) -> Result<()> {
         let state = observed.state();
-        check_obstacles(state.obstacle().filter(|_| !(self.also_runs_in)(state)).as_slice(), source)
+        if (self.also_runs_in)(state) {
+            return Ok(());
+        }
+        check_obstacles(state.obstacle().as_slice(), source)
     }
 
-    pub(super) fn check_effects(&self, plan: &Plan) -> Result<(), UserError> {
+    fn check_effects(&self, plan: &Plan) -> Result<(), UserError> {
         let allowed = self.effects.concat();
         let Some(step) = plan.steps.iter().find(|step| !allowed.contains(&step.action.effect())) else {
             return Ok(());

@@ -8,7 +8,7 @@ use mesostack_timeline::Estimate;
 use miette::Result;
 use serde::Serialize;
 
-use crate::{OBSERVE_TIMEOUT, Operation};
+use crate::{OBSERVE_TIMEOUT, Operation, Remark};
 
 /// A plan with the states that it was made from. Its text and its JSON are those of `mesostack plan`.
 #[derive(Clone, Debug, Serialize)]
@@ -43,6 +43,11 @@ impl Planned {
         Self::new(desired, observed, plan)
     }
 
+    /// Adds the text of a remark to the plan.
+    pub fn add_remark(&mut self, remark: &Remark) {
+        self.plan.remarks.push(remark.to_string());
+    }
+
     /// Returns true if the nodes refuse the key in use after this plan.
     pub(crate) fn removes_key_in_use(&self) -> bool {
         self.plan.steps.iter().any(|step| matches!(step.action, Action::AdmitOperators(_)))
@@ -53,7 +58,10 @@ impl Planned {
 impl fmt::Display for Planned {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.plan)?;
-        self.estimate.iter().try_for_each(|estimate| write!(f, "\ntakes {estimate}"))
+        if let Some(estimate) = &self.estimate {
+            write!(f, "\ntakes {estimate}")?;
+        }
+        Ok(())
     }
 }
 
@@ -63,7 +71,7 @@ impl Operation<'_> {
         let reading = async { Ok(Observed::read(&self.client, desired).await?) };
         let observed = self.cancellable(OBSERVE_TIMEOUT, reading).await?;
         if observed.network.is_some() {
-            self.lease.inspect(|lease| lease.expect_leftover_groups());
+            self.expect_leftover_groups();
         }
         Ok(observed)
     }
@@ -83,7 +91,16 @@ impl Operation<'_> {
 
 /// Makes `image` the image of new machines, if there is one.
 pub(crate) fn use_image(observed: &mut Observed, image: Option<ResourceRef>) {
-    observed.catalogue.template = image.or(observed.catalogue.template.take());
+    if image.is_some() {
+        observed.catalogue.template = image;
+    }
+}
+
+/// The use of an image by the nodes of a role.
+struct ImageUse<'a> {
+    image: &'a ResourceRef,
+    is_preferred: bool,
+    nodes: usize,
 }
 
 /// Returns the image that the nodes of a role run: the image of the node `preferred`, or else the most frequent one.
@@ -99,16 +116,15 @@ pub(crate) fn running_image(
     for wanted in
         desired.with_existing_agents(observed).machines.iter().filter(|wanted| wanted.node.role == role)
     {
-        let machine = observed.machine(&wanted.host_name).filter(|machine| {
-            !observed.is_adopted(machine)
-                && observed.catalogue.template_sizes.contains_key(&machine.template.id)
-        });
-        let Some(image) = machine.map(|machine| &machine.template) else { continue };
-        let (is_preferred, count, _) = uses.entry(&image.id).or_insert((false, 0, image));
-        *is_preferred |= preferred == Some(wanted.node.name().as_str());
-        *count += 1;
+        let Some(machine) = observed.machine(&wanted.host_name) else { continue };
+        let image = &machine.template;
+        if observed.is_adopted(machine) || !observed.catalogue.template_sizes.contains_key(&image.id) {
+            continue;
+        }
+        let usage = uses.entry(&image.id).or_insert(ImageUse { image, is_preferred: false, nodes: 0 });
+        usage.is_preferred |= preferred == Some(wanted.node.name().as_str());
+        usage.nodes += 1;
     }
-    uses.into_values()
-        .max_by_key(|(is_preferred, count, _)| (*is_preferred, *count))
-        .map(|(.., image)| image.clone())
+    let chosen = uses.into_values().max_by_key(|usage| (usage.is_preferred, usage.nodes))?;
+    Some(chosen.image.clone())
 }

@@ -41,8 +41,9 @@ pub(super) async fn await_registration(
             let agents = operation.cancellable(2 * HEALTH_TIMEOUT, reading).await?.agents;
             expects_list |= agents.iter().any(|agent| agent.state != AgentState::Unknown);
             let is_awaited = |agent: &AgentStatus| {
-                (agent.state == AgentState::Missing || agent.state == AgentState::Unknown && expects_list)
-                    && !absent.contains_key(&agent.node)
+                let is_unregistered = agent.state == AgentState::Missing
+                    || (agent.state == AgentState::Unknown && expects_list);
+                is_unregistered && !absent.contains_key(&agent.node)
             };
             let missing = agents.into_iter().filter(is_awaited).map(|agent| agent.node).collect::<Vec<_>>();
             if missing.is_empty() || Instant::now() >= deadline {

@@ -5,13 +5,14 @@ use mesos::Marathon;
 use mesostack_backup::{self as backup, Backup, Change, Definitions, Merge, compare, merge};
 use mesostack_cluster::Plan;
 use mesostack_messages::{ErrorContext, UserError, events::Steps};
+use mesostack_node::NodeEndpoint;
 use miette::Result;
 use serde::Serialize;
 use tokio::time::Instant;
 
 use super::{LONGEST, MARATHON_TIMEOUT};
 use crate::{
-    Operation, Planned,
+    Operation, Planned, Services,
     change::{Proposal, permit},
 };
 
@@ -29,10 +30,36 @@ pub struct Sent {
 impl Sent {
     /// Returns a line for each definition.
     pub fn text(&self) -> String {
-        let kinds = [("+", &self.created), ("~", &self.replaced)];
-        let lines = kinds.iter().flat_map(|(sign, ids)| ids.iter().map(move |id| format!("{sign} {id}\n")));
-        let kept = self.kept.iter().map(|id| format!("  {id} stays as it is; --replace changes it\n"));
-        lines.chain(kept).collect()
+        let mut text = String::new();
+        for id in &self.created {
+            text += &format!("+ {id}\n");
+        }
+        for id in &self.replaced {
+            text += &format!("~ {id}\n");
+        }
+        for id in &self.kept {
+            text += &format!("  {id} stays as it is; --replace changes it\n");
+        }
+        text
+    }
+}
+
+/// The leading Marathon, with what it has now.
+struct RunningMarathon {
+    marathon: Marathon,
+    role: Option<String>,
+    present: Definitions,
+}
+
+impl RunningMarathon {
+    async fn read(nodes: &dyn Services, masters: &[NodeEndpoint]) -> Result<Self> {
+        let soon = Instant::now() + MARATHON_TIMEOUT;
+        let marathon = nodes.marathon(masters, soon).await;
+        let help = "`mesostack status` shows what is wrong";
+        let marathon = marathon.ok_or_else(|| UserError::new("Marathon does not answer", help))?;
+        let present = Definitions::read(&marathon, soon).await;
+        let role = marathon.role(soon).await.context("could not read Marathon's role")?;
+        Ok(Self { marathon, role, present: present.context("could not read Marathon's applications")? })
     }
 }
 
@@ -51,25 +78,20 @@ pub async fn restore_applications(
         permit::RESTORE_APPLICATIONS.check_state(&observed, &operation.source)?;
         let masters = operation.inventory(&observed).masters()?;
         let nodes = operation.nodes()?;
-        let asking = async {
-            let soon = Instant::now() + MARATHON_TIMEOUT;
-            let marathon = nodes.marathon(&masters, soon).await;
-            let help = "`mesostack status` shows what is wrong";
-            let marathon = marathon.ok_or_else(|| UserError::new("Marathon does not answer", help))?;
-            let present = Definitions::read(&marathon, soon).await;
-            let role = marathon.role(soon).await.context("could not read Marathon's role")?;
-            Ok((marathon, role, present.context("could not read Marathon's applications")?))
-        };
-        let (marathon, role, present) = operation.cancellable(LONGEST, asking).await?;
+        let asking = RunningMarathon::read(&*nodes, &masters);
+        let RunningMarathon { marathon, role, present } = operation.cancellable(LONGEST, asking).await?;
         let saved = &backup.definitions;
         let wanted = role.map_or_else(|| saved.clone(), |role| saved.accepted_by(&role, &present));
         let Merge { changes, kept } = merge(&present, &wanted, replace);
-        let ids = |replaces| {
-            let changes = changes.iter().filter(|change| change.replaces == replaces);
-            changes.map(|change| change.id.clone()).collect()
-        };
         let cluster = operation.desired.cluster().to_owned();
-        let sent = Sent { cluster, created: ids(false), replaced: ids(true), kept };
+        let mut sent = Sent { cluster, created: Vec::new(), replaced: Vec::new(), kept };
+        for change in &changes {
+            if change.replaces {
+                sent.replaced.push(change.id.clone());
+            } else {
+                sent.created.push(change.id.clone());
+            }
+        }
         if changes.is_empty() {
             return Ok(Proposal::Done(sent));
         }

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::Id;
 use mesostack_cluster::{
-    DiskSource, PersistentVolume, RequestedChanges, Restore, VolumeSearch, plan_disk_restores,
+    Desired, DiskSource, Observed, PersistentVolume, RequestedChanges, Restore, VolumeSearch,
+    plan_disk_restores,
 };
 use mesostack_config::{NodeName, Role};
 use mesostack_messages::UserError;
@@ -15,7 +16,7 @@ use serde::Serialize;
 use super::{DiskChoice, disk_choice::state_text, show_with_plan, volumes};
 use crate::{
     OBSERVE_TIMEOUT, Operation, Planned,
-    change::{Proposal, permit, running_image, use_image},
+    change::{Proposal, Volumes, permit, running_image, use_image},
     check_obstacles,
 };
 
@@ -43,32 +44,26 @@ pub async fn restore_disk(
     choice: &DiskChoice,
 ) -> Result<Option<RestoredDisk>> {
     let restoring = operation.run(&permit::RESTORE_DISK, async |operation| {
-        let (planned, restored) = Box::pin(propose(operation, node, choice)).await?;
+        let Proposed { planned, restored } = Box::pin(propose(operation, node, choice)).await?;
         Ok(Proposal::ask("Restore this disk?", planned, async move |confirmed, planned| {
             let observed = planned.observed.clone();
             confirmed.apply(planned).await?;
-            let ids = |all: &[PersistentVolume]| {
-                all.iter().filter_map(|one| one.application.clone()).collect::<BTreeSet<_>>()
-            };
-            volumes::await_applications(
-                confirmed,
-                &observed,
-                &(&ids(&restored.returned) - &ids(&restored.missing)),
-                Some(&restored.agent),
-            )
-            .await?;
+            let ids = restored.returning_applications();
+            volumes::await_applications(confirmed, &observed, &ids, Some(&restored.agent)).await?;
             Ok(restored)
         }))
     });
     restoring.await
 }
 
+/// A restore that was planned and shown.
+struct Proposed {
+    planned: Planned,
+    restored: RestoredDisk,
+}
+
 /// Plans, checks and shows the restore. Changes nothing.
-async fn propose(
-    operation: &Operation<'_>,
-    node: NodeName,
-    choice: &DiskChoice,
-) -> Result<(Planned, RestoredDisk)> {
+async fn propose(operation: &Operation<'_>, node: NodeName, choice: &DiskChoice) -> Result<Proposed> {
     let agent = host_name_of(&operation.desired.spec, node);
     let mut observed = operation.observe_for_repair().await?;
     permit::RESTORE_DISK.check_state(&observed, &operation.source)?;
@@ -78,7 +73,7 @@ async fn propose(
         RequestedChanges { only: Some([node].into()), replace: [node].into(), ..RequestedChanges::default() };
     let mut desired = operation.desired.existing(&observed).with_changes(changes);
     desired.moves.omit_surge_advice();
-    let present = observed.data_disks.by_agent.get(&agent).map(|disk| disk.reference.clone());
+
     if desired.machine(&agent).is_none_or(|wanted| desired.data_disk_gib(&wanted.node).is_none()) {
         let help =
             "`mesostack output` lists the agents, and `mesostack restore FILE` creates a lost cluster again";
@@ -89,30 +84,20 @@ async fn propose(
         .into());
     }
     let source = choice.for_agent(&observed, &agent)?;
-    let nodes = operation.any_nodes(&observed)?;
-    let asking = async {
-        let known = VolumeSearch::new(&desired, &observed, Some(&*nodes)).of_marathon().await;
-        Ok((known, volumes::awaited_agent_id(&*nodes, operation.inventory(&observed), &agent).await))
+    let OnAgent { volumes, agent_id } = ask_marathon(operation, &desired, &observed, &agent).await?;
+    let (returned, missing) = volumes.into_iter().partition(|volume| has_volume(&source, volume));
+    let kept_disk = match observed.data_disks.by_agent.get(&agent) {
+        Some(present) if !choice.empty && source != DiskSource::Disk(present.reference.clone()) => {
+            Some(present.reference.id.clone())
+        }
+        _ => None,
     };
-    let (known, agent_id) = operation.cancellable(OBSERVE_TIMEOUT, asking).await?;
-    let Some(known) = known.or(observed.is_simulated.then(Vec::new)) else {
-        let message =
-            "Marathon does not answer, so it is not known which applications would return to an earlier time";
-        return Err(
-            UserError::new(message, "nothing was changed. `mesostack heal` repairs the masters").into()
-        );
-    };
-    let (returned, missing) =
-        known.into_iter().filter(|volume| volume.agent == agent).partition(|volume| match &source {
-            DiskSource::Snapshot(snapshot) => volume.created() <= Some(snapshot.created),
-            other => *other != DiskSource::Empty,
-        });
-    let kept_disk =
-        present.filter(|disk| !choice.empty && source != DiskSource::Disk(disk.clone())).map(|disk| disk.id);
     // Volumes on a root disk are not given up with a lost disk.
-    let gives_up_volumes =
-        choice.empty && observed.node(desired.cluster(), &agent).is_some_and(|node| node.data_disk.is_some());
+    let had_data_disk = observed.node(desired.cluster(), &agent).is_some_and(|node| node.data_disk.is_some());
+    let present_volumes =
+        if choice.empty && had_data_disk { Volumes::MayBeDestroyed } else { Volumes::MustStay };
     let state = state_text(&observed, &source);
+
     let image = running_image(&desired, &observed, Role::Agent, Some(&node.to_string()));
     use_image(&mut observed, image);
     let disks = BTreeMap::from([(agent.clone(), source.clone())]);
@@ -120,7 +105,7 @@ async fn propose(
     let plan = plan_disk_restores(&desired, &mut observed);
     let plan = if observed.is_simulated { plan.infrastructure_only() } else { plan };
     let mut planned = Planned::new(&desired, observed, plan);
-    operation.inspect(&mut planned, gives_up_volumes).await?;
+    operation.inspect(&mut planned, present_volumes).await?;
     planned.plan.remove_surge_advice();
     check_obstacles(&planned.plan.obstacles, &operation.source)?;
     if planned.plan.steps.iter().all(|step| !step.action.creates_machine()) {
@@ -130,21 +115,69 @@ async fn propose(
         )
         .into());
     }
+
     let restored = RestoredDisk { agent, source, kept_disk, returned, missing };
-    show_with_plan(operation, "restore_disk", &planned, (&restored, &restored.text(&state)))?;
-    Ok((planned, restored))
+    show_with_plan(operation, "restore_disk", &planned, &restored, &restored.text(&state))?;
+    Ok(Proposed { planned, restored })
+}
+
+/// Marathon's knowledge about an agent.
+struct OnAgent {
+    volumes: Vec<PersistentVolume>,
+    /// See [`volumes::awaited_agent_id`].
+    agent_id: Option<String>,
+}
+
+async fn ask_marathon(
+    operation: &Operation<'_>,
+    desired: &Desired,
+    observed: &Observed,
+    agent: &str,
+) -> Result<OnAgent> {
+    let nodes = operation.any_nodes(observed)?;
+    let asking = async {
+        let all_volumes = VolumeSearch::new(desired, observed, Some(&*nodes)).of_marathon().await;
+        let agent_id = volumes::awaited_agent_id(&*nodes, operation.inventory(observed), agent).await;
+        if all_volumes.is_none() && !observed.is_simulated {
+            let message = "Marathon does not answer, so it is not known which applications would return to an earlier time";
+            return Err(
+                UserError::new(message, "nothing was changed. `mesostack heal` repairs the masters").into()
+            );
+        }
+        let mut volumes = all_volumes.unwrap_or_default();
+        volumes.retain(|volume| volume.agent == agent);
+        Ok(OnAgent { volumes, agent_id })
+    };
+    operation.cancellable(OBSERVE_TIMEOUT, asking).await
+}
+
+fn has_volume(source: &DiskSource, volume: &PersistentVolume) -> bool {
+    match source {
+        DiskSource::Snapshot(snapshot) => volume.created() <= Some(snapshot.created),
+        DiskSource::Disk(_) => true,
+        DiskSource::Empty => false,
+    }
 }
 
 impl RestoredDisk {
+    /// Lists the applications that get all their volumes on this agent back.
+    fn returning_applications(&self) -> BTreeSet<String> {
+        let applications = |volumes: &[PersistentVolume]| {
+            volumes.iter().filter_map(|volume| volume.application.clone()).collect::<BTreeSet<_>>()
+        };
+        applications(&self.returned).difference(&applications(&self.missing)).cloned().collect()
+    }
+
     fn text(&self, state: &str) -> String {
-        let returned = self.returned.iter().map(|volume| format!("\n  the {volume} {state}"));
-        let missing = self.missing.iter().map(|volume| {
-            format!("\n  ! the {volume} is not on that disk. `mesostack status` will say how its task gets an empty volume")
-        });
-        [format!("the data disk of {} {state}", self.agent)]
-            .into_iter()
-            .chain(returned)
-            .chain(missing)
-            .collect()
+        let mut text = format!("the data disk of {} {state}", self.agent);
+        for volume in &self.returned {
+            text += &format!("\n  the {volume} {state}");
+        }
+        for volume in &self.missing {
+            text += &format!(
+                "\n  ! the {volume} is not on that disk. `mesostack status` will say how its task gets an empty volume"
+            );
+        }
+        text
     }
 }

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use mesostack_backup::Manifest;
-use mesostack_cluster::{Desired, DiskSource, Observed, ResourceRef, Snapshot, name_of_copy};
+use mesostack_backup::{Manifest, SavedAgent};
+use mesostack_cluster::{DataDisk, Desired, DiskSource, Observed, Snapshot, name_of_copy};
+use mesostack_config::NodeName;
 use mesostack_messages::UserError;
 
 /// The user's choice for the disks of a restore.
@@ -30,75 +31,19 @@ const LIST: &str = "`mesostack list` shows the snapshots and the kept disks";
 impl DiskChoice {
     /// Chooses the source for an agent of a running cluster.
     pub(super) fn for_agent(&self, observed: &Observed, agent: &str) -> Result<DiskSource, UserError> {
-        let present = observed.data_disks.by_agent.get(agent);
-        // An interrupted restore has changed the disk, and has not set up the machine for that disk.
-        let unfinished =
-            present.filter(|_| observed.mounted_data_disk(agent).is_none() || !observed.was_set_up(agent));
         if self.snapshots.len() + usize::from(self.empty) > 1 {
             return refused("a disk has only one source".to_owned(), "Give either one --snapshot or --empty");
         }
         if self.empty {
-            // Only a disk that no machine has used is known to be the empty disk of an interrupted restore.
-            if observed.lost_data_disk(agent).is_some() || unfinished.is_some_and(|disk| disk.is_new) {
-                return Ok(DiskSource::Empty);
-            }
-            let help = match unfinished {
-                Some(_) => "`mesostack apply` finishes the agent's set-up with its present disk",
-                None => "--empty is only for a lost disk",
-            };
-            return refused(format!("the data disk of {agent} is not lost"), help);
-        }
-        if let Some(id) = &self.kept_disk {
-            let former = observed
-                .snapshots
-                .former_disks
-                .iter()
-                .filter(|(owner, disk)| owner == agent && disk.machine.is_none());
-            return match former
-                .map(|(_, disk)| disk)
-                .chain(present)
-                .find(|disk| disk.reference.id.as_str().eq_ignore_ascii_case(id))
-            {
-                Some(disk) => Ok(DiskSource::Disk(disk.reference.clone())),
-                None => refused(
-                    format!("{agent} has no kept disk {id:?}, or that disk is attached to a machine"),
-                    LIST,
-                ),
-            };
-        }
-        let named = self.snapshots.first();
-        let all = observed.snapshots.of(agent);
-        let is_copy_of =
-            |one: &Snapshot| present.is_some_and(|disk| disk.reference.name == name_of_copy(agent, &one.id));
-        let chosen = match named {
-            Some(text) => all.iter().find(|one| is_named(one, text)),
-            None => observed.snapshot_to_restore(agent),
-        };
-        let Some(snapshot) = chosen else {
-            return refused(
-                format!(
-                    "{agent} has no finished snapshot{}",
-                    named.map(|text| format!(" {text:?}")).unwrap_or_default()
-                ),
-                LIST,
-            );
-        };
-        match (is_copy_of(snapshot), unfinished, named) {
-            (true, Some(copy), _) => Ok(DiskSource::Disk(copy.reference.clone())),
-            // A restore that was killed in its last wait must not go back a second time.
-            (true, None, None) => refused(
-                format!(
-                    "the restore of {agent} from its newest snapshot, of {}, has finished already",
-                    snapshot.time()
-                ),
-                &format!("To give up the writes since that restore, add --snapshot {}", snapshot.id),
-            ),
-            _ => Ok(DiskSource::Snapshot(snapshot.clone())),
+            empty_disk(observed, agent)
+        } else if let Some(id) = &self.kept_disk {
+            kept_disk(observed, agent, id)
+        } else {
+            from_snapshot(observed, agent, self.snapshots.first().map(String::as_str))
         }
     }
 
-    /// Chooses the sources for the agents of a backup, by their host names in the new cluster. The backup's own disk has
-    /// the newest data, and so counts before its snapshot. Another kept disk may be from a mistaken `apply` or an earlier rehearsal.
+    /// Chooses the sources for the agents of a backup, by their host names in the new cluster.
     pub(super) fn for_cluster(
         &self,
         desired: &Desired,
@@ -109,71 +54,21 @@ impl DiskChoice {
         let mut sources = BTreeMap::new();
         let mut unused = self.snapshots.clone();
         for saved in manifest.of_cluster.agents.iter().filter(|saved| saved.data_disk.is_some()) {
-            let [earlier, agent] = [&manifest.cluster, desired.cluster()]
-                .map(|cluster| format!("{cluster}-agent-{}", saved.number));
-            if desired.machine(&agent).is_none_or(|wanted| {
-                wanted.node.group != saved.group || desired.data_disk_gib(&wanted.node).is_none()
-            }) {
-                let group =
-                    saved.group.as_ref().map(|group| format!(" in the group {group:?}")).unwrap_or_default();
-                let message = format!(
-                    "the backup has agent-{} with a data disk{group}, and mesostack.toml has no place for such an agent",
-                    saved.number
-                );
-                return refused(message, "Give the file the agents and the data disks that the cluster had");
+            let node = NodeName::agent(saved.number);
+            let agent = ReturningAgent {
+                saved,
+                host_name: node.host_name(desired.cluster()),
+                earlier_host_name: node.host_name(&manifest.cluster),
+            };
+            agent.check_place(&desired)?;
+            let snapshots = observed.snapshots.of(&agent.earlier_host_name);
+            let named =
+                snapshots.iter().find(|snapshot| self.snapshots.iter().any(|text| is_named(snapshot, text)));
+            if let Some(named) = named {
+                unused.retain(|text| !is_named(named, text));
             }
-            let all = observed.snapshots.of(&earlier);
-            let named = all.iter().find(|one| self.snapshots.iter().any(|text| is_named(one, text)));
-            unused.retain(|text| named.is_none_or(|one| !is_named(one, text)));
-            let of_backup = match &saved.snapshot {
-                Some(id) => all.iter().find(|one| one.id.as_str() == id),
-                None => observed.snapshots.newest(&earlier, saved.data_disk.as_deref()),
-            };
-            let present = observed
-                .data_disks
-                .by_agent
-                .get(&agent)
-                .filter(|disk| disk.is_tagged)
-                .map(|disk| &disk.reference);
-            if let Some((named, disk)) = named.zip(present)
-                && observed.machine(&agent).is_some()
-                && disk.name != name_of_copy(&agent, &named.id)
-            {
-                let message = format!(
-                    "the snapshot {} cannot be used, since the interrupted restore has given {agent} the disk {}",
-                    named.id, disk.name
-                );
-                let help = "Finish the restore without that option, and then use `mesostack restore --disk`. Or remove the unfinished cluster \
-                            with `mesostack destroy`, which keeps disks and snapshots, and begin again";
-                return refused(message, help);
-            }
-            let snapshot = named.or(of_backup);
-            let is_chosen = |disk: &&ResourceRef| {
-                let is_of_backup = saved.data_disk.as_deref() == Some(disk.id.as_str())
-                    || snapshot.is_none() && (self.empty || earlier == agent);
-                observed.machine(&agent).is_some()
-                    || snapshot.is_some_and(|one| disk.name == name_of_copy(&agent, &one.id))
-                    || named.is_none() && is_of_backup
-            };
-            let source = match (present.filter(is_chosen), snapshot) {
-                (Some(disk), _) => DiskSource::Disk(disk.clone()),
-                (_, Some(snapshot)) => DiskSource::Snapshot(snapshot.clone()),
-                _ if self.empty => DiskSource::Empty,
-                _ => {
-                    let id = saved.snapshot.as_ref().map(|id| format!(" {id:?}")).unwrap_or_default();
-                    let message = format!(
-                        "the zone has no finished snapshot{id} of the data disk of {}",
-                        earlier.escape_debug()
-                    );
-                    return refused(
-                        message,
-                        &format!(
-                            "--snapshot names another snapshot, and --empty gives the agent an empty disk. {LIST}"
-                        ),
-                    );
-                }
-            };
-            sources.insert(agent, source);
+            let source = self.for_returning_agent(observed, &agent, named)?;
+            sources.insert(agent.host_name, source);
         }
         match unused.first() {
             Some(text) => refused(
@@ -185,6 +80,168 @@ impl DiskChoice {
             None => Ok(sources),
         }
     }
+
+    /// Chooses the source for one agent of a backup. `named` is the snapshot that the user has named for the agent.
+    ///
+    /// The backup's own disk has the newest data, and so counts before its snapshot. Another kept disk may be from a mistaken `apply`
+    /// or an earlier rehearsal.
+    fn for_returning_agent(
+        &self,
+        observed: &Observed,
+        returning: &ReturningAgent<'_>,
+        named: Option<&Snapshot>,
+    ) -> Result<DiskSource, UserError> {
+        let ReturningAgent { saved, host_name: agent, earlier_host_name } = returning;
+        let snapshot = named.or_else(|| returning.snapshot_of_backup(observed));
+
+        if let Some(present) = observed.data_disks.by_agent.get(agent)
+            && present.is_tagged
+        {
+            let disk = &present.reference;
+            let has_machine = observed.machine(agent).is_some();
+            let is_copy_of_snapshot =
+                snapshot.is_some_and(|snapshot| disk.name == name_of_copy(agent, &snapshot.id));
+            if has_machine
+                && !is_copy_of_snapshot
+                && let Some(named) = named
+            {
+                let message = format!(
+                    "the snapshot {} cannot be used, since the interrupted restore has given {agent} the disk {}",
+                    named.id, disk.name
+                );
+                let help = "Finish the restore without that option, and then use `mesostack restore --disk`. Or remove the unfinished cluster \
+                            with `mesostack destroy`, which keeps disks and snapshots, and begin again";
+                return refused(message, help);
+            }
+            let is_of_backup = saved.data_disk.as_deref() == Some(disk.id.as_str());
+            let is_only_source = snapshot.is_none() && (self.empty || earlier_host_name == agent);
+            if has_machine || is_copy_of_snapshot || (is_of_backup && named.is_none()) || is_only_source {
+                return Ok(DiskSource::Disk(disk.clone()));
+            }
+        }
+        if let Some(snapshot) = snapshot {
+            return Ok(DiskSource::Snapshot(snapshot.clone()));
+        }
+        if self.empty {
+            return Ok(DiskSource::Empty);
+        }
+        let id = saved.snapshot.as_ref().map(|id| format!(" {id:?}")).unwrap_or_default();
+        refused(
+            format!(
+                "the zone has no finished snapshot{id} of the data disk of {}",
+                earlier_host_name.escape_debug()
+            ),
+            &format!("--snapshot names another snapshot, and --empty gives the agent an empty disk. {LIST}"),
+        )
+    }
+}
+
+/// An agent that had a data disk at the time of a backup.
+struct ReturningAgent<'a> {
+    saved: &'a SavedAgent,
+    /// The name in the new cluster.
+    host_name: String,
+    /// The name in the backup's cluster, under which the snapshots are listed.
+    earlier_host_name: String,
+}
+
+impl ReturningAgent<'_> {
+    /// Checks that the file has this agent in the same group, and with a data disk.
+    fn check_place(&self, desired: &Desired) -> Result<(), UserError> {
+        let saved = self.saved;
+        if let Some(wanted) = desired.machine(&self.host_name)
+            && wanted.node.group == saved.group
+            && desired.data_disk_gib(&wanted.node).is_some()
+        {
+            return Ok(());
+        }
+        let group = saved.group.as_ref().map(|group| format!(" in the group {group:?}")).unwrap_or_default();
+        let message = format!(
+            "the backup has {} with a data disk{group}, and mesostack.toml has no place for such an agent",
+            NodeName::agent(saved.number)
+        );
+        refused(message, "Give the file the agents and the data disks that the cluster had")
+    }
+
+    /// Finds the snapshot that the backup names. If the backup names none, finds the newest snapshot.
+    fn snapshot_of_backup<'a>(&self, observed: &'a Observed) -> Option<&'a Snapshot> {
+        let agent = &self.earlier_host_name;
+        match &self.saved.snapshot {
+            Some(id) => observed.snapshots.of(agent).iter().find(|snapshot| snapshot.id.as_str() == id),
+            None => observed.snapshots.newest(agent, self.saved.data_disk.as_deref()),
+        }
+    }
+}
+
+/// Returns the agent's disk if an interrupted restore has changed the disk, and has not set up the machine for that disk.
+fn unfinished_disk<'a>(observed: &'a Observed, agent: &str) -> Option<&'a DataDisk> {
+    if observed.mounted_data_disk(agent).is_some() && observed.was_set_up(agent) {
+        return None;
+    }
+    observed.data_disks.by_agent.get(agent)
+}
+
+/// Chooses an empty disk, unless the agent still has its data.
+fn empty_disk(observed: &Observed, agent: &str) -> Result<DiskSource, UserError> {
+    let unfinished = unfinished_disk(observed, agent);
+    // Only a disk that no machine has used is known to be the empty disk of an interrupted restore.
+    if observed.lost_data_disk(agent).is_some() || unfinished.is_some_and(|disk| disk.is_new) {
+        return Ok(DiskSource::Empty);
+    }
+    let help = match unfinished {
+        Some(_) => "`mesostack apply` finishes the agent's set-up with its present disk",
+        None => "--empty is only for a lost disk",
+    };
+    refused(format!("the data disk of {agent} is not lost"), help)
+}
+
+/// Chooses the disk with this id among the agent's detached former disks and its present disk.
+fn kept_disk(observed: &Observed, agent: &str, id: &str) -> Result<DiskSource, UserError> {
+    let former = observed
+        .snapshots
+        .former_disks
+        .iter()
+        .filter(|(owner, disk)| owner == agent && disk.machine.is_none());
+    let mut disks = former.map(|(_, disk)| disk).chain(observed.data_disks.by_agent.get(agent));
+    match disks.find(|disk| disk.reference.id.as_str().eq_ignore_ascii_case(id)) {
+        Some(disk) => Ok(DiskSource::Disk(disk.reference.clone())),
+        None => {
+            refused(format!("{agent} has no kept disk {id:?}, or that disk is attached to a machine"), LIST)
+        }
+    }
+}
+
+/// Chooses the `named` snapshot, or else the newest snapshot. An interrupted restore continues with its copy of that snapshot.
+fn from_snapshot(observed: &Observed, agent: &str, named: Option<&str>) -> Result<DiskSource, UserError> {
+    let chosen = match named {
+        Some(text) => observed.snapshots.of(agent).iter().find(|snapshot| is_named(snapshot, text)),
+        None => observed.snapshot_to_restore(agent),
+    };
+    let Some(snapshot) = chosen else {
+        return refused(
+            format!(
+                "{agent} has no finished snapshot{}",
+                named.map(|text| format!(" {text:?}")).unwrap_or_default()
+            ),
+            LIST,
+        );
+    };
+    let present = observed.data_disks.by_agent.get(agent);
+    let has_copy = present.is_some_and(|disk| disk.reference.name == name_of_copy(agent, &snapshot.id));
+    if has_copy && let Some(copy) = unfinished_disk(observed, agent) {
+        return Ok(DiskSource::Disk(copy.reference.clone()));
+    }
+    // A restore that was killed in its last wait must not go back a second time.
+    if has_copy && named.is_none() {
+        return refused(
+            format!(
+                "the restore of {agent} from its newest snapshot, of {}, has finished already",
+                snapshot.time()
+            ),
+            &format!("To give up the writes since that restore, add --snapshot {}", snapshot.id),
+        );
+    }
+    Ok(DiskSource::Snapshot(snapshot.clone()))
 }
 
 /// Describes the time of the data that a source has.

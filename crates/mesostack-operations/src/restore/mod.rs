@@ -19,13 +19,13 @@ use std::{
 use futures::FutureExt;
 use jiff::Timestamp;
 use mesostack_backup::{
-    self as backup, Backup, BackupSource, Definitions, Keys, Readiness, RestoreTarget, Summary, Taken,
-    check_masters, compare,
+    self as backup, Backup, BackupFile, BackupSource, ClusterPart, Definitions, Keys, Readiness,
+    RestoreTarget, Summary, Taken, check_masters, compare,
 };
 use mesostack_cluster::{
-    MachineState, Observed, PersistentVolume, VolumeLoss, VolumeSearch, plan_recovery_end,
+    Desired, MachineState, Observed, PersistentVolume, VolumeLoss, VolumeSearch, plan_recovery_end,
 };
-use mesostack_config::{Node, NodeName};
+use mesostack_config::NodeName;
 use mesostack_messages::{ErrorContext, UserError, events::Listener};
 use mesostack_node::{NodeEndpoint, RoleChange, StoredRoles, marathon_role, move_applications};
 use miette::{IntoDiagnostic, Report, Result};
@@ -45,6 +45,8 @@ pub use self::{
     disk_choice::DiskChoice,
     secrets::restore_secrets,
 };
+
+pub use crate::released_names::{restore, restore_with};
 
 /// Time limit for each part of the work in a run without a deadline. Large data takes most of it.
 pub const LONGEST: Duration = Duration::from_secs(2 * 60 * 60);
@@ -98,48 +100,41 @@ impl Restored {
     }
 }
 
-/// Reads a backup in its own thread.
+/// Reads a backup in its own thread. The backup must not be encrypted as a whole.
 ///
 /// # Errors
 /// The file is no intact backup.
 pub async fn read_backup(file: &Path) -> Result<Backup> {
-    read_backup_with(file, Keys::default()).await
-}
-
-/// Works like [`read_backup`], also if the whole backup is encrypted.
-///
-/// # Errors
-/// The file is no intact backup, or no key fits.
-pub async fn read_backup_with(file: &Path, keys: Keys) -> Result<Backup> {
     let file = file.to_owned();
-    let read = tokio::task::spawn_blocking(move || Backup::read_with(&file, &keys)).await;
-    Ok(read.context("the backup could not be read")??)
+    let read = move || Backup::of(&BackupFile::open(&file)?, &Keys::default());
+    Ok(tokio::task::spawn_blocking(read).await.context("the backup could not be read")??)
 }
 
 /// Replaces ZooKeeper's data on all masters. Returns `None` if the user does not want that.
 ///
 /// # Errors
 /// The restore was refused, or did not finish. The same restore continues it.
-pub async fn restore(operation: &Operation<'_>, request: RestoreRequest<'_>) -> Result<Option<Restored>> {
-    restore_with(operation, request, Keys::default()).await
-}
-
-/// Works like [`restore`], also if the whole backup is encrypted.
-///
-/// # Errors
-/// Those of [`restore`].
-pub async fn restore_with(
+pub async fn restore_zookeeper(
     operation: &Operation<'_>,
     request: RestoreRequest<'_>,
     keys: Keys,
 ) -> Result<Option<Restored>> {
     let restoring = operation.run(&permit::RESTORE_DATA, async |operation| {
-        let (planned, prepared) = Prepared::new(operation, request, keys).await?;
+        let planned = checked_plan(operation).await?;
+        let prepared = Prepared::new(operation, &planned.observed, request, keys).await?;
         Ok(Proposal::ask("Replace ZooKeeper's data?", planned, async move |confirmed, planned| {
             prepared.restore(confirmed, planned.observed).await
         }))
     });
     restoring.await
+}
+
+/// Reads the cloud, and checks that the cluster's data can be replaced. The plan only ends a recovery that waits for the data.
+pub(super) async fn checked_plan(operation: &Operation<'_>) -> Result<Planned> {
+    let mut planned = recovery_end(operation, operation.observe_existing().await?);
+    operation.check(&mut planned, "nothing was changed").await?;
+    operation.inventory(&planned.observed).check_not_stopped()?;
+    Ok(planned)
 }
 
 /// A restore that has the lease, and was checked and shown.
@@ -154,53 +149,70 @@ pub(super) struct Prepared<'a> {
 }
 
 impl<'a> Prepared<'a> {
-    /// Checks a restore, and shows its effects. Changes nothing. The plan ends a recovery that waits for the data.
+    /// Asks the nodes, checks the restore, and shows its effects. Changes nothing. `observed` is from [`checked_plan`].
     pub(super) async fn new(
         operation: &Operation<'_>,
+        observed: &Observed,
         request: RestoreRequest<'a>,
         keys: Keys,
-    ) -> Result<(Planned, Self)> {
-        let backup = request.backup;
-        let mut planned = recovery_end(operation, operation.observe_existing().await?);
-        operation.check(&mut planned, "nothing was changed").await?;
-        operation.inventory(&planned.observed).check_not_stopped()?;
-        let masters = all_masters(operation, &planned.observed)?;
+    ) -> Result<Self> {
+        let masters = all_masters(operation, observed)?;
         let nodes = operation.nodes()?;
-        let desired = &operation.desired;
-        let asking = async {
-            let restore =
+        let preparing = async {
+            let target =
                 RestoreTarget { nodes: &*nodes, masters: &masters, listener: operation.listener.clone() };
-            let readiness = restore.prepare().await?;
+            let readiness = target.prepare().await?;
             let present = present_definitions(&*nodes, &masters).await;
             let role = nodes.stored_roles(&masters).await.ok().and_then(|stored| stored.role);
-            let role = role.unwrap_or_else(|| marathon_role(&desired.spec).to_owned());
-            let role_change = role_change(backup, &role, ROLE_HELP)?;
-            let search = VolumeSearch::new(desired, &planned.observed, Some(&*nodes));
-            let found = search.on_all_agents().await;
-            // An agent without a machine has its volumes on its data disk.
-            let has_disk =
-                |volume: &PersistentVolume| planned.observed.data_disks.by_agent.contains_key(&volume.agent);
-            let on_disks = search.of_marathon().await.into_iter().flatten().filter(has_disk);
-            let volumes = found.loss.volumes.into_iter().chain(on_disks).collect::<BTreeSet<_>>();
-            let volumes = volumes.into_iter().filter(|volume| is_unknown_to(backup, volume)).collect();
-            let is_allowed = request.destroy_volumes;
-            let overview = RestoreOverview {
-                volume_loss: VolumeLoss { volumes, unchecked_agents: Vec::new(), is_allowed },
-                remark: found.remark,
-                role_change,
-                backup: Summary::of(&backup.manifest),
-                masters: masters.iter().map(|at| at.node.name()).collect(),
-                applications: present.map(|present| compare(&present, &backup.definitions)),
-                continues: readiness.iter().any(|master| master.is_interrupted),
-                has_secrets: backup.manifest.of_cluster.secrets.is_some(),
-                is_of_other_cluster: backup.manifest.cluster != desired.cluster(),
-            };
-            Ok((overview, readiness, role))
+            let role = role.unwrap_or_else(|| marathon_role(&operation.desired.spec).to_owned());
+            let prepared = Self { request, keys, nodes, masters, readiness, role };
+            let overview = prepared.overview(&operation.desired, observed, present).await?;
+            operation.show("restore", &overview, &overview.text())?;
+            overview.volume_loss.check()?;
+            Ok(prepared)
         };
-        let (overview, readiness, role) = operation.cancellable(LONGEST, asking).await?;
-        operation.show("restore", &overview, &overview.text())?;
-        overview.volume_loss.check()?;
-        Ok((planned, Self { request, keys, nodes, masters, readiness, role }))
+        operation.cancellable(LONGEST, preparing).await
+    }
+
+    /// Finds the effects of the restore. `present` has Marathon's definitions, if Marathon has answered.
+    async fn overview(
+        &self,
+        desired: &Desired,
+        observed: &Observed,
+        present: Option<Definitions>,
+    ) -> Result<RestoreOverview<'a>> {
+        let backup = self.request.backup;
+        let role_change = role_change(backup, &self.role, ROLE_HELP)?;
+        let search = VolumeSearch::new(desired, observed, Some(&*self.nodes));
+        let on_agents = search.on_all_agents().await;
+        let mut volumes = BTreeSet::from_iter(on_agents.loss.volumes);
+        // An agent without a machine has its volumes on its data disk.
+        for volume in search.of_marathon().await.unwrap_or_default() {
+            if observed.data_disks.by_agent.contains_key(&volume.agent) {
+                volumes.insert(volume);
+            }
+        }
+        let volume_loss = VolumeLoss {
+            volumes: volumes.into_iter().filter(|volume| is_unknown_to(backup, volume)).collect(),
+            unchecked_agents: Vec::new(),
+            is_allowed: self.request.destroy_volumes,
+        };
+        Ok(RestoreOverview {
+            volume_loss,
+            remark: on_agents.remark,
+            role_change,
+            backup: Summary::of(&backup.manifest),
+            masters: self.masters.iter().map(|at| at.node.name()).collect(),
+            applications: present.map(|present| compare(&present, &backup.definitions)),
+            continues: self.is_interrupted(),
+            has_secrets: backup.manifest.of_cluster.secrets.is_some(),
+            is_of_other_cluster: backup.manifest.cluster != desired.cluster(),
+        })
+    }
+
+    /// Returns true if an earlier restore was interrupted while ZooKeeper was stopped.
+    fn is_interrupted(&self) -> bool {
+        self.readiness.iter().any(|master| master.is_interrupted)
     }
 
     /// Replaces the data, and ends the recovery that waits for it.
@@ -219,7 +231,7 @@ impl<'a> Prepared<'a> {
     ) -> Result<Restored> {
         let nodes = &*self.nodes;
         let masters = &self.masters[..];
-        let is_interrupted = self.readiness.iter().any(|master| master.is_interrupted);
+        let is_interrupted = self.is_interrupted();
         let is_new_cluster = observed.interrupted_restore().is_some();
         let has_new_masters = (operation.desired.changes.recovers || is_new_cluster) && !is_interrupted;
         agents::await_registration(operation, observed, nodes, has_new_masters, listener.clone()).await?;
@@ -228,12 +240,12 @@ impl<'a> Prepared<'a> {
         } else {
             operation.cancellable(LONGEST, self.save(operation, listener.clone())).await?
         };
-        let restore = RestoreTarget { nodes, masters, listener };
+        let target = RestoreTarget { nodes, masters, listener };
         let file = self.request.backup.file(self.request.file)?;
-        let sending = async { Ok(restore.send_from(file, self.keys.clone(), &self.readiness).await?) };
+        let sending = async { Ok(target.copy_to_masters(file, self.keys.clone(), &self.readiness).await?) };
         let backup = operation.cancellable(LONGEST, sending).await?;
         let replacing =
-            async { restore.replace(&backup).await.map_err(|error| interrupted(error, saved.as_deref())) };
+            async { target.replace(&backup).await.map_err(|error| interrupted(error, saved.as_deref())) };
         let restored = operation.cancellable(LONGEST, replacing).await?;
         let deadline = Instant::now() + operation.desired.spec.deadlines.health;
         let moving = async {
@@ -257,8 +269,9 @@ impl<'a> Prepared<'a> {
         let command = operation.command;
         let cluster = operation.desired.cluster();
         let name = backup::default_name(&format!("{cluster}-before-restore"), Timestamp::now());
-        let taking = BackupSource { cluster, nodes: &*self.nodes, masters: &self.masters, listener };
-        match taking.take(&self.request.folder.join(name)).boxed_local().await {
+        let source = BackupSource { cluster, nodes: &*self.nodes, masters: &self.masters, listener };
+        let file = self.request.folder.join(name);
+        match source.write_backup(&file, ClusterPart::default(), &[]).boxed_local().await {
             Ok(Taken { file, .. }) => {
                 command.note(&format!("the present state is saved in {}", file.display()));
                 Ok(Some(file))
@@ -283,7 +296,8 @@ fn show_with_plan(
     operation: &Operation<'_>,
     event: &str,
     planned: &Planned,
-    (fields, text): (&impl Serialize, &str),
+    fields: &impl Serialize,
+    text: &str,
 ) -> Result<()> {
     let mut fields = serde_json::to_value(fields).into_diagnostic()?;
     fields["plan"] = serde_json::to_value(planned).into_diagnostic()?;
@@ -308,29 +322,32 @@ fn recovery_end(operation: &Operation<'_>, observed: Observed) -> Planned {
 fn role_change(backup: &Backup, role: &str, help: &str) -> Result<Option<RoleChange>> {
     let Definitions { apps, pods, .. } = backup.definitions.clone();
     let change = RoleChange::of(&StoredRoles { role: Some(role.to_owned()), apps, pods }, role);
-    change
-        .as_ref()
-        .map_or(Ok(()), RoleChange::check)
-        .map_err(|conflict| UserError::new(format!("the backup cannot be restored: {conflict}"), help))?;
+    if let Some(change) = &change
+        && let Err(conflict) = change.check()
+    {
+        return Err(UserError::new(format!("the backup cannot be restored: {conflict}"), help).into());
+    }
     Ok(change)
 }
 
 /// Returns all masters. Fails if one is missing, or if there are others.
 fn all_masters(operation: &Operation<'_>, observed: &Observed) -> Result<Vec<NodeEndpoint>> {
     let spec = &operation.desired.spec;
-    let prefix = format!("{}-", spec.cluster.name);
     let running = observed.machines.iter().filter(|machine| machine.state == MachineState::Running);
-    let existing = running.filter_map(|machine| machine.reference.name.strip_prefix(&prefix)?.parse().ok());
+    let existing = running
+        .filter_map(|machine| NodeName::of_host(&spec.cluster.name, &machine.reference.name))
+        .collect::<Vec<_>>();
     let wanted = spec.masters();
-    let names = wanted.iter().map(|Node { role, number, .. }| NodeName { role: *role, number: *number });
-    check_masters(&names.collect::<Vec<_>>(), &existing.collect::<Vec<_>>()).map_err(|problem| {
+    let wanted_names = wanted.iter().map(NodeName::from).collect::<Vec<_>>();
+    if let Err(problem) = check_masters(&wanted_names, &existing) {
         let message = format!("not all ZooKeeper servers can get the restored data: {problem}");
-        let help = match observed.machines.is_empty() {
-            true => "run `mesostack destroy`, which keeps data disks and snapshots. The same restore then creates the whole cluster again",
-            false => "`mesostack plan` shows what is missing, and `mesostack apply` creates it",
+        let help = if observed.machines.is_empty() {
+            "run `mesostack destroy`, which keeps data disks and snapshots. The same restore then creates the whole cluster again"
+        } else {
+            "`mesostack plan` shows what is missing, and `mesostack apply` creates it"
         };
-        UserError::new(message, help)
-    })?;
+        return Err(UserError::new(message, help).into());
+    }
     wanted.into_iter().map(|node| operation.inventory(observed).endpoint(node)).collect()
 }
 
@@ -339,8 +356,9 @@ fn is_unknown_to(backup: &Backup, volume: &PersistentVolume) -> bool {
     let Some(application) = &volume.application else { return false };
     let Definitions { apps, pods, .. } = &backup.definitions;
     let is_listed = apps.iter().chain(pods).any(|definition| definition["id"] == **application);
-    backup.manifest.marathon.is_some() && !is_listed
-        || volume.created().is_none_or(|created| created > backup.manifest.created)
+    let lacks_application = backup.manifest.marathon.is_some() && !is_listed;
+    let is_newer = volume.created().is_none_or(|created| created > backup.manifest.created);
+    lacks_application || is_newer
 }
 
 /// Returns what Marathon has now, if it answers.

@@ -43,13 +43,15 @@ impl RestoreOverview<'_> {
                  instead of the tasks that run here; use --apps-only to add only the applications"
             );
         }
-        for (what, ids) in self.applications.iter().flat_map(|found| {
-            let Comparison { missing, different, newer } = found;
-            [("lost applications", newer), ("returned", missing), ("changed back", different)]
-        }) {
-            if !ids.is_empty() {
-                let _ = writeln!(text, "  {what}: {}", ids.join(", "));
-            }
+        if let Some(Comparison { missing, different, newer }) = &self.applications {
+            let mut list = |what: &str, ids: &[String]| {
+                if !ids.is_empty() {
+                    let _ = writeln!(text, "  {what}: {}", ids.join(", "));
+                }
+            };
+            list("lost applications", newer);
+            list("returned", missing);
+            list("changed back", different);
         }
         text.push_str(
             "  lost: everything else that was written to ZooKeeper since the backup\n\
@@ -59,9 +61,13 @@ impl RestoreOverview<'_> {
         if self.has_secrets {
             text.push_str("  not changed: data disks, secrets, named logins and the authority. --disk and --secrets-only restore these\n");
         }
-        text.extend(self.role_change.iter().map(|change| format!("  ~ {change}\n")));
+        if let Some(change) = &self.role_change {
+            let _ = writeln!(text, "  ~ {change}");
+        }
         let _ = write!(text, "{}", self.volume_loss);
-        text.extend(self.remark.iter().map(|remark| format!("  {remark}\n")));
+        if let Some(remark) = &self.remark {
+            let _ = writeln!(text, "  {remark}");
+        }
         if self.continues {
             text.push_str("  an interrupted restore is continued: ZooKeeper is stopped, so there is no present state to save\n");
         }

@@ -22,16 +22,28 @@ pub async fn restore_secrets(
     replaces: bool,
 ) -> Result<Option<Vec<String>>> {
     let restoring = operation.run(&permit::SECRETS, async |operation| {
-        let mut planned = plan(operation, &operation.desired, operation.observe(&operation.desired).await?).await?;
+        let mut planned =
+            plan(operation, &operation.desired, operation.observe(&operation.desired).await?).await?;
         operation.check(&mut planned, APPLY_FIRST).await?;
         let mut secrets = read_secrets(operation, &planned).await?;
         let recorded = protection_of(&planned);
         let restored = secrets.restore(saved, replaces, recorded);
+        // A trial on a copy finds the values that only --replace would change.
         let kept = secrets.clone().restore(saved, true, recorded);
-        let lines = restored.iter().map(|what| format!("+ {what}, as in the backup\n"));
-        let lines = lines.chain(kept.iter().map(|what| format!("  {what} differs, and stays as it is; --replace changes it\n")));
-        let fields = json!({ "cluster": planned.plan.cluster, "restored": restored, "kept": kept, "plan": planned.plan });
-        operation.show("restore_secrets", &fields, &after_plan(&planned.plan, &lines.collect::<String>()))?;
+        let mut lines = String::new();
+        for what in &restored {
+            lines += &format!("+ {what}, as in the backup\n");
+        }
+        for what in &kept {
+            lines += &format!("  {what} differs, and stays as it is; --replace changes it\n");
+        }
+        let fields = json!({
+            "cluster": planned.plan.cluster,
+            "restored": restored,
+            "kept": kept,
+            "plan": planned.plan,
+        });
+        operation.show("restore_secrets", &fields, &after_plan(&planned.plan, &lines))?;
         if planned.plan.is_empty() && secrets.changes() == (recorded.logins, recorded.task_secrets) {
             return Ok(Proposal::Done(restored));
         }

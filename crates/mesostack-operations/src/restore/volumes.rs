@@ -10,7 +10,7 @@ use futures::FutureExt;
 use mesos::Instance;
 use mesostack_cluster::Observed;
 use mesostack_messages::{UserError, events::Steps};
-use mesostack_node::{Nodes, Unit, Workloads};
+use mesostack_node::{NodeEndpoint, Nodes, Unit, Workloads};
 use miette::Result;
 use tokio::time::Instant;
 
@@ -31,8 +31,8 @@ pub(super) async fn awaited_agent_id(
     let mut instances =
         run_specs.into_iter().filter(|spec| spec.needs.is_resident).flat_map(|spec| spec.instances);
     instances
-        .find(|one| one.host == host_name && (one.is_active || one.is_unreachable))
-        .map(|one| one.agent_id)
+        .find(|instance| instance.host == host_name && (instance.is_active || instance.is_unreachable))
+        .map(|instance| instance.agent_id)
 }
 
 /// Waits until these applications run their instances with volumes, on one host or on all hosts.
@@ -58,20 +58,12 @@ pub(super) async fn await_applications(
                 if awaited.is_empty() {
                     return Ok(());
                 }
-                if !has_restarted
-                    && began.elapsed() > PATIENCE
-                    && awaited.iter().any(|(_, one)| one.is_unreachable)
-                {
-                    let leader =
-                        nodes.status(&masters, &[], Instant::now() + HEALTH_TIMEOUT).await.leading_marathon;
-                    if let Some(at) = masters.iter().find(|at| Some(at.node.name()) == leader) {
-                        has_restarted = nodes
-                            .restart(at, &[Unit::Marathon].into(), Instant::now() + HEALTH_TIMEOUT)
-                            .await
-                            .is_ok();
-                    }
+                let has_unreachable =
+                    awaited.iter().any(|application| application.late_instance.is_unreachable);
+                if has_unreachable && !has_restarted && began.elapsed() > PATIENCE {
+                    has_restarted = restart_leading_marathon(&*nodes, &masters).await;
                 }
-                late = awaited.into_iter().map(|(id, _)| id).collect();
+                late = awaited.into_iter().map(|application| application.id).collect();
             }
             operation.pause(POLL_INTERVAL).await?;
         }
@@ -88,19 +80,35 @@ pub(super) async fn await_applications(
         .await
 }
 
+/// Restarts the leading Marathon, so that the next leader asks Mesos for its tasks. Returns true after a restart.
+async fn restart_leading_marathon(nodes: &dyn Nodes, masters: &[NodeEndpoint]) -> bool {
+    let leader = nodes.status(masters, &[], Instant::now() + HEALTH_TIMEOUT).await.leading_marathon;
+    let Some(at) = masters.iter().find(|at| Some(at.node.name()) == leader) else { return false };
+    nodes.restart(at, &[Unit::Marathon].into(), Instant::now() + HEALTH_TIMEOUT).await.is_ok()
+}
+
+/// An application that runs fewer instances than it should.
+struct AwaitedApplication {
+    id: String,
+    late_instance: Instance,
+}
+
 /// Lists each application that still lacks an instance, with such an instance. A restored Marathon lists tasks on agents that no longer exist.
 fn awaited(
     Workloads { capacity, run_specs }: Workloads,
     ids: &BTreeSet<String>,
     host: Option<&str>,
-) -> Option<Vec<(String, Instance)>> {
-    let agents = capacity.agents.iter().map(|one| &one.agent.id).collect::<BTreeSet<_>>();
+) -> Option<Vec<AwaitedApplication>> {
+    let agents = capacity.agents.iter().map(|registered| &registered.agent.id).collect::<BTreeSet<_>>();
     let specs = run_specs?.into_iter().filter(|spec| spec.needs.is_resident && ids.contains(&spec.id));
     let awaited = specs.filter_map(|spec| {
-        let (running, others): (Vec<_>, Vec<_>) =
-            spec.instances.into_iter().partition(|one| one.is_running && agents.contains(&one.agent_id));
-        let late = others.into_iter().find(|one| host.is_none_or(|host| one.host == host))?;
-        (running.len() < spec.wanted as usize).then_some((spec.id, late))
+        let (running, others): (Vec<_>, Vec<_>) = spec
+            .instances
+            .into_iter()
+            .partition(|instance| instance.is_running && agents.contains(&instance.agent_id));
+        let late_instance =
+            others.into_iter().find(|instance| host.is_none_or(|host| instance.host == host))?;
+        (running.len() < spec.wanted as usize).then_some(AwaitedApplication { id: spec.id, late_instance })
     });
     Some(awaited.collect())
 }

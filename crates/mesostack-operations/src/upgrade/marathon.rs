@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, fmt};
 
 use cloudstack::Id;
 use mesostack_cluster::{Desired, Observed};
-use mesostack_config::{NodeName, Role};
+use mesostack_config::NodeName;
 use mesostack_image::manifest::Label;
 use mesostack_node::{Status, host_name_of};
 use serde::Serialize;
@@ -49,19 +49,22 @@ impl MarathonChange {
         let mut old = Vec::new();
         let mut new = Vec::new();
         for number in 1..=desired.spec.cluster.masters {
-            let name = NodeName { role: Role::Master, number };
+            let name = NodeName::master(number);
             let Some(machine) = observed.machine(&host_name_of(&desired.spec, name)) else { continue };
-            let its = version(&machine.template.id);
-            if machine.template.id == *image || its.is_some() && its == to {
+            let its_version = version(&machine.template.id);
+            if machine.template.id == *image || its_version.is_some() && its_version == to {
                 new.push(name);
                 continue;
             }
             old.push(name);
-            if !from.contains(&its) {
-                from.push(its);
+            if !from.contains(&its_version) {
+                from.push(its_version);
             }
         }
-        (!old.is_empty()).then_some(Self { from, to, old, new })
+        if old.is_empty() {
+            return None;
+        }
+        Some(Self { from, to, old, new })
     }
 
     /// Returns the new instances that do not answer. An interrupted upgrade in the other direction has stopped them.
@@ -92,7 +95,7 @@ impl MarathonChange {
             |name: &NodeName| status.problems.iter().any(|problem| problem.node == Some(name.to_string()));
         let new_works =
             self.new.iter().any(|name| status.marathon_answers(&name.to_string()) && !has_problem(name));
-        self.running_old(status).filter(|_| new_works).collect()
+        if new_works { self.running_old(status).collect() } else { Vec::new() }
     }
 
     fn running_old(&self, status: &Status) -> impl Iterator<Item = NodeName> {
@@ -125,7 +128,7 @@ mod tests {
     use super::*;
 
     fn names(numbers: &[u16]) -> Vec<NodeName> {
-        numbers.iter().map(|number| NodeName { role: Role::Master, number: *number }).collect()
+        numbers.iter().map(|number| NodeName::master(*number)).collect()
     }
 
     fn change(old: &[u16], new: &[u16]) -> MarathonChange {

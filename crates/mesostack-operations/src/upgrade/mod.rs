@@ -12,7 +12,7 @@ mod effects;
 mod error;
 mod marathon;
 mod operation;
-mod rounds;
+pub(crate) mod rounds;
 
 use std::{fmt, net::Ipv4Addr, str::FromStr, time::Duration};
 
@@ -132,11 +132,13 @@ impl Upgrade {
         let mut upgraded = vec![];
         for wanted in &desired.with_existing_agents(observed).machines {
             let Some(machine) = observed.machine(&wanted.host_name) else { continue };
-            let name = NodeName { role: wanted.node.role, number: wanted.node.number };
+            let name = NodeName::from(&wanted.node);
             let is_outdated = machine.template.id != image.id;
+            let is_left_out = is_outdated && only.is_some_and(|only| only != name.role);
+            if is_left_out || desired.moves.is_extra(name) {
+                continue;
+            }
             match name.role {
-                _ if desired.moves.is_extra(name) => {}
-                _ if is_outdated && only.is_some_and(|only| only != name.role) => {}
                 Role::Master if is_outdated => masters.push(name),
                 Role::Agent if is_outdated => {
                     agents.push(name);
@@ -189,13 +191,18 @@ impl Upgrade {
 
     /// Returns the soak that is still to come.
     fn soak_left(&self, options: &Options) -> Option<Soak> {
-        self.soak(options).filter(|_| self.unfinished_soak.is_some() || self.canary_size(options) > 0)
+        if self.unfinished_soak.is_none() && self.canary_size(options) == 0 {
+            return None;
+        }
+        self.soak(options)
     }
 
     /// Returns the duration of the soak if it is next: the first agents have the image, and were not watched to the end.
     fn due_soak(&self, options: &Options) -> Option<Duration> {
-        let is_due = self.upgraded_agents > 0 && self.canary_size(options) == 0;
-        self.soak_left(options).filter(|_| is_due).map(|soak| soak.duration)
+        if self.upgraded_agents == 0 || self.canary_size(options) > 0 {
+            return None;
+        }
+        self.soak_left(options).map(|soak| soak.duration)
     }
 
     /// Chooses the nodes to replace next; none if every node has the image.
@@ -242,7 +249,9 @@ impl Upgrade {
         if !canary.is_empty() {
             text.push_str(&format!("\n  {}, to see whether the image works", list(canary)));
         }
-        if let Some(soak) = self.soak_left(options).filter(|_| self.unfinished_soak.is_some()) {
+        if let Some(soak) = self.soak_left(options)
+            && self.unfinished_soak.is_some()
+        {
             let seconds = soak.duration.as_secs();
             text.push_str(&format!("\n  a soak of {seconds} s, which an earlier upgrade has not finished"));
         }
@@ -251,7 +260,9 @@ impl Upgrade {
             1 => text.push_str(&format!("\n  {}", list(&self.masters))),
             _ => text.push_str(&format!("\n  {}, one at a time, leaders last", list(&self.masters))),
         }
-        if let Some(change) = self.marathon.as_ref().filter(|_| !self.masters.is_empty()) {
+        if let Some(change) = &self.marathon
+            && !self.masters.is_empty()
+        {
             text.push_str(&format!("\n    {change}"));
         }
         if !others.is_empty() {

@@ -9,7 +9,7 @@ use mesostack_node::{Nodes, host_name_of};
 use miette::{Report, Result, miette};
 use tokio::time::Instant;
 
-use super::{Command, Options, Rounds, Upgrade, UpgradeOverview, Upgraded};
+use super::{Command, Options, Rounds, Upgrade, UpgradeOverview, Upgraded, rounds::Reading};
 use crate::{
     OBSERVE_TIMEOUT, Operation, Planned, cancellable,
     change::{Confirmed, Proposal, permit},
@@ -32,24 +32,26 @@ pub struct UpgradeRequest {
 /// The upgrade was refused, a node could not be replaced, or the cluster did not stay healthy. Another upgrade continues.
 pub async fn upgrade(operation: &Operation<'_>, request: UpgradeRequest) -> Result<Option<Upgraded>> {
     let upgrading = operation.run(&permit::NEW_MACHINES, async |operation| {
-        operation.lease.inspect(|lease| lease.expect_leftover_groups());
-        let reading = Upgrading { operation, confirmed: None, request };
+        operation.expect_leftover_groups();
+        let unconfirmed = Upgrading { operation, confirmed: None, request };
         let mut labels = None;
-        let (observed, plan, upgrade) =
-            reading.rounds().observe_and_inspect(reading.deadline(OBSERVE_TIMEOUT), &mut labels).await?;
+        let Reading { observed, plan, upgrade } = unconfirmed
+            .rounds()
+            .observe_and_inspect(unconfirmed.deadline(OBSERVE_TIMEOUT), &mut labels)
+            .await?;
         let overview = UpgradeOverview { upgrade: &upgrade, plan: &plan };
         // Without nodes to replace, the rounds only finish what an interrupted upgrade has left.
-        let question = (!overview.is_empty()).then_some(QUESTION);
-        if question.is_some() {
+        let question = if overview.is_empty() {
+            None
+        } else {
             operation.show("upgrade", &overview, &overview.text(&request.options))?;
-        }
+            Some(QUESTION)
+        };
         let planned = Planned::new(&operation.desired, observed, plan);
         Ok(Proposal::replacing(upgrade.nodes(), question, planned, async move |confirmed, planned| {
             let upgrading = Upgrading { operation: confirmed.operation, confirmed: Some(confirmed), request };
-            upgrading
-                .rounds()
-                .carry_out(OBSERVE_TIMEOUT, (planned.observed, planned.plan, upgrade), labels)
-                .await
+            let first = Reading { observed: planned.observed, plan: planned.plan, upgrade };
+            upgrading.rounds().carry_out(OBSERVE_TIMEOUT, first, labels).await
         }))
     });
     upgrading.await
@@ -60,12 +62,17 @@ pub async fn upgrade(operation: &Operation<'_>, request: UpgradeRequest) -> Resu
 /// # Errors
 /// The state could not be read, or the upgrade would be refused.
 pub async fn preview(operation: &Operation<'_>, request: UpgradeRequest) -> Result<(Plan, Upgrade)> {
-    let reading = Upgrading { operation, confirmed: None, request };
-    let (observed, plan, upgrade) =
-        reading.rounds().observe(reading.deadline(OBSERVE_TIMEOUT)).boxed_local().await?;
+    let unconfirmed = Upgrading { operation, confirmed: None, request };
+    let Reading { observed, plan, upgrade } = unconfirmed
+        .rounds()
+        .observe_and_inspect(unconfirmed.deadline(OBSERVE_TIMEOUT), &mut None)
+        .boxed_local()
+        .await?;
     let mut planned = Planned::new(&operation.desired, observed, plan);
     let harms = operation.check_permit(&permit::NEW_MACHINES, &planned).await?;
-    planned.plan.remarks.extend(harms.warning());
+    if let Some(warning) = harms.warning() {
+        planned.add_remark(&warning);
+    }
     Ok((planned.plan, upgrade))
 }
 

@@ -62,10 +62,11 @@ impl<C: Command> Rounds<'_, C> {
         let Some(first) = broken.first() else { return Ok(None) };
         let most = upgrade.batch_size(&self.options);
         let canary = upgrade.canary_size(&self.options);
-        let (at_a_time, is_canary) = match (first.role, canary) {
-            (Role::Master, _) => (1, false),
-            (Role::Agent, 0) => (most, false),
-            (Role::Agent, _) => (most.min(canary), true),
+        let is_canary = first.role == Role::Agent && canary > 0;
+        let at_a_time = match first.role {
+            Role::Master => 1,
+            Role::Agent if is_canary => most.min(canary),
+            Role::Agent => most,
         };
         let batch =
             Batch { nodes: broken.drain(..at_a_time.min(broken.len())).collect(), at_a_time, is_canary };

@@ -1,5 +1,7 @@
 //! Starting and stopping the instances of Marathon, so that two versions of it do not lead in turn.
 
+use std::collections::BTreeMap;
+
 use mesostack_cluster::{Observed, Plan, ResourceRef, plan_marathon};
 use mesostack_config::{NodeName, Role};
 use mesostack_node::Status;
@@ -13,14 +15,27 @@ const MAX_SWITCHES: usize = 3;
 /// The instances that a run has started or stopped. Masters that others set up may run Marathon in another way, and never
 /// follow.
 #[derive(Debug, Default)]
-pub(super) struct Switches(Vec<(NodeName, bool)>);
+pub(super) struct Switches {
+    starts: Attempts,
+    stops: Attempts,
+}
 
-impl Switches {
-    /// Returns those instances that were not yet switched too often, and counts them.
-    fn allow(&mut self, mut names: Vec<NodeName>, runs: bool) -> Vec<NodeName> {
-        names.retain(|name| self.0.iter().filter(|before| **before == (*name, runs)).count() < MAX_SWITCHES);
-        self.0.extend(names.iter().map(|name| (*name, runs)));
-        names
+/// The number of attempts on each master.
+#[derive(Debug, Default)]
+struct Attempts(BTreeMap<NodeName, usize>);
+
+impl Attempts {
+    /// Counts an attempt for each of these masters, and returns the masters that are still within the limit.
+    fn allow(&mut self, masters: Vec<NodeName>) -> Vec<NodeName> {
+        let mut allowed = Vec::new();
+        for master in masters {
+            let attempts = self.0.entry(master).or_default();
+            *attempts += 1;
+            if *attempts <= MAX_SWITCHES {
+                allowed.push(master);
+            }
+        }
+        allowed
     }
 }
 
@@ -32,14 +47,13 @@ impl<C: Command> Rounds<'_, C> {
         upgrade: &Upgrade,
         switched: &mut Switches,
     ) -> Result<Option<Plan>, C::Error> {
-        let plan = |start: &[NodeName], stop: &[NodeName], is_over| {
-            Some(plan_marathon(self.desired, observed, (start, stop), is_over))
-        };
         let Some(change) = &upgrade.marathon else {
-            let all =
-                (1..=self.desired.spec.cluster.masters).map(|number| NodeName { role: Role::Master, number });
-            let all = all.collect::<Vec<_>>();
-            return Ok(observed.is_marathon_stopped().then(|| plan(&all, &[], true)).flatten());
+            if !observed.is_marathon_stopped() {
+                return Ok(None);
+            }
+            // All masters have the same version now, so all instances run again.
+            let all = (1..=self.desired.spec.cluster.masters).map(NodeName::master).collect::<Vec<_>>();
+            return Ok(Some(plan_marathon(self.desired, observed, (&all, &[]), true)));
         };
         // The first agents and their soak precede the change, unless it has begun.
         let is_canary_left =
@@ -48,14 +62,23 @@ impl<C: Command> Rounds<'_, C> {
             return Ok(None);
         }
         if observed.is_marathon_stopped() {
-            let start = switched.allow(change.to_start(&self.status(observed, upgrade).await?), true);
+            let status = self.status(observed, upgrade).await?;
+            let start = switched.starts.allow(change.to_start(&status));
             if !start.is_empty() {
-                return Ok(plan(&start, &[], false));
+                return Ok(Some(plan_marathon(self.desired, observed, (&start, &[]), false)));
             }
         }
         let status = self.wait_until_healthy(observed, upgrade).await?;
-        let stop = switched.allow(change.to_stop(&status), false);
-        Ok(if stop.is_empty() { None } else { plan(&[], &stop, false) })
+        let stop = switched.stops.allow(change.to_stop(&status));
+        Ok(self.plan_to_stop(observed, &stop))
+    }
+
+    /// Returns a plan that stops Marathon on these masters, if there are any.
+    fn plan_to_stop(&self, observed: &Observed, masters: &[NodeName]) -> Option<Plan> {
+        if masters.is_empty() {
+            return None;
+        }
+        Some(plan_marathon(self.desired, observed, (&[], masters), false))
     }
 
     /// Returns a plan that stops the old instances if a master with the new version works. It does not wait for other nodes.
@@ -69,8 +92,8 @@ impl<C: Command> Rounds<'_, C> {
             return Ok(None);
         };
         let status = self.status_of_known_masters(observed, upgrade).await?;
-        let stop = switched.allow(change.to_stop_at_once(&status), false);
-        Ok((!stop.is_empty()).then(|| plan_marathon(self.desired, observed, (&[], &stop), false)))
+        let stop = switched.stops.allow(change.to_stop_at_once(&status));
+        Ok(self.plan_to_stop(observed, &stop))
     }
 
     /// Stops all old instances but one, before a broken or missing master gets the new image.
@@ -82,10 +105,7 @@ impl<C: Command> Rounds<'_, C> {
     ) -> Result<(), C::Error> {
         let Some(change) = &upgrade.marathon else { return Ok(()) };
         let stop = change.to_stop_before(&self.status_of_known_masters(observed, upgrade).await?, broken);
-        if stop.is_empty() {
-            return Ok(());
-        }
-        let plan = plan_marathon(self.desired, observed, (&[], &stop), false);
+        let Some(plan) = self.plan_to_stop(observed, &stop) else { return Ok(()) };
         self.command.apply(self.desired, observed.clone(), &plan).await
     }
 

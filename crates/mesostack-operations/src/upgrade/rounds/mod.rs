@@ -42,8 +42,9 @@ impl UpgradeOverview<'_> {
     pub fn text(&self, options: &Options) -> String {
         let mut upgrade = self.upgrade.describe(options);
         for node in self.upgrade.nodes() {
-            let name = self.plan.names_in_cloud.get(&format!("{}-{node}", self.plan.cluster));
-            upgrade.extend(name.map(|name| format!("\n  {node} is the virtual machine {name}")));
+            if let Some(name) = self.plan.names_in_cloud.get(&node.host_name(&self.plan.cluster)) {
+                upgrade += &format!("\n  {node} is the virtual machine {name}");
+            }
         }
         if self.plan.is_empty() {
             let remarks = if self.plan.volume_loss.unchecked_agents.is_empty() {
@@ -62,6 +63,14 @@ impl UpgradeOverview<'_> {
     pub fn is_empty(&self) -> bool {
         self.upgrade.is_done() && self.plan.is_empty()
     }
+}
+
+/// One reading of the cloud, with the work that is left.
+pub(crate) struct Reading {
+    pub(crate) observed: Observed,
+    /// The steps that `apply` would take.
+    pub(crate) plan: Plan,
+    pub(crate) upgrade: Upgrade,
 }
 
 /// A finished upgrade.
@@ -84,8 +93,9 @@ pub async fn previous_image(client: &Client, spec: &Spec) -> Result<Id, Error> {
     let named = images.iter().filter(|image| image.ready && is_same_name(&image.name, &spec.image.name));
     let mut earlier = named.skip(1);
     let is_node = |machine: &String| NodeName::of_host(&spec.cluster.name, machine).is_some();
-    let found = earlier.clone().find(|image| image.machines.iter().any(is_node)).or_else(|| earlier.next());
-    Ok(found.ok_or_else(|| Error::NoEarlierImage(spec.image.name.clone()))?.id.clone())
+    let previous =
+        earlier.clone().find(|image| image.machines.iter().any(is_node)).or_else(|| earlier.next());
+    Ok(previous.ok_or_else(|| Error::NoEarlierImage(spec.image.name.clone()))?.id.clone())
 }
 
 /// The upgrade of a cluster.
@@ -100,26 +110,20 @@ pub struct Rounds<'a, C> {
 }
 
 impl<C: Command> Rounds<'_, C> {
-    /// Reads the state of the cloud, and finds what is left to do.
-    ///
-    /// # Errors
-    /// The state could not be read, or there is nothing to upgrade or no image.
-    pub async fn observe(&self, deadline: Instant) -> Result<(Observed, Plan, Upgrade), C::Error> {
-        self.observe_and_inspect(deadline, &mut None).await
-    }
-
     /// Reads the state of the cloud. Adds the effects of the whole upgrade on volumes and applications to its first plan.
-    pub(super) async fn observe_and_inspect(
+    pub(crate) async fn observe_and_inspect(
         &self,
         deadline: Instant,
         labels: &mut Labels,
-    ) -> Result<(Observed, Plan, Upgrade), C::Error> {
-        let (mut observed, mut plan, upgrade) = self.observe_with(deadline, labels).await?;
+    ) -> Result<Reading, C::Error> {
+        let Reading { mut observed, mut plan, upgrade } = self.read_cloud(deadline, labels).await?;
         if !upgrade.masters.is_empty() && self.desired.spec.cluster.masters < 3 {
             return Err(Error::TooFewMasters.into());
         }
         // The overview has the remarks only with a plan that has steps.
-        if let Some(remark) = upgrade_target_remark(self.desired, &observed).filter(|_| plan.is_empty()) {
+        if let Some(remark) = upgrade_target_remark(self.desired, &observed)
+            && plan.is_empty()
+        {
             self.command.note(&remark);
         }
         let replaced = upgrade.nodes();
@@ -132,15 +136,11 @@ impl<C: Command> Rounds<'_, C> {
         let limits = cluster::inspect_limits(self.client, &mut plan, (self.desired, &mut observed), &later);
         self.command.read(deadline, async { Ok(limits.await?) }).await?;
         self.command.check(&observed, &plan)?;
-        Ok((observed, plan, upgrade))
+        Ok(Reading { observed, plan, upgrade })
     }
 
     /// Reads the state of the cloud, without asking the nodes. Lists the images' manifests once, when masters are left.
-    async fn observe_with(
-        &self,
-        deadline: Instant,
-        labels: &mut Labels,
-    ) -> Result<(Observed, Plan, Upgrade), C::Error> {
+    async fn read_cloud(&self, deadline: Instant, labels: &mut Labels) -> Result<Reading, C::Error> {
         let work = async {
             let mut observed = Observed::read(self.client, self.desired).await?;
             let plan = cluster::plan(self.desired, &observed);
@@ -162,35 +162,19 @@ impl<C: Command> Rounds<'_, C> {
             if !upgrade.is_done() {
                 observed.read_limits(self.client).await.map_err(cluster::Error::from)?;
             }
-            Ok((observed, plan, upgrade))
+            Ok(Reading { observed, plan, upgrade })
         };
         self.command.read(deadline, work).await
     }
 
-    /// Replaces all nodes from another image. Returns `None` if the user does not want that.
-    ///
-    /// # Errors
-    /// A node could not be replaced, or the cluster did not stay healthy. Another upgrade continues from there.
-    pub async fn run(&self, observe_timeout: Duration) -> Result<Option<Upgraded>, C::Error> {
-        let mut labels = None;
-        let (observed, plan, upgrade) =
-            self.observe_and_inspect(self.command.deadline(observe_timeout), &mut labels).await?;
-        let overview = UpgradeOverview { upgrade: &upgrade, plan: &plan };
-        if !overview.is_empty() && !self.command.confirm(&overview).await? {
-            return Ok(None);
-        }
-        plan.volume_loss.check().map_err(Error::from)?;
-        self.carry_out(observe_timeout, (observed, plan, upgrade), labels).await.map(Some)
-    }
-
     /// Carries out the upgrade that the user has confirmed, with the extra agents that its first plan names.
-    pub(super) async fn carry_out(
+    pub(crate) async fn carry_out(
         &self,
         observe_timeout: Duration,
-        first: (Observed, Plan, Upgrade),
+        first: Reading,
         labels: Labels,
     ) -> Result<Upgraded, C::Error> {
-        let Plan { volume_loss, service, .. } = first.1.clone();
+        let Plan { volume_loss, service, .. } = first.plan.clone();
         if service.extra_agents.is_empty() {
             return self.run_rounds(observe_timeout, &volume_loss, Some(first), labels).await;
         }
@@ -202,28 +186,33 @@ impl<C: Command> Rounds<'_, C> {
     }
 
     /// Runs the rounds. `volume_loss` has the volumes that the user has given up, and `first` a reading that is still current.
+    ///
+    /// Each round does the first work of the loop that is due, and the next round reads the cloud again.
     async fn run_rounds(
         &self,
         observe_timeout: Duration,
         volume_loss: &VolumeLoss,
-        mut first: Option<(Observed, Plan, Upgrade)>,
+        mut first: Option<Reading>,
         mut labels: Labels,
     ) -> Result<Upgraded, C::Error> {
         let mut repairs = Repairs::default();
         let mut switched = Switches::default();
         let mut replaced = Vec::new();
         let mut broken = None;
-        let mut is_recorded = false;
+        let mut has_written_tags = false;
         let mut is_soaked = false;
         loop {
-            let (observed, mut plan, mut upgrade) = match first.take() {
+            let Reading { observed, mut plan, mut upgrade } = match first.take() {
                 Some(first) => first,
-                None => self.observe_with(self.command.deadline(observe_timeout), &mut labels).await?,
+                None => self.read_cloud(self.command.deadline(observe_timeout), &mut labels).await?,
             };
             // Lists can still have a tag that was just removed.
-            upgrade.unfinished_soak.take_if(|_| is_soaked);
+            if is_soaked {
+                upgrade.unfinished_soak = None;
+            }
             plan.volume_loss = volume_loss.clone();
-            if !std::mem::replace(&mut is_recorded, true) {
+            if !has_written_tags {
+                has_written_tags = true;
                 let plan = plan_upgrade_tags(self.desired, &observed, upgrade.soak_left(&self.options));
                 if !plan.is_empty() {
                     self.command.apply(self.desired, observed, &plan).await?;
@@ -270,12 +259,17 @@ impl<C: Command> Rounds<'_, C> {
 
     /// Spreads the applications that are on one agent. An upgrade without nodes to replace does so too: it may continue a killed one.
     async fn spread_applications(&self, observed: Observed) -> Result<(), C::Error> {
-        let (true, Ok(nodes)) = (self.desired.moves.spreads(), self.command.nodes()) else { return Ok(()) };
+        if !self.desired.moves.spreads() {
+            return Ok(());
+        }
+        let Ok(nodes) = self.command.nodes() else { return Ok(()) };
         let masters = self.masters(&observed)?;
         let asking = async { Ok(timeout(HEALTH_TIMEOUT, nodes.workloads(&masters)).await.ok().flatten()) };
         let workloads = self.command.read(self.command.deadline(2 * HEALTH_TIMEOUT), asking).await?;
         // The step asks again if there was no answer, and warns.
-        if workloads.is_some_and(|known| known.run_specs.is_some() && cluster::crowded(&known).is_empty()) {
+        if workloads
+            .is_some_and(|workloads| workloads.run_specs.is_some() && cluster::crowded(&workloads).is_empty())
+        {
             return Ok(());
         }
         let plan = cluster::plan_spreading(self.desired, &observed);
@@ -345,7 +339,7 @@ impl<C: Command> Rounds<'_, C> {
         let resources = self.command.read(self.command.deadline(HEALTH_TIMEOUT), resources).await?;
         // An agent without known tasks always has room.
         let resources =
-            resources.map(|known| if self.desired.moves.allows_outage { Vec::new() } else { known });
+            resources.map(|resources| if self.desired.moves.allows_outage { Vec::new() } else { resources });
         let batch = upgrade.next_batch(&self.options, &status, resources.as_deref());
         Ok(batch.map_err(Error::from)?)
     }
@@ -374,7 +368,9 @@ impl<C: Command> Rounds<'_, C> {
         let agents = self.desired.agents(observed);
         let status = async { Ok(nodes.status(masters, &agents, deadline).await) };
         let mut status = self.command.read(deadline + HEALTH_INTERVAL, status).await?;
-        if let Some(change) = upgrade.marathon.as_ref().filter(|_| observed.is_marathon_stopped()) {
+        if let Some(change) = &upgrade.marathon
+            && observed.is_marathon_stopped()
+        {
             status.accept_stopped_marathon(&change.old.iter().map(ToString::to_string).collect::<Vec<_>>());
         }
         Ok(status)

@@ -22,12 +22,15 @@ const DEFAULT_FILES: [&str; 3] = ["~/.ssh/mesostack", "~/.ssh/id_ed25519", "~/.s
 const MAX_SIZE: u64 = 4 << 20;
 const IDENTITY_HELP: &str = "name the file of a recipient's private key with --identity; a key in ssh-agent cannot decrypt. Nothing was changed";
 
+/// A backup that was read and checked.
+pub(crate) struct Opened {
+    pub(crate) backup: Backup,
+    /// The keys that were loaded to read the backup, if any were.
+    pub(crate) keys: Option<Keys>,
+}
+
 /// Reads a backup, and returns it with the keys that were loaded. The operator's key is loaded only if the whole backup is encrypted.
-pub(crate) async fn open(
-    run: &Run,
-    path: &Path,
-    identity: Option<&Path>,
-) -> miette::Result<(Backup, Option<Keys>)> {
+pub(crate) async fn open(run: &Run, path: &Path, identity: Option<&Path>) -> miette::Result<Opened> {
     let file = backup_path::read(run, path).await?;
     let keys = match identity {
         Some(identity) => Some(load_file(run, identity).await?),
@@ -36,7 +39,7 @@ pub(crate) async fn open(
     };
     let used = keys.clone().unwrap_or_default();
     let backup = in_thread(run, move || Backup::of(&file, &used)).await??;
-    Ok((backup, keys))
+    Ok(Opened { backup, keys })
 }
 
 /// Loads the private key in the file `identity`, or else the operator's SSH key.

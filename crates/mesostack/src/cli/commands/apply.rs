@@ -5,7 +5,12 @@ use std::time::Duration;
 use mesostack_cluster::{Applied, Observed, interface_url};
 use mesostack_config::{MARATHON_PORT, MESOS_PORT};
 use mesostack_messages::counted;
-use mesostack_operations::{Planned, apply, protect::Change, stop};
+use mesostack_operations::{
+    Planned,
+    apply::{self, Snapshots, apply_or_destroy},
+    protect::Change,
+    stop,
+};
 use serde_json::json;
 use tokio::time::Instant;
 
@@ -53,9 +58,8 @@ pub(super) async fn apply(run: &Run, arguments: Apply) -> miette::Result<Exit> {
         ..Default::default()
     };
     let scope = if request.only_infrastructure { Scope::Infrastructure } else { Scope::Cluster };
-    let outcome =
-        apply::apply_with_snapshots(&terminal.operation("apply"), request, arguments.delete_snapshots)
-            .await?;
+    let snapshots = if arguments.delete_snapshots { Snapshots::Delete } else { Snapshots::Keep };
+    let outcome = apply_or_destroy(&terminal.operation("apply"), request, snapshots).await?;
     print_outcome(&terminal, outcome, scope).await
 }
 
@@ -64,7 +68,8 @@ pub(super) async fn replace(run: &Run, arguments: Replace) -> miette::Result<Exi
     terminal.cluster.desired.changes.replace = [terminal.cluster.parse_node_name(&arguments.node)?].into();
     terminal.cluster.desired.moves = arguments.moves.into();
     let request = apply::ApplyRequest { destroy_volumes: arguments.destroy_volumes, ..Default::default() };
-    print_outcome(&terminal, apply::apply(&terminal.operation("replace"), request).await?, Scope::Steps).await
+    let outcome = apply_or_destroy(&terminal.operation("replace"), request, Snapshots::Keep).await?;
+    print_outcome(&terminal, outcome, Scope::Steps).await
 }
 
 pub(super) async fn stop(run: &Run, options: OperationOptions, is_forced: bool) -> miette::Result<Exit> {
@@ -85,9 +90,8 @@ pub(super) async fn destroy(run: &Run, arguments: Destroy) -> miette::Result<Exi
         destroy_volumes: arguments.destroy_volumes,
         ..Default::default()
     };
-    let outcome =
-        apply::apply_with_snapshots(&terminal.operation("destroy"), request, arguments.delete_snapshots)
-            .await?;
+    let snapshots = if arguments.delete_snapshots { Snapshots::Delete } else { Snapshots::Keep };
+    let outcome = apply_or_destroy(&terminal.operation("destroy"), request, snapshots).await?;
     print_outcome(&terminal, outcome, Scope::Steps).await
 }
 
@@ -134,7 +138,9 @@ pub(super) async fn print_outcome(
             "healthy": problems.as_ref().map(Vec::is_empty), "problems": problems,
         });
         run.print_result(&result, String::new)?;
-        problems.inspect(|problems| run.print_note(&health_text(problems)));
+        if let Some(problems) = &problems {
+            run.print_note(&health_text(problems));
+        }
     }
     Ok(if differs { Exit::Failed } else { Exit::Done })
 }
@@ -181,7 +187,10 @@ fn health_text(problems: &[String]) -> String {
 
 /// Names the interfaces of a cluster that was applied as a whole.
 fn addresses(planned: &Planned, applied: &Applied, scope: Scope) -> String {
-    let Some(address) = applied.public_address.filter(|_| scope == Scope::Cluster) else {
+    if scope != Scope::Cluster {
+        return String::new();
+    }
+    let Some(address) = applied.public_address else {
         return String::new();
     };
     let protection = planned.desired.protection(&planned.observed);

@@ -8,7 +8,7 @@ use std::{
 
 use jiff::Timestamp;
 use mesostack_backup::{self as backup, Summary};
-use mesostack_operations::backup::{BackupRequest, MissingPart, Written, backup_with_snapshots};
+use mesostack_operations::backup::{BackupRequest, DiskSnapshots, MissingPart, Written, take_backup};
 use serde::Serialize;
 
 use crate::cli::{
@@ -41,7 +41,9 @@ struct Checked<'a> {
 }
 
 pub(super) async fn backup(run: &Run, arguments: Backup) -> miette::Result<Exit> {
-    if let Some(file) = arguments.backup.as_ref().filter(|_| arguments.check) {
+    if arguments.check
+        && let Some(file) = &arguments.backup
+    {
         return check(run, file, arguments.identity.as_deref()).await;
     }
     if let Some(path) = &arguments.backup {
@@ -65,11 +67,15 @@ pub(super) async fn backup(run: &Run, arguments: Backup) -> miette::Result<Exit>
         recipients,
         encrypts_all: arguments.encrypt,
     };
-    let taken = match arguments.snapshots {
-        true => Box::pin(backup_with_snapshots(&operation, request, arguments.keep.map(usize::from))).await?,
-        false => Some(Box::pin(mesostack_operations::backup::backup(&operation, &observed, request)).await?),
+    let snapshots = if arguments.snapshots {
+        DiskSnapshots::Take { keep: arguments.keep.map(usize::from) }
+    } else {
+        DiskSnapshots::Omit { observed: &observed }
     };
-    taken.map_or(Ok(run.unconfirmed()), |taken| print_taken(run, &taken))
+    match Box::pin(take_backup(&operation, request, snapshots)).await? {
+        Some(written) => print_taken(run, &written),
+        None => Ok(run.unconfirmed()),
+    }
 }
 
 /// Returns the file to write: `name` in a folder, or the given file. A path that ends with a slash names a folder, which is
@@ -95,15 +101,11 @@ fn print_taken(run: &Run, Written { taken, missing, .. }: &Written) -> miette::R
 }
 
 async fn check(run: &Run, file: &Path, identity: Option<&Path>) -> miette::Result<Exit> {
-    let (backup, keys) = backup_keys::open(run, file, identity).await?;
-    let secrets = backup
-        .manifest
-        .of_cluster
-        .secrets
-        .as_ref()
-        .zip(keys)
-        .map(|(part, keys)| part.open(&keys, file))
-        .transpose()?;
+    let backup_keys::Opened { backup, keys } = backup_keys::open(run, file, identity).await?;
+    let secrets = match (&backup.manifest.of_cluster.secrets, &keys) {
+        (Some(part), Some(keys)) => Some(part.open(keys, file)?),
+        _ => None,
+    };
     let summary = Summary::of(&backup.manifest);
     let mut text = summary.text();
     let applications =
@@ -115,7 +117,9 @@ async fn check(run: &Run, file: &Path, identity: Option<&Path>) -> miette::Resul
         let _ = writeln!(text, "  {id}");
     }
     text.push_str("the file is intact");
-    text.extend(secrets.map(|_| ", and the key decrypts its secrets"));
+    if secrets.is_some() {
+        text.push_str(", and the key decrypts its secrets");
+    }
     run.print_answer(&Checked { file, summary, paths: &backup.contents.paths, applications }, || text)?;
     Ok(Exit::Done)
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mesostack_cluster::lease;
-use mesostack_operations::{Command as _, Planned, apply, check_obstacles};
+use mesostack_operations::{Command as _, Planned, Remark, apply, check_obstacles};
 
 use crate::cli::{
     arguments::{GraphFormat, OperationOptions, Part, Plan, RemovalOptions},
@@ -30,15 +30,13 @@ pub(super) async fn plan(run: &Run, arguments: Plan) -> miette::Result<Exit> {
         let lease = lease::current(&operation.client, operation.desired.cluster());
         let (planned, other_run) = tokio::join!(apply::preview(&operation, request), lease);
         let mut planned = planned?;
-        let warning = apply::lock_out_warning(&operation, &planned).await?;
-        planned.plan.remarks.extend(warning);
-        // Without the permission to see it, the plan is right all the same.
-        planned.plan.remarks.extend(other_run.ok().flatten().map(|held| {
-            let name = held.holder.name;
-            let process = held.holder.process;
-            let since = lease::format_time(held.since);
-            format!("{name} (process {process}) has been working on this cluster since {since}; the plan can change")
-        }));
+        if let Some(warning) = apply::lock_out_warning(&operation, &planned).await? {
+            planned.add_remark(&warning);
+        }
+        // Without the permission to see the lease, the plan is right all the same.
+        if let Ok(Some(held)) = other_run {
+            planned.add_remark(&Remark::OtherRun(held));
+        }
         Ok((terminal, planned))
     };
     let (terminal, whole) = run.within(TIMEOUT, planning).await?;

@@ -2,10 +2,13 @@
 
 use std::path::Path;
 
-use mesostack_backup::{Backup, Keys};
+use mesostack_backup::{Backup, Keys, SavedSecrets};
 use mesostack_cluster::MoveOptions;
 use mesostack_messages::counted;
-use mesostack_operations::restore::{self, DiskChoice, RestoreRequest, Restored};
+use mesostack_operations::{
+    Operation,
+    restore::{self, DiskChoice, RestoreRequest, Restored},
+};
 use serde_json::json;
 
 use crate::cli::{
@@ -22,27 +25,26 @@ pub(super) async fn restore(run: &Run, arguments: Restore) -> miette::Result<Exi
         kept_disk: arguments.kept_disk.clone(),
         empty: arguments.empty,
     };
-    let is_done = match &arguments.backup {
-        Some(file) => Box::pin(from_backup(run, file, &arguments, &choice)).await?,
-        None => Box::pin(disk(run, &arguments, &choice)).await?,
-    };
-    Ok(is_done.map_or(run.unconfirmed(), |()| Exit::Done))
+    match &arguments.backup {
+        Some(file) => Box::pin(from_backup(run, file, &arguments, &choice)).await,
+        None => Box::pin(disk(run, &arguments, &choice)).await,
+    }
 }
 
-async fn disk(run: &Run, arguments: &Restore, choice: &DiskChoice) -> miette::Result<Option<()>> {
+async fn disk(run: &Run, arguments: &Restore, choice: &DiskChoice) -> miette::Result<Exit> {
     let mut terminal = Terminal::open(run, arguments.options).await?;
     terminal.cluster.desired.moves = MoveOptions::new(false, arguments.allow_outage);
     let node = terminal.cluster.parse_node_name(arguments.disk.as_deref().unwrap_or_default())?;
     let Some(restored) = restore::restore_disk(&terminal.operation("restore"), node, choice).await? else {
-        return Ok(None);
+        return Ok(run.unconfirmed());
     };
     let kept = restored.kept_disk.as_ref().map(|id| format!(
         "\nits earlier disk is kept. `mesostack restore --disk {node} --kept-disk {id}` undoes the restore, and \
          `mesostack apply --delete-data-disks` deletes the kept disk"
     ));
     let kind = if choice.empty { "an empty" } else { "the restored" };
-    run.print_result(&restored, || format!("{node} has {kind} data disk{}", kept.unwrap_or_default()))
-        .map(Some)
+    run.print_result(&restored, || format!("{node} has {kind} data disk{}", kept.unwrap_or_default()))?;
+    Ok(Exit::Done)
 }
 
 async fn from_backup(
@@ -50,10 +52,11 @@ async fn from_backup(
     file: &Path,
     arguments: &Restore,
     choice: &DiskChoice,
-) -> miette::Result<Option<()>> {
+) -> miette::Result<Exit> {
     let time_budget = run.time_budget();
     // A file that cannot be used is refused before anything else.
-    let (backup, keys) = backup_keys::open(run, file, arguments.identity.as_deref()).await?;
+    let backup_keys::Opened { backup, keys } =
+        backup_keys::open(run, file, arguments.identity.as_deref()).await?;
     if arguments.apps_only && backup.manifest.marathon.is_none() {
         let message = "the backup has no list of applications: Marathon did not answer when it was taken";
         return Err(UserError::new(message, "without --apps-only, Marathon's own state is restored").into());
@@ -62,7 +65,7 @@ async fn from_backup(
     let operation = terminal.operation("restore");
     let secrets = backup.manifest.of_cluster.secrets.as_ref();
     if arguments.apps_only {
-        return applications(&terminal, &backup, arguments.replace).await;
+        return only_applications(&terminal, &backup, arguments).await;
     }
     if arguments.secrets_only {
         let part = secrets.ok_or_else(|| {
@@ -72,14 +75,7 @@ async fn from_backup(
             )
         })?;
         let saved = part.open(&keys_for_secrets(&terminal, keys).await?, file)?;
-        let Some(restored) = restore::restore_secrets(&operation, &saved.secrets, arguments.replace).await?
-        else {
-            return Ok(None);
-        };
-        let result = json!({ "cluster": operation.desired.cluster(), "restored": restored });
-        return run
-            .print_result(&result, || format!("{} restored", counted(restored.len(), "value")))
-            .map(Some);
+        return only_secrets(run, &operation, &saved, arguments).await;
     }
     let request = RestoreRequest {
         file,
@@ -94,20 +90,23 @@ async fn from_backup(
             keys.unwrap_or_default()
         };
         let restored = Box::pin(restore::restore_cluster(&operation, request, keys, choice)).await?;
-        restored.inspect(|_| {
+        if restored.is_some() {
             run.print_note(
                 "`mesostack output` prints the public address, and `mesostack credentials` the new password",
-            )
-        })
+            );
+        }
+        restored
     } else if choice.empty || !choice.snapshots.is_empty() {
         let message = "the cluster exists, so the restore of a backup changes no data disk";
         return Err(
             UserError::new(message, "give --snapshot or --empty to `mesostack restore --disk NODE`").into()
         );
     } else {
-        restore::restore_with(&operation, request, keys.unwrap_or_default()).await?
+        restore::restore_zookeeper(&operation, request, keys.unwrap_or_default()).await?
     };
-    restored.map(|restored| print_restored(run, &restored)).transpose()
+    let Some(restored) = restored else { return Ok(run.unconfirmed()) };
+    print_restored(run, &restored)?;
+    Ok(Exit::Done)
 }
 
 /// Returns the keys that were `loaded` for the file, or else the operator's key. A passphrase is not asked for twice.
@@ -118,16 +117,35 @@ async fn keys_for_secrets(terminal: &Terminal<'_>, loaded: Option<Keys>) -> miet
     }
 }
 
-async fn applications(terminal: &Terminal<'_>, backup: &Backup, replace: bool) -> miette::Result<Option<()>> {
-    let Some(sent) = restore::restore_applications(&terminal.operation("restore"), backup, replace).await?
+async fn only_applications(
+    terminal: &Terminal<'_>,
+    backup: &Backup,
+    arguments: &Restore,
+) -> miette::Result<Exit> {
+    let Some(sent) =
+        restore::restore_applications(&terminal.operation("restore"), backup, arguments.replace).await?
     else {
-        return Ok(None);
+        return Ok(terminal.run.unconfirmed());
     };
     let text = || match sent.created.len() + sent.replaced.len() {
         0 => format!("{}Marathon has all applications of the backup", sent.text()),
         count => format!("{} sent; Marathon starts the tasks", counted(count, "definition")),
     };
-    terminal.run.print_result(&sent, text).map(Some)
+    terminal.run.print_result(&sent, text)?;
+    Ok(Exit::Done)
+}
+
+async fn only_secrets(
+    run: &Run,
+    operation: &Operation<'_>,
+    saved: &SavedSecrets,
+    arguments: &Restore,
+) -> miette::Result<Exit> {
+    let restored = restore::restore_secrets(operation, &saved.secrets, arguments.replace).await?;
+    let Some(restored) = restored else { return Ok(run.unconfirmed()) };
+    let result = json!({ "cluster": operation.desired.cluster(), "restored": restored });
+    run.print_result(&result, || format!("{} restored", counted(restored.len(), "value")))?;
+    Ok(Exit::Done)
 }
 
 pub(super) fn print_restored(run: &Run, restored: &Restored) -> miette::Result<()> {

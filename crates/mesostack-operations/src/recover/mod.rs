@@ -1,5 +1,7 @@
 //! New masters for a cluster that has lost most of them, with the data that is left; and the tags of a network that has lost them.
 
+mod overview;
+
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
@@ -8,12 +10,12 @@ use mesostack_cluster::{
     MachineState, Observed, RequestedChanges, Sign, after_masters_removal, has_lost_masters,
     plan_masters_removal, plan_record_repair,
 };
-use mesostack_config::{NodeName, Role};
+use mesostack_config::{HostName, NodeName, Role};
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::protection::Secrets;
 use miette::Result;
-use serde::Serialize;
 
+use self::overview::{RecoverOverview, secrets_text};
 use super::{
     OBSERVE_TIMEOUT, Operation, Planned,
     apply::{ApplyOutcome, apply_tags},
@@ -38,77 +40,83 @@ pub struct Recovered {
     pub restored: Option<Restored>,
 }
 
-/// Effects of a recovery, shown before the confirmation.
-#[derive(Debug, Serialize)]
-struct RecoverOverview {
-    /// Masters that still exist. They get new virtual machines too.
-    remaining: Vec<String>,
-    /// Backup of the data that is left on them.
+/// The data of the remaining masters, which the new masters get.
+struct RemainingData {
+    /// The backup with ZooKeeper's data. `None` if no master is left, or if the user gives the data up.
     backup: Option<PathBuf>,
-    /// True if an earlier recovery was interrupted.
-    continues: bool,
-    /// The ways in which the new machines differ from the present machines.
-    differences: Vec<String>,
-    /// The lines about passwords, named logins and secrets.
-    #[serde(skip)]
-    secrets: String,
-    /// The lines of the resources that are removed besides the masters, since the file does not have them.
-    #[serde(skip)]
-    removed: Vec<String>,
+    secrets: Option<Secrets>,
+    /// The backup beside which the secrets are saved until the recovery has finished.
+    secrets_beside: Option<PathBuf>,
 }
 
-impl RecoverOverview {
-    fn text(&self) -> String {
-        let mut text = match self.remaining.as_slice() {
-            [] => "no master is left\n".to_owned(),
-            left => format!("left of the masters: {}\n", left.join(", ")),
-        };
-        text.push_str(if self.continues {
-            "an interrupted recovery is continued\n"
+impl RemainingData {
+    /// Takes the data from the files of an interrupted recovery, or else from the remaining masters.
+    async fn collect(
+        operation: &Operation<'_>,
+        observed: &Observed,
+        request: RecoverRequest<'_>,
+    ) -> Result<Self> {
+        let interrupted = observed.interrupted_recovery();
+        let backup = if request.without_data {
+            None
+        } else if let Some(file) = interrupted {
+            Some(saved_earlier(file, request.folder)?)
+        } else if masters_in(operation, observed, MachineState::Running).is_empty() {
+            None
         } else {
-            "all masters get new virtual machines\n"
-        });
-        text.push_str(&match &self.backup {
-            Some(file) => format!(
-                "  comes back: ZooKeeper's data with Marathon's applications, as the remaining masters have it. It is saved in \
-                 {}\n  lost: changes to it that only the lost masters had\n",
-                file.display()
-            ),
-            None => "  lost: ZooKeeper's data with Marathon's applications. `mesostack restore FILE` brings back a backup\n"
-                .to_owned(),
-        });
-        text.push_str(
-            "  lost: quotas, weights and maintenance schedules of Mesos\n\
-             \x20 tasks keep running, and the agents register again\n",
-        );
-        text.extend(self.removed.iter().map(|line| format!("  removed: {line}\n")));
-        text.extend(self.differences.iter().map(|line| format!("  {line}\n")));
-        text + &self.secrets
-    }
-}
+            Some(save(operation, observed, request.folder).await?)
+        };
 
-/// Describes what becomes of the passwords, of the named logins and of the secrets of applications.
-fn secrets_text(observed: &Observed, kept: Option<&Secrets>, is_lost: bool) -> String {
-    let Some(recorded) = observed.protection().filter(|now| !now.accepted.is_empty()) else {
-        return String::new();
-    };
-    let mut text = String::new();
-    if let Some(kept) = kept {
-        text += &format!("  comes back: {}, and the certificate authority\n", kept.counts_text());
-    } else if recorded.task_secrets > 0 {
-        text += "  comes back: the secrets of applications, if an agent is left that has them\n";
+        // The secrets that an interrupted recovery has saved count even if the user now gives the data up.
+        let secrets_beside = backup.clone().or_else(|| saved_earlier(interrupted?, request.folder).ok());
+        let mut secrets = match &secrets_beside {
+            Some(file) => kept_secrets::load(file)?,
+            None => None,
+        };
+        if secrets.is_none() {
+            let answers = kept_secrets::read(operation, observed).await?;
+            if !request.without_data
+                && let Some(error) = answers.error
+            {
+                return Err(error.into());
+            }
+            secrets = answers.newest;
+        }
+
+        let has_had_logins = observed.protection().is_some_and(|recorded| recorded.logins.all > 0);
+        if interrupted.is_some()
+            && has_had_logins
+            && secrets.is_none()
+            && let Some(file) = &backup
+        {
+            let file = kept_secrets::path(file);
+            operation.command.note(&format!(
+                "{} is missing. If another computer has that file, copy it here to keep the named logins",
+                file.display()
+            ));
+        }
+        Ok(Self { backup, secrets, secrets_beside })
     }
-    if recorded.logins.all > 0 && kept.is_none_or(|kept| kept.logins.iter().next().is_none()) {
-        text += "  lost: any named logins, since no master with their last change is left. `mesostack credentials add` makes new logins\n";
+
+    fn save_secrets(&self) -> Result<()> {
+        if let Some(secrets) = &self.secrets
+            && let Some(backup) = &self.secrets_beside
+        {
+            kept_secrets::save(secrets, backup)?;
+        }
+        Ok(())
     }
-    if is_lost {
-        let new = if kept.is_some() { "password" } else { "password and certificate" };
-        text += &format!(
-            "  new: {new} for Mesos and Marathon. `mesostack credentials` prints the login, and `mesostack export` the files for \
-             Prometheus\n"
-        );
+
+    fn delete_saved_secrets(&self) -> Result<()> {
+        if self.secrets.is_some()
+            && let Some(backup) = &self.secrets_beside
+        {
+            let file = kept_secrets::path(backup);
+            std::fs::remove_file(&file)
+                .context(format!("the cluster is recovered, but {} could not be deleted", file.display()))?;
+        }
+        Ok(())
     }
-    text
 }
 
 /// Gives all masters new virtual machines, and restores the remaining data. Returns `None` if the user does not want that.
@@ -125,39 +133,16 @@ pub async fn recover(operation: &Operation<'_>, request: RecoverRequest<'_>) -> 
         check_obstacles(&observed.record_obstacles(), &operation.source)?;
         permit::RECOVER.check_state(&observed, &operation.source)?;
         let is_lost = has_lost_masters(desired, &observed);
-        let planned = check(operation, &observed, is_lost, request).await?;
-        let remaining = masters_in(operation, &observed, MachineState::Running);
-        let interrupted = observed.interrupted_recovery();
-        let backup = match interrupted {
-            _ if request.without_data => None,
-            Some(file) => Some(saved_earlier(file, request.folder)?),
-            None if remaining.is_empty() => None,
-            None => Some(save(operation, &observed, request.folder).await?),
-        };
-        // The secrets that an interrupted recovery has saved count even if the user now gives the data up.
-        let beside = backup.clone().or_else(|| saved_earlier(interrupted?, request.folder).ok());
-        let kept = match beside.as_deref().map(kept_secrets::load).transpose()?.flatten() {
-            None => kept_secrets::read(operation, &observed, request.without_data).await?,
-            saved => saved,
-        };
-        let secrets = secrets_text(&observed, kept.as_ref(), is_lost);
-        if let Some(file) = backup.as_deref().filter(|_| interrupted.is_some() && kept.is_none())
-            && observed.protection().is_some_and(|recorded| recorded.logins.all > 0)
-        {
-            let file = kept_secrets::path(file);
-            operation.command.note(&format!(
-                "{} is missing. If another computer has that file, copy it here to keep the named logins",
-                file.display()
-            ));
-        }
+        let planned = checked_plan(operation, &observed, request).await?;
+        let data = Box::pin(RemainingData::collect(operation, &observed, request)).await?;
+
         let removed = planned.plan.lines().into_iter().filter(|(sign, _)| *sign == Sign::Remove);
-        let removed = removed.map(|(_, line)| line).collect();
         let overview = RecoverOverview {
-            remaining,
-            backup,
-            continues: interrupted.is_some(),
-            secrets,
-            removed,
+            remaining: masters_in(operation, &observed, MachineState::Running),
+            backup: data.backup.clone(),
+            continues: observed.interrupted_recovery().is_some(),
+            secrets: secrets_text(&observed, data.secrets.as_ref(), is_lost),
+            removed: removed.map(|(_, line)| line).collect(),
             differences: planned.plan.machine_differences(),
         };
         operation.show("recover", &overview, &overview.text())?;
@@ -166,22 +151,16 @@ pub async fn recover(operation: &Operation<'_>, request: RecoverRequest<'_>) -> 
         let nodes = names.filter_map(|name| NodeName::of_host(desired.cluster(), name));
         let masters = nodes.filter(|node| node.role == Role::Master).collect();
         Ok(Proposal::replacing(masters, Some(question), planned, async move |confirmed, expected| {
-            let backup = overview.backup.as_deref();
-            kept.iter().zip(&beside).try_for_each(|(secrets, backup)| kept_secrets::save(secrets, backup))?;
+            data.save_secrets()?;
             let desired = &expected.desired;
             if is_lost {
-                let removal = plan_masters_removal(desired, &observed, backup.map(noted_path).as_deref());
+                let noted_backup = data.backup.as_deref().map(noted_path);
+                let removal = plan_masters_removal(desired, &observed, noted_backup.as_deref());
                 confirmed.apply(Planned::new(desired, observed, removal)).await?;
             }
             let planned = confirmed.operation.plan(desired, expected.observed.catalogue.template).await?;
-            let recovered =
-                create_masters(confirmed, planned, (backup, kept.as_ref()), request.folder).await?;
-            if let Some(file) = kept.and(beside.as_deref()).map(kept_secrets::path) {
-                std::fs::remove_file(&file).context(format!(
-                    "the cluster is recovered, but {} could not be deleted",
-                    file.display()
-                ))?;
-            }
+            let recovered = create_masters(confirmed, planned, &data, request.folder).await?;
+            data.delete_saved_secrets()?;
             Ok(recovered)
         }))
     });
@@ -207,39 +186,46 @@ pub async fn recover_tags(operation: &Operation<'_>) -> Result<Option<ApplyOutco
     .await
 }
 
-/// Applies the plan that creates the new masters, and gives them the `kept` secrets and the data of `backup`.
+/// Applies the plan that creates the new masters, and gives them the remaining data.
 async fn create_masters(
     confirmed: &Confirmed<'_>,
     planned: Planned,
-    (backup, kept): (Option<&Path>, Option<&Secrets>),
+    data: &RemainingData,
     folder: &Path,
 ) -> Result<Recovered> {
     let operation = confirmed.operation;
     let observed = planned.observed.clone();
-    let creating =
-        async { confirmed.apply(kept_secrets::give_to_new_masters(confirmed, planned, kept).await?).await };
+    let creating = async {
+        let rest = kept_secrets::give_to_new_masters(confirmed, planned, data.secrets.as_ref()).await?;
+        confirmed.apply(rest).await
+    };
     let created = Box::pin(creating).await;
-    let Some(file) = backup else {
+    let Some(file) = &data.backup else {
         created?;
         end_recovery(confirmed, observed).await?;
         return Ok(Recovered { restored: None });
     };
-    let advice =
-        format!("`mesostack recover` continues, and then brings back the data in {}", file.display());
-    created.inspect_err(|_| operation.command.note(&advice))?;
+    if let Err(error) = created {
+        operation.command.note(&format!(
+            "`mesostack recover` continues, and then brings back the data in {}",
+            file.display()
+        ));
+        return Err(error);
+    }
     let backup = operation.cancellable(restore::LONGEST, read_backup(file)).await?;
     let request = restore::RestoreRequest { file, backup: &backup, folder, destroy_volumes: false };
-    let (planned, prepared) = Prepared::new(operation, request, backup::Keys::default()).await?;
+    let planned = restore::checked_plan(operation).await?;
+    let prepared = Prepared::new(operation, &planned.observed, request, backup::Keys::default()).await?;
     Ok(Recovered { restored: Some(prepared.restore(confirmed, planned.observed).await?) })
 }
 
 /// Checks that the cluster needs a recovery, and that it can be finished. Returns the plan that creates the new masters.
-async fn check(
+async fn checked_plan(
     operation: &Operation<'_>,
     observed: &Observed,
-    is_lost: bool,
     request: RecoverRequest<'_>,
 ) -> Result<Planned> {
+    let is_lost = has_lost_masters(&operation.desired, observed);
     let is_interrupted = observed.interrupted_recovery().is_some();
     if !is_lost && !is_interrupted {
         let message = "most masters of this cluster still have their data";
@@ -257,7 +243,27 @@ async fn check(
             --without-data, no data is restored";
         return Err(UserError::new(message, help).into());
     }
-    // The plan below begins without masters, so it cannot show that the file has fewer.
+    check_number_of_masters(operation, observed)?;
+    let after_removal =
+        if is_lost { after_masters_removal(&operation.desired, observed) } else { observed.clone() };
+    // The new masters need the key too.
+    operation.nodes()?;
+    // The remaining masters' image has the Marathon that wrote their data. The agents' image counts once they are gone.
+    let image = |role| running_image(&operation.desired, observed, role, None);
+    let desired = operation.with_public_groups(observed).await?.with_recorded_agents(observed);
+    let mut planned =
+        Planned::with_image(&desired, after_removal, image(Role::Master).or_else(|| image(Role::Agent)));
+    let help = "nothing was changed. Give the agents their earlier flags in the file; `mesostack apply` changes them later";
+    operation.check(&mut planned, help).await?;
+    // The refusal comes before the masters' data is saved.
+    operation.check_permit(&permit::RECOVER, &planned).await?;
+    Ok(planned)
+}
+
+/// Warns if the file has fewer masters than the cluster had, and fails if nobody reads the warning.
+///
+/// The plan of a recovery begins without masters, so it cannot show that difference.
+fn check_number_of_masters(operation: &Operation<'_>, observed: &Observed) -> Result<()> {
     let recorded = operation.desired.existing(observed).spec.cluster.masters;
     if operation.desired.spec.cluster.masters < recorded {
         let message = format!("the cluster had {recorded} masters, and mesostack.toml asks for fewer");
@@ -267,19 +273,7 @@ async fn check(
         }
         operation.command.note(&format!("! {message}"));
     }
-    let after = if is_lost { after_masters_removal(&operation.desired, observed) } else { observed.clone() };
-    // The new masters need the key too.
-    operation.nodes()?;
-    // The remaining masters' image has the Marathon that wrote their data. The agents' image counts once they are gone.
-    let image = |role| running_image(&operation.desired, observed, role, None);
-    let desired = operation.with_public_groups(observed).await?.with_recorded_agents(observed);
-    let mut planned =
-        Planned::with_image(&desired, after, image(Role::Master).or_else(|| image(Role::Agent)));
-    let help = "nothing was changed. Give the agents their earlier flags in the file; `mesostack apply` changes them later";
-    operation.check(&mut planned, help).await?;
-    // The refusal comes before the masters' data is saved.
-    operation.check_permit(&permit::RECOVER, &planned).await?;
-    Ok(planned)
+    Ok(())
 }
 
 /// Returns the path that the cloud keeps until the data is back. A tag holds 255 characters.
@@ -293,8 +287,8 @@ fn noted_path(file: &Path) -> String {
 fn saved_earlier(noted: &str, folder: &Path) -> Result<PathBuf> {
     let noted = Path::new(noted);
     let here = folder.join(noted.file_name().unwrap_or_default());
-    let found = [noted.to_owned(), here].into_iter().find(|file| file.is_file());
-    found.ok_or_else(|| {
+    let existing = [noted.to_owned(), here].into_iter().find(|file| file.is_file());
+    existing.ok_or_else(|| {
         let message = format!(
             "an interrupted recovery saved the masters' data in {}, which is not here",
             noted.display()
@@ -307,10 +301,15 @@ fn saved_earlier(noted: &str, folder: &Path) -> Result<PathBuf> {
 
 /// Lists the masters whose virtual machines have this state.
 fn masters_in(operation: &Operation<'_>, observed: &Observed, state: MachineState) -> Vec<String> {
-    let prefix = format!("{}-", operation.desired.cluster());
-    let machines = observed.machines.iter().filter(|machine| machine.state == state);
-    let names = machines.filter_map(|machine| machine.reference.name.strip_prefix(&prefix));
-    names.filter(|name| name.starts_with("master-")).map(str::to_owned).collect()
+    let cluster = operation.desired.cluster();
+    let prefix = HostName::prefix(cluster, Role::Master);
+    observed
+        .machines
+        .iter()
+        .filter(|machine| machine.state == state && machine.reference.name.starts_with(&prefix))
+        .filter_map(|machine| HostName::without_cluster(cluster, &machine.reference.name))
+        .map(str::to_owned)
+        .collect()
 }
 
 /// Saves the newest data that a master still has. A dry run only returns the name of the file.
@@ -322,10 +321,10 @@ async fn save(operation: &Operation<'_>, observed: &Observed, folder: &Path) -> 
     if operation.command.is_dry_run() {
         return Ok(file);
     }
-    let taking =
+    let source =
         BackupSource { cluster, nodes: &*nodes, masters: &masters, listener: operation.listener.clone() };
     let taken =
-        operation.cancellable(OBSERVE_TIMEOUT, async { Ok(taking.take_without_quorum(&file).await) }).await?;
+        operation.cancellable(OBSERVE_TIMEOUT, async { Ok(source.take_without_quorum(&file).await) }).await?;
     Ok(taken.map(|taken| taken.file).map_err(|error| {
         let help = "start the machines of the remaining masters, or give the data up with --without-data";
         UserError::new("the data of the remaining masters could not be saved, and nothing was changed", help)

@@ -2,22 +2,28 @@
 //!
 //! Only snapshots change the cloud, so a backup without snapshots takes no lease.
 
+mod recipients;
+
 use std::{fmt, path::Path, time::Duration};
 
 use futures::{StreamExt, stream};
 use mesostack_backup::{BackupSource, ClusterPart, Recipient, SavedAgent, SavedSecrets, SecretsPart, Taken};
-use mesostack_cluster::{Action, BackupPlans, Observed, OperatorList, Plan, plan_backup_snapshots};
+use mesostack_cluster::{Action, BackupPlans, Observed, Plan, plan_backup_snapshots};
 use mesostack_messages::{ErrorContext, UserError, events::Event};
 use mesostack_node::host_name;
 use miette::Result;
 use serde::Serialize;
 use tokio::time::Instant;
 
+use self::recipients::recipients;
 use crate::{
     HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Operation, Planned,
     change::{Confirmed, Proposal, permit},
-    check_obstacles, kept_secrets,
+    check_obstacles,
+    kept_secrets::{self, Answers},
 };
+
+pub use crate::released_names::{backup, backup_with_snapshots};
 
 /// Time limit for the file in a run without a deadline.
 const LONGEST: Duration = Duration::from_secs(60 * 60);
@@ -30,6 +36,18 @@ pub struct BackupRequest<'a> {
     pub recipients: &'a [Recipient],
     /// True to encrypt the whole backup, and false to encrypt only its secrets.
     pub encrypts_all: bool,
+}
+
+/// The user's decision whether a backup includes the data disks.
+#[derive(Clone, Copy, Debug)]
+pub enum DiskSnapshots<'a> {
+    /// The backup takes no snapshots and no lease, so the caller's reading of the cloud is enough.
+    Omit { observed: &'a Observed },
+    /// The backup takes a snapshot of each data disk.
+    Take {
+        /// The number of finished backups whose snapshots each disk keeps, if there is a limit.
+        keep: Option<usize>,
+    },
 }
 
 /// A written backup.
@@ -76,11 +94,25 @@ struct Parts {
     missing: Vec<MissingPart>,
 }
 
-/// Writes a backup without snapshots.
+/// Writes a backup. Returns `None` in a dry run with snapshots.
 ///
 /// # Errors
-/// The cluster is not in service, ZooKeeper has no leader, or the file cannot be written.
-pub async fn backup(
+/// The cluster is not in service, a snapshot was refused or has failed, ZooKeeper has no leader, or the file cannot be written.
+pub async fn take_backup(
+    operation: &Operation<'_>,
+    request: BackupRequest<'_>,
+    snapshots: DiskSnapshots<'_>,
+) -> Result<Option<Written>> {
+    match snapshots {
+        DiskSnapshots::Omit { observed } => {
+            Box::pin(write_only_file(operation, observed, request)).await.map(Some)
+        }
+        DiskSnapshots::Take { keep } => Box::pin(take_snapshots_and_write(operation, request, keep)).await,
+    }
+}
+
+/// Writes a backup without snapshots.
+pub(crate) async fn write_only_file(
     operation: &Operation<'_>,
     observed: &Observed,
     request: BackupRequest<'_>,
@@ -98,12 +130,8 @@ fn with_existing_nodes<'a>(operation: &Operation<'a>, observed: &Observed) -> Op
     Operation { desired: operation.desired.existing(observed), ..operation.clone() }
 }
 
-/// Takes a snapshot of each data disk, and writes a backup that names these snapshots. With `keep`, each disk keeps only the snapshots
-/// of this many finished backups. Returns `None` in a dry run.
-///
-/// # Errors
-/// The plan was refused, a snapshot has failed, or [`backup`] would fail.
-pub async fn backup_with_snapshots(
+/// Takes a snapshot of each data disk, and writes a backup that names these snapshots.
+async fn take_snapshots_and_write(
     operation: &Operation<'_>,
     request: BackupRequest<'_>,
     keep: Option<usize>,
@@ -152,7 +180,7 @@ async fn carry_out(
         }
     };
     // A snapshot that cannot be deleted does not prevent the backup.
-    let room = apply(observed, plans.room).await;
+    let room_made = apply(observed, plans.room).await;
     flush_disks(operation, observed).await?;
     apply(observed, plans.snapshots.clone()).await?;
     let mut observed = operation.observe_existing().await?;
@@ -160,15 +188,15 @@ async fn carry_out(
     parts.snapshots = plans.snapshots;
     parts.missing.extend(plans.skipped_agents.into_iter().map(|agent| MissingPart::Snapshot { agent }));
     let written = write(operation, &observed, request, parts).await?;
-    let end = if written.missing.is_empty() { plans.end_if_complete } else { plans.end_if_incomplete };
-    let ended = apply(&observed, end).await.and(room);
-    if ended.is_err() {
+    let clean_up = if written.missing.is_empty() { plans.end_if_complete } else { plans.end_if_incomplete };
+    let cleaned_up = apply(&observed, clean_up).await.and(room_made);
+    if cleaned_up.is_err() {
         warn(
             operation,
             format!("{} is written, but the clean-up of snapshots has failed", written.taken.file.display()),
         );
     }
-    ended.map(|()| written)
+    cleaned_up.map(|()| written)
 }
 
 /// Asks the agents to write what they still have in memory. An agent that does not answer gets its snapshot all the same.
@@ -186,59 +214,6 @@ async fn flush_disks(operation: &Operation<'_>, observed: &Observed) -> Result<(
     operation.cancellable(OBSERVE_TIMEOUT, async { Ok(flushing.count().await) }).await.map(drop)
 }
 
-/// Lists the operators whose keys can decrypt, and the recipients of the request.
-fn recipients(
-    operation: &Operation<'_>,
-    observed: &Observed,
-    request: BackupRequest<'_>,
-) -> Result<Vec<Recipient>> {
-    let operators = &operation.desired.spec.access.operators;
-    let recorded = observed.record().operators();
-    let keys = operators.iter().map(|one| (one.name.as_str(), one.key().map(ToString::to_string)));
-    let shared = operation
-        .desired
-        .key
-        .iter()
-        .filter(|_| recorded.is_empty())
-        .map(|key| ("access.private_key", Some(key.public.clone())));
-    let mut recipients = Vec::new();
-    for (name, key) in keys.chain(shared) {
-        let why = match key
-            .map(|key| (recorded.is_empty() || recorded.has_key(&key), Recipient::new(name, &key)))
-        {
-            Some((true, Some(recipient))) => {
-                recipients.push(recipient);
-                continue;
-            }
-            Some((true, None)) => {
-                format!("only {} can decrypt; --recipient names another key", Recipient::KINDS)
-            }
-            // An outdated file must not give the secrets to a removed operator.
-            Some((false, _)) => {
-                "the cluster does not admit that key; get the team's present mesostack.toml".to_owned()
-            }
-            None => "the file of that key cannot be read; `mesostack validate` says why".to_owned(),
-        };
-        warn(operation, format!("the backup is not encrypted to a key of {name}: {why}"));
-    }
-    for name in recorded.names_without(&OperatorList::of(operators)) {
-        // The loop above has named the operators whose key files cannot be read.
-        if !operators.iter().any(|one| one.name == name && one.key().is_none()) {
-            let why = "the cluster has that operator, and the file lacks the key; get the team's present mesostack.toml";
-            warn(
-                operation,
-                format!("the backup is not encrypted to a key of {}: {why}", name.escape_debug()),
-            );
-        }
-    }
-    recipients.extend_from_slice(request.recipients);
-    if recipients.is_empty() && request.encrypts_all {
-        let message = "no backup was written, since no operator has a key that could decrypt it";
-        return Err(UserError::new(message, "name a public key with --recipient").into());
-    }
-    Ok(recipients)
-}
-
 fn warn(operation: &Operation<'_>, message: String) {
     operation.listener.on_event(Event::Warning { message });
 }
@@ -248,8 +223,9 @@ async fn write(
     operation: &Operation<'_>,
     observed: &Observed,
     request: BackupRequest<'_>,
-    Parts { secrets, snapshots: plan, mut missing }: Parts,
+    parts: Parts,
 ) -> Result<Written> {
+    let Parts { secrets, snapshots, mut missing } = parts;
     let masters = operation.inventory(observed).masters()?;
     let nodes = operation.nodes()?;
     let cluster = operation.desired.cluster();
@@ -260,32 +236,22 @@ async fn write(
     };
     for agent in operation.desired.agents(observed) {
         let name = host_name(&operation.desired.spec, &agent);
-        let taken = plan.steps.iter().find_map(|step| match &step.action {
-            Action::TakeSnapshot(step) if step.agent == name => Some(&step.snapshot),
-            _ => None,
-        });
-        let snapshot = taken.map(|taken| {
-            let found = observed.snapshots.of(&name).iter().find(|one| one.name == *taken);
-            let message = format!(
-                "no backup was written, since the cloud does not list the snapshot {taken} as finished"
-            );
-            found
-                .map(|one| one.id.to_string())
-                .ok_or_else(|| UserError::new(message, "run the command again"))
-        });
+
         let data_disk = observed.node(cluster, &name).and_then(|node| node.data_disk).map(str::to_owned);
         part.agents.push(SavedAgent {
             number: agent.number,
             group: agent.group,
             data_disk,
-            snapshot: snapshot.transpose()?,
+            snapshot: id_of_snapshot(&snapshots, observed, &name)?,
         });
     }
     let source =
         BackupSource { cluster, nodes: &*nodes, masters: &masters, listener: operation.listener.clone() };
-    let of_whole = if request.encrypts_all { request.recipients } else { &[] };
+    let recipients_of_file = if request.encrypts_all { request.recipients } else { &[] };
     let taken = operation
-        .cancellable(LONGEST, async { Ok(source.take_with(request.file, part, of_whole).await?) })
+        .cancellable(LONGEST, async {
+            Ok(source.write_backup(request.file, part, recipients_of_file).await?)
+        })
         .await?;
     if taken.manifest.marathon.is_none() {
         missing.push(MissingPart::Applications);
@@ -296,6 +262,21 @@ async fn write(
     Ok(Written { taken, missing })
 }
 
+/// Returns the id of the snapshot that the plan has taken of an agent's disk, if the plan has such a step.
+fn id_of_snapshot(plan: &Plan, observed: &Observed, agent: &str) -> Result<Option<String>, UserError> {
+    let taken = plan.steps.iter().find_map(|step| match &step.action {
+        Action::TakeSnapshot(step) if step.agent == agent => Some(&step.snapshot),
+        _ => None,
+    });
+    let Some(taken) = taken else { return Ok(None) };
+    let Some(snapshot) = observed.snapshots.of(agent).iter().find(|snapshot| snapshot.name == *taken) else {
+        let message =
+            format!("no backup was written, since the cloud does not list the snapshot {taken} as finished");
+        return Err(UserError::new(message, "run the command again"));
+    };
+    Ok(Some(snapshot.id.to_string()))
+}
+
 /// Reads and encrypts the secrets, if the cluster has any.
 async fn read_secrets(
     operation: &Operation<'_>,
@@ -303,14 +284,16 @@ async fn read_secrets(
     recipients: &[Recipient],
 ) -> Result<Parts> {
     let mut parts = Parts::default();
-    let Some(recorded) = observed.protection().filter(|now| !now.accepted.is_empty()) else {
+    let Some(recorded) = observed.protection().filter(|recorded| !recorded.accepted.is_empty()) else {
         return Ok(parts);
     };
     let lacking = |why| Ok(Parts { missing: vec![MissingPart::Secrets { why }], ..Parts::default() });
     if recipients.is_empty() {
         return lacking("no key could decrypt them; name a public key with --recipient");
     }
-    let (Some(secrets), None) = kept_secrets::ask_masters(operation, observed, recorded, "").await? else {
+    let Answers { newest: Some(secrets), error: None } =
+        kept_secrets::ask_masters(operation, observed, recorded).await?
+    else {
         return lacking("no master with their last change has answered; `mesostack status` shows why");
     };
     let certificates = operation.copies_of_certificates(observed).await?;

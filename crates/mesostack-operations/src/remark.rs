@@ -1,0 +1,61 @@
+//! The remarks that commands add to plans. The planner has its own remarks.
+
+use std::{fmt, net::Ipv4Addr};
+
+use mesostack_cluster::lease::{self, HeldLease};
+
+/// A remark of a command on its plan.
+#[derive(Clone, Debug)]
+pub enum Remark {
+    /// The plan has harms that a person may confirm.
+    OutdatedFile {
+        /// The indented lines of the steps, each after a line break.
+        harmful_steps: String,
+    },
+    /// The plan removes the SSH key of this run from the nodes.
+    KeyLockedOut,
+    /// The plan closes the ports for the address of this run.
+    AddressLockedOut { address: Ipv4Addr },
+    /// The plan destroys a cluster that has had named logins or secrets of applications.
+    SecretsEnd {
+        /// The numbers of both, as text. `None` if no master has answered.
+        counts: Option<String>,
+    },
+    /// Another run has the lease.
+    OtherRun(HeldLease),
+}
+
+impl fmt::Display for Remark {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::OutdatedFile { harmful_steps } => write!(
+                f,
+                "! mesostack.toml may be outdated. With --yes, the command would refuse these changes:{harmful_steps}"
+            ),
+            Self::KeyLockedOut => {
+                f.write_str("after this, the nodes refuse your SSH key: access.operators does not list it")
+            }
+            Self::AddressLockedOut { address } => write!(
+                f,
+                "after this, the cluster cannot be reached from here: access.allow does not include {address}, \
+                 the address of this run"
+            ),
+            Self::SecretsEnd { counts } => {
+                let counts = counts
+                    .as_deref()
+                    .unwrap_or("all named logins and secrets of applications (no master says how many)");
+                write!(
+                    f,
+                    "! {counts}, and the certificate authority end with the cluster. Only a file of `mesostack backup` keeps them"
+                )
+            }
+            Self::OtherRun(held) => write!(
+                f,
+                "{} (process {}) has been working on this cluster since {}; the plan can change",
+                held.holder.name,
+                held.holder.process,
+                lease::format_time(held.since)
+            ),
+        }
+    }
+}
