@@ -35,7 +35,9 @@ async fn image() -> Outcome {
     let rehearsal = Rehearsal::open(&Model::default(), IMAGE).await?;
     let taken = rehearsal.measure_with_idle_time(rehearsal.build_image()).await?;
     row("image build", describe_calls(&taken), "47");
-    let [idle, longest, all] = [taken.idle.0, taken.idle.1, taken.time].map(|time| time.as_secs_f64());
+    let idle = taken.idle.total.as_secs_f64();
+    let longest = taken.idle.longest.as_secs_f64();
+    let all = taken.time.as_secs_f64();
     let measured = format!("{idle:.1} s of {all:.1} s, at most {longest:.2} s at a time");
     row("image build, idle time", measured, "53 s, of them a sleep of 30 s");
     Ok(())

@@ -165,10 +165,12 @@ impl ServedZone {
         let output = process.stdout.take().ok_or("the zone has no output")?;
         BufReader::new(output).read_line(&mut line)?;
         match line.split_whitespace().collect::<Vec<_>>()[..] {
-            [url, api_key, secret_key] => {
-                let [url, api_key, secret_key] = [url, api_key, secret_key].map(str::to_owned);
-                Ok(Self { process, url, api_key, secret_key })
-            }
+            [url, api_key, secret_key] => Ok(Self {
+                process,
+                url: url.to_owned(),
+                api_key: api_key.to_owned(),
+                secret_key: secret_key.to_owned(),
+            }),
             _ => Err("the zone did not come up".into()),
         }
     }

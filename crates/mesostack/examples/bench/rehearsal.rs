@@ -228,8 +228,14 @@ pub(crate) struct Cost {
     pub(crate) calls: CallCounts,
     /// The simulated time.
     pub(crate) time: Duration,
-    /// The time without any running job or command: the sum, and the longest period.
-    pub(crate) idle: (Duration, Duration),
+    pub(crate) idle: IdleTime,
+}
+
+/// The time without any running job or command.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct IdleTime {
+    pub(crate) total: Duration,
+    pub(crate) longest: Duration,
 }
 
 impl Cost {
@@ -288,7 +294,7 @@ impl Rehearsal {
         let lease = self.lease().await?;
         let work = async {
             let (plan, observed) = self.plan().await?;
-            self.apply_plan(&lease, (&self.desired, &plan), observed).await
+            self.apply_plan(&lease, &self.desired, &plan, observed).await
         };
         lease.run_with_renewal(work).await?;
         lease.release().await;
@@ -317,7 +323,7 @@ impl Rehearsal {
         let work = async {
             let observed = Observed::read_existing(&self.client, &self.desired).await?;
             let plan = plan_destruction(&self.desired, &observed);
-            self.apply_plan(&lease, (&self.desired, &plan), observed).await
+            self.apply_plan(&lease, &self.desired, &plan, observed).await
         };
         lease.run_with_renewal(work).await?;
         lease.release().await;
@@ -327,7 +333,8 @@ impl Rehearsal {
     pub(crate) async fn apply_plan(
         &self,
         lease: &Lease,
-        (desired, plan): (&Desired, &Plan),
+        desired: &Desired,
+        plan: &Plan,
         observed: Observed,
     ) -> Outcome {
         if let Some(obstacle) = plan.obstacles.first() {
@@ -364,7 +371,7 @@ impl Rehearsal {
         &self,
         work: impl Future<Output = Outcome<T>>,
     ) -> Outcome<Cost> {
-        let idle = std::sync::Mutex::new((Duration::ZERO, Duration::ZERO));
+        let idle = std::sync::Mutex::new(IdleTime::default());
         let watch = async {
             let client = client(&self.zone)?;
             let mut stretch = Duration::ZERO;
@@ -374,8 +381,8 @@ impl Rehearsal {
                 let busy = !pending.is_empty() || self.nodes.busy.load(Ordering::SeqCst) > 0;
                 stretch = if busy { Duration::ZERO } else { stretch + SAMPLE };
                 let mut idle = idle.lock().map_err(|_| "poisoned")?;
-                idle.0 += if busy { Duration::ZERO } else { SAMPLE };
-                idle.1 = idle.1.max(stretch);
+                idle.total += if busy { Duration::ZERO } else { SAMPLE };
+                idle.longest = idle.longest.max(stretch);
             }
         };
         let (taken, _) = tokio::select! {

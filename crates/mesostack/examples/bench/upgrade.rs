@@ -119,7 +119,7 @@ impl Command for BenchCommand<'_> {
     }
 
     async fn apply(&self, desired: &Desired, observed: Observed, plan: &Plan) -> Result<(), Stopped> {
-        Ok(self.rehearsal.apply_plan(self.lease, (desired, plan), observed).await?)
+        Ok(self.rehearsal.apply_plan(self.lease, desired, plan, observed).await?)
     }
 }
 

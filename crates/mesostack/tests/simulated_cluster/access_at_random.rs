@@ -13,10 +13,13 @@ use cloudstack::{
 };
 use futures::FutureExt;
 use mesostack_cluster::{OperatorKey, host_key_tag};
-use mesostack_node::protection::{LoginKind, TaskSecret};
+use mesostack_node::{
+    Problem,
+    protection::{LoginKind, TaskSecret},
+};
 use mesostack_operations::{
     Inventory, Operation, TimeBudget,
-    apply::{ApplyRequest, apply},
+    apply::{ApplyRequest, Snapshots, apply_or_destroy},
     logins::{LoginChange, change_logins},
     task_secrets::put_secret,
 };
@@ -81,7 +84,10 @@ impl Sequence {
         }
         match command {
             Command::Apply | Command::Replace(_) => {
-                apply(&operation, ApplyRequest::default()).boxed_local().await.map(drop)
+                apply_or_destroy(&operation, ApplyRequest::default(), Snapshots::Keep)
+                    .boxed_local()
+                    .await
+                    .map(drop)
             }
             Command::Put(Item::Login(name), value) => {
                 let name = name.parse().expect("a name");
@@ -108,8 +114,9 @@ impl Sequence {
         let ending = random.random_range(0..6);
         let fault = random.random_range(0..8);
         let node = NODES[random.random_range(0..5)];
-        let [moment, delay] =
-            [(); 2].map(|()| Duration::from_secs_f64(1.5_f64.powf(random.random_range(0.0..10.0))));
+        let mut any_duration = || Duration::from_secs_f64(1.5_f64.powf(random.random_range(0.0..10.0)));
+        let moment = any_duration();
+        let delay = any_duration();
         let polls = if ending == 0 { random.random_range(1..80) } else { usize::MAX };
         let faults = NetworkFaults { calls_outlast_client: random.random(), ..NetworkFaults::default() };
         let cluster = &self.cluster;
@@ -174,9 +181,10 @@ impl Sequence {
         for node in NODES.into_iter().filter(|node| !inventory.absent_nodes().contains_key(*node)) {
             let host_name = format!("mesos-{node}");
             let host_key = observed.tag(&host_key_tag(&host_name)).expect("a host key");
-            let [has_operators, has_items] = [&of_operators, &of_items].map(|problems| {
-                problems.iter().all(|problem| problem.node.as_ref().is_some_and(|named| named != node))
-            });
+            let is_of_other_node =
+                |problem: &Problem| problem.node.as_ref().is_some_and(|named| named != node);
+            let has_operators = of_operators.iter().all(is_of_other_node);
+            let has_items = of_items.iter().all(is_of_other_node);
             let access = cluster
                 .nodes
                 .passwords

@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 
 use cloudstack::resource::*;
 use mesostack_cluster::RequestedChanges;
-use mesostack_operations::apply::{ApplyRequest, apply};
+use mesostack_operations::apply::{ApplyRequest, Snapshots, apply_or_destroy};
 
 use crate::{
     account::{ALLOW, Account, Place},
@@ -34,7 +34,9 @@ async fn warns(zone: &TestCluster, file: &str, prune: bool) -> bool {
     command.caller_address = Some([198, 18, 0, 1].into());
     let mut operation = command.operation(zone, zone.client(), file);
     operation.desired.changes.prune = prune;
-    let outcome = Box::pin(apply(&operation, ApplyRequest::default())).await.expect("a plan");
+    let outcome = Box::pin(apply_or_destroy(&operation, ApplyRequest::default(), Snapshots::Keep))
+        .await
+        .expect("a plan");
     let plan = outcome.expect("no question").planned.plan;
     assert!(!plan.is_empty(), "{plan}");
     plan.remarks.iter().any(|remark| remark.contains("cannot be reached from here"))

@@ -217,7 +217,7 @@ impl Account {
         (plan_destruction(&desired, &observed), desired, observed)
     }
 
-    pub(crate) async fn carry_out(&self, (plan, desired, observed): (Plan, Desired, Observed)) {
+    pub(crate) async fn carry_out(&self, plan: Plan, desired: Desired, observed: Observed) {
         assert!(plan.obstacles.is_empty(), "{plan}");
         let context = Context {
             client: self.client.clone(),
@@ -236,7 +236,8 @@ impl Account {
 
     /// Applies a file, and asserts that the next plan has nothing to do.
     pub(crate) async fn apply(&self, file: &str, changes: RequestedChanges) -> Observed {
-        self.carry_out(self.plan(file, changes).await).await;
+        let (plan, desired, observed) = self.plan(file, changes).await;
+        self.carry_out(plan, desired, observed).await;
         let (next, desired, observed) = self.plan(file, RequestedChanges::default()).await;
         assert!(next.is_empty() && next.obstacles.is_empty() && next.drift.is_empty(), "{next}");
         assert_eq!(observed.machines.len(), desired.machines.len());
@@ -247,11 +248,12 @@ impl Account {
     pub(crate) async fn recover_tags(&self, file: &str) {
         let (_, desired, observed) = self.plan_destruction(file).await;
         let (plan, observed) = plan_record_repair(&desired, observed);
-        self.carry_out((plan, desired, observed)).await;
+        self.carry_out(plan, desired, observed).await;
     }
 
     pub(crate) async fn destroy(&self, file: &str) {
-        self.carry_out(self.plan_destruction(file).await).await;
+        let (plan, desired, observed) = self.plan_destruction(file).await;
+        self.carry_out(plan, desired, observed).await;
         self.nodes.voters.lock().expect("no panic").forget();
     }
 }

@@ -9,12 +9,10 @@ use cloudstack::{
 use jiff::SignedDuration;
 use mesostack_cluster::{Observed, Sign, inventory};
 use mesostack_operations::{
-    apply,
-    apply::apply,
+    apply::{self, Snapshots, apply_or_destroy},
     heal::Healer,
     protect::{Change, protect},
-    recover,
-    recover::{recover, recover_tags},
+    recover::{self, recover, recover_tags},
 };
 use tokio::time::{Instant, sleep};
 
@@ -95,7 +93,10 @@ async fn one_command_writes_the_tags_back_in_each_kind_of_network_and_no_other_c
         assert_eq!(inventory::clusters(&zone.client()).await.expect("lists")[0].running, 5);
         for destroys in [false, true] {
             let request = apply::ApplyRequest { destroys, ..Default::default() };
-            assert_refused(Box::pin(apply(&operation, request)).await, "repair-tags");
+            assert_refused(
+                Box::pin(apply_or_destroy(&operation, request, Snapshots::Keep)).await,
+                "repair-tags",
+            );
         }
         assert_refused(
             Box::pin(protect(&operation, Change::NewPasswords { all: true })).await,

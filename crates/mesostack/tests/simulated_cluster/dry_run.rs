@@ -2,14 +2,13 @@
 
 use std::{fs, sync::Arc};
 
+use mesostack_backup::Keys;
 use mesostack_operations::{
     Operation,
     heal::Healer,
     protect::{Change, protect},
-    recover,
-    recover::recover,
-    restore,
-    restore::{restore, restore_applications},
+    recover::{self, recover},
+    restore::{self, restore_applications, restore_zookeeper},
 };
 
 use crate::{
@@ -57,7 +56,10 @@ async fn a_dry_run_shows_an_operation_and_changes_nothing() {
         assert_eq!(rotated.expect("no refusal"), None);
         let request =
             restore::RestoreRequest { file: &path, backup: &backup, folder, destroy_volumes: false };
-        assert_eq!(Box::pin(restore(operation, request)).await.expect("no refusal"), None);
+        assert_eq!(
+            Box::pin(restore_zookeeper(operation, request, Keys::default())).await.expect("no refusal"),
+            None
+        );
         assert_eq!(Box::pin(restore_applications(operation, &backup, true)).await.expect("no refusal"), None);
     });
     assert_eq!(events.await, ["protection", "restore", "restore"]);

@@ -87,7 +87,8 @@ impl Tunnels {
         let machine = self.machine(at);
         machine.settings = file.map(|file| serde_json::from_str(&file.contents).expect("JSON"));
         if machine.settings.is_none() {
-            (machine.keys, machine.peers) = Default::default();
+            machine.keys.clear();
+            machine.peers = Default::default();
         }
         let used = machine.used_generation();
         assert!(used.is_none_or(|used| machine.is_in(&machine.peers, used)), "{}", at.node.name());

@@ -46,7 +46,7 @@ pub(crate) struct Leaders {
 }
 
 impl Leaders {
-    fn choose(&mut self, [zookeeper, mesos, marathon]: [u16; 3]) {
+    fn choose(&mut self, zookeeper: u16, mesos: u16, marathon: u16) {
         // The highest numbers are next, which is the worst case when masters leave.
         let queue = |leader| {
             let others = self.masters.keys().rev().copied().filter(|number| *number != leader);
@@ -171,7 +171,8 @@ async fn assert_gaps(prepared: &TestCluster, cases: &[Case], change: impl AsyncF
     let mut found = Vec::new();
     for (leaders, _) in cases {
         let cluster = prepared.fork().await;
-        cluster.nodes.leaders.lock().expect("no panic").choose(*leaders);
+        let [zookeeper, mesos, marathon] = *leaders;
+        cluster.nodes.leaders.lock().expect("no panic").choose(zookeeper, mesos, marathon);
         Box::pin(change(&cluster)).await;
         found.push((*leaders, cluster.nodes.leaders.lock().expect("no panic").gaps.clone()));
     }

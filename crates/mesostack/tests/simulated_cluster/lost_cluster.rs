@@ -7,9 +7,11 @@ use devcloud::Limits;
 use mesostack_backup::{Backup, Keys, Recipient};
 use mesostack_cluster::{SnapshotOrigin, name_of_copy};
 use mesostack_operations::{
-    backup::{BackupRequest, backup_with_snapshots},
+    backup::{BackupRequest, DiskSnapshots, take_backup},
     logins::{LoginChange, change_logins},
-    restore::{DiskChoice, RestoreRequest, needs_creation, restore_cluster, restore_secrets, restore_with},
+    restore::{
+        DiskChoice, RestoreRequest, needs_creation, restore_cluster, restore_secrets, restore_zookeeper,
+    },
 };
 use remote::Identity;
 use serde_json::json;
@@ -21,6 +23,7 @@ use crate::{
     data_disks::soon,
     limits::{changes, scenario::all_text},
     recovered_secrets::{kept, with_login_and_secret},
+    restore::read_backup,
     snapshots::file_with_snapshots,
     test_cluster::{Request, TestCluster},
 };
@@ -45,13 +48,13 @@ impl Saved {
         cluster.nodes.master_disks()[0].fill();
         let recipients = &[Recipient::new("bob", &identity.public_openssh()).expect("a key")];
         let request = BackupRequest { file: &file, recipients, encrypts_all: true };
-        Box::pin(backup_with_snapshots(
+        Box::pin(take_backup(
             &command.operation(cluster, client, &file_with_snapshots(1)),
             request,
-            Some(1),
+            DiskSnapshots::Take { keep: Some(1) },
         ))
         .await?;
-        Ok(Self { backup: Backup::read_with(&file, &keys_of(&identity))?, keys: keys_of(&identity), file })
+        Ok(Self { backup: read_backup(&file, &keys_of(&identity))?, keys: keys_of(&identity), file })
     }
 
     fn request(&self) -> RestoreRequest<'_> {
@@ -217,7 +220,7 @@ async fn a_removed_login_returns_to_a_running_cluster_only_on_request() {
     Box::pin(change_logins(&operation, &LoginChange::Remove("ci".parse().expect("a name"))))
         .await
         .expect("a removal");
-    Box::pin(restore_with(&operation, saved.request(), saved.keys.clone())).await.expect("a restore");
+    Box::pin(restore_zookeeper(&operation, saved.request(), saved.keys.clone())).await.expect("a restore");
     assert_eq!(kept(&cluster).0, [""; 0]);
     let part = saved.backup.manifest.of_cluster.secrets.as_ref().expect("secrets");
     let secrets = part.open(&saved.keys, &saved.file).expect("a key").secrets;
@@ -258,16 +261,15 @@ async fn a_backup_keeps_the_earlier_snapshots_until_its_file_is_written() {
     kill_operation("a backup", &prepared, 4, &run, finish).await;
 
     let whole = fs::read(&saved.file).expect("a file");
-    assert!(Backup::read(&saved.file).expect_err("no key").to_string().starts_with("no key"));
+    assert!(
+        read_backup(&saved.file, &Keys::default()).expect_err("no key").to_string().starts_with("no key")
+    );
     let mut changed = whole.clone();
     changed[whole.len() - 100] ^= 1;
     for damaged in [&whole[..40], &whole[..whole.len() - 1], &changed] {
         fs::write(&saved.file, damaged).expect("a file");
         assert!(
-            Backup::read_with(&saved.file, &saved.keys)
-                .expect_err("damage")
-                .to_string()
-                .contains("is damaged")
+            read_backup(&saved.file, &saved.keys).expect_err("damage").to_string().contains("is damaged")
         );
     }
 }

@@ -5,8 +5,8 @@ use std::{sync::atomic::Ordering, time::Duration};
 use mesos::DefinitionKind::{App, Pod};
 use mesostack_cluster::{MoveOptions, Plan, inspect};
 use mesostack_operations::{
-    apply, upgrade,
-    upgrade::{MaxUnavailable, Options},
+    apply::{self, Snapshots, apply_or_destroy},
+    upgrade::{self, MaxUnavailable, Options},
 };
 use tokio::time::{Instant, sleep, timeout};
 
@@ -198,7 +198,7 @@ async fn the_wait_for_an_application_warns_at_once_of_the_first_new_failure() {
         sleep(Duration::from_secs(5)).await;
     };
     tokio::select! {
-        ended = Box::pin(apply::apply(&operation, apply::ApplyRequest::default())) => panic!("{:?}", ended.map(drop)),
+        ended = Box::pin(apply_or_destroy(&operation, apply::ApplyRequest::default(), Snapshots::Keep)) => panic!("{:?}", ended.map(drop)),
         () = watching => {}
     }
     assert_eq!(

@@ -314,7 +314,8 @@ async fn a_new_tier_may_have_the_name_of_a_network_outside_of_its_vpc() {
         let (_zone, account) = prepared(ZoneConfig::simulated_time(), place).await;
         let file = account.file(Place::Vpc, 0).replace("shop", account.create_vpc().await.as_str());
         let before = account.resources().await;
-        account.carry_out(account.plan(&file, RequestedChanges::default()).await).await;
+        let (plan, desired, observed) = account.plan(&file, RequestedChanges::default()).await;
+        account.carry_out(plan, desired, observed).await;
         let (next, ..) = account.plan(&file, RequestedChanges::default()).await;
         assert!(next.is_empty() && next.obstacles.is_empty(), "{next}");
         assert!(matches!(&next.drift[..], [only] if only.note.contains("has the name office too")), "{next}");

@@ -5,7 +5,7 @@ use mesostack_cluster::{Action, OperatorKey, SavedPlan};
 use mesostack_node::protection::{LoginKind, Secrets};
 use mesostack_operations::{
     Inventory,
-    apply::{ApplyRequest, apply, preview, saved_plan},
+    apply::{ApplyRequest, Snapshots, apply_or_destroy, preview, saved_plan},
     logins::LoginChange,
     protect::{Change, protect},
     renew::renew,
@@ -79,7 +79,8 @@ async fn a_second_operator_has_the_same_plans_and_locks_nobody_out() {
     let ada = cluster.key.clone();
     let bob = new_key();
     let before = cluster.nodes.change_counts();
-    let [one, two] = [1, 2].map(|agents| file_with(agents, &[("ada", &ada), ("bob", &bob)]));
+    let one = file_with(1, &[("ada", &ada), ("bob", &bob)]);
+    let two = file_with(2, &[("ada", &ada), ("bob", &bob)]);
     let (plan, ..) = cluster.plan(&cluster.client(), &one).await;
     assert!(matches!(&plan.steps[..], [step] if matches!(step.action, Action::AdmitOperators(_))), "{plan}");
     assert!(
@@ -169,12 +170,15 @@ async fn nobody_is_locked_out_unasked() {
     assert!(refused.to_string().contains("in its operators: remove ada"), "{refused}");
     let planned = Box::pin(preview(&operation, ApplyRequest::default())).await.unwrap();
     let saved = saved_plan(&operation, &planned).unwrap();
-    let refused =
-        Box::pin(apply(&operation, ApplyRequest { saved: Some(&saved), ..ApplyRequest::default() }))
-            .await
-            .unwrap_err();
+    let refused = Box::pin(apply_or_destroy(
+        &operation,
+        ApplyRequest { saved: Some(&saved), ..ApplyRequest::default() },
+        Snapshots::Keep,
+    ))
+    .await
+    .unwrap_err();
     assert!(refused.to_string().contains("would refuse your SSH key"), "{refused}");
-    Box::pin(apply(&operation, ApplyRequest::default())).await.unwrap();
+    Box::pin(apply_or_destroy(&operation, ApplyRequest::default(), Snapshots::Keep)).await.unwrap();
     assert_eq!(*command.questions.borrow(), ["Apply this plan? You will lose your own access."]);
 }
 

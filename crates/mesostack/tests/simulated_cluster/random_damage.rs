@@ -282,21 +282,23 @@ impl ManualOperator<'_> {
     }
 }
 
-fn file_for((masters, agents): (u16, u16), bastion: bool) -> String {
+fn file_for(masters: u16, agents: u16, bastion: bool) -> String {
     if bastion { file_with_bastion(masters, agents) } else { file(masters, agents) }
 }
 
 async fn run_scenario(seed: u64) {
     let mut random = StdRng::seed_from_u64(seed);
-    let size = (random.random_range(1..=5), random.random_range(0..=8));
-    let before = (random.random_range(1..=size.0), random.random_range(0..=size.1));
+    let final_masters = random.random_range(1..=5);
+    let final_agents = random.random_range(0..=8);
+    let masters = random.random_range(1..=final_masters);
+    let agents = random.random_range(0..=final_agents);
     let had_bastion = random.random();
     let bastion = random.random();
     let cluster = TestCluster::for_operations(stock_settings()).await;
     cluster.nodes.masters_may_restart_together.store(true, std::sync::atomic::Ordering::Relaxed);
     cluster.nodes.voters.lock().expect("no panic").unchecked = true;
-    let masters = before.0;
-    let before = file_for(before, had_bastion);
+
+    let before = file_for(masters, agents, had_bastion);
     // The scenario starts from an empty zone, an unfinished run or a complete cluster.
     match random.random_range(0..6) {
         0 => {}
@@ -324,19 +326,21 @@ async fn run_scenario(seed: u64) {
             done.push(change);
         }
     }
-    let mut file = file_for(size, bastion);
+    let mut file = file_for(final_masters, final_agents, bastion);
     let unmanaged_before = operator.unmanaged_resources().await;
     let (plan, ..) = cluster.plan(&cluster.client(), &file).await;
     if plan.obstacles.iter().any(|obstacle| obstacle.path == "cluster.masters") {
         // Masters are added only while all others serve: the damage is repaired first. A single master stays single.
         assert_eq!(plan.obstacles.len(), 1, "{plan}");
-        let repaired = file_for((masters, size.1), bastion);
+        let repaired = file_for(masters, final_agents, bastion);
         cluster.apply(&repaired).await;
         if masters == 1 {
             file = repaired;
         }
     }
-    let at = format!("seed {seed}: {size:?} behind {bastion} after {before:?} and {done:?}");
+    let at = format!(
+        "seed {seed}: ({final_masters}, {final_agents}) behind {bastion} after {before:?} and {done:?}"
+    );
     let applied = cluster.apply_over(cluster.client(), &file).await;
     applied.unwrap_or_else(|error| panic!("{at}: {error}: {:#?}", error.failures));
     let (plan, desired, observed) = cluster.plan(&cluster.client(), &file).await;

@@ -9,12 +9,12 @@ use devcloud::{MemoryRecords, PublicRange, Zone, ZoneConfig, simulator::Simulato
 use flate2::read::GzDecoder;
 use jiff::Timestamp;
 use mesostack_apps::GatewayLogin;
-use mesostack_backup::{Backup, Keys};
+use mesostack_backup::Keys;
 use mesostack_cluster::{OperatorKey, SavedPlan, SnapshotOrigin, name_of_copy};
 use mesostack_messages::events::Outcome;
 use mesostack_operations::{
     Inventory,
-    apply::{ApplyRequest, apply},
+    apply::{ApplyRequest, Snapshots, apply_or_destroy},
     restore::{DiskChoice, RestoreRequest, restore_applications, restore_cluster},
 };
 use mesostack_timeline::RecordedRun;
@@ -24,6 +24,7 @@ use tempfile::TempDir;
 
 use crate::{
     command::{TestCommand, document},
+    restore::read_backup,
     test_cluster::{TestCluster, file},
     upgrade::Stopped,
 };
@@ -67,7 +68,8 @@ impl Stored {
         let spec = document(&file).spec;
         let gateway = spec.access.allow[0].addr();
         let range = ipnet::Ipv4Net::new_assert(gateway, 24).trunc();
-        let [first, last] = [10, 254].map(|host| (range.addr().to_bits() + host).into());
+        let first = (range.addr().to_bits() + 10).into();
+        let last = (range.addr().to_bits() + 254).into();
         let public = PublicRange { range, gateway, first, last };
         let config = ZoneConfig { name: spec.cloud.zone, public, ..ZoneConfig::simulated_time() };
         let records =
@@ -107,7 +109,9 @@ impl Stored {
         let command = TestCommand::of(cluster);
         let operation = command.operation(cluster, cluster.client(), file);
         let request = ApplyRequest { saved: Some(&saved), ..ApplyRequest::default() };
-        Box::pin(apply(&operation, request)).await.map_err(|error| Stopped::from(error).to_string())?;
+        Box::pin(apply_or_destroy(&operation, request, Snapshots::Keep))
+            .await
+            .map_err(|error| Stopped::from(error).to_string())?;
         Ok(command.shown.take())
     }
 }
@@ -195,7 +199,7 @@ async fn the_backups_of_each_release_are_read_and_their_applications_are_restore
     let cluster = TestCluster::running(&file(1, 0)).await;
     for release in releases_since("8cac21e") {
         let stored = Stored::of(release);
-        let backup = Backup::read(&stored.path("backup.tar.gz")).expect(release);
+        let backup = read_backup(&stored.path("backup.tar.gz"), &Keys::default()).expect(release);
         assert!(backup.contents.nodes > 0, "{release}");
         cluster.nodes.applications.lock().unwrap().all.clear();
         let command = TestCommand::of(&cluster);
@@ -213,8 +217,7 @@ fn the_secrets_in_the_backups_of_each_release_are_decrypted() {
         let of_master = serde_json::from_str::<Value>(&stored.text("secrets.json")).unwrap();
         assert!(of_master["version"].as_u64() >= Some(6), "{release}");
         for file in ["backup.tar.gz", "whole.tar.gz.age"].map(|name| stored.path(name)) {
-            let part =
-                Backup::read_with(&file, &keys).expect(release).manifest.of_cluster.secrets.expect(release);
+            let part = read_backup(&file, &keys).expect(release).manifest.of_cluster.secrets.expect(release);
             let text = part.open(&keys, &file).expect(release).secrets.to_text();
             let saved = serde_json::from_str::<Value>(text.expose_secret()).unwrap();
             for name in ["authority", "logins", "of_tasks"] {
@@ -232,7 +235,7 @@ async fn a_lost_cluster_of_each_release_returns_from_a_backup_that_is_read_once(
         assert!(cluster.origins().await.contains(&SnapshotOrigin::Backup), "{release}");
         let path = stored.path("whole.tar.gz.age");
         let keys = Keys::parse(&stored.text("key").into());
-        let backup = Backup::read_with(&path, &keys).expect(release);
+        let backup = read_backup(&path, &keys).expect(release);
         fs::remove_file(&path).unwrap();
         cluster.nodes.applications.lock().unwrap().all.clone_from(&backup.definitions.apps);
         let file = stored.text("running/unchanged.toml");
@@ -266,8 +269,8 @@ fn the_login_files_of_each_release_are_read() {
     for release in releases_since("77f7ed69") {
         let stored = Stored::of(release);
         let login = GatewayLogin::read(&stored.path("ci.login")).expect(release);
-        let [then, now] = [stored.text("ci.login").as_str(), login.to_text().expose_secret()]
-            .map(|text| text.parse::<toml::Table>().unwrap());
+        let then = stored.text("ci.login").parse::<toml::Table>().unwrap();
+        let now = login.to_text().expose_secret().parse::<toml::Table>().unwrap();
         for key in ["address", "user", "password", "certificate"] {
             assert_eq!(then[key], now[key], "{release}");
         }

@@ -1,13 +1,17 @@
 //! Backups and restores, with their real scripts on the files of fake masters.
 
-use std::{fs, path::PathBuf, sync::Arc};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 use cloudstack::Client;
-use mesostack_backup::{Backup, BackupSource};
+use mesostack_backup::{Backup, BackupFile, BackupSource, ClusterPart, Keys};
 use mesostack_messages::events::NullListener;
 use mesostack_operations::{
     Inventory,
-    restore::{RestoreRequest, Restored, restore, restore_applications},
+    restore::{RestoreRequest, Restored, restore_applications, restore_zookeeper},
 };
 
 use crate::{
@@ -16,12 +20,16 @@ use crate::{
     test_cluster::{TestCluster, file},
 };
 
+pub(crate) fn read_backup(file: &Path, keys: &Keys) -> Result<Backup, mesostack_backup::Error> {
+    Backup::of(&BackupFile::open(file)?, keys)
+}
+
 impl TestCluster {
     /// Writes the file of a backup, and returns it with its contents.
     pub(crate) fn backup(&self) -> (PathBuf, Backup) {
         let file = self.nodes.disks.folder().join("backup.tar.gz");
         fs::write(&file, BACKUP).expect("a file");
-        let backup = Backup::read(&file).expect("a backup");
+        let backup = read_backup(&file, &Keys::default()).expect("a backup");
         (file, backup)
     }
 
@@ -40,7 +48,9 @@ impl TestCluster {
             folder: self.nodes.disks.folder(),
             destroy_volumes: false,
         };
-        Ok(Box::pin(restore(&command.operation(self, client, file), request)).await?.expect("a confirmation"))
+        Ok(Box::pin(restore_zookeeper(&command.operation(self, client, file), request, Keys::default()))
+            .await?
+            .expect("a confirmation"))
     }
 
     /// Asserts that all masters run with the data of the backup.
@@ -65,7 +75,10 @@ async fn a_restore_saves_the_present_state_replaces_it_and_writes_a_journal() {
     let restored = cluster.restore(&command, cluster.client(), &file(3, 0)).await.expect("a restore");
     cluster.assert_restored("after one run");
     assert_eq!((restored.nodes, restored.applications), (11, Some(3)));
-    assert_eq!(Backup::read(&restored.saved.expect("a file")).expect("a backup").contents.nodes, 3);
+    assert_eq!(
+        read_backup(&restored.saved.expect("a file"), &Keys::default()).expect("a backup").contents.nodes,
+        3
+    );
     let [journal] = &command.journals()[..] else { panic!("{:?}", command.journals()) };
     assert!(journal.iter().any(|step| step == "replace ZooKeeper's data"), "{journal:?}");
 }
@@ -133,7 +146,8 @@ async fn a_backup_has_the_data_of_zookeeper_whenever_marathon_restarts() {
     // Marathon is asked three times before the copy, three times after it, and then for its version.
     for (answers, has_definitions) in [(0, false), (4, false), (6, false), (7, true)] {
         cluster.nodes.applications.lock().expect("no panic").answers_left = Some(answers);
-        let taken = Box::pin(taking.take(&cluster.nodes.disks.folder().join("taken.tar.gz"))).await;
+        let target = cluster.nodes.disks.folder().join("taken.tar.gz");
+        let taken = Box::pin(taking.write_backup(&target, ClusterPart::default(), &[])).await;
         let manifest = taken.unwrap_or_else(|error| panic!("after {answers} answers: {error}")).manifest;
         assert_eq!(
             (manifest.zookeeper.nodes, manifest.marathon.is_some()),

@@ -230,7 +230,8 @@ impl Scheduler {
                 if let Some(agent) = agent {
                     let task = &mut application.tasks[at];
                     task.ready_at = (!self.bad_agents.contains(&agent)).then(|| Instant::now() + START);
-                    (task.agent, task.launches) = (Some(agent), task.launches + 1);
+                    task.agent = Some(agent);
+                    task.launches += 1;
                     application.launches += 1;
                 }
             }

@@ -7,7 +7,7 @@ use devcloud::{InProcess, Limits, ZoneConfig};
 use mesostack_cluster::{SnapshotOrigin, inventory};
 use mesostack_operations::{
     Inventory,
-    apply::{ApplyRequest, apply_with_snapshots},
+    apply::{ApplyRequest, Snapshots, apply_or_destroy},
 };
 
 use crate::{
@@ -78,7 +78,8 @@ impl TestCluster {
         let mut operation = command.operation(self, self.client(), &request.file);
         operation.desired = self.desired(request);
         let request = ApplyRequest { destroys, destroy_volumes: true, ..Default::default() };
-        Box::pin(apply_with_snapshots(&operation, request, deletes)).await.expect("a run");
+        let snapshots = if deletes { Snapshots::Delete } else { Snapshots::Keep };
+        Box::pin(apply_or_destroy(&operation, request, snapshots)).await.expect("a run");
         command.shown.take()
     }
 

@@ -9,7 +9,11 @@ use cloudstack::{
 use mesos::DefinitionKind::App;
 use mesostack_cluster::{MoveOptions, Plan};
 use mesostack_config::Role;
-use mesostack_operations::{Operation, apply, upgrade::Options};
+use mesostack_operations::{
+    Operation,
+    apply::{self, Snapshots, apply_or_destroy},
+    upgrade::Options,
+};
 use tokio::time::Instant;
 
 use crate::{
@@ -44,7 +48,8 @@ impl TestCluster {
     ) -> miette::Result<Plan> {
         let desired = self.desired(&request).with_moves(MoveOptions::new(true, false));
         let operation = Operation { desired, ..command.operation(self, client, &request.file) };
-        let outcome = Box::pin(apply::apply(&operation, apply::ApplyRequest::default())).await?;
+        let outcome =
+            Box::pin(apply_or_destroy(&operation, apply::ApplyRequest::default(), Snapshots::Keep)).await?;
         Ok(outcome.expect("a confirmation").planned.plan)
     }
 }

@@ -20,13 +20,16 @@ use devcloud::{
 use jiff::SignedDuration;
 use mesostack_cluster::{
     Applied, Context, Desired, Limits, Observed, OperatorKey, Plan, RequestedChanges, Unfinished, apply,
-    host_key_tag, lease,
-    lease::{Holder, Lease, LeaseError, LeaseRequest},
+    host_key_tag,
+    lease::{self, Holder, Lease, LeaseError, LeaseRequest},
     plan_destruction, plan_keeping_marathon,
 };
 use mesostack_config::{Document, NodeName};
 use mesostack_messages::events::NullListener;
-use mesostack_operations::{self as operations, Operation};
+use mesostack_operations::{
+    self as operations, Operation,
+    apply::{Snapshots, apply_or_destroy},
+};
 use remote::Identity;
 use secrecy::ExposeSecret;
 use tokio_util::sync::CancellationToken;
@@ -444,7 +447,7 @@ impl TestCluster {
         let operation =
             Operation { desired: self.desired(wanted), ..command.operation(self, client, &wanted.file) };
         let request = operations::apply::ApplyRequest { destroys: then.is_none(), ..Default::default() };
-        let ended = Box::pin(operations::apply::apply(&operation, request)).await;
+        let ended = Box::pin(apply_or_destroy(&operation, request, Snapshots::Keep)).await;
         ended.map_err(|error| Stopped::from(error).to_string())?.expect("a confirmation");
         Ok(())
     }

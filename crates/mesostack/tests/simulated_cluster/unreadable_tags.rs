@@ -3,17 +3,15 @@
 use std::time::Duration;
 
 use cloudstack::{JobLength, TagList, resource::CreateTags};
+use mesostack_backup::Keys;
 use mesostack_node::protection::LoginKind;
 use mesostack_operations::{
-    apply,
-    apply::apply,
+    apply::{self, Snapshots, apply_or_destroy},
     heal::Healer,
     logins::{LoginChange, change_logins},
     protect::{Change, protect},
-    recover,
-    recover::recover,
-    restore,
-    restore::{restore, restore_applications},
+    recover::{self, recover},
+    restore::{self, restore_applications, restore_zookeeper},
 };
 use tokio::time::Instant;
 
@@ -53,7 +51,12 @@ async fn no_command_changes_a_cluster_with_an_unknown_measure_of_protection() {
 
     for destroys in [false, true] {
         assert_refused(
-            Box::pin(apply(&operation, apply::ApplyRequest { destroys, ..Default::default() })).await,
+            Box::pin(apply_or_destroy(
+                &operation,
+                apply::ApplyRequest { destroys, ..Default::default() },
+                Snapshots::Keep,
+            ))
+            .await,
         );
     }
     for change in [Change::NewPasswords { all: true }, Change::ToFile] {
@@ -64,7 +67,7 @@ async fn no_command_changes_a_cluster_with_an_unknown_measure_of_protection() {
         assert_refused(Box::pin(change_logins(&operation, &change)).await);
     }
     let request = restore::RestoreRequest { file: &path, backup: &backup, folder, destroy_volumes: false };
-    assert_refused(Box::pin(restore(&operation, request)).await);
+    assert_refused(Box::pin(restore_zookeeper(&operation, request, Keys::default())).await);
     assert_refused(Box::pin(restore_applications(&operation, &backup, true)).await);
     let stopped = cluster.try_upgrade(cluster.client(), &three, &OPTIONS).await.expect_err("a refusal");
     assert!(stopped.to_string().contains(LATER_TAG), "{stopped}");

@@ -89,7 +89,10 @@ async fn kill_upgrades(prepared: &Prepared, seeds: impl Iterator<Item = u64>) {
         let cluster = prepared.cluster.fork_with(config).await;
         cluster.zone.set_faults(&faults);
         cluster.scheduler(|scheduler| scheduler.failing_requests = if faulty { 7 } else { 0 });
-        cluster.model(|model| (model.new_version, model.led) = (2, Vec::new()));
+        cluster.model(|model| {
+            model.new_version = 2;
+            model.led = Vec::new();
+        });
         for _ in 0..random.random_range(1..=3) {
             let faults = NetworkFaults {
                 seed: random.random(),

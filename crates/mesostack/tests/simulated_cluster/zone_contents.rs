@@ -111,10 +111,8 @@ pub(crate) async fn resources_by_id(cluster: &TestCluster) -> BTreeMap<String, V
     let mut things = BTreeMap::new();
     for (command, member) in LISTS {
         for mut row in list(&client, command, member, &[("listall", "true")]).await {
-            let (Some(id), Some(members)) = (row["id"].as_str().map(str::to_owned), row.as_object_mut())
-            else {
-                continue;
-            };
+            let Some(id) = row["id"].as_str().map(str::to_owned) else { continue };
+            let Some(members) = row.as_object_mut() else { continue };
             members.retain(|name, _| !VOLATILE_FIELDS.contains(&name.as_str()));
             // A rule's state changes when the router starts.
             if command.ends_with("Rules") {

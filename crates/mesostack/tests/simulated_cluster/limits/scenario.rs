@@ -8,7 +8,8 @@ use devcloud::ZoneConfig;
 use mesos::DefinitionKind::App;
 use mesostack_cluster::{MoveOptions, Unfinished};
 use mesostack_operations::{
-    Operation, apply,
+    Operation,
+    apply::{self, Snapshots, apply_or_destroy},
     heal::Healer,
     protect::{Change, protect},
     recover, restore, upgrade,
@@ -175,7 +176,9 @@ impl Scenario {
                     recover::RecoverRequest { folder: cluster.nodes.disks.folder(), without_data: false };
                 Box::pin(recover::recover(&operation, request)).await.map(drop)
             }
-            _ => Box::pin(apply::apply(&operation, apply::ApplyRequest::default())).await.map(drop),
+            _ => Box::pin(apply_or_destroy(&operation, apply::ApplyRequest::default(), Snapshots::Keep))
+                .await
+                .map(drop),
         };
         ended.map_err(|error| match error.downcast_ref::<Unfinished>() {
             Some(unfinished) => all_text(unfinished),
