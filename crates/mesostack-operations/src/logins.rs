@@ -180,7 +180,7 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
 fn absent_masters_note(absent: &str) -> String {
     format!(
         "the change has not reached {absent}. A master that has missed it gets no public requests for Mesos and Marathon, \
-                     but knows the earlier logins inside the cluster's network. `mesostack heal` or `mesostack apply` sets it up again"
+         but knows the earlier logins inside the cluster's network. `mesostack heal` or `mesostack apply` sets it up again"
     )
 }
 

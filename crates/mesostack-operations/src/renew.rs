@@ -96,22 +96,22 @@ fn not_renewed(spec: &Spec, secrets: &Secrets) -> Vec<String> {
     if secrets.of_tasks.iter().next().is_some() {
         lines.push(
             "the secrets of applications, which `mesostack secrets list` names: change each where it is checked, such as in a \
-                 database, then run `mesostack secrets set` and `mesostack apps restart`",
+             database, then run `mesostack secrets set` and `mesostack apps restart`",
         );
     }
     if ingress.is_some_and(|ingress| ingress.acme.is_some()) {
         lines.push(
             "the keys of the ACME account and of its certificates: save each certificate (`mesostack ssh master-1 -- sudo cat \
-                 /var/lib/mesostack-acme/certificates/NAME.pem >NAME.pem`), change `ingress.acme_mail`, run \
-                 `mesostack apply`, and revoke the saved certificates (`certbot revoke --cert-path NAME.pem --key-path NAME.pem`), \
-                 whose copies stay valid until then. The old account can order \
-                 more as long as the authority remembers its challenges",
+             /var/lib/mesostack-acme/certificates/NAME.pem >NAME.pem`), change `ingress.acme_mail`, run \
+             `mesostack apply`, and revoke the saved certificates (`certbot revoke --cert-path NAME.pem --key-path NAME.pem`), \
+             whose copies stay valid until then. The old account can order \
+             more as long as the authority remembers its challenges",
         );
     }
     lines.push("passwords in the definitions of applications, in flags and in backups");
     lines.push(
         "the nodes' host keys, the agents' keys for the tokens of pods, and whatever root has left on a node: `mesostack image \
-                 build` and `mesostack upgrade` give every node a new machine",
+         build` and `mesostack upgrade` give every node a new machine",
     );
     lines.into_iter().map(str::to_owned).collect()
 }

@@ -65,7 +65,7 @@ impl UpgradeOverview<'_> {
     }
 }
 
-/// One reading of the cloud, with the work that is left.
+/// A reading of the cloud, with the work that is left.
 pub(crate) struct Reading {
     pub(crate) observed: Observed,
     /// The steps that `apply` would take.
