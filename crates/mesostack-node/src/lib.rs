@@ -118,10 +118,11 @@ pub use set_up::{SetUp, set_up};
 pub use shell::{Script, quote, quote_all};
 pub use simulated::SimulatedNodes;
 pub use status::{
-    Absence, AgentState, AgentStatus, AgentUse, ApplicationCause, ApplicationProblem, Cause, Condition,
-    DisconnectedFramework, GatewayStatus, LOST_MASTERS_HELP, MarathonStatus, MasterStatus, Members, Problem,
-    ResourceUse, Status, Usage, ZooKeeperRole, ZooKeeperStatus, application_problems, condition_problems,
-    conditions, one_line, read_applications, read_problems, registry, status, usage,
+    Absence, AdvisedCommand, AgentState, AgentStatus, AgentUse, ApplicationCause, ApplicationProblem, Cause,
+    Condition, DisconnectedFramework, GatewayStatus, LOST_MASTERS_HELP, MarathonStatus, MasterStatus,
+    Members, Problem, Remedy, ResourceUse, Status, Usage, ZooKeeperRole, ZooKeeperStatus,
+    application_problems, condition_problems, conditions, one_line, read_applications, read_problems,
+    registry, status, usage,
 };
 pub use task_secrets::TASK_SECRETS_FOLDER;
 pub use tunnel::Tunnel;

@@ -1,15 +1,18 @@
 //! Status of the whole cluster: what is wrong, and what to do about it.
 //!
 //! `ask` asks the masters' daemons over SSH, and `condition` asks nodes about their disk, their clock and unfinished restores. Pure
-//! functions judge the answers (`evaluate`, `agents`). `problem` has the texts and the next steps, and `summary` tells each cause once.
+//! functions judge the answers (`evaluate`, `agents`). `problem` has the texts, `remedy` has the next steps, and `summary` tells each cause once.
 //! `applications` asks Marathon which applications do not start.
 
+mod advised_command;
 mod agents;
 mod applications;
 mod ask;
+mod cause;
 mod condition;
 mod evaluate;
 mod problem;
+mod remedy;
 mod summary;
 mod usage;
 mod wait;
@@ -20,13 +23,16 @@ use mesostack_config::{Node, NodeName};
 use serde::Serialize;
 
 pub use self::{
+    advised_command::AdvisedCommand,
     applications::{
         ApplicationCause, ApplicationProblem, application_problems, one_line, read_applications,
         read_problems,
     },
     ask::{registry, status},
+    cause::Cause,
     condition::{Condition, condition_problems, conditions},
-    problem::{Cause, LOST_MASTERS_HELP, Problem},
+    problem::Problem,
+    remedy::{LOST_MASTERS_HELP, Remedy},
     usage::{AgentUse, DisconnectedFramework, ResourceUse, Usage, usage},
 };
 #[cfg(test)]
@@ -151,7 +157,7 @@ impl Status {
     pub fn with_stopped_services(&self) -> impl Iterator<Item = NodeName> {
         let stopped =
             self.problems.iter().filter(|problem| matches!(problem.cause, Cause::ServiceStopped(_)));
-        stopped.filter_map(|problem| problem.node.as_ref()?.parse().ok())
+        stopped.filter_map(Problem::node_name)
     }
 
     /// Returns true if most masters are lost with their data.

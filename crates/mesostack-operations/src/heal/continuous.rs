@@ -7,7 +7,7 @@ use mesostack_config::Document;
 use miette::Result;
 use tokio::time::Instant;
 
-use super::{Healer, Next, events::HealEvent};
+use super::{Healer, Next, events::HealEvent, healer::Examination};
 use crate::SimulatedMachines;
 
 /// Interval between two readings.
@@ -57,7 +57,7 @@ impl Healer<'_> {
 
     /// Reads the health of the cluster, and makes the next repair. Shows a state only if it differs from the one before.
     async fn round(&mut self, shown: &mut String, read_file: &dyn Fn() -> Result<Document>) -> Result<()> {
-        let (found, next) = self.examine().await?;
+        let Examination { finding, next } = self.examine().await?;
         let event = match &next {
             Next::Repair(repair) => {
                 shown.clear();
@@ -73,10 +73,10 @@ impl Healer<'_> {
                 }
                 HealEvent::GivenUp { nodes }
             }
-            Next::Nothing if found.status.is_stopped() => {
+            Next::Nothing if finding.status.is_stopped() => {
                 HealEvent::Waiting { reason: "the cluster was stopped on purpose" }
             }
-            Next::Nothing if found.status.healthy => HealEvent::Healthy,
+            Next::Nothing if finding.status.healthy => HealEvent::Healthy,
             Next::Nothing => HealEvent::Waiting { reason: "the problems that are left need no repair" },
         };
         let state = format!("{event:?}");

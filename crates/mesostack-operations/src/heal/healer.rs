@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use mesostack_config::NodeName;
-use mesostack_node::{Cause, Status, host_name_of, stopped_services};
+use mesostack_node::{Cause, Problem, Status, host_name_of, stopped_services};
 use miette::Result;
 use tokio::time::Instant;
 
@@ -29,6 +29,14 @@ pub(super) struct Finding {
     pub(super) faults: BTreeMap<NodeName, NodeFault>,
     /// Agents that only a person can bring back, with the reasons: a lost disk has snapshots, or the file lacks the group of a lost agent.
     pub(super) awaiting_person: BTreeMap<NodeName, String>,
+    /// The problems of the lost disks among these reasons.
+    pub(super) disks_to_restore: Vec<Problem>,
+}
+
+/// A reading of the cluster, with the action that follows from the reading.
+pub(super) struct Examination {
+    pub(super) finding: Finding,
+    pub(super) next: Next,
 }
 
 impl<'a> Healer<'a> {
@@ -43,20 +51,21 @@ impl<'a> Healer<'a> {
     }
 
     /// Reads the health of the cluster, and chooses what to do next.
-    pub(super) async fn examine(&mut self) -> Result<(Finding, Next)> {
-        let found = self.read(&self.operation.clone()).await?;
+    pub(super) async fn examine(&mut self) -> Result<Examination> {
+        let finding = self.read(&self.operation.clone()).await?;
         let now = Instant::now();
-        self.history.observe(&found.faults, now);
-        let next = match next(&Case { ailing: &found.faults, status: &found.status }, &self.history, now) {
-            Next::Nothing if !found.awaiting_person.is_empty() => {
-                Next::GivenUp(found.awaiting_person.clone())
+        self.history.observe(&finding.faults, now);
+        let next = match next(&Case { ailing: &finding.faults, status: &finding.status }, &self.history, now)
+        {
+            Next::Nothing if !finding.awaiting_person.is_empty() => {
+                Next::GivenUp(finding.awaiting_person.clone())
             }
             Next::GivenUp(others) => {
-                Next::GivenUp(others.into_iter().chain(found.awaiting_person.clone()).collect())
+                Next::GivenUp(others.into_iter().chain(finding.awaiting_person.clone()).collect())
             }
             other => other,
         };
-        Ok((found, next))
+        Ok(Examination { finding, next })
     }
 
     /// Reads the health of the nodes that the cluster had, whatever the file says now.
@@ -73,7 +82,12 @@ impl<'a> Healer<'a> {
         self.cloud.note_problems(status.as_ref().ok().map(|status| status.problems.as_slice()));
         let mut status = status?;
         if status.is_stopped() {
-            return Ok(Finding { status, faults: BTreeMap::new(), awaiting_person: BTreeMap::new() });
+            return Ok(Finding {
+                status,
+                faults: BTreeMap::new(),
+                awaiting_person: BTreeMap::new(),
+                disks_to_restore: Vec::new(),
+            });
         }
         if status.leading_master.is_none() {
             let endpoints = inventory.condition_endpoints(&status, false);
@@ -81,14 +95,17 @@ impl<'a> Healer<'a> {
             status.explain_unfinished_restore(&cancellable(stop, deadline, asked).await?);
         }
         let mut faults = node_faults(&existing, &observed, &status);
-        let lost =
-            status.problems.iter().filter(|problem| matches!(problem.cause, Cause::DataDiskLost { .. }));
-        let lost = lost.filter_map(|lost| {
-            Some((lost.node.as_ref()?.parse().ok()?, format!("{lost}. Next: {}", lost.next_step())))
-        });
-        let mut awaiting_person: BTreeMap<_, _> = lost
-            .filter(|(name, _)| observed.snapshots.may_exist_for(&host_name_of(&existing.spec, *name)))
-            .collect();
+        let mut awaiting_person = BTreeMap::new();
+        let mut disks_to_restore = Vec::new();
+        for problem in &status.problems {
+            if let Cause::DataDiskLost { .. } = problem.cause
+                && let Some(agent) = problem.node_name()
+                && observed.snapshots.may_exist_for(&host_name_of(&existing.spec, agent))
+            {
+                awaiting_person.insert(agent, format!("{problem}. Next: {}", problem.remedy()));
+                disks_to_restore.push(problem.clone());
+            }
+        }
         // Otherwise the refusal for such an agent would also hold back the other lost agents.
         for (name, _) in faults.iter().filter(|(_, fault)| **fault == NodeFault::Missing) {
             if let Some(group) = super::repair::unknown_group(&operation.desired.spec, &observed, *name) {
@@ -106,6 +123,6 @@ impl<'a> Healer<'a> {
             status.problems.extend(asked.await.into_iter().flatten());
         }
         status.problems.extend(inventory.outdated_logins());
-        Ok(Finding { faults, status, awaiting_person })
+        Ok(Finding { faults, status, awaiting_person, disks_to_restore })
     }
 }

@@ -12,6 +12,7 @@ use tokio::time::Instant;
 use super::{
     Case, Healer, Next, NodeFault, Repair,
     events::HealEvent,
+    healer::Examination,
     repair::{Failed, limited_to, plan_repair},
     steps,
 };
@@ -39,6 +40,9 @@ pub struct HealPreview {
     pub overview: HealOverview,
     /// Texts on how new machines would differ from the present machines; `None` if the cloud has not answered.
     pub differences: Option<Vec<String>>,
+    /// The problems of lost disks, which the reasons in `given_up` describe too.
+    #[serde(skip)]
+    pub disks_to_restore: Vec<Problem>,
 }
 
 /// The end of a run.
@@ -69,20 +73,19 @@ impl Healer<'_> {
     /// # Errors
     /// The cloud or the nodes cannot be asked.
     pub async fn preview(&mut self) -> Result<HealPreview> {
-        let (found, _) = self.examine().await?;
-        let (repairs, mut given_up) = steps(&Case { ailing: &found.faults, status: &found.status });
-        given_up.extend(found.awaiting_person);
+        let finding = self.examine().await?.finding;
+        let (repairs, mut given_up) = steps(&Case { ailing: &finding.faults, status: &finding.status });
+        given_up.extend(finding.awaiting_person);
         let whole = self.operation.plan(&self.operation.desired, None).await?;
         let mut differences = Vec::new();
         for repair in &repairs {
-            differences.push(self.note_machine_differences(repair, &whole.observed, &found.status).await?);
+            differences.push(self.note_machine_differences(repair, &whole.observed, &finding.status).await?);
         }
         let differences = differences.into_iter().collect::<Option<Vec<_>>>().map(|texts| texts.concat());
-        let differs_from_file = Self::differs_from_file(whole, &found.faults);
-        let problems = found.status.problems;
-        let healthy = found.status.healthy;
+        let differs_from_file = Self::differs_from_file(whole, &finding.faults);
+        let Status { problems, healthy, .. } = finding.status;
         let overview = HealOverview { repairs, given_up, problems, differs_from_file, healthy };
-        Ok(HealPreview { overview, differences })
+        Ok(HealPreview { overview, differences, disks_to_restore: finding.disks_to_restore })
     }
 
     /// Makes repairs until the cluster is healthy or nothing more can be done.
@@ -95,7 +98,7 @@ impl Healer<'_> {
         let mut repairs = Vec::new();
         let mut shown = String::new();
         let (status, given_up) = loop {
-            let (found, next) = self.examine().await?;
+            let Examination { finding, next } = self.examine().await?;
             let reason = match next {
                 Next::Repair(repair) => {
                     if let Err(Failed { error, is_counted }) = self.repair(&repair).await {
@@ -111,16 +114,16 @@ impl Healer<'_> {
                 }
                 Next::GivenUp(reasons) => {
                     HealEvent::GivenUp { nodes: &reasons }.show(&self.operation)?;
-                    break (found.status, reasons);
+                    break (finding.status, reasons);
                 }
-                Next::Nothing if found.status.problems.iter().all(|problem| is_lasting(&problem.cause)) => {
-                    break (found.status, BTreeMap::new());
+                Next::Nothing if finding.status.problems.iter().all(|problem| is_lasting(&problem.cause)) => {
+                    break (finding.status, BTreeMap::new());
                 }
                 Next::Nothing => "the services need a moment".to_owned(),
                 Next::Wait(reason) => reason,
             };
             if Instant::now() + HEALTH_INTERVAL >= waits_until {
-                break (found.status, found.faults.keys().map(|node| (*node, reason.clone())).collect());
+                break (finding.status, finding.faults.keys().map(|node| (*node, reason.clone())).collect());
             }
             if shown != reason {
                 HealEvent::Waiting { reason: &reason }.show(&self.operation)?;

@@ -105,17 +105,18 @@ impl Healer<'_> {
     async fn plan(&mut self, operation: &Operation<'_>, repair: &Repair) -> Result<Result<Planned, Ended>> {
         // Another run may have repaired the nodes while this one waited.
         self.cloud.expect_changes();
-        let found = self.read(operation).await?;
+        let finding = self.read(operation).await?;
         // A stopped service that is no daemon is no reason for any other repair.
         let starts_services =
             matches!(repair, Repair::Restart(units) if units.values().all(BTreeSet::is_empty));
-        let stopped = found.status.with_stopped_services().filter(|_| starts_services);
+        let stopped = finding.status.with_stopped_services().filter(|_| starts_services);
         // The plan of a set-up that is not needed any more has no steps.
         let is_set_up = matches!(repair, Repair::SetUp(_));
-        if !is_set_up && repair.nodes().is_disjoint(&stopped.chain(found.faults.keys().copied()).collect()) {
+        if !is_set_up && repair.nodes().is_disjoint(&stopped.chain(finding.faults.keys().copied()).collect())
+        {
             return Ok(Err(Ended::Recovered));
         }
-        if found.status.has_lost_masters() {
+        if finding.status.has_lost_masters() {
             return Ok(Err(Ended::Refused(LOST_MASTERS.to_owned())));
         }
         HealEvent::Repairing { repair }.show(operation)?;
@@ -125,7 +126,7 @@ impl Healer<'_> {
         }
         let observed = operation.observe_for_repair().await?;
         let mut planned =
-            plan_repair(&operation.with_public_groups(&observed).await?, observed, repair, &found.status);
+            plan_repair(&operation.with_public_groups(&observed).await?, observed, repair, &finding.status);
         Ok(match operation.refusal(&mut planned).await? {
             None => {
                 let differences = &planned.plan.machine_differences();

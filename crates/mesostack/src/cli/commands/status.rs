@@ -285,11 +285,82 @@ fn leadership<'a>(instances: impl Iterator<Item = (&'a str, bool, bool)>) -> Str
 #[cfg(test)]
 mod tests {
     use mesostack_node::{
-        AgentState, AgentStatus, ApplicationCause, Cause, MarathonStatus, MasterStatus, Problem, Status,
-        ZooKeeperStatus,
+        AdvisedCommand, AgentState, AgentStatus, ApplicationCause, Cause, MarathonStatus, MasterStatus,
+        Problem, Status, ZooKeeperStatus,
     };
 
     use super::*;
+
+    /// Returns the arguments that the user adds to an advised command. A new kind of command also joins the test's list.
+    fn arguments_of_user(command: AdvisedCommand<'_>) -> &'static [&'static str] {
+        use AdvisedCommand::*;
+        match command {
+            AnyChangeWith { .. } => &["remove", "name"],
+            SameRestore => &["backup.tar.gz"],
+            Apply
+            | BuildImage
+            | Doctor
+            | Heal
+            | Logs { .. }
+            | LogsOfService { .. }
+            | Plan
+            | Recover
+            | Replace { .. }
+            | RestartUnit { .. }
+            | RestoreHostKey { .. }
+            | Rotate
+            | ShowClock { .. }
+            | ShowDiskUse { .. }
+            | Start
+            | Status
+            | Stop
+            | SynchronizeClock { .. }
+            | Upgrade
+            | WaitUntilHealthy => &[],
+        }
+    }
+
+    #[test]
+    fn each_kind_of_advised_command_is_a_valid_command_line() {
+        use AdvisedCommand::*;
+        let node = "agent-2";
+        let commands = [
+            AnyChangeWith { command: "credentials" },
+            AnyChangeWith { command: "secrets" },
+            Apply,
+            BuildImage,
+            Doctor,
+            Heal,
+            Logs { node },
+            LogsOfService { node, service: "acme" },
+            LogsOfService { node, service: "encryption" },
+            LogsOfService { node, service: "ingress" },
+            Plan,
+            Recover,
+            Replace { node },
+            RestartUnit { node, unit: "mesostack-watch.service" },
+            RestoreHostKey { node },
+            Rotate,
+            SameRestore,
+            ShowClock { node },
+            ShowDiskUse { node },
+            Start,
+            Status,
+            Stop,
+            SynchronizeClock { node },
+            Upgrade,
+            WaitUntilHealthy,
+        ];
+        let mut program = crate::cli::usage::help::command();
+        for command in commands {
+            let mut words = vec!["mesostack"];
+            words.extend(command.arguments());
+            words.extend(arguments_of_user(command));
+            if let Err(error) = program.try_get_matches_from_mut(words) {
+                panic!("{command}\n{error}");
+            }
+        }
+    }
 
     #[tokio::test(start_paused = true)]
     async fn a_cluster_that_fails_during_a_slow_run_is_not_called_healthy() {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use mesostack_cluster::{Observed, Plan, validate};
-use mesostack_node::Problem;
+use mesostack_node::{Problem, Remedy};
 use mesostack_operations::{
     HEALTH_TIMEOUT, Inventory,
     heal::{Healer, explain_refused_advice},
@@ -41,6 +41,40 @@ fn commands_in(text: &str) -> BTreeSet<String> {
     commands
 }
 
+/// The answer of `status`.
+enum StatusAdvice {
+    Problems(Vec<Problem>),
+    HelpOfError(String),
+}
+
+impl StatusAdvice {
+    fn text(&self) -> String {
+        match self {
+            Self::Problems(problems) => {
+                problems.iter().map(Problem::next_step).collect::<Vec<_>>().join("\n")
+            }
+            Self::HelpOfError(help) => help.clone(),
+        }
+    }
+
+    /// Lists the advised commands, without the program's name. Errors and plans have their advice only as text.
+    fn commands(&self) -> BTreeSet<String> {
+        let of_problem = |problem: &Problem| match problem.remedy() {
+            Remedy::Refused { text } | Remedy::RestoreDisk { text } => commands_in(text),
+            remedy => remedy.commands().iter().map(|command| command.arguments().join(" ")).collect(),
+        };
+        match self {
+            Self::Problems(problems) => problems.iter().flat_map(of_problem).collect(),
+            Self::HelpOfError(help) => commands_in(help),
+        }
+    }
+
+    fn has_remedy(&self, remedy: Remedy<'_>) -> bool {
+        let Self::Problems(problems) = self else { return false };
+        problems.iter().any(|problem| problem.remedy() == remedy)
+    }
+}
+
 impl PlacedCluster {
     /// Checks that each command that a plan advises succeeds.
     pub(super) async fn check_advice(&self, plan: &Plan) -> Result<(), String> {
@@ -55,13 +89,21 @@ impl PlacedCluster {
 
     /// Returns the next steps that `status` prints, or the help of its error.
     pub(super) async fn status_advice(&self, observed: &Observed) -> String {
+        Box::pin(self.ask_status(observed)).await.text()
+    }
+
+    async fn ask_status(&self, observed: &Observed) -> StatusAdvice {
         let desired = self.zone.desired(&self.file);
         let inventory = Inventory { desired: &desired, observed };
         let nodes = &*self.zone.nodes;
         let deadline = Instant::now() + HEALTH_TIMEOUT;
         let status = match inventory.status(nodes, deadline).await {
             Ok(status) => status,
-            Err(error) => return error.help().map(|help| help.to_string()).unwrap_or_default(),
+            Err(error) => {
+                return StatusAdvice::HelpOfError(
+                    error.help().map(|help| help.to_string()).unwrap_or_default(),
+                );
+            }
         };
         let mut problems = status.problems.clone();
         problems.extend(inventory.outdated_logins());
@@ -71,7 +113,7 @@ impl PlacedCluster {
         problems.extend(image_problem(desired.cluster(), observed));
         inventory.explain_refused_remedies(&mut problems);
         explain_refused_advice(&self.zone.client(), &desired, &status, &mut problems).await.expect("lists");
-        problems.iter().map(Problem::next_step).collect::<Vec<_>>().join("\n")
+        StatusAdvice::Problems(problems)
     }
 
     /// Checks the commands that `status` advises, apart from the commands that the plan advises too.
@@ -80,19 +122,20 @@ impl PlacedCluster {
         if existing.network.is_none() {
             return Ok(());
         }
-        let advice = Box::pin(self.status_advice(existing)).await;
+        let status = Box::pin(self.ask_status(existing)).await;
+        let advice = status.text();
         if advice.contains("no repair is possible") && plan.obstacles.is_empty() {
             let cluster = self.fork().await;
             if Box::pin(cluster.heal()).await.is_ok() {
                 return Err(format!("`mesostack heal` succeeded, but status said: {advice}"));
             }
         }
-        let mut commands = &commands_in(&advice) - &advised_commands(plan);
+        let mut commands = &status.commands() - &advised_commands(plan);
         commands.retain(|command| command != "plan" && !command.starts_with("logs "));
         for command in commands {
             println!("advised by status: {command}");
             let cluster = self.fork().await;
-            if advice.contains("once the cloud has expunged") {
+            if status.has_remedy(Remedy::CreateMaster) {
                 cluster.zone.expunge_destroyed_machines().await;
             }
             let ended = Box::pin(cluster.run(&command)).await;

@@ -2,6 +2,7 @@
 
 use futures::FutureExt;
 use mesostack_cluster::Observed;
+use mesostack_node::{AdvisedCommand, Cause, Problem, Remedy};
 use mesostack_operations::{Inventory, heal::explain_refused_advice};
 
 use super::{
@@ -25,36 +26,88 @@ pub(super) enum Goal {
     Backup,
 }
 
+/// Messages that the operator has read.
+#[derive(Default)]
+struct Messages {
+    lines: Vec<String>,
+    /// The advised commands in the order of the lines, without the program's name.
+    commands: Vec<String>,
+}
+
+impl Messages {
+    /// Adds an error or a part of a plan. These have their advice only as text.
+    fn add_text(&mut self, text: String) {
+        self.commands.extend(commands_in(&text));
+        self.lines.push(text);
+    }
+
+    fn add_problem(&mut self, problem: &Problem) {
+        let remedy = problem.remedy();
+        let line = format!("{problem}: {remedy}");
+        match remedy {
+            Remedy::Refused { .. } | Remedy::RestoreDisk { .. } => self.add_text(line),
+            _ => self.add(&line, &remedy.commands()),
+        }
+    }
+
+    fn add(&mut self, line: &str, commands: &[AdvisedCommand<'_>]) {
+        self.commands.extend(commands.iter().map(|command| command.arguments().join(" ")));
+        self.lines.push(line.to_owned());
+    }
+
+    fn text(&self) -> String {
+        self.lines.join("\n")
+    }
+}
+
+fn commands_in(text: &str) -> Vec<String> {
+    text.split("`mesostack ").skip(1).filter_map(|rest| Some(rest.split_once('`')?.0.to_owned())).collect()
+}
+
 impl World {
     /// Returns what `status` says about a cluster that is not healthy, or else what `plan` says about differences.
     pub(super) async fn complaint(&self) -> Option<String> {
+        let messages = self.read_status_and_plan().boxed_local().await;
+        if messages.lines.is_empty() { None } else { Some(messages.text()) }
+    }
+
+    async fn read_status_and_plan(&self) -> Messages {
         let client = self.cluster.client();
         let (plan, desired, observed) =
             &self.cluster.plan(&client, self.team_file.text(&self.cluster.key)).await;
-        let mut lines = Vec::new();
+        let mut messages = Messages::default();
         if observed.network.is_some() {
             let inventory = Inventory { desired, observed };
-            lines.extend(inventory.notes_on_restores().filter(|_| self.cloud.awaits_data()));
+            if self.cloud.awaits_data() {
+                for note in inventory.notes_on_restores() {
+                    messages.add_text(note);
+                }
+            }
             match inventory.status(&*self.cluster.nodes, soon()).await {
                 Ok(status) => {
                     let mut problems = status.problems.clone();
                     inventory.explain_refused_remedies(&mut problems);
                     explain_refused_advice(&client, desired, &status, &mut problems).await.expect("lists");
-                    lines
-                        .extend(problems.iter().map(|problem| format!("{problem}: {}", problem.next_step())));
+                    for problem in &problems {
+                        messages.add_problem(problem);
+                    }
                 }
-                Err(error) => lines.push(all_text(error.as_ref())),
+                Err(error) => messages.add_text(all_text(error.as_ref())),
             }
         }
         if self.has_stopped_zookeeper(observed) {
-            lines.push("a restore has not finished: run the same `mesostack restore` again".to_owned());
+            messages.add_problem(&Problem { node: None, cause: Cause::RestoreUnfinished });
         }
-        lines.extend(plan.obstacles.iter().map(|obstacle| obstacle.with_its_help()));
-        lines.extend(plan.unresolved_drift().map(ToString::to_string));
+        for obstacle in &plan.obstacles {
+            messages.add_text(obstacle.with_its_help());
+        }
+        for drift in plan.unresolved_drift() {
+            messages.add_text(drift.to_string());
+        }
         if !plan.is_empty() {
-            lines.push("`mesostack apply` makes the cluster match the file".to_owned());
+            messages.add("`mesostack apply` makes the cluster match the file", &[AdvisedCommand::Apply]);
         }
-        (!lines.is_empty()).then(|| lines.join("\n"))
+        messages
     }
 
     /// Returns true if `status` would find an interrupted restore on a master. The fake nodes report no conditions.
@@ -68,20 +121,21 @@ impl World {
         let mut tried = Vec::new();
         let mut last_error = String::new();
         for _ in 0..MAX_COMMANDS {
-            let complaint = match self.complaint().boxed_local().await {
-                Some(complaint) => complaint,
-                None if goal == Goal::Health => return Ok(()),
-                None => {
-                    let output = self.run(&Run::by_operator(&cron_line("backup"))).await?;
-                    if output.exit == Exit::Done {
-                        return Ok(());
-                    }
-                    output.text
+            let mut complaint = self.read_status_and_plan().boxed_local().await;
+            if complaint.lines.is_empty() {
+                if goal == Goal::Health {
+                    return Ok(());
                 }
-            };
-            let messages = format!("{last_error}\n{complaint}");
+                let output = self.run(&Run::by_operator(&cron_line("backup"))).await?;
+                if output.exit == Exit::Done {
+                    return Ok(());
+                }
+                complaint.add_text(output.text);
+            }
+            let messages = format!("{last_error}\n{}", complaint.text());
+            let commands = [commands_in(&last_error), complaint.commands].concat();
             let state = self.cloud.state();
-            let mut advised = self.advised_lines(&messages).into_iter();
+            let mut advised = self.advised_lines(&commands, &messages).into_iter();
             if let Some(line) = advised.find(|line| !tried.contains(&format!("{line} {state}"))) {
                 tried.push(format!("{line} {state}"));
                 let mut output = self.run(&Run::by_operator(&line)).await?;
@@ -102,9 +156,9 @@ impl World {
         Rule::AdviceLeadsToHealth.broken(format!("the advice does not end: {last_error}"))
     }
 
-    /// Lists the commands in messages that change a cluster. `destroy` is the last choice.
-    fn advised_lines(&self, messages: &str) -> Vec<String> {
-        let named = messages.split("`mesostack ").skip(1).filter_map(|rest| Some(rest.split_once('`')?.0));
+    /// Completes the advised commands that change a cluster. `destroy` is the last choice.
+    fn advised_lines(&self, commands: &[String], messages: &str) -> Vec<String> {
+        let named = commands.iter().map(String::as_str);
         let changes_cluster =
             |line: &&str| WORK.concat().iter().any(|work| work.split(' ').next() == line.split(' ').next());
         let lines = named.filter(changes_cluster).filter_map(|line| match line {

@@ -4,6 +4,7 @@ mod unit;
 
 use mesostack_config::Document;
 use mesostack_messages::counted;
+use mesostack_node::Problem;
 use mesostack_operations::heal::{HealOverview, Healer, given_up_text};
 
 use crate::cli::{
@@ -31,10 +32,10 @@ pub(super) async fn heal(run: &Run, arguments: Heal) -> miette::Result<Exit> {
     let preview = healer.preview().await?;
     let overview = &preview.overview;
     if run.is_dry_run {
-        run.print_answer(&preview, || text(overview))?;
+        run.print_answer(&preview, || text(overview, &preview.disks_to_restore))?;
         return Ok(if overview.repairs.is_empty() { exit(overview.healthy) } else { Exit::Changes });
     }
-    run.print_event("repairs", &preview, || text(overview))?;
+    run.print_event("repairs", &preview, || text(overview, &preview.disks_to_restore))?;
     if !overview.repairs.is_empty() && !operation.confirm("Repair the cluster?").await? {
         return Ok(Exit::Failed);
     }
@@ -51,7 +52,8 @@ fn exit(is_healthy: bool) -> Exit {
     if is_healthy { Exit::Done } else { Exit::Unhealthy }
 }
 
-fn text(overview: &HealOverview) -> String {
+/// Formats the repairs. The `disks_to_restore` are shown only once, with the nodes that are not repaired.
+fn text(overview: &HealOverview, disks_to_restore: &[Problem]) -> String {
     let mut lines = overview.repairs.iter().map(|repair| format!("  {repair}")).collect::<Vec<_>>();
     if !overview.repairs.is_empty() {
         lines.push("A node that stays broken gets a new virtual machine.".to_owned());
@@ -60,8 +62,7 @@ fn text(overview: &HealOverview) -> String {
         lines.push(given_up_text(&overview.given_up));
     }
     let mut problems = overview.problems.clone();
-    problems
-        .retain(|problem| overview.given_up.values().all(|reason| !reason.starts_with(&problem.to_string())));
+    problems.retain(|problem| !disks_to_restore.contains(problem));
     if overview.repairs.is_empty() && !problems.is_empty() {
         lines.push(advice_text(&problems).trim_end().to_owned());
     }
@@ -80,7 +81,7 @@ fn text(overview: &HealOverview) -> String {
 
 #[cfg(test)]
 mod tests {
-    use mesostack_node::{Cause, Problem};
+    use mesostack_node::Cause;
 
     use super::*;
 
@@ -89,7 +90,7 @@ mod tests {
         let problems = ["master-2", "master-3"].map(|node| Problem::of(node, Cause::MachineMissing));
         let overview = HealOverview { problems: problems.into(), ..HealOverview::default() };
         assert_eq!(
-            text(&overview),
+            text(&overview, &[]),
             "! master-2 has no virtual machine\n! master-3 has no virtual machine\n  \
              next: `mesostack heal` creates it again once the cloud has expunged its earlier machine"
         );

@@ -1,0 +1,210 @@
+//! The causes of problems.
+
+/// Cause of a problem. A text is the error of the question.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Cause {
+    MachineStopped,
+    MachineMissing,
+    /// The machine runs, and no run has finished its set-up.
+    SetUpUnfinished,
+    /// No service of a master answers, although the cloud says that its machine runs.
+    AllServicesSilent,
+    /// With the masters whose ZooKeeper does not answer, and the number of all masters.
+    NoMajority {
+        lacking: Vec<String>,
+        masters: usize,
+    },
+    NoMasterReached(String),
+    ZooKeeperSilent(String),
+    ZooKeeperDown(String),
+    ZooKeeperWithoutQuorum,
+    /// A restore has stopped the master's services, and has not finished.
+    RestoreUnfinished,
+    /// The server runs alone although the cluster has several masters.
+    ZooKeeperAlone,
+    FollowersBehind {
+        synced: u32,
+        expected: usize,
+    },
+    MasterSilent(String),
+    /// The master's replica of the registry has not caught up with the others.
+    RegistryBehind,
+    NoLeadingMaster,
+    SeveralLeadingMasters(Vec<String>),
+    /// No leading master reports the agents.
+    AgentsUnknown,
+    AgentMissing,
+    AgentReturning,
+    AgentUnreachable,
+    AgentGone,
+    AgentDisconnected,
+    AgentDraining,
+    /// With the agent's id.
+    AgentDrained(String),
+    /// With the agent's id.
+    AgentDeactivated(String),
+    /// With the agent's host name.
+    UnexpectedAgent(String),
+    MarathonSilent(String),
+    MarathonLeaderless,
+    NoLeadingMarathon,
+    SeveralLeadingMarathons(Vec<String>),
+    GatewaySilent(String),
+    /// The gateway does not find this leader.
+    GatewayWithout(&'static str),
+    /// The master's ingress does not answer a request.
+    IngressSilent,
+    /// The master reaches no agent with a task of this many routes.
+    RoutesUnreachable(u32),
+    /// Percentage of the master's messages to the other masters that get no answer.
+    LosesPackets(u8),
+    /// A percentage of the agent's messages to the masters gets no answer.
+    AgentLosesPackets(u8),
+    /// The master refuses connections for Mesos, Marathon or applications, so that the router uses the other masters.
+    Refusing {
+        service: &'static str,
+        reason: String,
+    },
+    /// With the unit of a service that is no daemon. The cluster can be healthy without it.
+    ServiceStopped(String),
+    /// The master was down when a login was removed.
+    LoginsOutdated,
+    /// The node has missed a change of `access.operators`.
+    OperatorsOutdated,
+    /// With the names of the operators in whom the file and the cluster differ.
+    OperatorsUnapplied(String),
+    /// With the command `secrets` or `credentials`. The node's set-up after a change of that command has not finished.
+    ChangeMissed(&'static str),
+    /// With the same commands. A master has saved a change, and no node's set-up has begun.
+    ChangeInterrupted(&'static str),
+    /// The node does not accept the SSH key in use.
+    KeyRefused,
+    /// The node has shown another SSH host key than the network's tags have.
+    HostKeyChanged,
+    /// The cloud no longer has the agent's data disk. The texts describe the loss and its remedy.
+    DataDiskLost {
+        loss: String,
+        remedy: String,
+    },
+    /// The agent's data disk exists, and is attached to no machine.
+    DataDiskDetached,
+    /// With the time of the newest finished snapshot of the agent's data disk, if the disk has a snapshot.
+    SnapshotOverdue(Option<String>),
+    /// With the time of a failed snapshot of the agent's data disk. No later snapshot has finished.
+    SnapshotFailed(String),
+    /// The agent's data disk has no policy, and another disk has one of `[snapshots]`.
+    SnapshotPolicyMissing,
+    DiskNearlyFull {
+        free_mb: u64,
+        size_mb: u64,
+    },
+    /// Difference to most other nodes, in milliseconds. It is negative if the clock is behind.
+    ClockDiffers {
+        ahead_ms: i64,
+    },
+    /// The gateway's certificate expires soon. The number of whole days is negative if it has expired.
+    CertificateExpires {
+        days_left: i64,
+    },
+    /// A certificate of the ingress expires soon. Its number is 0 if it is from the cluster's authority, its place in
+    /// `ingress.certificates`, or `None` if it was ordered. The seconds are negative if it has expired.
+    IngressCertificateExpires {
+        name: String,
+        number: Option<u32>,
+        seconds_left: i64,
+    },
+    /// The last order of a host name's certificate has failed.
+    OrderFails {
+        name: String,
+        reason: String,
+    },
+    /// With the other nodes that do not reach the node through WireGuard.
+    TunnelBroken(Vec<String>),
+    /// An image with its age in days, and its nodes.
+    OldImage {
+        days: i64,
+        nodes: Vec<String>,
+    },
+    /// `mesostack stop` has begun at this time, and no `mesostack start` has finished. This many machines are not stopped.
+    ClusterStopped {
+        since: String,
+        running: usize,
+    },
+    /// Images with their nodes.
+    DifferentImages(Vec<(String, Vec<String>)>),
+    /// Problem of a cluster that has lost most masters with their data. Only new masters end it.
+    MastersLost(Box<Cause>),
+    /// Problem whose remedy is refused at present, with the obstacle and the way to remove the obstacle.
+    RemedyRefused {
+        cause: Box<Cause>,
+        obstacle: String,
+    },
+}
+
+impl Cause {
+    /// Returns true if a service does not work that a restore stops until all masters have the same data.
+    pub(super) fn is_stopped_by_restore(&self) -> bool {
+        matches!(
+            self,
+            Self::ZooKeeperSilent(_)
+                | Self::ZooKeeperDown(_)
+                | Self::ZooKeeperWithoutQuorum
+                | Self::MasterSilent(_)
+                | Self::MarathonSilent(_)
+                | Self::MarathonLeaderless
+        )
+    }
+
+    /// Returns true if a service does not answer that a set-up starts.
+    pub(super) fn is_missing_service(&self) -> bool {
+        matches!(
+            self,
+            Self::ZooKeeperSilent(_)
+                | Self::ZooKeeperDown(_)
+                | Self::MasterSilent(_)
+                | Self::MarathonSilent(_)
+                | Self::GatewaySilent(_)
+                | Self::AgentMissing
+        )
+    }
+
+    /// Part of the cluster that has the problem, for programs.
+    pub(super) fn about(&self) -> &'static str {
+        use Cause::*;
+        match self {
+            MachineStopped | MachineMissing | SetUpUnfinished | AllServicesSilent | NoMasterReached(_) => {
+                "machine"
+            }
+            ZooKeeperSilent(_)
+            | ZooKeeperDown(_)
+            | ZooKeeperWithoutQuorum
+            | ZooKeeperAlone
+            | RestoreUnfinished
+            | NoMajority { .. }
+            | FollowersBehind { .. } => "zookeeper",
+            MasterSilent(_) | NoLeadingMaster | SeveralLeadingMasters(_) => "mesos",
+            RegistryBehind => "registry",
+            AgentsUnknown | AgentMissing | AgentReturning | AgentUnreachable | AgentGone
+            | AgentDisconnected | AgentDraining | AgentDrained(_) | AgentDeactivated(_)
+            | AgentLosesPackets(_) | UnexpectedAgent(_) => "agent",
+            MarathonSilent(_) | MarathonLeaderless | NoLeadingMarathon | SeveralLeadingMarathons(_) => {
+                "marathon"
+            }
+            GatewaySilent(_) | GatewayWithout(_) | LoginsOutdated => "gateway",
+            IngressSilent | RoutesUnreachable(_) | Refusing { service: "applications", .. } => "ingress",
+            LosesPackets(_) | Refusing { .. } => "gateway",
+            OperatorsOutdated | OperatorsUnapplied(_) | KeyRefused | HostKeyChanged => "access",
+            ChangeMissed(_) | ChangeInterrupted(_) => "access",
+            ServiceStopped(_) => "service",
+            DiskNearlyFull { .. } | DataDiskDetached | DataDiskLost { .. } => "disk",
+            SnapshotOverdue(_) | SnapshotFailed(_) | SnapshotPolicyMissing => "snapshot",
+            ClockDiffers { .. } => "clock",
+            CertificateExpires { .. } | IngressCertificateExpires { .. } | OrderFails { .. } => "certificate",
+            TunnelBroken(_) => "encryption",
+            DifferentImages(_) | OldImage { .. } => "image",
+            ClusterStopped { .. } => "stopped",
+            MastersLost(cause) | RemedyRefused { cause, .. } => cause.about(),
+        }
+    }
+}

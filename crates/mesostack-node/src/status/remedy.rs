@@ -1,0 +1,439 @@
+//! The next step for each problem: its text, and the commands that the text advises.
+
+use mesostack_config::Role;
+
+use super::{AdvisedCommand, Cause, Problem};
+use crate::updates::NEW_IMAGE;
+
+/// Next step after the loss of most masters with their data.
+pub const LOST_MASTERS_HELP: &str = "restore the masters' machines in the cloud if the cloud still has them. \
+    Otherwise `mesostack recover` creates new masters, and says first what is lost";
+
+/// The next step for a problem. `Display` makes the text for the user.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum Remedy<'a> {
+    #[error("`mesostack heal` starts it")]
+    StartMachine,
+
+    #[error("{NEW_IMAGE}")]
+    BuildNewImage,
+
+    #[error("`mesostack start` starts the cluster")]
+    StartCluster,
+
+    #[error("`mesostack start` starts the cluster, and `mesostack stop` stops all machines")]
+    FinishStartOrStop,
+
+    /// The text of an obstacle that prevents the problem's own remedy.
+    #[error("{text}")]
+    Refused { text: &'a str },
+
+    #[error("`mesostack heal` creates it again once the cloud has expunged its earlier machine")]
+    CreateMaster,
+
+    #[error("`mesostack heal` creates it again")]
+    CreateAgent,
+
+    #[error(
+        "if `mesostack logs {node}` gets no answer either, check the machine and its network in \
+         CloudStack; `mesostack heal` replaces a master that stays away"
+    )]
+    CheckSilentMaster { node: &'a str },
+
+    #[error(
+        "bring these masters back, and they elect a leader by themselves. Unless a line below has the \
+         cause, check their machines and their network in CloudStack. Use `mesostack recover` only if the \
+         machines are lost for good"
+    )]
+    BringMastersBack,
+
+    #[error(
+        "unless a line below has the cause, run `mesostack doctor`: the address of this computer has to \
+         be in `access.allow`. Otherwise check the router and the masters' machines in CloudStack"
+    )]
+    CheckAccess,
+
+    #[error("`mesostack apply` continues the set-up")]
+    ContinueSetUp,
+
+    #[error(
+        "most masters are lost: start this machine in the cloud first, so that `mesostack recover` saves \
+         its data"
+    )]
+    StartMasterBeforeRecovery,
+
+    #[error("most masters and their data are lost: {LOST_MASTERS_HELP}")]
+    RecoverMasters,
+
+    #[error(
+        "`mesostack heal` restarts the service, or else replaces the node; `mesostack logs {node}` shows \
+         why"
+    )]
+    RestartService { node: &'a str },
+
+    #[error(
+        "if it was interrupted, run the same `mesostack restore` again: ZooKeeper starts only when all \
+         masters have the same data"
+    )]
+    RepeatRestore,
+
+    #[error(
+        "the agent returns with its tasks when its machine and the network work; \
+         `mesostack replace {node}` gives the node a new machine"
+    )]
+    WaitForUnreachableAgent { node: &'a str },
+
+    #[error("Mesos never accepts this agent again: `mesostack replace {node}` gives the node a new machine")]
+    ReplaceGoneAgent { node: &'a str },
+
+    #[error(
+        "an agent has ten minutes to register again; `mesostack logs {node}` shows what the agent is \
+         doing"
+    )]
+    WaitForRegistration { node: &'a str },
+
+    #[error(
+        "the agent's tasks move to other agents, and the move cannot be cancelled; `mesostack apply` \
+         completes a removal that was interrupted"
+    )]
+    WaitForDrain,
+
+    #[error(
+        "Mesos' operator call REACTIVATE_AGENT for {id} returns it to service, and `mesostack start` \
+         returns all agents; `mesostack replace {node}` gives the node a new machine"
+    )]
+    ReactivateAgent { node: &'a str, id: &'a str },
+
+    #[error(
+        "`mesostack plan` shows whether the file no longer has this node; otherwise stop the Mesos agent \
+         on that machine"
+    )]
+    CheckUnexpectedAgent,
+
+    #[error("wait up to a minute while the data is copied from the other masters")]
+    WaitForCopy,
+
+    #[error(
+        "electing a leader needs a majority of the masters, and takes up to a minute: \
+         `mesostack status --wait-healthy 2m` waits for the election"
+    )]
+    WaitForElection,
+
+    #[error("this lasts some seconds after a change of leader: run `mesostack status` again")]
+    AskAgain,
+
+    #[error("`mesostack heal` starts a stopped ingress; `mesostack logs {node} --service ingress` shows why")]
+    StartIngress { node: &'a str },
+
+    #[error(
+        "check the agents' machines and the network; Marathon replaces the tasks of an agent that stays \
+         away"
+    )]
+    CheckAgents,
+
+    #[error(
+        "requests to the tasks of this agent can fail: check the network of its host, or move the agent \
+         with `mesostack replace {node}`"
+    )]
+    CheckNetworkOfAgent { node: &'a str },
+
+    #[error(
+        "requests through this master can fail: check the network of its host, or move the master with \
+         `mesostack replace {node}`"
+    )]
+    CheckNetworkOfMaster { node: &'a str },
+
+    #[error(
+        "the other masters serve meanwhile, and this master returns by itself: check its network, and \
+         read `mesostack logs {node}`"
+    )]
+    CheckRefusingMaster { node: &'a str },
+
+    #[error("`mesostack heal` or `mesostack apply` sets it up again")]
+    SetUpAgain,
+
+    #[error(
+        "if your file is outdated, get the team's present mesostack.toml. Otherwise run `mesostack apply`"
+    )]
+    UpdateFileOrApply,
+
+    #[error("run `mesostack apply` when the node answers")]
+    ApplyWhenNodeAnswers,
+
+    #[error(
+        "run the interrupted command again. Any other change with `mesostack {command}` finishes the \
+         interrupted change too"
+    )]
+    RepeatChange { command: &'a str },
+
+    #[error(
+        "`mesostack apply` gives the node the keys of `access.operators`. If the node admits no present \
+         operator, `mesostack replace {node}` gives it a new machine"
+    )]
+    AdmitOperators { node: &'a str },
+
+    #[error(
+        "if the node has booted while its router was away, run \
+         `mesostack ssh {node} --restore-host-key SHA256:…` with the fingerprint on its console. \
+         Otherwise check the machine and its port forwarding rule in CloudStack; \
+         `mesostack replace {node}` gives the node a new machine"
+    )]
+    RestoreHostKey { node: &'a str },
+
+    #[error("`mesostack ssh {node} -- sudo systemctl restart {unit}` starts it")]
+    RestartUnit { node: &'a str, unit: &'a str },
+
+    /// The text with which a plan advises `restore --disk`.
+    #[error("{text}")]
+    RestoreDisk { text: &'a str },
+
+    #[error("`mesostack heal` attaches the disk again")]
+    AttachDisk,
+
+    #[error(
+        "the events SNAPSHOT.CREATE in CloudStack have the reason. The next finished snapshot ends this \
+         finding"
+    )]
+    ReadSnapshotEvents,
+
+    #[error("`mesostack apply` with the team's present mesostack.toml sets the policy again")]
+    SetSnapshotPolicy,
+
+    #[error(
+        "`mesostack plan` shows a missing policy. Otherwise read the events SNAPSHOT.CREATE in \
+         CloudStack, and check the account's limits: the cloud takes no snapshot while the snapshots or \
+         the secondary storage are used up"
+    )]
+    CheckSnapshotPolicy,
+
+    #[error("`mesostack ssh {node} -- sudo du -xhd3 /var` shows what takes the space")]
+    ShowDiskUse { node: &'a str },
+
+    #[error(
+        "`mesostack ssh {node} -- timedatectl` shows whether its clock is synchronized, and \
+         `mesostack ssh {node} -- sudo timedatectl set-ntp true` turns that on"
+    )]
+    SynchronizeClock { node: &'a str },
+
+    #[error(
+        "`mesostack rotate` issues new certificates; if `security.certificate` names your own \
+         certificate, renew that file and run `mesostack apply`"
+    )]
+    RenewGatewayCertificate,
+
+    #[error("`mesostack rotate` issues a new one")]
+    IssueIngressCertificate,
+
+    #[error("renew the file of entry {number} in `ingress.certificates`, and run `mesostack apply`")]
+    RenewIngressCertificate { number: u32 },
+
+    #[error(
+        "the masters order again after a pause. The name has to lead to the public address, and \
+         `ingress.allow` has to admit the authority; `mesostack logs master-1 --service acme` shows the \
+         orders of that master"
+    )]
+    WaitForNextOrder,
+
+    #[error(
+        "`mesostack heal` starts the tunnel, and gives a node that was away the present keys; \
+         `mesostack logs {node} --service encryption` shows other causes"
+    )]
+    StartTunnel { node: &'a str },
+
+    #[error("`mesostack plan` shows which nodes lack the newest image, and how to upgrade them")]
+    ShowOutdatedImages,
+}
+
+impl<'a> Remedy<'a> {
+    /// Chooses the remedy for a problem.
+    pub(super) fn of(problem: &'a Problem) -> Self {
+        let node = problem.subject();
+        let is_master = problem.node_name().is_some_and(|name| name.role == Role::Master);
+        match &problem.cause {
+            Cause::MachineStopped => Self::StartMachine,
+            Cause::OldImage { .. } => Self::BuildNewImage,
+            Cause::ClusterStopped { running: 0, .. } => Self::StartCluster,
+            Cause::ClusterStopped { .. } => Self::FinishStartOrStop,
+            Cause::RemedyRefused { obstacle, .. } => Self::Refused { text: obstacle },
+            // A master needs its earlier address. Users do not see a destroyed machine that keeps the address.
+            Cause::MachineMissing if is_master => Self::CreateMaster,
+            Cause::MachineMissing => Self::CreateAgent,
+            Cause::AllServicesSilent => Self::CheckSilentMaster { node },
+            Cause::NoMajority { .. } => Self::BringMastersBack,
+            Cause::NoMasterReached(_) => Self::CheckAccess,
+            Cause::SetUpUnfinished => Self::ContinueSetUp,
+            Cause::MastersLost(cause) if **cause == Cause::MachineStopped => Self::StartMasterBeforeRecovery,
+            Cause::MastersLost(_) => Self::RecoverMasters,
+            Cause::ZooKeeperSilent(_)
+            | Cause::ZooKeeperDown(_)
+            | Cause::ZooKeeperAlone
+            | Cause::MasterSilent(_)
+            | Cause::AgentMissing
+            | Cause::AgentDisconnected
+            | Cause::MarathonSilent(_)
+            | Cause::GatewaySilent(_)
+            | Cause::GatewayWithout(_) => Self::RestartService { node },
+            Cause::RestoreUnfinished => Self::RepeatRestore,
+            Cause::AgentUnreachable => Self::WaitForUnreachableAgent { node },
+            Cause::AgentGone => Self::ReplaceGoneAgent { node },
+            Cause::AgentReturning => Self::WaitForRegistration { node },
+            Cause::AgentDraining => Self::WaitForDrain,
+            Cause::AgentDrained(id) | Cause::AgentDeactivated(id) => Self::ReactivateAgent { node, id },
+            Cause::UnexpectedAgent(_) => Self::CheckUnexpectedAgent,
+            Cause::FollowersBehind { .. } | Cause::RegistryBehind => Self::WaitForCopy,
+            Cause::ZooKeeperWithoutQuorum
+            | Cause::NoLeadingMaster
+            | Cause::AgentsUnknown
+            | Cause::MarathonLeaderless
+            | Cause::NoLeadingMarathon => Self::WaitForElection,
+            Cause::SeveralLeadingMasters(_) | Cause::SeveralLeadingMarathons(_) => Self::AskAgain,
+            Cause::IngressSilent => Self::StartIngress { node },
+            Cause::RoutesUnreachable(_) => Self::CheckAgents,
+            Cause::AgentLosesPackets(_) => Self::CheckNetworkOfAgent { node },
+            Cause::LosesPackets(_) => Self::CheckNetworkOfMaster { node },
+            Cause::Refusing { .. } => Self::CheckRefusingMaster { node },
+            Cause::LoginsOutdated => Self::SetUpAgain,
+            Cause::OperatorsUnapplied(_) => Self::UpdateFileOrApply,
+            Cause::ChangeMissed(_) => Self::ApplyWhenNodeAnswers,
+            Cause::ChangeInterrupted(command) => Self::RepeatChange { command },
+            Cause::OperatorsOutdated | Cause::KeyRefused => Self::AdmitOperators { node },
+            Cause::HostKeyChanged => Self::RestoreHostKey { node },
+            Cause::ServiceStopped(unit) => Self::RestartUnit { node, unit },
+            Cause::DataDiskLost { remedy, .. } => Self::RestoreDisk { text: remedy },
+            Cause::DataDiskDetached => Self::AttachDisk,
+            Cause::SnapshotFailed(_) => Self::ReadSnapshotEvents,
+            Cause::SnapshotPolicyMissing => Self::SetSnapshotPolicy,
+            Cause::SnapshotOverdue(_) => Self::CheckSnapshotPolicy,
+            Cause::DiskNearlyFull { .. } => Self::ShowDiskUse { node },
+            Cause::ClockDiffers { .. } => Self::SynchronizeClock { node },
+            Cause::CertificateExpires { .. } => Self::RenewGatewayCertificate,
+            Cause::IngressCertificateExpires { number: Some(0), .. } => Self::IssueIngressCertificate,
+            Cause::IngressCertificateExpires { number: Some(number), .. } => {
+                Self::RenewIngressCertificate { number: *number }
+            }
+            Cause::IngressCertificateExpires { .. } | Cause::OrderFails { .. } => Self::WaitForNextOrder,
+            Cause::TunnelBroken(_) => Self::StartTunnel { node },
+            Cause::DifferentImages(_) => Self::ShowOutdatedImages,
+        }
+    }
+
+    /// Lists the advised commands, in the order of the text. The commands in a text from a plan are not known.
+    pub fn commands(self) -> Vec<AdvisedCommand<'a>> {
+        use AdvisedCommand::*;
+        match self {
+            Self::Refused { .. }
+            | Self::WaitForCopy
+            | Self::CheckAgents
+            | Self::RestoreDisk { .. }
+            | Self::ReadSnapshotEvents => Vec::new(),
+            Self::RepeatChange { command } => vec![AnyChangeWith { command }],
+            Self::ContinueSetUp
+            | Self::WaitForDrain
+            | Self::UpdateFileOrApply
+            | Self::ApplyWhenNodeAnswers
+            | Self::SetSnapshotPolicy
+            | Self::RenewIngressCertificate { .. } => vec![Apply],
+            Self::AdmitOperators { node } => vec![Apply, Replace { node }],
+            Self::BuildNewImage => vec![BuildImage, Upgrade],
+            Self::CheckAccess => vec![Doctor],
+            Self::StartMachine | Self::CreateMaster | Self::CreateAgent | Self::AttachDisk => vec![Heal],
+            Self::SetUpAgain => vec![Heal, Apply],
+            Self::RestartService { node } => vec![Heal, Logs { node }],
+            Self::StartTunnel { node } => vec![Heal, LogsOfService { node, service: "encryption" }],
+            Self::StartIngress { node } => vec![Heal, LogsOfService { node, service: "ingress" }],
+            Self::WaitForRegistration { node } | Self::CheckRefusingMaster { node } => vec![Logs { node }],
+            Self::CheckSilentMaster { node } => vec![Logs { node }, Heal],
+            Self::WaitForNextOrder => vec![LogsOfService { node: "master-1", service: "acme" }],
+            Self::CheckUnexpectedAgent | Self::CheckSnapshotPolicy | Self::ShowOutdatedImages => vec![Plan],
+            Self::BringMastersBack | Self::StartMasterBeforeRecovery | Self::RecoverMasters => vec![Recover],
+            Self::WaitForUnreachableAgent { node }
+            | Self::ReplaceGoneAgent { node }
+            | Self::CheckNetworkOfAgent { node }
+            | Self::CheckNetworkOfMaster { node } => vec![Replace { node }],
+            Self::RestartUnit { node, unit } => vec![RestartUnit { node, unit }],
+            Self::RestoreHostKey { node } => vec![RestoreHostKey { node }, Replace { node }],
+            Self::IssueIngressCertificate => vec![Rotate],
+            Self::RenewGatewayCertificate => vec![Rotate, Apply],
+            Self::RepeatRestore => vec![SameRestore],
+            Self::SynchronizeClock { node } => vec![ShowClock { node }, SynchronizeClock { node }],
+            Self::ShowDiskUse { node } => vec![ShowDiskUse { node }],
+            Self::StartCluster => vec![Start],
+            Self::ReactivateAgent { node, .. } => vec![Start, Replace { node }],
+            Self::FinishStartOrStop => vec![Start, Stop],
+            Self::AskAgain => vec![Status],
+            Self::WaitForElection => vec![WaitUntilHealthy],
+        }
+    }
+
+    /// Returns true if the remedy has a command that an obstacle to changes would stop.
+    pub(super) fn advises_change(self) -> bool {
+        matches!(self, Self::RestoreDisk { .. })
+            || self.commands().iter().any(|command| !command.ignores_obstacles())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_text_of_each_remedy_names_exactly_its_commands() {
+        let node = "agent-2";
+        let remedies = [
+            Remedy::StartMachine,
+            Remedy::BuildNewImage,
+            Remedy::StartCluster,
+            Remedy::FinishStartOrStop,
+            Remedy::CreateMaster,
+            Remedy::CreateAgent,
+            Remedy::CheckSilentMaster { node },
+            Remedy::BringMastersBack,
+            Remedy::CheckAccess,
+            Remedy::ContinueSetUp,
+            Remedy::StartMasterBeforeRecovery,
+            Remedy::RecoverMasters,
+            Remedy::RestartService { node },
+            Remedy::RepeatRestore,
+            Remedy::WaitForUnreachableAgent { node },
+            Remedy::ReplaceGoneAgent { node },
+            Remedy::WaitForRegistration { node },
+            Remedy::WaitForDrain,
+            Remedy::ReactivateAgent { node, id: "S2" },
+            Remedy::CheckUnexpectedAgent,
+            Remedy::WaitForCopy,
+            Remedy::WaitForElection,
+            Remedy::AskAgain,
+            Remedy::StartIngress { node },
+            Remedy::CheckAgents,
+            Remedy::CheckNetworkOfAgent { node },
+            Remedy::CheckNetworkOfMaster { node },
+            Remedy::CheckRefusingMaster { node },
+            Remedy::SetUpAgain,
+            Remedy::UpdateFileOrApply,
+            Remedy::ApplyWhenNodeAnswers,
+            Remedy::RepeatChange { command: "secrets" },
+            Remedy::AdmitOperators { node },
+            Remedy::RestoreHostKey { node },
+            Remedy::RestartUnit { node, unit: "mesostack-watch.service" },
+            Remedy::AttachDisk,
+            Remedy::ReadSnapshotEvents,
+            Remedy::SetSnapshotPolicy,
+            Remedy::CheckSnapshotPolicy,
+            Remedy::ShowDiskUse { node },
+            Remedy::SynchronizeClock { node },
+            Remedy::RenewGatewayCertificate,
+            Remedy::IssueIngressCertificate,
+            Remedy::RenewIngressCertificate { number: 1 },
+            Remedy::WaitForNextOrder,
+            Remedy::StartTunnel { node },
+            Remedy::ShowOutdatedImages,
+        ];
+        for remedy in remedies {
+            let text = remedy.to_string();
+            let named = text.split('`').filter(|part| part.starts_with("mesostack ")).collect::<Vec<_>>();
+            let commands = remedy.commands().iter().map(ToString::to_string).collect::<Vec<_>>();
+            assert_eq!(named, commands, "{remedy:?}");
+        }
+    }
+}
