@@ -55,7 +55,7 @@ impl Client {
     pub async fn log_in(login: &GatewayLogin) -> Result<Self> {
         let connect = login.connections().context("the login's certificate cannot be used")?;
         let host = &login.host;
-        let gateway = Gateway::at(connect, host, (MESOS_PORT, MARATHON_PORT));
+        let gateway = Gateway::at(connect, host, MESOS_PORT, MARATHON_PORT);
         let user = &login.credentials.user;
         if let Err(error) = gateway.marathon.info(soon()).await {
             let new_file = format!(

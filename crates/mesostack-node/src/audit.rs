@@ -14,6 +14,10 @@ use super::{
 };
 use crate::protection::Protection;
 
+/// Next steps for a measure that the cluster does not require yet, and for a required measure.
+const SECURE: &str = "`mesostack apply --secure` protects the services";
+const APPLY: &str = "`mesostack apply` sets the node up again; `mesostack replace` makes a new one";
+
 /// Functions of the script that handle passwords.
 const PASSWORD_FUNCTIONS: &str = include_str!("scripts/audit-passwords.sh");
 /// Time limit for the search of a node's journal.
@@ -53,17 +57,20 @@ impl AuditFacts {
     /// Names the keys in any account's `authorized_keys` that belong to none of these operators, and an sshd that is not limited to
     /// their keys. Names nothing without operators.
     pub fn judge_keys(&self, operators: &[Operator]) -> Vec<AuditProblem> {
+        if operators.is_empty() {
+            return Vec::new();
+        }
         let listed = operators.iter().filter_map(|one| Some(one.key()?.fingerprint())).collect::<Vec<_>>();
         let cure = "run `mesostack apply`, remove the key from that file if it is still there, and run `mesostack rotate --revoke`. To keep \
                     the key, add it to `access.operators`";
-        let unlisted = self.0.iter().filter(|_| !operators.is_empty()).filter_map(|(name, comment)| {
+        let unlisted = self.0.iter().filter_map(|(name, comment)| {
             let (key, file) = name.strip_prefix("key=")?.split_once('=')?;
             let message = one_line(&format!(
                 "{file} has the key {key}, which `access.operators` does not list: {comment}"
             ));
             (!listed.iter().any(|one| one == key)).then_some(AuditProblem { message, cure })
         });
-        let source = self.0.get("authorizedkeyscommand").filter(|_| !operators.is_empty());
+        let source = self.0.get("authorizedkeyscommand");
         let unlimited = source.filter(|command| !command.ends_with(super::operators::LIST)).map(|_| AuditProblem {
             message: "sshd is not limited to the keys of `access.operators`".to_owned(),
             cure: "run `mesostack apply`. If its plan has no changes, somebody has changed sshd's settings: replace the node",
@@ -132,30 +139,61 @@ pub fn judge(
     protection: Option<Protection>,
     wanted: Measures,
 ) -> Vec<AuditProblem> {
-    const SECURE: &str = "`mesostack apply --secure` protects the services";
-    const APPLY: &str = "`mesostack apply` sets the node up again; `mesostack replace` makes a new one";
     let required = protection.map(|protection| protection.required).unwrap_or_default();
-    let cure = |on: bool| if on { APPLY } else { SECURE };
+    let mut problems = open_services(role, facts, wanted, required);
+    if wanted.authentication {
+        problems.extend(open_data(facts, required));
+    }
+    if wanted.firewall {
+        problems.extend(firewall_problems(facts, required));
+    }
+    if wanted.encryption {
+        problems.extend(encryption_problems(facts, required));
+    }
+    if required.authentication && !matches!(facts.get("agent-login"), "" | "401") {
+        problems.push(AuditProblem {
+            message: "the agent's password opens the masters' HTTP API".to_owned(),
+            cure: "`mesostack rotate` makes one that only registers agents",
+        });
+    }
+    problems.extend(visible_passwords(facts));
+    problems
+}
+
+/// Returns the next step for a measure that a node lacks.
+fn cure(is_required: bool) -> &'static str {
+    if is_required { APPLY } else { SECURE }
+}
+
+/// Names the services that answer without a password.
+fn open_services(role: Role, facts: &AuditFacts, wanted: Measures, required: Measures) -> Vec<AuditProblem> {
     let mut problems = Vec::new();
-    let mut add = |message: String, cure| problems.push(AuditProblem { message, cure });
-    let answers = |name: &str| facts.get(name) == "200";
-    let services: &[(&str, &str, bool, bool)] = match role {
-        Role::Master => &[
-            ("master", "the Mesos master", wanted.authentication, required.authentication),
-            ("mesos-gateway", "the Mesos interface", wanted.password, required.password),
-            ("marathon-gateway", "the Marathon interface", wanted.password, required.password),
-        ],
-        Role::Agent => &[("agent", "the Mesos agent", wanted.authentication, required.authentication)],
+    let mut check = |fact: &str, service: &str, cure| {
+        if facts.get(fact) == "200" {
+            problems.push(AuditProblem { message: format!("{service} answers without a password"), cure });
+        }
     };
-    for (name, service, wanted, required) in services {
-        if *wanted && answers(name) {
-            add(format!("{service} answers without a password"), cure(*required));
+    if wanted.authentication {
+        match role {
+            Role::Master => check("master", "the Mesos master", cure(required.authentication)),
+            Role::Agent => check("agent", "the Mesos agent", cure(required.authentication)),
         }
     }
+    if wanted.password && role == Role::Master {
+        check("mesos-gateway", "the Mesos interface", cure(required.password));
+        check("marathon-gateway", "the Marathon interface", cure(required.password));
+    }
+    problems
+}
+
+/// Judges the access rights of the data in ZooKeeper.
+fn open_data(facts: &AuditFacts, required: Measures) -> Vec<AuditProblem> {
+    let mut problems = Vec::new();
+    let mut add = |message: String, cure| problems.push(AuditProblem { message, cure });
     // Agents read the data of Mesos without a password, to find the leader.
     let is_data_open =
         facts.get("mesos-data").contains(|right| right != 'r') || facts.get("marathon-data") == "r";
-    if wanted.authentication && is_data_open {
+    if is_data_open {
         let cure = if required.authentication {
             "`mesostack rotate --all` sets the access rights again"
         } else {
@@ -163,30 +201,39 @@ pub fn judge(
         };
         add("the data in ZooKeeper is open to clients without a password".to_owned(), cure);
     }
-    if wanted.authentication && facts.0.get("mesos-data").is_some_and(String::is_empty) {
+    if facts.0.get("mesos-data").is_some_and(String::is_empty) {
         add(
             "ZooKeeper did not tell its access rights".to_owned(),
             "`mesostack status` shows whether it serves",
         );
     }
-    if wanted.firewall {
-        match facts.get("firewall") {
-            "missing" => add(
-                "the image has no nft, so the node has no firewall".to_owned(),
-                "`mesostack image build` and `mesostack upgrade` replace the image",
-            ),
-            "0" => add(
-                format!("the node's firewall has no rules ({})", firewall::RULES_PATH),
-                cure(required.firewall),
-            ),
-            _ if facts.get("marathon-port") == "open" => {
-                add("Marathon's own port is open to agents".to_owned(), cure(required.firewall));
-            }
-            _ => {}
+    problems
+}
+
+fn firewall_problems(facts: &AuditFacts, required: Measures) -> Vec<AuditProblem> {
+    let mut problems = Vec::new();
+    let mut add = |message: String, cure| problems.push(AuditProblem { message, cure });
+    match facts.get("firewall") {
+        "missing" => add(
+            "the image has no nft, so the node has no firewall".to_owned(),
+            "`mesostack image build` and `mesostack upgrade` replace the image",
+        ),
+        "0" => add(
+            format!("the node's firewall has no rules ({})", firewall::RULES_PATH),
+            cure(required.firewall),
+        ),
+        _ if facts.get("marathon-port") == "open" => {
+            add("Marathon's own port is open to agents".to_owned(), cure(required.firewall));
         }
+        _ => {}
     }
+    problems
+}
+
+fn encryption_problems(facts: &AuditFacts, required: Measures) -> Vec<AuditProblem> {
+    let mut problems = Vec::new();
+    let mut add = |message: String, cure| problems.push(AuditProblem { message, cure });
     match facts.get("encryption") {
-        _ if !wanted.encryption => {}
         "ok" => {}
         "" => add("the traffic to other nodes is not encrypted".to_owned(), cure(required.encryption)),
         why if required.encryption => add(
@@ -195,13 +242,6 @@ pub fn judge(
         ),
         why => add(format!("the encryption is not complete: {why}"), SECURE),
     }
-    if required.authentication && !matches!(facts.get("agent-login"), "" | "401") {
-        add(
-            "the agent's password opens the masters' HTTP API".to_owned(),
-            "`mesostack rotate` makes one that only registers agents",
-        );
-    }
-    problems.extend(visible_passwords(facts));
     problems
 }
 

@@ -134,9 +134,11 @@ pub(super) fn rules(protection: Protection) -> String {
     // The rules name no login. So they list who may, and refuse the others.
     let own =
         protection.generations().into_iter().map(operator).chain([MARATHON.to_owned()]).collect::<Vec<_>>();
-    for (action, objects) in OF_OPERATORS.into_iter().filter(|_| protection.logins.frameworks > 0) {
-        let allowed = json!({ "principals": { "values": own }, objects: any });
-        rules.insert(action.to_owned(), json!([allowed, { "principals": any, objects: none }]));
+    if protection.logins.frameworks > 0 {
+        for (action, objects) in OF_OPERATORS {
+            let allowed = json!({ "principals": { "values": own }, objects: any });
+            rules.insert(action.to_owned(), json!([allowed, { "principals": any, objects: none }]));
+        }
     }
     format!("{:#}\n", Value::Object(rules))
 }

@@ -80,14 +80,14 @@ pub struct Gateway {
 
 impl Gateway {
     pub fn new(connect: Arc<dyn Connect>) -> Self {
-        Self::at(connect, "127.0.0.1", (GATEWAY_MESOS_PORT, GATEWAY_MARATHON_PORT))
+        Self::at(connect, "127.0.0.1", GATEWAY_MESOS_PORT, GATEWAY_MARATHON_PORT)
     }
 
     /// Creates the clients for a gateway with this address, and these ports for Mesos and Marathon.
-    pub fn at(connect: Arc<dyn Connect>, host: &str, (mesos, marathon): (u16, u16)) -> Self {
+    pub fn at(connect: Arc<dyn Connect>, host: &str, mesos_port: u16, marathon_port: u16) -> Self {
         Self {
-            marathon: Marathon::new(Arc::clone(&connect), Address::new(host, marathon)),
-            master: Master::new(Arc::clone(&connect), Address::new(host, mesos)),
+            marathon: Marathon::new(Arc::clone(&connect), Address::new(host, marathon_port)),
+            master: Master::new(Arc::clone(&connect), Address::new(host, mesos_port)),
             connect,
         }
     }

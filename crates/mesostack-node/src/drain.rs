@@ -15,7 +15,7 @@ use tokio::{
 use super::{
     NodeEndpoint, ReportWait, SshNodes,
     health::ANSWER_TIMEOUT,
-    ports::{AGENT_PORT, MASTER_PORT},
+    ports::{AGENT_PORT, MASTER_PORT, is_host_of},
 };
 
 /// Number of agents that are drained at the same time: all that a run removes. A limit would only make the run longer,
@@ -102,7 +102,11 @@ impl MasterConnector for SshNodes {
 }
 
 /// The leading master with the agents that it knows.
-type LeadingMaster = Arc<(Master, KnownAgents)>;
+#[derive(Debug)]
+pub(super) struct LeadingMaster {
+    pub(super) master: Master,
+    pub(super) agents: KnownAgents,
+}
 
 /// State shared by all drains of a run. They all use the same list of agents, which is fetched at most once
 /// per second.
@@ -119,7 +123,7 @@ pub(super) struct DrainState {
 struct LeaderPoll {
     masters: Vec<NodeEndpoint>,
     /// `None` if no master was leading.
-    led: Option<LeadingMaster>,
+    leader: Option<Arc<LeadingMaster>>,
     polled_at: Instant,
 }
 
@@ -138,19 +142,20 @@ impl DrainState {
     /// callers wait for the same poll, so that nobody waits longer than two polls take.
     pub(super) async fn poll_leader(
         &self,
-        way: &impl MasterConnector,
+        connector: &impl MasterConnector,
         masters: &[NodeEndpoint],
-    ) -> Option<LeadingMaster> {
+    ) -> Option<Arc<LeadingMaster>> {
         let mut last = self.last.lock().await;
-        if let Some(look) = last.as_ref()
-            && look.polled_at.elapsed() < POLL_INTERVAL
-            && look.masters == masters
+        if let Some(poll) = last.as_ref()
+            && poll.polled_at.elapsed() < POLL_INTERVAL
+            && poll.masters == masters
         {
-            return look.led.clone();
+            return poll.leader.clone();
         }
-        let led = ask_masters(way, masters, known_agents).await.map(Arc::new);
-        *last = Some(LeaderPoll { masters: masters.to_vec(), led: led.clone(), polled_at: Instant::now() });
-        led
+        let leader = ask_masters(connector, masters, known_agents).await.map(Arc::new);
+        *last =
+            Some(LeaderPoll { masters: masters.to_vec(), leader: leader.clone(), polled_at: Instant::now() });
+        leader
     }
 }
 
@@ -160,8 +165,8 @@ impl DrainState {
 /// themselves. Before that, reaching a leading master may take up to `limit` too. Waiting for other drains'
 /// requests does not count.
 pub(super) async fn drain(
-    way: &impl MasterConnector,
-    drainings: &DrainState,
+    connector: &impl MasterConnector,
+    state: &DrainState,
     masters: &[NodeEndpoint],
     agent: &DrainedAgent,
     limit: Duration,
@@ -171,40 +176,43 @@ pub(super) async fn drain(
     // Id of the agent that the node has now. Earlier agents of the node had the same host name.
     let mut id = None;
     let mut reported = "";
-    let mut say = |what: &'static str| {
+    let mut report_wait = |what: &'static str| {
         if reported != what {
             report(what);
             reported = what;
         }
     };
-    let mut unled_since = None;
+    let mut leaderless_since = None;
     let mut expected_since = None;
-    let mut asked = None;
-    let mut failed = None;
+    let mut requested_at = None;
+    let mut last_error = None;
     loop {
-        let looked = Instant::now();
-        let led = drainings.poll_leader(way, masters).await;
-        let agents = led.as_ref().map(|led| &led.1);
+        let polled_at = Instant::now();
+        let leader = state.poll_leader(connector, masters).await;
+        let agents = leader.as_ref().map(|leader| &leader.agents);
         if let (None, Some(endpoint), Some(agents)) = (&id, &agent.endpoint, agents)
             && matches!(AgentRegistration::find(agents, &agent.node, None), AgentRegistration::Recovered)
         {
-            id = way.agent_id(endpoint, Instant::now() + ANSWER_TIMEOUT).await;
+            id = connector.agent_id(endpoint, Instant::now() + ANSWER_TIMEOUT).await;
         }
         let registration = agents.map(|agents| AgentRegistration::find(agents, &agent.node, id.as_deref()));
         if let Some(AgentRegistration::Registered(registered)) = registration {
             id = Some(registered.to_owned());
         }
-        match led.as_ref().map(|led| &led.0).zip(registration) {
-            None => say("a master to lead"),
+        match leader.as_ref().map(|leader| &leader.master).zip(registration) {
+            None => report_wait("a master to lead"),
             // After a change of leader, the agent has not registered again yet.
             Some((_, AgentRegistration::Recovered)) => {
-                if expected_since.get_or_insert(looked).elapsed() >= REREGISTRATION_TIMEOUT && asked.is_none()
+                if expected_since.get_or_insert(polled_at).elapsed() >= REREGISTRATION_TIMEOUT
+                    && requested_at.is_none()
                 {
                     return DrainOutcome::NotConnected;
                 }
-                say("it to register with the new leader");
+                report_wait("it to register with the new leader");
             }
-            Some((_, AgentRegistration::Unknown)) if asked.is_some() => return DrainOutcome::Completed,
+            Some((_, AgentRegistration::Unknown)) if requested_at.is_some() => {
+                return DrainOutcome::Completed;
+            }
             Some((_, AgentRegistration::Unknown | AgentRegistration::Disconnected)) => {
                 return DrainOutcome::NotConnected;
             }
@@ -215,53 +223,64 @@ pub(super) async fn drain(
                 tokio::time::sleep(EXECUTOR_EXIT).await;
                 return DrainOutcome::Completed;
             }
-            Some((leader, AgentRegistration::Registered(id)))
-                if asked.is_none_or(|asked: Instant| asked.elapsed() >= REQUEST_INTERVAL) =>
+            Some((master, AgentRegistration::Registered(id)))
+                if requested_at
+                    .is_none_or(|requested_at: Instant| requested_at.elapsed() >= REQUEST_INTERVAL) =>
             {
-                say("its tasks to end");
+                report_wait("its tasks to end");
                 let queued = Instant::now();
                 // The semaphore is never closed.
-                let _place = drainings.requests.acquire().await.ok();
+                let _place = state.requests.acquire().await.ok();
                 deadline += queued.elapsed();
-                let grace = limit / 2;
-                let answer_by = Instant::now() + ANSWER_TIMEOUT;
-                let requested = if agent.keeps_volumes {
-                    leader.drain_keeping_volumes(id, grace, answer_by).await
-                } else {
-                    leader.drain(id, grace, answer_by).await
-                };
-                match requested {
+                match request_drain(master, agent, id, limit / 2).await {
                     Ok(Reply::Leading(())) => {
-                        if asked.replace(Instant::now()).is_none() {
+                        if requested_at.replace(Instant::now()).is_none() {
                             deadline = Instant::now() + limit;
                         }
                     }
                     Ok(Reply::NotLeading(_)) => {}
                     // The first request was accepted, so the drain continues.
-                    Err(_) if asked.is_some() => {}
+                    Err(_) if requested_at.is_some() => {}
                     Err(error) if is_maintenance_refusal(&error) => {
                         return DrainOutcome::InMaintenance(error.to_string());
                     }
                     // A repeated request would be refused as well.
                     Err(error) if is_refusal(&error) => return DrainOutcome::Refused(error.to_string()),
-                    Err(error) => failed = Some(error.to_string()),
+                    Err(error) => last_error = Some(error.to_string()),
                 }
             }
-            Some((_, AgentRegistration::Registered(_))) => say("its tasks to end"),
+            Some((_, AgentRegistration::Registered(_))) => report_wait("its tasks to end"),
         }
-        if led.is_some() {
-            unled_since = None;
-        } else if unled_since.get_or_insert(looked).elapsed() >= LEADER_TIMEOUT && asked.is_none() {
+        if leader.is_some() {
+            leaderless_since = None;
+        } else if leaderless_since.get_or_insert(polled_at).elapsed() >= LEADER_TIMEOUT
+            && requested_at.is_none()
+        {
             return DrainOutcome::NoLeader;
         }
         if Instant::now() + POLL_INTERVAL >= deadline {
-            return match (asked, failed) {
+            return match (requested_at, last_error) {
                 (Some(_), _) => DrainOutcome::TimedOut,
                 (None, Some(why)) => DrainOutcome::Refused(why),
                 (None, None) => DrainOutcome::NoLeader,
             };
         }
         tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Sends one request for a drain. Tasks get the time `grace` to end by themselves.
+async fn request_drain(
+    master: &Master,
+    agent: &DrainedAgent,
+    id: &str,
+    grace: Duration,
+) -> Result<Reply<()>, mesos::Error> {
+    let deadline = Instant::now() + ANSWER_TIMEOUT;
+    if agent.keeps_volumes {
+        master.drain_keeping_volumes(id, grace, deadline).await
+    } else {
+        master.drain(id, grace, deadline).await
     }
 }
 
@@ -281,11 +300,11 @@ impl<'a> AgentRegistration<'a> {
     /// Finds a node's agent. `id` is the agent's id, if it is known.
     fn find(agents: &'a KnownAgents, agent: &Node, id: Option<&str>) -> Self {
         let address = Address::new(agent.address.to_string(), AGENT_PORT);
-        let name = format!("-{}", agent.name());
+
         // Recovered agents are listed without an address.
         let is_recovered = |known: &RecoveredAgent| match id {
             Some(id) => known.id == id,
-            None => known.hostname.ends_with(&name),
+            None => is_host_of(&known.hostname, agent),
         };
         match agents.registered.iter().find(|known| known.address.as_ref() == Some(&address)) {
             Some(known) if !known.active && !known.deactivated => Self::Disconnected,
@@ -309,20 +328,20 @@ pub(super) fn is_refusal(error: &mesos::Error) -> bool {
 /// Returns the first answer of the masters. All masters are asked concurrently, each with its own time limit, so that an
 /// unreachable one does not block the others.
 pub(super) async fn ask_masters<T, F: Future<Output = Option<T>>>(
-    way: &impl MasterConnector,
+    connector: &impl MasterConnector,
     masters: &[NodeEndpoint],
     ask: impl Fn(Master) -> F,
 ) -> Option<T> {
-    let asked = masters.iter().map(async |at| {
+    let answers = masters.iter().map(async |at| {
         let deadline = Instant::now() + ANSWER_TIMEOUT;
-        let connect = timeout_at(deadline, way.connect(at, deadline)).await.ok()??;
+        let connect = timeout_at(deadline, connector.connect(at, deadline)).await.ok()??;
         ask(Master::new(connect, Address::new(at.node.address.to_string(), MASTER_PORT))).await
     });
-    std::pin::pin!(asked.collect::<FuturesUnordered<_>>().filter_map(std::future::ready)).next().await
+    std::pin::pin!(answers.collect::<FuturesUnordered<_>>().filter_map(std::future::ready)).next().await
 }
 
 /// Returns the agents that a master knows, if it is leading. Those that are gone are left out.
-async fn known_agents(master: Master) -> Option<(Master, KnownAgents)> {
+async fn known_agents(master: Master) -> Option<LeadingMaster> {
     let soon = || Instant::now() + ANSWER_TIMEOUT;
     let mut agents = master.known_agents(soon()).await.ok().and_then(Reply::leading)?;
     // Mesos goes on listing a recovered agent after it was marked as gone.
@@ -331,5 +350,5 @@ async fn known_agents(master: Master) -> Option<(Master, KnownAgents)> {
     {
         agents.recovered.retain(|known| !registry.gone.contains(&known.id));
     }
-    Some((master, agents))
+    Some(LeadingMaster { master, agents })
 }

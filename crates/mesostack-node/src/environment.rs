@@ -119,16 +119,20 @@ pub(super) fn marathon(Inputs { spec, own, facts, .. }: Inputs<'_>) -> File {
     ];
     variables.extend(spec.tasks.as_ref().map(|tasks| ("MARATHON_MESOS_ROLE", tasks.role.clone())));
     // With this feature, Marathon knows that a task is being stopped, and the ingress takes it out at once.
-    variables.extend(spec.ingress.as_ref().map(|_| ("MARATHON_ENABLE_FEATURES", "task_killing".to_owned())));
+    if spec.ingress.is_some() {
+        variables.push(("MARATHON_ENABLE_FEATURES", "task_killing".to_owned()));
+    }
     if authenticates {
         // The address with the password is part of the secret lines.
         variables.retain(|(name, _)| *name != "MARATHON_ZK");
     }
     variables.extend(facts.protection.map(authentication::of_marathon).unwrap_or_default());
-    let secret = facts.protection.filter(|_| authenticates).map(|protection| SecretPart::Marathon {
-        servers: ports::zookeeper_servers(server),
-        authenticates: protection.frameworks,
-        passwords: MastersPasswords::used(protection),
+    let secret = facts.protection.filter(|protection| protection.used.authentication).map(|protection| {
+        SecretPart::Marathon {
+            servers: ports::zookeeper_servers(server),
+            authenticates: protection.frameworks,
+            passwords: MastersPasswords::used(protection),
+        }
     });
     File { secret, ..file(spec, Unit::Marathon, "marathon", &variables) }
 }

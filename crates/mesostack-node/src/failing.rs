@@ -34,7 +34,7 @@ pub struct FailingService {
 impl Status {
     /// Lists the services that do not work, with their nodes.
     pub fn failing_services(&self) -> Vec<(&str, Unit)> {
-        self.faults().map(|(node, unit, _)| (node, unit)).collect()
+        self.faults().map(|daemon| (daemon.node, daemon.unit)).collect()
     }
 }
 

@@ -74,26 +74,8 @@ pub(super) const CERTIFICATE_PATH: &str = "/etc/mesostack/gateway.pem";
 
 pub(super) fn files(spec: &Spec, masters: &[Node], facts: &Facts) -> Vec<File> {
     let guard = PortGuard::of(facts.protection, masters);
-    let configuration = [
-        guard.settings(SETTINGS),
-        mesos::frontend(&guard),
-        mesos::backend(masters, facts.public_address, &guard),
-        agents::backend(spec, masters, &guard),
-        metrics::backend(spec, masters),
-        marathon_defaults(),
-        marathon::frontend(&guard),
-        marathon::backend(masters, &guard),
-    ];
-    let configuration = configuration
-        .into_iter()
-        .chain(
-            facts
-                .protection
-                .map(|_| ingress::routes_backend(spec, masters) + &guard.with_logins(group_filter::backend)),
-        )
-        .chain(spec.ingress.as_ref().map(|_| ingress::frontend()))
-        .chain(guard.listeners([("mesos", GATEWAY_MESOS_PORT), ("marathon", GATEWAY_MARATHON_PORT)]));
-    let configuration = configuration.collect::<Vec<_>>().join("\n");
+
+    let configuration = configuration(spec, masters, facts, &guard);
     let file = |name: &str, text| File {
         mode: 0o640,
         owner: OWNER.to_owned(),
@@ -126,6 +108,28 @@ pub(super) fn files(spec: &Spec, masters: &[Node], facts: &Facts) -> Vec<File> {
         }
     });
     files
+}
+
+/// Creates the text of `gateway.cfg`, without its secrets.
+fn configuration(spec: &Spec, masters: &[Node], facts: &Facts, guard: &PortGuard) -> String {
+    let mut sections = vec![
+        guard.settings(SETTINGS),
+        mesos::frontend(guard),
+        mesos::backend(masters, facts.public_address, guard),
+        agents::backend(spec, masters, guard),
+        metrics::backend(spec, masters),
+        marathon_defaults(),
+        marathon::frontend(guard),
+        marathon::backend(masters, guard),
+    ];
+    if facts.protection.is_some() {
+        sections.push(ingress::routes_backend(spec, masters) + &guard.with_logins(group_filter::backend));
+    }
+    if spec.ingress.is_some() {
+        sections.push(ingress::frontend());
+    }
+    sections.extend(guard.listeners([("mesos", GATEWAY_MESOS_PORT), ("marathon", GATEWAY_MARATHON_PORT)]));
+    sections.join("\n")
 }
 
 /// Repeats the defaults with `abortonclose`. Only with it does a frontend notice that the client of a waiting request has gone.

@@ -81,13 +81,16 @@ async fn master(connect: Arc<dyn Connect>, own: Ipv4Addr) -> Result<(), Missing>
         return Err("the gateway to find the leading Marathon".to_owned());
     }
     // A lost agent is no fault of this master.
-    WatchReport::ask(&*connect, soon()).await.causes().try_for_each(|cause| match cause {
-        Cause::IngressSilent => Err("the ingress to answer".to_owned()),
-        Cause::Refusing { service, reason } => {
-            Err(format!("the master to accept connections for {service}: {reason}"))
+    for cause in WatchReport::ask(&*connect, soon()).await.causes() {
+        match cause {
+            Cause::IngressSilent => return Err("the ingress to answer".to_owned()),
+            Cause::Refusing { service, reason } => {
+                return Err(format!("the master to accept connections for {service}: {reason}"));
+            }
+            _ => {}
         }
-        _ => Ok(()),
-    })
+    }
+    Ok(())
 }
 
 /// Checks that the leading master has accepted the agent. The agent's own metrics do not show that.

@@ -8,7 +8,7 @@
 
 use std::net::Ipv4Addr;
 
-use mesostack_config::{Node, Role, Spec};
+use mesostack_config::{HostName, Node, Role, Spec};
 
 use super::{Configuration, File, Script, ports};
 
@@ -33,7 +33,8 @@ pub(super) fn file(spec: &Spec, masters: &[Node], own: &Node) -> File {
     if let Some(first) = spec.node(Role::Agent, 1) {
         let wanted = (2 * u32::from(spec.cluster.all_agents())).next_power_of_two().max(MIN_AGENTS);
         let room = u32::from(spec.network.range.broadcast()) - u32::from(first.address);
-        text += &format!("# agents {}-agent- {} {}\n", spec.cluster.name, first.address, wanted.min(room));
+        let prefix = HostName::prefix(&spec.cluster.name, Role::Agent);
+        text += &format!("# agents {prefix} {} {}\n", first.address, wanted.min(room));
     }
     File::public(SOURCE, text, &[])
 }

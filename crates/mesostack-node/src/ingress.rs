@@ -97,9 +97,10 @@ fn file(name: &str, text: impl Into<String>) -> File {
 
 /// Creates the files of a node, if the cluster has an ingress.
 fn files(node: Inputs<'_>) -> Vec<File> {
-    let Inputs { spec, own, facts, .. } = node;
+    let Inputs { spec, own, .. } = node;
     let Some(ingress) = &spec.ingress else { return Vec::new() };
-    let (address, masters) = node.addresses();
+    let address = own.address;
+    let masters = node.master_addresses();
     let servers = masters.iter().map(|master| format!("{master}#{DNS_PORT}")).collect::<Vec<_>>();
     let user = format!("# Written by mesostack\nu {USER} - \"Ingress of the Mesos cluster\" /nonexistent\n");
     // By default, systemd-resolved looks up a name without a dot by multicast, and does not ask the router, which knows it.
@@ -119,12 +120,19 @@ fn files(node: Inputs<'_>) -> Vec<File> {
     if own.role == Role::Agent {
         files.push(file("bridge-dns.sh", include_str!("ingress/bridge-dns.sh")));
         files.push(file("mesos-agent.conf", units::agent_drop_in(address)));
-        return files;
+    } else {
+        files.extend(files_of_master(node, ingress));
     }
+    files
+}
+
+/// Creates the follower with its settings, the units of a master, and the certificates.
+fn files_of_master(node: Inputs<'_>, ingress: &Ingress) -> Vec<File> {
+    let Inputs { spec, own, facts, .. } = node;
     let certificates = certificates(ingress, facts);
-    files.extend(PROGRAM.files(&FollowerSettings {
-        address,
-        masters,
+    let mut files = PROGRAM.files(&FollowerSettings {
+        address: own.address,
+        masters: node.master_addresses(),
         network: spec.network.range.to_string(),
         groups: &ingress.groups,
         internal_groups: &ingress.internal_groups,
@@ -145,7 +153,7 @@ fn files(node: Inputs<'_>) -> Vec<File> {
         run_directory: format!("/run/{USER}"),
         refusing_file: watch::REFUSING_FILE,
         avoided_file: watch::AVOIDED_FILE,
-    }));
+    });
     files.push(file("when-exists.sh", include_str!("ingress/when-exists.sh")));
     files.extend(units::of_masters());
     files.extend(certificates);

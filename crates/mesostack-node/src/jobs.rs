@@ -61,8 +61,11 @@ struct CleanerSettings {
 }
 
 fn launches_files(node: Inputs<'_>) -> Vec<File> {
-    let settings =
-        LaunchesSettings { port: LAUNCHES_PORT, masters: node.addresses().1, zookeeper_port: ZOOKEEPER_PORT };
+    let settings = LaunchesSettings {
+        port: LAUNCHES_PORT,
+        masters: node.master_addresses(),
+        zookeeper_port: ZOOKEEPER_PORT,
+    };
     // Tasks of the user `nobody` could end a process of the same user.
     LAUNCHES_PROGRAM.with_unit(&settings, LAUNCHES_UNIT, &LAUNCHES, "User=daemon\nNoNewPrivileges=yes\n")
 }

@@ -4,8 +4,8 @@
 //! The programs that run on nodes are in the folder `python`. This crate knows neither CloudStack's API nor plans.
 //!
 //! A node's configuration is a pure function of the specification, the node and the few [`Facts`] that only
-//! the cloud knows. [`render`] returns its files and services with a digest. The same [`Configuration`] is
-//! transferred over SSH ([`set_up`]) or in the machine's user-data ([`user_data`]), and the same script
+//! the cloud knows. [`render_with_ensemble`] returns its files and services with a digest. The same [`Configuration`] is
+//! transferred over SSH ([`Nodes::set_up`]) or in the machine's user-data ([`user_data_with_disk`]), and the same script
 //! applies it. A [`Service`] describes each service. The unit files of the daemons are part of the image ([`units`]).
 //!
 //! The engine uses nodes only through the trait [`Nodes`]. [`SshNodes`] implements it.
@@ -105,7 +105,8 @@ pub use reach::{NodeEndpoint, SshNodes};
 pub use refused_logins::{LoginResults, RefusedLogin};
 #[expect(deprecated, reason = "programs written for earlier releases use them")]
 pub use released_names::{access_script, protect_election_script};
-pub use render::{Ensemble, Facts, render, render_with_ensemble};
+pub use released_names::{render, set_up, user_data};
+pub use render::{Ensemble, Facts, render_with_ensemble};
 pub use replaced_flags::replaced_flags;
 pub use roles::{
     DEFAULT_ROLE, RoleChange, RoleConflict, StoredRoles, marathon_role, marathon_user, move_applications,
@@ -113,22 +114,24 @@ pub use roles::{
 };
 pub use script::daemon_variables;
 pub use secret_part::{GATEWAY_USER, SecretPart};
-pub use service::{Fault, MARATHON_JAVA_VARIABLES, Service, ZOOKEEPER_CLASSES, stopped_services};
-pub use set_up::{SetUp, set_up};
+pub use service::{
+    DaemonFault, Fault, MARATHON_JAVA_VARIABLES, Service, ZOOKEEPER_CLASSES, stopped_services,
+};
+pub use set_up::SetUp;
 pub use shell::{Script, quote, quote_all};
 pub use simulated::SimulatedNodes;
 pub use status::{
-    Absence, AdvisedCommand, AgentState, AgentStatus, AgentUse, ApplicationCause, ApplicationProblem, Cause,
-    Condition, DisconnectedFramework, GatewayStatus, LOST_MASTERS_HELP, MarathonStatus, MasterStatus,
-    Members, Problem, Remedy, ResourceUse, Status, Usage, ZooKeeperRole, ZooKeeperStatus,
-    application_problems, condition_problems, conditions, one_line, read_applications, read_problems,
-    registry, status, usage,
+    Absence, AdvisedCommand, AgentState, AgentStatus, AgentUse, ApplicationCause, ApplicationProblem,
+    ApplicationReading, Cause, Condition, DisconnectedFramework, GatewayStatus, LOST_MASTERS_HELP,
+    MarathonStatus, MasterStatus, Members, Problem, Remedy, ResourceUse, Status, Usage, ZooKeeperRole,
+    ZooKeeperStatus, application_problems, condition_problems, conditions, one_line, read_applications,
+    read_problems, registry, status, usage,
 };
 pub use task_secrets::TASK_SECRETS_FOLDER;
 pub use tunnel::Tunnel;
 pub use unit::{Unit, image_files, units};
 pub use updates::{MAX_IMAGE_DAYS, MAX_LISTS_DAYS, UPDATE_METRICS_PROGRAM};
-pub use user_data::{SUDO_RULE, is_user_data_of_node, login, user_data, user_data_with_disk};
+pub use user_data::{SUDO_RULE, is_user_data_of_node, login, user_data_with_disk};
 pub use volumes::FrameworkVolumes;
 pub use workloads::{ChangeOutcome, WorkloadChange, Workloads};
 pub use zookeeper::listed_servers;

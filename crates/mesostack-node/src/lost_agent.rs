@@ -34,21 +34,23 @@ pub struct LostAgent {
 /// # Errors
 /// The reason why a request failed. The masters may then refuse the node's next agent, until a call succeeds.
 pub(super) async fn remove(
-    way: &impl MasterConnector,
+    connector: &impl MasterConnector,
     state: &DrainState,
     masters: &[NodeEndpoint],
     agent: &LostAgent,
 ) -> Result<Option<String>, String> {
     let mut failure = None;
     for _ in 0..ATTEMPTS {
-        match state.poll_leader(way, masters).await {
+        match state.poll_leader(connector, masters).await {
             None if failure.is_none() => return Ok(Some("not removed: no master is leading".to_owned())),
             None => {}
-            Some(led) => match remove_through(&led.0, state, &led.1.registered, agent).await {
-                Ok(is_removed) => return Ok(is_removed.then(|| "removed from Mesos".to_owned())),
-                Err(error) if is_refusal(&error) => return Ok(Some(format!("not removed: {error}"))),
-                Err(error) => failure = Some(error.to_string()),
-            },
+            Some(leader) => {
+                match remove_through(&leader.master, state, &leader.agents.registered, agent).await {
+                    Ok(is_removed) => return Ok(is_removed.then(|| "removed from Mesos".to_owned())),
+                    Err(error) if is_refusal(&error) => return Ok(Some(format!("not removed: {error}"))),
+                    Err(error) => failure = Some(error.to_string()),
+                }
+            }
         }
         sleep(RETRY_PAUSE).await;
     }
@@ -69,7 +71,9 @@ async fn remove_through(
         .iter()
         .find(|known| known.hostname == agent.host_name || ip_of(known).as_ref() == Some(&ip));
     let mut is_gone = false;
-    if let Some(known) = known.filter(|_| !agent.has_data_disk) {
+    if !agent.has_data_disk
+        && let Some(known) = known
+    {
         let listed = leader.agent_volumes(soon()).await?.leading().unwrap_or_default();
         if listed.iter().any(|one| one.agent.id == known.id && one.volumes.is_empty()) {
             is_gone = leader.mark_gone(&known.id, soon()).await? == Reply::Leading(());

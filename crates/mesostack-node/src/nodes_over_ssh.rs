@@ -72,11 +72,14 @@ impl Nodes for SshNodes {
     ) -> Result<SetUp, Error> {
         loop {
             let session = self.reach(at, Wait::for_started_machine(deadline)).await?;
-            match super::set_up::set_up_with_elections(&session, configuration, deadline).await {
-                Ok((done, refusal)) => {
+            match super::set_up::set_up(&session, configuration, deadline).await {
+                Ok(finished) => {
                     self.forget_password(at).await;
                     self.release(at).await;
-                    return refusal.map_or(Ok(done), |refusal| Err(Error::zookeeper(at, refusal)));
+                    return match finished.refusal {
+                        Some(refusal) => Err(Error::zookeeper(at, refusal)),
+                        None => Ok(finished.outcome),
+                    };
                 }
                 Err(error) if self.prepares_reconnection(at, &error, deadline).await => {}
                 Err(source) => return Err(Error::Remote { node: at.node.name(), source }),
@@ -389,8 +392,8 @@ impl Nodes for SshNodes {
     }
 
     async fn switch_marathon(&self, at: &NodeEndpoint, runs: bool, deadline: Instant) -> Result<(), Error> {
-        let (what, verb) =
-            if runs { ("starting Marathon", "enable") } else { ("stopping Marathon", "disable") };
+        let what = if runs { "starting Marathon" } else { "stopping Marathon" };
+        let verb = if runs { "enable" } else { "disable" };
         let script = Script::default()
             .variables(&[("SERVICE", Unit::Marathon.name()), ("VERB", verb)])
             .text(include_str!("scripts/switch-service.sh"))

@@ -2,7 +2,7 @@
 
 use std::net::Ipv4Addr;
 
-use mesostack_config::{Node, NodeName, Spec};
+use mesostack_config::{HostName, Node, NodeName, Spec};
 
 use crate::protection::Protection;
 
@@ -45,12 +45,17 @@ pub const ZOOKEEPER_DATA: &str = "/var/lib/zookeeper";
 
 /// Name of a node's machine in the cloud, and its host name: `mesos-master-1`.
 pub fn host_name(spec: &Spec, node: &Node) -> String {
-    host_name_of(spec, NodeName { role: node.role, number: node.number })
+    host_name_of(spec, NodeName::from(node))
 }
 
 /// Name of a node's machine, from the node's short name.
 pub fn host_name_of(spec: &Spec, node: NodeName) -> String {
     node.host_name(&spec.cluster.name)
+}
+
+/// Returns true if a host name is the name of this node in any cluster.
+pub(super) fn is_host_of(host_name: &str, node: &Node) -> bool {
+    HostName::parse(host_name).is_some_and(|host| host.node == NodeName::from(node))
 }
 
 /// URL of a path in ZooKeeper with the servers of these masters: `zk://a:2181,b:2181,c:2181/path`.

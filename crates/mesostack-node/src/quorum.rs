@@ -96,30 +96,53 @@ impl Status {
     ///
     /// The leading Marathon exits with Mesos' leader. Its master comes after that one, and leads nothing by then.
     pub fn removal_order(&self, master: &str) -> (bool, bool, bool) {
-        let leads = |leader: &Option<String>| leader.as_deref() == Some(master);
-        (self.leads_zookeeper(master), leads(&self.leading_marathon), leads(&self.leading_master))
+        let leads = self.leadership(master);
+        (leads.zookeeper, leads.marathon, leads.mesos)
+    }
+
+    fn leadership(&self, master: &str) -> Leadership {
+        Leadership {
+            zookeeper: self.leads_zookeeper(master),
+            marathon: self.leading_marathon.as_deref() == Some(master),
+            mesos: self.leading_master.as_deref() == Some(master),
+        }
     }
 
     /// Returns the services whose restart makes other masters lead, before this one is removed.
     pub fn transferable_leaders(&self, master: &str) -> BTreeSet<Unit> {
-        let (zookeeper, marathon, mesos) = self.removal_order(master);
-        let marathon = match zookeeper {
-            // It exits anyway, and must not be the first one back.
-            true => self.marathon_answers(master),
-            // It exits by itself with Mesos' leader. Its successor would exit too.
-            false => marathon && !mesos && !self.leaves_marathon_without_a_leader(master),
+        let leads = self.leadership(master);
+        let mut services = BTreeSet::new();
+        if leads.zookeeper {
+            services.insert(Unit::ZooKeeper);
+        }
+        if leads.mesos {
+            services.insert(Unit::MesosMaster);
+        }
+        let restarts_marathon = if leads.zookeeper {
+            // Marathon exits anyway, and must not be the first instance back.
+            self.marathon_answers(master)
+        } else {
+            // Marathon exits by itself with Mesos' leader. Its successor would exit too.
+            leads.marathon && !leads.mesos && !self.leaves_marathon_without_a_leader(master)
         };
-        units([(Unit::ZooKeeper, zookeeper), (Unit::MesosMaster, mesos), (Unit::Marathon, marathon)])
+        if restarts_marathon {
+            services.insert(Unit::Marathon);
+        }
+        services
     }
 
     /// Returns the services of a master that wait to lead.
     pub fn waiting_services(&self, master: &str) -> BTreeSet<Unit> {
-        let (_, marathon, mesos) = self.removal_order(master);
+        let leads = self.leadership(master);
         let answers = self.masters.iter().any(|other| other.node == master && other.answers);
-        units([
-            (Unit::MesosMaster, answers && !mesos),
-            (Unit::Marathon, self.marathon_answers(master) && !marathon),
-        ])
+        let mut services = BTreeSet::new();
+        if answers && !leads.mesos {
+            services.insert(Unit::MesosMaster);
+        }
+        if self.marathon_answers(master) && !leads.marathon {
+            services.insert(Unit::Marathon);
+        }
+        services
     }
 
     /// Returns true if the master's Marathon answers.
@@ -161,8 +184,11 @@ impl Status {
     }
 }
 
-fn units<const N: usize>(all: [(Unit, bool); N]) -> BTreeSet<Unit> {
-    all.into_iter().filter_map(|(unit, is_chosen)| is_chosen.then_some(unit)).collect()
+/// The services of a master that lead.
+struct Leadership {
+    zookeeper: bool,
+    marathon: bool,
+    mesos: bool,
 }
 
 /// Services of a master that restart after a change of its configuration.

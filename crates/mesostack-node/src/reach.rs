@@ -9,7 +9,7 @@
 
 use std::{
     collections::HashMap,
-    net::Ipv4Addr,
+    net::{Ipv4Addr, SocketAddrV4},
     sync::{
         Arc, PoisonError,
         atomic::{AtomicBool, Ordering},
@@ -65,7 +65,7 @@ pub struct SshNodes {
     /// Waiting time for a node's preferred master before the other masters are tried too.
     pub(super) preferred_master_timeout: Duration,
     /// Slots for the nodes' sessions. Nodes are connected concurrently, but each of them only once at a time.
-    slots: Mutex<HashMap<(Ipv4Addr, u16), Arc<SessionSlot>>>,
+    slots: Mutex<HashMap<SocketAddrV4, Arc<SessionSlot>>>,
     /// Passwords of the operator on the nodes.
     pub(super) passwords: OperatorPasswords,
     /// State shared by all drains.
@@ -199,14 +199,15 @@ impl SshNodes {
         let open = |slots: &[(&NodeEndpoint, Arc<SessionSlot>)]| {
             slots.iter().find_map(|(_, slot)| slot.open_session())
         };
-        let slow = slots[0].1.slow.load(Ordering::Relaxed);
-        let at_once = if slow { open(&slots) } else { slots[0].1.open_session() };
+        let (preferred_master, preferred_slot) = &slots[0];
+        let slow = preferred_slot.slow.load(Ordering::Relaxed);
+        let at_once = if slow { open(&slots) } else { preferred_slot.open_session() };
         if let Some(session) = at_once {
             return Ok(session);
         }
         let others = async {
             tokio::time::sleep(self.preferred_master_timeout).await;
-            slots[0].1.slow.store(true, Ordering::Relaxed);
+            preferred_slot.slow.store(true, Ordering::Relaxed);
             match open(&slots) {
                 Some(session) => Ok(session),
                 None => {
@@ -215,7 +216,7 @@ impl SshNodes {
                 }
             }
         };
-        let preferred = self.reach_directly(slots[0].0, wait);
+        let preferred = self.reach_directly(preferred_master, wait);
         future::select_ok([preferred.boxed(), others.boxed()]).await.map(|(session, _)| session)
     }
 
@@ -233,8 +234,8 @@ impl SshNodes {
 
     /// Makes the next connection to the node's daemons read the password, since a set-up can have changed it.
     pub(super) async fn forget_password(&self, at: &NodeEndpoint) {
-        let (host, port) = self.address(at);
-        self.passwords.of(&host.to_string(), port).forget().await;
+        let address = self.address(at);
+        self.passwords.of(&address.ip().to_string(), address.port()).forget().await;
     }
 
     async fn slot(&self, at: &NodeEndpoint) -> Arc<SessionSlot> {
@@ -242,16 +243,21 @@ impl SshNodes {
     }
 
     fn target(&self, at: &NodeEndpoint) -> Target {
-        let (host, port) = self.address(at);
-        Target { host: host.to_string(), port, user: self.user.clone(), host_key: at.host_key.clone() }
+        let address = self.address(at);
+        Target {
+            host: address.ip().to_string(),
+            port: address.port(),
+            user: self.user.clone(),
+            host_key: at.host_key.clone(),
+        }
     }
 
     /// Address of the node's SSH server: a port of the public address, or the node's own address behind a
     /// master.
-    fn address(&self, at: &NodeEndpoint) -> (Ipv4Addr, u16) {
+    fn address(&self, at: &NodeEndpoint) -> SocketAddrV4 {
         match at.node.ssh_port {
-            Some(port) => (at.public_address, port),
-            None => (at.node.address, self.ssh_port),
+            Some(port) => SocketAddrV4::new(at.public_address, port),
+            None => SocketAddrV4::new(at.node.address, self.ssh_port),
         }
     }
 }

@@ -55,7 +55,7 @@ impl LoginResults {
 
     /// Notes the result of a login. The error of a master on the way to an agent says nothing about the agent.
     pub(super) fn note(&self, node: &Node, target: &remote::Target, error: Option<&remote::Error>) {
-        let node = NodeName { role: node.role, number: node.number };
+        let node = NodeName::from(node);
         let own = target.to_string();
         let last = match error {
             Some(remote::Error::Unreachable { last, .. }) => Some(&**last),
@@ -85,6 +85,6 @@ impl LoginResults {
     pub fn refusal_of_cluster(&self) -> Option<RefusedLogin> {
         let has_master =
             self.results().iter().any(|(node, result)| node.role == Role::Master && result.is_ok());
-        self.refusals().into_iter().next().filter(|_| !has_master)
+        if has_master { None } else { self.refusals().into_iter().next() }
     }
 }

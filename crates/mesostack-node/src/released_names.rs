@@ -1,16 +1,52 @@
-//! Scripts that programs written for earlier releases use. mesostack itself uses [`ZooKeeperData`](super::ZooKeeperData).
+//! Functions that programs written for earlier releases use. mesostack itself uses none of them.
 
-use mesostack_config::Node;
+use mesostack_config::{Node, Spec};
+use remote::{HostKeyPair, Session};
+use secrecy::SecretString;
+use tokio::time::Instant;
 
-use super::{Script, ZOOKEEPER_CLASSES, ports::ZOOKEEPER_PORT, secret_part::ZOOKEEPER_URL_FILE};
+use super::{
+    Configuration, Ensemble, Facts, Script, SetUp, ZOOKEEPER_CLASSES, ports::ZOOKEEPER_PORT,
+    render_with_ensemble, secret_part::ZOOKEEPER_URL_FILE, user_data_with_disk,
+};
 use crate::protection::DataAccess;
+
+/// Renders the complete configuration of a node, for the masters of the file.
+pub fn render(spec: &Spec, node: &Node, facts: &Facts) -> Configuration {
+    render_with_ensemble(spec, Ensemble::of(spec.cluster.masters), node, facts)
+}
+
+/// Creates the user-data of a node's machine, with the operators of the file and without a data disk.
+pub fn user_data(spec: &Spec, node: &Node, facts: Option<&Facts>, host_key: &HostKeyPair) -> SecretString {
+    user_data_with_disk(spec, node, facts, (host_key, &Vec::from_iter(&spec.access.operators)), None)
+}
+
+/// Applies the configuration to a node. A refusal by ZooKeeper to shorten an election is only logged.
+///
+/// # Errors
+/// Fails if the connection breaks, files cannot be copied, or a service cannot be enabled or started.
+pub async fn set_up(
+    session: &Session,
+    configuration: &Configuration,
+    deadline: Instant,
+) -> Result<SetUp, remote::Error> {
+    let finished = super::set_up::set_up(session, configuration, deadline).await?;
+    if let Some(refusal) = finished.refusal {
+        tracing::warn!("{refusal}");
+    }
+    Ok(finished.outcome)
+}
 
 /// Script that changes the access rights of all data of Mesos and Marathon. Needs root, and ZooKeeper 3.5 or later.
 #[deprecated = "use `ZooKeeperData::change_access`"]
 pub fn access_script(master: &Node, access: DataAccess) -> String {
-    let [mesos, marathon] = match access {
-        DataAccess::Owner => ["world:anyone:r,auth::cdrwa", "auth::cdrwa"],
-        DataAccess::Everyone => ["world:anyone:cdrwa"; 2],
+    let mesos = match access {
+        DataAccess::Owner => "world:anyone:r,auth::cdrwa",
+        DataAccess::Everyone => "world:anyone:cdrwa",
+    };
+    let marathon = match access {
+        DataAccess::Owner => "auth::cdrwa",
+        DataAccess::Everyone => "world:anyone:cdrwa",
     };
     script(master, &[&format!("setAcl -R /mesos {mesos}"), &format!("setAcl -R /marathon {marathon}")])
 }

@@ -39,12 +39,7 @@ impl Ensemble {
     }
 }
 
-/// Renders the complete configuration of a node.
-pub fn render(spec: &Spec, node: &Node, facts: &Facts) -> Configuration {
-    render_with_ensemble(spec, Ensemble::of(spec.cluster.masters), node, facts)
-}
-
-/// Renders the configuration of a node while the number of masters changes.
+/// Renders the complete configuration of a node. The ensemble differs from the file while the number of masters changes.
 pub fn render_with_ensemble(spec: &Spec, ensemble: Ensemble, node: &Node, facts: &Facts) -> Configuration {
     let spec = &*spec.for_node(node);
     let masters = (1..=ensemble.masters).filter_map(|number| spec.node(Role::Master, number));

@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use mesos::flags::Program;
 use mesostack_config::{AgentGroup, FlagValues, ProgramFlags, Role, Spec};
 
-use super::{Facts, containers, render};
+use super::{Ensemble, Facts, containers, render_with_ensemble};
 use crate::protection::Protection;
 
 /// Describes each flag of the file that takes the place of a setting of mesostack.
@@ -42,20 +42,25 @@ pub fn replaced_flags(spec: &Spec) -> Vec<String> {
 
 /// Lists the lines of a program's environment without the user's flags. Later lines count.
 fn lines_of_mesostack(spec: &Spec, program: Program) -> Vec<String> {
-    let (role, file_name) = match program {
-        Program::Master => (Role::Master, "/mesos-master.env"),
-        Program::Agent => (Role::Agent, "/mesos-agent.env"),
-        Program::Marathon => (Role::Master, "/marathon.env"),
+    let role = if program == Program::Agent { Role::Agent } else { Role::Master };
+    let file_name = match program {
+        Program::Master => "/mesos-master.env",
+        Program::Agent => "/mesos-agent.env",
+        Program::Marathon => "/marathon.env",
     };
     let Some(node) = spec.node(role, 1) else { return Vec::new() };
     let plain = Spec { program_flags: ProgramFlags::default(), ..spec.clone() };
     // Without a template there are no attributes, which are merged and not replaced.
     let protection = Protection::of_new_cluster(spec.security.measures);
     let facts = Facts { public_address: Ipv4Addr::UNSPECIFIED, template: None, protection };
-    let files = render(&plain, &node, &facts).files;
+    let files = render_with_ensemble(&plain, Ensemble::of(plain.cluster.masters), &node, &facts).files;
     let lines =
         files.iter().filter(|file| file.path.ends_with(file_name)).flat_map(|file| file.contents.lines());
-    let of_image =
-        containers::image_variables(spec.task_features()).into_iter().filter(|_| role == Role::Agent);
-    lines.map(str::to_owned).chain(of_image.map(|(name, value)| format!("{name}={value}"))).collect()
+    let mut lines = lines.map(str::to_owned).collect::<Vec<_>>();
+    if role == Role::Agent {
+        for (name, value) in containers::image_variables(spec.task_features()) {
+            lines.push(format!("{name}={value}"));
+        }
+    }
+    lines
 }

@@ -61,7 +61,7 @@ impl RoleChange {
         let from = stored.role.clone()?;
         let mut change =
             Self { from, to: to.to_owned(), restarts: vec![], updates: vec![], unmovable: vec![] };
-        for (id, role, app) in invalid_with(to, &stored.apps) {
+        for DefinitionWithRole { id, role, json: app } in invalid_with(to, &stored.apps) {
             let mut volumes = app["container"]["volumes"].as_array().into_iter().flatten();
             if volumes.any(|volume| volume["persistent"].is_object()) {
                 change.unmovable.push(format!("{id} has persistent volumes under the role {role}"));
@@ -76,8 +76,8 @@ impl RoleChange {
             change.updates.push(update);
         }
         // Marathon has no request that changes a pod together with anything else.
-        let pods =
-            invalid_with(to, &stored.pods).map(|(id, role, _)| format!("the pod {id} has the role {role}"));
+        let pods = invalid_with(to, &stored.pods)
+            .map(|DefinitionWithRole { id, role, .. }| format!("the pod {id} has the role {role}"));
         change.unmovable.extend(pods);
         (change.from != to || !change.updates.is_empty() || !change.unmovable.is_empty()).then_some(change)
     }
@@ -126,13 +126,21 @@ impl RoleConflict {
         destroys its persistent volumes";
 }
 
+/// An application or a pod that names its role.
+struct DefinitionWithRole<'a> {
+    id: &'a str,
+    role: &'a str,
+    json: &'a Value,
+}
+
 /// Lists the definitions directly under `/` that have another role, each with its id and its role.
-fn invalid_with<'a>(
-    role: &str,
-    definitions: &'a [Value],
-) -> impl Iterator<Item = (&'a str, &'a str, &'a Value)> {
-    let all = definitions.iter().filter_map(|one| Some((one["id"].as_str()?, one["role"].as_str()?, one)));
-    all.filter(move |(id, own, _)| *own != role && !id.trim_start_matches('/').contains('/'))
+fn invalid_with<'a>(role: &str, definitions: &'a [Value]) -> impl Iterator<Item = DefinitionWithRole<'a>> {
+    let all = definitions.iter().filter_map(|json| {
+        Some(DefinitionWithRole { id: json["id"].as_str()?, role: json["role"].as_str()?, json })
+    });
+    all.filter(move |definition| {
+        definition.role != role && !definition.id.trim_start_matches('/').contains('/')
+    })
 }
 
 /// Gives an application or a pod another role. It then accepts resources of that role in place of those of its old one.
@@ -140,7 +148,9 @@ pub fn set_role(definition: &mut Value, role: &str) {
     definition["role"] = role.into();
     for path in ["/acceptedResourceRoles", "/scheduling/placement/acceptedResourceRoles"] {
         if let Some(Value::Array(accepted)) = definition.pointer_mut(path) {
-            accepted.iter_mut().filter(|one| *one != DEFAULT_ROLE).for_each(|one| *one = role.into());
+            for name in accepted.iter_mut().filter(|name| *name != DEFAULT_ROLE) {
+                *name = role.into();
+            }
             accepted.dedup();
         }
     }

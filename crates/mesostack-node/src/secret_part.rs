@@ -138,24 +138,22 @@ pub(super) fn files(masters: &[Node], own: &Node, protection: Protection) -> Vec
 impl SecretPart {
     /// Describes the secret for the node's digest: equal texts mean equal secrets.
     pub(super) fn identity(&self) -> String {
-        let (text, passwords) = match self {
+        match self {
             Self::Principals { generations, marathon, frameworks: 0 } => {
-                (format!("Principals {{ generations: {generations:?} }}"), marathon)
+                format!("Principals {{ generations: {generations:?} }}{marathon}")
             }
             Self::Principals { generations, marathon, frameworks } => {
-                (format!("Principals {{ generations: {generations:?}, frameworks: {frameworks} }}"), marathon)
+                format!("Principals {{ generations: {generations:?}, frameworks: {frameworks} }}{marathon}")
             }
             Self::ZooKeeperUrl { servers, passwords } => {
-                (format!("ZooKeeperUrl {{ servers: {servers:?} }}"), passwords)
+                format!("ZooKeeperUrl {{ servers: {servers:?} }}{passwords}")
             }
-            Self::ZooKeeperOwner(passwords) => ("ZooKeeperOwner".to_owned(), passwords),
+            Self::ZooKeeperOwner(passwords) => format!("ZooKeeperOwner{passwords}"),
             Self::Marathon { servers, authenticates, passwords } => {
-                let text = format!("Marathon {{ servers: {servers:?}, authenticates: {authenticates} }}");
-                (text, passwords)
+                format!("Marathon {{ servers: {servers:?}, authenticates: {authenticates} }}{passwords}")
             }
-            other => return format!("{other:?}"),
-        };
-        format!("{text}{passwords}")
+            other => format!("{other:?}"),
+        }
     }
 
     /// Describes the secret as far as a change of it requires a restart.

@@ -16,7 +16,7 @@ use mesostack_config::{Node, Role, Spec};
 
 pub(super) use self::{daemons::Daemon, hangs::HangCheck, stopped::for_stopped_units};
 pub use self::{
-    daemons::{Fault, MARATHON_JAVA_VARIABLES, ZOOKEEPER_CLASSES},
+    daemons::{DaemonFault, Fault, MARATHON_JAVA_VARIABLES, ZOOKEEPER_CLASSES},
     stopped::stopped_services,
 };
 use super::{
@@ -97,9 +97,9 @@ pub(super) struct Inputs<'a> {
 }
 
 impl Inputs<'_> {
-    /// Returns the node's own address, and the addresses of the masters.
-    pub(super) fn addresses(self) -> (Ipv4Addr, Vec<Ipv4Addr>) {
-        (self.own.address, self.masters.iter().map(|master| master.address).collect())
+    /// Lists the addresses of the masters.
+    pub(super) fn master_addresses(self) -> Vec<Ipv4Addr> {
+        self.masters.iter().map(|master| master.address).collect()
     }
 }
 

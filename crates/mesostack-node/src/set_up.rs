@@ -18,31 +18,27 @@ pub enum SetUp {
     Unchanged,
 }
 
+/// A set-up that has run to its end.
+pub(super) struct FinishedSetUp {
+    pub(super) outcome: SetUp,
+    /// ZooKeeper's refusal to remove the ended services from their elections.
+    pub(super) refusal: Option<SessionError>,
+}
+
 /// Applies the configuration to a node. If the node is up to date, this takes one short command. Otherwise
 /// the files are copied and applied. An interrupted set-up continues where it stopped.
 ///
 /// # Errors
 /// Fails if the connection breaks, files cannot be copied, or a service cannot be enabled or started.
-pub async fn set_up(
+pub(super) async fn set_up(
     session: &Session,
     configuration: &Configuration,
     deadline: Instant,
-) -> Result<SetUp, remote::Error> {
-    let (done, refusal) = set_up_with_elections(session, configuration, deadline).await?;
-    refusal.inspect(|refusal| tracing::warn!("{refusal}"));
-    Ok(done)
-}
-
-/// Applies the configuration, and removes the ended services from their elections. Returns ZooKeeper's refusal of that too.
-pub(super) async fn set_up_with_elections(
-    session: &Session,
-    configuration: &Configuration,
-    deadline: Instant,
-) -> Result<(SetUp, Option<SessionError>), remote::Error> {
+) -> Result<FinishedSetUp, remote::Error> {
     let check = Command::new(script::check_script(configuration));
     let state = session.run(&check, deadline, |_, _| ()).await?;
     if state.stdout.trim_ascii() == b"unchanged" {
-        return Ok((SetUp::Unchanged, None));
+        return Ok(FinishedSetUp { outcome: SetUp::Unchanged, refusal: None });
     }
     let files: Vec<RemoteFile> = configuration.files.iter().map(RemoteFile::from).collect();
     session.deliver(&files, deadline).await?;
@@ -64,12 +60,17 @@ pub(super) async fn set_up_with_elections(
         run("stopping the Mesos master", stop.into_text()).await?;
         refusal = std::mem::take(&mut ending).remove().await.err();
     }
-    let said = run("applying the configuration", script::apply_script(configuration)).await?;
-    Ok((SetUp::Changed { restarted: restarted(&said) }, refusal.or(ending.remove().await.err())))
+    let output = run("applying the configuration", script::apply_script(configuration)).await?;
+    let later_refusal = ending.remove().await.err();
+    Ok(FinishedSetUp {
+        outcome: SetUp::Changed { restarted: restarted(&output) },
+        refusal: refusal.or(later_refusal),
+    })
 }
 
-fn restarted(said: &str) -> Vec<String> {
-    said.lines()
+fn restarted(output: &str) -> Vec<String> {
+    output
+        .lines()
         .find_map(|line| line.strip_prefix("restarted "))
         .map(|units| units.split_whitespace().map(str::to_owned).collect())
         .unwrap_or_default()

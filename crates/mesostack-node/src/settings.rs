@@ -7,12 +7,12 @@ use mesostack_config::{Daemons, FlagValue, FlagValues, Spec, Variables};
 use super::{File, Unit, ports};
 
 impl Unit {
-    /// Program with flags that this unit runs, and the base name of its files.
-    fn program(self) -> Option<(Program, &'static str)> {
+    /// Program with flags that this unit runs.
+    fn program(self) -> Option<Program> {
         match self {
-            Self::MesosMaster => Some((Program::Master, "mesos-master")),
-            Self::MesosAgent => Some((Program::Agent, "mesos-agent")),
-            Self::Marathon => Some((Program::Marathon, "marathon")),
+            Self::MesosMaster => Some(Program::Master),
+            Self::MesosAgent => Some(Program::Agent),
+            Self::Marathon => Some(Program::Marathon),
             Self::ZooKeeper | Self::Gateway => None,
         }
     }
@@ -37,9 +37,9 @@ pub(super) fn heap_option(megabytes: Option<u32>, percent: u8) -> String {
 pub(super) fn environment_lines(spec: &Spec, unit: Unit, variables: &[(&str, String)]) -> String {
     let mut variables: Vec<(String, String)> =
         variables.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect();
-    if let Some((program, _)) = unit.program() {
+    if let Some(program) = unit.program() {
         for (name, value) in flags_of(spec, program).iter() {
-            let Some((variable, text)) = variable(unit, name, value) else { continue };
+            let Some((variable, text)) = variable(program, name, value) else { continue };
             match variables.iter_mut().find(|(known, _)| *known == variable) {
                 Some((_, there)) if name == "attributes" => *there = format!("{there};{text}"),
                 Some((_, there)) => *there = text,
@@ -67,8 +67,7 @@ pub(super) fn environment_lines(spec: &Spec, unit: Unit, variables: &[(&str, Str
 }
 
 /// Name and value of the environment variable for a flag.
-fn variable(unit: Unit, name: &'static str, value: &FlagValue) -> Option<(String, String)> {
-    let (program, _) = unit.program()?;
+fn variable(program: Program, name: &'static str, value: &FlagValue) -> Option<(String, String)> {
     let flag = program.flag(name)?;
     Some(match value {
         FlagValue::Text(text) => (program.variable(name), text.clone()),
@@ -79,7 +78,7 @@ fn variable(unit: Unit, name: &'static str, value: &FlagValue) -> Option<(String
             (program.variable(name), file.contents().trim_end().to_owned())
         }
         FlagValue::File(_) => {
-            let path = flag_file_path(unit, name)?;
+            let path = flag_file_path(program, name);
             let scheme = if flag.kind == ValueType::Path { "" } else { "file://" };
             (program.variable(name), format!("{scheme}{path}"))
         }
@@ -87,19 +86,24 @@ fn variable(unit: Unit, name: &'static str, value: &FlagValue) -> Option<(String
 }
 
 /// Path on the node for the content of a flag's file.
-fn flag_file_path(unit: Unit, flag: &str) -> Option<String> {
-    unit.program().map(|(_, name)| format!("{}/{name}.{flag}", ports::CONFIG_DIRECTORY))
+fn flag_file_path(program: Program, flag: &str) -> String {
+    let name = match program {
+        Program::Master => "mesos-master",
+        Program::Agent => "mesos-agent",
+        Program::Marathon => "marathon",
+    };
+    format!("{}/{name}.{flag}", ports::CONFIG_DIRECTORY)
 }
 
 /// Files for Mesos flags that take a path, readable only by their program. Marathon gets none, because it may run in a
 /// container.
 pub(super) fn files(spec: &Spec, unit: Unit) -> Vec<File> {
-    let Some((program @ (Program::Master | Program::Agent), _)) = unit.program() else { return Vec::new() };
+    let Some(program @ (Program::Master | Program::Agent)) = unit.program() else { return Vec::new() };
     let files = flags_of(spec, program).iter().filter_map(|(name, value)| match value {
         FlagValue::File(file) => Some(File {
             // The master reads this list again while it runs, when the file belongs to root again.
             mode: if name == "whitelist" { 0o644 } else { 0o600 },
-            ..File::public(flag_file_path(unit, name)?, file.contents().to_owned(), &[unit])
+            ..File::public(flag_file_path(program, name), file.contents().to_owned(), &[unit])
         }),
         FlagValue::Text(_) | FlagValue::Switch(_) => None,
     });

@@ -11,7 +11,9 @@ use remote::HostKeyPair;
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Map, Value, json};
 
-use super::{DataDiskMount, Facts, File, Script, ports, quote, render, script};
+use super::{
+    Configuration, DataDiskMount, Ensemble, Facts, File, Script, ports, quote, render_with_ensemble, script,
+};
 
 /// Largest text for CloudStack's default limit of 32 KiB in base64, without its first line. A larger configuration goes over SSH.
 const MAX_LENGTH: usize = 24_550;
@@ -38,11 +40,8 @@ pub fn login(user: &str, sudo_rule: &str) -> Vec<(&'static str, Value)> {
 /// It contains the private host key, which is generated here, so that the machine is known before its first
 /// boot. With `bootstrap = "user-data"` and known `facts`, it also contains the node's files and the script
 /// that applies them.
-pub fn user_data(spec: &Spec, node: &Node, facts: Option<&Facts>, host_key: &HostKeyPair) -> SecretString {
-    user_data_with_disk(spec, node, facts, (host_key, &Vec::from_iter(&spec.access.operators)), None)
-}
-
-/// Creates the user-data like [`user_data`], with the keys of these operators and the files that mount an agent's data disk.
+///
+/// The `operators` can log in to the machine, and an agent mounts the `disk`.
 pub fn user_data_with_disk(
     spec: &Spec,
     node: &Node,
@@ -50,27 +49,7 @@ pub fn user_data_with_disk(
     (host_key, operators): (&HostKeyPair, &[&Operator]),
     disk: Option<DataDiskMount<'_>>,
 ) -> SecretString {
-    let mut config = Map::new();
-    config.insert(
-        "ssh_keys".to_owned(),
-        json!({
-            "ed25519_private": host_key.private_openssh.expose_secret(),
-            "ed25519_public": host_key.public.to_string(),
-        }),
-    );
-    // Other host keys are deleted: a key from the template would be known to everyone who can use the
-    // template.
-    config.insert("ssh_deletekeys".to_owned(), json!(true));
-    config.insert("ssh_pwauth".to_owned(), json!(false));
-    config
-        .extend(login(&spec.access.user, SUDO_RULE).into_iter().map(|(key, value)| (key.to_owned(), value)));
-    if !operators.is_empty() {
-        let lines = operators.iter().filter_map(|one| one.line());
-        config.insert("ssh_authorized_keys".to_owned(), lines.collect());
-        config.entry("disable_root").or_insert(json!(true));
-        // A reinstalled machine still has the key pair that it was created with.
-        config.insert("allow_public_ssh_keys".to_owned(), json!(false));
-    }
+    let mut config = ssh_settings(&spec.access.user, host_key, operators);
     // The machine can have another name in the cloud. mesostack writes /etc/hosts.
     config.insert("hostname".to_owned(), json!(ports::host_name(spec, node)));
     // Without this key, cloud-init 24 and 25 ask DHCP for the domain at each later boot, and fail since the network is not up yet.
@@ -85,21 +64,57 @@ pub fn user_data_with_disk(
     if let Some(disk) = disk {
         write_files(&mut config, &disk.files());
     }
-    // Everyone who sees the machine in the cloud can read its user-data. Keys, logins, the user's variables and the files of flags
-    // go over SSH.
-    let has_secrets = spec.ingress.as_ref().is_some_and(|ingress| !ingress.certificates.is_empty())
+    let whole = match facts {
+        Some(facts) if spec.access.bootstrap == Bootstrap::UserData && !has_secrets(spec) => {
+            let configuration = render_with_ensemble(spec, Ensemble::of(spec.cluster.masters), node, facts);
+            with_configuration(config.clone(), &configuration)
+        }
+        _ => None,
+    };
+    let text = whole.unwrap_or_else(|| Value::Object(config).to_string());
+    format!("#cloud-config\n{text}\n").into()
+}
+
+/// Creates the settings for the host key, the login and the operators' keys.
+fn ssh_settings(user: &str, host_key: &HostKeyPair, operators: &[&Operator]) -> Map<String, Value> {
+    let mut config = Map::new();
+    config.insert(
+        "ssh_keys".to_owned(),
+        json!({
+            "ed25519_private": host_key.private_openssh.expose_secret(),
+            "ed25519_public": host_key.public.to_string(),
+        }),
+    );
+    // Other host keys are deleted: a key from the template would be known to everyone who can use the
+    // template.
+    config.insert("ssh_deletekeys".to_owned(), json!(true));
+    config.insert("ssh_pwauth".to_owned(), json!(false));
+    config.extend(login(user, SUDO_RULE).into_iter().map(|(key, value)| (key.to_owned(), value)));
+    if !operators.is_empty() {
+        let lines = operators.iter().filter_map(|one| one.line());
+        config.insert("ssh_authorized_keys".to_owned(), lines.collect());
+        config.entry("disable_root").or_insert(json!(true));
+        // A reinstalled machine still has the key pair that it was created with.
+        config.insert("allow_public_ssh_keys".to_owned(), json!(false));
+    }
+    config
+}
+
+/// Returns true if the nodes' files have keys, logins, the user's variables or the files of flags. Such files go over SSH, since
+/// everyone who sees the machine in the cloud can read its user-data.
+fn has_secrets(spec: &Spec) -> bool {
+    spec.ingress.as_ref().is_some_and(|ingress| !ingress.certificates.is_empty())
         || spec.tasks.as_ref().is_some_and(|tasks| tasks.registry_logins.is_some())
         || spec.daemons.variables().iter().any(|(_, variables)| variables.iter().next().is_some())
         || spec.proxy.as_ref().is_some_and(Proxy::has_login)
-        || has_flag_with_file(spec);
-    let at_boot = facts.filter(|_| spec.access.bootstrap == Bootstrap::UserData && !has_secrets);
-    let whole = at_boot.and_then(|facts| {
-        let configuration = render(spec, node, facts);
-        let script = install_script(&configuration.files) + &script::apply_script(&configuration);
-        Some(with_script(config.clone(), compressed(&script)?)).filter(|text| text.len() <= MAX_LENGTH)
-    });
-    let text = whole.unwrap_or_else(|| Value::Object(config).to_string());
-    format!("#cloud-config\n{text}\n").into()
+        || has_flag_with_file(spec)
+}
+
+/// Returns the text of user-data that also applies a configuration, unless that text is too long.
+fn with_configuration(config: Map<String, Value>, configuration: &Configuration) -> Option<String> {
+    let script = install_script(&configuration.files) + &script::apply_script(configuration);
+    let text = with_script(config, compressed(&script)?);
+    if text.len() <= MAX_LENGTH { Some(text) } else { None }
 }
 
 /// Returns true if a text is the user-data of a node, from any version of mesostack. Other tools write YAML that is not JSON.

@@ -119,8 +119,10 @@ fn watch_files(node: Inputs<'_>) -> Vec<File> {
         refusing_file: REFUSING_FILE,
         avoided_file: AVOIDED_FILE,
     });
-    let checks = Service::all().filter(|it| it.is_for(role)).flat_map(|it| (it.hang_checks)(node)).collect();
-    let (address, masters) = node.addresses();
+    let checks = Service::all()
+        .filter(|service| service.is_for(role))
+        .flat_map(|service| (service.hang_checks)(node))
+        .collect();
     let unit = format!(
         "# Written by mesostack\n[Unit]\nDescription=Watches the services of the node\nWants=network-online.target\n\
          After=network-online.target\nStartLimitIntervalSec=0\n\n[Service]\nType=notify\nWatchdogSec={}\n\
@@ -130,7 +132,13 @@ fn watch_files(node: Inputs<'_>) -> Vec<File> {
         if role == Role::Master { 5 } else { 15 },
         WATCH.unit_lines("settings.json"),
     );
-    let mut files = WATCH.files(&WatchSettings { address, masters, port: PORT, checks, master });
+    let mut files = WATCH.files(&WatchSettings {
+        address: node.own.address,
+        masters: node.master_addresses(),
+        port: PORT,
+        checks,
+        master,
+    });
     files.push(File::public(format!("/etc/systemd/system/{UNIT}"), unit, &[]));
     files
 }
@@ -144,8 +152,12 @@ fn elections_files(node: Inputs<'_>) -> Vec<File> {
         (Unit::MesosMaster, format!("ExecStopPost={run} after-mesos")),
         (Unit::Marathon, format!("ExecStartPre={run} before-marathon\nExecStopPost={run} after-marathon")),
     ];
-    let (address, masters) = node.addresses();
-    let settings = ElectionsSettings { address, masters, daemons: DAEMONS, login_file: ZOOKEEPER_URL_FILE };
+    let settings = ElectionsSettings {
+        address: node.own.address,
+        masters: node.master_addresses(),
+        daemons: DAEMONS,
+        login_file: ZOOKEEPER_URL_FILE,
+    };
     let mut files = ELECTIONS.files(&settings);
     files.extend(drop_ins.map(|(unit, lines)| {
         let path = format!("/etc/systemd/system/{}.d/mesostack-watch.conf", unit.name());

@@ -52,6 +52,13 @@ impl ChangeOutcome {
     }
 }
 
+/// A change to the offers of an agent.
+#[derive(Clone, Copy)]
+enum Offers {
+    Stop,
+    Resume,
+}
+
 impl SshNodes {
     pub(super) async fn send_change(
         &self,
@@ -61,8 +68,12 @@ impl SshNodes {
     ) -> ChangeOutcome {
         let deadline = Instant::now() + MARATHON_TIMEOUT;
         ChangeOutcome::of(match (change, marathon) {
-            (WorkloadChange::Deactivate(agent), _) => return self.switch_offers(masters, agent, false).await,
-            (WorkloadChange::Reactivate(agent), _) => return self.switch_offers(masters, agent, true).await,
+            (WorkloadChange::Deactivate(agent), _) => {
+                return self.switch_offers(masters, agent, Offers::Stop).await;
+            }
+            (WorkloadChange::Reactivate(agent), _) => {
+                return self.switch_offers(masters, agent, Offers::Resume).await;
+            }
             (_, None) => return ChangeOutcome::Failed("Marathon does not answer".to_owned()),
             (WorkloadChange::Scale { kind, id, instances, force }, Some(marathon)) => {
                 marathon.scale((*kind, id), *instances, *force, deadline).await
@@ -79,12 +90,11 @@ impl SshNodes {
         })
     }
 
-    async fn switch_offers(&self, masters: &[NodeEndpoint], agent: &str, is_active: bool) -> ChangeOutcome {
+    async fn switch_offers(&self, masters: &[NodeEndpoint], agent: &str, offers: Offers) -> ChangeOutcome {
         let answer = self.ask_leading_master(masters, |master, deadline| async move {
-            let reply = if is_active {
-                master.reactivate(agent, deadline).await
-            } else {
-                master.deactivate(agent, deadline).await
+            let reply = match offers {
+                Offers::Stop => master.deactivate(agent, deadline).await,
+                Offers::Resume => master.reactivate(agent, deadline).await,
             };
             match reply {
                 Ok(Reply::Leading(())) => Ok(Reply::Leading(ChangeOutcome::Accepted)),

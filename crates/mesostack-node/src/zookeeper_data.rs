@@ -99,9 +99,13 @@ impl ZooKeeperData {
     /// # Errors
     /// The server refuses, or does not serve.
     pub async fn change_access(&self, access: DataAccess, deadline: Instant) -> Result<(), AccessError> {
-        let (mesos, marathon) = match access {
-            DataAccess::Owner => (vec![Acl::anyone(Acl::READ), self.owner()?], vec![self.owner()?]),
-            DataAccess::Everyone => (vec![Acl::anyone(Acl::ALL)], vec![Acl::anyone(Acl::ALL)]),
+        let mesos = match access {
+            DataAccess::Owner => vec![Acl::anyone(Acl::READ), self.owner()?],
+            DataAccess::Everyone => vec![Acl::anyone(Acl::ALL)],
+        };
+        let marathon = match access {
+            DataAccess::Owner => [self.owner()?],
+            DataAccess::Everyone => [Acl::anyone(Acl::ALL)],
         };
         self.set_acl(MESOS_ROOT, &mesos, Depth::Tree, deadline).await?;
         self.set_acl(MARATHON_ROOT, &marathon, Depth::Tree, deadline).await

@@ -71,7 +71,8 @@ pub(super) fn bind(frontend: &str) -> String {
 ///
 /// The filter also reduces an agent's state for read-only logins, since the agent's flags can have passwords.
 pub(super) fn rule() -> String {
-    let [deploy, read_only] = [LoginKind::Deploy, LoginKind::ReadOnly].map(has_login);
+    let deploy = has_login(LoginKind::Deploy);
+    let read_only = has_login(LoginKind::ReadOnly);
     format!(
         "    use_backend group-filter if {deploy} !{IS_JUDGED} || {read_only} {{ path_beg /agent/ }} !{IS_JUDGED}\n"
     )

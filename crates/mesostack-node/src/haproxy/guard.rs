@@ -10,10 +10,7 @@ use super::{
     group_filter::{self, IS_JUDGED},
     logins::{self, has_login},
 };
-use crate::{
-    ports::GATEWAY_MESOS_PORT,
-    protection::{LoginKind, Protection},
-};
+use crate::protection::{LoginKind, Protection};
 
 /// Protection of the gateway's ports.
 #[derive(Clone, Debug)]
@@ -90,17 +87,18 @@ impl PortGuard {
         }
         if protection.required.password {
             let lists = protection.generations().into_iter();
-            let named = LoginKind::each().filter(|_| self.has_logins()).map(has_login);
-            let known = lists
+            let mut known = lists
                 .map(|generation| format!("{{ http_auth(generation-{generation}) }}"))
-                .chain(named)
                 .collect::<Vec<_>>();
+            if self.has_logins() {
+                known.extend(LoginKind::each().map(has_login));
+            }
             text += &format!("    http-request auth realm mesostack unless {}\n", known.join(" || "));
         }
         text += &change_log::rules(protection.required.password, &not_judged);
         // The number makes each change of the logins one of the configuration.
         let changes = format!("    # Logins after {} changes\n", protection.logins.all);
-        text + &self.with_logins(|| changes + &logins::limits(port == GATEWAY_MESOS_PORT))
+        text + &self.with_logins(|| changes + &logins::limits(port))
     }
 
     /// Returns the text if the gateway asks for named logins, and else nothing.
@@ -120,10 +118,12 @@ impl PortGuard {
     /// Rule that replaces the user's password by the gateway's own. `variable` has it; without one, the password is removed.
     pub(super) fn authorization(&self, variable: Option<&str>) -> String {
         let authenticates = self.is(|protection| protection.accepted.authentication);
-        match variable.filter(|_| authenticates) {
-            Some(variable) => format!("    http-request set-header Authorization \"${{{variable}}}\"\n"),
-            None if self.protection.is_some() => "    http-request del-header Authorization\n".to_owned(),
-            None => String::new(),
+        match variable {
+            Some(variable) if authenticates => {
+                format!("    http-request set-header Authorization \"${{{variable}}}\"\n")
+            }
+            _ if self.protection.is_some() => "    http-request del-header Authorization\n".to_owned(),
+            _ => String::new(),
         }
     }
 

@@ -2,7 +2,10 @@
 
 use secrecy::ExposeSecret;
 
-use crate::protection::{LoginKind, Logins};
+use crate::{
+    GATEWAY_MESOS_PORT,
+    protection::{LoginKind, Logins},
+};
 
 /// Paths of the Mesos interface that only show something. Some other pages change the master even with GET, such as `/logging/toggle`.
 const MESOS_PAGES: &str = "^/(|version|(app|assets|static)/.*|metrics/.*|agent/[0-9.]+/(state|monitor/statistics)|(master/)?(flags|frameworks|health|quota|redirect|roles|slaves|\
@@ -27,8 +30,8 @@ pub(crate) fn user_lists(logins: &Logins) -> String {
     LoginKind::each().map(list).collect()
 }
 
-/// Rules of a frontend that refuse what a login may not do. The group filter judges the logins for deployments.
-pub(super) fn limits(is_mesos: bool) -> String {
+/// Rules of the frontend at this port that refuse what a login may not do. The group filter judges the logins for deployments.
+pub(super) fn limits(port: u16) -> String {
     let refuse = |kind, text: &str, condition: &str| {
         format!(
             "    http-request return status 403 content-type text/plain string \"{text}\\n\" if {}{condition}\n",
@@ -42,6 +45,12 @@ pub(super) fn limits(is_mesos: bool) -> String {
     };
     let other_page = format!(" !{{ path -m reg '{MESOS_PAGES}' }}");
     let other_path = format!(" !{{ path {SCHEDULER_PATHS} }}");
-    read_only(" !{ method GET HEAD }")
-        + &if is_mesos { read_only(&other_page) + &framework(&other_path) } else { framework("") }
+    let mut rules = read_only(" !{ method GET HEAD }");
+    if port == GATEWAY_MESOS_PORT {
+        rules += &read_only(&other_page);
+        rules += &framework(&other_path);
+    } else {
+        rules += &framework("");
+    }
+    rules
 }

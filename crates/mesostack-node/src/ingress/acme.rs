@@ -56,7 +56,7 @@ fn files(node: Inputs<'_>) -> Vec<File> {
     let settings = AcmeSettings {
         directory: &acme.directory,
         mail: &acme.mail,
-        masters: node.addresses().1,
+        masters: node.master_addresses(),
         zookeeper_port: ZOOKEEPER_PORT,
         login_file: ZOOKEEPER_URL_FILE,
         restore_file: format!("/etc/systemd/system/{}.d/mesostack-restore.conf", Unit::ZooKeeper.name()),

@@ -211,7 +211,9 @@ impl Logins {
 
     /// Gives each login a new password. This counts as a change even without logins, so that these secrets are the newest ones.
     pub(super) fn renew(&mut self) {
-        self.by_name.values_mut().for_each(|login| login.password = password());
+        for login in self.by_name.values_mut() {
+            login.password = password();
+        }
         let has_frameworks = self.of_kind(LoginKind::Framework).next().is_some();
         self.count_change(if has_frameworks { LoginKind::Framework } else { LoginKind::Full });
     }

@@ -232,7 +232,9 @@ fn measures(letters: &str) -> Option<Measures> {
 
 impl fmt::Display for Protection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let [accepted, used, required] = [self.accepted, self.used, self.required].map(letters);
+        let accepted = letters(self.accepted);
+        let used = letters(self.used);
+        let required = letters(self.required);
         let frameworks = if self.frameworks { FRAMEWORKS } else { "" };
         write!(f, "{}.{accepted}{frameworks}.{used}.{required}.{}", self.revision, self.generation)?;
         self.other_generation.map_or(Ok(()), |other| write!(f, ".{other}"))

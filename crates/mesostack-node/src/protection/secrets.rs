@@ -80,10 +80,14 @@ pub(super) fn password() -> SecretString {
 
 impl Passwords {
     fn new() -> Self {
-        let [gateway, operator, agent_operator, agent, marathon, zookeeper] =
-            std::array::from_fn(|_| password());
-        let agent = format!("{}:", agent.expose_secret()).into();
-        Self { gateway, operator, agent_operator, agent, marathon, zookeeper }
+        Self {
+            gateway: password(),
+            operator: password(),
+            agent_operator: password(),
+            agent: format!("{}:", password().expose_secret()).into(),
+            marathon: password(),
+            zookeeper: password(),
+        }
     }
 }
 

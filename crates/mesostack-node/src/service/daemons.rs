@@ -156,12 +156,20 @@ fn unless_silent(answers: bool, fault: Option<Fault>) -> Option<Fault> {
     if answers { fault } else { Some(Fault::Broken) }
 }
 
+/// A daemon of a node that does not work.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct DaemonFault<'a> {
+    pub node: &'a str,
+    pub unit: Unit,
+    pub fault: Fault,
+}
+
 impl Status {
     /// Lists the daemons that do not work, each with its node and its fault.
-    pub fn faults(&self) -> impl Iterator<Item = (&str, Unit, Fault)> {
+    pub fn faults(&self) -> impl Iterator<Item = DaemonFault<'_>> {
         Service::all().filter_map(Service::daemon).flat_map(|daemon| {
             let verdicts = (daemon.check)(self).into_iter();
-            verdicts.filter_map(|(node, fault)| Some((node.as_str(), daemon.unit, fault?)))
+            verdicts.filter_map(|(node, fault)| Some(DaemonFault { node, unit: daemon.unit, fault: fault? }))
         })
     }
 }

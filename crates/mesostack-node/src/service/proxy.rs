@@ -44,19 +44,16 @@ pub(crate) fn variables(spec: &Spec) -> Vec<(&'static str, String)> {
 
 /// Returns the line of a unit that gives [`variables`] to its program, after a comment that changes with the exceptions.
 pub(crate) fn unit_lines(spec: &Spec) -> String {
-    let lines = |proxy: &Proxy| {
-        format!("# Exceptions: {}\nEnvironmentFile={VARIABLES_PATH}\n", proxy.exceptions.join(" "))
-    };
-    spec.proxy.iter().map(lines).collect()
+    let Some(proxy) = &spec.proxy else { return String::new() };
+    format!("# Exceptions: {}\nEnvironmentFile={VARIABLES_PATH}\n", proxy.exceptions.join(" "))
 }
 
 /// Lists the user's exceptions, and each address and name that a node can have. apt, and curl before 7.86, know no ranges.
 fn direct_hosts(spec: &Spec, proxy: &Proxy) -> Vec<String> {
     let range = spec.network.range;
-    let masters =
-        (1..=spec.cluster.masters.max(MIN_MASTERS)).map(|number| NodeName { role: Role::Master, number });
+    let masters = (1..=spec.cluster.masters.max(MIN_MASTERS)).map(NodeName::master);
     let agents = (1..=MAX_LISTED).take_while(|number| spec.node(Role::Agent, *number).is_some());
-    let names = masters.chain(agents.map(|number| NodeName { role: Role::Agent, number }));
+    let names = masters.chain(agents.map(NodeName::agent));
     let names = names.flat_map(|name| [host_name_of(spec, name), name.to_string()]);
     let addresses = range.hosts().take(MAX_LISTED.into()).map(|address| address.to_string());
     proxy

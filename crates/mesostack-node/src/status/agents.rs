@@ -6,47 +6,48 @@ use mesos::{AgentList, Drain, RegisteredAgent, Registry};
 use mesostack_config::Node;
 
 use super::{AgentState, AgentStatus, Cause, Condition, Problem, Status, evaluate::Findings};
+use crate::ports::is_host_of;
 
-/// Returns the status of each wanted agent, and the host names of the others.
+/// Returns the status of each wanted agent.
 pub(super) fn evaluate_agents(
     wanted: &[Node],
     listed: Option<&AgentList>,
     findings: &mut Findings<'_>,
-) -> (Vec<AgentStatus>, Vec<String>) {
-    let is_at = |agent: &RegisteredAgent, node: &Node| {
-        agent.address.as_ref().is_some_and(|address| address.host == node.address.to_string())
-    };
+) -> Vec<AgentStatus> {
     let registered = listed.map(|list| list.registered.as_slice()).unwrap_or_default();
     let agents = wanted.iter().map(|node| {
         let name = node.name();
-        let found = registered.iter().find(|agent| is_at(agent, node));
-        let state = listed.map_or(AgentState::Unknown, |list| state(node, found, list));
-        if let Some(cause) = cause(state, found) {
+        let registration = registered.iter().find(|agent| is_at(agent, node));
+        let state = listed.map_or(AgentState::Unknown, |list| state(node, registration, list));
+        if let Some(cause) = cause(state, registration) {
             findings.add(&name, cause);
         }
         AgentStatus {
             node: name,
-            registered: found.is_some(),
+            registered: registration.is_some(),
             active: state == AgentState::Active,
-            id: found.map(|agent| agent.id.clone()),
+            id: registration.map(|agent| agent.id.clone()),
             state,
             group: node.group.clone(),
         }
     });
-    let agents = agents.collect();
-    let unexpected = registered
-        .iter()
-        .filter(|agent| !wanted.iter().any(|node| is_at(agent, node)))
-        .map(|agent| agent.hostname.clone())
-        .collect();
-    (agents, unexpected)
+    agents.collect()
 }
 
-fn state(node: &Node, found: Option<&RegisteredAgent>, list: &AgentList) -> AgentState {
-    let Some(agent) = found else {
+/// Lists the host names of the registered agents that are not wanted.
+pub(super) fn unexpected_agents(wanted: &[Node], listed: &AgentList) -> Vec<String> {
+    let unexpected = listed.registered.iter().filter(|agent| !wanted.iter().any(|node| is_at(agent, node)));
+    unexpected.map(|agent| agent.hostname.clone()).collect()
+}
+
+fn is_at(agent: &RegisteredAgent, node: &Node) -> bool {
+    agent.address.as_ref().is_some_and(|address| address.host == node.address.to_string())
+}
+
+fn state(node: &Node, registration: Option<&RegisteredAgent>, list: &AgentList) -> AgentState {
+    let Some(agent) = registration else {
         // These are listed without an address.
-        let name = format!("-{}", node.name());
-        let is_returning = list.recovered.iter().any(|known| known.hostname.ends_with(&name));
+        let is_returning = list.recovered.iter().any(|agent| is_host_of(&agent.hostname, node));
         return if is_returning { AgentState::Returning } else { AgentState::Missing };
     };
     match list.drains.get(&agent.id) {
@@ -59,8 +60,8 @@ fn state(node: &Node, found: Option<&RegisteredAgent>, list: &AgentList) -> Agen
 }
 
 /// Returns the problem with an agent in this state.
-fn cause(state: AgentState, found: Option<&RegisteredAgent>) -> Option<Cause> {
-    let id = || found.map(|agent| agent.id.clone()).unwrap_or_default();
+fn cause(state: AgentState, registration: Option<&RegisteredAgent>) -> Option<Cause> {
+    let id = || registration.map(|agent| agent.id.clone()).unwrap_or_default();
     match state {
         AgentState::Active | AgentState::Unknown => None,
         AgentState::Draining => Some(Cause::AgentDraining),
@@ -88,15 +89,19 @@ impl Status {
 
     /// Says of missing agents whether the masters have them as unreachable or gone. The nodes know their ids.
     pub fn explain_missing_agents(&mut self, conditions: &[Condition], registry: &Registry) {
-        let ids = conditions.iter().filter_map(|one| Some((one.node.as_str(), one.agent_id.as_ref()?)));
+        let ids = conditions
+            .iter()
+            .filter_map(|condition| Some((condition.node.as_str(), condition.agent_id.as_ref()?)));
         let ids = ids.collect::<BTreeMap<_, _>>();
         for agent in self.agents.iter_mut().filter(|agent| is_unexplained(agent.state)) {
             let Some(id) = ids.get(agent.node.as_str()) else { continue };
             let before = cause(agent.state, None).map(|cause| Problem::of(&agent.node, cause));
-            agent.state = match () {
-                () if registry.gone.contains(*id) => AgentState::Gone,
-                () if registry.unreachable.contains(*id) => AgentState::Unreachable,
-                () => continue,
+            agent.state = if registry.gone.contains(*id) {
+                AgentState::Gone
+            } else if registry.unreachable.contains(*id) {
+                AgentState::Unreachable
+            } else {
+                continue;
             };
             if let Some(problem) =
                 self.problems.iter_mut().find(|problem| Some(&**problem) == before.as_ref())

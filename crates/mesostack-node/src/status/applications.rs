@@ -85,7 +85,14 @@ pub async fn read_problems(
     marathon: &Marathon,
     deadline: Instant,
 ) -> Result<Vec<ApplicationProblem>, mesos::Error> {
-    Ok(read_applications(marathon, &BTreeSet::new(), deadline).await?.1)
+    Ok(read_applications(marathon, &BTreeSet::new(), deadline).await?.problems)
+}
+
+/// All applications and pods, with their problems.
+#[derive(Debug)]
+pub struct ApplicationReading {
+    pub run_specs: Vec<RunSpec>,
+    pub problems: Vec<ApplicationProblem>,
 }
 
 /// Returns all applications and pods, and their problems. Asks in the order in which an instance passes the lists, so that it is in one of them.
@@ -95,7 +102,7 @@ pub async fn read_applications(
     marathon: &Marathon,
     deploying: &BTreeSet<String>,
     deadline: Instant,
-) -> Result<(Vec<RunSpec>, Vec<ApplicationProblem>), mesos::Error> {
+) -> Result<ApplicationReading, mesos::Error> {
     let mut scaling = marathon.scaling(deadline).await?;
     let queue = marathon.queue(deadline).await?.unwrap_or_else(|| {
         scaling.clear();
@@ -103,7 +110,7 @@ pub async fn read_applications(
     });
     let run_specs = marathon.run_specs_while_deploying(deploying, deadline).await?;
     let problems = evaluate(&run_specs, &queue, &scaling);
-    Ok((run_specs, problems))
+    Ok(ApplicationReading { run_specs, problems })
 }
 
 /// Lists the problems by id. Those that stop Marathon are first, and applications that only start are last. `scaling` has the ids
@@ -112,7 +119,7 @@ fn evaluate(run_specs: &[RunSpec], queue: &Queue, scaling: &BTreeSet<String>) ->
     use ApplicationCause::{MarathonStopped, NoFittingOffer, NoOffer, Starting, StopsMarathon};
     let is_long_ago = |time: Timestamp| queue.read_at.duration_since(time) >= OFFER_TIME;
     // An instance stays in the queue until its task's first status, so also while its agent fetches an image or files.
-    let is_staging = |one: &Instance| one.is_active && !one.is_running;
+    let is_staging = |instance: &Instance| instance.is_active && !instance.is_running;
     let staging = run_specs.iter().filter(|spec| spec.instances.iter().any(is_staging));
     let staging = staging.map(|spec| &spec.id).collect::<BTreeSet<_>>();
     let is_overdue = |entry: &&QueueEntry| {
@@ -133,21 +140,37 @@ fn evaluate(run_specs: &[RunSpec], queue: &Queue, scaling: &BTreeSet<String>) ->
         let healthy = spec.instances.iter().filter(|instance| instance.is_ready).count();
         let overdue = entry.filter(is_overdue);
         let lacks_instances = healthy < spec.wanted as usize;
-        let of_agents = agent_cause(spec, overdue).filter(|_| lacks_instances);
-        let cause = match (overdue.map(|entry| (entry, group_by_without_number(entry))), of_agents) {
-            (Some((_, Some(field))), _) => StopsMarathon(field.to_owned()),
-            (Some(_), _) if stopping.is_some() => stopped(),
-            (_, Some(cause)) => cause,
-            (Some((entry, _)), _) if !entry.declined.is_empty() => NoFittingOffer(entry.declined.clone()),
-            (Some(_), _) => of_tasks.unwrap_or(NoOffer),
-            (None, _) if is_forgotten => stopped(),
-            (None, _) => of_tasks.or(lacks_instances.then_some(Starting))?,
+        let of_agents = if lacks_instances { agent_cause(spec, overdue) } else { None };
+        let cause = if let Some(field) = overdue.and_then(group_by_without_number) {
+            StopsMarathon(field.to_owned())
+        } else if overdue.is_some() && stopping.is_some() {
+            stopped()
+        } else if let Some(cause) = of_agents {
+            cause
+        } else if let Some(entry) = overdue
+            && !entry.declined.is_empty()
+        {
+            NoFittingOffer(entry.declined.clone())
+        } else if overdue.is_some() {
+            of_tasks.unwrap_or(NoOffer)
+        } else if is_forgotten {
+            stopped()
+        } else if let Some(cause) = of_tasks {
+            cause
+        } else if lacks_instances {
+            Starting
+        } else {
+            return None;
         };
         let running = spec.instances.iter().filter(|instance| instance.is_running).count();
-        let kind = spec.kind;
-        let id = spec.id.clone();
-        let wanted = spec.wanted;
-        Some(ApplicationProblem { kind, id, running, healthy, wanted, cause })
+        Some(ApplicationProblem {
+            kind: spec.kind,
+            id: spec.id.clone(),
+            running,
+            healthy,
+            wanted: spec.wanted,
+            cause,
+        })
     });
     let mut problems = problems.collect::<Vec<_>>();
     problems.sort_by_cached_key(|problem| {
@@ -158,8 +181,11 @@ fn evaluate(run_specs: &[RunSpec], queue: &Queue, scaling: &BTreeSet<String>) ->
 
 /// Returns the field of a constraint by which Marathon has divided by zero. Releases that need no number decline offers as usual.
 fn group_by_without_number(entry: &QueueEntry) -> Option<&str> {
-    let found = entry.constraints.iter().find(|one| one.stops_marathon());
-    found.filter(|_| entry.declined.is_empty()).map(|one| one.field.as_str())
+    if !entry.declined.is_empty() {
+        return None;
+    }
+    let constraint = entry.constraints.iter().find(|constraint| constraint.stops_marathon())?;
+    Some(&constraint.field)
 }
 
 /// Returns the agent that an instance waits for. `overdue` is the entry of the queue, if Marathon finds no offer.
@@ -168,12 +194,13 @@ fn group_by_without_number(entry: &QueueEntry) -> Option<&str> {
 fn agent_cause(spec: &RunSpec, overdue: Option<&QueueEntry>) -> Option<ApplicationCause> {
     let unreachable = spec.instances.iter().find(|instance| instance.is_unreachable);
     if !spec.needs.is_resident {
-        return unreachable
-            .filter(|_| overdue.is_none())
-            .map(|one| ApplicationCause::Unreachable(one.host.clone()));
+        if overdue.is_some() {
+            return None;
+        }
+        return unreachable.map(|instance| ApplicationCause::Unreachable(instance.host.clone()));
     }
     let ended = || spec.instances.iter().find(|instance| !instance.is_active && overdue.is_some());
-    unreachable.or_else(ended).map(|one| ApplicationCause::WaitsForVolume(one.host.clone()))
+    unreachable.or_else(ended).map(|instance| ApplicationCause::WaitsForVolume(instance.host.clone()))
 }
 
 /// Returns what is wrong with the tasks that Marathon has launched.

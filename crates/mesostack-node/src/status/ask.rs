@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{Members, Status, evaluate::evaluate};
 use crate::{
-    NodeEndpoint, SshNodes,
+    Gateway, NodeEndpoint, SshNodes,
     health::ANSWER_TIMEOUT,
     ports::{GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, MARATHON_PORT, MASTER_PORT, ZOOKEEPER_PORT},
     watch::WatchReport,
@@ -72,7 +72,7 @@ struct Daemons {
     master: Master,
     marathon: Marathon,
     /// The elected Mesos master and the leading Marathon, as the gateway finds them.
-    gateway: (Master, Marathon),
+    gateway: Gateway,
 }
 
 impl Daemons {
@@ -82,9 +82,11 @@ impl Daemons {
             zookeeper: zookeeper::Server::new(Arc::clone(&connect), at(ZOOKEEPER_PORT)),
             master: Master::new(Arc::clone(&connect), at(MASTER_PORT)),
             marathon: Marathon::new(Arc::clone(&connect), at(MARATHON_PORT)),
-            gateway: (
-                Master::new(Arc::clone(&connect), at(GATEWAY_MESOS_PORT)),
-                Marathon::new(connect, at(GATEWAY_MARATHON_PORT)),
+            gateway: Gateway::at(
+                connect,
+                &node.address.to_string(),
+                GATEWAY_MESOS_PORT,
+                GATEWAY_MARATHON_PORT,
             ),
         }
     }
@@ -110,7 +112,7 @@ pub async fn status(nodes: &SshNodes, members: Members<'_>, deadline: Instant) -
 async fn ask_all(nodes: &SshNodes, members: Members<'_>, deadline: Instant) -> Status {
     let Members { masters, absent, .. } = members;
     let reach_by = Instant::now() + deadline.saturating_duration_since(Instant::now()) / 2;
-    let one_is_there = CancellationToken::new();
+    let first_reached = CancellationToken::new();
     let asked = join_all(masters.iter().map(|at| async {
         if absent.contains_key(&at.node.name()) {
             return Err("its machine does not run".to_owned());
@@ -118,9 +120,9 @@ async fn ask_all(nodes: &SshNodes, members: Members<'_>, deadline: Instant) -> S
         let session = tokio::select! {
             biased;
             reached = nodes.reach(at, reach_by) => reached.map_err(|error| error.to_string())?,
-            () = slow_master_timeout(&one_is_there) => return Err("it is not reached".to_owned()),
+            () = slow_master_timeout(&first_reached) => return Err("it is not reached".to_owned()),
         };
-        one_is_there.cancel();
+        first_reached.cancel();
         let connect = nodes.through(session.clone()).await;
         let answers = ask_daemons(connect, &at.node, members.gateways, deadline).await;
         let answers = if session.is_closed() { answers.asked_through_another_master() } else { answers };
@@ -132,7 +134,7 @@ async fn ask_all(nodes: &SshNodes, members: Members<'_>, deadline: Instant) -> S
         .find_map(|reached: &Result<_, String>| reached.as_ref().ok())
         .map(|(session, _)| session.clone());
     let answers = join_all(masters.iter().zip(asked).map(|(at, asked)| {
-        let other = other.clone().filter(|_| !absent.contains_key(&at.node.name()));
+        let other = if absent.contains_key(&at.node.name()) { None } else { other.clone() };
         async move {
             match (asked, other) {
                 (Ok((_, answers)), _) => answers,
@@ -150,8 +152,8 @@ async fn ask_all(nodes: &SshNodes, members: Members<'_>, deadline: Instant) -> S
 }
 
 /// Waits until another master has been reached, and then a little longer.
-async fn slow_master_timeout(one_is_there: &CancellationToken) {
-    one_is_there.cancelled().await;
+async fn slow_master_timeout(first_reached: &CancellationToken) {
+    first_reached.cancelled().await;
     sleep(SLOW_MASTER_TIMEOUT).await;
 }
 
@@ -213,11 +215,8 @@ async fn ask_daemons(
 }
 
 /// Asks for the leaders through a gateway. Without a leader, the gateway answers with an error status.
-async fn ask_gateway(
-    (mesos, marathon): &(Master, Marathon),
-    until: Instant,
-) -> Result<GatewayAnswer, String> {
-    let (metrics, ping) = tokio::join!(mesos.metrics(until), marathon.ping(until));
+async fn ask_gateway(gateway: &Gateway, until: Instant) -> Result<GatewayAnswer, String> {
+    let (metrics, ping) = tokio::join!(gateway.master.metrics(until), gateway.marathon.ping(until));
     match (metrics, ping) {
         (Err(error), Err(_)) if error.is_unreachable() => Err(error.to_string()),
         (metrics, ping) => Ok(GatewayAnswer {

@@ -2,6 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    ops::Range,
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
@@ -58,7 +59,7 @@ pub async fn conditions(nodes: &SshNodes, endpoints: &[NodeEndpoint], deadline: 
             let session = nodes.reach(at, deadline).await.ok()?;
             let before = now_ms();
             let output = session.run(&Command::new(script()), deadline, |_, _| ()).await.ok()?;
-            parse(&at.node.name(), &output.stdout_text(), (before, now_ms()))
+            parse(&at.node.name(), &output.stdout_text(), before..now_ms())
         };
         let condition = timeout_at(deadline, condition).await.ok().flatten();
         nodes.release(at).await;
@@ -89,7 +90,7 @@ fn script() -> String {
 }
 
 /// Parses the script's output. `asked` has the times before and after the question.
-fn parse(node: &str, output: &str, asked: (i64, i64)) -> Option<Condition> {
+fn parse(node: &str, output: &str, asked: Range<i64>) -> Option<Condition> {
     let mut lines = output.lines();
     let clock = lines.next()?.trim().parse::<i64>().ok()?;
     let mut space = lines.next()?.split_whitespace().map(str::parse::<u64>);
@@ -98,16 +99,16 @@ fn parse(node: &str, output: &str, asked: (i64, i64)) -> Option<Condition> {
     let id = lines.next().and_then(|link| link.trim().rsplit('/').next()).filter(|id| !id.is_empty());
     let has_unfinished_restore = lines.next().is_some_and(|file| !file.trim().is_empty());
     let certificate_end = lines.next().and_then(|seconds| seconds.trim().parse::<i64>().ok());
-    let error = (asked.1 - asked.0) / 2;
+    let error = (asked.end - asked.start) / 2;
     Some(Condition {
         node: node.to_owned(),
         free_mb,
         size_mb,
-        clock_ahead_ms: (clock.saturating_sub(asked.0 + error), error),
+        clock_ahead_ms: (clock.saturating_sub(asked.start + error), error),
         agent_id: id.map(str::to_owned),
         has_unfinished_restore,
         certificate_days_left: certificate_end
-            .map(|end| end.saturating_sub(asked.0 / 1000).div_euclid(SECONDS_PER_DAY)),
+            .map(|end| end.saturating_sub(asked.start / 1000).div_euclid(SECONDS_PER_DAY)),
         unreachable_peers: lines.next().unwrap_or_default().split_whitespace().map(str::to_owned).collect(),
     })
 }
@@ -115,34 +116,61 @@ fn parse(node: &str, output: &str, asked: (i64, i64)) -> Option<Condition> {
 /// Finds disks that are nearly full, clocks that differ from those of most nodes, the certificate that expires first, and
 /// broken tunnels.
 pub fn condition_problems(conditions: &[Condition]) -> Vec<Problem> {
-    let disks = conditions.iter().filter(|one| one.free_mb < ENOUGH_FREE_MB.min(one.size_mb / 10));
-    let disks = disks.map(|one| {
-        let Condition { free_mb, size_mb, .. } = *one;
-        Problem::of(&one.node, Cause::DiskNearlyFull { free_mb, size_mb })
-    });
-    let mut clocks = conditions.iter().map(|one| one.clock_ahead_ms).collect::<Vec<_>>();
+    let mut problems = disk_problems(conditions);
+    problems.extend(clock_problems(conditions));
+    problems.extend(certificate_problem(conditions));
+    problems.extend(tunnel_problems(conditions));
+    problems
+}
+
+fn disk_problems(conditions: &[Condition]) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for condition in conditions {
+        let Condition { free_mb, size_mb, .. } = *condition;
+        if free_mb < ENOUGH_FREE_MB.min(size_mb / 10) {
+            problems.push(Problem::of(&condition.node, Cause::DiskNearlyFull { free_mb, size_mb }));
+        }
+    }
+    problems
+}
+
+/// Compares each clock with the median of all clocks.
+fn clock_problems(conditions: &[Condition]) -> Vec<Problem> {
+    let mut clocks = conditions.iter().map(|condition| condition.clock_ahead_ms).collect::<Vec<_>>();
     clocks.sort_unstable();
-    let (middle, error) = clocks.get(clocks.len() / 2).copied().unwrap_or_default();
-    let clocks = conditions.iter().filter_map(|one| {
-        let ahead_ms = one.clock_ahead_ms.0.saturating_sub(middle);
-        let limit = MAX_CLOCK_DIFFERENCE_MS + one.clock_ahead_ms.1 + error;
-        (ahead_ms.saturating_abs() > limit).then(|| Problem::of(&one.node, Cause::ClockDiffers { ahead_ms }))
-    });
-    let certificate = conditions.iter().filter_map(|one| Some((one.certificate_days_left?, &one.node))).min();
-    let certificate = certificate
-        .filter(|(days_left, _)| *days_left < CERTIFICATE_WARNING_DAYS)
-        .map(|(days_left, node)| Problem::of(node, Cause::CertificateExpires { days_left }));
-    disks.chain(clocks).chain(certificate).chain(tunnel_problems(conditions)).collect()
+    let (median, error_of_median) = clocks.get(clocks.len() / 2).copied().unwrap_or_default();
+    let mut problems = Vec::new();
+    for condition in conditions {
+        let (clock, error) = condition.clock_ahead_ms;
+        let ahead_ms = clock.saturating_sub(median);
+        if ahead_ms.saturating_abs() > MAX_CLOCK_DIFFERENCE_MS + error + error_of_median {
+            problems.push(Problem::of(&condition.node, Cause::ClockDiffers { ahead_ms }));
+        }
+    }
+    problems
+}
+
+/// Names the certificate that expires first, if that certificate expires soon.
+fn certificate_problem(conditions: &[Condition]) -> Option<Problem> {
+    let (days_left, node) = conditions
+        .iter()
+        .filter_map(|condition| Some((condition.certificate_days_left?, &condition.node)))
+        .min()?;
+    if days_left >= CERTIFICATE_WARNING_DAYS {
+        return None;
+    }
+    Some(Problem::of(node, Cause::CertificateExpires { days_left }))
 }
 
 /// Names few nodes that explain all pairs without a tunnel. A node that does not answer over SSH has another problem.
 fn tunnel_problems(conditions: &[Condition]) -> Vec<Problem> {
-    let mut broken = conditions.iter().map(|one| (&one.node, BTreeSet::new())).collect::<BTreeMap<_, _>>();
-    for one in conditions {
-        for peer in &one.unreachable_peers {
+    let mut broken =
+        conditions.iter().map(|condition| (&condition.node, BTreeSet::new())).collect::<BTreeMap<_, _>>();
+    for condition in conditions {
+        for peer in &condition.unreachable_peers {
             if let Some(others) = broken.get_mut(peer) {
-                others.insert(&one.node);
-                broken.entry(&one.node).or_default().insert(peer);
+                others.insert(&condition.node);
+                broken.entry(&condition.node).or_default().insert(peer);
             }
         }
     }
@@ -192,7 +220,7 @@ mod tests {
         let now = || milliseconds(SystemTime::now().duration_since(UNIX_EPOCH).unwrap());
         let before = now();
         let output = std::process::Command::new("bash").args(["-c", &script()]).output().unwrap();
-        let condition = parse("a", &String::from_utf8(output.stdout).unwrap(), (before, now())).unwrap();
+        let condition = parse("a", &String::from_utf8(output.stdout).unwrap(), before..now()).unwrap();
         assert!(condition.clock_ahead_ms.0.abs() <= condition.clock_ahead_ms.1 + 1, "{condition:?}");
         assert!(condition.size_mb > 0 && condition.free_mb <= condition.size_mb);
     }
@@ -222,7 +250,7 @@ mod tests {
             let now = 1_800_000_000;
             let nodes = [("a", hours + 48), ("b", hours)].map(|(name, hours)| {
                 let output = format!("{now}000\n 5 10\n\n\n{}\n", now + hours * 3600);
-                parse(name, &output, (now * 1000, now * 1000)).unwrap()
+                parse(name, &output, now * 1000..now * 1000).unwrap()
             });
             texts(&nodes).join("; ")
         };
@@ -244,7 +272,7 @@ mod tests {
             ("agent-3", ""),
         ];
         let nodes =
-            nodes.map(|(name, peers)| parse(name, &format!("1000\n 5 10\n\n\n\n{peers}\n"), (0, 0)).unwrap());
+            nodes.map(|(name, peers)| parse(name, &format!("1000\n 5 10\n\n\n\n{peers}\n"), 0..0).unwrap());
         assert_eq!(
             texts(&nodes),
             ["agent-2 cannot be reached through WireGuard from agent-1, agent-3, master-1"]
@@ -253,7 +281,7 @@ mod tests {
 
     #[test]
     fn the_agents_id_is_the_last_part_of_the_link() {
-        let id = |link: &str| parse("a", &format!("1000\n 5 10\n{link}"), (0, 0)).unwrap().agent_id;
+        let id = |link: &str| parse("a", &format!("1000\n 5 10\n{link}"), 0..0).unwrap().agent_id;
         assert_eq!(id("/var/lib/mesos/agent/meta/slaves/a-S1\n").as_deref(), Some("a-S1"));
         assert_eq!(id(""), None);
     }
@@ -266,15 +294,15 @@ mod tests {
         let file = file.unwrap();
         assert!(script().contains(file), "{file}");
         let has_restore =
-            |rest: &str| parse("a", &format!("1000\n 5 10\n{rest}"), (0, 0)).unwrap().has_unfinished_restore;
+            |rest: &str| parse("a", &format!("1000\n 5 10\n{rest}"), 0..0).unwrap().has_unfinished_restore;
         assert!(has_restore(&format!("\n{file}\n")) && has_restore(&format!("latest/a-S1\n{file}\n")));
         assert!(!has_restore("\n") && !has_restore("latest/a-S1\n"));
     }
 
     proptest! {
         #[test]
-        fn any_output_is_parsed_or_refused(output in "[0-9 \n/a]{0,60}", asked in (0..i64::MAX / 4, 0..1_000_000_i64)) {
-            let parsed = parse("a", &output, (asked.0, asked.0 + asked.1));
+        fn any_output_is_parsed_or_refused(output in "[0-9 \n/a]{0,60}", start in 0..i64::MAX / 4, took in 0..1_000_000_i64) {
+            let parsed = parse("a", &output, start..start + took);
             condition_problems(&parsed.into_iter().collect::<Vec<_>>());
         }
     }

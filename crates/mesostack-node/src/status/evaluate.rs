@@ -8,8 +8,8 @@ use mesostack_config::Node;
 use super::{
     Absence, Cause, GatewayStatus, MarathonStatus, MasterStatus, Problem, Status, ZooKeeperRole,
     ZooKeeperStatus,
-    agents::evaluate_agents,
-    ask::{Answers, NoAnswer},
+    agents::{evaluate_agents, unexpected_agents},
+    ask::{Answers, GatewayAnswer, NoAnswer},
 };
 
 /// Problems that were found so far. A node whose machine does not run has no others.
@@ -64,14 +64,17 @@ pub(crate) fn evaluate(agents: &[Node], answers: &[Answers], absent: &BTreeMap<S
             findings.add(&agent.name(), Cause::AgentLosesPackets(percent));
         }
     }
-    let (agents, unexpected_agents) = evaluate_agents(agents, listed, &mut findings);
+    let unexpected_agents = listed.map(|list| unexpected_agents(agents, list)).unwrap_or_default();
+    let agents = evaluate_agents(agents, listed, &mut findings);
     let marathon = evaluate_marathon(answers, &mut findings);
     let leading = marathon.iter().filter(|one| one.leading).map(|one| one.node.clone()).collect();
     let leading_marathon = findings.leader(leading, Cause::NoLeadingMarathon, Cause::SeveralLeadingMarathons);
-    let leaders = (leading_master.is_some(), leading_marathon.is_some());
-    let gateways = evaluate_gateways(answers, leaders, &mut findings);
+    let expected = GatewayAnswer { mesos: leading_master.is_some(), marathon: leading_marathon.is_some() };
+    let gateways = evaluate_gateways(answers, expected, &mut findings);
     for answer in answers {
-        answer.watch.causes().for_each(|cause| findings.add(&answer.node.name(), cause));
+        for cause in answer.watch.causes() {
+            findings.add(&answer.node.name(), cause);
+        }
     }
     Status {
         healthy: findings.problems.is_empty(),
@@ -168,7 +171,7 @@ fn evaluate_marathon(answers: &[Answers], findings: &mut Findings<'_>) -> Vec<Ma
 /// A gateway that finds no leader is a problem only if there is one.
 fn evaluate_gateways(
     answers: &[Answers],
-    (mesos_leads, marathon_leads): (bool, bool),
+    expected: GatewayAnswer,
     findings: &mut Findings<'_>,
 ) -> Vec<GatewayStatus> {
     let asked = answers.iter().filter_map(|answer| Some((answer.node.name(), answer.gateway.as_ref()?)));
@@ -176,10 +179,10 @@ fn evaluate_gateways(
         match answer {
             Err(reason) => findings.add(&node, Cause::GatewaySilent(reason.clone())),
             Ok(found) => {
-                if mesos_leads && !found.mesos {
+                if expected.mesos && !found.mesos {
                     findings.add(&node, Cause::GatewayWithout("elected Mesos master"));
                 }
-                if marathon_leads && !found.marathon {
+                if expected.marathon && !found.marathon {
                     findings.add(&node, Cause::GatewayWithout("leading Marathon"));
                 }
             }

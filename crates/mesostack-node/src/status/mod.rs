@@ -25,8 +25,8 @@ use serde::Serialize;
 pub use self::{
     advised_command::AdvisedCommand,
     applications::{
-        ApplicationCause, ApplicationProblem, application_problems, one_line, read_applications,
-        read_problems,
+        ApplicationCause, ApplicationProblem, ApplicationReading, application_problems, one_line,
+        read_applications, read_problems,
     },
     ask::{registry, status},
     cause::Cause,

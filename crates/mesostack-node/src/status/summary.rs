@@ -38,14 +38,19 @@ impl Status {
         let lacks_majority = self.lacks_majority();
         let has = |cause: Cause| all.iter().any(|one| *one.cause.original() == cause);
         let common = self.common_cause(&silent, &lacking);
-        let others = all.iter().filter_map(|problem| {
+        let mut causes = Vec::new();
+        if let Some(cause) = &common {
+            causes.push(Problem { node: None, cause: cause.clone() });
+        }
+        for problem in all {
             let is_silent = problem.node.as_deref().is_some_and(|node| silent.contains(&node));
             let follows = match problem.cause.original() {
                 ZooKeeperSilent(_) if is_silent && common.is_none() => {
-                    return Some(Problem {
+                    causes.push(Problem {
                         cause: problem.cause.with_original(AllServicesSilent),
                         ..problem.clone()
                     });
+                    continue;
                 }
                 ZooKeeperSilent(_) | GatewaySilent(_) => is_silent,
                 // Mesos and Marathon end when they lose ZooKeeper.
@@ -60,9 +65,11 @@ impl Status {
                 | Refusing { service: "Mesos" | "Marathon", .. } => lacks_majority,
                 _ => false,
             };
-            (!follows).then(|| problem.clone())
-        });
-        common.clone().map(|cause| Problem { node: None, cause }).into_iter().chain(others).collect()
+            if !follows {
+                causes.push(problem.clone());
+            }
+        }
+        causes
     }
 
     /// Returns the cause that concerns all masters, if they have no majority and no unfinished command explains that.
@@ -87,8 +94,13 @@ impl Status {
             });
         }
         let cause = Cause::NoMajority { lacking: lacking.to_vec(), masters };
-        (masters > 1)
-            .then(|| if self.has_lost_masters() { Cause::MastersLost(Box::new(cause)) } else { cause })
+        if masters <= 1 {
+            None
+        } else if self.has_lost_masters() {
+            Some(Cause::MastersLost(Box::new(cause)))
+        } else {
+            Some(cause)
+        }
     }
 }
 

@@ -55,7 +55,7 @@ fn status_reads_the_journal_of_every_daemon_that_does_not_answer() {
     status.agents.push(AgentStatus { node, registered: false, active: false, id: None, state, group: None });
     let failing = status.failing_services().into_iter().map(|(_, unit)| unit);
     assert_eq!(failing.collect::<BTreeSet<_>>(), Unit::ALL.into());
-    assert!(status.faults().all(|(_, _, fault)| fault == Fault::Broken), "heal restarts each of them");
+    assert!(status.faults().all(|daemon| daemon.fault == Fault::Broken), "heal restarts each of them");
 }
 
 /// Returns the units that the check finds, if `systemctl show` prints `state` for each unit.

@@ -285,7 +285,10 @@ fn agents_that_operators_or_masters_took_out_of_service_have_their_own_next_step
     let spec = spec(3, 4);
     let mut answers = healthy_answers(&spec);
     let mut agents = spec.agents().iter().map(agent).collect::<Vec<_>>();
-    agents.iter_mut().for_each(|agent| (agent.active, agent.deactivated) = (false, true));
+    agents.iter_mut().for_each(|agent| {
+        agent.active = false;
+        agent.deactivated = true;
+    });
     agents.truncate(3);
     let drains = [("S1".to_owned(), Drain::Draining), ("S2".to_owned(), Drain::Drained)].into();
     let recovered = vec![RecoveredAgent { id: "S4".to_owned(), hostname: "mesos-agent-4".to_owned() }];

@@ -56,20 +56,26 @@ impl WatchReport {
     }
 
     /// Lists the reasons for which requests to this master fail or are refused.
-    pub(crate) fn causes(&self) -> impl Iterator<Item = Cause> {
-        let ingress = self.ingress.and_then(|ingress| match ingress {
-            IngressState { answers: false, .. } => Some(Cause::IngressSilent),
-            IngressState { unreachable_routes: 0, .. } => None,
-            IngressState { unreachable_routes, .. } => Some(Cause::RoutesUnreachable(unreachable_routes)),
-        });
-        let loss = (self.lost_percent >= HARMFUL_LOSS).then_some(Cause::LosesPackets(self.lost_percent));
-        ingress.into_iter().chain(loss).chain(self.refusing.iter().map(|(service, reason)| {
+    pub(crate) fn causes(&self) -> Vec<Cause> {
+        let mut causes = Vec::new();
+        if let Some(ingress) = self.ingress {
+            if !ingress.answers {
+                causes.push(Cause::IngressSilent);
+            } else if ingress.unreachable_routes > 0 {
+                causes.push(Cause::RoutesUnreachable(ingress.unreachable_routes));
+            }
+        }
+        if self.lost_percent >= HARMFUL_LOSS {
+            causes.push(Cause::LosesPackets(self.lost_percent));
+        }
+        for (service, reason) in &self.refusing {
             let service = match service.as_str() {
                 "mesos" => "Mesos",
                 "marathon" => "Marathon",
                 _ => "applications",
             };
-            Cause::Refusing { service, reason: one_line(reason) }
-        }))
+            causes.push(Cause::Refusing { service, reason: one_line(reason) });
+        }
+        causes
     }
 }
