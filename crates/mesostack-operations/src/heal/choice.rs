@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mesostack_config::{NodeName, Role};
-use mesostack_node::{Cause, Status, Unit, ZooKeeperRole};
+use mesostack_node::{Cause, Problem, Status, Unit, ZooKeeperRole};
 use tokio::time::Instant;
 
 use super::{History, NodeFault, Repair};
@@ -46,10 +46,12 @@ pub enum Next {
 pub fn next(case: &Case<'_>, history: &History, now: Instant) -> Next {
     let Case { ailing: faults, status } = *case;
     let outdated = status.problems.iter().filter(|problem| problem.cause == Cause::LoginsOutdated);
-    let mut outdated = outdated.filter_map(|problem| problem.node.as_ref()?.parse().ok());
+    let mut outdated = outdated.filter_map(Problem::node_name);
     let is_due = |name: &NodeName| !history.attempts(*name).was_set_up;
     // A master is set up only while all masters work. A start or a new machine sets it up too.
-    if let Some(name) = outdated.find(is_due).filter(|_| faults.keys().all(|name| name.role == Role::Agent)) {
+    if all_masters_work(case)
+        && let Some(name) = outdated.find(is_due)
+    {
         return Next::Repair(Repair::SetUp(name));
     }
     if faults.is_empty() {
@@ -70,59 +72,77 @@ pub fn next(case: &Case<'_>, history: &History, now: Instant) -> Next {
     if let Some((name, _)) = changing {
         return Next::Wait(format!("the cloud is changing the machine of {name}"));
     }
-    let is_tried = |name: NodeName| history.refusal(name, now).is_none();
-    let settling = faults.keys().find(|name| is_tried(**name) && history.is_settling(**name, now));
+    let is_allowed = |name: NodeName| history.refusal(name, now).is_none();
+    let settling = faults.keys().find(|name| is_allowed(**name) && history.is_settling(**name, now));
     if let Some(name) = settling {
         return Next::Wait(format!("{name} gets time to recover"));
     }
-    let has_attempts = |name: NodeName| is_tried(name) && history.attempts(name).machines < MAX_MACHINES;
+    repair_without_replacement(case, history, now).unwrap_or_else(|| replacement(case, history, now))
+}
+
+fn all_masters_work(case: &Case<'_>) -> bool {
+    case.ailing.keys().all(|name| name.role == Role::Agent)
+}
+
+/// Chooses a start, a restart or a creation, or the wait before such a repair. Returns `None` if no such repair is left.
+fn repair_without_replacement(case: &Case<'_>, history: &History, now: Instant) -> Option<Next> {
+    let Case { ailing: faults, status } = *case;
+    let is_allowed = |name: NodeName| history.refusal(name, now).is_none();
+    let has_attempts = |name: NodeName| is_allowed(name) && history.attempts(name).machines < MAX_MACHINES;
     let stopped = nodes(faults, |name, fault| *fault == NodeFault::Stopped && has_attempts(name));
     if !stopped.is_empty() {
-        return Next::Repair(Repair::Start(stopped));
+        return Some(Next::Repair(Repair::Start(stopped)));
     }
     let detached = nodes(faults, |name, fault| *fault == NodeFault::DiskDetached && has_attempts(name));
     if !detached.is_empty() {
-        return Next::Repair(Repair::AttachDisks(detached));
+        return Some(Next::Repair(Repair::AttachDisks(detached)));
     }
     if is_cut_off(case) {
-        return Next::Wait("no master can be reached from here".to_owned());
+        return Some(Next::Wait("no master can be reached from here".to_owned()));
     }
     let restarts = services(faults, |name, fault| {
-        is_tried(name)
+        is_allowed(name)
             && history.attempts(name).restarts < MAX_RESTARTS
             && !history.may_recover(name, fault, now)
     });
     let (masters, agents): (BTreeMap<_, _>, BTreeMap<_, _>) =
         restarts.into_iter().partition(|(name, _)| name.role == Role::Master);
-    if let Some(one) = masters.into_iter().next() {
-        return Next::Repair(Repair::Restart([one].into()));
+    if let Some(master) = masters.into_iter().next() {
+        return Some(Next::Repair(Repair::Restart([master].into())));
     }
     let missing = nodes(faults, |name, fault| *fault == NodeFault::Missing && has_attempts(name));
     let (masters, missing): (BTreeSet<_>, BTreeSet<_>) =
         missing.into_iter().partition(|name| name.role == Role::Master);
-    if let Some(one) = masters.into_iter().next() {
-        return Next::Repair(Repair::Create([one].into()));
+    if let Some(master) = masters.into_iter().next() {
+        return Some(Next::Repair(Repair::Create([master].into())));
     }
     let leads = status.leading_master.is_some();
     if !missing.is_empty() && leads {
-        return Next::Repair(Repair::Create(missing));
+        return Some(Next::Repair(Repair::Create(missing)));
     }
-    if !leads && faults.keys().all(|name| name.role == Role::Agent) {
-        return Next::Wait("the masters have to elect a leader".to_owned());
+    if !leads && all_masters_work(case) {
+        return Some(Next::Wait("the masters have to elect a leader".to_owned()));
     }
     if !agents.is_empty() {
-        return Next::Repair(Repair::Restart(agents));
+        return Some(Next::Repair(Repair::Restart(agents)));
     }
+    None
+}
+
+/// Chooses the first node that may get a new machine. Otherwise waits for a node that may recover, or gives up.
+fn replacement(case: &Case<'_>, history: &History, now: Instant) -> Next {
     let mut given_up = BTreeMap::new();
     let mut waiting = None;
-    for (name, fault) in faults {
+    for (name, fault) in case.ailing {
         if history.may_recover(*name, fault, now) {
             waiting.get_or_insert(*name);
             continue;
         }
-        match may_replace(case, (history, now), *name, fault) {
+        match may_replace(case, history, now, *name, fault) {
             Ok(()) => return Next::Repair(Repair::Replace(*name)),
-            Err(reason) => drop(given_up.insert(*name, reason)),
+            Err(reason) => {
+                given_up.insert(*name, reason);
+            }
         }
     }
     match waiting {
@@ -195,7 +215,8 @@ fn is_cut_off(Case { ailing: faults, status }: &Case<'_>) -> bool {
 /// The reason why not.
 fn may_replace(
     Case { ailing: faults, status }: &Case<'_>,
-    (history, now): (&History, Instant),
+    history: &History,
+    now: Instant,
     name: NodeName,
     fault: &NodeFault,
 ) -> Result<(), String> {

@@ -35,11 +35,17 @@ pub(super) struct Attempts {
     /// Starts and creations of its machine.
     pub(super) machines: u32,
     pub(super) replacements: u32,
-    /// Reason and time of a refusal.
-    refused: Option<(String, Instant)>,
+    refused: Option<RefusedRepair>,
     last: Option<Instant>,
     broken_since: Option<Instant>,
     works_since: Option<Instant>,
+}
+
+/// The last refusal of a repair.
+#[derive(Clone, Debug)]
+struct RefusedRepair {
+    reason: String,
+    at: Instant,
 }
 
 impl History {
@@ -91,7 +97,7 @@ impl History {
     pub fn refuse(&mut self, repair: &Repair, reason: &str, now: Instant) {
         for name in repair.nodes() {
             let node = self.nodes.entry(name).or_default();
-            node.refused = Some((reason.to_owned(), now));
+            node.refused = Some(RefusedRepair { reason: reason.to_owned(), at: now });
             node.last = None;
         }
         // The refusals of a node that works are forgotten at once.
@@ -102,7 +108,7 @@ impl History {
 
     /// Returns the reason why the node's repair is refused at present.
     pub(super) fn refusal(&self, name: NodeName, now: Instant) -> Option<&str> {
-        let (reason, at) = self.nodes.get(&name)?.refused.as_ref()?;
+        let RefusedRepair { reason, at } = self.nodes.get(&name)?.refused.as_ref()?;
         (now - *at < REFUSAL_TIME).then_some(reason)
     }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mesostack_cluster::{Desired, MachineState, Observed};
 use mesostack_config::NodeName;
-use mesostack_node::{AgentState, Fault, Status, Unit};
+use mesostack_node::{AgentState, DaemonFault, Fault, Status, Unit};
 
 use crate::Inventory;
 
@@ -34,10 +34,10 @@ pub enum NodeFault {
 /// Agents that an operator deactivated or drains are left out, and so are machines of others that are stopped: both
 /// can be on purpose. Marathon is left out while an interrupted upgrade keeps it stopped: only one of its versions may run.
 pub fn node_faults(desired: &Desired, observed: &Observed, status: &Status) -> BTreeMap<NodeName, NodeFault> {
-    let mut found = BTreeMap::new();
+    let mut faults = BTreeMap::new();
     let mut of_daemons = of_daemons(status, observed.is_marathon_stopped());
     for wanted in &desired.machines {
-        let name = NodeName { role: wanted.node.role, number: wanted.node.number };
+        let name = NodeName::from(&wanted.node);
         let machine = observed.machine(&wanted.host_name);
         let fault = match machine.map(|machine| machine.state) {
             None | Some(MachineState::Failed) => Some(NodeFault::Missing),
@@ -56,27 +56,34 @@ pub fn node_faults(desired: &Desired, observed: &Observed, status: &Status) -> B
             }
             Some(MachineState::Running) => of_daemons.remove(name.to_string().as_str()),
         };
-        found.extend(fault.map(|fault| (name, fault)));
+        if let Some(fault) = fault {
+            faults.insert(name, fault);
+        }
     }
-    found
+    faults
 }
 
 /// Returns the faults that the checks of the daemons find, by node. Broken daemons precede those that may recover.
 fn of_daemons(status: &Status, is_marathon_stopped: bool) -> BTreeMap<&str, NodeFault> {
-    let with = |wanted, fault: fn(BTreeSet<Unit>) -> NodeFault| {
-        let mut units = BTreeMap::<_, BTreeSet<_>>::new();
-        for (node, unit, fault) in status.faults() {
-            if fault == wanted && !(unit == Unit::Marathon && is_marathon_stopped) {
-                units.entry(node).or_default().insert(unit);
-            }
+    let mut recovering = BTreeMap::<_, BTreeSet<_>>::new();
+    let mut broken = BTreeMap::<_, BTreeSet<_>>::new();
+    for DaemonFault { node, unit, fault } in status.faults() {
+        if unit == Unit::Marathon && is_marathon_stopped {
+            continue;
         }
-        units.into_iter().map(move |(node, units)| (node, fault(units)))
-    };
-    let mut found = BTreeMap::from_iter(with(Fault::Recovering, NodeFault::Recovering));
-    found.extend(with(Fault::Broken, NodeFault::Services));
+        let units_by_node = match fault {
+            Fault::Recovering => &mut recovering,
+            Fault::Broken => &mut broken,
+            Fault::Blocked => continue,
+        };
+        units_by_node.entry(node).or_default().insert(unit);
+    }
+    let mut faults = BTreeMap::new();
+    faults.extend(recovering.into_iter().map(|(node, units)| (node, NodeFault::Recovering(units))));
+    faults.extend(broken.into_iter().map(|(node, units)| (node, NodeFault::Services(units))));
     let gone = status.agents.iter().filter(|agent| agent.state == AgentState::Gone);
-    found.extend(gone.map(|agent| (agent.node.as_str(), NodeFault::Gone)));
-    found
+    faults.extend(gone.map(|agent| (agent.node.as_str(), NodeFault::Gone)));
+    faults
 }
 
 #[cfg(test)]

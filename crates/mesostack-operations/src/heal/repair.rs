@@ -13,7 +13,7 @@ use mesostack_node::{Status, Unit, host_name_of};
 use miette::{Report, Result};
 use tokio::time::Instant;
 
-use super::{Healer, LOST_MASTERS, Repair, events::HealEvent, keep_running_image};
+use super::{Healer, LOST_MASTERS, Repair, events::HealEvent, healer::Finding, keep_running_image};
 use crate::{
     Interrupted, Inventory, Operation, Planned, Refusal,
     change::{Confirmed, Proposal, permit},
@@ -106,14 +106,7 @@ impl Healer<'_> {
         // Another run may have repaired the nodes while this one waited.
         self.cloud.expect_changes();
         let finding = self.read(operation).await?;
-        // A stopped service that is no daemon is no reason for any other repair.
-        let starts_services =
-            matches!(repair, Repair::Restart(units) if units.values().all(BTreeSet::is_empty));
-        let stopped = finding.status.with_stopped_services().filter(|_| starts_services);
-        // The plan of a set-up that is not needed any more has no steps.
-        let is_set_up = matches!(repair, Repair::SetUp(_));
-        if !is_set_up && repair.nodes().is_disjoint(&stopped.chain(finding.faults.keys().copied()).collect())
-        {
+        if !is_needed(repair, &finding) {
             return Ok(Err(Ended::Recovered));
         }
         if finding.status.has_lost_masters() {
@@ -192,6 +185,21 @@ impl Healer<'_> {
             Err(UserError::new(message, "`mesostack status` shows their last log lines").into())
         });
         restarting.await
+    }
+}
+
+/// Returns false if the nodes of a repair work again.
+fn is_needed(repair: &Repair, finding: &Finding) -> bool {
+    let nodes = repair.nodes();
+    let has_fault = nodes.iter().any(|node| finding.faults.contains_key(node));
+    match repair {
+        // The plan of a set-up that is not needed any more has no steps.
+        Repair::SetUp(_) => true,
+        // A stopped service that is no daemon is no reason for any other repair.
+        Repair::Restart(units) if units.values().all(BTreeSet::is_empty) => {
+            has_fault || finding.status.with_stopped_services().any(|node| nodes.contains(&node))
+        }
+        _ => has_fault,
     }
 }
 

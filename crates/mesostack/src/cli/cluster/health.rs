@@ -65,13 +65,19 @@ impl HealthReport {
     }
 }
 
+/// The choice of the nodes whose disks and clocks are read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Depth {
+    Usual,
+    AllAgents,
+}
+
 /// Reads the health of a cluster repeatedly. Keeps the connections to the nodes and the state of the cloud.
 #[derive(Debug)]
 pub(crate) struct HealthReader<'a> {
     run: &'a Run,
     nodes: SshNodes,
-    /// True to read the disks and clocks of all agents.
-    deep: bool,
+    depth: Depth,
     strictness: Strictness,
     cloud: KnownCloud,
     conditions: Option<KnownConditions>,
@@ -97,16 +103,15 @@ impl<'a> HealthReader<'a> {
     pub(crate) fn new(
         run: &'a Run,
         cluster: &Cluster,
-        deep: bool,
+        depth: Depth,
         strictness: Strictness,
     ) -> miette::Result<Self> {
-        let cloud = KnownCloud::default();
         Ok(Self {
             run,
             nodes: cluster.nodes()?,
-            deep,
+            depth,
             strictness,
-            cloud,
+            cloud: KnownCloud::default(),
             conditions: None,
             images: Vec::new(),
         })
@@ -114,7 +119,10 @@ impl<'a> HealthReader<'a> {
 
     /// Returns the cluster whose nodes are checked. A strict check takes them from the cloud, since its file can be outdated.
     fn checked<'c>(&self, cluster: &'c Cluster) -> Cow<'c, Cluster> {
-        let Some(observed) = self.cloud.observed().filter(|_| self.strictness == Strictness::Strict) else {
+        if self.strictness != Strictness::Strict {
+            return Cow::Borrowed(cluster);
+        }
+        let Some(observed) = self.cloud.observed() else {
             return Cow::Borrowed(cluster);
         };
         let mut existing = cluster.clone();
@@ -167,8 +175,10 @@ impl<'a> HealthReader<'a> {
 
     /// Reads how full the agents are, after [`read`](Self::read) has found the leading master.
     pub(crate) async fn read_usage(&self, cluster: &Cluster, status: &Status) -> Option<Usage> {
-        let leader =
-            NodeSelection::One(status.leading_master.clone().filter(|_| status.leading_marathon.is_some())?);
+        let leader = match &status.leading_master {
+            Some(leader) if status.leading_marathon.is_some() => NodeSelection::One(leader.clone()),
+            _ => return None,
+        };
         let leader = self.checked(cluster).select_endpoints(self.cloud.observed()?, &leader).ok()?.pop()?;
         let read = node::usage(&self.nodes, &leader, self.run.deadline(APPLICATIONS_TIMEOUT));
         self.run.until_interrupted(read).await.ok()?
@@ -190,7 +200,9 @@ impl<'a> HealthReader<'a> {
             match self.conditions.take().filter(|known| known.read_at.elapsed() < CONDITION_INTERVAL) {
                 Some(known) => known,
                 None => {
-                    let endpoints = cluster.inventory(observed).condition_endpoints(&status, self.deep);
+                    let endpoints = cluster
+                        .inventory(observed)
+                        .condition_endpoints(&status, self.depth == Depth::AllAgents);
                     read_conditions(&self.nodes, cluster.inventory(observed), &endpoints, deadline).await
                 }
             }
@@ -223,24 +235,13 @@ impl<'a> HealthReader<'a> {
             status.explain_missing_agents(&conditions.all, &registry);
         }
         let name = &cluster.spec().cluster.name;
-        let unexpected = status.unexpected_agents.iter();
-        let unexpected =
-            unexpected.map(|name| Problem { node: None, cause: Cause::UnexpectedAgent(name.clone()) });
-        let warnings = condition_problems(&conditions.all).into_iter().chain(conditions.stopped.clone());
         let inventory = cluster.inventory(observed);
         let refusing = cluster.logins.refusals().iter().map(RefusedLogin::problem).collect::<Vec<_>>();
         let mut silent = conditions.silent.clone();
         let silent_masters = status.silent_masters();
         silent.retain(|name| !silent_masters.contains(&name.as_str()));
         silent.retain(|name| refusing.iter().all(|problem| problem.node.as_ref() != Some(name)));
-        let warnings =
-            warnings.chain(inventory.outdated_logins()).chain(inventory.outdated_operators()).chain(refusing);
-        let warnings = warnings.chain(inventory.unapplied_operators()).chain(conditions.missed.clone());
-        let warnings = warnings.chain(node::certificate_problems(&ingress, jiff::Timestamp::now()));
-        let warnings = warnings.chain(inventory.overdue_snapshots());
-        let warnings =
-            warnings.chain(self.images.iter().filter_map(|image| image.age_problem(jiff::Timestamp::now())));
-        let warnings = warnings.chain(image_problem(name, observed)).chain(unexpected).collect();
+        let warnings = self.warnings(inventory, &status, &conditions, refusing, &ingress);
         let mut notes = observed.masters_on_one_host(name);
         notes.extend(conditions.unprotected.clone());
         notes.extend(inventory.notes_on_restores());
@@ -264,6 +265,33 @@ impl<'a> HealthReader<'a> {
         let mut report = HealthReport { unchecked, ..HealthReport::new(status, failing, warnings, notes) };
         inventory.explain_refused_remedies(&mut report.advice);
         Ok(report)
+    }
+
+    /// Lists the findings that leave the cluster healthy.
+    fn warnings(
+        &self,
+        inventory: Inventory<'_>,
+        status: &Status,
+        conditions: &KnownConditions,
+        refused_logins: Vec<Problem>,
+        ingress: &[node::IngressReport],
+    ) -> Vec<Problem> {
+        let now = jiff::Timestamp::now();
+        let mut warnings = condition_problems(&conditions.all);
+        warnings.extend(conditions.stopped.clone());
+        warnings.extend(inventory.outdated_logins());
+        warnings.extend(inventory.outdated_operators());
+        warnings.extend(refused_logins);
+        warnings.extend(inventory.unapplied_operators());
+        warnings.extend(conditions.missed.clone());
+        warnings.extend(node::certificate_problems(ingress, now));
+        warnings.extend(inventory.overdue_snapshots());
+        warnings.extend(self.images.iter().filter_map(|image| image.age_problem(now)));
+        warnings.extend(image_problem(inventory.desired.cluster(), inventory.observed));
+        for host_name in &status.unexpected_agents {
+            warnings.push(Problem { node: None, cause: Cause::UnexpectedAgent(host_name.clone()) });
+        }
+        warnings
     }
 }
 

@@ -5,7 +5,7 @@ mod usage;
 use std::{fmt::Write, time::Duration};
 
 use jiff::Zoned;
-use mesostack_node::{AgentState, ApplicationProblem, FailingService, Unit, Usage, ZooKeeperRole};
+use mesostack_node::{AgentState, ApplicationProblem, FailingService, Status, Unit, Usage, ZooKeeperRole};
 use mesostack_operations::strict::{Readings, Strictness, Verdict};
 use miette::IntoDiagnostic;
 use serde::Serialize;
@@ -16,7 +16,7 @@ use crate::cli::{
     arguments,
     cluster::{
         Cluster,
-        health::{Applications, HealthReader, HealthReport, INTERVAL, TIMEOUT},
+        health::{Applications, Depth, HealthReader, HealthReport, INTERVAL, TIMEOUT},
     },
     run::{Run, print},
     terminal::{advice::advice_text, agent_groups::ready_in_groups, report::SimulatedMachines},
@@ -77,9 +77,9 @@ impl Report {
 pub(super) async fn status(run: &Run, arguments: arguments::Status) -> miette::Result<Exit> {
     let cluster = run.within(TIMEOUT, Cluster::open(run)).await?;
     let strictness = if arguments.strict { Strictness::Strict } else { Strictness::HealthOnly };
-    let mut reader = cluster
-        .explain_missing_key(run, HealthReader::new(run, &cluster, arguments.deep, strictness))
-        .await?;
+    let depth = if arguments.deep { Depth::AllAgents } else { Depth::Usual };
+    let mut reader =
+        cluster.explain_missing_key(run, HealthReader::new(run, &cluster, depth, strictness)).await?;
     if arguments.watch {
         return watch(run, &cluster, reader).await;
     }
@@ -132,6 +132,12 @@ async fn recent(
     if health.status.healthy && asked_at.elapsed() > MAX_AGE { read_again.await } else { Ok(health) }
 }
 
+/// One reading of `--watch`, in both forms.
+struct WatchedStatus {
+    text: String,
+    json: String,
+}
+
 /// Prints the status whenever it changes, until the run is interrupted.
 async fn watch(run: &Run, cluster: &Cluster, mut reader: HealthReader<'_>) -> miette::Result<Exit> {
     let mut last = String::new();
@@ -139,7 +145,7 @@ async fn watch(run: &Run, cluster: &Cluster, mut reader: HealthReader<'_>) -> mi
     let mut usage = Usage::default();
     let mut due = Instant::now();
     loop {
-        let (shown, json) = match reader.read(cluster).await {
+        let reading = match reader.read(cluster).await {
             Ok(health) => {
                 if due <= Instant::now() || !matches!(applications, Some(Ok(_))) {
                     applications = reader.read_applications(cluster, &health.status).await?;
@@ -147,18 +153,21 @@ async fn watch(run: &Run, cluster: &Cluster, mut reader: HealthReader<'_>) -> mi
                     due = Instant::now() + APPLICATIONS_INTERVAL;
                 }
                 let report = Report { usage: usage.clone(), ..Report::new(health, applications.clone()) };
-                (text(&report), serde_json::to_string(&report).into_diagnostic()?)
+                WatchedStatus { text: text(&report), json: serde_json::to_string(&report).into_diagnostic()? }
             }
             Err(error) if run.stop.is_cancelled() || error.is::<SimulatedMachines>() => return Err(error),
-            Err(error) => (format!("! {error}\n"), json!({ "error": error.to_string() }).to_string()),
+            Err(error) => WatchedStatus {
+                text: format!("! {error}\n"),
+                json: json!({ "error": error.to_string() }).to_string(),
+            },
         };
-        if shown != last {
+        if reading.text != last {
             if run.options.json {
-                print(&json)?
+                print(&reading.json)?
             } else {
-                print(&format!("{}\n{shown}", Zoned::now().strftime("%H:%M:%S")))?
+                print(&format!("{}\n{}", Zoned::now().strftime("%H:%M:%S"), reading.text))?
             }
-            last = shown;
+            last = reading.text;
         }
         run.until_interrupted(sleep(INTERVAL)).await?;
     }
@@ -171,11 +180,32 @@ fn text(report: &Report) -> String {
         return format!("cluster    stopped\n{}", advice_text(advice));
     }
     let applications = report.applications.as_deref().unwrap_or_default();
+    let mut text = services_text(status, applications);
+    text.push_str(&usage::resources_text(&report.usage));
+    text.push_str(&advice_text(&status.causes(advice)));
+    for note in notes {
+        let _ = writeln!(text, "! {note}");
+    }
+    text.push_str(&applications_text(applications));
+    text.push_str(&usage::frameworks_text(&report.usage));
+    text + &logs_text(status, failing)
+}
+
+/// Formats a line for the cluster, and a line for each service.
+fn services_text(status: &Status, applications: &[ApplicationProblem]) -> String {
     let mut text = String::new();
     let zookeeper: Vec<_> =
         status.zookeeper.iter().map(|server| format!("{} {}", server.node, role(server.role))).collect();
-    let masters = status.masters.iter().map(|master| (master.node.as_str(), master.answers, master.leading));
-    let marathon = status.marathon.iter().map(|one| (one.node.as_str(), one.answers, one.leading));
+    let masters = status.masters.iter().map(|master| ServiceInstance {
+        node: &master.node,
+        answers: master.answers,
+        leading: master.leading,
+    });
+    let marathon = status.marathon.iter().map(|instance| ServiceInstance {
+        node: &instance.node,
+        answers: instance.answers,
+        leading: instance.leading,
+    });
     let registered = status.agents.iter().filter(|agent| agent.registered && agent.active).count();
     let health = match (status.healthy, applications.iter().any(ApplicationProblem::is_marathon_stopped)) {
         (true, false) => "healthy",
@@ -196,13 +226,12 @@ fn text(report: &Report) -> String {
     if !status.unexpected_agents.is_empty() {
         let _ = writeln!(text, "           unexpected: {}", status.unexpected_agents.join(", "));
     }
-    text.push_str(&usage::resources_text(&report.usage));
-    text.push_str(&advice_text(&status.causes(advice)));
-    for note in notes {
-        let _ = writeln!(text, "! {note}");
-    }
-    text.push_str(&applications_text(applications));
-    text.push_str(&usage::frameworks_text(&report.usage));
+    text
+}
+
+/// Formats the last log lines of failing services.
+fn logs_text(status: &Status, failing: &[FailingService]) -> String {
+    let mut text = String::new();
     // Without a majority, only the log of a ZooKeeper that has failed can show a cause.
     let has_failed = |node: &str| {
         status.zookeeper.iter().any(|one| one.node == node && one.role != ZooKeeperRole::NotServing)
@@ -237,7 +266,9 @@ fn applications_text(problems: &[ApplicationProblem]) -> String {
     let (shown, others) = problems.split_at(problems.len().min(MAX_APPLICATIONS));
     let mut text = String::new();
     for same in shown.chunk_by(|one, other| one.next_step() == other.next_step()) {
-        same.iter().for_each(|problem| text.push_str(&format!("! {problem}\n")));
+        for problem in same {
+            let _ = writeln!(text, "! {problem}");
+        }
         let _ = writeln!(text, "  next: {}", same[0].next_step());
     }
     if !others.is_empty() {
@@ -262,12 +293,19 @@ fn role(role: ZooKeeperRole) -> &'static str {
     }
 }
 
+/// The Mesos master or Marathon on one node.
+struct ServiceInstance<'a> {
+    node: &'a str,
+    answers: bool,
+    leading: bool,
+}
+
 /// Lists instances of a service by state: leading, ready, no answer.
-fn leadership<'a>(instances: impl Iterator<Item = (&'a str, bool, bool)>) -> String {
+fn leadership<'a>(instances: impl Iterator<Item = ServiceInstance<'a>>) -> String {
     let mut leads = Vec::new();
     let mut ready = Vec::new();
     let mut silent = Vec::new();
-    for (node, answers, leading) in instances {
+    for ServiceInstance { node, answers, leading } in instances {
         match (answers, leading) {
             (_, true) => leads.push(node),
             (true, false) => ready.push(node),
@@ -286,7 +324,7 @@ fn leadership<'a>(instances: impl Iterator<Item = (&'a str, bool, bool)>) -> Str
 mod tests {
     use mesostack_node::{
         AdvisedCommand, AgentState, AgentStatus, ApplicationCause, Cause, MarathonStatus, MasterStatus,
-        Problem, Status, ZooKeeperStatus,
+        Problem, ZooKeeperStatus,
     };
 
     use super::*;

@@ -23,6 +23,8 @@ use crate::cli::usage::environment;
 const MAX_WIDTH: usize = 100;
 /// Smallest width that leaves room for words beside the indentation.
 const MIN_WIDTH: usize = 30;
+/// Code of [`mesostack_config::Invalid`], which the errors around that error pass on.
+const INVALID_FILE_CODE: &str = "mesostack::spec::invalid";
 
 /// Prints the error that ends a command. `continuation` replaces the advice to repeat the same command.
 pub(crate) fn print_error(error: &Report, json: bool, continuation: Option<&'static str>) {
@@ -39,7 +41,10 @@ pub(crate) fn print_error(error: &Report, json: bool, continuation: Option<&'sta
     if !json {
         let lines =
             error.chain().flat_map(|cause| long_settings(&cause.to_string())).collect::<BTreeSet<_>>();
-        text = lines.iter().fold(text.trim_end().to_owned(), |text, line| format!("{text}\n\n{line}"));
+        text.truncate(text.trim_end().len());
+        for line in lines {
+            text += &format!("\n\n{line}");
+        }
     }
     let _ = writeln!(std::io::stderr(), "{}", text.trim_end());
 }
@@ -88,11 +93,15 @@ impl<'a> DistinctCauses<'a> {
         Self { error, cause, part: None, has_code: true, continuation: None }
     }
 
-    /// Leaves out the code. Shows a single related error in place of the error, if the error's message includes it.
+    /// Leaves out the code. Shows the only mistake of a file in place of the error, whose message repeats that mistake.
     fn for_people(self) -> Self {
-        let mut related = self.error.related().into_iter().flatten();
-        let part = related.next().filter(|part| self.error.to_string().contains(&part.to_string()));
-        Self { part: part.filter(|_| related.next().is_none()), has_code: false, ..self }
+        let is_invalid_file = self.error.code().is_some_and(|code| code.to_string() == INVALID_FILE_CODE);
+        let related = self.error.related().into_iter().flatten().collect::<Vec<_>>();
+        let part = match related[..] {
+            [mistake] if is_invalid_file => Some(mistake),
+            _ => None,
+        };
+        Self { part, has_code: false, ..self }
     }
 }
 
@@ -110,7 +119,7 @@ impl Error for DistinctCauses<'_> {
 
 impl Diagnostic for DistinctCauses<'_> {
     fn code<'a>(&'a self) -> Option<Box<dyn fmt::Display + 'a>> {
-        self.error.code().filter(|_| self.has_code)
+        if self.has_code { self.error.code() } else { None }
     }
 
     fn severity(&self) -> Option<Severity> {
