@@ -33,6 +33,13 @@ struct FlagNeed {
     help: &'static str,
 }
 
+/// The flags and the ports that an application or a pod needs on its agent.
+struct Needs<'a> {
+    id: &'a str,
+    flags: Vec<FlagNeed>,
+    ports: Vec<u64>,
+}
+
 impl Client {
     /// Refuses a plan that starts tasks which no agent can run. An agent that does not answer is assumed to run everything.
     pub(super) async fn check_agents(&self, planned: &PlannedCalls) -> Result<()> {
@@ -44,9 +51,10 @@ impl Client {
         });
         let users = forms.clone().flat_map(|(id, form)| users(form).map(move |user| (user, id)));
         let users = users.collect::<BTreeMap<_, _>>();
-        let needs = forms.map(|(id, form)| (id, flag_needs(form), host_ports(form)));
-        let needs =
-            needs.filter(|(_, flags, ports)| !flags.is_empty() || !ports.is_empty()).collect::<Vec<_>>();
+        let needs = forms.map(|(id, form)| Needs { id, flags: flag_needs(form), ports: host_ports(form) });
+        let needs = needs
+            .filter(|Needs { flags, ports, .. }| !flags.is_empty() || !ports.is_empty())
+            .collect::<Vec<_>>();
         if needs.is_empty() && users.is_empty() {
             return Ok(());
         }
@@ -57,10 +65,12 @@ impl Client {
             return Ok(());
         };
         let offered = agents.iter().flat_map(|agent| agent.ports.iter().cloned()).collect::<Vec<_>>();
-        needs.iter().try_for_each(|(id, _, ports)| check_ports(id, ports, &offered))?;
+        for Needs { id, ports, .. } in &needs {
+            check_ports(id, ports, &offered)?;
+        }
         let mut unmet = needs
             .iter()
-            .flat_map(|(id, flags, _)| flags.iter().map(move |need| (id, need)))
+            .flat_map(|Needs { id, flags, .. }| flags.iter().map(move |need| (id, need)))
             .collect::<Vec<_>>();
         let addresses = agents.iter().map(|one| one.agent.ip_address()).collect::<Vec<_>>();
         for (user, id) in users {
@@ -162,15 +172,15 @@ fn flag_needs(form: &Value) -> Vec<FlagNeed> {
 
 /// Lists the ports of an agent that an instance needs.
 fn host_ports(form: &Value) -> Vec<u64> {
-    let required = entries(&form["portDefinitions"]).filter(|_| form["requirePorts"] == true);
-    let required = required
-        .filter_map(|one| one["port"].as_u64())
-        .map(|port| if port == 0 { FIRST_SERVICE_PORT } else { port });
+    let mut ports = Vec::new();
+    if form["requirePorts"] == true {
+        let required = entries(&form["portDefinitions"]).filter_map(|definition| definition["port"].as_u64());
+        ports.extend(required.map(|port| if port == 0 { FIRST_SERVICE_PORT } else { port }));
+    }
     let endpoints = entries(&form["containers"]).flat_map(|container| entries(&container["endpoints"]));
-    let mapped = entries(&form["container"]["portMappings"])
-        .chain(endpoints)
-        .filter_map(|one| one["hostPort"].as_u64());
-    required.chain(mapped.filter(|port| *port != 0)).collect()
+    let mappings = entries(&form["container"]["portMappings"]).chain(endpoints);
+    ports.extend(mappings.filter_map(|mapping| mapping["hostPort"].as_u64()).filter(|port| *port != 0));
+    ports
 }
 
 fn check_ports(id: &str, ports: &[u64], offered: &[RangeInclusive<u16>]) -> Result<(), UserError> {

@@ -82,10 +82,13 @@ impl Client {
             .filter(|one| one.has_route_labels())
             .map(|one| one.json.clone())
             .collect::<Vec<_>>();
+        if routed.is_empty() {
+            return BTreeMap::new();
+        }
         let command =
             Command::new("cd /etc/mesostack/ingress && exec python3 -B -m follower settings.json check");
         let command = command.as_root().stdin(json!(routed).to_string());
-        for at in self.masters.iter().filter(|_| !routed.is_empty()) {
+        for at in &self.masters {
             if let Ok(session) =
                 self.nodes.reach(at, tokio::time::Instant::now() + std::time::Duration::from_secs(5)).await
                 && let Ok(output) = session.run(&command, soon(), |_, _| ()).await
@@ -122,17 +125,22 @@ impl Client {
 
     /// Plans another number of instances, without the checks that need the definition.
     pub fn plan_scale(&self, of: &RunSpec, instances: u32) -> PlannedCalls {
-        let difference = Difference {
-            field: "instances".to_owned(),
-            from: Some(of.wanted.into()),
-            to: Some(instances.into()),
-        };
-        let differences = Vec::from_iter((of.wanted != instances).then_some(difference));
-        let remark = "--force cancels its running deployment, after which tasks of the earlier definition can keep running";
-        let remarks = Vec::from_iter(of.is_deploying.then(|| remark.to_owned()));
+        let mut differences = Vec::new();
+        if of.wanted != instances {
+            differences.push(Difference {
+                field: "instances".to_owned(),
+                from: Some(of.wanted.into()),
+                to: Some(instances.into()),
+            });
+        }
+        let mut remarks = Vec::new();
+        if of.is_deploying {
+            let remark = "--force cancels its running deployment, after which tasks of the earlier definition can keep running";
+            remarks.push(remark.to_owned());
+        }
         PlannedCalls::one(
             Change { remarks, ..Change::between(of.kind, &of.id, differences) },
-            MarathonCall::Scale(of.kind, of.id.clone(), instances),
+            MarathonCall::Scale { kind: of.kind, id: of.id.clone(), instances },
         )
     }
 
@@ -171,7 +179,7 @@ impl Client {
         let definition = Definition { kind: of.kind, id: of.id.clone(), json };
         definition
             .check()
-            .map_err(|(problem, _)| UserError::new(problem, "choose another version with --to"))?;
+            .map_err(|defect| UserError::new(defect.problem, "choose another version with --to"))?;
         Ok(PlannedCalls::of(&self.stored().await?, vec![return_to(Some(&versions[0].json), definition)]))
     }
 
@@ -193,10 +201,8 @@ impl Client {
                 planned
                     .changes
                     .extend(members.map(|one| Change::removal(one.kind, &one.id, one.needs.is_resident)));
-                planned.requests.push(MarathonCall::Delete(
-                    if first.id == id { first.kind } else { DefinitionKind::Group },
-                    id,
-                ));
+                let kind = if first.id == id { first.kind } else { DefinitionKind::Group };
+                planned.requests.push(MarathonCall::Delete { kind, id });
             }
         }
         Ok(planned)

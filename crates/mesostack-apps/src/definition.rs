@@ -42,7 +42,8 @@ pub fn read_definitions(paths: &[PathBuf]) -> Result<Vec<Definition>, UserError>
                 .caused_by(error)
             })?;
         all.extend(
-            parse(&text).map_err(|(problem, help)| UserError::new(format!("{name}: {problem}"), help))?,
+            parse(&text)
+                .map_err(|Defect { problem, help }| UserError::new(format!("{name}: {problem}"), help))?,
         );
     }
     let members = all.iter().flat_map(Definition::members).collect::<Vec<_>>();
@@ -63,7 +64,11 @@ pub fn read_definitions(paths: &[PathBuf]) -> Result<Vec<Definition>, UserError>
 }
 
 /// A problem of a file, and what to do about it.
-type Defect = (String, &'static str);
+#[derive(Debug)]
+pub(super) struct Defect {
+    pub(super) problem: String,
+    help: &'static str,
+}
 
 fn parse(text: &str) -> Result<Vec<Definition>, Defect> {
     let mut json: Value = serde_json::from_str(text).map_err(|error| {
@@ -72,7 +77,7 @@ fn parse(text: &str) -> Result<Vec<Definition>, Defect> {
         } else {
             "JSON needs double quotes, and has no comments and no comma before a closing bracket"
         };
-        (format!("this is not JSON: {error}"), help)
+        Defect { problem: format!("this is not JSON: {error}"), help }
     })?;
     // Marathon's replies have the definitions below these keys.
     if json.get("id").is_none()
@@ -80,56 +85,68 @@ fn parse(text: &str) -> Result<Vec<Definition>, Defect> {
     {
         json = json[key].take();
     }
-    let mut found = Vec::new();
+    let mut definitions = Vec::new();
     for one in if let Value::Array(list) = json { list } else { vec![json] } {
         let mut pods = Vec::new();
-        let kind = match () {
-            () if one.get("containers").is_some() => DefinitionKind::Pod,
-            () if ["apps", "groups", "pods"].iter().any(|key| one.get(key).is_some()) => {
-                DefinitionKind::Group
-            }
-            () => DefinitionKind::App,
+        let kind = if one.get("containers").is_some() {
+            DefinitionKind::Pod
+        } else if ["apps", "groups", "pods"].iter().any(|key| one.get(key).is_some()) {
+            DefinitionKind::Group
+        } else {
+            DefinitionKind::App
         };
-        found.push(Definition::read(kind, one, "", &mut pods)?);
-        found.extend(pods);
+        definitions.push(Definition::read(kind, one, "", &mut pods)?);
+        definitions.extend(pods);
     }
-    if found.is_empty() {
-        Err(("the list has no definition".to_owned(), "add an application, a pod or a group"))
+    if definitions.is_empty() {
+        Err(Defect {
+            problem: "the list has no definition".to_owned(),
+            help: "add an application, a pod or a group",
+        })
     } else {
-        Ok(found)
+        Ok(definitions)
     }
 }
 
 impl Definition {
     /// Checks a definition, and makes its ids absolute. Moves the pods of a group to `pods`.
     fn read(kind: DefinitionKind, json: Value, parent: &str, pods: &mut Vec<Self>) -> Result<Self, Defect> {
-        let given = json["id"]
-            .as_str()
-            .ok_or(("a definition has no id".to_owned(), "add a field such as \"id\": \"/web\""))?;
+        let given = json["id"].as_str().ok_or(Defect {
+            problem: "a definition has no id".to_owned(),
+            help: "add a field such as \"id\": \"/web\"",
+        })?;
         let id = if given.starts_with('/') { given.to_owned() } else { format!("{parent}/{given}") };
         let id = id.trim_end_matches('/').to_owned();
         let is_root = kind == DefinitionKind::Group && given == "/";
         if !is_root && (!is_id(&id) || id.split('/').any(|part| part.starts_with('.'))) {
             let help =
                 "an id has lower-case letters, digits, hyphens and dots, and slashes between its groups";
-            return Err((format!("`{}` is no id", one_line(given)), help));
+            return Err(Defect { problem: format!("`{}` is no id", one_line(given)), help });
         }
         let mut json = cleaned(json);
-        let lists =
-            [("apps", DefinitionKind::App), ("groups", DefinitionKind::Group), ("pods", DefinitionKind::Pod)];
-        for (key, of_member) in lists.into_iter().filter(|_| kind == DefinitionKind::Group) {
-            let Some(Value::Array(list)) = json.as_object_mut().and_then(|fields| fields.get_mut(key)) else {
-                continue;
-            };
-            for member in std::mem::take(list) {
-                let member = Self::read(of_member, member, &id, pods)?;
-                if of_member == DefinitionKind::Pod { pods.push(member) } else { list.push(member.json) }
-            }
+        if kind == DefinitionKind::Group {
+            Self::read_members(&mut json, &id, pods)?;
         }
         let id = if is_root { "/".to_owned() } else { id };
         json["id"] = id.clone().into();
         let definition = Self { kind, id, json };
         definition.check().map(|()| definition)
+    }
+
+    /// Reads the members in the definition of the group with this id. Moves its pods to `pods`.
+    fn read_members(json: &mut Value, id: &str, pods: &mut Vec<Self>) -> Result<(), Defect> {
+        let lists =
+            [("apps", DefinitionKind::App), ("groups", DefinitionKind::Group), ("pods", DefinitionKind::Pod)];
+        for (key, of_member) in lists {
+            let Some(Value::Array(list)) = json.as_object_mut().and_then(|fields| fields.get_mut(key)) else {
+                continue;
+            };
+            for member in std::mem::take(list) {
+                let member = Self::read(of_member, member, id, pods)?;
+                if of_member == DefinitionKind::Pod { pods.push(member) } else { list.push(member.json) }
+            }
+        }
+        Ok(())
     }
 
     /// Refuses what would stop Marathon for all applications.
@@ -144,21 +161,24 @@ impl Definition {
                 "a constraint GROUP_BY of {} has no number, so Marathon would launch nothing any more",
                 self.id
             );
-            return Err((problem, "write the number of groups, as in [\"hostname\", \"GROUP_BY\", \"3\"]"));
+            return Err(Defect {
+                problem,
+                help: "write the number of groups, as in [\"hostname\", \"GROUP_BY\", \"3\"]",
+            });
         }
         if self.json["check"]["exec"]["command"]["argv"].is_array() {
             let problem = format!(
                 "the `check` of {} has `argv`, so Marathon could not list any application any more",
                 self.id
             );
-            return Err((problem, "write the command of the check as {\"shell\": \"…\"}"));
+            return Err(Defect { problem, help: "write the command of the check as {\"shell\": \"…\"}" });
         }
         match self.json.to_string().len() {
             0..=MAX_SIZE => Ok(()),
-            size => Err((
-                format!("{} has {size} bytes, and Marathon stores at most {MAX_SIZE}", self.id),
-                "let the task fetch large files, or deploy a group in parts",
-            )),
+            size => Err(Defect {
+                problem: format!("{} has {size} bytes, and Marathon stores at most {MAX_SIZE}", self.id),
+                help: "let the task fetch large files, or deploy a group in parts",
+            }),
         }
     }
 
@@ -179,8 +199,11 @@ impl Definition {
 
     /// Returns true if Marathon removes an application or a pod when it gets this definition.
     fn removes(&self, kind: DefinitionKind, id: &str) -> bool {
+        if self.kind != DefinitionKind::Group {
+            return false;
+        }
         let prefix = format!("{}/", self.id.trim_end_matches('/'));
-        let Some(rest) = id.strip_prefix(&prefix).filter(|_| self.kind == DefinitionKind::Group) else {
+        let Some(rest) = id.strip_prefix(&prefix) else {
             return false;
         };
         let find = |key: &str, id: &str| {
@@ -220,9 +243,11 @@ impl Definition {
         let lacks_port = checks.any(|check| {
             check["protocol"] != "COMMAND" && check["portIndex"].is_null() && check["port"].is_null()
         });
-        unknown
-            .chain(lacks_port.then(|| "a health check has no `portIndex`, so it may never run".to_owned()))
-            .collect()
+        let mut remarks = unknown.collect::<Vec<_>>();
+        if lacks_port {
+            remarks.push("a health check has no `portIndex`, so it may never run".to_owned());
+        }
+        remarks
     }
 
     /// Returns true if a label asks for a route.
@@ -293,7 +318,7 @@ mod tests {
             ("[]".to_owned(), "no definition"),
             ("{“id”: 1}".to_owned(), "line 1"),
         ] {
-            assert!(parse(&text).unwrap_err().0.contains(problem), "{problem}");
+            assert!(parse(&text).unwrap_err().problem.contains(problem), "{problem}");
         }
         assert_eq!(
             one(&json!({ "app": { "id": "a", "constraints": [["hostname", "GROUP_BY", "3"]] } })).id,

@@ -35,13 +35,26 @@ pub enum DeploymentState {
 pub struct Observations {
     failures: BTreeMap<String, BTreeSet<Timestamp>>,
     /// The first and the last time at which each problem was seen.
-    problems: BTreeMap<String, (Instant, Instant)>,
+    problems: BTreeMap<String, ProblemTimes>,
     /// The versions at the first observation.
     versions: BTreeMap<String, Option<Timestamp>>,
-    /// The instances with their numbers of launches, and the time since which all of them are healthy.
-    stable: Option<(Vec<(String, u32)>, Instant)>,
+    stable: Option<HealthyInstances>,
     /// The first problem of the last observation.
     pub last_problem: Option<ApplicationProblem>,
+}
+
+#[derive(Debug)]
+struct ProblemTimes {
+    first: Instant,
+    last: Instant,
+}
+
+/// The instances of a deployment, while all of them are healthy.
+#[derive(Debug)]
+struct HealthyInstances {
+    /// The id of each instance, with its number of launches.
+    launches: Vec<(String, u32)>,
+    since: Instant,
 }
 
 impl Observations {
@@ -55,14 +68,16 @@ impl Observations {
         changes: &[Change],
     ) -> Result<DeploymentState, mesos::Error> {
         let locked = client.gateway.marathon.locked(soon()).await?;
-        let (all, problems) = read_applications(&client.gateway.marathon, &locked, soon()).await?;
-        Ok(self.judge(changes, (&all, &problems, &locked), Instant::now()))
+        let reading = read_applications(&client.gateway.marathon, &locked, soon()).await?;
+        Ok(self.judge(changes, &reading.run_specs, &reading.problems, &locked, Instant::now()))
     }
 
     fn judge(
         &mut self,
         changes: &[Change],
-        (all, problems, locked): (&[RunSpec], &[ApplicationProblem], &BTreeSet<String>),
+        all: &[RunSpec],
+        problems: &[ApplicationProblem],
+        locked: &BTreeSet<String>,
         now: Instant,
     ) -> DeploymentState {
         let all = all.iter().map(|one| (&one.id, one)).collect::<BTreeMap<_, _>>();
@@ -81,28 +96,48 @@ impl Observations {
         let problems = problems.iter().filter(|problem| own.contains_key(&problem.id));
         self.last_problem = problems.clone().next().cloned();
         for problem in problems {
-            let spec = all[&problem.id];
-            let has_failed = match &problem.cause {
-                ApplicationCause::Starting => false,
-                // An instance with a volume counts the launches of earlier deployments too, so a slow start looks like a repeated one.
-                ApplicationCause::Unhealthy(_)
-                    if spec.needs.is_resident
-                        && spec.instances.iter().all(|one| one.health != Some(Health::Failing)) =>
-                {
-                    false
-                }
-                // Without a change, Marathon keeps its delay between launches, which can have grown to minutes.
-                ApplicationCause::Failed(failure) if own[&problem.id].has_effect() => {
-                    let failures = self.failures.entry(problem.id.clone()).or_default();
-                    failures.insert(failure.at);
-                    failures.len() >= MAX_FAILURES
-                }
-                _ => self.lasts(problem, now),
-            };
-            if has_failed {
+            if self.has_failed(own[&problem.id], all[&problem.id], problem, now) {
                 return DeploymentState::Failed(problem.clone());
             }
         }
+        self.progress(changes, &all, locked, now)
+    }
+
+    /// Takes note of a problem. Returns true if the deployment of the change has failed.
+    fn has_failed(
+        &mut self,
+        change: &Change,
+        spec: &RunSpec,
+        problem: &ApplicationProblem,
+        now: Instant,
+    ) -> bool {
+        match &problem.cause {
+            ApplicationCause::Starting => false,
+            // An instance with a volume counts the launches of earlier deployments too, so a slow start looks like a repeated one.
+            ApplicationCause::Unhealthy(_)
+                if spec.needs.is_resident
+                    && spec.instances.iter().all(|one| one.health != Some(Health::Failing)) =>
+            {
+                false
+            }
+            // Without a change, Marathon keeps its delay between launches, which can have grown to minutes.
+            ApplicationCause::Failed(failure) if change.has_effect() => {
+                let failures = self.failures.entry(problem.id.clone()).or_default();
+                failures.insert(failure.at);
+                failures.len() >= MAX_FAILURES
+            }
+            _ => self.lasts(problem, now),
+        }
+    }
+
+    /// Returns the state of deployments that have not failed.
+    fn progress(
+        &mut self,
+        changes: &[Change],
+        all: &BTreeMap<&String, &RunSpec>,
+        locked: &BTreeSet<String>,
+        now: Instant,
+    ) -> DeploymentState {
         let mut waiting = Vec::new();
         let mut instances = Vec::new();
         for Change { id, .. } in changes {
@@ -124,16 +159,21 @@ impl Observations {
             }
         }
         instances.sort();
-        let since =
-            self.stable.take().filter(|(before, _)| *before == instances).map_or(now, |(_, since)| since);
+        let since = match self.stable.take() {
+            Some(before) if before.launches == instances => before.since,
+            _ => now,
+        };
         let is_done = waiting.is_empty() && (instances.is_empty() || now - since >= STABLE_TIME);
-        self.stable = waiting.is_empty().then_some((instances, since));
+        if waiting.is_empty() {
+            self.stable = Some(HealthyInstances { launches: instances, since });
+        }
         if is_done { DeploymentState::Done } else { DeploymentState::Waiting(waiting) }
     }
 
     /// Returns true if a problem has lasted too long. A short pause does not end it: a task that fails starts again.
     fn lasts(&mut self, problem: &ApplicationProblem, now: Instant) -> bool {
-        let (first, last) = self.problems.entry(problem.id.clone()).or_insert((now, now));
+        let ProblemTimes { first, last } =
+            self.problems.entry(problem.id.clone()).or_insert(ProblemTimes { first: now, last: now });
         if now - *last > PROBLEM_TIME / 2 {
             *first = now;
         }
@@ -186,7 +226,9 @@ mod tests {
             }));
             match progress.judge(
                 &changes,
-                (&[spec], &problems, &BTreeSet::new()),
+                &[spec],
+                &problems,
+                &BTreeSet::new(),
                 start + Duration::from_secs(second),
             ) {
                 DeploymentState::Waiting(_) => "waits",

@@ -47,11 +47,15 @@ fn flatten<'a>(path: String, value: &'a Value, leaves: &mut BTreeMap<String, &'a
     match value {
         Value::Null => {}
         Value::Array(list) => {
-            list.iter().enumerate().for_each(|(at, one)| flatten(format!("{path}[{at}]"), one, leaves))
+            for (at, entry) in list.iter().enumerate() {
+                flatten(format!("{path}[{at}]"), entry, leaves);
+            }
         }
         Value::Object(fields) if !fields.is_empty() => {
             let dot = if path.is_empty() { "" } else { "." };
-            fields.iter().for_each(|(name, one)| flatten(format!("{path}{dot}{name}"), one, leaves));
+            for (name, field) in fields {
+                flatten(format!("{path}{dot}{name}"), field, leaves);
+            }
         }
         leaf => drop(leaves.insert(path, leaf)),
     }

@@ -39,7 +39,7 @@ impl GatewayLogin {
         credentials: BasicCredentials,
         certificate: Option<&str>,
     ) -> Result<Self, UserError> {
-        let (host, has_tls) = parse_address(address)?;
+        let GatewayAddress { host, has_tls } = parse_address(address)?;
         // Errors name the user, and the gateway logs that name.
         if looks_like_secret(&credentials.user) {
             return Err(UserError::new(
@@ -127,9 +127,14 @@ impl GatewayLogin {
     }
 }
 
-/// Returns the host of an address, and true for TLS. The address of Mesos or Marathon is accepted too, since `mesostack output`
+struct GatewayAddress {
+    host: String,
+    has_tls: bool,
+}
+
+/// Parses the address of a login. The address of Mesos or Marathon is accepted too, since `mesostack output`
 /// prints those.
-fn parse_address(address: &str) -> Result<(String, bool), UserError> {
+fn parse_address(address: &str) -> Result<GatewayAddress, UserError> {
     let invalid = || {
         UserError::new(
             "the login's address is not valid",
@@ -151,7 +156,10 @@ fn parse_address(address: &str) -> Result<(String, bool), UserError> {
             "write the address without a port; a tunnel has to forward both ports under their own numbers",
         ));
     }
-    Ok((url.host_str().ok_or_else(invalid)?.to_owned(), url.scheme() == "https"))
+    Ok(GatewayAddress {
+        host: url.host_str().ok_or_else(invalid)?.to_owned(),
+        has_tls: url.scheme() == "https",
+    })
 }
 
 /// Undoes what CI systems and shells do to a text with several lines: Base64, escapes, indentation and quotation marks.

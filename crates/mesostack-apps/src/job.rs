@@ -133,11 +133,9 @@ impl Job {
         // The ticket is the last download, so that it is used only if the others have succeeded.
         let until = Timestamp::now().as_second() + TICKET_SECONDS;
         let ticket = format!("http://127.0.0.1:{LAUNCHES_PORT}/once/{until}-{random}");
-        let (key, entry) = if json["uris"].is_array() {
-            ("uris", json!(ticket))
-        } else {
-            ("fetch", json!({ "uri": ticket, "extract": false }))
-        };
+        let has_uris = json["uris"].is_array();
+        let key = if has_uris { "uris" } else { "fetch" };
+        let entry = if has_uris { json!(ticket) } else { json!({ "uri": ticket, "extract": false }) };
         json[key] = json[key].as_array().into_iter().flatten().cloned().chain([entry]).collect();
         let definition = Definition { kind: DefinitionKind::App, id, json };
         let readers = [Stream::Stdout, Stream::Stderr].map(|stream| OutputReader::new(stream, &random));
@@ -215,7 +213,9 @@ impl Job {
                 Ok(found) => of = found,
             }
         }
-        if let (None, Some(of)) = (&self.task, &of) {
+        if self.task.is_none()
+            && let Some(of) = &of
+        {
             self.task = own_task(&client.tasks(of).await.unwrap_or_default().0).cloned();
             if self.task.is_none() {
                 let found = client.problem(of).await.ok().flatten();
@@ -228,12 +228,18 @@ impl Job {
         let on_agent = if asks { agent.tasks(Instant::now() + AGENT_TIMEOUT).await.ok() } else { None };
         let [stdout, stderr] = &mut self.readers;
         let sandbox = &task.on_agent.directory;
-        let read = tokio::join!(stdout.read(&agent, sandbox), stderr.read(&agent, sandbox));
-        let error = read.0.and(read.1).err();
-        if let (Some(code), Some(_)) = (stdout.exit_code, stderr.exit_code) {
+        let (of_stdout, of_stderr) = tokio::join!(stdout.read(&agent, sandbox), stderr.read(&agent, sandbox));
+        let error = of_stdout.and(of_stderr).err();
+        if let Some(code) = stdout.exit_code
+            && stderr.exit_code.is_some()
+        {
             return JobState::Exited(code);
         }
-        self.failing_since = error.as_ref().map(|_| self.failing_since.unwrap_or_else(Instant::now));
+        if error.is_none() {
+            self.failing_since = None;
+        } else if self.failing_since.is_none() {
+            self.failing_since = Some(Instant::now());
+        }
         let lacks_file = on_agent.is_some() && matches!(error, Some(Error::Status { status: 404, .. }));
         let expects_more = (stdout.has_more || stderr.has_more || error.is_some() && on_agent.is_some())
             && !lacks_file
@@ -292,7 +298,7 @@ fn without_ports_and_volumes(json: &mut Value) {
 
 /// Chooses the task whose output is read. That is the first task that runs, or else one that has ended while no other starts.
 fn own_task(tasks: &[Task]) -> Option<&Task> {
-    let ended = tasks.first().filter(|_| tasks.iter().all(|task| !task.on_agent.is_active));
+    let ended = if tasks.iter().any(|task| task.on_agent.is_active) { None } else { tasks.first() };
     tasks.iter().find(|task| task.on_agent.state == "TASK_RUNNING").or(ended)
 }
 

@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::{
     Client, Task,
     client::soon,
-    rotated_output::{Offsets, OutputFile, OutputFiles, Position},
+    rotated_output::{Offsets, OutputFile, OutputFiles, OutputPart, Position},
 };
 
 /// The folder of a sandbox with the output of a job's command. The gateways of all releases let logins read below `tasks`.
@@ -103,7 +103,7 @@ impl LogReader {
     /// The agent does not answer. A file that does not exist has no lines.
     pub async fn read(&mut self, client: &Client, is_last: bool) -> Result<(Vec<Line>, bool), Error> {
         let path = format!("{}/{}", self.task.on_agent.directory, self.stream.name());
-        let files = FilesOnAgent(client.gateway.agent(self.task.address), path);
+        let files = FilesOnAgent { agent: client.gateway.agent(self.task.address), path };
         let last = self.last;
         let hides_mesos = !self.with_mesos && self.stream == Stream::Stderr;
         let shows = move |text: &str| !hides_mesos || level_of_mesos(text) != Some('I');
@@ -116,13 +116,17 @@ impl LogReader {
             size >= MAX_BYTES || Some(found) > last
         };
         let read = match last {
-            Some(_) => self.position.read_end(&files, is_enough).await.map(|bytes| (bytes, false)),
+            Some(_) => self
+                .position
+                .read_end(&files, is_enough)
+                .await
+                .map(|bytes| OutputPart { bytes, has_more: false }),
             None => self.position.read_next(&files).await,
         };
-        let (bytes, has_more) = match read {
+        let OutputPart { bytes, has_more } = match read {
             Err(Error::Status { status: 404, .. }) => {
                 // Mesos deletes the sandbox of an ended task when the disk is nearly full.
-                self.has_gap |= is_last && !self.task.on_agent.is_active && !files.1.contains(JOB_FOLDER);
+                self.has_gap |= is_last && !self.task.on_agent.is_active && !files.path.contains(JOB_FOLDER);
                 return Ok((Vec::new(), false));
             }
             read => read?,
@@ -158,7 +162,10 @@ impl LogReader {
 }
 
 /// An agent, and the path of an output on that agent.
-pub(super) struct FilesOnAgent(pub(super) Agent, pub(super) String);
+pub(super) struct FilesOnAgent {
+    pub(super) agent: Agent,
+    pub(super) path: String,
+}
 
 impl FilesOnAgent {
     /// Sends a request for a file. An agent that restarts has neither file for a moment, which is an error.
@@ -167,7 +174,7 @@ impl FilesOnAgent {
         file: OutputFile,
         request: impl FnOnce(String) -> F,
     ) -> Result<T, Error> {
-        let Self(agent, path) = self;
+        let Self { agent, path } = self;
         match request(if file == OutputFile::Rotated { format!("{path}.1") } else { path.clone() }).await {
             Err(Error::Status { status: 404, .. }) if file == OutputFile::Rotated => {
                 agent.file_size(path, soon()).await.map(|_| T::default())
@@ -179,10 +186,10 @@ impl FilesOnAgent {
 
 impl OutputFiles for FilesOnAgent {
     async fn offsets(&self) -> Result<Option<Offsets>, Error> {
-        let path = format!("{}.offsets", self.1);
+        let path = format!("{}.offsets", self.path);
         let deadline = soon();
         loop {
-            let offsets: Option<Offsets> = match self.0.read_file(&path, deadline).await {
+            let offsets: Option<Offsets> = match self.agent.read_file(&path, deadline).await {
                 // The gateways of 77f7ed69 let no login read this file.
                 Err(Error::Status { status: 403 | 404, .. }) => None,
                 text => serde_json::from_str(&text?).ok(),
@@ -195,11 +202,11 @@ impl OutputFiles for FilesOnAgent {
     }
 
     async fn size(&self, file: OutputFile) -> Result<u64, Error> {
-        self.ask(file, |path| async move { self.0.file_size(&path, soon()).await }).await
+        self.ask(file, |path| async move { self.agent.file_size(&path, soon()).await }).await
     }
 
     async fn read(&self, file: OutputFile, offset: u64, length: u64) -> Result<Vec<u8>, Error> {
-        self.ask(file, |path| async move { self.0.read_part(&path, offset, length, soon()).await }).await
+        self.ask(file, |path| async move { self.agent.read_part(&path, offset, length, soon()).await }).await
     }
 }
 
@@ -255,9 +262,8 @@ impl Line {
 fn level_of_mesos(text: &str) -> Option<char> {
     let (head, _) = text.split_once(']')?;
     let file = head.rsplit(' ').next()?.split_once(".cpp:")?.0;
-    head.chars().next().filter(|_| {
-        head.as_bytes().get(1).is_some_and(u8::is_ascii_digit) && SOURCES_OF_MESOS.contains(&file)
-    })
+    let has_date = head.as_bytes().get(1).is_some_and(u8::is_ascii_digit);
+    if has_date && SOURCES_OF_MESOS.contains(&file) { head.chars().next() } else { None }
 }
 
 /// Adds bytes to an unfinished line, and takes the lines that have ended.

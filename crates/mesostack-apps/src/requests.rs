@@ -13,16 +13,23 @@ pub(super) enum MarathonCall {
     Put(Definition),
     /// A partial update that has all fields of an application.
     Patch(Definition),
-    Scale(DefinitionKind, String, u32),
+    Scale {
+        kind: DefinitionKind,
+        id: String,
+        instances: u32,
+    },
     Restart(String),
-    Delete(DefinitionKind, String),
+    Delete {
+        kind: DefinitionKind,
+        id: String,
+    },
 }
 
 impl MarathonCall {
     fn id(&self) -> &str {
         match self {
             Self::Put(Definition { id, .. }) | Self::Patch(Definition { id, .. }) => id,
-            Self::Scale(_, id, _) | Self::Restart(id) | Self::Delete(_, id) => id,
+            Self::Scale { id, .. } | Self::Restart(id) | Self::Delete { id, .. } => id,
         }
     }
 }
@@ -79,38 +86,47 @@ impl Client {
                     marathon.put((*kind, id), json, force, soon()).await
                 }
                 MarathonCall::Patch(Definition { json, .. }) => marathon.patch(id, json, force, soon()).await,
-                MarathonCall::Scale(kind, _, instances) => {
+                MarathonCall::Scale { kind, instances, .. } => {
                     marathon.scale((*kind, id), *instances, force, soon()).await
                 }
                 MarathonCall::Restart(_) => marathon.restart(id, force, soon()).await,
-                MarathonCall::Delete(kind, _) => marathon.delete((*kind, id), force, soon()).await,
+                MarathonCall::Delete { kind, .. } => marathon.delete((*kind, id), force, soon()).await,
             };
-            let earlier = if sent == 0 { "" } else { "; the definitions before it have been sent" };
-            let error = match reply {
-                Ok(ChangeReply::Accepted) => continue,
-                Ok(ChangeReply::Busy { reason }) if reason.contains("locked") => locked(id),
-                Ok(ChangeReply::Busy { reason }) => UserError::new(
-                    format!("Marathon is too busy for {id}: {}", one_line(&reason)),
-                    format!("run the command again later{earlier}"),
-                ),
-                Ok(ChangeReply::Exists) => UserError::new(
-                    format!("something else has the id {id}"),
-                    format!("remove that first, or choose another id{earlier}"),
-                ),
-                Err(mesos::Error::Status { status: 400..500, text, .. }) => UserError::new(
-                    format!("Marathon refuses {id}: {text}"),
-                    format!("correct the definition{earlier}"),
-                ),
-                Err(error) => UserError::new(
-                    format!("Marathon has not confirmed the change of {id}"),
-                    "run the command again",
-                )
-                .caused_by(error),
-            };
-            return Err(error.into());
+            check_reply(id, reply, sent)?;
         }
         Ok(())
     }
+}
+
+/// Turns Marathon's refusal of a request into an error. `sent` is the number of earlier requests.
+fn check_reply(id: &str, reply: Result<ChangeReply, mesos::Error>, sent: usize) -> Result<(), UserError> {
+    let earlier = if sent == 0 { "" } else { "; the definitions before it have been sent" };
+    let error = match reply {
+        Ok(ChangeReply::Accepted) => return Ok(()),
+        Ok(ChangeReply::Busy { reason }) if is_locked_by_deployment(&reason) => locked(id),
+        Ok(ChangeReply::Busy { reason }) => UserError::new(
+            format!("Marathon is too busy for {id}: {}", one_line(&reason)),
+            format!("run the command again later{earlier}"),
+        ),
+        Ok(ChangeReply::Exists) => UserError::new(
+            format!("something else has the id {id}"),
+            format!("remove that first, or choose another id{earlier}"),
+        ),
+        Err(mesos::Error::Status { status: 400..500, text, .. }) => UserError::new(
+            format!("Marathon refuses {id}: {text}"),
+            format!("correct the definition{earlier}"),
+        ),
+        Err(error) => {
+            UserError::new(format!("Marathon has not confirmed the change of {id}"), "run the command again")
+                .caused_by(error)
+        }
+    };
+    Err(error)
+}
+
+/// Returns true if Marathon's reason for being busy is a deployment of the same application.
+fn is_locked_by_deployment(reason: &str) -> bool {
+    reason.contains("locked")
 }
 
 /// Makes a member of a group's definition valid by itself. The dry run of the group checks the fields that this changes.

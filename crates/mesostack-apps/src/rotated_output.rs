@@ -42,6 +42,13 @@ pub(super) trait OutputFiles: Sync {
     ) -> impl Future<Output = Result<Vec<u8>, Error>> + Send;
 }
 
+/// The bytes of one reading.
+pub(super) struct OutputPart {
+    pub(super) bytes: Vec<u8>,
+    /// True if the files may have more bytes.
+    pub(super) has_more: bool,
+}
+
 /// The place up to which an output has been read.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Position {
@@ -115,12 +122,12 @@ impl Position {
     }
 
     /// Reads the next bytes, and says whether there may be more. After an error, the position is unchanged.
-    pub(super) async fn read_next(&mut self, files: &impl OutputFiles) -> Result<(Vec<u8>, bool), Error> {
+    pub(super) async fn read_next(&mut self, files: &impl OutputFiles) -> Result<OutputPart, Error> {
         let mut next = self.clone();
         let read = next.read_after_tail(files).await?;
         if let Some(now) = files.offsets().await?.filter(|now| Some(*now) != self.offsets) {
             *self = self.after_rotation(now);
-            return Ok((Vec::new(), true));
+            return Ok(OutputPart { bytes: Vec::new(), has_more: true });
         }
         *self = Self { offsets: self.offsets, ..next };
         Ok(read)
@@ -134,12 +141,15 @@ impl Position {
             OutputFile::Rotated => self.offsets.map(|offsets| offsets.rotated),
         };
         // The offsets begin again after a task has deleted their file.
-        let place =
-            start.filter(|_| now.present >= before.present).and_then(|at| at.checked_add(self.offset));
+        let place = match start {
+            Some(start) if now.present >= before.present => start.checked_add(self.offset),
+            _ => None,
+        };
         let kept = place.unwrap_or(0).max(now.rotated);
-        let (file, offset) = match kept.checked_sub(now.present) {
-            Some(offset) => (OutputFile::Present, offset),
-            None => (OutputFile::Rotated, kept - now.rotated),
+        let file = if kept >= now.present { OutputFile::Present } else { OutputFile::Rotated };
+        let offset = match file {
+            OutputFile::Present => kept - now.present,
+            OutputFile::Rotated => kept - now.rotated,
         };
         Self {
             file,
@@ -153,7 +163,7 @@ impl Position {
     }
 
     /// Reads the bytes that follow the tail, in whichever file has the tail.
-    async fn read_after_tail(&mut self, files: &impl OutputFiles) -> Result<(Vec<u8>, bool), Error> {
+    async fn read_after_tail(&mut self, files: &impl OutputFiles) -> Result<OutputPart, Error> {
         for _ in 0..MAX_STEPS {
             let known = self.tail.len().min(usize::try_from(self.offset).unwrap_or(TAIL));
             let (earlier, own) = self.tail.split_at(self.tail.len() - known);
@@ -177,10 +187,12 @@ impl Position {
                 self.tail.drain(..self.tail.len().saturating_sub(TAIL));
                 let has_more = !is_at_end || self.file == OutputFile::Rotated;
                 if is_at_end && has_more {
-                    (self.file, self.offset, self.rotated_size) = (OutputFile::Present, 0, self.offset);
+                    self.rotated_size = self.offset;
+                    self.file = OutputFile::Present;
+                    self.offset = 0;
                 }
                 if !bytes.is_empty() || !has_more {
-                    return Ok((bytes, has_more));
+                    return Ok(OutputPart { bytes, has_more });
                 }
             } else if self.file == OutputFile::Present {
                 // Without a tail, nothing shows whether the rotated file begins at this place.
@@ -191,7 +203,8 @@ impl Position {
                 match files.size(OutputFile::Rotated).await? {
                     // The rotation has left the last bytes in the present file.
                     size @ 1.. if size < self.offset => {
-                        (self.file, self.offset) = (OutputFile::Present, self.offset - size)
+                        self.file = OutputFile::Present;
+                        self.offset -= size;
                     }
                     // The task has emptied the present file, or a second rotation has kept as many bytes as the first.
                     size if size == self.rotated_size => {
@@ -206,7 +219,7 @@ impl Position {
                 }
             }
         }
-        Ok((Vec::new(), true))
+        Ok(OutputPart { bytes: Vec::new(), has_more: true })
     }
 }
 
@@ -265,7 +278,7 @@ mod tests {
             let mut all = Vec::new();
             loop {
                 let is_last = self.0.lock().unwrap().events.is_empty();
-                let (bytes, has_more) = block_on(position.read_next(self)).unwrap();
+                let OutputPart { bytes, has_more } = block_on(position.read_next(self)).unwrap();
                 all.extend(bytes);
                 if is_last && !has_more {
                     return all;
@@ -289,7 +302,8 @@ mod tests {
         }
 
         async fn read(&self, file: OutputFile, offset: u64, length: u64) -> Result<Vec<u8>, Error> {
-            let [offset, length] = [offset, length].map(|number| usize::try_from(number).unwrap());
+            let offset = usize::try_from(offset).unwrap();
+            let length = usize::try_from(length).unwrap();
             Ok(self.contents(file).into_iter().skip(offset).take(length).collect())
         }
     }

@@ -10,10 +10,13 @@ const KEYWORDS: [&str; 4] = ["then", "else", "do", "{"];
 
 /// Returns a remark for each command of a routed application or pod that cannot finish its requests when it is stopped.
 pub(super) fn remarks(definition: &Definition) -> Vec<String> {
+    if !definition.has_route_labels() {
+        return Vec::new();
+    }
     let containers = definition.json["containers"].as_array().into_iter().flatten();
     let serving = containers.filter(|container| container["endpoints"][0].is_object());
     let shells = serving.map(|container| ("exec.command.shell", &container["exec"]["command"]["shell"]));
-    let commands = shells.chain([("cmd", &definition.json["cmd"])]).filter(|_| definition.has_route_labels());
+    let commands = shells.chain([("cmd", &definition.json["cmd"])]);
     let unfit = commands.filter(|(_, command)| command.as_str().is_some_and(|text| !handles_signals(text)));
     let effect = "running requests fail when a task stops";
     let advice = "write `exec` before the server's command";

@@ -55,7 +55,7 @@ impl Client {
             });
         }
         let ask = async |agent: RegisteredAgent| {
-            let Some(address) = agent.ip_address().filter(|_| agent.active || agent.deactivated) else {
+            let Some(address) = connected_address(&agent) else {
                 return Err(agent.hostname);
             };
             let tasks = self
@@ -92,6 +92,11 @@ impl Task {
     pub fn is_called(&self, text: &str) -> bool {
         self.name.contains(text) || self.on_agent.id == text
     }
+}
+
+/// Returns the address of an agent, unless the master has lost its connection to the agent.
+pub(super) fn connected_address(agent: &RegisteredAgent) -> Option<Ipv4Addr> {
+    if agent.active || agent.deactivated { agent.ip_address() } else { None }
 }
 
 /// Shortens the id of a task, such as `shop_web.instance-9b25827b-….server.3`. Returns `None` for another application's task.

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{
     Client,
-    tasks::{AGENT_TIMEOUT, short_name},
+    tasks::{AGENT_TIMEOUT, connected_address, short_name},
 };
 
 /// Time between the two measurements of an agent.
@@ -42,8 +42,7 @@ impl Client {
     /// No master leads.
     pub async fn usage(&self) -> Result<(Vec<TaskUsage>, Vec<String>)> {
         let measure = async |agent: &RegisteredAgent| {
-            let client =
-                self.gateway.agent(agent.ip_address().filter(|_| agent.active || agent.deactivated)?);
+            let client = self.gateway.agent(connected_address(agent)?);
             let before = client.usage(Instant::now() + AGENT_TIMEOUT).await.ok()?;
             sleep(INTERVAL).await;
             let after = client.usage(Instant::now() + AGENT_TIMEOUT).await.ok()?;

@@ -12,7 +12,7 @@ use mesos::{Agent, Error};
 use crate::{
     Stream,
     logs::{FilesOnAgent, JOB_FOLDER},
-    rotated_output::{OutputFile, OutputFiles, Position},
+    rotated_output::{OutputFile, OutputFiles, OutputPart, Position},
 };
 
 /// Largest number of requests for the bytes of one reading, and the number of those that are sent at the same time.
@@ -27,9 +27,9 @@ enum Source {
     /// The start marker has not been found yet.
     Unknown,
     /// The file with this path, which has the start marker at this offset.
-    Marked(String, u64),
+    Marked { path: String, marker_at: u64 },
     /// The file with this path, which has lost its start marker.
-    Unmarked(String, Position),
+    Unmarked { path: String, position: Position },
 }
 
 /// A reader of one output of a job.
@@ -72,7 +72,7 @@ impl OutputReader {
 
     /// Reads the next bytes from a sandbox, up to the exit marker. After an error, the next call asks for the same bytes.
     pub(super) async fn read(&mut self, agent: &Agent, sandbox: &str) -> Result<(), Error> {
-        let files = |path: &str| FilesOnAgent(agent.clone(), path.to_owned());
+        let files = |path: &str| FilesOnAgent { agent: agent.clone(), path: path.to_owned() };
         match &mut self.source {
             _ if self.exit_code.is_some() => {}
             Source::Unknown => {
@@ -85,13 +85,13 @@ impl OutputReader {
                     found => found?,
                 }
             }
-            Source::Marked(path, marker_at) => {
+            Source::Marked { path, marker_at } => {
                 let files = files(path);
                 let marker_at = *marker_at;
                 self.read_marked(files, marker_at).await?;
             }
-            Source::Unmarked(path, position) => {
-                let (bytes, has_more) = position.read_next(&files(path)).await?;
+            Source::Unmarked { path, position } => {
+                let OutputPart { bytes, has_more } = position.read_next(&files(path)).await?;
                 self.has_more = has_more;
                 self.add(&bytes);
             }
@@ -104,9 +104,9 @@ impl OutputReader {
         let part = files.read(OutputFile::Present, offset, Agent::MAX_READ).await?;
         let length = (self.start_marker.len() + NUMBER_LENGTH) as u64;
         self.has_more = true;
-        if let Some((at, _)) = find_marker(&part, &self.start_marker) {
+        if let Some(Marker { at, .. }) = find_marker(&part, &self.start_marker) {
             let at = offset + at as u64;
-            self.source = Source::Marked(files.1, at);
+            self.source = Source::Marked { path: files.path, marker_at: at };
             self.offset = at + length;
         } else if find_marker(&part, &self.exit_marker).is_some()
             || files.size(OutputFile::Rotated).await? > 0
@@ -144,7 +144,7 @@ impl OutputReader {
         drop(parts);
         let length = (self.start_marker.len() + NUMBER_LENGTH) as u64;
         match find_marker(&files.read(OutputFile::Present, marker_at, length).await?, &self.start_marker) {
-            Some((_, deleted)) if deleted > self.offset => {
+            Some(Marker { number: deleted, .. }) if deleted > self.offset => {
                 self.loss = Some("the agent's disk was nearly full, so the agent has deleted unread bytes");
                 self.offset = deleted;
             }
@@ -166,12 +166,12 @@ impl OutputReader {
             "the command has emptied the file, or the agent has rotated the file, as agents of earlier releases do \
              until `mesostack apply`",
         );
-        self.source = Source::Unmarked(files.1, Position::in_rotated_file(self.offset));
+        self.source = Source::Unmarked { path: files.path, position: Position::in_rotated_file(self.offset) };
     }
 
     fn add(&mut self, bytes: &[u8]) {
         self.pending.extend_from_slice(bytes);
-        if let Some((at, code)) = find_marker(&self.pending, &self.exit_marker) {
+        if let Some(Marker { at, number: code }) = find_marker(&self.pending, &self.exit_marker) {
             self.pending.truncate(at);
             self.exit_code = Some(u8::try_from(code).unwrap_or(u8::MAX));
             self.has_more = false;
@@ -180,18 +180,26 @@ impl OutputReader {
 
     /// Takes the bytes that have been read. Without `is_last`, the possible start of the exit marker stays.
     pub(super) fn take(&mut self, is_last: bool) -> Vec<u8> {
+        if is_last || self.exit_code.is_some() {
+            return std::mem::take(&mut self.pending);
+        }
         let marker = self.exit_marker.as_bytes();
         let all = self.pending.len();
         let end = (all.saturating_sub(marker.len() + NUMBER_LENGTH)..all)
-            .find(|at| self.pending[*at..].iter().zip(marker).all(|(byte, wanted)| byte == wanted))
-            .filter(|_| !is_last && self.exit_code.is_none());
+            .find(|at| self.pending[*at..].iter().zip(marker).all(|(byte, wanted)| byte == wanted));
         let rest = self.pending.split_off(end.unwrap_or(all));
         std::mem::replace(&mut self.pending, rest)
     }
 }
 
-/// Finds a marker whose line is complete. Returns the marker's offset and its number.
-fn find_marker(bytes: &[u8], marker: &str) -> Option<(usize, u64)> {
+/// The offset of a marker, and the number at the end of its line.
+struct Marker {
+    at: usize,
+    number: u64,
+}
+
+/// Finds a marker whose line is complete.
+fn find_marker(bytes: &[u8], marker: &str) -> Option<Marker> {
     let (first, others) = marker.as_bytes().split_first()?;
     let mut rest = bytes;
     // `skip_until` is fast also in a build without optimisation.
@@ -199,7 +207,8 @@ fn find_marker(bytes: &[u8], marker: &str) -> Option<(usize, u64)> {
         rest.skip_until(*first).ok()?;
         if let Some(line) = rest.strip_prefix(others) {
             let digits = &line[..line.iter().position(|byte| *byte == b'\n')?];
-            return Some((bytes.len() - rest.len() - 1, str::from_utf8(digits).ok()?.parse().ok()?));
+            let number = str::from_utf8(digits).ok()?.parse().ok()?;
+            return Some(Marker { at: bytes.len() - rest.len() - 1, number });
         }
     }
     None

@@ -78,7 +78,7 @@ impl Observation {
     /// Returns the last line of stderr that is not an informational line of the executor, without the prefix of its log.
     fn last_complaint(&self) -> Option<String> {
         let line = self.stderr.lines().rev().find_map(|line| match log_line(line) {
-            Some((level, text)) => (level != 'I').then_some(text),
+            Some(LogLine { level, text }) => (level != 'I').then_some(text),
             None => (!line.trim().is_empty()).then_some(line),
         });
         line.map(one_line)
@@ -91,12 +91,17 @@ impl Observation {
     }
 }
 
+struct LogLine<'a> {
+    level: char,
+    text: &'a str,
+}
+
 /// Splits a line of Mesos' log, such as `W1225 18:21:36.1 7 executor.cpp:9] text`, into level and text.
-fn log_line(line: &str) -> Option<(char, &str)> {
+fn log_line(line: &str) -> Option<LogLine<'_>> {
     let (head, text) = line.split_once("] ")?;
     let mut characters = head.chars();
     let level = characters.next().filter(|level| "IWEF".contains(*level))?;
-    characters.take(4).all(|c| c.is_ascii_digit()).then_some((level, text))
+    characters.take(4).all(|c| c.is_ascii_digit()).then_some(LogLine { level, text })
 }
 
 /// Judges one check of a probe.

@@ -135,9 +135,8 @@ pub async fn verify(
         gateway.master.agent_resources(request_deadline()),
         read_problems(&gateway.marathon, request_deadline())
     )?;
-    let placement =
-        placement::choose(request.agents, request.every_agent, &registered.leading().ok_or(Error::NoLeader)?);
-    let (mut probes, mut checks) = plan(&request, &placement);
+    let placement = placement::choose(&request, &registered.leading().ok_or(Error::NoLeader)?);
+    let PlannedChecks { mut probes, mut checks } = plan(&request, &placement);
     if let Some(problem) = problems.iter().find(|problem| problem.is_marathon_stopped()) {
         probes.clear();
         checks.extend(
@@ -148,7 +147,9 @@ pub async fn verify(
                 .map(|place| Check::failed_task(&place.node, problem.to_string(), problem.next_step())),
         );
     }
-    probes.retain(|_| !stop.is_cancelled());
+    if stop.is_cancelled() {
+        probes.clear();
+    }
     let late = observe::Problems::new();
     let running = probes.iter().map(|probe| async {
         let checks = observe::check(&gateway, probe, request.deadline, stop, &late).await;
@@ -163,8 +164,13 @@ pub async fn verify(
     Ok(Report { passed, checks, removed, left })
 }
 
+struct PlannedChecks {
+    probes: Vec<Probe>,
+    checks: Vec<Check>,
+}
+
 /// Returns the probes to run, and the results that are known without one.
-fn plan(request: &VerifyRequest<'_>, placement: &Placement) -> (Vec<Probe>, Vec<Check>) {
+fn plan(request: &VerifyRequest<'_>, placement: &Placement) -> PlannedChecks {
     let packages = &request.spec.image.packages;
     let promised = request.spec.tasks.as_ref();
     let effective = promised.map(|tasks| tasks.effective(packages));
@@ -181,20 +187,15 @@ fn plan(request: &VerifyRequest<'_>, placement: &Placement) -> (Vec<Probe>, Vec<
                 ..Probe::new(&run, kind, place, effective.as_ref(), request.image)
             });
             let is_made = |name: &CheckName| probe.as_ref().is_some_and(|probe| probe.checks.contains(name));
-            checks.extend(kind.checks(promised).into_iter().filter(|name| *gets_all && !is_made(name)).map(
-                |name| {
-                    Check::of(
-                        name,
-                        node,
-                        CheckOutcome::NotChecked,
-                        "the stand-ins cannot do this".to_owned(),
-                        None,
-                    )
-                },
-            ));
+            if *gets_all {
+                for name in kind.checks(promised).into_iter().filter(|name| !is_made(name)) {
+                    let reason = "the stand-ins cannot do this".to_owned();
+                    checks.push(Check::of(name, node, CheckOutcome::NotChecked, reason, None));
+                }
+            }
+            let Some(probe) = probe else { continue };
             let has_route = *gets_all && kind == Kind::Web;
-            probes
-                .extend(probe.map(|probe| if has_route { probe.with_ingress(request.spec) } else { probe }));
+            probes.push(if has_route { probe.with_ingress(request.spec) } else { probe });
         }
     }
     checks.extend(placement.inactive.iter().map(|node| {
@@ -202,7 +203,7 @@ fn plan(request: &VerifyRequest<'_>, placement: &Placement) -> (Vec<Probe>, Vec<
         let next_step = "`mesostack status` shows why".to_owned();
         Check::failed_task(node, format!("the agent is not active{others}"), next_step)
     }));
-    (probes, checks)
+    PlannedChecks { probes, checks }
 }
 
 impl Check {

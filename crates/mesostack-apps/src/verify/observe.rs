@@ -144,10 +144,12 @@ async fn observe_agent(
         let Some(Executor { id, directory, .. }) = executor else { return Ok(()) };
         let stdout = format!("{directory}/stdout");
         let stderr = format!("{directory}/stderr");
-        (seen.stdout, seen.stderr) = tokio::try_join!(
+        let (stdout, stderr) = tokio::try_join!(
             agent.read_file(&stdout, request_deadline()),
             agent.read_file(&stderr, request_deadline())
         )?;
+        seen.stdout = stdout;
+        seen.stderr = stderr;
         if probe.checks.contains(&CheckName::ProcessorLimit) && seen.printed(probe, "listens").is_some() {
             seen.throttled = Some(agent.throttled_periods(id, request_deadline()).await?.unwrap_or(0));
         }
@@ -159,8 +161,10 @@ async fn observe_agent(
         let reply = request(gateway, probe, probe.place.node.address, *port).await;
         seen.reply = Some(reply.map_err(|error| format!("port {port}: {error}")));
     }
-    if let Some((_, masters)) = probe.ingress.as_ref().filter(|_| seen.is_healthy()) {
-        let replies = masters.iter().map(async |master| {
+    if seen.is_healthy()
+        && let Some(route) = &probe.route
+    {
+        let replies = route.masters.iter().map(async |master| {
             let reply = request(gateway, probe, *master, Ingress::HTTP_PORT).await;
             (*master, reply.unwrap_or_else(|error| error.to_string()))
         });
@@ -203,18 +207,21 @@ async fn launch_failure(gateway: &Gateway, probe: &Probe, problems: &Problems) -
 fn results(probe: &Probe, verdicts: Vec<Judgement>) -> Vec<Check> {
     let has_task = matches!(verdicts[0], Judgement::Passed(_));
     let results = probe.checks.iter().zip(verdicts).enumerate().map(|(index, (name, verdict))| {
-        let (outcome, message, next_step) = match verdict {
-            Judgement::Passed(message) => (CheckOutcome::Passed, message, None),
-            _ if index > 0 && !has_task => (CheckOutcome::NotChecked, "it needs the task".to_owned(), None),
+        let check =
+            |outcome, message, next_step| Check::of(*name, &probe.place.node, outcome, message, next_step);
+        match verdict {
+            Judgement::Passed(message) => check(CheckOutcome::Passed, message, None),
+            _ if index > 0 && !has_task => {
+                check(CheckOutcome::NotChecked, "it needs the task".to_owned(), None)
+            }
             Judgement::Failed(Failure { message, next_step }) => {
-                (CheckOutcome::Failed, message, Some(next_step))
+                check(CheckOutcome::Failed, message, Some(next_step))
             }
             Judgement::Waiting(Failure { message, next_step }) => {
                 let next_step = format!("{next_step}; `--deadline 15m` gives slow agents more time");
-                (CheckOutcome::Failed, format!("at the deadline, {message}"), Some(next_step))
+                check(CheckOutcome::Failed, format!("at the deadline, {message}"), Some(next_step))
             }
-        };
-        Check::of(*name, &probe.place.node, outcome, message, next_step)
+        }
     });
     results.collect()
 }

@@ -5,6 +5,8 @@ use std::{cmp::Reverse, collections::BTreeMap};
 use mesos::AgentResources;
 use mesostack_config::Node;
 
+use super::VerifyRequest;
+
 /// Largest number of agents of a group that get a task.
 const AGENTS_OF_GROUP: usize = 5;
 
@@ -28,13 +30,13 @@ pub(super) struct Placement {
 
 /// Chooses the active agents of each group with the most free memory. The first of them gets all probes.
 /// With `every_agent`, each agent gets all probes.
-pub(super) fn choose(agents: &[Node], every_agent: bool, registered: &[AgentResources]) -> Placement {
+pub(super) fn choose(request: &VerifyRequest<'_>, registered: &[AgentResources]) -> Placement {
     let active = registered.iter().filter(|one| one.agent.takes_tasks());
     let active = active.filter_map(|one| Some((one.agent.address.as_ref()?.host.as_str(), one)));
     let active = active.collect::<BTreeMap<_, _>>();
     let mut groups = BTreeMap::<_, Vec<_>>::new();
-    for node in agents {
-        let group = (&node.group, every_agent.then_some(node.number));
+    for node in request.agents {
+        let group = (&node.group, request.every_agent.then_some(node.number));
         groups.entry(group).or_default().push((node, active.get(node.address.to_string().as_str())));
     }
     let mut placement = Placement::default();

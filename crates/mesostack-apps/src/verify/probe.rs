@@ -57,8 +57,12 @@ impl Kind {
         let mut checks = vec![self.first_check()];
         if self == Self::Web {
             checks.extend([CheckName::HealthCheck, CheckName::Log]);
-            checks.extend(tasks.map(|_| CheckName::User));
-            checks.extend(tasks.filter(|tasks| tasks.limits).map(|_| CheckName::ProcessorLimit));
+            if let Some(tasks) = tasks {
+                checks.push(CheckName::User);
+                if tasks.limits {
+                    checks.push(CheckName::ProcessorLimit);
+                }
+            }
         }
         checks
     }
@@ -99,8 +103,16 @@ pub(super) struct Probe {
     pub(super) user: Option<String>,
     /// False if the agent cannot run the command checks of pods.
     pub(super) checks_pod: bool,
-    /// Value of `HAPROXY_GROUP` for a probe with a route, and the masters that have to serve the route.
-    pub(super) ingress: Option<(String, Vec<Ipv4Addr>)>,
+    pub(super) route: Option<Route>,
+}
+
+/// The route of the ingress to a probe.
+#[derive(Clone, Debug)]
+pub(super) struct Route {
+    /// Value of `HAPROXY_GROUP`.
+    group: String,
+    /// The masters that have to serve the route.
+    pub(super) masters: Vec<Ipv4Addr>,
 }
 
 /// Returns true for a probe of any run. A user's application would need both the name and the label.
@@ -120,7 +132,7 @@ impl Probe {
             image: image.to_owned(),
             user: tasks.map(|tasks| tasks.user.clone()),
             checks_pod: true,
-            ingress: None,
+            route: None,
         }
     }
 
@@ -128,8 +140,8 @@ impl Probe {
     pub(super) fn with_ingress(mut self, spec: &Spec) -> Self {
         if let Some(group) = spec.ingress.as_ref().and_then(|ingress| ingress.groups.first()) {
             self.checks.extend([CheckName::Route, CheckName::Name]);
-            self.ingress =
-                Some((group.clone(), spec.masters().iter().map(|master| master.address).collect()));
+            let masters = spec.masters().iter().map(|master| master.address).collect();
+            self.route = Some(Route { group: group.clone(), masters });
         }
         self
     }
@@ -209,7 +221,7 @@ impl Probe {
                 own[field] = value;
             }
         }
-        if let Some((group, _)) = &self.ingress {
+        if let Some(Route { group, .. }) = &self.route {
             own["labels"]["HAPROXY_GROUP"] = json!(group);
             own["labels"]["HAPROXY_0_VHOST"] = json!(self.route_host());
             own["env"]["OWN_NAME"] = json!(format!("{}.marathon.mesos", self.name));

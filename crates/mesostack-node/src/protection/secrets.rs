@@ -308,7 +308,8 @@ mod tests {
         assert_eq!(passwords(&first, 1), passwords(&second, 2));
         let third = second.clone().for_protection(state(2, Some(3), 3));
         assert_eq!(passwords(&third, 2), passwords(&second, 2));
-        let [old, new] = [passwords(&third, 2), passwords(&third, 3)];
+        let old = passwords(&third, 2);
+        let new = passwords(&third, 3);
         assert!(old[0] != new[0] && old[1] != new[1]);
     }
 

@@ -41,7 +41,8 @@ fn secrets_are_in_files_of_root_and_in_no_digest() {
         let plain = render(&spec, node, &protected(all()));
         assert!(plain.needs_secrets());
         let today = Date::constant(2026, 12, 18);
-        let [one, other] = [&one, &other].map(|secrets| plain.clone().with_secrets(secrets, today).unwrap());
+        let one = plain.clone().with_secrets(&one, today).unwrap();
+        let other = plain.clone().with_secrets(&other, today).unwrap();
         assert_eq!(one.digest, other.digest);
         for (file, other) in one.files.iter().zip(&other.files) {
             if file.contents != other.contents {

@@ -77,7 +77,10 @@ fn a_node_configured_at_boot_gets_the_very_files_that_ssh_would_deliver() {
         assert_eq!(file["permissions"], "0600");
         let written = tempfile::NamedTempFile::new().unwrap();
         fs::write(&written, file["content"].as_str().unwrap()).unwrap();
-        let [program, option, command] = [0, 1, 2].map(|at| config["runcmd"][0][at].as_str().unwrap());
+        let word = |at: usize| config["runcmd"][0][at].as_str().unwrap();
+        let program = word(0);
+        let option = word(1);
+        let command = word(2);
         // The command prints the script instead of running it.
         let command = command.replace(file["path"].as_str().unwrap(), written.path().to_str().unwrap());
         let output =

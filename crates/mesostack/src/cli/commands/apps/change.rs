@@ -3,7 +3,7 @@
 use std::{fmt::Write, time::Duration};
 
 use mesostack_apps::{
-    Action, Change, Client, Definition, DeploymentState, LogReader, Observations, PlannedCalls, Stream,
+    Action, Change, Client, Definition, DeploymentState, Line, LogReader, Observations, PlannedCalls, Stream,
 };
 use mesostack_messages::counted;
 use mesostack_node::ApplicationProblem;
@@ -87,12 +87,12 @@ pub(super) async fn carry_out(
     if let Err(error) = run.run_to_completion(client.send(&planned, options.force)).await? {
         // The requests before the refused one have their effect.
         if let Some(working) = working {
-            run.print_note(&roll_back(run, client, &planned, working).await?.1);
+            run.print_note(&roll_back(run, client, &planned, working).await?.message);
         }
         return Err(error);
     }
     if let Err(failure) = wait(run, client, changes).await? {
-        return report_failure(run, client, failure, working.map(|working| (&planned, working))).await;
+        return report_failure(run, client, failure, &planned, working).await;
     }
     let mut applications = list::read(run, opened, None).await?;
     applications.retain(|one| changes.iter().any(|change| change.id == one.id));
@@ -108,12 +108,18 @@ pub(super) async fn carry_out(
 fn overview(changes: &[Change]) -> String {
     let mut text = String::new();
     for change @ Change { id, kind, action, differences, remarks, destroys_volumes } in changes {
-        let (sign, rest) = match *action {
-            Action::Create => ('+', ""),
-            Action::Remove => ('-', if *destroys_volumes { ", with its persistent volumes" } else { "" }),
-            Action::None => ('=', ": no changes"),
-            _ if change.restarts_tasks() => ('~', ": new tasks replace all tasks"),
-            Action::Change | Action::Restart => ('~', ": no task restarts"),
+        let sign = match action {
+            Action::Create => '+',
+            Action::Remove => '-',
+            Action::None => '=',
+            Action::Change | Action::Restart => '~',
+        };
+        let rest = match action {
+            Action::Remove if *destroys_volumes => ", with its persistent volumes",
+            Action::Create | Action::Remove => "",
+            Action::None => ": no changes",
+            Action::Change | Action::Restart if change.restarts_tasks() => ": new tasks replace all tasks",
+            Action::Change | Action::Restart => ": no task restarts",
         };
         let _ = writeln!(text, "{sign} {kind} {id}{rest}");
         text.extend(differences.iter().map(|difference| format!("    {difference}\n")));
@@ -160,13 +166,20 @@ async fn follow(run: &Run, client: &mut Client, changes: &[Change]) -> miette::R
     waited.unwrap_or_else(|_| own(progress.last_problem, LATE))
 }
 
-/// Returns from a failed plan to these definitions. Returns the ids that are healthy again, and a sentence about the result.
+/// The result of a rollback.
+struct Rollback {
+    /// The ids that are healthy again.
+    ids: Vec<String>,
+    message: String,
+}
+
+/// Returns from a failed plan to these definitions.
 async fn roll_back(
     run: &Run,
     client: &mut Client,
     failed: &PlannedCalls,
     working: Vec<Definition>,
-) -> miette::Result<(Vec<String>, String)> {
+) -> miette::Result<Rollback> {
     let returning = async {
         let planned = run.within(TIMEOUT, client.plan_return(failed, working)).await?;
         if !planned.changes.is_empty() {
@@ -183,9 +196,10 @@ async fn roll_back(
     let result: miette::Result<_> = returning.await;
     Ok(match result {
         Err(error) if run.stop.is_cancelled() => return Err(error),
-        Err(error) => (Vec::new(), format!("The rollback has failed too: {error}")),
+        Err(error) => Rollback { ids: Vec::new(), message: format!("The rollback has failed too: {error}") },
         Ok(ids) if ids.is_empty() => {
-            (ids, "Nothing is rolled back, since the command has replaced no working definition".to_owned())
+            let message = "Nothing is rolled back, since the command has replaced no working definition";
+            Rollback { ids, message: message.to_owned() }
         }
         Ok(ids) => {
             let others = failed
@@ -194,7 +208,7 @@ async fn roll_back(
                 .filter(|one| one.has_effect() && !one.is_of_group() && !ids.contains(&one.id));
             let others = others.map(|one| format!("; {} is not rolled back", one.id)).collect::<String>();
             let message = format!("The last working definition runs again for {}{others}", ids.join(", "));
-            (ids, message)
+            Rollback { ids, message }
         }
     })
 }
@@ -204,24 +218,15 @@ async fn report_failure(
     run: &Run,
     client: &mut Client,
     Failure { problem, mut reason, is_own }: Failure,
-    working: Option<(&PlannedCalls, Vec<Definition>)>,
+    failed: &PlannedCalls,
+    working: Option<Vec<Definition>>,
 ) -> miette::Result<Exit> {
     let mut text = String::new();
     let mut stderr = Vec::new();
     if let Some(problem) = &problem {
-        let last_lines = async {
-            let (tasks, _) = client.tasks(&client.find(&problem.id).await.ok()?).await.ok()?;
-            let failed =
-                tasks.iter().rfind(|task| !task.on_agent.is_active && problem.cause.has_ended_task());
-            let task = failed.or(tasks.last().filter(|_| problem.cause.has_task()))?;
-            let (lines, _) = LogReader::new(task.clone(), Stream::Stderr, Some(200), false)
-                .read(client, true)
-                .await
-                .ok()?;
-            Some((task.name.clone(), lines))
-        };
+        let last_lines = read_stderr(client, problem);
         text = format!("! {problem}\n");
-        if let Ok(Some((task, lines))) =
+        if let Ok(Some(TaskStderr { task, lines })) =
             run.until_interrupted(timeout_at(Instant::now() + TIMEOUT, last_lines)).await?
         {
             stderr = lines
@@ -240,19 +245,35 @@ async fn report_failure(
         let _ = writeln!(text, "  next: {}", problem.next_step());
     }
     let mut rolled_back = Vec::new();
-    if let Some((failed, working)) = working.filter(|_| is_own) {
-        let sentence;
-        (rolled_back, sentence) = roll_back(run, client, failed, working).await?;
-        reason = format!(
-            "{}. {sentence}",
-            if rolled_back.is_empty() { &reason } else { "the deployment has failed" }
-        );
+    if is_own && let Some(working) = working {
+        let Rollback { ids, message } = roll_back(run, client, failed, working).await?;
+        let cause = if ids.is_empty() { &reason } else { "the deployment has failed" };
+        reason = format!("{cause}. {message}");
+        rolled_back = ids;
     }
     run.print_result(
         &json!({ "healthy": false, "message": reason, "problem": problem, "stderr": stderr, "rolled_back": rolled_back }),
         || text + &reason,
     )?;
     Ok(Exit::Unhealthy)
+}
+
+struct TaskStderr {
+    task: String,
+    lines: Vec<Line>,
+}
+
+/// Reads the end of the stderr of the last task that can show the cause of a problem.
+async fn read_stderr(client: &Client, problem: &ApplicationProblem) -> Option<TaskStderr> {
+    let (tasks, _) = client.tasks(&client.find(&problem.id).await.ok()?).await.ok()?;
+    let task = match tasks.iter().rfind(|task| !task.on_agent.is_active) {
+        Some(ended) if problem.cause.has_ended_task() => ended,
+        _ if problem.cause.has_task() => tasks.last()?,
+        _ => return None,
+    };
+    let mut reader = LogReader::new(task.clone(), Stream::Stderr, Some(200), false);
+    let (lines, _) = reader.read(client, true).await.ok()?;
+    Some(TaskStderr { task: task.name.clone(), lines })
 }
 
 /// Ends frameworks whose schedulers are not connected.

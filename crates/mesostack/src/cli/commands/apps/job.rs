@@ -45,36 +45,53 @@ pub(super) async fn run_job(run: &Run, client: &mut Client, mut job: Job) -> mie
             "Marathon has not confirmed the removal of {id}; the masters remove it after its task has ended"
         ));
     }
-    let (reason, next) = match ended {
-        Some(Ok(Ok((code, losses)))) if !losses.is_empty() => {
-            let message =
-                format!("the command has exited with {code}, but output is missing: {}", losses.join("; "));
-            let help = "do not rely on the output. The command has run to its end; check its effects before you repeat it";
-            print_error(&UserError::new(message, help).into(), run.options.json, None);
-            return Ok(if code == 0 { Exit::Failed } else { Exit::Command(code) });
+    match ended {
+        Some(Ok(Ok(exited))) => report_exit(run, &id, exited),
+        Some(Ok(Err(reason))) => {
+            let next = "a full disk of the agent ends a job, and if the task could not connect to 127.0.0.1, \
+                        the agent needs `mesostack apply`";
+            Err(no_exit_code(&id, &reason, next).into())
         }
-        Some(Ok(Ok((code, _)))) if run.options.json => {
-            run.print_result(&json!({ "id": id, "exit_code": code }), String::new)?;
-            return Ok(Exit::Command(code));
+        Some(Err(_)) => {
+            Err(no_exit_code(&id, "its time limit has passed", "--deadline sets a longer limit").into())
         }
-        Some(Ok(Ok((code, _)))) => return Ok(Exit::Command(code)),
-        None => return Err(Interrupted::with_advice("the job's task is ended").into()),
-        Some(Err(_)) => ("its time limit has passed".to_owned(), "--deadline sets a longer limit"),
-        Some(Ok(Err(reason))) => (
-            reason,
-            "a full disk of the agent ends a job, and if the task could not connect to 127.0.0.1, the agent needs `mesostack apply`",
-        ),
-    };
+        None => Err(Interrupted::with_advice("the job's task is ended").into()),
+    }
+}
+
+/// A job whose command has run to its end.
+struct ExitedJob {
+    code: u8,
+    /// A text for each loss of output.
+    losses: Vec<String>,
+}
+
+/// Prints the end of a job. A job that has lost output does not exit with 0.
+fn report_exit(run: &Run, id: &str, ExitedJob { code, losses }: ExitedJob) -> miette::Result<Exit> {
+    if !losses.is_empty() {
+        let message =
+            format!("the command has exited with {code}, but output is missing: {}", losses.join("; "));
+        let help = "do not rely on the output. The command has run to its end; check its effects before you repeat it";
+        print_error(&UserError::new(message, help).into(), run.options.json, None);
+        return Ok(if code == 0 { Exit::Failed } else { Exit::Command(code) });
+    }
+    if run.options.json {
+        run.print_result(&json!({ "id": id, "exit_code": code }), String::new)?;
+    }
+    Ok(Exit::Command(code))
+}
+
+fn no_exit_code(id: &str, reason: &str, next: &str) -> UserError {
     let help = format!(
         "output may be missing. The command has run once at most; check its effects before you repeat it. Besides, {next}"
     );
-    Err(UserError::new(format!("the job {id} has no exit code: {reason}"), help).into())
+    UserError::new(format!("the job {id} has no exit code: {reason}"), help)
 }
 
 /// Prints the output. Returns the exit code with a text for each loss of output, or the reason why there is no exit code.
 ///
 /// An output that cannot be written does not end the job, which can be a migration.
-async fn follow(run: &Run, client: &mut Client, job: &mut Job) -> Result<(u8, Vec<String>), String> {
+async fn follow(run: &Run, client: &mut Client, job: &mut Job) -> Result<ExitedJob, String> {
     let format_of = |stream: Stream| match stream {
         _ if run.options.json => Format::Json,
         Stream::Stdout if io::stdout().is_terminal() => Format::Printable,
@@ -103,7 +120,7 @@ async fn follow(run: &Run, client: &mut Client, job: &mut Job) -> Result<(u8, Ve
                 let losses = failed
                     .iter()
                     .map(|(stream, reason)| format!("{} is incomplete, since {reason}", stream.name()));
-                return Ok((code, losses.collect()));
+                return Ok(ExitedJob { code, losses: losses.collect() });
             }
             JobState::Lost(reason) => return Err(reason),
             JobState::Waiting(Some(problem)) if shown.as_ref() != Some(&problem) => {

@@ -63,22 +63,22 @@ pub(super) async fn read(
     let deadline = run.deadline(TIMEOUT);
     let read = async {
         let specs = if let Some(one) = only { vec![one.clone()] } else { client.list().await? };
-        let nodes = client.nodes();
-        let masters = client.masters();
         let mut routes = if *has_ingress && of_operator.is_none() {
             client.routes().await.and_then(Result::ok)
         } else {
             None
         };
-        for at in masters.iter().filter(|_| *has_ingress) {
-            let report = nodes.ingress_report(at, deadline).await.ok();
-            routes = report.and_then(|report| report.applications().map(<[_]>::to_vec));
-            if routes.is_some() {
-                break;
+        if *has_ingress {
+            for at in client.masters() {
+                let report = client.nodes().ingress_report(at, deadline).await.ok();
+                routes = report.and_then(|report| report.applications().map(<[_]>::to_vec));
+                if routes.is_some() {
+                    break;
+                }
             }
-        }
-        if *has_ingress && routes.is_none() {
-            run.print_note("no master's ingress has named its routes: `mesostack status` shows why");
+            if routes.is_none() {
+                run.print_note("no master's ingress has named its routes: `mesostack status` shows why");
+            }
         }
         let of = |spec: RunSpec| {
             let routes = routes.iter().flatten().find(|routes| routes.id == spec.id);

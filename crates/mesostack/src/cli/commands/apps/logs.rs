@@ -42,7 +42,7 @@ pub(super) async fn logs(
     }
     let mut readers = chosen
         .into_iter()
-        .flat_map(|task| readers_of(run, task, (of, arguments), Some(arguments.lines)))
+        .flat_map(|task| readers_of(run, task, of, arguments, Some(arguments.lines)))
         .collect::<Vec<_>>();
     if arguments.follow {
         let known = all.into_iter().map(|task| task.on_agent.id).collect();
@@ -51,7 +51,7 @@ pub(super) async fn logs(
             .stop
             .run_until_cancelled(tokio::time::timeout(
                 end,
-                follow(run, client, (of, arguments), readers, known),
+                follow(run, client, of, arguments, readers, known),
             ))
             .await;
         return Ok(Exit::Done);
@@ -74,28 +74,39 @@ pub(super) async fn logs(
 fn readers_of(
     run: &Run,
     task: &Task,
-    (of, arguments): (&RunSpec, &TaskLogs),
+    of: &RunSpec,
+    arguments: &TaskLogs,
     last: Option<usize>,
 ) -> Vec<LogReader> {
-    let streams = [(Stream::Stdout, !arguments.stderr), (Stream::Stderr, !arguments.stdout)];
-    streams
-        .into_iter()
-        .filter(|(_, is_wanted)| *is_wanted)
-        .map(|(stream, _)| LogReader::new(task.clone(), stream, last, run.options.verbose > 0))
-        .flat_map(|reader| reader.for_command_of_job(of).into_iter().chain([reader]))
-        .collect()
+    let mut streams = Vec::new();
+    if !arguments.stderr {
+        streams.push(Stream::Stdout);
+    }
+    if !arguments.stdout {
+        streams.push(Stream::Stderr);
+    }
+    let mut readers = Vec::new();
+    for stream in streams {
+        let reader = LogReader::new(task.clone(), stream, last, run.options.verbose > 0);
+        readers.extend(reader.for_command_of_job(of));
+        readers.push(reader);
+    }
+    readers
 }
 
 /// Prints new lines until standard output is closed. `known` has the ids of the tasks that are not new.
 async fn follow(
     run: &Run,
     client: &mut Client,
-    (of, arguments): (&RunSpec, &TaskLogs),
+    of: &RunSpec,
+    arguments: &TaskLogs,
     first: Vec<LogReader>,
     mut known: BTreeSet<String>,
 ) {
     let mut readers = FollowedReaders::default();
-    first.into_iter().for_each(|reader| readers.put(reader, true));
+    for reader in first {
+        readers.put(reader, true);
+    }
     let mut search_at = Instant::now() + TASKS_INTERVAL;
     loop {
         if Instant::now() >= search_at {
@@ -108,9 +119,9 @@ async fn follow(
                     {
                         if known.insert(task.on_agent.id.clone()) {
                             run.print_note(&format!("task {} has started on {}", task.name, task.host));
-                            readers_of(run, task, (of, arguments), None)
-                                .into_iter()
-                                .for_each(|reader| readers.put(reader, true));
+                            for reader in readers_of(run, task, of, arguments, None) {
+                                readers.put(reader, true);
+                            }
                         }
                     }
                 }
@@ -118,25 +129,11 @@ async fn follow(
             }
             search_at = Instant::now() + TASKS_INTERVAL;
         }
-        let shared = &*client;
-        let read = async |mut reader: LogReader| {
-            let has_ended = !reader.task.on_agent.is_active;
-            // An agent that does not answer is asked again: in each round until its task has ended for Mesos, and then once more.
-            let mut answer = reader.read(shared, has_ended).await;
-            if answer.is_err() && has_ended {
-                sleep(TASKS_INTERVAL).await;
-                answer = reader.read(shared, true).await;
-                if answer.is_err() {
-                    mark_gap(run, &reader, "the agent does not answer");
-                }
-            }
-            let (lines, more) = answer.unwrap_or_default();
-            (lines, more, reader)
-        };
+        let read = |reader| read_new_lines(run, client, reader);
         let answers =
             stream::iter(readers.take_due()).map(read).buffered(MAX_READERS).collect::<Vec<_>>().await;
         let mut has_more = false;
-        for (lines, more, mut reader) in answers {
+        for NewLines { mut reader, lines, has_more: more } in answers {
             if reader.take_gap() {
                 mark_gap(run, &reader, "the agent or the task has deleted output before it was read");
             }
@@ -150,6 +147,28 @@ async fn follow(
             sleep(INTERVAL).await;
         }
     }
+}
+
+/// A reader with the result of its last reading.
+struct NewLines {
+    reader: LogReader,
+    lines: Vec<Line>,
+    has_more: bool,
+}
+
+async fn read_new_lines(run: &Run, client: &Client, mut reader: LogReader) -> NewLines {
+    let has_ended = !reader.task.on_agent.is_active;
+    // An agent that does not answer is asked again: in each round until its task has ended for Mesos, and then once more.
+    let mut answer = reader.read(client, has_ended).await;
+    if answer.is_err() && has_ended {
+        sleep(TASKS_INTERVAL).await;
+        answer = reader.read(client, true).await;
+        if answer.is_err() {
+            mark_gap(run, &reader, "the agent does not answer");
+        }
+    }
+    let (lines, has_more) = answer.unwrap_or_default();
+    NewLines { reader, lines, has_more }
 }
 
 /// Says that lines may be missing at this place, also with `--quiet`.

@@ -36,7 +36,13 @@ struct Opened {
     public_address: Ipv4Addr,
     has_ingress: bool,
     /// The cluster as an operator knows it. A login has only the gateways.
-    of_operator: Option<(Cluster, Observed)>,
+    of_operator: Option<ObservedCluster>,
+}
+
+/// The file of a cluster, with its resources in the cloud.
+struct ObservedCluster {
+    cluster: Cluster,
+    observed: Observed,
 }
 
 pub(super) async fn apps(
@@ -61,11 +67,12 @@ pub(super) async fn apps(
     let client = &opened.client;
     let find = async |id: &str| run.within(TIMEOUT, client.find(id)).await;
     let command = command.unwrap_or(Apps::List);
-    let (options, destroy_volumes) = match command {
+    let options = match command {
         Apps::List => return list::list(run, &opened).await,
-        Apps::Show { id, definition } => {
-            return show::show(run, &opened, &find(&id).await?, definition).await;
+        Apps::Show { id, definition: true } => {
+            return show::show_definition(run, client, &find(&id).await?).await;
         }
+        Apps::Show { id, definition: false } => return show::show(run, &opened, &find(&id).await?).await,
         Apps::Logs(arguments) => {
             let of = find(&arguments.id).await?;
             return logs::logs(run, &mut opened.client, &of, &arguments).await;
@@ -81,12 +88,11 @@ pub(super) async fn apps(
         Apps::Remove { ids, framework: true, options, .. } => {
             return change::end_frameworks(run, client, &ids, options).await;
         }
-        Apps::Remove { destroy_volumes, options, .. } | Apps::Deploy { destroy_volumes, options, .. } => {
-            (options, destroy_volumes)
-        }
-        Apps::Scale { options, .. } | Apps::Restart { options, .. } | Apps::Rollback { options, .. } => {
-            (options, false)
-        }
+        Apps::Remove { options, .. }
+        | Apps::Deploy { options, .. }
+        | Apps::Scale { options, .. }
+        | Apps::Restart { options, .. }
+        | Apps::Rollback { options, .. } => options,
     };
     let plan = async |Opened { client, has_ingress, .. }: &Opened| -> miette::Result<PlannedCalls> {
         let planned = match &command {
@@ -102,6 +108,10 @@ pub(super) async fn apps(
         }?;
         client.check(&planned, options.force).await.map(|()| planned)
     };
+    let destroy_volumes = matches!(
+        command,
+        Apps::Remove { destroy_volumes: true, .. } | Apps::Deploy { destroy_volumes: true, .. }
+    );
     let rolls_back = matches!(command, Apps::Deploy { rollback_on_failure: true, .. });
     change::carry_out(run, &mut opened, plan, options, Allowed { destroy_volumes, rolls_back }).await
 }
@@ -113,7 +123,13 @@ async fn open(run: &Run) -> miette::Result<Opened> {
     let client = Client::connect(cluster.nodes()?, masters).await?;
     let name = cluster.desired.cluster().to_owned();
     let has_ingress = cluster.spec().ingress.is_some();
-    Ok(Opened { client, name, public_address, has_ingress, of_operator: Some((cluster, observed)) })
+    Ok(Opened {
+        client,
+        name,
+        public_address,
+        has_ingress,
+        of_operator: Some(ObservedCluster { cluster, observed }),
+    })
 }
 
 async fn log_in(login: &GatewayLogin) -> miette::Result<Opened> {
@@ -162,7 +178,7 @@ async fn exec(
     name: Option<&str>,
     command: Vec<String>,
 ) -> miette::Result<Exit> {
-    let (cluster, observed) = of_operator.as_ref().ok_or_else(needs_operator)?;
+    let ObservedCluster { cluster, observed } = of_operator.as_ref().ok_or_else(needs_operator)?;
     if command.is_empty() && run.options.json {
         return Err(UserError::new("a shell has no JSON", "add a command, or leave out --json").into());
     }

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use mesos::RunSpec;
-use mesostack_apps::{Task, Version};
+use mesostack_apps::{Client, Task, Version};
 use serde_json::json;
 
 use super::{Opened, TIMEOUT, list, tasks};
@@ -16,18 +16,14 @@ use crate::cli::{
 /// Largest number of ended tasks, and of versions, in the text.
 const MAX_EARLIER: usize = 5;
 
-pub(super) async fn show(
-    run: &Run,
-    opened: &Opened,
-    of: &RunSpec,
-    only_definition: bool,
-) -> miette::Result<Exit> {
+pub(super) async fn show_definition(run: &Run, client: &Client, of: &RunSpec) -> miette::Result<Exit> {
+    let definition = run.within(TIMEOUT, client.definition(of)).await?;
+    run.print_answer(&definition, || format!("{definition:#}"))?;
+    Ok(Exit::Done)
+}
+
+pub(super) async fn show(run: &Run, opened: &Opened, of: &RunSpec) -> miette::Result<Exit> {
     let client = &opened.client;
-    if only_definition {
-        let definition = run.within(TIMEOUT, client.definition(of)).await?;
-        run.print_answer(&definition, || format!("{definition:#}"))?;
-        return Ok(Exit::Done);
-    }
     let (listed, tasks, versions, problem) = tokio::try_join!(
         list::read(run, opened, Some(of)),
         tasks(run, client, of, None),
