@@ -11,20 +11,26 @@ use miette::{Diagnostic, Report};
 pub struct Interrupted {
     #[help]
     advice: &'static str,
+    advises_same_command: bool,
     /// Error of the interrupted command.
     source: Option<Box<dyn Error + Send + Sync>>,
 }
 
 impl Default for Interrupted {
     fn default() -> Self {
-        Self::with_advice("run the same command again to continue")
+        Self { advice: "run the same command again to continue", advises_same_command: true, source: None }
     }
 }
 
 impl Interrupted {
     /// Says what the next run does.
     pub fn with_advice(advice: &'static str) -> Self {
-        Self { advice, source: None }
+        Self { advice, advises_same_command: false, source: None }
+    }
+
+    /// Returns true if the help says that the same command continues the run.
+    pub fn advises_same_command(&self) -> bool {
+        self.advises_same_command
     }
 
     /// Makes the interruption the main error, with the command's own error as its cause.

@@ -94,6 +94,12 @@ pub struct Unfinished {
 }
 
 impl Unfinished {
+    /// Returns true if the help says that the same command continues the run.
+    pub fn advises_same_command(&self) -> bool {
+        let has_advice = self.failures.iter().any(|failure| failure.advice().is_some());
+        !has_advice && (self.deadline_passed || self.failures.iter().all(Failure::is_temporary))
+    }
+
     /// Returns the advice for the resource limit that has stopped the run, if a limit has.
     pub fn limit_advice(&self) -> Option<String> {
         let is_limit =

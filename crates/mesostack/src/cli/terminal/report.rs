@@ -7,17 +7,19 @@ use std::{
     io::{IsTerminal, Write},
 };
 
+use mesostack_cluster::{Unfinished, lease::LeaseError};
 use mesostack_config::without_age_keys;
-pub(crate) use mesostack_messages::{ErrorContext, UserError};
-pub(crate) use mesostack_operations::{
-    DeadlinePassed, Interrupted, SimulatedMachines, check_machines_are_real,
-};
 use miette::{
     Diagnostic, GraphicalReportHandler, GraphicalTheme, JSONReportHandler, LabeledSpan, Report, Severity,
     SourceCode,
 };
 
 use crate::cli::usage::environment;
+
+pub(crate) use mesostack_messages::{ErrorContext, UserError};
+pub(crate) use mesostack_operations::{
+    DeadlinePassed, Interrupted, SimulatedMachines, check_machines_are_real,
+};
 
 /// Width of errors in a wide terminal, and in a file or a pipe.
 const MAX_WIDTH: usize = 100;
@@ -29,6 +31,7 @@ const INVALID_FILE_CODE: &str = "mesostack::spec::invalid";
 /// Prints the error that ends a command. `continuation` replaces the advice to repeat the same command.
 pub(crate) fn print_error(error: &Report, json: bool, continuation: Option<&'static str>) {
     let mut text = String::new();
+    let continuation = if advises_same_command(error) { continuation } else { None };
     let distinct = DistinctCauses { continuation, ..DistinctCauses::of(error.as_ref()) };
     let shown = if json {
         JSONReportHandler::new().render_report(&mut text, &distinct)
@@ -49,6 +52,13 @@ pub(crate) fn print_error(error: &Report, json: bool, continuation: Option<&'sta
     let _ = writeln!(std::io::stderr(), "{}", text.trim_end());
 }
 
+/// Returns true if the help of an error of `apply` or `replace` says that the same command continues the run.
+fn advises_same_command(error: &Report) -> bool {
+    error.downcast_ref().is_some_and(Interrupted::advises_same_command)
+        || error.downcast_ref().is_some_and(Unfinished::advises_same_command)
+        || matches!(error.downcast_ref(), Some(LeaseError::Lost { .. }))
+}
+
 /// Lists the complete lines for mesostack.toml that a message quotes and that are wrapped. They are repeated, so that they can be copied.
 fn long_settings(message: &str) -> Vec<String> {
     let is_setting =
@@ -65,7 +75,7 @@ struct DistinctCauses<'a> {
     part: Option<&'a dyn Diagnostic>,
     /// True to show the error's code, such as `mesostack::spec::invalid`. Only programs use it.
     has_code: bool,
-    /// Advice in place of a help that names "the same command".
+    /// Advice in place of the error's own help.
     continuation: Option<&'static str>,
 }
 
@@ -128,8 +138,7 @@ impl Diagnostic for DistinctCauses<'_> {
 
     fn help<'a>(&'a self) -> Option<Box<dyn fmt::Display + 'a>> {
         let help = self.part.unwrap_or(self.error).help()?.to_string();
-        let other = self.continuation.filter(|_| help.contains("the same command"));
-        Some(Box::new(without_age_keys(other.unwrap_or(&help))))
+        Some(Box::new(without_age_keys(self.continuation.unwrap_or(&help))))
     }
 
     fn url<'a>(&'a self) -> Option<Box<dyn fmt::Display + 'a>> {
@@ -192,6 +201,8 @@ mod tests {
             let continuation = crate::cli::terminal::advice::other_continuation(&cli.command);
             DistinctCauses { continuation, ..DistinctCauses::of(&error) }.help().unwrap().to_string()
         };
+        assert!(advises_same_command(&Interrupted::default().into()));
+        assert!(!advises_same_command(&DeadlinePassed.into()));
         assert!(help("mesostack apply").contains("the same command"));
         for line in ["mesostack replace agent-1", "mesostack apply plan.json"] {
             assert!(
