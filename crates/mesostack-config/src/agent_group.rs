@@ -9,7 +9,7 @@ use super::{
     Node, Spec,
     base_path::BasePath,
     cluster::Cluster,
-    custom_size::CustomSize,
+    custom_size::{CustomSize, SizeKeys},
     disk_size::DiskSize,
     mistake::Mistake,
     name_rules::MAX_HOST_NAME_LENGTH,
@@ -227,7 +227,7 @@ fn read_group(
     });
     let agents = keys.optional_number("agents", 0..=u16::MAX);
     let offering = keys.optional_text("offering").map(|offering| offering.value);
-    let size = CustomSize::read(&mut keys, CustomSize::KEYS);
+    let size = CustomSize::read(&mut keys, SizeKeys::WITHOUT_ROLE);
     let root_disk = DiskSize::read(&mut keys, "root_disk");
     let data_disk = DiskSize::read_or_none(&mut keys, "data_disk");
     let has_no_data_disk = data_disk.is_none() && keys.contains("data_disk");

@@ -5,18 +5,18 @@ use std::{borrow::Cow, net::Ipv4Addr};
 use mesostack_messages::counted;
 
 use super::{
-    DEFAULT_OFFERING,
+    DEFAULT_OFFERING, NodeName,
     access::{Access, AgentAccess},
     addresses::{AddressBlock, InvalidAddressBlock, check_block, first_shared_offset},
     agent_group::{self, AgentGroup, GROUPS},
     base_path::BasePath,
-    custom_size::CustomSize,
+    custom_size::{CustomSize, SizeKeys},
     disk_size::DiskSize,
     mistake::Mistake,
     name_rules::{MAX_HOST_NAME_LENGTH, check_host_label},
     network::{Network, SHORTEST_PREFIX},
     node::{Node, Role},
-    ports::{PortOwner, port_conflicts},
+    ports::{PortOwner, SshPorts, port_conflicts},
     section::{Findings, Located, Section, defaults},
 };
 
@@ -101,14 +101,8 @@ impl Cluster {
             groups: agent_group::read(&mut keys, base_path),
             master_offering: keys.text("master_offering", DEFAULT_OFFERING),
             agent_offering: keys.text("agent_offering", DEFAULT_OFFERING),
-            master_size: CustomSize::read(
-                &mut keys,
-                ["master_processors", "master_memory", "master_processor_mhz"],
-            ),
-            agent_size: CustomSize::read(
-                &mut keys,
-                ["agent_processors", "agent_memory", "agent_processor_mhz"],
-            ),
+            master_size: CustomSize::read(&mut keys, SizeKeys::MASTER),
+            agent_size: CustomSize::read(&mut keys, SizeKeys::AGENT),
             anti_affinity: keys.choice("anti_affinity", placements.map(|one| (one.name(), one))),
             master_root_disk: DiskSize::read(&mut keys, "master_root_disk"),
             agent_root_disk: DiskSize::read(&mut keys, "agent_root_disk"),
@@ -149,11 +143,9 @@ impl Cluster {
             found.add_problem(Mistake::new(span, message).help(help));
             return;
         }
-        let longest = [("master", self.masters), ("agent", self.all_agents())]
-            .map(|(role, count)| format!("{}-{role}-{}", self.name, count.max(1)))
-            .into_iter()
-            .max_by_key(String::len)
-            .unwrap_or_default();
+        let last_master = NodeName::master(self.masters.max(1)).host_name(&self.name);
+        let last_agent = NodeName::agent(self.all_agents().max(1)).host_name(&self.name);
+        let longest = std::cmp::max_by_key(last_master, last_agent, String::len);
         if longest.len() > MAX_HOST_NAME_LENGTH {
             let message = format!(
                 "the host name `{longest}` has {} characters; {MAX_HOST_NAME_LENGTH} are possible",
@@ -186,11 +178,13 @@ impl Cluster {
     }
 
     fn addresses(&self, role: Role) -> AddressBlock {
-        let (first, count) = match role {
-            Role::Master => (self.first_master, self.masters.into()),
-            Role::Agent => (self.first_agent, self.agent_counts().map(|(_, count)| u32::from(count)).sum()),
-        };
-        AddressBlock { first, count }
+        match role {
+            Role::Master => AddressBlock { first: self.first_master, count: self.masters.into() },
+            Role::Agent => AddressBlock {
+                first: self.first_agent,
+                count: self.agent_counts().map(|(_, count)| u32::from(count)).sum(),
+            },
+        }
     }
 
     fn check_addresses(&self, network: &Network, found: &mut Findings) {
@@ -281,12 +275,12 @@ impl Cluster {
 
     fn check_ports(&self, access: &Access, found: &mut Findings) {
         let agents = if access.agents == AgentAccess::PortForwarding { self.all_agents() } else { 0 };
-        let masters = (access.first_master_port.into(), self.masters.into());
-        for conflict in port_conflicts(masters, (access.first_agent_port.into(), agents.into())) {
-            let (role, other) = match conflict.owner_to_move() {
-                PortOwner::Agent(_) => ("agent", "master"),
-                _ => ("master", "agent"),
-            };
+        let of_masters = SshPorts { first: access.first_master_port.into(), count: self.masters.into() };
+        let of_agents = SshPorts { first: access.first_agent_port.into(), count: agents.into() };
+        for conflict in port_conflicts(of_masters, of_agents) {
+            let moves_agent = matches!(conflict.owner_to_move(), PortOwner::Agent(_));
+            let role = if moves_agent { "agent" } else { "master" };
+            let other = if moves_agent { "master" } else { "agent" };
             let keys =
                 [role, other].map(|role| (format!("access.first_{role}_port"), format!("cluster.{role}s")));
             let [(port, nodes), (other_port, other_nodes)] = &keys;

@@ -11,6 +11,26 @@ const MAX: u32 = i32::MAX.unsigned_abs();
 /// The least memory that CloudStack gives a machine, in megabytes.
 const MIN_MEMORY: u32 = 32;
 
+/// The names of the keys of a custom size in one section.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct SizeKeys {
+    processors: &'static str,
+    memory: &'static str,
+    processor_mhz: &'static str,
+}
+
+impl SizeKeys {
+    pub(super) const WITHOUT_ROLE: Self =
+        Self { processors: "processors", memory: "memory", processor_mhz: "processor_mhz" };
+    pub(super) const MASTER: Self = Self {
+        processors: "master_processors",
+        memory: "master_memory",
+        processor_mhz: "master_processor_mhz",
+    };
+    pub(super) const AGENT: Self =
+        Self { processors: "agent_processors", memory: "agent_memory", processor_mhz: "agent_processor_mhz" };
+}
+
 /// Processors and memory of machines with a custom service offering.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct CustomSize {
@@ -30,14 +50,17 @@ impl CustomSize {
     }
 
     /// The keys in a group and in `[image]`. Those in `[cluster]` start with the role.
-    pub const KEYS: [&str; 3] = ["processors", "memory", "processor_mhz"];
+    pub const KEYS: [&str; 3] = {
+        let keys = SizeKeys::WITHOUT_ROLE;
+        [keys.processors, keys.memory, keys.processor_mhz]
+    };
 
     /// Reads the three keys. A wrong value is reported and counts as absent.
-    pub(super) fn read(keys: &mut Section<'_, '_>, [processors, memory, mhz]: [&'static str; 3]) -> Self {
+    pub(super) fn read(keys: &mut Section<'_, '_>, names: SizeKeys) -> Self {
         Self {
-            processors: keys.optional_number(processors, 1..=MAX),
-            memory_mib: read_memory(keys, memory),
-            processor_mhz: keys.optional_number(mhz, 1..=MAX),
+            processors: keys.optional_number(names.processors, 1..=MAX),
+            memory_mib: read_memory(keys, names.memory),
+            processor_mhz: keys.optional_number(names.processor_mhz, 1..=MAX),
         }
     }
 

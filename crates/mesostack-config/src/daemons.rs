@@ -60,8 +60,10 @@ impl Daemons {
         let marathon_heap = read_heap(&mut heap, "marathon");
         heap.reject_unknown_keys();
         let mut environment = root.section("environment");
-        let [zookeeper, master, agent, marathon] = ["zookeeper", "master", "agent", "marathon"]
-            .map(|daemon| read_variables(&mut environment, daemon));
+        let zookeeper = read_variables(&mut environment, "zookeeper");
+        let master = read_variables(&mut environment, "master");
+        let agent = read_variables(&mut environment, "agent");
+        let marathon = read_variables(&mut environment, "marathon");
         environment.reject_unknown_keys();
         Self { zookeeper_heap, marathon_heap, zookeeper, master, agent, marathon }
     }
@@ -93,7 +95,7 @@ fn read_variables(environment: &mut Section<'_, '_>, daemon: &'static str) -> Va
     let variables = read_environment(&mut section);
     for (name, value) in &variables {
         let path = section.path_of(name);
-        if let Some((reason, help)) = refusal(daemon, name, value) {
+        if let Some(Refusal { reason, help }) = refusal(daemon, name, value) {
             let problem = Mistake::new(section.found.spans.of(&path), format!("`{path}` {reason}"));
             section.found.add_problem(problem.help(help));
         } else if let Some(program) = program_reading(daemon, name) {
@@ -135,29 +137,46 @@ fn has_invalid_size(option: &str) -> bool {
     })
 }
 
+/// The refusal of a variable.
+struct Refusal {
+    /// The rest of a sentence that starts with the variable's path.
+    reason: &'static str,
+    help: String,
+}
+
 /// Returns why a daemon cannot get a variable, and what to do instead.
-fn refusal(daemon: &str, name: &str, value: &str) -> Option<(&'static str, String)> {
+fn refusal(daemon: &str, name: &str, value: &str) -> Option<Refusal> {
     if let Some(program) = program_reading(daemon, name).filter(|program| is_flag(*program, name)) {
         let parent = if program == Program::Marathon { "" } else { "mesos." };
-        return Some(("would be read as a flag", format!("move it to [{parent}{daemon}]")));
+        return Some(Refusal {
+            reason: "would be read as a flag",
+            help: format!("move it to [{parent}{daemon}]"),
+        });
     }
     if ["IP", "PORT", "ADVERTISE_IP", "ADVERTISE_PORT"]
         .contains(&name.strip_prefix("LIBPROCESS_").unwrap_or_default())
     {
-        return Some(("is an address that mesostack sets itself", "remove it".to_owned()));
+        return Some(Refusal {
+            reason: "is an address that mesostack sets itself",
+            help: "remove it".to_owned(),
+        });
     }
     if value.contains(char::is_control) {
-        return Some((
-            "has a line end or another control character",
-            "write the value in one line".to_owned(),
-        ));
+        return Some(Refusal {
+            reason: "has a line end or another control character",
+            help: "write the value in one line".to_owned(),
+        });
     }
     if java_options(name, value).any(has_invalid_size) {
         let help = "write a whole number with k, m or g, such as -Xmx2g, or set the size in [heap]";
-        return Some(("has a size with which Java does not start", help.to_owned()));
+        return Some(Refusal { reason: "has a size with which Java does not start", help: help.to_owned() });
     }
     // Marathon can run under podman, which reads no quotes and escapes.
-    (daemon == "marathon" && !is_plain(value)).then(|| {
-        ("has a backslash, outer spaces or outer quotes", "Marathon cannot get them: remove them".to_owned())
-    })
+    if daemon == "marathon" && !is_plain(value) {
+        return Some(Refusal {
+            reason: "has a backslash, outer spaces or outer quotes",
+            help: "Marathon cannot get them: remove them".to_owned(),
+        });
+    }
+    None
 }

@@ -13,7 +13,7 @@ use super::{
     mistake::{Error, MAX_SHOWN, Mistake, Warning},
     operators,
     packages::reject_dead_repository,
-    program_flags,
+    program_flags::{self, Conflict},
     section::{Findings, Section},
     source::Source,
     task_checks, text_file,
@@ -45,19 +45,25 @@ pub enum LocalFiles {
     All,
 }
 
+impl LocalFiles {
+    pub(super) fn includes_image(self) -> bool {
+        matches!(self, Self::OfImage | Self::All)
+    }
+
+    fn includes_nodes(self) -> bool {
+        matches!(self, Self::OfNodes | Self::All)
+    }
+
+    fn may_lack_certificates(self) -> bool {
+        self != Self::All
+    }
+}
+
 impl Document {
-    /// Reads a file, and checks all files that it names.
+    /// Reads a file, and checks those of the named files that a command uses.
     ///
     /// # Errors
     /// [`Error::Unreadable`] if the file cannot be read. [`Error::Invalid`] with all problems of its contents.
-    pub fn read(path: &Path) -> Result<Self, Error> {
-        Self::read_with(path, LocalFiles::All)
-    }
-
-    /// Reads a file, and checks some of the files that it names.
-    ///
-    /// # Errors
-    /// Those of [`Document::read`].
     pub fn read_with(path: &Path, files: LocalFiles) -> Result<Self, Error> {
         let unreadable = |source| Error::Unreadable { path: path.to_owned(), source };
         let text = text_file::read_text(path).map_err(unreadable)?;
@@ -66,28 +72,32 @@ impl Document {
             std::path::absolute(if folder.as_os_str().is_empty() { Path::new(".") } else { &folder })
                 .map_err(unreadable)?;
         let mut document = Self::parse(&text, &path.display().to_string(), &folder)?;
-        let with_packages = matches!(files, LocalFiles::OfImage | LocalFiles::All);
-        let mut problems = file_checks::check_files(&document.spec, &document.source, with_packages);
-        if (with_packages || files == LocalFiles::OfNodes)
-            && let Some(Err(reason)) = document.spec.proxy.as_mut().map(Proxy::load)
+        let problems = document.load_local_files(files);
+        if problems.is_empty() { Ok(document) } else { Err(document.source.report(problems)) }
+    }
+
+    /// Reads the local files that the specification names, and returns their problems.
+    fn load_local_files(&mut self, files: LocalFiles) -> Vec<Mistake> {
+        let mut problems = file_checks::check_files(&self.spec, &self.source, files);
+        if (files.includes_image() || files.includes_nodes())
+            && let Some(Err(reason)) = self.spec.proxy.as_mut().map(Proxy::load)
         {
-            problems.push(document.source.problem("network.proxy_login", reason));
+            problems.push(self.source.problem("network.proxy_login", reason));
         }
-        if let Some(message) = document.spec.proxy.as_ref().and_then(Proxy::warning_about_file) {
-            document.warnings.push(document.source.warning("network.proxy_login", message));
+        if let Some(message) = self.spec.proxy.as_ref().and_then(Proxy::warning_about_file) {
+            self.warnings.push(self.source.warning("network.proxy_login", message));
         }
         // Other commands use the operators' keys only to find the key in use.
-        let of_operators = operators::load(&mut document.spec.access.operators);
-        if matches!(files, LocalFiles::OfNodes | LocalFiles::All) {
-            problems.extend(
-                of_operators.into_iter().map(|(path, reason)| document.source.problem(&path, reason)),
-            );
-            problems.extend(document.load_files_of_programs());
-            problems.extend(document.load_certificates(files == LocalFiles::OfNodes));
+        let of_operators = operators::load(&mut self.spec.access.operators);
+        if files.includes_nodes() {
+            problems
+                .extend(of_operators.into_iter().map(|(path, reason)| self.source.problem(&path, reason)));
+            problems.extend(self.load_files_of_programs());
+            problems.extend(self.load_certificates(files));
         } else if files == LocalFiles::ExistingCertificates {
-            document.load_certificates(true);
+            self.load_certificates(files);
         }
-        if problems.is_empty() { Ok(document) } else { Err(document.source.report(problems)) }
+        problems
     }
 
     /// Reads the files of flags and the logins for registries, and returns their problems.
@@ -95,11 +105,9 @@ impl Document {
         let Self { spec, warnings, source } = self;
         let unusable = spec.program_flags.load_files().into_iter().chain(spec.cluster.load_files());
         let mut problems = unusable.map(|(path, reason)| source.problem(&path, reason)).collect::<Vec<_>>();
-        let conflicts = program_flags::login_conflicts(spec).into_iter();
-        problems.extend(
-            conflicts
-                .map(|(path, reason, help)| source.problem(&path, format!("`{path}` {reason}")).help(help)),
-        );
+        for Conflict { path, reason, help } in program_flags::login_conflicts(spec) {
+            problems.push(source.problem(&path, format!("`{path}` {reason}")).help(help));
+        }
         let logins = spec.tasks.as_mut().and_then(|tasks| tasks.registry_logins.as_mut());
         let warning = |message| source.warning("tasks.registry_logins", message);
         match logins.map(RegistryLogins::load).transpose() {
@@ -109,10 +117,10 @@ impl Document {
         problems
     }
 
-    /// Reads the user's certificates, and returns their problems. With `may_lack_certificates`, a file that does not exist is only noted.
-    fn load_certificates(&mut self, may_lack_certificates: bool) -> Vec<Mistake> {
+    /// Reads the user's certificates, and returns their problems. If `files` may lack certificates, a file that does not exist is only noted.
+    fn load_certificates(&mut self, files: LocalFiles) -> Vec<Mistake> {
         let Self { spec, warnings, source } = self;
-        let lacks = |given: &mut GivenCertificate| may_lack_certificates && given.note_missing_file();
+        let lacks = |given: &mut GivenCertificate| files.may_lack_certificates() && given.note_missing_file();
         let mut problems = Vec::new();
         if let Some(certificate) = &mut spec.security.certificate
             && !lacks(certificate)
@@ -191,7 +199,7 @@ impl Spec {
     /// # Errors
     /// Those of [`Document::read`].
     pub fn read(path: &Path) -> Result<(Self, Vec<Warning>), Error> {
-        Document::read(path).map(|document| (document.spec, document.warnings))
+        Document::read_with(path, LocalFiles::All).map(|document| (document.spec, document.warnings))
     }
 
     /// Parses the text of a file like [`Document::parse`], without keeping the text.
@@ -238,7 +246,9 @@ pub(super) fn read_spec(table: &DeTable<'_>, found: &mut Findings, base_path: &B
         flag_checks::check(&spec, found);
         isolation_checks::check(&spec, found);
     }
-    table.iter().for_each(|(_, value)| reject_dead_repository(value, found));
+    for (_, value) in table {
+        reject_dead_repository(value, found);
+    }
     // `image.packages` can be reported for the same reason already.
     found.problems.dedup_by(|one, other| one == other);
     spec

@@ -9,40 +9,18 @@ use std::{
 
 use remote::{Identity, KeyError};
 
-use super::{Credentials, PackageSource, Packages, Spec, mistake::Mistake, source::Source};
+use super::{Credentials, LocalFiles, PackageSource, Packages, Spec, mistake::Mistake, source::Source};
 
 /// Finds named files that cannot be used. A missing private key is no problem: `apply` makes one.
-pub(super) fn check_files(spec: &Spec, source: &Source, with_packages: bool) -> Vec<Mistake> {
+pub(super) fn check_files(spec: &Spec, source: &Source, files: LocalFiles) -> Vec<Mistake> {
     let mut problems = Vec::new();
     // A listed operator can use another key.
     if spec.access.operators.is_empty()
-        && let Some((message, help)) = check_private_key(&spec.access.private_key)
+        && let Some(problem) = check_private_key(&spec.access.private_key, source)
     {
-        let problem = source.problem("access.private_key", message);
-        problems.push(Mistake { help, ..problem });
+        problems.push(problem);
     }
-    let certificates = spec.cloud.ca_file.iter().map(|file| ("cloud.ca_file".to_owned(), file.as_path()));
-    let debs = match &spec.image.packages {
-        Packages::Debs(sources) => sources.as_slice(),
-        Packages::ClusterD { archive, .. } => {
-            archive.package.as_deref().map(std::slice::from_ref).unwrap_or_default()
-        }
-        Packages::StandIn => &[],
-    };
-    let packages = debs.iter().filter(|_| with_packages).filter_map(|deb| match deb {
-        PackageSource::File(file) => {
-            Some((format!("image.packages.debs.{}", file.display()), file.as_path()))
-        }
-        _ => None,
-    });
-    let ini = match &spec.cloud.credentials {
-        // Commands that need no keys work without this file.
-        Credentials::Ini { file, .. } if is_device(file) => {
-            Some(("cloud.ini.file".to_owned(), file.as_path()))
-        }
-        _ => None,
-    };
-    for (path, file) in certificates.chain(packages).chain(ini) {
+    for (path, file) in needed_files(spec, files) {
         if let Err(error) = File::open(file).and_then(|_| reject_device(file)) {
             problems.push(source.problem(&path, format!("cannot read {}: {error}", file.display())));
         }
@@ -60,13 +38,43 @@ fn reject_device(path: &Path) -> io::Result<()> {
     if is_device(path) { Err(io::Error::other("it is a device, not a file")) } else { Ok(()) }
 }
 
-/// Returns a message and advice if the key exists and cannot be used. A passphrase is asked for when the key is needed.
-fn check_private_key(path: &Path) -> Option<(String, Option<String>)> {
+/// Lists the files that have to be readable, each with the path of its key.
+fn needed_files(spec: &Spec, files: LocalFiles) -> Vec<(String, &Path)> {
+    let mut needed = Vec::new();
+    if let Some(file) = &spec.cloud.ca_file {
+        needed.push(("cloud.ca_file".to_owned(), file.as_path()));
+    }
+    if files.includes_image() {
+        let debs = match &spec.image.packages {
+            Packages::Debs(sources) => sources.as_slice(),
+            Packages::ClusterD { archive, .. } => {
+                archive.package.as_deref().map(std::slice::from_ref).unwrap_or_default()
+            }
+            Packages::StandIn => &[],
+        };
+        for deb in debs {
+            if let PackageSource::File(file) = deb {
+                needed.push((format!("image.packages.debs.{}", file.display()), file.as_path()));
+            }
+        }
+    }
+    // Commands that need no keys work without this file.
+    if let Credentials::Ini { file, .. } = &spec.cloud.credentials
+        && is_device(file)
+    {
+        needed.push(("cloud.ini.file".to_owned(), file.as_path()));
+    }
+    needed
+}
+
+/// Returns a problem if the key exists and cannot be used. A passphrase is asked for when the key is needed.
+fn check_private_key(path: &Path, source: &Source) -> Option<Mistake> {
+    let problem = |message: String| source.problem("access.private_key", message);
     if !fs::exists(path).unwrap_or(true) {
         return None;
     }
     if let Err(error) = reject_device(path) {
-        return Some((format!("cannot read {}: {error}", path.display()), None));
+        return Some(problem(format!("cannot read {}: {error}", path.display())));
     }
     let error = Identity::load(path).err()?;
     let help = match &error {
@@ -78,5 +86,5 @@ fn check_private_key(path: &Path) -> Option<(String, Option<String>)> {
         ),
         _ => None,
     };
-    Some((error.to_string(), help))
+    Some(Mistake { help, ..problem(error.to_string()) })
 }

@@ -30,14 +30,20 @@ pub(super) fn check(spec: &Spec, found: &mut Findings) {
     let mut conflicts = login_conflicts(spec);
     conflicts.extend(of_modules("mesos.master", &flags.master));
     for (section, agent) in spec.agent_sections() {
-        let own = of_modules(&section, &agent).into_iter().chain(of_domains(&section, &flags.master, &agent));
-        conflicts.extend(own);
+        conflicts.extend(of_modules(&section, &agent));
+        conflicts.extend(of_domains(&section, &flags.master, &agent));
     }
-    conflicts.extend(of_master(spec).into_iter().chain(of_marathon(flags)));
-    let without_logins = flags.first_without_logins().filter(|_| spec.security.measures.authentication);
-    let reason = "needs logins, and the file has none. `security.authentication` is on and provides the logins. Remove \
-        the flag: a cluster that is not protected yet would refuse its own nodes";
-    report(conflicts, Vec::from_iter(without_logins.map(|flag| (flag, reason.to_owned()))), found);
+    conflicts.extend(of_master(spec));
+    conflicts.extend(of_marathon(flags));
+    let mut warnings = Vec::new();
+    if spec.security.measures.authentication
+        && let Some(flag) = flags.first_without_logins()
+    {
+        let reason = "needs logins, and the file has none. `security.authentication` is on and provides the \
+            logins. Remove the flag: a cluster that is not protected yet would refuse its own nodes";
+        warnings.push((flag, reason.to_owned()));
+    }
+    report(conflicts, warnings, found);
 }
 
 /// Adds problems and warnings about flags, each once. A flag that a group inherits is reported where it is written.
@@ -46,11 +52,12 @@ pub(super) fn report(conflicts: Vec<Conflict>, warnings: Vec<(String, String)>, 
         Some((_, flag)) if found.spans.first_written(&[&path]).is_none() => format!("mesos.agent.{flag}"),
         _ => path,
     };
-    let conflicts = conflicts.into_iter().map(|(path, reason, help)| (written(path), reason, help));
+    let conflicts =
+        conflicts.into_iter().map(|conflict| Conflict { path: written(conflict.path), ..conflict });
     let conflicts = conflicts.collect::<BTreeSet<_>>();
     let warnings =
         warnings.into_iter().map(|(path, reason)| (written(path), reason)).collect::<BTreeSet<_>>();
-    for (path, reason, help) in conflicts {
+    for Conflict { path, reason, help } in conflicts {
         found.add_problem(Mistake::new(found.spans.of(&path), format!("`{path}` {reason}")).help(help));
     }
     for (path, reason) in warnings {
@@ -59,21 +66,25 @@ pub(super) fn report(conflicts: Vec<Conflict>, warnings: Vec<(String, String)>, 
 }
 
 fn of_modules(section: &str, flags: &FlagValues) -> Vec<Conflict> {
-    let conflict =
-        |flag: &str, reason: String, help: &str| (format!("{section}.{flag}"), reason, help.to_owned());
     match (flags.contains("modules"), flags.contains("modules_dir")) {
         (true, true) => {
-            vec![conflict("modules", "and `modules_dir` exclude each other".into(), "remove one of them")]
+            vec![Conflict::new(
+                section,
+                "modules",
+                "and `modules_dir` exclude each other",
+                "remove one of them",
+            )]
         }
         (false, false) => {
             let missing = BUILT_IN.into_iter().filter_map(|(flag, built_in)| {
                 let name = flags.plain_text(flag).filter(|name| !built_in.contains(name))?;
                 let other = built_in.first().map(|name| format!(", or write \"{name}\"")).unwrap_or_default();
                 let help = format!("load it with `modules` or `modules_dir`{other}");
-                Some(conflict(
+                Some(Conflict::new(
+                    section,
                     flag,
                     format!("names `{name}`, which is no part of Mesos without a module"),
-                    &help,
+                    help,
                 ))
             });
             missing.collect()
@@ -83,27 +94,29 @@ fn of_modules(section: &str, flags: &FlagValues) -> Vec<Conflict> {
 }
 
 fn of_domains(section: &str, master: &FlagValues, agent: &FlagValues) -> Option<Conflict> {
-    let (path, reason, help) = match (master.contains("domain"), agent.contains("domain")) {
-        (_, false) if master.is_on("require_agent_domain") => (
-            "mesos.master.require_agent_domain".to_owned(),
+    match (master.contains("domain"), agent.contains("domain")) {
+        (_, false) if master.is_on("require_agent_domain") => Some(Conflict::new(
+            "mesos.master",
+            "require_agent_domain",
             "keeps out agents without a domain",
             format!("add `domain` to [{section}]"),
-        ),
-        (false, true) => (
-            format!("{section}.domain"),
+        )),
+        (false, true) => Some(Conflict::new(
+            section,
+            "domain",
             "makes masters without a domain refuse the agent",
-            "add `domain` to [mesos.master]".to_owned(),
-        ),
-        _ => return None,
-    };
-    Some((path, reason.to_owned(), help))
+            "add `domain` to [mesos.master]",
+        )),
+        _ => None,
+    }
 }
 
 fn of_master(spec: &Spec) -> Vec<Conflict> {
     let flags = &spec.program_flags.master;
-    let mut found = Vec::new();
-    let mut add =
-        |flag: &str, reason: String, help: String| found.push((format!("mesos.master.{flag}"), reason, help));
+    let mut conflicts = Vec::new();
+    let mut add = |flag: &str, reason: String, help: String| {
+        conflicts.push(Conflict::new("mesos.master", flag, reason, help))
+    };
     let sorters = ["role_sorter", "framework_sorter"].map(|flag| flags.text(flag).unwrap_or("drf"));
     let is_built_in = flags.text("allocator").is_none_or(|name| BUILT_IN[0].1.contains(&name));
     if is_built_in && !matches!(sorters, ["drf", "drf"] | ["random", "random"]) {
@@ -124,14 +137,14 @@ fn of_master(spec: &Spec) -> Vec<Conflict> {
             );
         }
     }
-    found
+    conflicts
 }
 
 fn of_marathon(flags: &ProgramFlags) -> Vec<Conflict> {
     let flags = &flags.marathon;
-    let mut found = Vec::new();
+    let mut conflicts = Vec::new();
     let mut add = |flag: &str, reason: String, help: &str| {
-        found.push((format!("marathon.{flag}"), reason, help.to_owned()))
+        conflicts.push(Conflict::new("marathon", flag, reason, help))
     };
     for (flag, other) in [("plugin_conf", "plugin_dir"), ("plugin_dir", "plugin_conf")] {
         if flags.contains(flag) && !flags.contains(other) {
@@ -159,5 +172,5 @@ fn of_marathon(flags: &ProgramFlags) -> Vec<Conflict> {
             "`group_versions_cache_size` must be above twice `max_running_deployments`",
         );
     }
-    found
+    conflicts
 }

@@ -1,8 +1,14 @@
 //! The section `[image]`: the template of all nodes, and how it is built.
 
 use super::{
-    access::read_login, additions::Additions, base_path::BasePath, custom_size::CustomSize,
-    disk_size::DiskSize, mistake::Mistake, packages::Packages, section::Section,
+    access::read_login,
+    additions::Additions,
+    base_path::BasePath,
+    custom_size::{CustomSize, SizeKeys},
+    disk_size::DiskSize,
+    mistake::Mistake,
+    packages::Packages,
+    section::Section,
 };
 
 /// The template of all nodes, and how it is built.
@@ -53,7 +59,7 @@ impl Image {
             name: keys.text("name", "mesos"),
             base: keys.text("base", "Debian 12"),
             offering: keys.text("offering", super::DEFAULT_OFFERING),
-            size: CustomSize::read(&mut keys, CustomSize::KEYS),
+            size: CustomSize::read(&mut keys, SizeKeys::WITHOUT_ROLE),
             root_disk: DiskSize::read(&mut keys, "root_disk"),
             access: keys.choice("access", access),
             network: keys.optional_text("network").map(|network| network.value),

@@ -7,7 +7,7 @@ use secrecy::ExposeSecret;
 use toml::de::DeValue;
 
 use super::{
-    Acme, AgentAccess, GivenCertificate, Spec,
+    Acme, AgentAccess, GivenCertificate, NodeName, Role, Spec,
     access::read_network,
     base_path::BasePath,
     logs::is_host,
@@ -143,17 +143,17 @@ pub(super) fn check(spec: &Spec, found: &mut Findings) {
     let agents =
         if spec.access.agents == AgentAccess::PortForwarding { spec.cluster.all_agents() } else { 0 };
     let ranges = [
-        ("master", spec.access.first_master_port, spec.cluster.masters),
-        ("agent", spec.access.first_agent_port, agents),
+        (Role::Master, spec.access.first_master_port, spec.cluster.masters),
+        (Role::Agent, spec.access.first_agent_port, agents),
     ];
     for (role, first, count) in ranges {
         if let Some(port) =
             ingress.public_ports().find(|port| port.checked_sub(first).is_some_and(|at| at < count))
         {
-            let key = format!("access.first_{role}_port");
+            let key = format!("access.first_{}_port", role.name());
             let span = found.spans.of(if ingress.ports.contains(&port) { "ingress.ports" } else { &key });
-            let message =
-                format!("the ingress and SSH to {role}-{} both need the port {port}", port - first + 1);
+            let node = NodeName { role, number: port - first + 1 };
+            let message = format!("the ingress and SSH to {node} both need the port {port}");
             found.add_problem(Mistake::new(span, message).help(format!("change `ingress.ports` or `{key}`")));
         }
     }

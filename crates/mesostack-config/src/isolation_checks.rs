@@ -1,8 +1,8 @@
 //! Checks of the agents' isolators, launcher and containerizers against each other and against the image.
 
 use super::{
-    AddedPackage, FlagValues, Spec, TaskFeatures, Tasks, flag_checks::report, section::Findings,
-    similarity::most_similar,
+    AddedPackage, FlagValues, Spec, TaskFeatures, Tasks, flag_checks::report, program_flags::Conflict,
+    section::Findings, similarity::most_similar,
 };
 
 /// Isolators of Mesos 1.11 and ClusterD that need no other one, and their old names. Some builds lack a few.
@@ -34,16 +34,12 @@ pub(super) fn check(spec: &Spec, found: &mut Findings) {
     let mut conflicts = Vec::new();
     let mut warnings = Vec::new();
     for (section, flags) in spec.agent_sections() {
-        let path = |flag: &str| format!("{section}.{flag}");
-        let own = conflicts_of(&flags, features).into_iter();
-        conflicts.extend(own.map(|(flag, reason, help)| (path(flag), reason, help)));
-        for (name, help) in unknown_isolators(&flags) {
-            conflicts.push((path("isolation"), format!("has the unknown isolator `{name}`"), help));
-        }
+        conflicts.extend(conflicts_of(&section, &flags, features));
+        conflicts.extend(unknown_isolators(&section, &flags));
         if !has_docker && list(&flags, "containerizers").any(|name| name == "docker") {
             let reason = "needs Docker, which only the section [tasks] adds to the image: agents do not start unless \
                           your base or your scripts install it";
-            warnings.push((path("containerizers"), reason.to_owned()));
+            warnings.push((format!("{section}.containerizers"), reason.to_owned()));
         }
     }
     report(conflicts, warnings, found);
@@ -54,26 +50,31 @@ fn list<'a>(flags: &'a FlagValues, flag: &str) -> impl Iterator<Item = &'a str> 
 }
 
 /// Lists the isolators that Mesos does not have, with advice.
-fn unknown_isolators(flags: &FlagValues) -> Vec<(&str, String)> {
+fn unknown_isolators(section: &str, flags: &FlagValues) -> Vec<Conflict> {
     let known = [ISOLATORS.as_slice(), &NEED_FILESYSTEM, &[FILESYSTEM]].concat();
     let has_modules = flags.contains("modules") || flags.contains("modules_dir");
     let unknown = list(flags, "isolation").filter(|name| !has_modules && !known.contains(name));
-    let advised = unknown.map(|name| match most_similar(name.trim(), &known) {
-        Some(similar) if similar == name.trim() => (name, "remove the space".to_owned()),
-        Some(similar) => (name, format!("did you mean `{similar}`?")),
-        None => (name, "remove it, or load its module with `modules`".to_owned()),
-    });
-    advised.collect()
+    let mut conflicts = Vec::new();
+    for name in unknown {
+        let help = match most_similar(name.trim(), &known) {
+            Some(similar) if similar == name.trim() => "remove the space".to_owned(),
+            Some(similar) => format!("did you mean `{similar}`?"),
+            None => "remove it, or load its module with `modules`".to_owned(),
+        };
+        let reason = format!("has the unknown isolator `{name}`");
+        conflicts.push(Conflict::new(section, "isolation", reason, help));
+    }
+    conflicts
 }
 
 /// Lists each flag that lacks another, with the reason and advice.
-fn conflicts_of(flags: &FlagValues, features: TaskFeatures) -> Vec<(&'static str, String, String)> {
-    let mut found = Vec::new();
+fn conflicts_of(section: &str, flags: &FlagValues, features: TaskFeatures) -> Vec<Conflict> {
+    let mut conflicts = Vec::new();
     // The containerizer `docker` has no isolators.
     let has_isolators = flags.plain_text("containerizers").is_none_or(|names| names.contains("mesos"));
     let is_on_nodes = |flag| flags.contains(flag) && flags.plain_text(flag).is_none();
     if !has_isolators || is_on_nodes("isolation") || is_on_nodes("launcher") {
-        return found;
+        return conflicts;
     }
     let has = |name: &str| {
         if flags.contains("isolation") {
@@ -83,43 +84,46 @@ fn conflicts_of(flags: &FlagValues, features: TaskFeatures) -> Vec<(&'static str
         }
     };
     let is_linux = flags.text("launcher").map_or(!features.is_empty(), |launcher| launcher == "linux");
-    let mut needs = |flag, what: &str, isolators: &[&str]| {
-        let missing = isolators.iter().filter(|name| !has(name)).map(|name| format!("{name} in `isolation`"));
-        let missing =
-            missing.chain((!is_linux).then(|| "`launcher = \"linux\"`".to_owned())).collect::<Vec<_>>();
+    let mut needs = |flag: &str, what: &str, isolators: &[&str]| {
+        let mut missing: Vec<_> =
+            isolators.iter().filter(|name| !has(name)).map(|name| format!("{name} in `isolation`")).collect();
+        if !is_linux {
+            missing.push("`launcher = \"linux\"`".to_owned());
+        }
         if !missing.is_empty() {
             let reason = format!("keeps agents from starting: {what} needs {}", missing.join(" and "));
-            found.push((flag, reason, format!("add what is missing, {USE_TASKS}")));
+            conflicts.push(Conflict::new(section, flag, reason, format!("add what is missing, {USE_TASKS}")));
         }
     };
     if let Some(providers) = flags.plain_text("image_providers") {
-        let needed = [FILESYSTEM, "docker/runtime"];
-        needs(
-            "image_providers",
-            providers,
-            &needed[..if providers.to_lowercase().contains("docker") { 2 } else { 1 }],
-        );
+        if providers.to_lowercase().contains("docker") {
+            needs("image_providers", providers, &[FILESYSTEM, "docker/runtime"]);
+        } else {
+            needs("image_providers", providers, &[FILESYSTEM]);
+        }
     }
     if let Some(name) =
         list(flags, "isolation").find(|name| *name == FILESYSTEM || NEED_FILESYSTEM.contains(name))
     {
         needs("isolation", name, &[FILESYSTEM]);
     }
-    let gpu = flags.contains("nvidia_gpu_devices") && !has("gpu/nvidia");
-    let seccomp = has("linux/seccomp") && !flags.contains("seccomp_config_dir");
+    let mut lacks = |flag: &str, what: &str| {
+        let reason = format!("keeps agents from starting without {what}");
+        conflicts.push(Conflict::new(section, flag, reason, "add it"));
+    };
+    if flags.contains("nvidia_gpu_devices") && !has("gpu/nvidia") {
+        lacks("nvidia_gpu_devices", "gpu/nvidia in `isolation`");
+    }
+    if has("linux/seccomp") && !flags.contains("seccomp_config_dir") {
+        lacks("isolation", "`seccomp_config_dir`");
+    }
     // An image with Docker has both folders.
-    let lacks_folder = |has, lacks| !features.docker && flags.contains(has) && !flags.contains(lacks);
-    let config = "network_cni_config_dir";
-    let plugins = "network_cni_plugins_dir";
-    for (is_missing, flag, what) in [
-        (gpu, "nvidia_gpu_devices", "gpu/nvidia in `isolation`"),
-        (seccomp, "isolation", "`seccomp_config_dir`"),
-        (lacks_folder(config, plugins), config, "`network_cni_plugins_dir`"),
-        (lacks_folder(plugins, config), plugins, "`network_cni_config_dir`"),
-    ] {
-        if is_missing {
-            found.push((flag, format!("keeps agents from starting without {what}"), "add it".to_owned()));
+    if !features.docker {
+        match (flags.contains("network_cni_config_dir"), flags.contains("network_cni_plugins_dir")) {
+            (true, false) => lacks("network_cni_config_dir", "`network_cni_plugins_dir`"),
+            (false, true) => lacks("network_cni_plugins_dir", "`network_cni_config_dir`"),
+            _ => {}
         }
     }
-    found
+    conflicts
 }

@@ -44,6 +44,7 @@ mod ports;
 mod program_flags;
 mod proxy;
 mod public_keys;
+mod released_names;
 mod section;
 mod security;
 mod settings;
@@ -169,12 +170,14 @@ impl Spec {
     /// it.
     pub fn node(&self, role: Role, number: u16) -> Option<Node> {
         let index = number.checked_sub(1)?;
-        let (first, first_port) = match (role, self.access.agents) {
-            (Role::Master, _) => (self.cluster.first_master, Some(self.access.first_master_port)),
-            (Role::Agent, AgentAccess::PortForwarding) => {
-                (self.cluster.first_agent, Some(self.access.first_agent_port))
-            }
-            (Role::Agent, AgentAccess::Bastion) => (self.cluster.first_agent, None),
+        let first = match role {
+            Role::Master => self.cluster.first_master,
+            Role::Agent => self.cluster.first_agent,
+        };
+        let first_port = match (role, self.access.agents) {
+            (Role::Master, _) => Some(self.access.first_master_port),
+            (Role::Agent, AgentAccess::PortForwarding) => Some(self.access.first_agent_port),
+            (Role::Agent, AgentAccess::Bastion) => None,
         };
         let ssh_port = match first_port {
             Some(first) => Some(first.checked_add(index)?),

@@ -106,9 +106,10 @@ pub fn hide_secrets(file: &str, problems: &mut [Mistake]) -> String {
             *help = Some(MISPLACED_SECRET_HELP.to_owned());
         }
         for text in help.iter_mut().chain([message]) {
-            *text = without_passwords(
-                &secrets.iter().fold(text.clone(), |text, secret| text.replace(secret, HIDDEN_SECRET)),
-            );
+            for secret in &secrets {
+                *text = text.replace(secret, HIDDEN_SECRET);
+            }
+            *text = without_passwords(text);
         }
     }
     // Public SSH keys begin with `AAAA`.
@@ -122,7 +123,9 @@ pub fn hide_secrets(file: &str, problems: &mut [Mistake]) -> String {
     let mut bytes = file.as_bytes().to_vec();
     for span in spans {
         let hidden = bytes.get_mut(span).into_iter().flatten().filter(|byte| !b"\r\n\"'".contains(byte));
-        hidden.for_each(|byte| *byte = b'*');
+        for byte in hidden {
+            *byte = b'*';
+        }
     }
     String::from_utf8_lossy(&bytes).into_owned()
 }

@@ -101,11 +101,8 @@ impl FromStr for NodeName {
     /// Accepts only the form that [`Display`](fmt::Display) writes: no leading zeros, no number 0.
     fn from_str(text: &str) -> Result<Self, InvalidNodeName> {
         let invalid = || InvalidNodeName(text.to_owned());
-        let (role, number) = match (text.strip_prefix("master-"), text.strip_prefix("agent-")) {
-            (Some(number), _) => (Role::Master, number),
-            (_, Some(number)) => (Role::Agent, number),
-            _ => return Err(invalid()),
-        };
+        let (role_name, number) = text.split_once('-').ok_or_else(invalid)?;
+        let role = Role::ALL.into_iter().find(|role| role.name() == role_name).ok_or_else(invalid)?;
         let parsed = number.parse().ok().filter(|parsed: &u16| *parsed > 0 && parsed.to_string() == number);
         Ok(Self { role, number: parsed.ok_or_else(invalid)? })
     }

@@ -119,7 +119,7 @@ fn read_entry(
 
 /// Sorts by name and key, and removes a person's repeated keys. So the order in the files changes no plan.
 fn sort(operators: &mut Vec<Operator>) {
-    operators.sort_by_cached_key(|one| (one.name.clone(), one.line()));
+    operators.sort_by_cached_key(|operator| (operator.name.clone(), operator.line()));
     operators.dedup();
 }
 
@@ -146,13 +146,13 @@ pub(super) fn load(operators: &mut Vec<Operator>) -> Vec<(String, String)> {
         );
         return vec![(PATH.to_owned(), reason)];
     }
-    for (at, one) in operators.iter().enumerate().filter(|(_, one)| one.key.is_some()) {
-        if let Some(other) = operators[..at].iter().find(|other| other.key == one.key) {
+    for (at, operator) in operators.iter().enumerate().filter(|(_, operator)| operator.key.is_some()) {
+        if let Some(other) = operators[..at].iter().find(|other| other.key == operator.key) {
             let reason = format!(
                 "{} and {} have the same key, so neither could be removed alone",
-                other.name, one.name
+                other.name, operator.name
             );
-            problems.push((format!("{PATH}.{}", one.name), reason));
+            problems.push((format!("{PATH}.{}", operator.name), reason));
         }
     }
     problems
@@ -181,7 +181,8 @@ mod tests {
 
     #[test]
     fn a_key_is_the_same_in_the_file_and_in_any_saved_form_of_its_own_file() {
-        let [ada, bob] = [(); 2].map(|()| Identity::generate().public_openssh());
+        let ada = Identity::generate().public_openssh();
+        let bob = Identity::generate().public_openssh();
         let utf_16 =
             format!("\u{feff}{bob}\r\n").encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>();
         let texts = [

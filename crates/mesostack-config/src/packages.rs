@@ -327,8 +327,16 @@ pub(super) fn reject_dead_repository(value: &Spanned<DeValue<'_>>, found: &mut F
         DeValue::String(text) if names_dead_repository(text) => {
             found.add_problem(dead_repository_problem(value.span()));
         }
-        DeValue::Array(entries) => entries.iter().for_each(|entry| reject_dead_repository(entry, found)),
-        DeValue::Table(table) => table.iter().for_each(|(_, value)| reject_dead_repository(value, found)),
+        DeValue::Array(entries) => {
+            for entry in entries {
+                reject_dead_repository(entry, found);
+            }
+        }
+        DeValue::Table(table) => {
+            for (_, value) in table {
+                reject_dead_repository(value, found);
+            }
+        }
         _ => {}
     }
 }

@@ -80,14 +80,21 @@ impl PortBlock {
     }
 }
 
-/// Finds conflicts of the nodes' SSH ports. `masters` and `agents` are the first port and the number of nodes.
+/// The consecutive SSH ports of a role's nodes.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct SshPorts {
+    pub(super) first: u32,
+    pub(super) count: u32,
+}
+
+/// Finds conflicts of the nodes' SSH ports.
 ///
 /// Of conflicts between the same two kinds of owners, only the first is returned.
-pub(super) fn port_conflicts(masters: (u32, u32), agents: (u32, u32)) -> Vec<PortConflict> {
+pub(super) fn port_conflicts(masters: SshPorts, agents: SshPorts) -> Vec<PortConflict> {
     let fixed = |port: u16, owner| PortBlock { first: u32::from(port), count: 1, owner };
     let nodes = [
-        PortBlock { first: masters.0, count: masters.1, owner: PortOwner::Master },
-        PortBlock { first: agents.0, count: agents.1, owner: PortOwner::Agent },
+        PortBlock { first: masters.first, count: masters.count, owner: PortOwner::Master },
+        PortBlock { first: agents.first, count: agents.count, owner: PortOwner::Agent },
     ];
     let others =
         [fixed(MESOS_PORT, |_| PortOwner::Mesos), fixed(MARATHON_PORT, |_| PortOwner::Marathon), nodes[0]];
@@ -118,12 +125,16 @@ mod tests {
 
     use super::*;
 
+    fn ports(first: u32, count: u32) -> SshPorts {
+        SshPorts { first, count }
+    }
+
     #[test]
     fn agent_2829_would_get_the_port_of_mesos() {
-        assert_eq!(port_conflicts((1222, 3), (2222, 2828)), []);
+        assert_eq!(port_conflicts(ports(1222, 3), ports(2222, 2828)), []);
         let conflict =
             PortConflict::Taken { port: 5050, node: PortOwner::Agent(2829), owner: PortOwner::Mesos };
-        assert_eq!(port_conflicts((1222, 3), (2222, 2829)), [conflict]);
+        assert_eq!(port_conflicts(ports(1222, 3), ports(2222, 2829)), [conflict]);
         assert_eq!(
             conflict.to_string(),
             "agent-2829 would get the SSH port 5050, which belongs to the Mesos user interface"
@@ -134,14 +145,14 @@ mod tests {
     fn master_1001_would_get_the_port_of_agent_1() {
         let conflict =
             PortConflict::Taken { port: 2222, node: PortOwner::Agent(1), owner: PortOwner::Master(1001) };
-        assert_eq!(port_conflicts((1222, 1001), (2222, 1)), [conflict]);
+        assert_eq!(port_conflicts(ports(1222, 1001), ports(2222, 1)), [conflict]);
     }
 
     #[test]
     fn ports_end_at_65535() {
-        assert_eq!(port_conflicts((1222, 1), (65535, 1)), []);
+        assert_eq!(port_conflicts(ports(1222, 1), ports(65535, 1)), []);
         let conflict = PortConflict::OutOfRange { port: 65536, node: PortOwner::Agent(2) };
-        assert_eq!(port_conflicts((1222, 1), (65535, 2)), [conflict]);
+        assert_eq!(port_conflicts(ports(1222, 1), ports(65535, 2)), [conflict]);
     }
 
     proptest! {
@@ -155,7 +166,7 @@ mod tests {
                 .collect::<Vec<_>>();
             let distinct = all.iter().collect::<BTreeSet<_>>().len() == all.len();
             let exist = all.iter().all(|port| *port < 65536);
-            prop_assert_eq!(port_conflicts((first_master, masters), (first_agent, agents)).is_empty(), distinct && exist);
+            prop_assert_eq!(port_conflicts(ports(first_master, masters), ports(first_agent, agents)).is_empty(), distinct && exist);
         }
     }
 }

@@ -28,8 +28,14 @@ pub struct Proxy {
     /// Domains, addresses and ranges that are reached without the proxy.
     pub exceptions: Vec<String>,
     /// The user and the password. Those of a file are missing until [`load`](Self::load).
-    login: Option<(String, String)>,
+    login: Option<Login>,
     login_file: Option<PathBuf>,
+}
+
+#[derive(Clone, PartialEq, Eq)]
+struct Login {
+    user: String,
+    password: String,
 }
 
 impl Proxy {
@@ -44,28 +50,34 @@ impl Proxy {
             }
             return None;
         };
-        let (message, help) = match Self::parse(url.value.trim()) {
-            None if percent_decode_str(&url.value).decode_utf8().is_err() => (
+        let mistake = |message: &str, help: &str| Mistake::new(url.span.clone(), message).help(help);
+        let problem = match Self::parse(url.value.trim()) {
+            None if percent_decode_str(&url.value).decode_utf8().is_err() => mistake(
                 "`network.proxy` has a `%` that does not begin the code of a UTF-8 character",
-                "write each `%` of the login as `%25`, or write the login unchanged into the file of `network.proxy_login`",
+                "write each `%` of the login as `%25`, or write the login unchanged into the file of \
+                 `network.proxy_login`",
             ),
-            None => ("`network.proxy` is not the address of an HTTP proxy", advice_for_address(&url.value)),
+            None => {
+                mistake("`network.proxy` is not the address of an HTTP proxy", advice_for_address(&url.value))
+            }
             Some(proxy)
                 if ["localhost", "0.0.0.0"].contains(&&*proxy.host) || proxy.host.starts_with("127.") =>
             {
-                (
+                mistake(
                     "`network.proxy` is a loopback address",
                     "write the address at which the cloud's machines reach the proxy",
                 )
             }
-            Some(proxy) if proxy.login.is_some() && file.is_some() => (
+            Some(proxy) if proxy.login.is_some() && file.is_some() => mistake(
                 "`network.proxy` has a login beside `network.proxy_login`",
                 "remove the login from the address",
             ),
-            Some(_) if file.as_ref().is_some_and(|file| has_login("network.proxy_login", &file.value)) => (
-                "`network.proxy_login` must be the path of a file, without a colon",
-                "write USER:PASSWORD into that file",
-            ),
+            Some(_) if file.as_ref().is_some_and(|file| has_login("network.proxy_login", &file.value)) => {
+                mistake(
+                    "`network.proxy_login` must be the path of a file, without a colon",
+                    "write USER:PASSWORD into that file",
+                )
+            }
             Some(proxy) => {
                 if let Some(warning) = login_warnings::of_address(&url.value) {
                     keys.found.warn_at(url.span, format!("the login in `network.proxy` {warning}"));
@@ -77,7 +89,7 @@ impl Proxy {
                 });
             }
         };
-        keys.found.add_problem(Mistake::new(url.span, message).help(help));
+        keys.found.add_problem(problem);
         None
     }
 
@@ -88,8 +100,11 @@ impl Proxy {
             rest.rsplit_once('@').map_or((None, rest), |(login, address)| (Some(login), address));
         let (host, port) = address.trim_end_matches('/').split_once(':').filter(|(host, _)| is_host(host))?;
         let decoded = |text| percent_decode_str(text).decode_utf8().ok().map(String::from);
-        let login = match login.map(|login| login.split_once(':')) {
-            Some(pair) => Some((decoded(pair?.0)?, decoded(pair?.1)?)),
+        let login = match login {
+            Some(login) => {
+                let (user, password) = login.split_once(':')?;
+                Some(Login { user: decoded(user)?, password: decoded(password)? })
+            }
             None => None,
         };
         let port = port.parse().ok().filter(|port| *port > 0)?;
@@ -100,17 +115,19 @@ impl Proxy {
     pub(super) fn load(&mut self) -> Result<(), String> {
         let Some(path) = &self.login_file else { return Ok(()) };
         let text = read_for_nodes(path, MAX_LOGIN_SIZE)?;
-        let pair = text.trim().split_once(':').filter(|_| text.lines().count() == 1);
-        let (user, password) =
-            pair.ok_or_else(|| format!("{} must have one line, USER:PASSWORD", path.display()))?;
-        self.login = Some((user.to_owned(), password.to_owned()));
+        let malformed = || format!("{} must have one line, USER:PASSWORD", path.display());
+        if text.lines().count() != 1 {
+            return Err(malformed());
+        }
+        let (user, password) = text.trim().split_once(':').ok_or_else(malformed)?;
+        self.login = Some(Login { user: user.to_owned(), password: password.to_owned() });
         Ok(())
     }
 
     /// Says why the proxy will probably refuse the login that [`load`](Self::load) has read.
     pub(super) fn warning_about_file(&self) -> Option<String> {
         let path = self.login_file.as_ref()?;
-        let (user, password) = self.login.as_ref()?;
+        let Login { user, password } = self.login.as_ref()?;
         let warning = login_warnings::of_file(user, password, &self.host)?;
         Some(format!("the proxy's login in {} {warning}", path.display()))
     }
@@ -121,14 +138,16 @@ impl Proxy {
 
     /// Returns `USER:PASSWORD`.
     pub fn login(&self) -> Option<SecretString> {
-        self.login.as_ref().map(|(user, password)| format!("{user}:{password}").into())
+        self.login.as_ref().map(|Login { user, password }| format!("{user}:{password}").into())
     }
 
     /// Returns the value for the variable `http_proxy`, with the login.
     pub fn url(&self) -> SecretString {
         let encoded = |text| utf8_percent_encode(text, NON_ALPHANUMERIC);
-        let login =
-            self.login.as_ref().map(|(user, password)| format!("{}:{}@", encoded(user), encoded(password)));
+        let login = self
+            .login
+            .as_ref()
+            .map(|Login { user, password }| format!("{}:{}@", encoded(user), encoded(password)));
         format!("http://{}{}:{}", login.unwrap_or_default(), self.host, self.port).into()
     }
 
@@ -149,7 +168,10 @@ impl fmt::Debug for Proxy {
 
 /// Reports variables of the agent that would replace those for the proxy, and with them the cluster's exceptions.
 pub(super) fn check(spec: &Spec, found: &mut Findings) {
-    let names = spec.daemons.agent.iter().map(|(name, _)| name).filter(|_| spec.proxy.is_some());
+    if spec.proxy.is_none() {
+        return;
+    }
+    let names = spec.daemons.agent.iter().map(|(name, _)| name);
     for name in
         names.filter(|name| ["http_proxy", "https_proxy", "no_proxy"].contains(&&*name.to_ascii_lowercase()))
     {

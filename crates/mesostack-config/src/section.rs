@@ -86,15 +86,15 @@ impl<'a, 'f> Section<'a, 'f> {
     /// Returns the section `name` below this one.
     pub(super) fn section(&mut self, name: &'static str) -> Section<'a, '_> {
         let path = self.path_of(name);
-        let (span, table) = match self.value(name) {
-            None => (self.span.clone(), None),
-            Some(value) => match value.get_ref() {
-                DeValue::Table(table) => (value.span(), Some(table)),
-                other => {
-                    self.found.add_problem(wrong_type(&path, value.span(), "a section", other));
-                    (value.span(), None)
-                }
-            },
+        let value = self.value(name);
+        let span = value.map_or_else(|| self.span.clone(), Spanned::span);
+        let table = match value.map(Spanned::get_ref) {
+            None => None,
+            Some(DeValue::Table(table)) => Some(table),
+            Some(other) => {
+                self.found.add_problem(wrong_type(&path, span.clone(), "a section", other));
+                None
+            }
         };
         Section { path, span, table, known_keys: BTreeSet::new(), found: self.found }
     }

@@ -90,7 +90,9 @@ impl Security {
             firewall: keys.boolean("firewall", true),
             encryption: keys.boolean("encryption", false),
         };
-        if let Some(flag) = own_flag.filter(|_| measures.authentication) {
+        if let Some(flag) = own_flag
+            && measures.authentication
+        {
             measures.authentication = false;
             if written {
                 let span = keys.found.spans.of("security.authentication");

@@ -71,7 +71,7 @@ impl Source {
             written.map(|text| readable(&hidden(text))).or_else(|| self.default_of(name).map(str::to_owned));
         Setting {
             name: name.to_owned(),
-            value: value.filter(|_| !is_secret).map(|value| without_passwords(&value)),
+            value: if is_secret { None } else { value.map(|value| without_passwords(&value)) },
             line: written.map(|_| self.line(self.span_of(name).start)),
             is_secret,
         }

@@ -19,8 +19,9 @@ fn only_name_with_word<'a>(word: &str, names: &[&'a str]) -> Option<&'a str> {
     let has_word = |name: &&&str| {
         name.to_lowercase().split(|separator: char| !separator.is_alphanumeric()).any(|part| part == word)
     };
-    let mut found = names.iter().filter(has_word);
-    found.next().filter(|_| found.next().is_none()).copied()
+    let mut matches = names.iter().filter(has_word);
+    let first = matches.next()?;
+    if matches.next().is_some() { None } else { Some(*first) }
 }
 
 #[cfg(test)]

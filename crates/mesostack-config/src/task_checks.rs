@@ -1,6 +1,9 @@
 //! Checks that the agents' flags fit `[tasks]` and the source of Mesos.
 
-use super::{AgentGroup, FlagValues, Packages, Spec, TaskFeatures, mistake::Mistake, section::Findings};
+use super::{
+    AgentGroup, FlagValues, Packages, Spec, TaskFeatures, mistake::Mistake, program_flags::Conflict,
+    section::Findings,
+};
 
 /// Isolators that ClusterD refuses on cgroup v2.
 const ONLY_CGROUP_V1: [&str; 3] = ["cgroups/blkio", "cgroups/net_cls", "cgroups/net_prio"];
@@ -15,34 +18,32 @@ pub(super) fn check(spec: &Spec, found: &mut Findings) {
         spec.cluster.groups.iter().map(|group| (AgentGroup::path_of(&group.name, "mesos"), &group.flags));
     let is_clusterd = matches!(spec.image.packages, Packages::ClusterD { .. });
     for (section, flags) in groups.chain([("mesos.agent".to_owned(), &spec.program_flags.agent)]) {
-        for (flag, reason, help) in conflicts(flags, features, is_clusterd) {
-            let path = format!("{section}.{flag}");
+        let mut conflicts = conflicts_with_tasks(&section, flags, features);
+        if is_clusterd {
+            conflicts.extend(conflicts_with_clusterd(&section, flags));
+        }
+        for Conflict { path, reason, help } in conflicts {
             found.add_problem(Mistake::new(found.spans.of(&path), format!("`{path}` {reason}")).help(help));
         }
     }
 }
 
 /// Lists each flag that cannot work, with the reason and a setting that works.
-fn conflicts(
-    flags: &FlagValues,
-    features: TaskFeatures,
-    is_clusterd: bool,
-) -> Vec<(&'static str, String, String)> {
-    let mut found = Vec::new();
+fn conflicts_with_tasks(section: &str, flags: &FlagValues, features: TaskFeatures) -> Vec<Conflict> {
+    let mut conflicts = Vec::new();
     let keys =
         features.names().iter().map(|name| format!("`{name} = false`")).collect::<Vec<_>>().join(" and ");
     if flags.text("launcher").is_some_and(|launcher| launcher != "linux") {
-        let reason = "must be \"linux\" for limits and for Docker images".to_owned();
-        found.push(("launcher", reason, format!("remove the flag, or write {keys} in [tasks]")));
+        let reason = "must be \"linux\" for limits and for Docker images";
+        conflicts.push(Conflict::new(
+            section,
+            "launcher",
+            reason,
+            format!("remove the flag, or write {keys} in [tasks]"),
+        ));
     }
-    let entries = |flag| flags.text(flag).map(|text| text.split(',').collect::<Vec<_>>());
-    let needed: [(_, _, _, &[&str]); 3] = [
-        ("limits", features.limits, "isolation", &["cgroups/cpu", "cgroups/mem"]),
-        ("docker", features.docker, "isolation", &["filesystem/linux", "docker/runtime"]),
-        ("docker", features.docker, "containerizers", &["docker", "mesos"]),
-    ];
-    for (key, _, flag, needed) in needed.into_iter().filter(|(_, is_on, ..)| *is_on) {
-        let Some(entries) = entries(flag) else { continue };
+    let mut require = |key: &str, flag: &str, needed: &[&str]| {
+        let Some(entries) = entries(flags, flag) else { return };
         let has = |name: &str| {
             entries.contains(&name) || name.starts_with("cgroups/") && entries.contains(&"cgroups/all")
         };
@@ -50,32 +51,59 @@ fn conflicts(
         if !missing.is_empty() {
             let help =
                 format!("add {missing} to the list without a space, or write `{key} = false` in [tasks]");
-            found.push((flag, format!("lacks {missing}, which `tasks.{key}` needs"), help));
+            conflicts.push(Conflict::new(
+                section,
+                flag,
+                format!("lacks {missing}, which `tasks.{key}` needs"),
+                help,
+            ));
         }
+    };
+    if features.limits {
+        require("limits", "isolation", &["cgroups/cpu", "cgroups/mem"]);
     }
-    if !is_clusterd {
-        return found;
+    if features.docker {
+        require("docker", "isolation", &["filesystem/linux", "docker/runtime"]);
+        require("docker", "containerizers", &["docker", "mesos"]);
     }
-    let isolators = entries("isolation").unwrap_or_default();
+    conflicts
+}
+
+/// Lists each flag that cannot work with ClusterD on cgroup v2.
+fn conflicts_with_clusterd(section: &str, flags: &FlagValues) -> Vec<Conflict> {
+    let mut conflicts = Vec::new();
+    let isolators = entries(flags, "isolation").unwrap_or_default();
     for name in ONLY_CGROUP_V1.into_iter().filter(|name| isolators.contains(name)) {
         let help = "remove it, or build the image from Apache Mesos 1.11, which uses cgroup v1";
-        found.push((
+        conflicts.push(Conflict::new(
+            section,
             "isolation",
             format!("has {name}, which ClusterD refuses on cgroup v2"),
-            help.to_owned(),
+            help,
         ));
     }
     if flags.text("agent_subsystems").is_some() {
-        let reason = "makes every task of ClusterD 0.9 fail on cgroup v2".to_owned();
-        found.push(("agent_subsystems", reason, "remove the flag: mesostack creates the cgroups".to_owned()));
+        let reason = "makes every task of ClusterD 0.9 fail on cgroup v2";
+        conflicts.push(Conflict::new(
+            section,
+            "agent_subsystems",
+            reason,
+            "remove the flag: mesostack creates the cgroups",
+        ));
     }
     for flag in ["cgroups_limit_swap", "systemd_enable_support"].into_iter().filter(|flag| flags.is_on(flag))
     {
-        found.push((
+        conflicts.push(Conflict::new(
+            section,
             flag,
-            "keeps ClusterD from starting on cgroup v2".to_owned(),
-            "remove the flag".to_owned(),
+            "keeps ClusterD from starting on cgroup v2",
+            "remove the flag",
         ));
     }
-    found
+    conflicts
+}
+
+/// Splits the value of a flag that is a list.
+fn entries<'a>(flags: &'a FlagValues, flag: &str) -> Option<Vec<&'a str>> {
+    Some(flags.text(flag)?.split(',').collect())
 }

@@ -73,7 +73,9 @@ pub(super) fn check(spec: &Spec, found: &mut Findings) {
             "a login of the nodes or of their base: that user keeps its id, and its tasks can become root with sudo".to_owned()
         } else if is_in(SYSTEM_GROUPS) {
             format!("a group of the system: the user's tasks get the rights of the group `{name}`")
-        } else if let Some(id) = id.filter(|_| is_in(SYSTEM_USERS)) {
+        } else if let Some(id) = id
+            && is_in(SYSTEM_USERS)
+        {
             format!(
                 "a user of the system: that user keeps its id, so a container with the id {id} cannot read the user's secrets"
             )

@@ -71,7 +71,9 @@ impl Tasks {
         let user = name("user", "nobody", "mesos_user", check_user);
         let role = name("role", "marathon", "mesos_role", check_role);
         let logins = keys.optional_text("registry_logins");
-        if let Some(logins) = logins.as_ref().filter(|_| !docker) {
+        if let Some(logins) = logins.as_ref()
+            && !docker
+        {
             let problem = Mistake::new(logins.span.clone(), "`tasks.registry_logins` needs `tasks.docker`");
             keys.found.add_problem(problem.help("remove one of the two keys"));
         }

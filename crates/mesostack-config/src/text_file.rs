@@ -61,7 +61,7 @@ pub fn decode_text(bytes: &[u8]) -> io::Result<String> {
     if matches!(bytes, [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..]) {
         return invalid("it is UTF-32 text; save the file as UTF-8".to_owned());
     }
-    let (text, encoding, has_errors) = decode_lossy(bytes);
+    let Decoded { text, encoding, has_errors } = decode_lossy(bytes);
     if !has_errors {
         return Ok(text);
     }
@@ -70,8 +70,16 @@ pub fn decode_text(bytes: &[u8]) -> io::Result<String> {
     invalid(format!("line {line} is not {} text; save the file as UTF-8", encoding.name()))
 }
 
-/// Decodes like [`decode_text`], and replaces other bytes. Returns the encoding too, and whether bytes were replaced.
-pub(super) fn decode_lossy(bytes: &[u8]) -> (String, &'static Encoding, bool) {
+/// The text of a file, and the encoding that the file had.
+pub(super) struct Decoded {
+    pub(super) text: String,
+    encoding: &'static Encoding,
+    /// True if bytes were replaced.
+    has_errors: bool,
+}
+
+/// Decodes like [`decode_text`], and replaces other bytes.
+pub(super) fn decode_lossy(bytes: &[u8]) -> Decoded {
     // Without a byte order mark, every second byte of ASCII letters in UTF-16 is zero.
     let assumed = match bytes {
         [1..=127, 0, 1..=127, 0, ..] => UTF_16LE,
@@ -82,7 +90,8 @@ pub(super) fn decode_lossy(bytes: &[u8]) -> (String, &'static Encoding, bool) {
     // A tool that adds a mark does not look for one.
     let text = text.trim_start_matches('\u{feff}');
     let is_old_mac = !text.contains('\n') && text.contains('\r');
-    (if is_old_mac { text.replace('\r', "\n") } else { text.to_owned() }, encoding, has_errors)
+    let text = if is_old_mac { text.replace('\r', "\n") } else { text.to_owned() };
+    Decoded { text, encoding, has_errors }
 }
 
 /// Returns a text as nodes get it: with the line ends of Unix, without outer white space, and with a last line end.

@@ -17,6 +17,10 @@ pub struct CertificateCopies {
 }
 
 impl CertificateCopies {
+    fn texts(&self) -> impl Iterator<Item = &str> {
+        self.gateway.iter().chain(&self.ingress).map(ExposeSecret::expose_secret)
+    }
+
     pub fn new(gateway: Option<SecretString>, ingress: Vec<SecretString>) -> Self {
         Self { gateway, ingress }
     }
@@ -24,9 +28,7 @@ impl CertificateCopies {
 
 impl PartialEq for CertificateCopies {
     fn eq(&self, other: &Self) -> bool {
-        let [own, others] = [self, other]
-            .map(|copies| copies.gateway.iter().chain(&copies.ingress).map(ExposeSecret::expose_secret));
-        own.eq(others)
+        self.texts().eq(other.texts())
     }
 }
 
@@ -40,7 +42,7 @@ impl GivenCertificate {
 
     /// Returns true if a copy has this certificate. Returns `None` if the certificate's own file is missing.
     fn is_in(&self, copy: &SecretString) -> Option<bool> {
-        let (_, here) = read_pem(&self.certificate).ok()?;
+        let here = read_pem(&self.certificate).ok()?.blocks;
         let copied = pem::parse_many(without_comments(copy.expose_secret())).unwrap_or_default();
         Some(!here.is_empty() && here.iter().all(|block| copied.contains(block)))
     }
@@ -67,14 +69,15 @@ fn take(list: &mut [GivenCertificate], copies: &[SecretString]) -> Vec<PathBuf> 
 impl Spec {
     /// Returns the key of mesostack.toml and the file of a certificate that is missing, and for which no copy was taken.
     pub fn missing_certificate(&self) -> Option<(&'static str, &Path)> {
-        let of_ingress = self
-            .ingress
-            .iter()
-            .flat_map(|ingress| &ingress.certificates)
-            .map(|one| ("ingress.certificates", one));
-        let of_gateway = self.security.certificate.iter().filter(|_| self.security.measures.tls);
-        let mut all = of_gateway.map(|one| (super::CERTIFICATE, one)).chain(of_ingress);
-        all.find_map(|(key, given)| Some((key, given.missing.as_deref()?)))
+        if self.security.measures.tls
+            && let Some(certificate) = &self.security.certificate
+            && let Some(path) = certificate.missing.as_deref()
+        {
+            return Some((super::CERTIFICATE, path));
+        }
+        let of_ingress = &self.ingress.as_ref()?.certificates;
+        let path = of_ingress.iter().find_map(|certificate| certificate.missing.as_deref())?;
+        Some(("ingress.certificates", path))
     }
 
     /// Takes copies instead of the missing files, and returns these files.

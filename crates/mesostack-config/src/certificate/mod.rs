@@ -73,11 +73,12 @@ impl GivenCertificate {
 
     /// Reads and checks the files. Returns warnings.
     pub(super) fn load(&mut self) -> Result<Vec<String>, Unusable> {
-        let (mut text, mut blocks) = read_pem(&self.certificate).map_err(|reason| (CERTIFICATE, reason))?;
+        let PemFile { mut text, mut blocks } =
+            read_pem(&self.certificate).map_err(|reason| (CERTIFICATE, reason))?;
         if let Some(path) = &self.private_key {
-            let (more_text, more_blocks) = read_pem(path).map_err(|reason| (PRIVATE_KEY, reason))?;
-            text.push_str(&more_text);
-            blocks.extend(more_blocks);
+            let key_file = read_pem(path).map_err(|reason| (PRIVATE_KEY, reason))?;
+            text.push_str(&key_file.text);
+            blocks.extend(key_file.blocks);
         }
         let is_cut = without_comments(&text).matches("-----BEGIN ").count() > blocks.len();
         let is_tidy =
@@ -85,7 +86,7 @@ impl GivenCertificate {
         self.contents = text.into();
         let certificates = self.certificates(&blocks)?;
         let keys = blocks.iter().filter(|block| block.tag().ends_with("PRIVATE KEY")).collect::<Vec<_>>();
-        let (own, key, mut warnings) = self.find_pair(&certificates, &keys)?;
+        let Pair { certificate: own, key, mut warnings } = self.find_pair(&certificates, &keys)?;
         let chain = chain_of(own, &certificates);
         let name = self.certificate.display();
         if is_cut {
@@ -105,7 +106,7 @@ impl GivenCertificate {
             }
             warnings.extend(certificate.invalid_at(Timestamp::now()).map(|dates| format!("{which} {dates}")));
         }
-        if !is_tidy || (own, key) != (0, 0) {
+        if !is_tidy || own != 0 || key != 0 {
             let ordered = chain.iter().map(|certificate| certificate.block).chain([keys[key]]);
             let unix = EncodeConfig::new().set_line_ending(LineEnding::LF);
             self.contents = ordered.map(|block| pem::encode_config(block, unix)).collect::<String>().into();
@@ -133,16 +134,8 @@ impl GivenCertificate {
         Err((CERTIFICATE, format!("{name} {reason}")))
     }
 
-    /// Returns the positions of the first certificate that has its key, and of that key. Warnings follow them.
-    fn find_pair(
-        &self,
-        certificates: &[Certificate<'_>],
-        keys: &[&Pem],
-    ) -> Result<(usize, usize, Vec<String>), Unusable> {
-        let (setting, path) = match &self.private_key {
-            Some(path) => (PRIVATE_KEY, path.display()),
-            None => (CERTIFICATE, self.certificate.display()),
-        };
+    /// Finds the first certificate that has its key.
+    fn find_pair(&self, certificates: &[Certificate<'_>], keys: &[&Pem]) -> Result<Pair, Unusable> {
         let public_keys = keys.iter().map(|key| PublicKey::of_private_key(key)).collect::<Vec<_>>();
         let certificate_file = self.certificate.display();
         let find = |fits: fn(&PublicKey, &PublicKey) -> bool| {
@@ -152,14 +145,16 @@ impl GivenCertificate {
             })
         };
         if let Some((own, key)) = find(PublicKey::eq) {
-            return Ok((own, key, Vec::new()));
+            return Ok(Pair { certificate: own, key, warnings: Vec::new() });
         }
         if let Some((own, key)) = find(PublicKey::may_be) {
             let warning = format!(
                 "mesostack cannot compare this kind of key with {certificate_file}; HAProxy does not start if they differ"
             );
-            return Ok((own, key, vec![warning]));
+            return Ok(Pair { certificate: own, key, warnings: vec![warning] });
         }
+        let setting = if self.private_key.is_some() { PRIVATE_KEY } else { CERTIFICATE };
+        let path = self.private_key.as_ref().unwrap_or(&self.certificate).display();
         let reason = match (keys.first(), public_keys.first()) {
             (None, _) if self.private_key.is_none() => {
                 "contains no private key; name its file as `private_key`".to_owned()
@@ -179,8 +174,20 @@ impl GivenCertificate {
     }
 }
 
-/// Reads a file in PEM format. Returns its text and its blocks.
-fn read_pem(path: &Path) -> Result<(String, Vec<Pem>), String> {
+/// The positions of a certificate and of its key.
+struct Pair {
+    certificate: usize,
+    key: usize,
+    warnings: Vec<String>,
+}
+
+struct PemFile {
+    text: String,
+    blocks: Vec<Pem>,
+}
+
+/// Reads a file in PEM format.
+fn read_pem(path: &Path) -> Result<PemFile, String> {
     let name = path.display();
     let bytes =
         text_file::read_bytes(path, MAX_FILE_SIZE).map_err(|error| format!("cannot read {name}: {error}"))?;
@@ -191,7 +198,7 @@ fn read_pem(path: &Path) -> Result<(String, Vec<Pem>), String> {
         ));
     }
     // Text between the blocks can have any encoding.
-    let text = text_file::for_nodes(&text_file::decode_lossy(&bytes).0);
+    let text = text_file::for_nodes(&text_file::decode_lossy(&bytes).text);
     let lines = without_comments(&text);
     if lines.contains("BEGIN ENCRYPTED") || lines.contains("Proc-Type: 4,ENCRYPTED") {
         return Err(format!(
@@ -201,7 +208,7 @@ fn read_pem(path: &Path) -> Result<(String, Vec<Pem>), String> {
     }
     let blocks = pem::parse_many(&lines).ok();
     match blocks.filter(|blocks| !blocks.is_empty() || !lines.contains("-----BEGIN ")) {
-        Some(blocks) => Ok((text, blocks)),
+        Some(blocks) => Ok(PemFile { text, blocks }),
         None => Err(format!("{name} has a block that is damaged or has no end; copy the file again")),
     }
 }

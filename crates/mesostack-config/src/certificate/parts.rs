@@ -184,7 +184,7 @@ fn computed_public_key(block: &Pem) -> Option<Vec<u8>> {
 /// Lists the fields of the sequence with which `bytes` start.
 fn fields(bytes: &[u8]) -> Option<Vec<AnyRef<'_>>> {
     let (sequence, _) = AnyRef::from_der_partial(bytes).ok()?;
-    items(sequence.value()).filter(|_| sequence.tag() == Tag::Sequence)
+    if sequence.tag() == Tag::Sequence { items(sequence.value()) } else { None }
 }
 
 /// Lists the values that follow one another in `bytes`.

@@ -271,7 +271,7 @@ fn are_dns_settings(list: &Value, modes: &[&str]) -> bool {
     let mut networks = BTreeSet::new();
     let is_valid = |entry: &Value| {
         let mode = entry["network_mode"].as_str().unwrap_or_default();
-        let name = entry["network_name"].as_str().filter(|_| mode != "BRIDGE");
+        let name = if mode == "BRIDGE" { None } else { entry["network_name"].as_str() };
         modes.contains(&mode)
             && entry["dns"].is_object()
             && networks.insert((mode.to_owned(), name.map(str::to_owned)))

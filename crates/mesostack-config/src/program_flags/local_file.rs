@@ -45,8 +45,8 @@ impl LocalFile {
         if let Some(wrong) = credentials_problem(flag.name, text, json.ok().as_ref()) {
             return Err(format!("{path} {wrong}"));
         }
-        if let Some(allowed) =
-            limits::allowed_instead(program, flag, text).filter(|_| flag.kind == ValueType::Json)
+        if let Some(allowed) = limits::allowed_instead(program, flag, text)
+            && flag.kind == ValueType::Json
         {
             return Err(format!("the contents of {path} must be {allowed}"));
         }

@@ -32,8 +32,21 @@ const NEED_LOGIN: [&str; 4] = [
     "mesos_authentication",
 ];
 
-/// The path of a flag, what is wrong with it, and advice.
-pub(crate) type Conflict = (String, String, String);
+/// A flag that does not fit the rest of the file.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Conflict {
+    /// Path of the flag, such as `mesos.agent.isolation`.
+    pub(crate) path: String,
+    /// The rest of a sentence that starts with the path.
+    pub(crate) reason: String,
+    pub(crate) help: String,
+}
+
+impl Conflict {
+    pub(crate) fn new(section: &str, flag: &str, reason: impl Into<String>, help: impl Into<String>) -> Self {
+        Self { path: format!("{section}.{flag}"), reason: reason.into(), help: help.into() }
+    }
+}
 
 impl ProgramFlags {
     /// Returns the first flag that replaces mesostack's authentication, such as `mesos.master.credentials`.
@@ -56,8 +69,10 @@ impl ProgramFlags {
             "http_framework_authenticators" => value.text() != "basic",
             _ => false,
         };
-        let needs = self.first(|name, value| NEED_LOGIN.contains(&name) && value.is_on());
-        needs.filter(|_| self.first(is_own).is_none())
+        if self.first(is_own).is_some() {
+            return None;
+        }
+        self.first(|name, value| NEED_LOGIN.contains(&name) && value.is_on())
     }
 
     /// Returns the path of the first flag for which `wanted` is true.
@@ -76,9 +91,10 @@ pub(crate) fn conflicts(spec: &Spec) -> Vec<Conflict> {
     if master.text("authenticators").is_some_and(|name| name != "crammd5") {
         return Vec::new();
     }
-    let mut found = Vec::new();
-    let mut add =
-        |path: &str, reason: &str, help: &str| found.push((path.into(), reason.into(), help.into()));
+    let mut conflicts = Vec::new();
+    let mut add = |path: &str, reason: &str, help: &str| {
+        conflicts.push(Conflict { path: path.into(), reason: reason.into(), help: help.into() })
+    };
     let groups = spec.cluster.groups.iter().filter(|group| group.agents > 0);
     let groups =
         groups.map(|group| (AgentGroup::path_of(&group.name, "mesos"), &group.flags)).collect::<Vec<_>>();
@@ -107,12 +123,13 @@ pub(crate) fn conflicts(spec: &Spec) -> Vec<Conflict> {
     let principal = marathon.text("mesos_authentication_principal");
     if is_own && marathon.is_on("mesos_authentication") {
         let secret = marathon.contents("mesos_authentication_secret");
-        let login =
-            principal.zip(secret).map(|(principal, secret)| (principal.to_owned(), secret.to_owned()));
+        let login = principal
+            .zip(secret)
+            .map(|(principal, secret)| Login { principal: principal.to_owned(), secret: secret.to_owned() });
         check_login("marathon.mesos_authentication", login);
     }
     if !is_own {
-        return found;
+        return conflicts;
     }
     if marathon.is_on("mesos_authentication") && !marathon.contains("mesos_authentication_principal") {
         add("marathon.mesos_authentication", "needs a principal", "add `mesos_authentication_principal`");
@@ -134,11 +151,15 @@ pub(crate) fn conflicts(spec: &Spec) -> Vec<Conflict> {
         let help = "add `credentials` and `http_framework_authenticators = \"basic\"`";
         add("mesos.master.authenticate_http_frameworks", "keeps the masters from starting by itself", help);
     }
-    found
+    conflicts
 }
 
 /// A principal and its secret.
-type Login = (String, String);
+#[derive(PartialEq, Eq)]
+struct Login {
+    principal: String,
+    secret: String,
+}
 
 impl FlagValues {
     /// Lists the logins in a flag's file. Returns `None` if the file is on the nodes, or is not read yet.
@@ -146,10 +167,22 @@ impl FlagValues {
         let text = self.contents(flag)?;
         let Ok(json) = serde_json::from_str::<Value>(text) else {
             let lines = text.lines().filter_map(|line| line.trim().split_once(char::is_whitespace));
-            return Some(lines.map(|(principal, secret)| (principal.into(), secret.trim().into())).collect());
+            return Some(
+                lines
+                    .map(|(principal, secret)| Login {
+                        principal: principal.into(),
+                        secret: secret.trim().into(),
+                    })
+                    .collect(),
+            );
         };
         let logins = json["credentials"].as_array().map_or(std::slice::from_ref(&json), Vec::as_slice);
         let field = |login: &Value, name: &str| login[name].as_str().unwrap_or_default().to_owned();
-        Some(logins.iter().map(|login| (field(login, "principal"), field(login, "secret"))).collect())
+        Some(
+            logins
+                .iter()
+                .map(|login| Login { principal: field(login, "principal"), secret: field(login, "secret") })
+                .collect(),
+        )
     }
 }

@@ -20,8 +20,12 @@ const MIN_MEMORY: f64 = 32.0;
 pub(super) fn warnings(program: Program, flag: &str, text: &str) -> Vec<String> {
     const LEVELS: [&str; 7] = ["off", "error", "warn", "info", "debug", "trace", "all"];
     match (program, flag) {
-        (Program::Agent, "resources") => entries(text).filter_map(resource).collect(),
-        (Program::Agent, "attributes") => entries(text).filter_map(attribute).collect(),
+        (Program::Agent, "resources") => {
+            entries(text).filter_map(|(name, value)| resource(name, value)).collect()
+        }
+        (Program::Agent, "attributes") => {
+            entries(text).filter_map(|(name, value)| attribute(name, value)).collect()
+        }
         (Program::Marathon, "logging_level") if !LEVELS.contains(&text.to_lowercase().as_str()) => {
             vec![format!("Marathon takes `{text}` for debug; its levels are {}", LEVELS.join(", "))]
         }
@@ -29,7 +33,7 @@ pub(super) fn warnings(program: Program, flag: &str, text: &str) -> Vec<String> 
     }
 }
 
-fn resource((name_and_role, value): (&str, &str)) -> Option<String> {
+fn resource(name_and_role: &str, value: &str) -> Option<String> {
     let name = name_and_role.split('(').next()?;
     let lower = name.to_lowercase();
     let (known, _) =
@@ -51,7 +55,7 @@ fn resource((name_and_role, value): (&str, &str)) -> Option<String> {
     }
 }
 
-fn attribute((name, value): (&str, &str)) -> Option<String> {
+fn attribute(name: &str, value: &str) -> Option<String> {
     let has_more = value.split(',').skip(1).any(|part| part.contains([':', '=']));
     has_more
         .then(|| format!("this is one attribute `{name}` with the value `{value}`; `;` separates attributes"))

@@ -16,12 +16,12 @@ enum InvalidValue {
     /// A wrong type, with the expected one.
     Type(&'static str),
     /// Another problem, with advice.
-    Text(String, Option<String>),
+    Text { message: String, help: Option<String> },
 }
 
 impl InvalidValue {
     fn text(message: impl Into<String>) -> Self {
-        Self::Text(message.into(), None)
+        Self::Text { message: message.into(), help: None }
     }
 }
 
@@ -39,7 +39,9 @@ pub(super) fn read_value(
     let got = written.get_ref();
     let flag = named.flag;
     let names_values = matches!(flag.kind, ValueType::Attributes | ValueType::Resources | ValueType::Weights);
-    if let Some(file) = file_path(got).filter(|_| !names_values) {
+    if let Some(file) = file_path(got)
+        && !names_values
+    {
         let problem = match (program, flag.kind) {
             (Program::Agent, _) if flag.name == "domain" => {
                 "write the domain in this file; a changed domain needs a new agent id"
@@ -83,7 +85,7 @@ pub(super) fn read_value(
     let text = text.and_then(|text| single_line(program, text));
     text.map(|text| Some(FlagValue::Text(text))).map_err(|wrong| match wrong {
         InvalidValue::Type(expected) => wrong_type(path, span, expected, got),
-        InvalidValue::Text(message, help) => {
+        InvalidValue::Text { message, help } => {
             let problem = Mistake::new(span, format!("`{path}`: {message}"));
             Mistake { help, ..problem }
         }
@@ -109,10 +111,10 @@ fn boolean(value: &DeValue<'_>, program: Program) -> Option<bool> {
 /// Checks that a value fits in a line of an environment file.
 fn single_line(program: Program, text: String) -> FlagText {
     if text.trim().is_empty() {
-        return Err(InvalidValue::Text(
-            "the value is empty".to_owned(),
-            Some("remove the flag to use its default".to_owned()),
-        ));
+        return Err(InvalidValue::Text {
+            message: "the value is empty".to_owned(),
+            help: Some("remove the flag to use its default".to_owned()),
+        });
     }
     if text.contains(char::is_control) {
         return Err(InvalidValue::text("the value must be one line without control characters"));
@@ -269,7 +271,7 @@ fn named_values<'a, 'b>(
 fn check_name(name: &str, example: &str) -> Result<(), InvalidValue> {
     if name.is_empty() || name.contains(|c: char| c.is_whitespace() || ":;=".contains(c)) {
         let help = format!("write a name, a colon and a value: \"{example}\"");
-        return Err(InvalidValue::Text(format!("`{name}` is not a name"), Some(help)));
+        return Err(InvalidValue::Text { message: format!("`{name}` is not a name"), help: Some(help) });
     }
     Ok(())
 }
@@ -292,10 +294,10 @@ fn attributes(value: &DeValue<'_>) -> FlagText {
         };
         if name == "image" {
             let help = "the attribute `image` is the template of the agent; choose another name";
-            return Err(InvalidValue::Text(
-                "mesostack sets `image` itself".to_owned(),
-                Some(help.to_owned()),
-            ));
+            return Err(InvalidValue::Text {
+                message: "mesostack sets `image` itself".to_owned(),
+                help: Some(help.to_owned()),
+            });
         }
         if text.is_empty() || text.contains(|c: char| c.is_whitespace() || c == ';') {
             return Err(InvalidValue::text(format!(
@@ -331,7 +333,7 @@ fn resources(value: &DeValue<'_>) -> FlagText {
             let message =
                 format!("`{name}` must be a number, a size such as \"8GB\" (mem, disk), ranges or a set");
             let help = "write it like { cpus = 4, mem = \"8GB\", ports = [\"31000-32000\"] }".to_owned();
-            return Err(InvalidValue::Text(message, Some(help)));
+            return Err(InvalidValue::Text { message, help: Some(help) });
         };
         parts.push((name, parsed.to_string()));
     }
