@@ -136,6 +136,13 @@ pub fn surplus<'a>(images: &'a [Image], name: &str, keep: usize) -> Vec<&'a Imag
     outdated(images).into_iter().filter(is_named).filter(|image| !kept.contains(image)).collect()
 }
 
+/// Orders the [surplus] images for their deletion.
+///
+/// The oldest image is first, since the cloud refuses an image whose destroyed machines are not expunged yet.
+pub fn deletion_order<'a>(surplus: &[&'a Image]) -> Vec<&'a Image> {
+    surplus.iter().rev().copied().collect()
+}
+
 #[cfg(test)]
 mod tests {
     use std::{

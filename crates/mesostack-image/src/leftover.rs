@@ -133,6 +133,36 @@ pub async fn find(client: &Client) -> Result<Vec<Leftovers>> {
     Ok(group(machines.chain(templates).chain(networks)))
 }
 
+/// Finds the leftovers in the zone with this name or id.
+///
+/// # Errors
+/// Those of [`find`].
+pub async fn find_in_zone(client: &Client, zone: &str) -> Result<Vec<Leftovers>> {
+    let mut builds = find(client).await?;
+    builds.retain(|left| left.is_in(zone));
+    Ok(builds)
+}
+
+/// The decision of `image gc` about the leftovers of builds.
+#[derive(Debug)]
+pub struct Selection {
+    pub to_remove: Vec<Leftovers>,
+    /// Builds that stay because they may still be running.
+    pub maybe_running: Vec<Leftovers>,
+}
+
+impl Selection {
+    /// Selects the build that the user has `named`, whatever its age, or else all builds that have expired at `now`.
+    pub fn of(mut builds: Vec<Leftovers>, named: Option<&BuildId>, now: Timestamp) -> Self {
+        if let Some(named) = named {
+            builds.retain(|left| left.build == *named);
+            return Self { to_remove: builds, maybe_running: Vec::new() };
+        }
+        let (to_remove, maybe_running) = builds.into_iter().partition(|left| left.has_expired(now));
+        Self { to_remove, maybe_running }
+    }
+}
+
 /// A resource that may belong to a build.
 #[derive(Clone, Debug)]
 struct FoundResource {
@@ -174,7 +204,9 @@ fn group(things: impl Iterator<Item = FoundResource>) -> Vec<Leftovers> {
         }
     }
     let mut builds: Vec<Leftovers> = builds.into_values().collect();
-    builds.iter_mut().for_each(|left| left.things.sort_by_key(|thing| thing.kind));
+    for left in &mut builds {
+        left.things.sort_by_key(|thing| thing.kind);
+    }
     builds
 }
 

@@ -20,10 +20,12 @@ pub mod leftover;
 mod limits;
 mod lookup;
 pub mod manifest;
+mod obstacle;
 pub mod package_source;
 pub mod permissions;
 pub mod recipe;
 mod release;
+mod released_names;
 pub mod validate;
 
 #[cfg(test)]

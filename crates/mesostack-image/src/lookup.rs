@@ -9,14 +9,17 @@ use cloudstack::{
 };
 use mesostack_cluster::{
     BuildDisk, Obstacle, OfferedSizes, ResourceRef, find_base, find_offering, find_suitable,
-    networks::{image_build, image_build::BuildNetwork},
+    networks::image_build::{self, BuildNetwork},
     resource_ref,
-    templates::{is_simulator, simulated_zone_help},
+    templates::is_simulator,
     zone_in_templates, zone_problem,
 };
 use mesostack_config::{BuildAccess, CustomSize, Spec};
 
-use super::error::{Error, Result};
+use super::{
+    error::{Error, Result},
+    obstacle::{BuildObstacle, UnattendedObstacle},
+};
 
 /// Resources that a build starts from.
 #[derive(Clone, Debug)]
@@ -33,9 +36,10 @@ pub(super) struct BuildInputs {
 impl BuildInputs {
     /// Returns an obstacle if the zone only simulates machines. They neither answer nor power themselves off.
     pub(super) fn simulation_obstacle(&self) -> Option<Obstacle> {
-        let message = "this zone's virtual machines are simulated: no image can be built";
-        is_simulator(&self.base.hypervisor)
-            .then(|| Obstacle::new("cloud.zone", message).with_help(simulated_zone_help(&self.base.name)))
+        if !is_simulator(&self.base.hypervisor) {
+            return None;
+        }
+        Some(BuildObstacle::SimulatedZone { base: self.base.name.clone() }.into())
     }
 }
 
@@ -67,10 +71,11 @@ pub(super) async fn look_up(client: &Client, spec: &Spec) -> Result<BuildInputs>
     let mut obstacles = Obstacles::default();
     let wanted = &spec.cloud.zone;
     let zone = match (zones, zone_in_templates(wanted, &templates)) {
-        (Some(zones), _) => obstacles.record(find_zone(wanted, &zones, true)),
+        (Some(zones), _) => obstacles.record(find_zone(wanted, &zones, ZoneNeeds::IsolatedNetworks)),
         (None, Some(zone)) => Some(zone),
         (None, None) => {
-            obstacles.record(find_zone(wanted, &client.list(&ListZones::new()).await.map_err(failed)?, false))
+            let zones = client.list(&ListZones::new()).await.map_err(failed)?;
+            obstacles.record(find_zone(wanted, &zones, ZoneNeeds::Nothing))
         }
     };
     let in_zone = |id: &Id| zone.as_ref().is_none_or(|zone| id.is_empty() || *id == zone.id);
@@ -83,12 +88,14 @@ pub(super) async fn look_up(client: &Client, spec: &Spec) -> Result<BuildInputs>
     let base = obstacles.record(find_base(&image.base, ready)).cloned();
     let build = offering.as_ref().zip(base.as_ref());
     let disk = build.and_then(|build| obstacles.record(BuildDisk::choose(spec, build, &offerings)));
-    obstacles.0.extend(build.filter(|_| image.access == BuildAccess::None).and_then(restart_obstacle));
+    if image.access == BuildAccess::None
+        && let Some((offering, base)) = build
+    {
+        obstacles.0.extend(restart_obstacle(offering, base));
+    }
     // In an unknown zone, no network and no VPC is found. That would say nothing more.
     let is_of_zone = |problem: &Obstacle| zone.is_none() && problem.path != "network.offering";
-    let network = Some(network)
-        .filter(|chosen| !chosen.as_ref().is_err_and(is_of_zone))
-        .and_then(|chosen| obstacles.record(chosen));
+    let network = if network.as_ref().is_err_and(is_of_zone) { None } else { obstacles.record(network) };
     match (zone, offering.zip(size), base, disk, network) {
         (Some(zone), Some((offering, size)), Some(base), Some(disk), Some(network))
             if obstacles.0.is_empty() =>
@@ -100,16 +107,13 @@ pub(super) async fn look_up(client: &Client, spec: &Spec) -> Result<BuildInputs>
 }
 
 /// Returns an obstacle if CloudStack would start a machine again that has powered itself off. It leaves that to VMware and Hyper-V.
-fn restart_obstacle((offering, base): (&ServiceOffering, &Template)) -> Option<Obstacle> {
-    let restarts = offering.offers_ha
-        && !["VMware", "Hyperv"].iter().any(|name| base.hypervisor.eq_ignore_ascii_case(name));
-    let message = format!(
-        "with access = \"none\", the build machine powers itself off when it is done, and CloudStack would start it again: the \
-         service offering {} has high availability",
-        offering.name
-    );
-    let help = "build with an offering without high availability, or with another access; nodes can keep this offering";
-    restarts.then(|| Obstacle::new("image.offering", message).with_help(help))
+fn restart_obstacle(offering: &ServiceOffering, base: &Template) -> Option<Obstacle> {
+    let is_left_to_hypervisor =
+        ["VMware", "Hyperv"].iter().any(|name| base.hypervisor.eq_ignore_ascii_case(name));
+    if !offering.offers_ha || is_left_to_hypervisor {
+        return None;
+    }
+    Some(UnattendedObstacle::HighAvailability { offering: offering.name.clone() }.into())
 }
 
 #[derive(Default)]
@@ -121,10 +125,22 @@ impl Obstacles {
     }
 }
 
+/// The features that a build needs of its zone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum ZoneNeeds {
+    /// The build can need a temporary network.
+    IsolatedNetworks,
+    /// The build uses an existing network.
+    Nothing,
+}
+
 /// Finds the zone with this name. Refuses a zone without isolated networks if the build can need a temporary network.
-fn find_zone(wanted: &str, zones: &[Zone], is_checked: bool) -> std::result::Result<ResourceRef, Obstacle> {
+fn find_zone(wanted: &str, zones: &[Zone], needs: ZoneNeeds) -> std::result::Result<ResourceRef, Obstacle> {
     let reference = |zone: &Zone| resource_ref(&zone.id, &zone.name);
-    let problem = |zone: &Zone| zone_problem(zone).filter(|_| is_checked).map(str::to_owned);
+    let problem = |zone: &Zone| match needs {
+        ZoneNeeds::IsolatedNetworks => zone_problem(zone).map(str::to_owned),
+        ZoneNeeds::Nothing => None,
+    };
     find_suitable(("cloud.zone", "zone", wanted), zones.iter(), reference, problem).map(reference)
 }
 
@@ -164,7 +180,9 @@ mod tests {
             let zone = serde_json::json!({ "id": name, "name": name, "networktype": kind });
             serde_json::from_value::<Zone>(zone).expect("a zone")
         };
-        let pick = |wanted| find_zone(wanted, &[zone("old", "Basic"), zone("new", "Advanced")], true);
+        let pick = |wanted| {
+            find_zone(wanted, &[zone("old", "Basic"), zone("new", "Advanced")], ZoneNeeds::IsolatedNetworks)
+        };
         assert_eq!(pick("new").map(|zone| zone.name).as_deref(), Ok("new"));
         let obstacle = pick("old").unwrap_err();
         assert!(obstacle.message.contains("Basic"), "{obstacle:?}");
@@ -175,7 +193,7 @@ mod tests {
     fn a_machine_that_builds_itself_cannot_have_high_availability() {
         let is_refused = |offers_ha, hypervisor: &str| {
             let base = Template { hypervisor: hypervisor.to_owned(), ..Template::default() };
-            restart_obstacle((&ServiceOffering { offers_ha, ..ServiceOffering::default() }, &base)).is_some()
+            restart_obstacle(&ServiceOffering { offers_ha, ..ServiceOffering::default() }, &base).is_some()
         };
         assert_eq!(
             [is_refused(true, "KVM"), is_refused(false, "KVM"), is_refused(true, "VMware")],

@@ -74,7 +74,7 @@ impl SimulatedCloud {
             calls: Mutex::default(),
             fault: Mutex::default(),
         });
-        let [client, admin] = ["mesostack", "admin"].map(|account| {
+        let client_of = |account: &str| {
             let keys = zone.credentials(account).unwrap();
             let zone = zone.clone();
             let credentials = Credentials { api_key: keys.api_key.into(), secret_key: keys.secret_key };
@@ -84,7 +84,9 @@ impl SimulatedCloud {
                 .jitter_seed(1)
                 .build()
                 .unwrap()
-        });
+        };
+        let client = client_of("mesostack");
+        let admin = client_of("admin");
         Self { client, admin, transport, simulator }
     }
 
@@ -175,8 +177,10 @@ impl Transport for RecordingTransport {
             CallFault::Forbidden(name) if name == command => return Ok(refusal(&command, 432)),
             CallFault::HostsAre(state) => {
                 let reply = self.zone.send(request).await?;
-                let [usual, wanted] = ["Enabled", state].map(|it| format!("\"hostcontrolstate\":\"{it}\""));
-                let body = String::from_utf8_lossy(&reply.body).replace(&usual, &wanted).into_bytes();
+                let field = |value: &str| format!("\"hostcontrolstate\":\"{value}\"");
+                let body = String::from_utf8_lossy(&reply.body)
+                    .replace(&field("Enabled"), &field(state))
+                    .into_bytes();
                 return Ok(RawReply { body, ..reply });
             }
             CallFault::Lost(at) if at == number => {

@@ -10,6 +10,7 @@ use super::{
     error::{Error, Result},
     limits,
     lookup::{BuildInputs, look_up},
+    obstacle::{BuildObstacle, UnattendedObstacle},
     package_source::{self, Findings},
     recipe::Recipe,
     release::Release,
@@ -20,40 +21,27 @@ use super::{
 /// # Errors
 /// [`Error::Obstacles`] with every problem.
 pub fn recipe(spec: &Spec, recipe: &Recipe) -> Result<()> {
-    let mut obstacles = Vec::new();
+    let mut obstacles: Vec<Obstacle> = Vec::new();
     let image = &spec.image;
     if image.access == BuildAccess::GuestAddress && image.network.is_none() {
-        let message = "access = \"guest\" reaches the build machine by its guest address";
-        let help = "set image.network to the network that this machine is in";
-        obstacles.push(Obstacle::new("image.access", message).with_help(help));
+        obstacles.push(BuildObstacle::GuestAccessWithoutNetwork.into());
     }
-    let release = Release::of(&image.base).filter(|release| release.lacks_clusterd());
-    if matches!(image.packages, Packages::ClusterD { .. }) && release.is_some() {
-        let message = format!("ClusterD has no packages for {}", image.base);
-        let help = "choose Debian 12, Ubuntu 22.04 or Ubuntu 24.04, or give your own packages: `packages = { debs = [ … ] }`";
-        obstacles.push(Obstacle::new("image.base", message).with_help(help));
+    let base_lacks_clusterd = Release::of(&image.base).is_some_and(|release| release.lacks_clusterd());
+    if matches!(image.packages, Packages::ClusterD { .. }) && base_lacks_clusterd {
+        obstacles.push(BuildObstacle::BaseWithoutClusterd { base: image.base.clone() }.into());
     }
-    if image.access == BuildAccess::None && recipe.uploads_local_files() {
-        let message = "with access = \"none\", local files (.deb files, the stand-ins, a key file) cannot be copied to the \
-                       build machine";
-        let help = "publish them and give their URLs, or use another access";
-        obstacles.push(Obstacle::new("image.packages", message).with_help(help));
-    }
-    if image.access == BuildAccess::None && spec.proxy.as_ref().is_some_and(Proxy::has_login) {
-        let message =
-            "with access = \"none\", the proxy's password would be in the user-data, and on the image's disk";
-        obstacles.push(
-            Obstacle::new("image.access", message)
-                .with_help("use another access, or a proxy without a login"),
-        );
-    }
-    if image.access == BuildAccess::None
-        && obstacles.is_empty()
-        && let Err(error) = build::check_user_data(&image.name, recipe)
-    {
-        let help = "with access = \"none\", your files and scripts are part of the user-data: make them smaller, let a \
-                    script download them, or use another access";
-        obstacles.push(Obstacle::new("image.access", error.to_string()).with_help(help));
+    if image.access == BuildAccess::None {
+        if recipe.uploads_local_files() {
+            obstacles.push(UnattendedObstacle::LocalFiles.into());
+        }
+        if spec.proxy.as_ref().is_some_and(Proxy::has_login) {
+            obstacles.push(UnattendedObstacle::ProxyLogin.into());
+        }
+        if obstacles.is_empty()
+            && let Err(too_long) = build::check_user_data(&image.name, recipe)
+        {
+            obstacles.push(UnattendedObstacle::UserData(too_long).into());
+        }
     }
     if obstacles.is_empty() { Ok(()) } else { Err(Error::Obstacles { obstacles }) }
 }

@@ -12,8 +12,12 @@ use mesostack_messages::{
 use remote::{HostKeyPair, Target};
 
 use super::{
-    Build, Finished, access::Shell, machine, machine::NewMachine, root_file_system, site::Site, template,
-    user_data,
+    Build, Finished, MakeTemplate, UsedMachines,
+    access::Shell,
+    machine::{self, NewMachine},
+    root_file_system,
+    site::Site,
+    template, user_data,
 };
 use crate::{
     error::{Error, Result},
@@ -25,13 +29,21 @@ use crate::{
 const BUILD_PORT_OFFSET: u16 = 0;
 const TEST_PORT_OFFSET: u16 = 1;
 
+/// The running build machine.
+struct StartedMachine {
+    machine: Id,
+    /// The root disk.
+    volume: Id,
+    shell: Box<dyn Shell>,
+}
+
 impl Build<'_> {
     pub(super) async fn attended(&self) -> Result<Finished> {
         let site = self.prepare_site().await?;
-        let (machine, volume, shell) = self.start_build_machine(&site).await?;
+        let StartedMachine { machine, volume, shell } = self.start_build_machine(&site).await?;
         let manifest = self.run_recipe(&*shell).await?;
         drop(shell);
-        if self.needs_change
+        if self.make_template == MakeTemplate::IfChanged
             && let Some(template) =
                 template::with_same_contents(&self.run, &self.inputs.zone.id, &manifest).await?
         {
@@ -41,13 +53,13 @@ impl Build<'_> {
         let template = self.make_template(&site, &volume).await?;
         let label = manifest.label();
         let test = Box::pin(self.test_template(&site, &template));
-        let (test_machine, build_machine) =
-            self.test_and_publish(test, &machine, &template, (&label, Some(&manifest))).await?;
+        let UsedMachines { test_machine, build_machine } =
+            self.test_and_publish(test, &machine, &template, &label, Some(&manifest)).await?;
         Ok(Finished { template, label, manifest: Some(manifest), site, test_machine, build_machine })
     }
 
-    /// Starts the build machine and returns its id, its root disk's id and a connection to it.
-    async fn start_build_machine(&self, site: &Site) -> Result<(Id, Id, Box<dyn Shell>)> {
+    /// Starts the build machine and connects to the machine.
+    async fn start_build_machine(&self, site: &Site) -> Result<StartedMachine> {
         let host_key = HostKeyPair::generate();
         let name = self.options.build.name();
         let work = "start build machine";
@@ -81,7 +93,7 @@ impl Build<'_> {
             .await?;
         let _ = self.reachable.set(target.clone());
         let shell = self.reach("reach build machine", &target).await?;
-        Ok((machine, volume, shell))
+        Ok(StartedMachine { machine, volume, shell })
     }
 
     /// Creates a machine without starting it, and waits until the job has finished.

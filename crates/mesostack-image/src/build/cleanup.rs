@@ -60,7 +60,7 @@ impl Build<'_> {
         if let Some(entrance) = site.ports_to_close() {
             let build = &self.options.build;
             let first_port = entrance.first_port;
-            leftover::close_ports(client, (build, None), entrance.address, first_port, deadline).await?;
+            leftover::close_ports(client, build, None, entrance.address, first_port, deadline).await?;
         }
         let tried_on = leftover::destroy_machine(client, &finished.test_machine, deadline).await?;
         if site.is_temporary {

@@ -48,7 +48,9 @@ pub(super) fn graph(access: BuildAccess, recipe: &Recipe) -> Event {
             graph.then(("start build machine", "start_build_machine"));
             graph.then(("reach build machine", "reach_build_machine"));
             graph.then(("deliver files", "deliver_files"));
-            recipe.step_names_and_kinds().for_each(|step| graph.then(step));
+            for step in recipe.step_names_and_kinds() {
+                graph.then(step);
+            }
             graph.then(("stop build machine", "stop_build_machine"));
             &[
                 ("start a machine from the template", "start_a_machine_from_the_template"),
@@ -59,7 +61,9 @@ pub(super) fn graph(access: BuildAccess, recipe: &Recipe) -> Event {
     };
     graph.then(("make template", "make_template"));
     let template = graph.last();
-    test.iter().for_each(|step| graph.then(*step));
+    for step in test {
+        graph.then(*step);
+    }
     let tested = graph.last();
     graph.add(("destroy build machine", "destroy_build_machine"), template);
     let both = [tested, graph.last()].concat();

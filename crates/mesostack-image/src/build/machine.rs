@@ -28,23 +28,23 @@ pub(super) struct NewMachine<'a> {
 /// Starts to create a machine. The id is known as soon as the cloud has accepted the call.
 pub(super) async fn deploy(
     run: &Run<'_>,
-    place: &BuildInputs,
+    inputs: &BuildInputs,
     site: &Site,
     order: NewMachine<'_>,
 ) -> Result<(Id, Started)> {
     let doing = format!("make the machine {}", order.name);
-    let mut command = DeployVirtualMachine::new(&place.zone.id, &place.offering.id)
+    let mut command = DeployVirtualMachine::new(&inputs.zone.id, &inputs.offering.id)
         .template_id(order.template)
         .name(order.name)
         .display_name(order.description)
         .network_ids([&site.network])
         .user_data(order.user_data.clone())
-        .details(place.size.details())
+        .details(inputs.size.details())
         .start_vm(order.start);
-    command.ip_address = site.addresses.get(usize::from(*order.template != place.base.id)).copied();
+    command.ip_address = site.addresses.get(usize::from(*order.template != inputs.base.id)).copied();
     // The test machine's template has the size already.
     command.root_disk_size =
-        (place.disk.is_requested && *order.template == place.base.id).then_some(place.disk.gib);
+        (inputs.disk.is_requested && *order.template == inputs.base.id).then_some(inputs.disk.gib);
     let started =
         run.start_job(&doing, &command).await.map_err(|error| naming_address(error, command.ip_address))?;
     let id = started

@@ -35,7 +35,6 @@ use std::{
 pub use access::{Failure, MachineAccess, OnLine, ScriptOutcome, Shell, Ssh};
 use cloudstack::{Client, Id};
 pub use graph::typical_duration;
-use mesostack_cluster::Obstacle;
 pub use mesostack_cluster::builds::{BuildId, InvalidBuildId, Purpose};
 use mesostack_config::{BuildAccess, Spec};
 use mesostack_messages::events::{Event, Listener};
@@ -44,6 +43,7 @@ use remote::{Identity, Target};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 pub(super) use unattended::check_user_data;
+pub(super) use user_data::TooLong;
 
 use self::{
     run::{PHASE, Run},
@@ -55,6 +55,7 @@ use super::{
     limits,
     lookup::{BuildInputs, look_up},
     manifest::{Head, Label, Manifest},
+    obstacle::UnattendedObstacle,
     package_source,
     recipe::Recipe,
     validate,
@@ -87,6 +88,14 @@ pub struct Builder {
     pub stop: CancellationToken,
 }
 
+/// The condition under which a build makes a template.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum MakeTemplate {
+    Always,
+    /// No template is made that would equal the newest image.
+    IfChanged,
+}
+
 /// Data shared by the parts of one build.
 #[derive(Debug)]
 struct Build<'a> {
@@ -96,8 +105,7 @@ struct Build<'a> {
     recipe: &'a Recipe,
     options: &'a Options,
     inputs: BuildInputs,
-    /// True if no template is made that would equal the newest image.
-    needs_change: bool,
+    make_template: MakeTemplate,
     purpose: Purpose,
     identity: Identity,
     /// Build machine that an operator may log in to after a failure.
@@ -116,6 +124,13 @@ struct Finished {
     build_machine: Deletion,
 }
 
+/// The two machines of a build, after the test of its template.
+struct UsedMachines {
+    test_machine: Id,
+    /// Result of deleting the build machine.
+    build_machine: Deletion,
+}
+
 impl Builder {
     /// Builds the image that `spec` describes, with `recipe`. Always makes a new template. Older templates of
     /// the same name stay, and clusters use the newest one.
@@ -125,7 +140,7 @@ impl Builder {
     /// # Errors
     /// Returns the first failure. Resources created until then are removed or kept, depending on `options`.
     pub async fn build(&self, spec: &Spec, recipe: &Recipe, options: &Options) -> Result<Built> {
-        self.run(spec, recipe, options, false).await
+        self.run(spec, recipe, options, MakeTemplate::Always).await
     }
 
     /// Builds like [`Self::build`], but makes a template only if the recipe, the base or a package differs from the newest image.
@@ -134,15 +149,9 @@ impl Builder {
     /// [`Error::Unchanged`] if nothing differs, and the errors of [`Self::build`].
     pub async fn build_if_changed(&self, spec: &Spec, recipe: &Recipe, options: &Options) -> Result<Built> {
         if spec.image.access == BuildAccess::None {
-            let obstacle = Obstacle::new(
-                "image.access",
-                "with access = \"none\", the build cannot read which packages have changed",
-            );
-            return Err(Error::Obstacles {
-                obstacles: vec![obstacle.with_help("use another access, or omit --if-changed")],
-            });
+            return Err(Error::Obstacles { obstacles: vec![UnattendedObstacle::UnknownChanges.into()] });
         }
-        self.run(spec, recipe, options, true).await
+        self.run(spec, recipe, options, MakeTemplate::IfChanged).await
     }
 
     async fn run(
@@ -150,7 +159,7 @@ impl Builder {
         spec: &Spec,
         recipe: &Recipe,
         options: &Options,
-        needs_change: bool,
+        make_template: MakeTemplate,
     ) -> Result<Built> {
         let began = Instant::now();
         let run = Run {
@@ -169,38 +178,20 @@ impl Builder {
             self.listener.on_event(Event::Warning { message });
         }
         // The large parts are on the heap: without optimisation, each caller has several copies of this future on its stack.
-        let place = run
-            .step(
-                "look up",
-                Box::pin(async {
-                    let place = run
-                        .until_stopped("look up the names in the file", look_up(&self.client, spec))
-                        .await??;
-                    if self.access.needs_real_machines() {
-                        if let Some(obstacle) = place.simulation_obstacle() {
-                            return Err(Error::Obstacles { obstacles: vec![obstacle] });
-                        }
-                        let check = package_source::check(&spec.image.packages, &place.base.name);
-                        for message in
-                            run.until_stopped("check the package source", check).await?.accept()?.remarks
-                        {
-                            self.listener.on_event(Event::Warning { message });
-                        }
-                    }
-                    run.until_stopped("read the limits", limits::check(&self.client, spec, &place)).await??;
-                    let base = place.base.name.clone();
-                    Ok((place, Some(format!("base {base}"))))
-                }),
-            )
-            .await?;
+        let looking_up = Box::pin(async {
+            let inputs = self.checked_inputs(&run, spec).await?;
+            let detail = format!("base {}", inputs.base.name);
+            Ok((inputs, Some(detail)))
+        });
+        let inputs = run.step("look up", looking_up).await?;
         let build = Build {
             run,
             access: &*self.access,
             spec,
             recipe,
             options,
-            inputs: place,
-            needs_change,
+            inputs,
+            make_template,
             purpose: Purpose { holder: options.holder.clone(), lifetime: options.lifetime, opened: None },
             identity: Identity::generate(),
             reachable: OnceLock::new(),
@@ -218,6 +209,24 @@ impl Builder {
                 Err(failure)
             }
         }
+    }
+
+    /// Looks up the names in the file, and checks the zone, the package source and the account's limits.
+    async fn checked_inputs(&self, run: &Run<'_>, spec: &Spec) -> Result<BuildInputs> {
+        let inputs =
+            run.until_stopped("look up the names in the file", look_up(&self.client, spec)).await??;
+        if self.access.needs_real_machines() {
+            if let Some(obstacle) = inputs.simulation_obstacle() {
+                return Err(Error::Obstacles { obstacles: vec![obstacle] });
+            }
+            let check = package_source::check(&spec.image.packages, &inputs.base.name);
+            let findings = run.until_stopped("check the package source", check).await?.accept()?;
+            for message in findings.remarks {
+                self.listener.on_event(Event::Warning { message });
+            }
+        }
+        run.until_stopped("read the limits", limits::check(&self.client, spec, &inputs)).await??;
+        Ok(inputs)
     }
 }
 
@@ -283,14 +292,14 @@ impl Build<'_> {
     }
 
     /// Tests and labels the template while the build machine is destroyed, and then publishes the template.
-    /// Returns the test's machine and the outcome of destroying the build machine.
     async fn test_and_publish(
         &self,
         test: impl Future<Output = Result<Id>>,
         build_machine: &Id,
         template: &Id,
-        (label, manifest): (&Label, Option<&Manifest>),
-    ) -> Result<(Id, Deletion)> {
+        label: &Label,
+        manifest: Option<&Manifest>,
+    ) -> Result<UsedMachines> {
         let (tested, destroyed, labelled) = tokio::join!(
             test,
             self.destroy_build_machine(build_machine),
@@ -300,7 +309,7 @@ impl Build<'_> {
         labelled?;
         let destroyed = destroyed?;
         self.publish(template, label).await?;
-        Ok((test_machine, destroyed))
+        Ok(UsedMachines { test_machine, build_machine: destroyed })
     }
 
     async fn publish(&self, template: &Id, label: &Label) -> Result<()> {

@@ -93,27 +93,29 @@ impl Site {
     pub(super) async fn prepare(
         run: &Run<'_>,
         spec: &Spec,
-        place: &BuildInputs,
+        inputs: &BuildInputs,
         build: &BuildId,
         purpose: &Purpose,
         work: &str,
     ) -> Result<Self> {
-        let chosen = &place.network;
-        let is_temporary = place.network.is_temporary();
-        let (network, needs_egress_rule, addresses) = match &chosen.origin {
+        let chosen = &inputs.network;
+        let is_temporary = inputs.network.is_temporary();
+        let mut needs_egress_rule = false;
+        let network = match &chosen.origin {
             Origin::Temporary { offering, range } => {
-                let command = CreateNetwork::new(build.name(), offering, &place.zone.id)
+                let command = CreateNetwork::new(build.name(), offering, &inputs.zone.id)
                     .display_text(purpose.to_string())
                     .gateway(first_host(*range))
                     .netmask(range.netmask());
                 let network = run.call("make the temporary network", &chosen.creation(command)).await?;
-                (network.id.clone(), chosen.needs_egress_rule(&network), Vec::new())
+                needs_egress_rule = chosen.needs_egress_rule(&network);
+                network.id
             }
-            Origin::Existing { id, spare_addresses } => (id.clone(), false, spare_addresses.clone()),
+            Origin::Existing { id, .. } => id.clone(),
         };
         let public_ports = match chosen.own_address() {
             _ if spec.image.access != BuildAccess::PortForwarding => None,
-            Some(command) => Some(choose_address(run, spec, place, (build, command)).await?),
+            Some(command) => Some(choose_address(run, spec, inputs, build, command).await?),
             None if is_temporary => Some(acquire_address(run, &network).await?),
             None => {
                 wait_for_router(run, &network, work).await?;
@@ -124,6 +126,10 @@ impl Site {
             let rule = CreateEgressFirewallRule::new(&network, Protocol::All);
             run.run_job("allow outgoing traffic of the build machine", &rule, JobLength::Short).await?;
         }
+        let addresses = match &chosen.origin {
+            Origin::Temporary { .. } => Vec::new(),
+            Origin::Existing { spare_addresses, .. } => spare_addresses.clone(),
+        };
         Ok(Self { network, is_temporary, public_ports, addresses })
     }
 
@@ -213,10 +219,11 @@ async fn acquire_address(run: &Run<'_>, network: &Id) -> Result<PublicPorts> {
 async fn choose_address(
     run: &Run<'_>,
     spec: &Spec,
-    place: &BuildInputs,
-    (build, acquisition): (&BuildId, AssociateIpAddress),
+    inputs: &BuildInputs,
+    build: &BuildId,
+    acquisition: AssociateIpAddress,
 ) -> Result<PublicPorts> {
-    let command = ListPublicIpAddresses::new().allocated_only(false).state("Free").zone_id(&place.zone.id);
+    let command = ListPublicIpAddresses::new().allocated_only(false).state("Free").zone_id(&inputs.zone.id);
     let mut free = run.list("find a free public address", &command).await?;
     free.retain(|address| address.ip_address != spec.network.public_address);
     let address = free.get(usize::from(first_port(build) / 2) % free.len().max(1)).ok_or_else(|| {

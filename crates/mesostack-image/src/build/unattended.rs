@@ -11,14 +11,41 @@ use cloudstack::{Id, JobLength, UserData, resource::VirtualMachine};
 use jiff::Timestamp;
 
 use super::{
-    Build, Finished, machine, machine::NewMachine, power_off, site::Site, template, user_data,
-    user_data::TooLong,
+    Build, Finished, UsedMachines,
+    machine::{self, NewMachine},
+    power_off,
+    site::Site,
+    template,
+    user_data::{self, TooLong},
 };
 use crate::{
     error::{Error, Result},
     manifest::{Head, Label},
     recipe::{BuildContext, Recipe},
 };
+
+/// The two machines of a build.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum MachineKind {
+    Build,
+    Test,
+}
+
+impl MachineKind {
+    fn step_name(self) -> &'static str {
+        match self {
+            Self::Build => "let the machine build itself",
+            Self::Test => "try the template",
+        }
+    }
+
+    fn waits_for(self) -> &'static str {
+        match self {
+            Self::Build => "the machine to run the recipe and power off",
+            Self::Test => "a machine from the template to check itself and power off",
+        }
+    }
+}
 
 /// Checks whether a recipe fits into the user-data of a machine that builds itself.
 pub(crate) fn check_user_data(image: &str, recipe: &Recipe) -> Result<(), TooLong> {
@@ -55,13 +82,13 @@ impl Build<'_> {
         let check = UserData::new(&*check);
 
         let site = self.prepare_site().await?;
-        let machine = self.run_machine(&site, false, &self.inputs.base.id, &work).await?;
+        let machine = self.run_machine(&site, MachineKind::Build, &self.inputs.base.id, &work).await?;
         let volume = template::root_volume(&self.run, &machine).await?;
         let template = self.make_template(&site, &volume).await?;
         let label = Label::from_head(self.head());
-        let test = Box::pin(self.run_machine(&site, true, &template, &check));
-        let (test_machine, build_machine) =
-            self.test_and_publish(test, &machine, &template, (&label, None)).await?;
+        let test = Box::pin(self.run_machine(&site, MachineKind::Test, &template, &check));
+        let UsedMachines { test_machine, build_machine } =
+            self.test_and_publish(test, &machine, &template, &label, None).await?;
         Ok(Finished { template, label, manifest: None, site, test_machine, build_machine })
     }
 
@@ -69,21 +96,18 @@ impl Build<'_> {
     async fn run_machine(
         &self,
         site: &Site,
-        trying: bool,
+        kind: MachineKind,
         template: &Id,
         user_data: &UserData,
     ) -> Result<Id> {
         let run = &self.run;
         let build = &self.options.build;
-        let (work, name, waits_for) = if trying {
-            (
-                "try the template",
-                build.test_machine_name(),
-                "a machine from the template to check itself and power off",
-            )
-        } else {
-            ("let the machine build itself", build.name(), "the machine to run the recipe and power off")
+        let name = match kind {
+            MachineKind::Build => build.name(),
+            MachineKind::Test => build.test_machine_name(),
         };
+        let work = kind.step_name();
+        let waits_for = kind.waits_for();
         run.step(work, async {
             let description = site.purpose(&self.purpose).to_string();
             let order =

@@ -87,7 +87,7 @@ pub async fn remove(
             Ok(all) => match all.into_iter().find(|left| left.build == *build) {
                 None => {
                     still_there.clear();
-                    match close_all_ports(client, (build, None), &ports, deadline).await {
+                    match close_all_ports(client, build, None, &ports, deadline).await {
                         Ok(()) if seen_empty => return Ok(RemovalOutcome::Complete),
                         Ok(()) => seen_empty = true,
                         Err(error) => reason = error.to_string(),
@@ -135,7 +135,7 @@ async fn remove_once(
     deadline: Instant,
 ) -> Result<Vec<LeftoverResource>, cloudstack::Error> {
     let of = |kind: Kind| left.things.iter().filter(move |thing| thing.kind == kind);
-    close_all_ports(client, (&left.build, left.since), ports, deadline).await?;
+    close_all_ports(client, &left.build, left.since, ports, deadline).await?;
     let destroyed =
         join_all(of(Kind::Machine).map(|machine| destroy_machine(client, &machine.id, deadline))).await;
     // All machines are tried before the first failure is returned.
@@ -201,12 +201,13 @@ async fn delete_template(client: &Client, template: &Id, deadline: Instant) -> R
 
 async fn close_all_ports(
     client: &Client,
-    build: (&BuildId, Option<Timestamp>),
+    build: &BuildId,
+    began: Option<Timestamp>,
     ports: &BTreeSet<(Ipv4Addr, u16)>,
     deadline: Instant,
 ) -> Result<(), cloudstack::Error> {
     for (address, first_port) in ports {
-        close_ports(client, build, *address, *first_port, deadline).await?;
+        close_ports(client, build, began, *address, *first_port, deadline).await?;
     }
     Ok(())
 }
@@ -222,7 +223,8 @@ async fn close_all_ports(
 /// address counts only if it was acquired right after the build `began`: a killed build may never have acquired it.
 pub(crate) async fn close_ports(
     client: &Client,
-    (build, began): (&BuildId, Option<Timestamp>),
+    build: &BuildId,
+    began: Option<Timestamp>,
     address: Ipv4Addr,
     first_port: u16,
     deadline: Instant,

@@ -124,8 +124,9 @@ fn packages(list: &str, root: &str) -> Vec<Package> {
     let is_plain = |text: &&str| text.chars().all(|c| c.is_ascii_alphanumeric() || "+-.:~_/%".contains(c));
     let entries = list.split("\n\n").filter(|entry| field(entry, "Package") == Some("aventer-mesos"));
     let package = |entry| {
-        let [version, file] = ["Version", "Filename"].map(|name| field(entry, name).filter(is_plain));
-        Some(Package { version: version?.to_owned(), url: format!("{root}/{}", file?) })
+        let version = field(entry, "Version").filter(is_plain)?;
+        let file = field(entry, "Filename").filter(is_plain)?;
+        Some(Package { version: version.to_owned(), url: format!("{root}/{file}") })
     };
     entries.filter_map(package).collect()
 }

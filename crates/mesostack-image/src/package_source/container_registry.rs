@@ -19,10 +19,9 @@ pub(super) fn manifest_url(image: &ContainerImage) -> String {
     let name = image.to_string();
     let (name, reference) = name.split_once('@').or_else(|| name.rsplit_once(':')).unwrap_or_default();
     let (registry, path) = name.split_once('/').unwrap_or_default();
-    let (registry, folder) = match registry {
-        "docker.io" => ("registry-1.docker.io", if path.contains('/') { "" } else { "library/" }),
-        other => (other, ""),
-    };
+    let is_docker_hub = registry == "docker.io";
+    let registry = if is_docker_hub { "registry-1.docker.io" } else { registry };
+    let folder = if is_docker_hub && !path.contains('/') { "library/" } else { "" };
     format!("https://{registry}/v2/{folder}{path}/manifests/{reference}")
 }
 

@@ -13,26 +13,35 @@ use crate::recipe::{EXPIRED_KEY, marathon_key};
 
 const TIME_LIMIT: Duration = Duration::from_secs(60);
 
-/// Replaces `help` by the complete lines for the suites that pass the verification. Adds the reason for each other suite.
-pub(super) async fn add_checksums(help: &mut String, wanted: Wanted<'_>, key: &[u8], suites: &[Suite]) {
-    let results = join_all(suites.iter().map(|suite| verify(wanted, key, *suite))).await.into_iter();
-    let results = results.map(|result| {
-        result
-            .unwrap_or_else(|error| (false, format!("the archive's signature could not be checked: {error}")))
-    });
-    let (verified, refused): (Vec<_>, Vec<_>) = results.partition(|(is_verified, _)| *is_verified);
-    if !verified.is_empty() {
-        *help = verified.into_iter().map(|(_, text)| text).collect::<Vec<_>>().join(". Or, ");
-    }
-    help.extend(refused.into_iter().map(|(_, reason)| format!("; {reason}")));
+/// The outcome of the script for one suite, with its output.
+enum Verification {
+    Passed { advice: String },
+    Refused { reason: String },
 }
 
-/// Returns whether the suite has passed, and what the script has printed.
+/// Replaces `help` by the complete lines for the suites that pass the verification. Adds the reason for each other suite.
+pub(super) async fn add_checksums(help: &mut String, wanted: Wanted<'_>, key: &[u8], suites: &[Suite]) {
+    let mut verified = Vec::new();
+    let mut refusals = Vec::new();
+    for outcome in join_all(suites.iter().map(|suite| verify(wanted, key, *suite))).await {
+        match outcome {
+            Ok(Verification::Passed { advice }) => verified.push(advice),
+            Ok(Verification::Refused { reason }) => refusals.push(reason),
+            Err(error) => refusals.push(format!("the archive's signature could not be checked: {error}")),
+        }
+    }
+    if !verified.is_empty() {
+        *help = verified.join(". Or, ");
+    }
+    help.extend(refusals.iter().map(|reason| format!("; {reason}")));
+}
+
+/// Verifies the signature of a suite.
 async fn verify(
     Wanted { archive, marathon, .. }: Wanted<'_>,
     key: &[u8],
     suite: Suite,
-) -> io::Result<(bool, String)> {
+) -> io::Result<Verification> {
     // Only its owner can read the script, whose address of the archive can have a password.
     let key_file = tempfile::NamedTempFile::new()?;
     let script_file = tempfile::NamedTempFile::new()?;
@@ -53,5 +62,10 @@ async fn verify(
     let running =
         Command::new("bash").arg(script_file.path()).stdin(Stdio::null()).kill_on_drop(true).output();
     let output = timeout(TIME_LIMIT, running).await??;
-    Ok((output.status.success(), without_passwords(String::from_utf8_lossy(&output.stdout).trim())))
+    let printed = without_passwords(String::from_utf8_lossy(&output.stdout).trim());
+    Ok(if output.status.success() {
+        Verification::Passed { advice: printed }
+    } else {
+        Verification::Refused { reason: printed }
+    })
 }

@@ -7,6 +7,7 @@ mod archive;
 mod container_registry;
 mod expired_key;
 mod judge;
+mod obstacle;
 mod openpgp;
 mod web;
 
@@ -19,8 +20,9 @@ use mesostack_cluster::Obstacle;
 use mesostack_config::{PackageSource, Packages, decode_text};
 
 use self::{
-    archive::SUITES,
-    judge::Wanted,
+    archive::{SUITES, Suite},
+    judge::{SuiteReply, Wanted},
+    obstacle::{Alternative, Part, SourceObstacle},
     web::{Cause, Failure, Web},
 };
 use super::error::{Error, Result};
@@ -53,17 +55,21 @@ impl Findings {
         Err(Error::PackageSource { problems: problems.chain(self.offered()).collect() })
     }
 
-    fn refuse(&mut self, message: String, help: String) {
-        self.problems.push(Obstacle::new("image.packages", message).with_help(help));
+    fn refuse(&mut self, obstacle: SourceObstacle) {
+        self.problems.push(obstacle.into());
     }
 
-    /// Records a failed request for `what`: a missing file as a problem, and any other failure as a remark.
-    fn note(&mut self, what: &str, failure: &Failure, help: impl FnOnce() -> String) {
+    /// Records a failed request for `part`: a missing file as a problem, and any other failure as a remark.
+    fn note(&mut self, part: Part, failure: Failure, instead: Alternative) {
         if failure.cause == Cause::Missing {
-            self.refuse(format!("{what} is gone: {failure}"), help());
+            self.refuse(SourceObstacle::Gone { part, failure, instead });
         } else {
-            self.remarks.push(format!("{what} could not be checked from this computer: {failure}"));
+            self.note_unchecked(part, &failure);
         }
+    }
+
+    fn note_unchecked(&mut self, part: Part, failure: &Failure) {
+        self.remarks.push(format!("{part} could not be checked from this computer: {failure}"));
     }
 }
 
@@ -78,36 +84,47 @@ async fn check_at(web: Web, wanted: Wanted<'_>, manifest: &str) -> Findings {
     let (mut findings, image) =
         tokio::join!(check_mesos(web, wanted), container_registry::find_manifest(web, manifest));
     if let Err(failure) = image {
-        let help = "name a copy in `image.packages.clusterd`: `marathon = \"registry.example.org/marathon@sha256:…\"`";
-        findings.note("Marathon's container image", &failure, || help.to_owned());
+        findings.note(Part::MarathonImage, failure, Alternative::CopyOfMarathon);
     }
     findings
 }
 
 async fn check_mesos(web: Web, wanted: Wanted<'_>) -> Findings {
-    let archive = wanted.archive;
-    let Some(package) = &archive.package else {
-        let suites = join_all(SUITES.map(|suite| async move { (suite, suite.read(web, archive).await) }));
-        let (keys, suites) = tokio::join!(read_keys(web, &archive.key), suites);
-        let mut findings = wanted.judge(keys.clone().map(|(keys, _)| keys), &suites);
-        if let (Ok((keys, file)), Some(Obstacle { help: Some(help), .. })) =
-            (keys, findings.problems.first_mut())
-        {
-            expired_key::add_checksums(help, wanted, &file, &wanted.with_expired_key(&keys, &suites)).await;
-        }
-        return findings;
-    };
+    let Some(package) = &wanted.archive.package else { return check_archive(web, wanted).await };
     let mut findings = Findings::default();
     if let PackageSource::Url { url, .. } = &**package
         && let Err(failure) = web.head(url, &[]).await
     {
-        findings.note("ClusterD's package", &failure, || "name a copy in `package`".to_owned());
+        findings.note(Part::Package, failure, Alternative::CopyOfPackage);
     }
     findings
 }
 
-/// Reads the keys at an address, or in a local file. Returns the bytes too.
-async fn read_keys(web: Web, place: &str) -> Result<(Vec<openpgp::Key>, Vec<u8>), Failure> {
+async fn check_archive(web: Web, wanted: Wanted<'_>) -> Findings {
+    let archive = wanted.archive;
+    let read_suite =
+        |suite: Suite| async move { SuiteReply { suite, offer: suite.read(web, archive).await } };
+    let suites = join_all(SUITES.map(read_suite));
+    let (key_file, suites) = tokio::join!(read_keys(web, &archive.key), suites);
+    let mut findings = wanted.judge(key_file.clone().map(|file| file.keys), &suites);
+    if let Ok(key_file) = key_file
+        && let Some(Obstacle { help: Some(help), .. }) = findings.problems.first_mut()
+    {
+        let refused = wanted.with_expired_key(&key_file.keys, &suites);
+        expired_key::add_checksums(help, wanted, &key_file.bytes, &refused).await;
+    }
+    findings
+}
+
+/// The file with the archive's key.
+#[derive(Clone)]
+struct KeyFile {
+    keys: Vec<openpgp::Key>,
+    bytes: Vec<u8>,
+}
+
+/// Reads the keys at an address, or in a local file.
+async fn read_keys(web: Web, place: &str) -> Result<KeyFile, Failure> {
     let file = if place.starts_with("http://") || place.starts_with("https://") {
         web.get(place).await?
     } else {
@@ -115,6 +132,6 @@ async fn read_keys(web: Web, place: &str) -> Result<(Vec<openpgp::Key>, Vec<u8>)
         decode_text(&file).map_or(file, String::into_bytes)
     };
     openpgp::keys(&file)
-        .map(|keys| (keys, file))
+        .map(|keys| KeyFile { keys, bytes: file })
         .ok_or_else(|| Failure::other(place, "it is no OpenPGP key that mesostack can read"))
 }

@@ -58,7 +58,7 @@ pub(super) fn keys(file: &[u8]) -> Option<Vec<Key>> {
                 // An owner extends a key by signing it again, so the newest signature counts.
                 0x10..=0x13 | 0x18 | 0x1f if own.created >= newest => {
                     let end = Timestamp::from_second(i64::from(created) + i64::from(own.key_lifetime)).ok();
-                    key.expires = end.filter(|_| own.key_lifetime > 0);
+                    key.expires = if own.key_lifetime > 0 { end } else { None };
                     newest = own.created;
                 }
                 _ => {}

@@ -109,7 +109,8 @@ fn is_clean(findings: &Findings) -> bool {
 
 /// Returns the message and the help of the only problem.
 fn only_problem(findings: &Findings) -> (&str, &str) {
-    let ([problem], []) = (&findings.problems[..], &findings.remarks[..]) else { panic!("{findings:#?}") };
+    assert!(findings.remarks.is_empty(), "{findings:#?}");
+    let [problem] = &findings.problems[..] else { panic!("{findings:#?}") };
     (&problem.message, problem.help.as_deref().unwrap())
 }
 
@@ -275,7 +276,8 @@ async fn answers_that_the_build_machine_may_not_get_are_remarks() {
         source.write(path, reply);
         let findings =
             source.check_line(&source.line().replace("http://", "http://ada:sesame@"), "Debian 12").await;
-        let ([], [remark]) = (&findings.problems[..], &findings.remarks[..]) else { panic!("{findings:#?}") };
+        assert!(findings.problems.is_empty(), "{findings:#?}");
+        let [remark] = &findings.remarks[..] else { panic!("{findings:#?}") };
         assert!(remark.contains(reason) && !remark.contains("sesame"), "{remark}");
         source.write(path, before);
     }

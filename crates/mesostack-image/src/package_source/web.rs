@@ -13,6 +13,13 @@ const TIME_LIMIT: Duration = Duration::from_secs(8);
 pub(super) const SIZE_LIMIT: usize = 16 << 20;
 const MAX_REDIRECTS: usize = 5;
 
+/// The HTTP method of a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Method {
+    Get,
+    Head,
+}
+
 /// A request without the wanted reply.
 #[derive(Clone, Debug)]
 pub(super) struct Failure {
@@ -60,32 +67,38 @@ impl Web {
 
     /// Downloads a file.
     pub(super) async fn get(self, url: &str) -> Result<Vec<u8>, Failure> {
-        self.ask(url, true, &[]).await
+        self.ask(url, Method::Get, &[]).await
     }
 
     /// Asks whether a file exists.
     pub(super) async fn head(self, url: &str, headers: &[(&str, &str)]) -> Result<(), Failure> {
-        self.ask(url, false, headers).await.map(drop)
+        self.ask(url, Method::Head, headers).await.map(drop)
     }
 
-    async fn ask(self, url: &str, with_body: bool, headers: &[(&str, &str)]) -> Result<Vec<u8>, Failure> {
-        let outcome = timeout_at(self.deadline, follow(url, with_body, headers)).await;
+    async fn ask(self, url: &str, method: Method, headers: &[(&str, &str)]) -> Result<Vec<u8>, Failure> {
+        let outcome = timeout_at(self.deadline, follow(url, method, headers)).await;
         let outcome = outcome.unwrap_or_else(|_| Err(Cause::Other("no answer in time".to_owned())));
         outcome.map_err(|cause| Failure { url: url.to_owned(), cause })
     }
 }
 
 /// Sends a request, and follows redirects. Each server has its own proxy.
-async fn follow(url: &str, with_body: bool, headers: &[(&str, &str)]) -> Result<Vec<u8>, Cause> {
+async fn follow(url: &str, method: Method, headers: &[(&str, &str)]) -> Result<Vec<u8>, Cause> {
     let mut url = Url::parse(url).map_err(innermost)?;
     let first = url.origin();
     for _ in 0..=MAX_REDIRECTS {
         let server = Url::parse(&url.origin().ascii_serialization()).map_err(innermost)?;
         let transport = HttpTransport::new(server, &HttpSettings::default()).map_err(innermost)?;
         let http = transport.http();
-        let request = if with_body { http.get(url.clone()) } else { http.head(url.clone()) };
-        let headers = headers.iter().filter(|(name, _)| *name != "authorization" || url.origin() == first);
-        let request = headers.fold(request, |request, (name, value)| request.header(*name, *value));
+        let mut request = match method {
+            Method::Get => http.get(url.clone()),
+            Method::Head => http.head(url.clone()),
+        };
+        for &(name, value) in headers {
+            if name != "authorization" || url.origin() == first {
+                request = request.header(name, value);
+            }
+        }
         let mut reply = request.send().await.map_err(|error| innermost(error.without_url()))?;
         let header = |name| reply.headers().get(name).and_then(|it| it.to_str().ok()).unwrap_or_default();
         // Without TLS, a proxy's own answer looks like that of the server.

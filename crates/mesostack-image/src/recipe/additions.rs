@@ -3,7 +3,11 @@
 //! The order is that of cloud-init: files, packages, scripts. So a file can add a package source or a package's configuration,
 //! and a script finds everything in place. All of it happens after the installation of Mesos, and before the image is checked.
 
-use std::{collections::BTreeMap, fs, path::Path};
+use std::{
+    collections::BTreeMap,
+    fs, io,
+    path::{Path, PathBuf},
+};
 
 use mesostack_cluster::Obstacle;
 use mesostack_config::{self as config, AddedPackage};
@@ -24,15 +28,41 @@ pub struct Additions {
     packages: Vec<String>,
     /// Files on the build machine.
     uploads: Vec<File>,
-    /// Path on the build machine and in the image, and mode.
-    files: Vec<(String, String, u32)>,
-    /// Name and path on the build machine.
-    scripts: Vec<(String, String)>,
+    files: Vec<StagedFile>,
+    scripts: Vec<StagedScript>,
     environment: BTreeMap<String, String>,
     /// SHA-256 of each file by its path in the image, and of each script and package by its name.
     pub(super) digests: BTreeMap<String, String>,
     /// True if packages have to be copied.
     pub(super) has_local_packages: bool,
+}
+
+/// A file for the image.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct StagedFile {
+    /// Path on the build machine.
+    staged: String,
+    /// Path in the image.
+    path: String,
+    mode: u32,
+}
+
+impl StagedFile {
+    /// Returns the line of a script that copies the file into the image.
+    fn copy_command(&self) -> String {
+        let mode = self.mode;
+        let staged = quote(&self.staged);
+        let path = quote(&self.path);
+        format!("install -D -m {mode:04o} -o root -g root -- {staged} {path}\n")
+    }
+}
+
+/// A script that the build runs.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct StagedScript {
+    name: String,
+    /// Path on the build machine.
+    staged: String,
 }
 
 impl Additions {
@@ -49,7 +79,7 @@ impl Additions {
                 AddedPackage::File(path) => {
                     match read(path, "image.install").and_then(|bytes| check_package(path, bytes)) {
                         Ok(contents) => loaded.add_package(path, contents),
-                        Err(obstacle) => obstacles.push(obstacle),
+                        Err(obstacle) => obstacles.push(obstacle.into()),
                     }
                 }
             }
@@ -59,9 +89,9 @@ impl Additions {
                 Ok(contents) => {
                     loaded.record(&file.path, &contents);
                     let staged = loaded.upload("file", &file.source, 0o600, contents);
-                    loaded.files.push((staged, file.path.clone(), file.mode));
+                    loaded.files.push(StagedFile { staged, path: file.path.clone(), mode: file.mode });
                 }
-                Err(obstacle) => obstacles.push(obstacle),
+                Err(obstacle) => obstacles.push(obstacle.into()),
             }
         }
         for script in &additions.scripts {
@@ -70,9 +100,9 @@ impl Additions {
                     let name = file_name(script);
                     loaded.record(&name, &contents);
                     let staged = loaded.upload("script", script, 0o700, contents);
-                    loaded.scripts.push((name, staged));
+                    loaded.scripts.push(StagedScript { name, staged });
                 }
-                Err(obstacle) => obstacles.push(obstacle),
+                Err(obstacle) => obstacles.push(obstacle.into()),
             }
         }
         if obstacles.is_empty() { Ok(loaded) } else { Err(Error::Obstacles { obstacles }) }
@@ -108,12 +138,13 @@ impl Additions {
     pub(super) fn steps(&self) -> Vec<Step> {
         let mut steps = Vec::new();
         if !self.files.is_empty() {
-            let script = script(&[], &[&self.copy_files(false)]);
+            let copy: String = self.files.iter().map(StagedFile::copy_command).collect();
+            let script = script(&[], &[&copy]);
             steps.push(Step { name: "copy your files", kind: "copy_own_files", script });
         }
         if !self.packages.is_empty() {
             // One of the files can be a package source.
-            let adds_source = self.files.iter().any(|(_, path, _)| path.starts_with("/etc/apt/"));
+            let adds_source = self.files.iter().any(|file| file.path.starts_with("/etc/apt/"));
             let refresh = include_str!("scripts/own_lists.sh");
             let words: Vec<String> = self.packages.iter().map(|word| quote(word)).collect();
             // The image has rsyslog already, without its service.
@@ -132,27 +163,19 @@ impl Additions {
 
     /// Returns the step that adds the certificates among the files. It precedes the downloads, which can need them.
     pub(super) fn certificates_step(&self) -> Option<Step> {
-        let copy = Some(self.copy_files(true)).filter(|copy| !copy.is_empty())?;
+        let certificates = self.files.iter().filter(|file| file.path.starts_with(CERTIFICATES));
+        let copy: String = certificates.map(StagedFile::copy_command).collect();
+        if copy.is_empty() {
+            return None;
+        }
         let script = script(&[], &[&copy, include_str!("scripts/own_certificates.sh")]);
         Some(Step { name: "trust your certificates", kind: "trust_own_certificates", script })
-    }
-
-    fn copy_files(&self, only_certificates: bool) -> String {
-        let mut text = String::new();
-        let files =
-            self.files.iter().filter(|(_, path, _)| !only_certificates || path.starts_with(CERTIFICATES));
-        for (staged, path, mode) in files {
-            let staged = quote(staged);
-            let path = quote(path);
-            text.push_str(&format!("install -D -m {mode:04o} -o root -g root -- {staged} {path}\n"));
-        }
-        text
     }
 
     fn run_scripts(&self) -> String {
         let variables = self.environment.iter().map(|(name, value)| quote(&format!("{name}={value}")));
         let mut text = format!("environment=({})\n", variables.collect::<Vec<_>>().join(" "));
-        for (name, staged) in &self.scripts {
+        for StagedScript { name, staged } in &self.scripts {
             text.push_str(&format!("own_script {} {}\n", quote(name), quote(staged)));
         }
         text
@@ -164,36 +187,64 @@ fn file_name(path: &Path) -> String {
 }
 
 /// Reads a file that `key` names.
-fn read(path: &Path, key: &str) -> Result<Vec<u8>, Obstacle> {
-    let shown = path.display();
-    let unreadable = |error| Obstacle::new(key, format!("cannot read {shown}: {error}"));
+fn read(path: &Path, key: &'static str) -> Result<Vec<u8>, AdditionObstacle> {
+    let unreadable = |error| AdditionObstacle::Unreadable { key, path: path.to_owned(), error };
     let size = fs::metadata(path).map_err(unreadable)?.len();
     if size > LARGEST_FILE {
-        let message = format!("{shown} has {} MiB; at most {} are copied", size >> 20, LARGEST_FILE >> 20);
-        return Err(Obstacle::new(key, message).with_help("let a script download it"));
+        return Err(AdditionObstacle::TooLarge { key, path: path.to_owned(), mib: size >> 20 });
     }
     config::read_bytes(path, LARGEST_FILE).map_err(unreadable)
 }
 
-fn check_package(path: &Path, contents: Vec<u8>) -> Result<Vec<u8>, Obstacle> {
+fn check_package(path: &Path, contents: Vec<u8>) -> Result<Vec<u8>, AdditionObstacle> {
     if contents.starts_with(b"!<arch>\ndebian-binary") {
         return Ok(contents);
     }
-    let obstacle = Obstacle::new("image.install", format!("{} is not a Debian package", path.display()));
-    Err(obstacle.with_help(format!("`dpkg --info {}` shows what is wrong", path.display())))
+    Err(AdditionObstacle::NoDebianPackage { path: path.to_owned() })
 }
 
 /// Returns a script as Linux runs it: without a byte order mark, and with the line ends of Unix. Data that is not text stays.
-fn as_script(path: &Path, contents: Vec<u8>) -> Result<Vec<u8>, Obstacle> {
+fn as_script(path: &Path, contents: Vec<u8>) -> Result<Vec<u8>, AdditionObstacle> {
     let script =
         config::decode_text(&contents).map_or(contents, |text| text.replace("\r\n", "\n").into_bytes());
     let first_line = script.split(|byte| *byte == b'\n').next().unwrap_or_default();
-    let (problem, help) = match first_line {
-        [b'#', b'!', .., b'\r'] => {
-            ("has the line ends of Windows, and is not UTF-8 text", "save it as UTF-8")
+    match first_line {
+        [b'#', b'!', .., b'\r'] => Err(AdditionObstacle::WindowsLineEnds { path: path.to_owned() }),
+        [b'#', b'!', ..] => Ok(script),
+        _ => Err(AdditionObstacle::NoInterpreter { path: path.to_owned() }),
+    }
+}
+
+/// A reason why a local file cannot be added to an image.
+#[derive(Debug, thiserror::Error)]
+enum AdditionObstacle {
+    #[error("cannot read {path}: {error}")]
+    Unreadable { key: &'static str, path: PathBuf, error: io::Error },
+    #[error("{path} has {mib} MiB; at most {most} are copied", most = LARGEST_FILE >> 20)]
+    TooLarge { key: &'static str, path: PathBuf, mib: u64 },
+    #[error("{path} is not a Debian package")]
+    NoDebianPackage { path: PathBuf },
+    #[error("{path} has the line ends of Windows, and is not UTF-8 text")]
+    WindowsLineEnds { path: PathBuf },
+    #[error("{path} does not start with #!")]
+    NoInterpreter { path: PathBuf },
+}
+
+impl From<AdditionObstacle> for Obstacle {
+    fn from(obstacle: AdditionObstacle) -> Self {
+        let message = obstacle.to_string();
+        match obstacle {
+            AdditionObstacle::Unreadable { key, .. } => Self::new(key, message),
+            AdditionObstacle::TooLarge { key, .. } => {
+                Self::new(key, message).with_help("let a script download it")
+            }
+            AdditionObstacle::NoDebianPackage { path } => Self::new("image.install", message)
+                .with_help(format!("`dpkg --info {}` shows what is wrong", path.display())),
+            AdditionObstacle::WindowsLineEnds { .. } => {
+                Self::new("image.scripts", message).with_help("save it as UTF-8")
+            }
+            AdditionObstacle::NoInterpreter { .. } => Self::new("image.scripts", message)
+                .with_help("write its interpreter into the first line: #!/bin/sh"),
         }
-        [b'#', b'!', ..] => return Ok(script),
-        _ => ("does not start with #!", "write its interpreter into the first line: #!/bin/sh"),
-    };
-    Err(Obstacle::new("image.scripts", format!("{} {problem}", path.display())).with_help(help))
+    }
 }

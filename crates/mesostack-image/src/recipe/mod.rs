@@ -117,9 +117,11 @@ impl Recipe {
     /// # Errors
     /// As for [`Additions::load`] and [`ResolvedPackages::load`].
     pub async fn of_spec(spec: &Spec, standin: Option<&Path>) -> Result<Self> {
-        let mut recipe = Self::load_with(&spec.image, spec.task_features(), standin).await?;
+        let mut recipe = Self::of_image(&spec.image, spec.task_features(), standin).await?;
         recipe.proxy.clone_from(&spec.proxy);
-        recipe.proxy.iter_mut().for_each(|proxy| proxy.exceptions.push(spec.network.range.to_string()));
+        if let Some(proxy) = &mut recipe.proxy {
+            proxy.exceptions.push(spec.network.range.to_string());
+        }
         if !spec.installs_updates {
             recipe.steps.retain(|step| step.kind != UPDATES_KIND);
             recipe.digest = digest_of(&recipe.steps, &recipe.files);
@@ -146,15 +148,8 @@ impl Recipe {
         Self { digest: digest_of(&self.steps, &self.files), ..self }
     }
 
-    /// Loads a recipe like [`Recipe::of_spec`], without limits and Docker.
-    ///
-    /// # Errors
-    /// As for [`Additions::load`] and [`ResolvedPackages::load`].
-    pub async fn load(image: &config::Image, standin: Option<&Path>) -> Result<Self> {
-        Self::load_with(image, TaskFeatures::default(), standin).await
-    }
-
-    async fn load_with(
+    /// Loads the part of a recipe that depends only on `[image]` and on the features for tasks.
+    pub(crate) async fn of_image(
         image: &config::Image,
         features: TaskFeatures,
         standin: Option<&Path>,
@@ -287,7 +282,9 @@ impl Recipe {
             let url = quote(proxy.url().expose_secret());
             let router = "$(ip -4 route list default | awk '{ print $3; exit }')";
             let line = format!("export http_proxy={url} https_proxy={url} no_proxy={direct},{router}\n");
-            steps.iter_mut().for_each(|step| step.script.insert_str(0, &line));
+            for step in &mut steps {
+                step.script.insert_str(0, &line);
+            }
         }
         steps
     }
@@ -337,8 +334,11 @@ fn digest_of(steps: &[Step], files: &[File]) -> String {
 }
 
 fn script(variables: &[(&str, &str)], bodies: &[&str]) -> String {
-    let start = Script::default().text(PRELUDE).variables(variables);
-    bodies.iter().fold(start, |script, body| script.text("\n").text(body)).into_text()
+    let mut script = Script::default().text(PRELUDE).variables(variables);
+    for body in bodies {
+        script = script.text("\n").text(body);
+    }
+    script.into_text()
 }
 
 fn steps(
@@ -421,8 +421,8 @@ fn steps(
         ),
     });
     if !features.is_empty() {
-        let (name, docker) =
-            if features.docker { ("set up cgroups and Docker", "yes") } else { ("set up cgroups", "") };
+        let name = if features.docker { "set up cgroups and Docker" } else { "set up cgroups" };
+        let docker = if features.docker { "yes" } else { "" };
         let script = script(
             &[("DOCKER", docker), ("UNIT_OF_AGENT", node::Unit::MesosAgent.name())],
             &[include_str!("scripts/tasks.sh")],

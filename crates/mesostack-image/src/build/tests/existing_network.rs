@@ -189,7 +189,7 @@ async fn ports_that_lead_elsewhere_are_not_closed() {
     client.run(&forward, JobLength::Short, in_a_while()).await.unwrap();
     let before = cloud.contents().await;
     let ip = address.ip_address.unwrap();
-    leftover::close_ports(client, (&BuildId::random(), None), ip, 50_000, in_a_while()).await.unwrap();
+    leftover::close_ports(client, &BuildId::random(), None, ip, 50_000, in_a_while()).await.unwrap();
     assert_eq!(cloud.contents().await, before);
 }
 
