@@ -5,108 +5,151 @@ use serde_json::{Value, json};
 /// Width of a dashboard, in Grafana's columns.
 const COLUMNS: usize = 24;
 
-/// A panel with its title, unit, queries and their legends.
-type Panel = (&'static str, &'static str, &'static [(&'static str, &'static str)]);
+/// A number or a graph on the dashboard.
+struct Panel {
+    title: &'static str,
+    unit: &'static str,
+    /// Each query with its legend.
+    queries: &'static [(&'static str, &'static str)],
+}
+
+/// The position and the size of a panel, in Grafana's columns and rows.
+#[derive(Clone, Copy)]
+struct GridPosition {
+    x: usize,
+    y: usize,
+    width: usize,
+    height: usize,
+}
 
 /// Single numbers. `CLUSTER` stands for a label matcher.
 const NUMBERS: &[Panel] = &[
-    ("Mesos leaders", "none", &[("sum(mesos_master_elected{CLUSTER})", "")]),
-    ("Registry replicas", "none", &[("sum(mesos_registrar_log_recovered{CLUSTER})", "")]),
-    ("ZooKeeper servers in the quorum", "none", &[("sum(zk_serving{CLUSTER})", "")]),
-    ("Marathon leaders", "none", &[("sum(marathon_leading{CLUSTER})", "")]),
-    ("Agents connected", "none", &[("max(mesos_master_slaves_connected{CLUSTER})", "")]),
-    ("Tasks running", "none", &[("max(mesos_master_tasks_running{CLUSTER})", "")]),
-    ("Applications", "none", &[("max(marathon_apps_active_gauge{CLUSTER})", "")]),
-    ("Targets away", "none", &[("count(up{CLUSTER} == 0) or vector(0)", "")]),
+    Panel { title: "Mesos leaders", unit: "none", queries: &[("sum(mesos_master_elected{CLUSTER})", "")] },
+    Panel {
+        title: "Registry replicas",
+        unit: "none",
+        queries: &[("sum(mesos_registrar_log_recovered{CLUSTER})", "")],
+    },
+    Panel {
+        title: "ZooKeeper servers in the quorum",
+        unit: "none",
+        queries: &[("sum(zk_serving{CLUSTER})", "")],
+    },
+    Panel { title: "Marathon leaders", unit: "none", queries: &[("sum(marathon_leading{CLUSTER})", "")] },
+    Panel {
+        title: "Agents connected",
+        unit: "none",
+        queries: &[("max(mesos_master_slaves_connected{CLUSTER})", "")],
+    },
+    Panel {
+        title: "Tasks running",
+        unit: "none",
+        queries: &[("max(mesos_master_tasks_running{CLUSTER})", "")],
+    },
+    Panel {
+        title: "Applications",
+        unit: "none",
+        queries: &[("max(marathon_apps_active_gauge{CLUSTER})", "")],
+    },
+    Panel { title: "Targets away", unit: "none", queries: &[("count(up{CLUSTER} == 0) or vector(0)", "")] },
 ];
 
 /// Graphs over time.
 const GRAPHS: &[Panel] = &[
-    (
-        "Processors",
-        "none",
-        &[
+    Panel {
+        title: "Processors",
+        unit: "none",
+        queries: &[
             ("max(mesos_master_cpus_used{CLUSTER})", "allocated"),
             ("max(mesos_master_cpus_total{CLUSTER})", "total"),
         ],
-    ),
-    (
-        "Memory of agents",
-        "mbytes",
-        &[
+    },
+    Panel {
+        title: "Memory of agents",
+        unit: "mbytes",
+        queries: &[
             ("max(mesos_master_mem_used{CLUSTER})", "allocated"),
             ("max(mesos_master_mem_total{CLUSTER})", "total"),
         ],
-    ),
-    (
-        "Agents",
-        "none",
-        &[
+    },
+    Panel {
+        title: "Agents",
+        unit: "none",
+        queries: &[
             ("max(mesos_master_slaves_active{CLUSTER})", "active"),
             ("max(mesos_master_slaves_inactive{CLUSTER})", "inactive"),
             ("max(mesos_master_slaves_unreachable{CLUSTER})", "unreachable"),
         ],
-    ),
-    ("Tasks of each agent", "none", &[("mesos_slave_tasks_running{CLUSTER}", "{{node}}")]),
-    (
-        "Ended tasks per minute",
-        "none",
-        &[
+    },
+    Panel {
+        title: "Tasks of each agent",
+        unit: "none",
+        queries: &[("mesos_slave_tasks_running{CLUSTER}", "{{node}}")],
+    },
+    Panel {
+        title: "Ended tasks per minute",
+        unit: "none",
+        queries: &[
             ("60 * sum(rate(mesos_master_tasks_finished{CLUSTER}[5m]))", "finished"),
             ("60 * sum(rate(mesos_master_tasks_failed{CLUSTER}[5m]))", "failed"),
             ("60 * sum(rate(mesos_master_tasks_killed{CLUSTER}[5m]))", "killed"),
             ("60 * sum(rate(mesos_master_tasks_lost{CLUSTER}[5m]))", "lost"),
         ],
-    ),
-    (
-        "Marathon",
-        "none",
-        &[
+    },
+    Panel {
+        title: "Marathon",
+        unit: "none",
+        queries: &[
             ("max(marathon_instances_running_gauge{CLUSTER})", "instances running"),
             ("max(marathon_instances_staged_gauge{CLUSTER})", "instances staged"),
             ("max(marathon_deployments_active_gauge{CLUSTER})", "deployments"),
         ],
-    ),
-    (
-        "Requests at the public address",
-        "reqps",
-        &[(
+    },
+    Panel {
+        title: "Requests at the public address",
+        unit: "reqps",
+        queries: &[(
             "sum by (proxy, code) (rate(haproxy_frontend_http_responses_total{CLUSTER,proxy=~\"mesos|marathon\"}[5m]))",
             "{{proxy}} {{code}}",
         )],
-    ),
-    ("ZooKeeper's mean latency", "ms", &[("zk_avg_latency{CLUSTER}", "{{node}}")]),
-    (
-        "Time to write the registry",
-        "ms",
-        &[("mesos_registrar_state_store_ms_p99{CLUSTER}", "99 %, {{node}}")],
-    ),
-    ("Load of nodes", "none", &[("node_load1{CLUSTER}", "{{node}}")]),
-    (
-        "Memory of nodes in use",
-        "percentunit",
-        &[("1 - node_memory_MemAvailable_bytes{CLUSTER} / node_memory_MemTotal_bytes", "{{node}}")],
-    ),
-    (
-        "Disks of nodes in use",
-        "percentunit",
-        &[(
+    },
+    Panel {
+        title: "ZooKeeper's mean latency",
+        unit: "ms",
+        queries: &[("zk_avg_latency{CLUSTER}", "{{node}}")],
+    },
+    Panel {
+        title: "Time to write the registry",
+        unit: "ms",
+        queries: &[("mesos_registrar_state_store_ms_p99{CLUSTER}", "99 %, {{node}}")],
+    },
+    Panel { title: "Load of nodes", unit: "none", queries: &[("node_load1{CLUSTER}", "{{node}}")] },
+    Panel {
+        title: "Memory of nodes in use",
+        unit: "percentunit",
+        queries: &[("1 - node_memory_MemAvailable_bytes{CLUSTER} / node_memory_MemTotal_bytes", "{{node}}")],
+    },
+    Panel {
+        title: "Disks of nodes in use",
+        unit: "percentunit",
+        queries: &[(
             "1 - min by (node) (node_filesystem_avail_bytes{CLUSTER,fstype!~\"tmpfs|ramfs|squashfs|overlay|iso9660\"} \
              / node_filesystem_size_bytes)",
             "{{node}}",
         )],
-    ),
+    },
 ];
 
 /// Writes a dashboard for all clusters that a Prometheus reads. It shows this one first.
 pub fn dashboard(cluster: &str) -> String {
     let numbers = NUMBERS.iter().enumerate().map(|(at, panel)| {
         let width = COLUMNS / NUMBERS.len();
-        render(panel, "stat", at, [width * at, 0, width, 4])
+        render(panel, "stat", at, GridPosition { x: width * at, y: 0, width, height: 4 })
     });
     let graphs = GRAPHS.iter().enumerate().map(|(at, panel)| {
         let width = COLUMNS / 3;
-        render(panel, "timeseries", NUMBERS.len() + at, [width * (at % 3), 4 + 8 * (at / 3), width, 8])
+        let position = GridPosition { x: width * (at % 3), y: 4 + 8 * (at / 3), width, height: 8 };
+        render(panel, "timeseries", NUMBERS.len() + at, position)
     });
     let dashboard = json!({
         "uid": "mesostack",
@@ -137,7 +180,8 @@ fn datasource() -> Value {
     json!({ "type": "prometheus", "uid": "${datasource}" })
 }
 
-fn render((title, unit, queries): &Panel, kind: &str, at: usize, [x, y, w, h]: [usize; 4]) -> Value {
+fn render(panel: &Panel, kind: &str, at: usize, position: GridPosition) -> Value {
+    let Panel { title, unit, queries } = panel;
     let queries = queries.iter().zip('A'..).map(|((query, legend), name)| {
         let query = query.replace("CLUSTER", "cluster=\"$cluster\"");
         json!({ "refId": name, "datasource": datasource(), "expr": query, "legendFormat": legend })
@@ -147,7 +191,7 @@ fn render((title, unit, queries): &Panel, kind: &str, at: usize, [x, y, w, h]: [
         "title": title,
         "type": kind,
         "datasource": datasource(),
-        "gridPos": { "x": x, "y": y, "w": w, "h": h },
+        "gridPos": { "x": position.x, "y": position.y, "w": position.width, "h": position.height },
         "fieldConfig": { "defaults": { "unit": unit, "min": 0 }, "overrides": [] },
         "targets": queries.collect::<Value>(),
     })

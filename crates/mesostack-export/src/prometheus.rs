@@ -39,8 +39,8 @@ pub(super) fn scrape_configuration(export: &ExportedCluster) -> String {
     );
     let address = json!(format!("{}:{MESOS_PORT}", export.public_address));
     for node in &export.nodes {
-        let (role, services) =
-            if node.is_master { ("master", MASTER_SERVICES) } else { ("agent", AGENT_SERVICES) };
+        let role = if node.is_master { "master" } else { "agent" };
+        let services = if node.is_master { MASTER_SERVICES } else { AGENT_SERVICES };
         for service in services.iter().chain((node.is_master && export.has_ingress).then_some(&"ingress")) {
             let labels = [
                 ("cluster", cluster.as_str()),

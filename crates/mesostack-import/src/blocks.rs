@@ -11,8 +11,15 @@ use super::{
 /// Blocks that old files have as attributes.
 const AS_ATTRIBUTES: [&str; 2] = ["forward", "rule"];
 
-/// Evaluates the blocks of a body. Also returns the reasons why others cannot be read, by their kind.
-pub(super) fn evaluate_blocks(body: &Body, context: &mut Context) -> (Vec<Record>, Vec<Setting>) {
+/// The evaluated blocks of a body.
+pub(super) struct InnerBlocks {
+    pub(super) blocks: Vec<Record>,
+    /// The reasons why other blocks cannot be read, by their kind.
+    pub(super) unread: Vec<Setting>,
+}
+
+/// Evaluates the blocks of a body.
+pub(super) fn evaluate_blocks(body: &Body, context: &mut Context) -> InnerBlocks {
     let mut blocks = Vec::new();
     let mut unread = Vec::new();
     for attribute in body.attributes.iter().filter(|one| AS_ATTRIBUTES.contains(&one.name.as_str())) {
@@ -43,7 +50,7 @@ pub(super) fn evaluate_blocks(body: &Body, context: &mut Context) -> (Vec<Record
             }
         }
     }
-    (blocks, unread)
+    InnerBlocks { blocks, unread }
 }
 
 /// Evaluates the contents of a `dynamic` block for each of its values.

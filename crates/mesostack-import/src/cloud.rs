@@ -18,7 +18,8 @@ pub(super) fn keep_one(packer: &mut Proposal, terraform: &Proposal) {
     if has_keys {
         packer.forget_missing("cloud.profile");
     }
-    if let Some(url) = packer.remove("cloud.api_url").filter(|_| !is_same) {
+    let removed_url = packer.remove("cloud.api_url");
+    if !is_same && let Some(url) = removed_url {
         let text = "api_url: not used, because Terraform's files name another cloud";
         packer.remark(url.origin.as_ref(), text);
     } else if has_keys && !is_same {

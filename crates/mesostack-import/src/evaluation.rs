@@ -3,7 +3,7 @@
 use hcl::{Expression, Map, Value};
 
 use super::{
-    blocks::evaluate_blocks,
+    blocks::{InnerBlocks, evaluate_blocks},
     expression::{Context, evaluate},
     functions::{FILE, MADE, MOMENT, text, whole},
     syntax::{Attribute, Block, Body, Place},
@@ -129,7 +129,7 @@ impl Record {
         context: &mut Context,
     ) -> Self {
         let settings = body.attributes.iter().map(|attribute| Setting::of(attribute, context)).collect();
-        let (blocks, unread) = evaluate_blocks(body, context);
+        let InnerBlocks { blocks, unread } = evaluate_blocks(body, context);
         Self {
             kind: kind.to_owned(),
             labels: labels.to_vec(),

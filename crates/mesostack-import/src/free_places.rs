@@ -8,6 +8,16 @@ use toml::Value;
 
 use super::proposal::Proposal;
 
+/// The consecutive addresses or ports that the nodes of a role need.
+#[derive(Clone, Copy)]
+struct WantedBlock<'a> {
+    /// The key that has the start of the block.
+    key: &'static str,
+    nodes: i64,
+    /// The starts to try, with the default first.
+    starts: &'a [i64],
+}
+
 impl Proposal {
     /// Sets the first addresses and ports that have no value and whose defaults do not fit. Returns the keys with their values.
     pub fn choose_free_places(&mut self) -> Vec<(&'static str, i64)> {
@@ -18,25 +28,37 @@ impl Proposal {
         let agents = self.number("cluster.agents").unwrap_or(3) + in_groups;
         let mut chosen = Vec::new();
         let range = self.text("network.range").unwrap_or("172.16.0.0/24").parse::<Ipv4Net>();
-        if let (Ok(range), None) = (range, self.get("cluster.master_addresses")) {
+        if let Ok(range) = range
+            && self.get("cluster.master_addresses").is_none()
+        {
             let broadcast = (1_i64 << (32 - range.prefix_len())) - 1;
             let after_agents = self.number("cluster.first_agent").map_or(2, |first| first + agents);
             let after_masters = self.number("cluster.first_master").unwrap_or(2) + masters;
             let roles = [
-                ("cluster.first_master", masters, &[20, 10, 2, after_agents][..]),
+                WantedBlock {
+                    key: "cluster.first_master",
+                    nodes: masters,
+                    starts: &[20, 10, 2, after_agents],
+                },
                 // The first ones leave room for further masters.
-                ("cluster.first_agent", agents, &[100, 30, 20, 10, after_masters, 2]),
+                WantedBlock {
+                    key: "cluster.first_agent",
+                    nodes: agents,
+                    starts: &[100, 30, 20, 10, after_masters, 2],
+                },
             ];
             chosen.extend(self.first_fit(roles, |block| block.start >= 2 && block.end <= broadcast));
         }
         let forwarded = if self.text("access.agents") == Some("bastion") { 0 } else { agents };
         let roles = [
-            ("access.first_master_port", masters, &[1222, 11222][..]),
-            ("access.first_agent_port", forwarded, &[2222, 12222]),
+            WantedBlock { key: "access.first_master_port", nodes: masters, starts: &[1222, 11222] },
+            WantedBlock { key: "access.first_agent_port", nodes: forwarded, starts: &[2222, 12222] },
         ];
         let interfaces = [MESOS_PORT, MARATHON_PORT].map(i64::from);
         chosen.extend(self.first_fit(roles, |block| !interfaces.iter().any(|port| block.contains(port))));
-        chosen.iter().for_each(|(key, first)| self.set(key, *first));
+        for (key, first) in &chosen {
+            self.set(key, *first);
+        }
         chosen
     }
 
@@ -45,24 +67,30 @@ impl Proposal {
     }
 
     /// Finds starts with which the blocks of both roles are usable and apart. Lists those that are neither given nor the default.
-    ///
-    /// A role has its key, its number of nodes, and the starts to try, with the default first.
     fn first_fit(
         &self,
-        roles: [(&'static str, i64, &[i64]); 2],
+        roles: [WantedBlock<'_>; 2],
         is_usable: impl Fn(&Range<i64>) -> bool,
     ) -> Vec<(&'static str, i64)> {
-        let [masters, agents] = roles.map(|(key, nodes, starts)| {
+        let usable_blocks = |WantedBlock { key, nodes, starts }: WantedBlock<'_>| {
             let starts = self.number(key).map_or_else(|| starts.to_vec(), |given| vec![given]);
             let blocks = starts.into_iter().map(|start| start..start + nodes);
             blocks.filter(|block| block.is_empty() || is_usable(block)).collect::<Vec<_>>()
-        });
-        let mut pairs = masters.iter().flat_map(|one| agents.iter().map(move |other| [one, other]));
-        let found = pairs.find(|[one, other]| one.start.max(other.start) >= one.end.min(other.end));
-        let found = roles.into_iter().zip(found.into_iter().flatten());
-        let changed =
-            found.filter(|((key, _, starts), block)| self.get(key).is_none() && block.start != starts[0]);
-        changed.map(|((key, ..), block)| (key, block.start)).collect()
+        };
+        let of_masters = usable_blocks(roles[0]);
+        let of_agents = usable_blocks(roles[1]);
+        let mut pairs =
+            of_masters.iter().flat_map(|masters| of_agents.iter().map(move |agents| [masters, agents]));
+        let apart =
+            pairs.find(|[masters, agents]| masters.start.max(agents.start) >= masters.end.min(agents.end));
+        let Some(blocks) = apart else { return Vec::new() };
+        let mut changed = Vec::new();
+        for (wanted, block) in roles.into_iter().zip(blocks) {
+            if self.get(wanted.key).is_none() && block.start != wanted.starts[0] {
+                changed.push((wanted.key, block.start));
+            }
+        }
+        changed
     }
 }
 

@@ -24,8 +24,11 @@ impl Proposal {
         let values = given.iter().map(|(key, text)| (key.as_str(), typed(key, text)));
         // Keys of a group change the groups that other files gave.
         let has_group_key = given.iter().any(|(key, _)| key.starts_with("cluster.group."));
-        let groups =
-            self.get("cluster.group").filter(|_| has_group_key).and_then(|groups| groups.value.as_array());
+        let groups = if has_group_key {
+            self.get("cluster.group").and_then(|groups| groups.value.as_array())
+        } else {
+            None
+        };
         let by_name = |group: &Value| Some((group.get("name")?.as_str()?.to_owned(), group.clone()));
         let groups =
             groups.map(|groups| ("cluster.group", Value::Table(groups.iter().filter_map(by_name).collect())));
@@ -46,9 +49,9 @@ impl Proposal {
                 match value {
                     // `[mesos]` has only the sections of its programs.
                     Value::Table(flags) if section == "mesos" => {
-                        flags
-                            .iter()
-                            .for_each(|(flag, value)| self.set(&format!("{path}.{flag}"), value.clone()));
+                        for (flag, value) in flags {
+                            self.set(&format!("{path}.{flag}"), value.clone());
+                        }
                     }
                     value => self.set(&path, value.clone()),
                 }

@@ -28,6 +28,7 @@ mod packer;
 mod paths;
 mod proposal;
 mod ranges;
+mod released_names;
 mod secrets;
 mod syntax;
 mod terraform;

@@ -23,7 +23,9 @@ pub(super) fn take_keys(record: &Record, environment: Environment<'_>, proposal:
 
 /// Remembers the API keys of a builder or a provider as texts that must not appear anywhere.
 pub(super) fn hide_keys(record: &Record, proposal: &mut Proposal) {
-    KEYS.iter().filter_map(|name| record.text(&[name])).for_each(|secret| proposal.hide(&secret));
+    for secret in KEYS.iter().filter_map(|name| record.text(&[name])) {
+        proposal.hide(&secret);
+    }
 }
 
 /// Keeps API keys, and says where they belong.

@@ -65,7 +65,7 @@ fn convert_object(mut object: Map<String, Value>, kinds: &Expression, context: &
         let given = object.get(&name).cloned().unwrap_or(Value::Null);
         let value = match kind {
             Expression::FuncCall(call) if call.name.name.as_str() == "optional" => {
-                let default = call.args.get(1).filter(|_| given.is_null());
+                let default = if given.is_null() { call.args.get(1) } else { None };
                 let default = default.and_then(|default| evaluate(default, context).ok());
                 call.args.first().map_or(Value::Null, |kind| convert(default.unwrap_or(given), kind, context))
             }

@@ -9,7 +9,8 @@ use super::proposal::Difference;
 
 /// Reports that new nodes of a role get smaller root disks than its `machines` have.
 pub(super) fn root_disk<'a>(
-    (desired, observed): (&Desired, &Observed),
+    desired: &Desired,
+    observed: &Observed,
     role: Role,
     machines: impl Iterator<Item = &'a VirtualMachine>,
 ) -> Option<Difference> {
@@ -31,7 +32,8 @@ pub(super) fn root_disk<'a>(
 
 /// Reports the data disks that the `machines` of a role have, and that no node would use.
 pub(super) fn data_disks<'a>(
-    (desired, observed): (&Desired, &Observed),
+    desired: &Desired,
+    observed: &Observed,
     role: Role,
     machines: impl Iterator<Item = &'a VirtualMachine>,
 ) -> Option<Difference> {
@@ -41,15 +43,14 @@ pub(super) fn data_disks<'a>(
     let largest = disks.clone().map(|disk| disk.size_gib).max()?;
     let names = disks.map(|disk| disk.reference.name.as_str()).collect::<BTreeSet<_>>();
     let names = Vec::from_iter(names).join(", ");
-    let (path, new) = match (role, desired.spec.cluster.agent_data_disk) {
-        (Role::Master, _) => ("cluster.masters", "new masters get none".to_owned()),
-        (Role::Agent, Some(size)) => {
-            ("cluster.agent_data_disk", format!("new agents get an empty one of {size}"))
-        }
-        (Role::Agent, None) => (
-            "cluster.agent_data_disk",
-            format!("`agent_data_disk = \"{largest}GB\"` gives new agents an empty one"),
-        ),
+    let path = match role {
+        Role::Master => "cluster.masters",
+        Role::Agent => "cluster.agent_data_disk",
+    };
+    let new = match (role, desired.spec.cluster.agent_data_disk) {
+        (Role::Master, _) => "new masters get none".to_owned(),
+        (Role::Agent, Some(size)) => format!("new agents get an empty one of {size}"),
+        (Role::Agent, None) => format!("`agent_data_disk = \"{largest}GB\"` gives new agents an empty one"),
     };
     let message = format!(
         "data disks of up to {largest}GB are detached and kept when their nodes are replaced ({names}); {new}"

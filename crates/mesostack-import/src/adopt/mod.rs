@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! Observed ───────────┐
-//! Desired ────────────┼─▶ propose() ──▶ Proposal ──(host keys)──▶ cluster::plan_adoption()
+//! Desired ────────────┼─▶ Proposal::of() ──▶ Proposal ──(host keys)──▶ cluster::plan_adoption()
 //! Terraform's state ──┘
 //! ```
 //!
@@ -12,12 +12,14 @@ mod addresses;
 mod disks;
 mod host_keys;
 mod numbering;
+mod obstacle;
 mod proposal;
 mod roles;
 mod terraform_state;
 
 pub use self::{
     host_keys::{GivenHostKey, InvalidGivenHostKey, KnownHosts, fits_into_tag},
-    proposal::{Difference, Proposal, ProposedNode, propose},
+    proposal::{Difference, Proposal, ProposedNode},
     terraform_state::{Instance, StateError, TerraformState},
 };
+pub use crate::released_names::propose;

@@ -47,8 +47,10 @@ pub(super) fn number_agents<'a>(
 
 /// Returns the number of the agent that has this SSH port in the file.
 fn number_of_port(spec: &Spec, agent: &Candidate<'_>) -> Option<u16> {
-    let port = agent.ssh_port.filter(|_| spec.access.agents == AgentAccess::PortForwarding)?;
-    port.checked_sub(spec.access.first_agent_port)?.checked_add(1)
+    if spec.access.agents != AgentAccess::PortForwarding {
+        return None;
+    }
+    agent.ssh_port?.checked_sub(spec.access.first_agent_port)?.checked_add(1)
 }
 
 fn free_numbers(taken: &BTreeSet<u16>) -> impl Iterator<Item = u16> + use<> {

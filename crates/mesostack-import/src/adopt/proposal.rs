@@ -12,14 +12,13 @@ use mesostack_cluster::{
     VirtualMachine,
 };
 use mesostack_config::{NodeName, Role};
-use mesostack_messages::counted;
 use mesostack_node::host_name_of;
 use serde::Serialize;
 
 use super::{
-    addresses::{self, wrong_value},
-    disks,
+    addresses, disks,
     numbering::{number_agents, number_masters},
+    obstacle::{MachineObstacle, ValueObstacle},
     roles::Candidate,
     terraform_state::TerraformState,
 };
@@ -66,61 +65,64 @@ pub struct Difference {
 }
 
 impl Proposal {
+    /// Matches the machines of a network with the file.
+    ///
+    /// `address` is the public address that leads to the nodes. `named` are machines, by name or id, that the user gave
+    /// for nodes.
+    pub fn of(
+        desired: &Desired,
+        observed: &Observed,
+        address: &Id,
+        state: Option<&TerraformState>,
+        named: &BTreeMap<NodeName, String>,
+    ) -> Self {
+        let matched = Matched::of(desired, observed, address, state, named);
+        let Matched { nodes, left_alone, mut obstacles, existing } = matched;
+        check_network(desired, observed, &mut obstacles);
+        check_counts(desired, observed, &nodes, &existing, &mut obstacles);
+        if existing.is_empty()
+            && let Some(range) = observed.network.as_ref().and_then(|network| network.range)
+        {
+            addresses::check(&desired.spec, range, &nodes, &mut obstacles);
+        }
+        check_names(desired, observed, &nodes, &mut obstacles);
+        let mut proposal = Self {
+            cluster: desired.cluster().to_owned(),
+            network: observed.network.as_ref().map(|network| network.reference.clone()),
+            public_address: observed
+                .public_addresses
+                .iter()
+                .find(|other| other.id == *address)
+                .map(|address| address.address),
+            differences: differences(desired, observed, &nodes),
+            nodes,
+            left_alone,
+            obstacles,
+            next_plan: Plan::default(),
+        };
+        if let Some(address) = proposal.public_address
+            && desired.spec.network.public_address.is_none()
+        {
+            let message = format!(
+                "`destroy` would release the public address; `public_address = \"{address}\"` keeps the \
+                    address in the account"
+            );
+            proposal.differences.push(Difference { path: "network.public_address".to_owned(), message });
+        }
+        // Wrong addresses and numbers would only cause further messages.
+        if proposal.obstacles.is_empty() {
+            let after = cluster::after_adoption(desired, observed, &proposal.adopted_nodes(), address);
+            proposal.next_plan = cluster::plan(desired, &after);
+            proposal.obstacles = std::mem::take(&mut proposal.next_plan.obstacles);
+        }
+        proposal
+    }
+
     /// Returns the nodes as `plan_adoption` needs them.
     pub fn adopted_nodes(&self) -> Vec<AdoptedNode> {
         let nodes = self.nodes.iter();
         nodes.map(|node| AdoptedNode { name: node.name, machine: node.machine.id.clone() }).collect()
     }
-}
-
-/// Matches the machines of a network with the file.
-///
-/// `address` is the public address that leads to the nodes. `named` are machines, by name or id, that the user gave
-/// for nodes.
-pub fn propose(
-    desired: &Desired,
-    (observed, address): (&Observed, &Id),
-    state: Option<&TerraformState>,
-    named: &BTreeMap<NodeName, String>,
-) -> Proposal {
-    let matched = Matched::of(desired, (observed, address), state, named);
-    let Matched { nodes, left_alone, mut obstacles, existing } = matched;
-    check_network(desired, observed, &mut obstacles);
-    check_counts(desired, observed, (&nodes, &existing), &mut obstacles);
-    if let (Some(range), true) =
-        (observed.network.as_ref().and_then(|network| network.range), existing.is_empty())
-    {
-        addresses::check(&desired.spec, range, &nodes, &mut obstacles);
-    }
-    check_names(desired, observed, &nodes, &mut obstacles);
-    let mut proposal = Proposal {
-        cluster: desired.cluster().to_owned(),
-        network: observed.network.as_ref().map(|network| network.reference.clone()),
-        public_address: observed
-            .public_addresses
-            .iter()
-            .find(|other| other.id == *address)
-            .map(|address| address.address),
-        differences: differences(desired, observed, &nodes),
-        nodes,
-        left_alone,
-        obstacles,
-        next_plan: Plan::default(),
-    };
-    if let (Some(address), None) = (proposal.public_address, desired.spec.network.public_address) {
-        let message = format!(
-            "`destroy` would release the public address; `public_address = \"{address}\"` keeps the address in \
-                the account"
-        );
-        proposal.differences.push(Difference { path: "network.public_address".to_owned(), message });
-    }
-    // Wrong addresses and numbers would only cause further messages.
-    if proposal.obstacles.is_empty() {
-        let after = cluster::after_adoption(desired, observed, &proposal.adopted_nodes(), address);
-        proposal.next_plan = cluster::plan(desired, &after);
-        proposal.obstacles = std::mem::take(&mut proposal.next_plan.obstacles);
-    }
-    proposal
 }
 
 /// The machines, matched with nodes.
@@ -136,7 +138,8 @@ struct Matched {
 impl Matched {
     fn of(
         desired: &Desired,
-        (observed, address): (&Observed, &Id),
+        observed: &Observed,
+        address: &Id,
         state: Option<&TerraformState>,
         named: &BTreeMap<NodeName, String>,
     ) -> Self {
@@ -185,8 +188,7 @@ impl Matched {
             }
         }
         for (node, machine) in named.iter().filter(|(node, _)| !given.contains_key(*node)) {
-            let message = format!("the network has no machine {machine} that can become {node}");
-            matched.obstacles.push(Obstacle::new("network.name", message));
+            matched.obstacles.push(MachineObstacle::Missing { machine: machine.clone(), node: *node }.into());
         }
         let taken = |role: Role| {
             let nodes = given.keys().chain(&matched.existing);
@@ -225,22 +227,22 @@ fn ssh_port(observed: &Observed, address: &Id, machine: &VirtualMachine) -> Opti
 }
 
 fn check_network(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Obstacle>) {
-    let (Some(network), wanted) = (&observed.network, &desired.spec.network) else { return };
+    let Some(network) = &observed.network else { return };
+    let wanted = &desired.spec.network;
     let name = &network.reference.name;
     if !is_same_name(name, &wanted.name) {
-        let message = format!("the cluster's network is {name}");
-        obstacles.push(wrong_value("network.name", message, format!("\"{name}\"")));
+        obstacles.push(ValueObstacle::NetworkName { name: name.clone() }.into());
     }
     if let Some(range) = network.range.filter(|range| *range != wanted.range) {
-        let message = format!("the network has the range {range}");
-        obstacles.push(wrong_value("network.range", message, format!("\"{range}\"")));
+        obstacles.push(ValueObstacle::NetworkRange { range }.into());
     }
 }
 
 fn check_counts(
     desired: &Desired,
     observed: &Observed,
-    (nodes, existing): (&[ProposedNode], &BTreeSet<NodeName>),
+    nodes: &[ProposedNode],
+    existing: &BTreeSet<NodeName>,
     obstacles: &mut Vec<Obstacle>,
 ) {
     let cluster = &desired.spec.cluster;
@@ -248,17 +250,12 @@ fn check_counts(
     let has_group = |node: &NodeName| observed.record().group(&host_name_of(&desired.spec, *node)).is_some();
     let existing = existing.iter().filter(|node| !has_group(node)).collect::<Vec<_>>();
     let all = || nodes.iter().map(|node| &node.name).chain(existing.iter().copied());
-    for (role, path, wanted) in
-        [(Role::Master, "cluster.masters", cluster.masters), (Role::Agent, "cluster.agents", cluster.agents)]
-    {
+    for (role, in_file) in [(Role::Master, cluster.masters), (Role::Agent, cluster.agents)] {
         let count = all().filter(|node| node.role == role).count();
-        let what = role.name();
         if count == 0 && role == Role::Master {
-            let help = "name each master with `--node master-1=MACHINE`, where MACHINE is the name or id of its machine";
-            obstacles.push(Obstacle::new(path, "no machine was recognised as a master").with_help(help));
-        } else if count != usize::from(wanted) {
-            let message = format!("the cluster has {}, but the file says {wanted}", counted(count, what));
-            obstacles.push(wrong_value(path, message, count));
+            obstacles.push(MachineObstacle::NoMaster.into());
+        } else if count != usize::from(in_file) {
+            obstacles.push(ValueObstacle::NodeCount { role, count, in_file }.into());
         }
     }
 }
@@ -271,22 +268,21 @@ fn check_names(
     nodes: &[ProposedNode],
     obstacles: &mut Vec<Obstacle>,
 ) {
-    let prefix = format!("{}-", desired.cluster());
-    let others = observed.machines.iter().filter_map(|machine| {
+    let cluster = desired.cluster();
+    for machine in &observed.machines {
         let ResourceRef { id, name } = &machine.reference;
-        let meant = name.strip_prefix(&prefix)?.parse::<NodeName>().ok()?;
+        let Some(node_of_name) = NodeName::of_host(cluster, name) else { continue };
         let becomes = nodes.iter().find(|node| node.machine.id == *id).map(|node| node.name);
-        let known = observed.known_node(desired.cluster(), machine).is_some();
-        (!known && becomes != Some(meant)).then_some((name, becomes))
-    });
-    if let Some((name, becomes)) = others.into_iter().next() {
-        let what = becomes.map_or_else(|| "no node".to_owned(), |node| node.to_string());
-        let message = format!("machine {name} becomes {what}, but has the name of another node");
-        let help = format!(
-            "choose a name for the cluster that no machine's name starts with, such as `name = \"{}2\"` in [cluster]",
-            desired.cluster()
-        );
-        obstacles.push(Obstacle::new("cluster.name", message).with_help(help));
+        let is_node_already = observed.known_node(cluster, machine).is_some();
+        if !is_node_already && becomes != Some(node_of_name) {
+            let obstacle = MachineObstacle::NameOfOtherNode {
+                machine: name.clone(),
+                becomes,
+                cluster: cluster.to_owned(),
+            };
+            obstacles.push(obstacle.into());
+            return;
+        }
     }
 }
 
@@ -313,9 +309,9 @@ fn differences(desired: &Desired, observed: &Observed, nodes: &[ProposedNode]) -
         if let Some(names) = listed(others) {
             add(path, format!("the {role}s have {names}; new ones get {wanted}", role = role.name()));
         }
-        let size = custom_size((desired, observed), role, machines(Some(role)));
-        let root_disk = disks::root_disk((desired, observed), role, machines(Some(role)));
-        let data_disks = disks::data_disks((desired, observed), role, machines(Some(role)));
+        let size = custom_size(desired, observed, role, machines(Some(role)));
+        let root_disk = disks::root_disk(desired, observed, role, machines(Some(role)));
+        let data_disks = disks::data_disks(desired, observed, role, machines(Some(role)));
         for Difference { path, message } in size.into_iter().chain(root_disk).chain(data_disks) {
             add(&path, message);
         }
@@ -345,7 +341,8 @@ fn differences(desired: &Desired, observed: &Observed, nodes: &[ProposedNode]) -
 
 /// Reports that new nodes of a role would not get the custom size of its first machine.
 fn custom_size<'a>(
-    (desired, observed): (&Desired, &Observed),
+    desired: &Desired,
+    observed: &Observed,
     role: Role,
     mut machines: impl Iterator<Item = &'a VirtualMachine>,
 ) -> Option<Difference> {

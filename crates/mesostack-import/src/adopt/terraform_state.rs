@@ -147,8 +147,16 @@ impl TerraformState {
         let mut state = Self::default();
         match file.version {
             _ if file.encrypted_data.is_some() => return Err(StateError::Encrypted { path }),
-            Some(1..=3) => file.modules.into_iter().for_each(|module| state.add_module(module)),
-            Some(4) => file.resources.into_iter().for_each(|resource| state.add_resource(resource)),
+            Some(1..=3) => {
+                for module in file.modules {
+                    state.add_module(module);
+                }
+            }
+            Some(4) => {
+                for resource in file.resources {
+                    state.add_resource(resource);
+                }
+            }
             Some(version) => return Err(StateError::UnknownVersion { path, version }),
             None => return Err(StateError::Invalid { path, line: 1 }),
         }

@@ -164,7 +164,10 @@ impl Evaluator<'_> {
 
     /// Returns why a local value is not known, if a variable and a path name such a value.
     fn failure_of_local(&self, variable: &str, path: &[TraversalOperator]) -> Option<String> {
-        let ("local", [TraversalOperator::GetAttr(name), ..]) = (variable, path) else { return None };
+        if variable != "local" {
+            return None;
+        }
+        let [TraversalOperator::GetAttr(name), ..] = path else { return None };
         text(self.context.variables.get(FAILED_LOCALS)?.as_object()?.get(name.as_str())?)
     }
 
@@ -236,7 +239,7 @@ impl Evaluator<'_> {
     fn for_expression(&self, each: &ForExpr) -> Computed {
         let mut list = Vec::new();
         let mut object = Map::new();
-        self.repeat((each.key_var.as_ref(), &each.value_var), &each.collection_expr, |inner| {
+        self.repeat(each.key_var.as_ref(), &each.value_var, &each.collection_expr, |inner| {
             if !each.cond_expr.as_ref().map_or(Ok(true), |condition| inner.is_true(condition))? {
                 return Ok(());
             }
@@ -261,7 +264,8 @@ impl Evaluator<'_> {
     /// Calls `visit` for each entry of a list or a map, with the entry's key and value as variables.
     fn repeat(
         &self,
-        (key_name, value_name): (Option<&Identifier>, &Identifier),
+        key_name: Option<&Identifier>,
+        value_name: &Identifier,
         collection: &Expression,
         mut visit: impl FnMut(&Evaluator<'_>) -> Computed<()>,
     ) -> Computed<()> {

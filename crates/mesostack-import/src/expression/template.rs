@@ -61,7 +61,7 @@ impl Evaluator<'_> {
             ..each.clone()
         };
         let mut all = String::new();
-        self.repeat((each.key_var.as_ref(), &each.value_var), &each.collection_expr, |inner| {
+        self.repeat(each.key_var.as_ref(), &each.value_var, &each.collection_expr, |inner| {
             inner.take_steps(length)?;
             all +=
                 &joined(&Template::new().add_directive(once(inner.with_literals(&each.template, length)?)))?;

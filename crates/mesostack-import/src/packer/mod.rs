@@ -60,7 +60,8 @@ fn choose<'a>(builders: &'a [Record], template: Option<&str>) -> Option<&'a Reco
     let name = |builder: &Record| builder.text(&["template_name"]).unwrap_or_default().to_lowercase();
     let template = template.unwrap_or_default().to_lowercase();
     let is_template = |builder: &&Record| {
-        let (name, constant) = (name(builder), without_moments(&name(builder)));
+        let name = name(builder);
+        let constant = without_moments(&name);
         // The machines can have the name of one build, with its time.
         !template.is_empty()
             && (name == template

@@ -97,7 +97,7 @@ pub(super) fn propose(builder: &Record, environment: Environment<'_>, proposal: 
         && let Some(path) = setting.path()
     {
         // Packer starts at the current folder. The template's own one is right if Packer was run there.
-        let folder = Path::new(&*setting.place.file).parent().filter(|_| !Path::new(&path).is_file());
+        let folder = if Path::new(&path).is_file() { None } else { Path::new(&*setting.place.file).parent() };
         let path = absolute(&path, folder.unwrap_or(Path::new("")));
         proposal.add("access.private_key", path, &setting.place);
     }

@@ -44,6 +44,8 @@ fn propose_connection(connection: &Record, folder: &Path, proposal: &mut Proposa
 /// Remembers a key that the file itself has. Returns whether it has one.
 fn hide_key(connection: &Record, proposal: &mut Proposal) -> bool {
     let key = connection.text(&["private_key"]);
-    key.iter().for_each(|key| proposal.hide(key));
+    if let Some(key) = &key {
+        proposal.hide(key);
+    }
     key.is_some()
 }

@@ -2,7 +2,7 @@
 
 use hcl::{Map, Value};
 
-use super::instances::{instances, seen};
+use super::instances::{Instances, instances, seen};
 use crate::{evaluation::Record, expression::Context, syntax::Block};
 
 const KINDS: [&str; 8] = [
@@ -19,7 +19,7 @@ const KINDS: [&str; 8] = [
 /// Returns what other blocks see of a data source; none for other kinds.
 pub(super) fn data_value(block: &Block, context: &mut Context) -> Option<Value> {
     KINDS.contains(&block.label(0)).then(|| {
-        let (made, _) = instances(block, context, |context, key| {
+        let Instances { made, .. } = instances(block, context, |context, key| {
             let wanted = wanted(&Record::of("data", &block.labels, &block.place, &block.body, context));
             let names = ["id", "name", "template_id"].into_iter();
             let values = names.filter_map(|name| Some((name.to_owned(), Value::from(wanted.clone()?))));

@@ -12,13 +12,19 @@ use crate::{
 /// Of more instances than this, the first ones stand for all.
 const MAX_INSTANCES: usize = 300;
 
-/// Makes something of each instance of a block. Returns the number of instances too, or the reason why it is not known: then
-/// one instance stands for all.
+/// The values that were made of the instances of a block.
+pub(super) struct Instances<T> {
+    pub(super) made: Vec<T>,
+    /// The number of instances, or the reason why the number is not known: then one instance stands for all.
+    pub(super) count: Result<usize, String>,
+}
+
+/// Makes something of each instance of a block.
 pub(super) fn instances<T>(
     block: &Block,
     context: &mut Context,
     mut make: impl FnMut(&mut Context, Value) -> T,
-) -> (Vec<T>, Result<usize, String>) {
+) -> Instances<T> {
     if let Some(count) = block.body.value("count") {
         let number = evaluate(&count.expression, context).and_then(|value| {
             let number = whole(&value).and_then(|number| usize::try_from(number).ok());
@@ -30,7 +36,10 @@ pub(super) fn instances<T>(
             context.declare_var("count", Value::from_iter([("index", index)]));
             make(context, Value::from(index))
         });
-        return (made.collect(), number.map_err(|reason| format!("count: {reason}")));
+        return Instances {
+            made: made.collect(),
+            count: number.map_err(|reason| format!("count: {reason}")),
+        };
     }
     let repetitions = repetitions(&block.body, context);
     let count = repetitions.as_ref().map(Vec::len).map_err(|reason| format!("for_each: {reason}"));
@@ -39,7 +48,7 @@ pub(super) fn instances<T>(
         declare_each(context, "each", key.clone(), value);
         make(context, key)
     });
-    (made.collect(), count)
+    Instances { made: made.collect(), count }
 }
 
 /// Returns what other blocks see of a block's instances: a list with `count`, a map with `for_each`, or else the only one.

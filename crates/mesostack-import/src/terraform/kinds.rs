@@ -3,7 +3,11 @@
 use mesostack_config::Role;
 use toml::{Table, Value};
 
-use super::{addresses::target, machines::host_label, module::Evaluated};
+use super::{
+    addresses::target,
+    machines::{CountedMachine, host_label},
+    module::Evaluated,
+};
 use crate::{
     evaluation::{Record, Setting},
     explain::{as_disk_size, propose_text},
@@ -27,15 +31,15 @@ impl Kind<'_> {
     }
 }
 
-/// Proposes offerings and disks. `machines` have the number of machines that each stands for. Returns the number of agents in groups.
+/// Proposes offerings and disks. Returns the number of agents in groups.
 pub(super) fn propose(
     evaluated: &Evaluated,
-    machines: &[(Role, &Record, usize)],
+    machines: &[CountedMachine<'_>],
     proposal: &mut Proposal,
 ) -> usize {
     let mut disks = DataDisks::of(evaluated);
     let mut agents = Vec::<Kind<'_>>::new();
-    for &(role, first, count) in machines {
+    for &CountedMachine { role, record: first, stands_for: count } in machines {
         let offering = first.setting(&["service_offering"]).cloned();
         let root_disk = first.setting(&["root_disk_size"]).and_then(as_disk_size);
         let data_disk = disks.take_size(role, first, proposal);
@@ -49,7 +53,7 @@ pub(super) fn propose(
     }
     for disk in disks.others {
         let text = "cloudstack_disk: only the first data disk of an agent is carried over; keep this one in Terraform";
-        proposal.remark(Some(&disk.0.place), text);
+        proposal.remark(Some(&disk.record.place), text);
     }
     // A group has the disks of the agents without a group, unless it names others.
     agents.sort_by_key(|kind| kind.settings[1..3].iter().flatten().count());
@@ -78,7 +82,7 @@ fn propose_for_role(role: Role, kind: &Kind<'_>, proposal: &mut Proposal) {
 
 /// Returns the value for a key that has a number in the file.
 fn number(key: &str, setting: &Setting) -> Option<i64> {
-    setting.whole().filter(|_| key.starts_with("processor"))
+    if key.starts_with("processor") { setting.whole() } else { None }
 }
 
 /// Returns the processors, the memory and the clock rate in a machine's `details`.
@@ -138,9 +142,15 @@ fn group(kind: &Kind<'_>, earlier: &[Table], proposal: &mut Proposal) -> Table {
     group
 }
 
-/// The resources `cloudstack_disk` that no agent has taken yet, with the id or name of their machines.
+/// The resources `cloudstack_disk` that no agent has taken yet.
 struct DataDisks<'a> {
-    others: Vec<(&'a Record, Option<String>)>,
+    others: Vec<DataDisk<'a>>,
+}
+
+struct DataDisk<'a> {
+    record: &'a Record,
+    /// Id or name of the machine that the disk is attached to.
+    machine: Option<String>,
 }
 
 impl<'a> DataDisks<'a> {
@@ -149,7 +159,7 @@ impl<'a> DataDisks<'a> {
         let with_machine = |disk: &'a Record| {
             let attachment =
                 attachments.iter().find(|it| it.reference(&["volume_id"]) == disk.reference(&["id"]));
-            (disk, target(attachment.copied().unwrap_or(disk)))
+            DataDisk { record: disk, machine: target(attachment.copied().unwrap_or(disk)) }
         };
         Self { others: evaluated.records_of("cloudstack_disk").map(with_machine).collect() }
     }
@@ -165,9 +175,10 @@ impl<'a> DataDisks<'a> {
         let disk = match own {
             Some(_) => machine,
             None => {
-                self.others
-                    .remove(self.others.iter().position(|(_, to)| to.is_some() && names.contains(to))?)
-                    .0
+                let is_attached =
+                    |disk: &DataDisk<'_>| disk.machine.is_some() && names.contains(&disk.machine);
+                let index = self.others.iter().position(is_attached)?;
+                self.others.remove(index).record
             }
         };
         let text = "data disk: new agents get an empty one, for Mesos' work directory";

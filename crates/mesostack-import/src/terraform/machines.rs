@@ -35,9 +35,11 @@ fn role_in_name(name: &str) -> Option<Role> {
 /// Returns the role of a name that has words for only one. `node` does not count, since masters are nodes too.
 fn only_role_in(name: &str) -> Option<Role> {
     let name = name.to_lowercase();
-    let mut roles = Role::ALL.into_iter();
+
     let has_word = |role: &Role| words_for(*role).iter().any(|word| *word != "node" && name.contains(word));
-    roles.find(has_word).filter(|_| !roles.any(|other| has_word(&other)))
+    let mut roles = Role::ALL.into_iter().filter(has_word);
+    let role = roles.next()?;
+    if roles.next().is_some() { None } else { Some(role) }
 }
 
 /// Returns the role of a machine whose name or resource has a word for one. Where the name is unclear, the key of `for_each`,
@@ -53,13 +55,39 @@ fn role_of_machine(machine: &Record) -> Option<Role> {
 /// The machines with a role.
 #[derive(Default)]
 pub(super) struct Machines<'a> {
-    machines: Vec<(Role, &'a Record)>,
+    machines: Vec<Machine<'a>>,
     /// Numbers of masters and agents, with the line that says so.
-    counts: Vec<(Role, usize, Place)>,
-    /// The machines, with the number that each stands for: 0 if that is not known, more if further instances are left out.
-    counted: Vec<(Role, &'a Record, usize)>,
+    counts: Vec<Count>,
+    counted: Vec<CountedMachine<'a>>,
     /// Reasons why numbers are not known, with their lines.
-    unknown_counts: Vec<(Role, String, Place)>,
+    unknown_counts: Vec<UnknownCount>,
+}
+
+struct Machine<'a> {
+    role: Role,
+    record: &'a Record,
+}
+
+/// A machine, with the number of instances that it stands for.
+pub(super) struct CountedMachine<'a> {
+    pub(super) role: Role,
+    pub(super) record: &'a Record,
+    /// 0 if the number is not known, and more than 1 if further instances are left out.
+    pub(super) stands_for: usize,
+}
+
+/// The number of a resource's machines in one role.
+struct Count {
+    role: Role,
+    machines: usize,
+    place: Place,
+}
+
+/// A resource whose number of machines is not known.
+struct UnknownCount {
+    role: Role,
+    reason: String,
+    place: Place,
 }
 
 impl<'a> Machines<'a> {
@@ -68,7 +96,7 @@ impl<'a> Machines<'a> {
         for record in evaluated.records_of("cloudstack_instance") {
             let label = record.labels.get(1).map(String::as_str).unwrap_or_default();
             match role_of_machine(record) {
-                Some(role) => found.machines.push((role, record)),
+                Some(role) => found.machines.push(Machine { role, record }),
                 None => {
                     let text = format!(
                         "machine {label}: its name says neither master nor agent, so it is not in the cluster"
@@ -84,13 +112,20 @@ impl<'a> Machines<'a> {
         found
     }
 
+    fn records(&self) -> impl Iterator<Item = &'a Record> {
+        self.machines.iter().map(|machine| machine.record)
+    }
+
+    fn records_of(&self, role: Role) -> impl Iterator<Item = &'a Record> {
+        self.machines.iter().filter(move |machine| machine.role == role).map(|machine| machine.record)
+    }
+
     /// Leaves out masters and agents of other systems, if some of the role are called after Mesos.
     fn leave_out_others(&mut self, proposal: &mut Proposal) {
         for role in Role::ALL {
-            let of_role = || self.machines.iter().filter(move |(one, _)| *one == role);
             let is_mesos = |record: &Record| system(record).contains("mesos");
-            if of_role().any(|(_, record)| is_mesos(record)) {
-                for (_, record) in of_role().filter(|(_, record)| !is_mesos(record)) {
+            if self.records_of(role).any(is_mesos) {
+                for record in self.records_of(role).filter(|record| !is_mesos(record)) {
                     let label = record.labels.get(1).map(String::as_str).unwrap_or_default();
                     let text = format!(
                         "machine {label}: other machines have \"mesos\" in their names and this machine does not, \
@@ -98,13 +133,14 @@ impl<'a> Machines<'a> {
                     );
                     proposal.remark(Some(&record.place), text);
                 }
-                self.machines.retain(|(one, record)| *one != role || is_mesos(record));
+                self.machines.retain(|machine| machine.role != role || is_mesos(machine.record));
             }
-            let of_role = || self.machines.iter().filter(move |(one, _)| *one == role);
-            let mut systems = of_role().map(|(_, record)| system(record)).collect::<Vec<_>>();
+            let mut systems = self.records_of(role).map(system).collect::<Vec<_>>();
             systems.retain(|name| !name.is_empty());
             systems.dedup();
-            if let ([first, second, ..], Some((_, record))) = (systems.as_slice(), of_role().next()) {
+            if let [first, second, ..] = systems.as_slice()
+                && let Some(record) = self.records_of(role).next()
+            {
                 let text = format!(
                     "machines called {first} and {second} are all {}s of the cluster; --set cluster.{}s=… changes their number",
                     role.name(),
@@ -116,41 +152,55 @@ impl<'a> Machines<'a> {
     }
 
     fn count(&mut self, resource: &Resource) {
-        let here = self.machines.iter().filter(|(_, record)| resource.has(record));
-        let roles = here.clone().map(|(role, _)| *role).collect::<Vec<_>>();
-        self.counted.extend(here.map(|(role, record)| (*role, *record, usize::from(resource.count.is_ok()))));
+        let mut roles = Vec::new();
+        for &Machine { role, record } in &self.machines {
+            if resource.has(record) {
+                roles.push(role);
+                self.counted.push(CountedMachine {
+                    role,
+                    record,
+                    stands_for: usize::from(resource.count.is_ok()),
+                });
+            }
+        }
         // A resource without instances still says of what there is none.
         let is_off = resource.kind == "cloudstack_instance" && resource.instances.is_empty();
-        let Some(last) = roles.last().copied().or_else(|| role_in_name(&resource.name).filter(|_| is_off))
-        else {
+        let role_of_resource = if is_off { role_in_name(&resource.name) } else { None };
+        let Some(last) = roles.last().copied().or(role_of_resource) else {
             return;
         };
         match &resource.count {
             Ok(count) => {
                 let hidden = count.saturating_sub(resource.instances.len());
-                if let Some((_, _, stands_for)) = self.counted.last_mut().filter(|_| !roles.is_empty()) {
-                    *stands_for += hidden;
+                if !roles.is_empty()
+                    && let Some(machine) = self.counted.last_mut()
+                {
+                    machine.stands_for += hidden;
                 }
                 for role in Role::ALL {
                     let shown = roles.iter().filter(|one| **one == role).count();
                     let all = shown + if role == last { hidden } else { 0 };
                     if all > 0 || (is_off && role == last) {
-                        self.counts.push((role, all, resource.place.clone()));
+                        self.counts.push(Count { role, machines: all, place: resource.place.clone() });
                     }
                 }
             }
-            Err(reason) => self.unknown_counts.push((last, reason.clone(), resource.place.clone())),
+            Err(reason) => self.unknown_counts.push(UnknownCount {
+                role: last,
+                reason: reason.clone(),
+                place: resource.place.clone(),
+            }),
         }
     }
 
     /// Lists the first of these attributes of each machine that has one.
     pub(super) fn settings(&self, names: &[&str]) -> impl Iterator<Item = &'a Setting> {
-        self.machines.iter().filter_map(|(_, record)| record.setting(names))
+        self.records().filter_map(|record| record.setting(names))
     }
 
     /// Returns whether a record is a machine of the cluster.
     pub(super) fn has(&self, record: &Record) -> bool {
-        self.machines.iter().any(|(_, one)| std::ptr::eq(*one, record))
+        self.records().any(|own| std::ptr::eq(own, record))
     }
 
     /// Returns whether a connection to this address, name or id leads to a machine of the cluster.
@@ -161,16 +211,18 @@ impl<'a> Machines<'a> {
 
     /// Returns whether a resource has machines of the cluster.
     pub(super) fn has_some_of(&self, resource: &Resource) -> bool {
-        self.machines.iter().any(|(_, record)| resource.has(record))
+        self.records().any(|record| resource.has(record))
     }
 
     /// Returns the role of the machine that a port forwarding rule names, by its name or id.
     pub(super) fn role_of(&self, reference: &str) -> Option<Role> {
         let is_named = |record: &Record| record.text(&["name"]).is_some_and(|name| name == reference);
-        let by_name = self.machines.iter().find(|(_, record)| is_named(record)).map(|(role, _)| *role);
+        let by_name =
+            self.machines.iter().find(|machine| is_named(machine.record)).map(|machine| machine.role);
         let id = |record: &Record| record.reference(&["id"]);
-        let by_id = || self.machines.iter().find(|(_, record)| id(record).is_some_and(|id| id == reference));
-        by_name.or_else(|| by_id().map(|(role, _)| *role)).or_else(|| {
+        let by_id =
+            || self.machines.iter().find(|machine| id(machine.record).is_some_and(|id| id == reference));
+        by_name.or_else(|| by_id().map(|machine| machine.role)).or_else(|| {
             // Not all instances of a resource are known. The key of one can say its role.
             let (resource, key) = reference.strip_prefix(MADE)?.rsplit_once('.')?;
             let is_of_resource = |record: &Record| {
@@ -178,37 +230,21 @@ impl<'a> Machines<'a> {
                     id[MADE.len()..].rsplit_once('.').is_some_and(|(one, _)| one == resource)
                 })
             };
-            let (role, _) = self.machines.iter().find(|(_, record)| is_of_resource(record))?;
-            Some(only_role_in(key).unwrap_or(*role))
+            let machine = self.machines.iter().find(|machine| is_of_resource(machine.record))?;
+            Some(only_role_in(key).unwrap_or(machine.role))
         })
     }
 
     pub(super) fn propose(&self, evaluated: &Evaluated, proposal: &mut Proposal) {
         let in_groups = kinds::propose(evaluated, &self.counted, proposal);
-        for (_, record) in &self.machines {
+        for record in self.records() {
             propose_setting(record, &["zone"], "cloud.zone", proposal);
             propose_setting(record, &["project"], "cloud.project", proposal);
             propose_setting(record, &["template"], "image.name", proposal);
             propose_setting(record, &["keypair", "keypairs"], "access.key_pair", proposal);
         }
         for role in Role::ALL {
-            let counts = self.counts.iter().filter(|(one, ..)| *one == role).collect::<Vec<_>>();
-            let all = counts.iter().fold(0_usize, |sum, (_, count, _)| sum.saturating_add(*count));
-            let all = all.saturating_sub(if role == Role::Agent { in_groups } else { 0 });
-            let key = format!("cluster.{}s", role.name());
-            for (_, reason, place) in self.unknown_counts.iter().filter(|(one, ..)| *one == role) {
-                match counts.is_empty() {
-                    true => proposal.remark_missing(&key, place, format!("{reason}; --set {key}=… sets it")),
-                    false => {
-                        proposal.remark(Some(place), format!("{reason}, so these machines are not counted"))
-                    }
-                }
-            }
-            // A cluster without masters is none: then the default is right.
-            if let Some((_, _, place)) = counts.first().filter(|_| all > 0 || role == Role::Agent) {
-                let all = i64::try_from(all).unwrap_or(i64::MAX);
-                proposal.add(&key, all, place);
-            }
+            self.propose_count(role, if role == Role::Agent { in_groups } else { 0 }, proposal);
             self.propose_addresses(role, proposal);
         }
         self.propose_name(proposal);
@@ -221,19 +257,41 @@ impl<'a> Machines<'a> {
         }
     }
 
+    /// Proposes the number of a role's machines that are in no group.
+    fn propose_count(&self, role: Role, in_groups: usize, proposal: &mut Proposal) {
+        let key = format!("cluster.{}s", role.name());
+        let counts = self.counts.iter().filter(|count| count.role == role).collect::<Vec<_>>();
+        for UnknownCount { reason, place, .. } in
+            self.unknown_counts.iter().filter(|count| count.role == role)
+        {
+            if counts.is_empty() {
+                proposal.remark_missing(&key, place, format!("{reason}; --set {key}=… sets it"));
+            } else {
+                proposal.remark(Some(place), format!("{reason}, so these machines are not counted"));
+            }
+        }
+        let Some(first) = counts.first() else { return };
+        let all = counts.iter().map(|count| count.machines).fold(0, usize::saturating_add);
+        let without_group = all.saturating_sub(in_groups);
+        // A cluster without masters is none: then the default is right.
+        if without_group > 0 || role == Role::Agent {
+            proposal.add(&key, i64::try_from(without_group).unwrap_or(i64::MAX), &first.place);
+        }
+    }
+
     /// Returns whether a master names this affinity group, by its name or id.
     fn has_master_in(&self, group: &Record) -> bool {
         let names = ["id", "name"].map(|name| group.reference(&[name]));
-        let masters = self.machines.iter().filter(|(role, _)| *role == Role::Master);
+        let masters = self.records_of(Role::Master);
         let named =
-            masters.filter_map(|(_, record)| record.setting(&["affinity_group_ids", "affinity_group_names"]));
+            masters.filter_map(|record| record.setting(&["affinity_group_ids", "affinity_group_names"]));
         named.flat_map(Setting::texts).any(|named| names.contains(&Some(named)))
     }
 
     /// Proposes the place of the first address in the network. Machines without an address get one from mesostack.
     fn propose_addresses(&self, role: Role, proposal: &mut Proposal) {
-        let of_role = self.machines.iter().filter(|(one, _)| *one == role);
-        let settings = of_role.filter_map(|(_, record)| record.setting(&["ip_address", "ipaddress"]));
+        let settings =
+            self.records_of(role).filter_map(|record| record.setting(&["ip_address", "ipaddress"]));
         let settings = settings.collect::<Vec<_>>();
         for setting in &settings {
             if let Err(reason) = &setting.value {
@@ -258,7 +316,7 @@ impl<'a> Machines<'a> {
 
     /// Proposes what the names of the machines start with, such as `lab` for `lab-master-0`.
     fn propose_name(&self, proposal: &mut Proposal) {
-        let Some((_, record)) = self.machines.first() else { return };
+        let Some(record) = self.records().next() else { return };
         let Some(setting) = record.setting(&["name"]) else { return };
         if let Some(name) = host_label(before_role(&setting.text().unwrap_or_default())) {
             proposal.add("cluster.name", name, &setting.place);

@@ -6,7 +6,7 @@ use hcl::{Expression, Map, Value};
 
 use super::{
     data_sources::data_value,
-    instances::{instances, seen},
+    instances::{Instances, instances, seen},
     overrides,
     providers::{self, Provider},
     references::{made_id, resource_value},
@@ -226,7 +226,7 @@ impl Module {
             evaluated.outputs.extend(value.map(|value| (block.label(0).to_owned(), value)));
         }
         for block in self.body.blocks("resource") {
-            let (instances, count) = instances(block, context, |context, key| {
+            let Instances { made: instances, count } = instances(block, context, |context, key| {
                 let mut record =
                     Record::of(block.label(0), &block.labels, &block.place, &block.body, context);
                 let name = "id".to_owned();
@@ -271,7 +271,7 @@ fn repeat(
         let result = module.evaluate(&arguments, &scope.inside(call, &key), proposal);
         (arguments, key, result)
     };
-    let (mut called, count) = instances(call, context, &mut evaluate_with);
+    let Instances { made: mut called, count } = instances(call, context, &mut evaluate_with);
     match count {
         // The resources of a module that is switched off still say what there is none of.
         Ok(0) => {

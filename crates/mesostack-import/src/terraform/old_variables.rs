@@ -41,24 +41,30 @@ pub(super) fn propose(
         |name: &&str| evaluated.providers.iter().any(|provider| provider.setting(&[*name]).is_some());
     let has_provider = ["api_key", "api_url", "profile", "secret_key"].iter().any(is_of_cloud);
     for (name, key) in TEXTS.iter().filter(|(_, key)| !has_provider || *key != "cloud.api_url") {
-        if let Some(variable) = named(name).filter(|_| proposal.get(key).is_none()) {
+        if let Some(variable) = named(name)
+            && proposal.get(key).is_none()
+        {
             propose_text(variable, key, proposal);
         }
     }
     for (name, key) in NUMBERS {
         let number = named(name).and_then(|variable| Some((variable, variable.whole()?)));
-        if let Some((variable, number)) = number.filter(|_| proposal.get(key).is_none()) {
+        if let Some((variable, number)) = number
+            && proposal.get(key).is_none()
+        {
             proposal.add(key, number, &variable.place);
         }
     }
     let text = |name: &str| named(name).and_then(|variable| Some((variable, variable.text()?)));
-    if let Some((variable, path)) =
-        text("cs_ssh_private_key_file").filter(|_| proposal.get("access.private_key").is_none())
+    if let Some((variable, path)) = text("cs_ssh_private_key_file")
+        && proposal.get("access.private_key").is_none()
     {
         proposal.add("access.private_key", absolute(&path, folder), &variable.place);
     }
     let name = text("cs_instance_basename").and_then(|(variable, name)| Some((variable, host_label(&name)?)));
-    if let Some((variable, name)) = name.filter(|_| proposal.get("cluster.name").is_none()) {
+    if let Some((variable, name)) = name
+        && proposal.get("cluster.name").is_none()
+    {
         proposal.add("cluster.name", name, &variable.place);
     }
     let secret = |name: &str| named(name).and_then(Setting::text);

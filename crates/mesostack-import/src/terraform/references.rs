@@ -3,7 +3,7 @@
 use hcl::{Map, Value};
 
 use super::{
-    instances::{instances, seen},
+    instances::{Instances, instances, seen},
     scope::Scope,
 };
 use crate::{
@@ -19,7 +19,7 @@ pub(super) fn made_id(block: &Block, key: &Value, scope: &Scope) -> String {
 
 /// Returns what other resources see of a resource: its attributes, and ids in place of those that CloudStack gives.
 pub(super) fn resource_value(block: &Block, context: &mut Context, scope: &Scope) -> Value {
-    let (made, _) = instances(block, context, |context, key| {
+    let Instances { made, .. } = instances(block, context, |context, key| {
         let mut values = Map::new();
         for attribute in &block.body.attributes {
             if let Ok(value) = evaluate(&attribute.expression, context) {
@@ -27,8 +27,10 @@ pub(super) fn resource_value(block: &Block, context: &mut Context, scope: &Scope
             }
         }
         // A key pair's id is its name.
-        let id = values.get("name").filter(|_| block.label(0) == "cloudstack_ssh_keypair").cloned();
-        let id = id.unwrap_or_else(|| Value::from(made_id(block, &key, scope)));
+        let id = match values.get("name") {
+            Some(name) if block.label(0) == "cloudstack_ssh_keypair" => name.clone(),
+            _ => Value::from(made_id(block, &key, scope)),
+        };
         for computed in ["id", "name", "ipaddress", "ip_address"] {
             values.entry(computed.to_owned()).or_insert_with(|| id.clone());
         }

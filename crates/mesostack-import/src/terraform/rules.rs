@@ -19,6 +19,13 @@ pub(super) const INTERFACES: [i64; 2] = [5050, 8080];
 /// Ports of SSH where no port forwarding rule says them: the first ones of masters and agents.
 const USUAL_SSH: [i64; 2] = [1222, 2222];
 
+/// A rule that forwards a public port to the SSH port of a node.
+struct SshRule {
+    role: Role,
+    port: i64,
+    place: Place,
+}
+
 /// Proposes the first SSH ports, and returns all of them. Says which ports are not opened any more.
 pub(super) fn propose(evaluated: &Evaluated, machines: &Machines<'_>, proposal: &mut Proposal) -> Vec<i64> {
     let forwards = evaluated.records_of("cloudstack_port_forward");
@@ -27,13 +34,15 @@ pub(super) fn propose(evaluated: &Evaluated, machines: &Machines<'_>, proposal: 
     for forward in forwards.flat_map(|record| record.all_blocks("forward")) {
         let role = target(forward).and_then(|machine| machines.role_of(&machine));
         let port = |name: &str| forward.setting(&[name]).and_then(Setting::whole);
-        let (Some(private), Some(public)) = (port("private_port"), port("public_port")) else {
+        let Some((private, public)) = port("private_port").zip(port("public_port")) else {
             explain_unknown(forward, role, proposal);
             continue;
         };
         has_other_22 |= public == 22 && role.is_none();
         match role {
-            Some(role) if private == 22 => ssh.push((role, public, forward.place.clone())),
+            Some(role) if private == 22 => {
+                ssh.push(SshRule { role, port: public, place: forward.place.clone() })
+            }
             _ if INTERFACES.contains(&private) && private == public => {}
             _ if INTERFACES.contains(&private) => {
                 let text = format!("port {public}: this user interface is at port {private} now");
@@ -51,7 +60,7 @@ pub(super) fn propose(evaluated: &Evaluated, machines: &Machines<'_>, proposal: 
     for role in Role::ALL {
         propose_first_port(role, &ssh, proposal);
     }
-    let mut ssh = ssh.iter().map(|(_, port, _)| *port).collect::<Vec<_>>();
+    let mut ssh = ssh.iter().map(|rule| rule.port).collect::<Vec<_>>();
     if ssh.is_empty() {
         ssh.extend(USUAL_SSH);
     }
@@ -78,12 +87,12 @@ fn explain_unknown(forward: &Record, role: Option<Role>, proposal: &mut Proposal
     }
 }
 
-fn propose_first_port(role: Role, ssh: &[(Role, i64, Place)], proposal: &mut Proposal) {
-    let mut ports = ssh.iter().filter(|(one, ..)| *one == role).collect::<Vec<_>>();
-    ports.sort_by_key(|(_, port, _)| *port);
-    let Some((_, first, place)) = ports.first() else { return };
+fn propose_first_port(role: Role, ssh: &[SshRule], proposal: &mut Proposal) {
+    let mut ports = ssh.iter().filter(|rule| rule.role == role).collect::<Vec<_>>();
+    ports.sort_by_key(|rule| rule.port);
+    let Some(SshRule { port: first, place, .. }) = ports.first() else { return };
     proposal.add(&format!("access.first_{}_port", role.name()), *first, place);
-    let numbers = ports.iter().filter_map(|(_, port, _)| u32::try_from(*port).ok()).collect::<Vec<_>>();
+    let numbers = ports.iter().filter_map(|rule| u32::try_from(rule.port).ok()).collect::<Vec<_>>();
     remark_gaps(&numbers, &format!("the SSH ports of the {}s", role.name()), place, proposal);
 }
 
