@@ -90,13 +90,7 @@ fn start(cli: Cli) -> miette::Result<Exit> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().into_diagnostic()?;
     let ended = runtime.block_on(async {
         let stop = CancellationToken::new();
-        let quiet = cli.global.quiet || cli.global.json && !cli.command.makes_changes();
-        let look = match OutputMode::choose(cli.global.json && cli.command.makes_changes(), quiet, logging) {
-            OutputMode::Quiet if !cli.global.json && matches!(cli.command, Command::Backup(_)) => {
-                OutputMode::Warnings
-            }
-            look => look,
-        };
+        let look = output_mode(&cli, logging);
         let progress = Progress::start(look);
         interrupt::watch(stop.clone(), progress.clone(), SignalTexts::of(&cli.command)).into_diagnostic()?;
         let is_everyday = matches!(
@@ -121,4 +115,15 @@ fn start(cli: Cli) -> miette::Result<Exit> {
     // A thread that still reads the terminal must not keep the process alive.
     runtime.shutdown_timeout(Duration::from_millis(100));
     ended
+}
+
+/// Chooses the form of the progress output.
+fn output_mode(cli: &Cli, is_logging: bool) -> OutputMode {
+    if cli.global.json {
+        if cli.command.makes_changes() { OutputMode::Json } else { OutputMode::Quiet }
+    } else if cli.global.quiet {
+        if matches!(cli.command, Command::Backup(_)) { OutputMode::Warnings } else { OutputMode::Quiet }
+    } else {
+        OutputMode::for_people(is_logging)
+    }
 }

@@ -87,7 +87,9 @@ impl ConnectionSettings {
             (Some(written), theirs) => {
                 let url: Url = written.parse().context(format!("`{written}` is not an address"))?;
                 let theirs = theirs.as_ref().filter(|theirs| !is_same_host(&url, theirs));
-                if let Some(theirs) = theirs.filter(|_| cloud.credentials != Credentials::DefaultChain) {
+                if let Some(theirs) = theirs
+                    && cloud.credentials != Credentials::DefaultChain
+                {
                     // The file names both, so both are meant: a cloud can have several addresses.
                     address_warning = Some(format!(
                         "the API keys are sent to `cloud.api_url`, not to {} ({})",
@@ -172,7 +174,9 @@ fn address_of_environment(
     let url = environment::API_URL.name;
     let key = environment::API_KEY.name;
     let is_theirs = found.names.api_key != key && variable(key).is_some();
-    if let Some(address) = variable(url).filter(|_| !is_theirs) {
+    if let Some(address) = variable(url)
+        && !is_theirs
+    {
         let parsed = address.parse().context(format!("the variable {url} is not an address"))?;
         return Ok(Sourced::new(parsed, format!("variable {url}")));
     }

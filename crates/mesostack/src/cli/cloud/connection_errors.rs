@@ -15,16 +15,19 @@ pub(crate) struct Explanation {
 
 /// Explains why the API at `endpoint` did not answer. Returns `None` for its own refusals.
 pub(crate) fn explain(error: &Error, endpoint: &Url) -> Option<Explanation> {
-    let (message, help) = match error {
+    let Explanation { message, help } = match error {
         Error::Transport { source, .. } | Error::UnknownOutcome { cause: Failure::Transport(source), .. } => {
             match source.obstruction() {
                 Some(obstruction) => explain_obstruction(obstruction, endpoint),
                 // Servers that expect TLS close the connection without an answer.
-                None if endpoint.scheme() == "http" => (
-                    source.to_string(),
-                    format!("if this port speaks https, write {}", with_scheme("https", endpoint)),
-                ),
-                None => (source.to_string(), "try again; --verbose shows details".to_owned()),
+                None if endpoint.scheme() == "http" => Explanation {
+                    message: source.to_string(),
+                    help: format!("if this port speaks https, write {}", with_scheme("https", endpoint)),
+                },
+                None => Explanation {
+                    message: source.to_string(),
+                    help: "try again; --verbose shows details".to_owned(),
+                },
             }
         }
         Error::NotTheApi { status, excerpt, .. }
@@ -46,52 +49,56 @@ pub(crate) fn explain(error: &Error, endpoint: &Url) -> Option<Explanation> {
     Some(Explanation { message, help })
 }
 
-fn explain_obstruction(obstruction: Obstruction, endpoint: &Url) -> (String, String) {
+fn explain_obstruction(obstruction: Obstruction, endpoint: &Url) -> Explanation {
     let host = endpoint.host_str().unwrap_or_default();
     let port = endpoint.port_or_known_default().unwrap_or_default();
     let authority = "`cloud.ca_file` has to name the certificate of the server or of the server's authority; \
         `cloud.verify_tls = false` turns the check off";
-    let (message, help) = match obstruction {
-        Obstruction::Refused => (
-            format!("nothing listens on port {port} of {host}"),
-            "check the port: CloudStack's own are 8080 for http and 8443 for https".to_owned(),
-        ),
-        Obstruction::UnknownHost => (
-            format!("the host name {host} is not known here"),
-            "check its spelling, and whether this machine needs a VPN for it".to_owned(),
-        ),
-        Obstruction::Unreachable | Obstruction::Silent => (
-            format!("{host} does not answer on port {port}"),
-            "check whether a firewall is in between, or whether this machine needs a VPN or a proxy"
+    match obstruction {
+        Obstruction::Refused => Explanation {
+            message: format!("nothing listens on port {port} of {host}"),
+            help: "check the port: CloudStack's own are 8080 for http and 8443 for https".to_owned(),
+        },
+        Obstruction::UnknownHost => Explanation {
+            message: format!("the host name {host} is not known here"),
+            help: "check its spelling, and whether this machine needs a VPN for it".to_owned(),
+        },
+        Obstruction::Unreachable | Obstruction::Silent => Explanation {
+            message: format!("{host} does not answer on port {port}"),
+            help: "check whether a firewall is in between, or whether this machine needs a VPN or a proxy"
                 .to_owned(),
-        ),
-        Obstruction::PlainHttp => (
-            format!("port {port} of {host} does not speak https"),
-            format!("write {}", with_scheme("http", endpoint)),
-        ),
-        Obstruction::NotHttp => (
-            format!("port {port} of {host} does not speak http"),
-            format!("write {}", with_scheme("https", endpoint)),
-        ),
-        Obstruction::UnknownAuthority => (
-            format!("this machine does not know the authority of {host}'s certificate"),
-            authority.to_owned(),
-        ),
-        Obstruction::OtherName => (
-            format!("the certificate of {host} is for another name"),
-            "use a name that the certificate has; `cloud.verify_tls = false` turns the check off".to_owned(),
-        ),
-        Obstruction::Expired => (
-            format!("the certificate of {host} has expired, or is not valid yet"),
-            "check the clock of this machine; `cloud.verify_tls = false` turns the check off".to_owned(),
-        ),
-        _ => (format!("the certificate of {host} cannot be used"), authority.to_owned()),
-    };
-    (message, help)
+        },
+        Obstruction::PlainHttp => Explanation {
+            message: format!("port {port} of {host} does not speak https"),
+            help: format!("write {}", with_scheme("http", endpoint)),
+        },
+        Obstruction::NotHttp => Explanation {
+            message: format!("port {port} of {host} does not speak http"),
+            help: format!("write {}", with_scheme("https", endpoint)),
+        },
+        Obstruction::UnknownAuthority => Explanation {
+            message: format!("this machine does not know the authority of {host}'s certificate"),
+            help: authority.to_owned(),
+        },
+        Obstruction::OtherName => Explanation {
+            message: format!("the certificate of {host} is for another name"),
+            help: "use a name that the certificate has; `cloud.verify_tls = false` turns the check off"
+                .to_owned(),
+        },
+        Obstruction::Expired => Explanation {
+            message: format!("the certificate of {host} has expired, or is not valid yet"),
+            help: "check the clock of this machine; `cloud.verify_tls = false` turns the check off"
+                .to_owned(),
+        },
+        _ => Explanation {
+            message: format!("the certificate of {host} cannot be used"),
+            help: authority.to_owned(),
+        },
+    }
 }
 
 /// Explains the answer of another server than the API: a web page, a redirect, or an error of a proxy.
-fn explain_page(status: u16, text: &str, endpoint: &Url) -> (String, String) {
+fn explain_page(status: u16, text: &str, endpoint: &Url) -> Explanation {
     let wants_https = endpoint.scheme() == "http"
         && ((300..400).contains(&status) || status == 400 && text.to_lowercase().contains("https"));
     let message = match status {
@@ -107,7 +114,7 @@ fn explain_page(status: u16, text: &str, endpoint: &Url) -> (String, String) {
             None => "compare the address with the one that your browser uses for the cloud".to_owned(),
         },
     };
-    (message, help)
+    Explanation { message, help }
 }
 
 /// Returns the address with the path of the API. Returns `None` if the address has that path already.

@@ -13,7 +13,9 @@ use crate::cli::run::{Connected, Run};
 /// Adds the line of the file to an error about API keys or the address of the API, and replaces an error that follows from a refused
 /// login on the nodes. Returns other errors unchanged, and so the list of a run's failed steps.
 pub(crate) fn locate_key_error(complaint: miette::Report, run: &Run) -> miette::Report {
-    if let Some(refused) = run.logins.refusal_of_cluster().filter(|_| !complaint.is::<Unfinished>()) {
+    if let Some(refused) = run.logins.refusal_of_cluster()
+        && !complaint.is::<Unfinished>()
+    {
         return refused.into();
     }
     let Some(document) = run.document.get() else { return complaint };

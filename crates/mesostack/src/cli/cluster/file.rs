@@ -44,7 +44,10 @@ impl Run {
 
     /// Adds the way to the demo's file to the error about a missing file, if there is a demo.
     fn with_demo_advice(&self, error: miette::Report) -> miette::Report {
-        let demo = find_upwards(&Path::new(DEMO_FOLDER).join(NAME)).filter(|_| self.lacks_default_file());
+        if !self.lacks_default_file() {
+            return error;
+        }
+        let demo = find_upwards(&Path::new(DEMO_FOLDER).join(NAME));
         let Some(demo) = demo.and_then(|file| std::path::absolute(file).ok()) else { return error };
         let help = format!(
             "use the demo's cluster with `export {}={}`, or write a file for your own cloud with `mesostack init`",
@@ -60,8 +63,10 @@ impl Run {
         let read = Document::read_with(&self.options.file, self.local_files);
         let mut document = read.map_err(|error| self.with_demo_advice(error.into()))?;
         private_key::choose_file(&mut document.spec.access)?;
-        for warning in document.warnings.iter().filter(|_| !self.is_everyday) {
-            self.warn(warning.to_string());
+        if !self.is_everyday {
+            for warning in &document.warnings {
+                self.warn(warning.to_string());
+            }
         }
         // A command uses only one file, so a second read has the same contents.
         let _ = self.document.set(document.clone());

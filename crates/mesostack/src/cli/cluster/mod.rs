@@ -18,17 +18,18 @@ use std::{
 
 use futures::{FutureExt, future::select_ok};
 use mesostack_cluster::{Desired, MachineState, Observed, Obstacle, OperatorKey, RequestedChanges};
-use mesostack_config::{Access, Document, InvalidNodeName, Node, NodeName, Spec};
+use mesostack_config::{Access, Document, HostName, InvalidNodeName, Node, NodeName, Spec};
 use mesostack_node::{
     self as node, FailingService, LoginResults, NodeEndpoint, SshNodes, Status, transfer::NodeSelection,
 };
-pub(super) use mesostack_operations::allowed_networks_hint;
 use mesostack_operations::{self as operations, Inventory};
 use remote::{Identity, Session};
 use tokio::time::Instant;
 
 use super::{arguments, cloud::connect, run::Run};
 use crate::cli::terminal::report::UserError;
+
+pub(super) use mesostack_operations::allowed_networks_hint;
 
 /// Time that is left for an error message when a node does not answer.
 const ANSWER_TIME: Duration = Duration::from_secs(1);
@@ -203,8 +204,10 @@ impl Cluster {
 
     /// Returns the error for a node that was not reached. Its advice names the networks that can reach the cluster, unless all can.
     pub(crate) fn unreachable(&self, message: impl Into<String>, error: node::Error) -> UserError {
-        let hint = allowed_networks_hint(&self.spec().access).filter(|_| error.may_be_blocked());
-        let hint = hint.unwrap_or_else(|| "`mesostack status` shows the health of the nodes".to_owned());
+        let hint = match allowed_networks_hint(&self.spec().access) {
+            Some(hint) if error.may_be_blocked() => hint,
+            _ => "`mesostack status` shows the health of the nodes".to_owned(),
+        };
         UserError::new(message, hint).caused_by(error)
     }
 
@@ -230,18 +233,9 @@ impl Cluster {
         observed: &Observed,
         node: NodeName,
     ) -> miette::Result<NodeEndpoint> {
-        let machine = observed.machine(&node::host_name_of(self.spec(), node));
-        let wanted = self.desired.node(node, observed);
-        let (Some(machine), Some(wanted)) = (machine, wanted) else {
-            let ours = observed.machines.iter().filter_map(|machine| {
-                machine.reference.name.strip_prefix(&format!("{}-", self.spec().cluster.name))
-            });
-            let there = match ours.collect::<Vec<_>>() {
-                none if none.is_empty() => "it has no nodes yet: `mesostack apply` creates them".to_owned(),
-                names => format!("its nodes are {}", names.join(", ")),
-            };
-            return Err(UserError::new(format!("the cluster has no node {node}"), there).into());
-        };
+        let missing = || self.no_such_node(observed, node);
+        let machine = observed.machine(&node::host_name_of(self.spec(), node)).ok_or_else(missing)?;
+        let wanted = self.desired.node(node, observed).ok_or_else(missing)?;
         if machine.state == MachineState::Stopped {
             self.inventory(observed).check_not_stopped()?;
             return Err(UserError::new(format!("{node} is stopped"), "`mesostack apply` starts it").into());
@@ -261,10 +255,25 @@ impl Cluster {
         select_ok(asks).await.ok().map(|(address, _)| address)
     }
 
+    /// Returns the error for a node that the cluster lacks. Its advice lists the existing nodes.
+    fn no_such_node(&self, observed: &Observed, node: NodeName) -> UserError {
+        let cluster = &self.spec().cluster.name;
+        let names: Vec<_> = observed
+            .machines
+            .iter()
+            .filter_map(|machine| HostName::without_cluster(cluster, &machine.reference.name))
+            .collect();
+        let help = if names.is_empty() {
+            "it has no nodes yet: `mesostack apply` creates them".to_owned()
+        } else {
+            format!("its nodes are {}", names.join(", "))
+        };
+        UserError::new(format!("the cluster has no node {node}"), help)
+    }
+
     /// Parses the name of a node: `master-1`, or `mesos-master-1` as in the cloud.
     pub(crate) fn parse_node_name(&self, name: &str) -> miette::Result<NodeName> {
-        let prefix = format!("{}-", self.spec().cluster.name);
-        let short = name.strip_prefix(&prefix).unwrap_or(name);
+        let short = HostName::without_cluster(&self.spec().cluster.name, name).unwrap_or(name);
         short.parse().map_err(|error: InvalidNodeName| {
             UserError::new(error.to_string(), "`mesostack output` lists the nodes").into()
         })

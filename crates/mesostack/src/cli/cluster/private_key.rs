@@ -22,11 +22,14 @@ fn is_listed(access: &Access, file: &Path) -> bool {
 /// the file's own, or one of OpenSSH's default keys.
 pub(crate) fn choose_file(access: &mut Access) -> miette::Result<()> {
     let defaults = ["~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa"].map(expand_path);
-    let mut files =
-        [access.private_key.clone()].into_iter().chain(defaults).filter(|_| !access.operators.is_empty());
+    let mut files = [access.private_key.clone()].into_iter().chain(defaults);
     let named = environment::path(environment::SSH_KEY)?.and_then(|path| std::path::absolute(path).ok());
-    if let Some(chosen) = named.or_else(|| files.find(|file| is_listed(access, file))) {
-        access.private_key = chosen;
+    if let Some(named) = named {
+        access.private_key = named;
+    } else if !access.operators.is_empty()
+        && let Some(listed) = files.find(|file| is_listed(access, file))
+    {
+        access.private_key = listed;
     }
     Ok(())
 }
@@ -81,14 +84,14 @@ pub(crate) async fn load_file(run: &Run, path: &Path) -> miette::Result<Option<I
 
 /// Says that OpenSSH cannot read the file of this key, and what to do. Returns `None` if it can.
 pub(crate) fn openssh_remark(identity: &Identity, path: &Path) -> Option<String> {
-    let (reason, can_be_converted) = match identity.openssh_obstacle(path)? {
-        OpenSshObstacle::Putty => ("it is in PuTTY's format", true),
-        OpenSshObstacle::LineEnds => ("its line ends are not those of Unix", true),
-        OpenSshObstacle::Ed25519Pem => {
-            ("it is an Ed25519 key in PEM, which only some new versions know", false)
-        }
-        OpenSshObstacle::Text => ("it does not begin with the key, or is not in UTF-8", false),
+    let obstacle = identity.openssh_obstacle(path)?;
+    let reason = match obstacle {
+        OpenSshObstacle::Putty => "it is in PuTTY's format",
+        OpenSshObstacle::LineEnds => "its line ends are not those of Unix",
+        OpenSshObstacle::Ed25519Pem => "it is an Ed25519 key in PEM, which only some new versions know",
+        OpenSshObstacle::Text => "it does not begin with the key, or is not in UTF-8",
     };
+    let can_be_converted = matches!(obstacle, OpenSshObstacle::Putty | OpenSshObstacle::LineEnds);
     let shown = path.display();
     let advice = if can_be_converted {
         let old = shown.to_string();

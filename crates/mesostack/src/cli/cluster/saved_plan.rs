@@ -47,6 +47,9 @@ pub(crate) fn read(path: &Path) -> miette::Result<SavedPlan> {
 fn read_all(path: &Path) -> std::io::Result<Vec<u8>> {
     let mut text = Vec::new();
     File::open(path)?.take(LARGEST_SAVED_PLAN + 1).read_to_end(&mut text)?;
-    let is_whole = text.len() as u64 <= LARGEST_SAVED_PLAN;
-    Ok(decode_text(&text).ok().filter(|_| is_whole).map_or(text, String::into_bytes))
+    let is_truncated = text.len() as u64 > LARGEST_SAVED_PLAN;
+    if is_truncated {
+        return Ok(text);
+    }
+    Ok(decode_text(&text).map_or(text, String::into_bytes))
 }

@@ -7,7 +7,7 @@ use futures::future::join_all;
 use mesostack_cluster::{AdoptedNode, NetworkChoice, Observed, plan_adoption};
 use mesostack_config::{Node, Role};
 use mesostack_import::adopt::{
-    GivenHostKey, KnownHosts, Proposal, ProposedNode, TerraformState, fits_into_tag, propose,
+    GivenHostKey, KnownHosts, Proposal, ProposedNode, TerraformState, fits_into_tag,
 };
 use mesostack_node::NodeEndpoint;
 use mesostack_operations::{OBSERVE_TIMEOUT, Operation, Planned, apply::apply_tags, check_obstacles};
@@ -44,7 +44,8 @@ pub(super) async fn adopt(run: &Run, arguments: Adopt) -> miette::Result<Exit> {
     let adopting = apply_tags(&operation, "Take over this cluster?", async |operation| {
         // The loss of the lease ends the questions about host keys too.
         let run = &Run { stop: operation.stop.clone(), ..run.clone() };
-        let (observed, address, proposal) = propose_nodes(run, operation, &arguments, state.as_ref()).await?;
+        let Adoption { observed, address, proposal } =
+            propose_nodes(run, operation, &arguments, state.as_ref()).await?;
         let cluster = &terminal.cluster;
         let time_budget = terminal.time_budget;
         let given = &arguments.host_key;
@@ -55,13 +56,21 @@ pub(super) async fn adopt(run: &Run, arguments: Adopt) -> miette::Result<Exit> {
     print_outcome(&terminal, adopting.await?, Scope::Steps).await
 }
 
+/// A network, and the proposal for its machines.
+struct Adoption {
+    observed: Observed,
+    /// The public address that leads to the nodes.
+    address: Id,
+    proposal: Proposal,
+}
+
 /// Reads the network, matches its machines with the file, and prints the result. Fails with its obstacles.
 async fn propose_nodes(
     run: &Run,
     Operation { client, desired, source, time_budget, .. }: &Operation<'_>,
     arguments: &Adopt,
     state: Option<&TerraformState>,
-) -> miette::Result<(Observed, Id, Proposal)> {
+) -> miette::Result<Adoption> {
     let choice = match (&arguments.network, state.map(|state| state.networks.as_slice())) {
         (Some(given), _) => NetworkChoice::Given(given),
         (None, Some([network])) => NetworkChoice::OfState(network),
@@ -71,10 +80,10 @@ async fn propose_nodes(
     let found = run.run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), reading).await?;
     let (observed, address) = found.map_err(|obstacle| source.report(vec![obstacle.to_problem(source)]))?;
     let named = arguments.node.iter().cloned().collect::<BTreeMap<_, _>>();
-    let proposal = propose(desired, (&observed, &address), state, &named);
+    let proposal = Proposal::of(desired, &observed, &address, state, &named);
     run.print_event("adoption", &proposal, || proposal.to_string())?;
     check_obstacles(&proposal.obstacles, source)?;
-    Ok((observed, address, proposal))
+    Ok(Adoption { observed, address, proposal })
 }
 
 /// Finds the host keys of the nodes. No key is accepted only because a machine shows it.
@@ -93,7 +102,7 @@ impl HostKeys<'_> {
         let (direct, behind): (Vec<_>, Vec<_>) =
             self.proposal.nodes.iter().partition(|node| node.ssh_port.is_some());
         let mut keys = self.of_nodes(&direct, None).await?;
-        let unknown = behind.iter().any(|node| self.known(node).is_none());
+        let unknown = behind.iter().any(|node| self.known_key(node).is_none());
         let jump = if unknown { Some(self.session_with_master(&keys).await?) } else { None };
         keys.extend(self.of_nodes(&behind, jump.as_ref()).await?);
         let nodes = keys
@@ -103,16 +112,18 @@ impl HostKeys<'_> {
     }
 
     /// Returns a key that the user has accepted before, or gave on the command line.
-    fn known(&self, node: &ProposedNode) -> Option<HostKey> {
+    fn known_key(&self, node: &ProposedNode) -> Option<HostKey> {
         let given = self.given.iter().find(|given| given.node == node.name);
         if let Some(given) = given {
             return given.key().cloned();
         }
-        let (address, port) = match (node.ssh_port, self.proposal.public_address) {
-            (Some(port), Some(address)) => (address, port),
-            _ => (node.address?, SSH),
-        };
-        KnownHosts::of_user().find(address, port)
+        if let Some(port) = node.ssh_port
+            && let Some(public_address) = self.proposal.public_address
+        {
+            return KnownHosts::of_user().find(public_address, port);
+        }
+        let address = node.address?;
+        KnownHosts::of_user().find(address, SSH)
     }
 
     async fn of_nodes<'n>(
@@ -123,7 +134,7 @@ impl HostKeys<'_> {
         let mut keys = Vec::new();
         let mut unknown = Vec::new();
         for node in nodes {
-            match self.known(node) {
+            match self.known_key(node) {
                 Some(key) => keys.push((*node, key)),
                 None => unknown.push(*node),
             }

@@ -98,7 +98,9 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
         place: problem.node.unwrap_or_default(),
     });
     let mut problems = outdated.collect::<Vec<_>>();
-    if let Some(address) = observed.public_address().filter(|_| wanted.tls) {
+    if let Some(address) = observed.public_address()
+        && wanted.tls
+    {
         problems.extend(outside(address.address, protection).await);
     }
     let peers = observed.peer_list();
@@ -123,13 +125,15 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
         }));
     }
     let mut warnings = Vec::new();
-    for master in endpoints.iter().take(masters.len()).filter(|_| cluster.spec().ingress.is_some()) {
-        let report = nodes.ingress_report(master, deadline).await.ok();
-        let Some(applications) = report.as_ref().and_then(IngressReport::applications) else { continue };
-        for one in applications {
-            warnings.extend(one.bypasses.iter().map(|bypass| format!("{}: {bypass}", one.id)));
+    if cluster.spec().ingress.is_some() {
+        for master in endpoints.iter().take(masters.len()) {
+            let report = nodes.ingress_report(master, deadline).await.ok();
+            let Some(applications) = report.as_ref().and_then(IngressReport::applications) else { continue };
+            for one in applications {
+                warnings.extend(one.bypasses.iter().map(|bypass| format!("{}: {bypass}", one.id)));
+            }
+            break;
         }
-        break;
     }
     Ok(Audit {
         remarks: remarks

@@ -48,9 +48,9 @@ pub(super) async fn changes(run: &Run, arguments: Changes) -> miette::Result<Exi
             table(["TIME", "WHO", "RESULT", "REQUEST"], &all.iter().map(row).collect::<Vec<_>>())
         }
     })?;
-    errors
-        .iter()
-        .for_each(|error| run.print_note(&format!("the changes through one master are missing: {error}")));
+    for error in &errors {
+        run.print_note(&format!("the changes through one master are missing: {error}"));
+    }
     Ok(if errors.is_empty() { Exit::Done } else { Exit::Unhealthy })
 }
 

@@ -8,7 +8,7 @@ use std::{path::Path, time::Duration};
 use mesos::BasicCredentials;
 use mesostack_apps::GatewayLogin;
 use mesostack_cluster::{self as cluster, Output};
-use mesostack_config::write_whole;
+use mesostack_config::{NodeName, write_whole};
 use mesostack_node::{
     GATEWAY_USER, Nodes as _,
     protection::{LoginKind, LoginName, Protection, Secrets},
@@ -32,17 +32,30 @@ use crate::cli::{
 /// Time limit for the command.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
+/// The addresses and the secrets of a protected cluster.
+struct ProtectedCluster {
+    output: Output,
+    protection: Protection,
+    secrets: Secrets,
+}
+
+/// A login in both forms of the output.
+struct ShownLogin {
+    json: Value,
+    text: String,
+}
+
 pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Result<Exit> {
     match arguments.logins {
         None => {
-            let (output, protection, secrets) = read(run).await?;
-            let login = match &arguments.login {
-                Some(name) => {
-                    (name.to_string(), &secrets.logins.get(name).ok_or_else(|| no_such_login(name))?.password)
-                }
-                None => (GATEWAY_USER.to_owned(), own_password(&secrets, protection)?),
+            let ProtectedCluster { output, protection, secrets } = read(run).await?;
+            let user = arguments.login.as_ref().map_or_else(|| GATEWAY_USER.to_owned(), ToString::to_string);
+            let password = match &arguments.login {
+                Some(name) => &secrets.logins.get(name).ok_or_else(|| no_such_login(name))?.password,
+                None => own_password(&secrets, protection)?,
             };
-            let (answer, text) = hand_out(run, &output, &secrets, login, &arguments.files)?;
+            let ShownLogin { json: answer, text } =
+                hand_out(run, &output, &secrets, &user, password, &arguments.files)?;
             run.print_answer(&answer, || text)?;
             print_hint(run, &output, protection, &arguments.files);
         }
@@ -94,10 +107,10 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
             if run.is_dry_run {
                 return Ok(Exit::Done);
             }
-            let (output, protection, secrets) = read(run).await?;
+            let ProtectedCluster { output, protection, secrets } = read(run).await?;
             let login = secrets.logins.get(&name).ok_or_else(|| no_such_login(&name))?;
-            let (mut result, mut text) =
-                hand_out(run, &output, &secrets, (name.to_string(), &login.password), &files)?;
+            let ShownLogin { json: mut result, mut text } =
+                hand_out(run, &output, &secrets, &name.to_string(), &login.password, &files)?;
             result["changed"] = json!(changed);
             if login.kind == LoginKind::Framework {
                 result["frameworks_url"] = output.frameworks_url().into();
@@ -141,9 +154,10 @@ fn hand_out(
     run: &Run,
     output: &Output,
     secrets: &Secrets,
-    (user, password): (String, &SecretString),
+    user: &str,
+    password: &SecretString,
     files: &LoginFiles,
-) -> miette::Result<(Value, String)> {
+) -> miette::Result<ShownLogin> {
     let password = password.expose_secret();
     let certificate = secrets.authority_certificate();
     if let Some(path) = &files.certificate {
@@ -161,7 +175,7 @@ fn hand_out(
         // Clients check the user's own certificate with their computers' authorities.
         let is_given =
             run.document.get().is_some_and(|document| document.spec.security.certificate.is_some());
-        let credentials = BasicCredentials { user: user.clone(), password: password.into() };
+        let credentials = BasicCredentials { user: user.to_owned(), password: password.into() };
         let login = GatewayLogin::new(
             files.address.as_ref().unwrap_or(marathon),
             credentials,
@@ -173,10 +187,10 @@ fn hand_out(
     let shown =
         files.login_file.as_ref().map_or(password.to_owned(), |path| format!("in {}", path.display()));
     let mesos = &output.mesos_url;
-    Ok((
-        json!({ "mesos_url": mesos, "marathon_url": marathon, "user": user, "password": password, "certificate": certificate }),
-        format!("Mesos      {mesos}\nMarathon   {marathon}\nuser       {user}\npassword   {shown}"),
-    ))
+    Ok(ShownLogin {
+        json: json!({ "mesos_url": mesos, "marathon_url": marathon, "user": user, "password": password, "certificate": certificate }),
+        text: format!("Mesos      {mesos}\nMarathon   {marathon}\nuser       {user}\npassword   {shown}"),
+    })
 }
 
 fn print_hint(run: &Run, output: &Output, protection: Protection, files: &LoginFiles) {
@@ -205,7 +219,7 @@ fn write_curl_config(path: &Path, login: &str, certificate: &str) -> std::io::Re
     write_whole(&path, &format!("user = \"{login}\"\ncacert = \"{quoted}\"\n"), 0o600)
 }
 
-async fn read(run: &Run) -> miette::Result<(Output, Protection, Secrets)> {
+async fn read(run: &Run) -> miette::Result<ProtectedCluster> {
     let reading = async {
         let (cluster, observed) = Cluster::open_existing(run).await?;
         read_from_masters(&cluster, &observed).await
@@ -217,7 +231,7 @@ async fn read(run: &Run) -> miette::Result<(Output, Protection, Secrets)> {
 pub(super) async fn read_for_list(run: &Run) -> miette::Result<Secrets> {
     let reading = async {
         let (cluster, observed) = Cluster::open_existing(run).await?;
-        let (.., secrets) = read_from_masters(&cluster, &observed).await?;
+        let ProtectedCluster { secrets, .. } = read_from_masters(&cluster, &observed).await?;
         for problem in
             cluster.inventory(&observed).outdated_secrets(&cluster.nodes()?, run.deadline(TIMEOUT)).await
         {
@@ -232,7 +246,7 @@ pub(super) async fn read_for_list(run: &Run) -> miette::Result<Secrets> {
 async fn read_from_masters(
     cluster: &Cluster,
     observed: &cluster::Observed,
-) -> miette::Result<(Output, Protection, Secrets)> {
+) -> miette::Result<ProtectedCluster> {
     let Some(protection) = observed.protection() else {
         let message =
             format!("Mesos and Marathon in cluster {} have no password", cluster.spec().cluster.name);
@@ -242,7 +256,8 @@ async fn read_from_masters(
     let nodes = cluster.nodes()?;
     let mut masters = cluster.inventory(observed).masters()?;
     masters.retain(|at| {
-        !observed.has_outdated_logins(&format!("{}-{}", cluster.spec().cluster.name, at.node.name()))
+        let host_name = NodeName::from(&at.node).host_name(&cluster.spec().cluster.name);
+        !observed.has_outdated_logins(&host_name)
     });
     let mut problem = None;
     for master in &masters {
@@ -252,7 +267,7 @@ async fn read_from_masters(
                 let secrets = Secrets::parse(&text);
                 let secrets =
                     secrets.context(format!("the secrets of {} cannot be used", master.node.name()))?;
-                return Ok((output, protection, secrets));
+                return Ok(ProtectedCluster { output, protection, secrets });
             }
             Ok(None) => {}
             Err(error) => problem = Some(error),

@@ -26,7 +26,8 @@ pub(super) async fn export(run: &Run, format: ExportFormat) -> miette::Result<Ex
     let read = async {
         let (cluster, observed) = Cluster::open_existing(run).await?;
         let export = Export::of(&cluster.desired, &observed).ok_or_else(|| cluster.no_address())?;
-        Ok((export.render(format), cluster.openssh_remark().filter(|_| format.names_private_key())))
+        let remark = if format.names_private_key() { cluster.openssh_remark() } else { None };
+        Ok((export.render(format), remark))
     };
     let (mut text, remark) = run.within(TIMEOUT, read).await?;
     if let Some(remark) = &remark {
@@ -34,6 +35,8 @@ pub(super) async fn export(run: &Run, format: ExportFormat) -> miette::Result<Ex
     }
     run.print_answer(&json!({ "text": text }), || text.clone())?;
     // Nobody sees the comment when the text goes to a file.
-    remark.iter().for_each(|remark| run.print_note(remark));
+    if let Some(remark) = &remark {
+        run.print_note(remark);
+    }
     Ok(Exit::Done)
 }

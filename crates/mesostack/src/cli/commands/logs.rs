@@ -6,6 +6,13 @@ use mesostack_node::Service;
 use super::ssh::attach;
 use crate::cli::{arguments::Logs, run::Run, terminal::report::UserError, usage::exit::Exit};
 
+/// The format of the journal's entries.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Format {
+    Text,
+    Json,
+}
+
 /// Returns the parser for the values of `--service`.
 pub(crate) fn service_names() -> PossibleValuesParser {
     Service::all().map(|service| PossibleValue::new(service.name).help(service.about)).into()
@@ -23,18 +30,24 @@ pub(super) async fn logs(run: &Run, arguments: Logs) -> miette::Result<Exit> {
         )
         .into());
     }
-    attach(run, &arguments.node, Some(&command(&arguments, run.options.json))).await
+    let format = if run.options.json { Format::Json } else { Format::Text };
+    attach(run, &arguments.node, Some(&command(&arguments, format))).await
 }
 
 /// The command that prints the journal. Without `--service` it has all services; those of other roles have written nothing.
 ///
 /// As JSON, each entry of the journal is a line with these fields and the time.
-fn command(arguments: &Logs, json: bool) -> String {
+fn command(arguments: &Logs, format: Format) -> String {
     let names = &arguments.service;
-    let services = Service::all().filter(|one| names.is_empty() || names.iter().any(|name| name == one.name));
-    let units = services.flat_map(|one| one.units).map(|unit| format!(" --unit {unit}")).collect::<String>();
+    let services =
+        Service::all().filter(|service| names.is_empty() || names.iter().any(|name| name == service.name));
+    let units =
+        services.flat_map(|service| service.units).map(|unit| format!(" --unit {unit}")).collect::<String>();
     let follow = if arguments.follow { " --follow" } else { "" };
-    let form = if json { "json --output-fields MESSAGE,PRIORITY,_SYSTEMD_UNIT" } else { "short-iso" };
+    let form = match format {
+        Format::Json => "json --output-fields MESSAGE,PRIORITY,_SYSTEMD_UNIT",
+        Format::Text => "short-iso",
+    };
     format!("sudo journalctl --no-pager --output {form} --lines {}{follow}{units}", arguments.lines)
 }
 
@@ -47,13 +60,13 @@ mod tests {
     fn command_for(options: &[&str]) -> String {
         let words = [&["logs", "master-1"], options].concat();
         let matches = Logs::augment_args(Command::new("logs")).try_get_matches_from(words).unwrap();
-        command(&Logs::from_arg_matches(&matches).unwrap(), false)
+        command(&Logs::from_arg_matches(&matches).unwrap(), Format::Text)
     }
 
     #[test]
     fn the_services_of_earlier_releases_keep_their_names() {
-        let one = command_for(&["--service", "gateway", "--follow", "-n", "5"]);
-        assert!(one.ends_with("--lines 5 --follow --unit mesos-gateway.service"), "{one}");
+        let service = command_for(&["--service", "gateway", "--follow", "-n", "5"]);
+        assert!(service.ends_with("--lines 5 --follow --unit mesos-gateway.service"), "{service}");
         for name in ["zookeeper", "mesos-master", "mesos-agent", "marathon", "tasks", "ingress"] {
             assert!(command_for(&["--service", name]).contains(&format!("{name}.service")), "{name}");
         }

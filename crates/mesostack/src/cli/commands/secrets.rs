@@ -16,7 +16,7 @@ use zeroize::Zeroizing;
 
 use super::credentials;
 use crate::cli::{
-    arguments::Secrets,
+    arguments::{OperationOptions, Secrets},
     run::Run,
     terminal::{
         Terminal,
@@ -27,9 +27,9 @@ use crate::cli::{
 };
 
 pub(super) async fn secrets(run: &Run, command: Secrets) -> miette::Result<Exit> {
-    let (name, secret, options) = match command {
-        Secrets::List => return list(run).await,
-        Secrets::Remove { name, options } => (name, TaskSecret::default(), options),
+    match command {
+        Secrets::List => list(run).await,
+        Secrets::Remove { name, options } => Box::pin(put(run, name, TaskSecret::default(), options)).await,
         Secrets::Set { name, user, from, options } => {
             let reading = run.until_interrupted(tokio::task::spawn_blocking(|| read_value(from))).await?;
             let value = reading.context("could not read the value")??;
@@ -40,9 +40,20 @@ pub(super) async fn secrets(run: &Run, command: Secrets) -> miette::Result<Exit>
                     "the value has a line end of Windows or a byte order mark, and tasks get these bytes too",
                 );
             }
-            (name, TaskSecret::new(user.into_iter().collect(), &value), options)
+            let secret = TaskSecret::new(user.into_iter().collect(), &value);
+            drop(value);
+            Box::pin(put(run, name, secret, options)).await
         }
-    };
+    }
+}
+
+/// Gives a secret to the agents. A secret without users is removed.
+async fn put(
+    run: &Run,
+    name: SecretName,
+    secret: TaskSecret,
+    options: OperationOptions,
+) -> miette::Result<Exit> {
     let terminal = Terminal::open(run, options).await?;
     let Some(changed) = put_secret(&terminal.operation("secrets"), &name, &secret).await? else {
         return Ok(run.unconfirmed());

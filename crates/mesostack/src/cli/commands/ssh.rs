@@ -104,9 +104,9 @@ pub(super) async fn attach_to(
     has_terminal: bool,
 ) -> miette::Result<Exit> {
     let ended = async {
-        match command.filter(|_| has_terminal) {
-            Some(command) => session.on_terminal(command, run.deadline(TIMEOUT)).await,
-            None => session.interactive(command, run.deadline(TIMEOUT)).await,
+        match command {
+            Some(command) if has_terminal => session.on_terminal(command, run.deadline(TIMEOUT)).await,
+            _ => session.interactive(command, run.deadline(TIMEOUT)).await,
         }
     };
     let status = tokio::select! {

@@ -4,7 +4,7 @@ use std::{fmt::Write, path::Path, time::Duration};
 
 use console::Term;
 use mesostack_config::{Cloud, Credentials};
-use mesostack_messages::{counted, drawing::shortened, events::Outcome};
+use mesostack_messages::{counted, drawing::shortened, events::Outcome, first_few};
 use mesostack_timeline::{Journals, PathReason, RecordedRun, Summary, html, svg};
 use serde_json::json;
 use url::Url;
@@ -15,7 +15,6 @@ use crate::cli::{
     terminal::{
         progress::readable,
         report::{ErrorContext, UserError},
-        table::first_few,
     },
     usage::{environment, exit::Exit},
 };
@@ -92,7 +91,7 @@ struct Row {
 fn runs_of(cloud: &Cloud, journals: &Journals) -> Vec<(u64, RecordedRun)> {
     // Other sources of keys can bring an address of their own.
     let is_default = cloud.credentials == Credentials::DefaultChain;
-    let variable = || std::env::var(environment::API_URL.name).ok().filter(|_| is_default);
+    let variable = || if is_default { std::env::var(environment::API_URL.name).ok() } else { None };
     let url = cloud.api_url.clone().or_else(variable).and_then(|url| url.parse::<Url>().ok());
     let host =
         url.as_ref().and_then(|url| Some(format!("{}:{}", url.host_str()?, url.port_or_known_default()?)));

@@ -66,7 +66,9 @@ pub(super) async fn validate(run: &Run, arguments: arguments::Validate) -> miett
         warnings: document.warnings.iter().map(ToString::to_string).collect(),
         remarks,
     };
-    valid.remarks.iter().for_each(|remark| run.print_note(remark));
+    for remark in &valid.remarks {
+        run.print_note(remark);
+    }
     run.print_answer(&valid, || {
         let cloud = if valid.against_the_cloud {
             ", and everything it names exists in the cloud"

@@ -36,15 +36,19 @@ pub(crate) fn start(options: &GlobalOptions) -> bool {
 
 /// Reads a filter such as `info,cloudstack=trace`. Leaves out parts that are not of this form, such as names of spans.
 fn targets(filter: &str) -> Targets {
-    let filter = RELEASED_TARGETS
-        .iter()
-        .fold(filter.to_owned(), |filter, (released, now)| filter.replace(released, now));
-    let parts = filter.split(',').map(str::trim).filter(|part| !part.is_empty());
-    parts.fold(Targets::new(), |all, part| match (part.parse::<LevelFilter>(), part.parse::<Targets>()) {
-        (Ok(level), _) => all.with_default(level),
-        (_, Ok(target)) => all.with_targets(target),
-        _ => all,
-    })
+    let mut filter = filter.to_owned();
+    for (released, now) in RELEASED_TARGETS {
+        filter = filter.replace(released, now);
+    }
+    let mut targets = Targets::new();
+    for part in filter.split(',').map(str::trim).filter(|part| !part.is_empty()) {
+        if let Ok(level) = part.parse::<LevelFilter>() {
+            targets = targets.with_default(level);
+        } else if let Ok(target) = part.parse::<Targets>() {
+            targets = targets.with_targets(target);
+        }
+    }
+    targets
 }
 
 #[cfg(test)]

@@ -15,7 +15,9 @@ pub(crate) fn advice_text(problems: &[Problem]) -> String {
     for (_, next_step) in &advice {
         if shown.insert(next_step) {
             let same = advice.iter().filter(|(_, other)| other == next_step);
-            same.for_each(|(problem, _)| text.push_str(&format!("! {problem}\n")));
+            for (problem, _) in same {
+                text.push_str(&format!("! {problem}\n"));
+            }
             let _ = writeln!(text, "  next: {next_step}");
         }
     }

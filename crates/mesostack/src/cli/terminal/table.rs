@@ -1,6 +1,7 @@
-//! Formats tables and lists.
+//! Formats tables.
 
 use console::{Alignment, measure_text_width, pad_str};
+pub(crate) use mesostack_messages::first_few;
 
 /// Formats a heading and rows in columns, with two spaces between them.
 pub(crate) fn table<const N: usize>(heading: [&str; N], rows: &[[String; N]]) -> String {
@@ -18,14 +19,6 @@ pub(crate) fn table<const N: usize>(heading: [&str; N], rows: &[[String; N]]) ->
     let mut lines = vec![line(heading)];
     lines.extend(rows.iter().map(|row| line(row.each_ref().map(String::as_str))));
     lines.join("\n")
-}
-
-/// Joins at most this many names, and says how many more there are.
-pub(crate) fn first_few(names: &[String], most: usize) -> String {
-    match names.len().saturating_sub(most) {
-        0 => names.join(", "),
-        more => format!("{} and {more} more", names[..most].join(", ")),
-    }
 }
 
 #[cfg(test)]

@@ -16,15 +16,17 @@ use std::{
 use devcloud::{CloudStackVersion, host};
 use futures::FutureExt;
 use mesostack_cluster::Output;
-use mesostack_config::{Document, Packages};
+use mesostack_config::{Document, LocalFiles, Packages};
 use mesostack_image::{catalogue, recipe::Recipe};
 use serde::Serialize;
 
 use self::demo_files::{DemoConfig, DemoFolder};
-use super::{apply, image, output, status, zone, zone::Zone};
+use super::{
+    apply, image, output, status,
+    zone::{self, Zone},
+};
 use crate::cli::{
-    arguments,
-    arguments::{Apply, Demo, DemoPackages, OperationOptions, Part, RemovalOptions},
+    arguments::{self, Apply, Demo, DemoPackages, OperationOptions, Part, RemovalOptions},
     cloud::connect,
     run::Run,
     terminal::{progress::readable, report::ErrorContext},
@@ -61,8 +63,12 @@ pub(super) async fn demo(run: &Run, arguments: Demo) -> miette::Result<Exit> {
                 build_image(&here).await
             };
             let remark = |text: &str| run.print_note(text);
-            let building =
-                packages::build_with_fallback(found, arguments.packages.is_some(), attempt, remark);
+            let fallback = if arguments.packages.is_some() {
+                packages::Fallback::Forbidden
+            } else {
+                packages::Fallback::Allowed
+            };
+            let building = packages::build_with_fallback(found, fallback, attempt, remark);
             used = Some(timed(&mut times, "image", building.boxed_local()).await?);
         }
     }
@@ -169,7 +175,7 @@ async fn choose_packages(run: &Run, chosen: Option<DemoPackages>, folder: &DemoF
 
 /// Returns the packages of an earlier demo if the zone still has its image.
 async fn previous_packages(run: &Run, folder: &DemoFolder) -> Option<DemoPackages> {
-    let document = Document::read(&folder.file()).ok()?;
+    let document = Document::read_with(&folder.file(), LocalFiles::All).ok()?;
     let packages = match &document.spec.image.packages {
         Packages::ClusterD { .. } => DemoPackages::Clusterd,
         Packages::StandIn => DemoPackages::Standin,
@@ -199,7 +205,7 @@ async fn build_image(run: &Run) -> miette::Result<()> {
         run.print_note(&format!("image {} exists already, with the same recipe", spec.image.name));
         return Ok(());
     }
-    image::build(run, arguments::OnError::Cleanup, false).await
+    image::build(run, arguments::OnError::Cleanup, image::Rebuild::Always).await
 }
 
 async fn has_image(run: &Run, document: &Document) -> miette::Result<bool> {

@@ -24,6 +24,14 @@ const OTHER_HOSTS: [&str; 2] = ["www.aventer.biz", "registry-1.docker.io"];
 /// Time limit for each host. Without internet access, the demo waits this long.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
+/// The permission to build with stand-ins after a build with ClusterD has failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Fallback {
+    Allowed,
+    /// The user has chosen the packages.
+    Forbidden,
+}
+
 /// Returns the packages that can be downloaded.
 pub(super) async fn find_reachable() -> DemoPackages {
     let archive = timeout(TIMEOUT, answers(ARCHIVE.0, ARCHIVE.1));
@@ -43,18 +51,18 @@ pub(super) struct PackagesUsed {
 }
 
 /// Builds the image with the packages `found`. If a step of the recipe fails with ClusterD, builds it again with the
-/// stand-ins, unless the user `asked` for ClusterD.
+/// stand-ins, if the fallback is allowed.
 pub(super) async fn build_with_fallback(
     found: DemoPackages,
-    asked: bool,
+    fallback: Fallback,
     build: impl AsyncFn(DemoPackages) -> miette::Result<()>,
     remark: impl Fn(&str),
 ) -> miette::Result<PackagesUsed> {
     let Err(failure) = build(found).await else {
         return Ok(PackagesUsed { packages: found, fallback_reason: None });
     };
-    let reason = match (asked, found) {
-        (false, DemoPackages::Clusterd) => failed_step(&failure),
+    let reason = match (fallback, found) {
+        (Fallback::Allowed, DemoPackages::Clusterd) => failed_step(&failure),
         _ => None,
     };
     let Some(reason) = reason else { return Err(failure) };
@@ -99,7 +107,7 @@ mod tests {
     /// Builds with `found`; a build with ClusterD ends in `error`. Also returns the attempts and the printed notes.
     async fn built(
         found: DemoPackages,
-        asked: bool,
+        fallback: Fallback,
         error: fn() -> Error,
     ) -> (miette::Result<PackagesUsed>, Vec<DemoPackages>, String) {
         let attempts = Mutex::new(Vec::new());
@@ -112,7 +120,8 @@ mod tests {
             }
         };
         let used =
-            build_with_fallback(found, asked, attempt, |text| remarks.lock().unwrap().push_str(text)).await;
+            build_with_fallback(found, fallback, attempt, |text| remarks.lock().unwrap().push_str(text))
+                .await;
         (used, attempts.into_inner().unwrap(), remarks.into_inner().unwrap())
     }
 
@@ -126,7 +135,7 @@ mod tests {
 
     #[tokio::test]
     async fn stand_ins_replace_unusable_clusterd_packages() {
-        let (used, attempts, remarks) = built(DemoPackages::Clusterd, false, expired).await;
+        let (used, attempts, remarks) = built(DemoPackages::Clusterd, Fallback::Allowed, expired).await;
         let used = used.unwrap();
         assert_eq!(attempts, [DemoPackages::Clusterd, DemoPackages::Standin]);
         assert_eq!(used.packages, DemoPackages::Standin);
@@ -137,13 +146,13 @@ mod tests {
     #[tokio::test]
     async fn stand_ins_replace_a_source_that_is_refused_before_the_build() {
         let refused = || Error::PackageSource { problems: vec!["the key expired".into()] };
-        let (used, ..) = built(DemoPackages::Clusterd, false, refused).await;
+        let (used, ..) = built(DemoPackages::Clusterd, Fallback::Allowed, refused).await;
         assert_eq!(used.unwrap().packages, DemoPackages::Standin);
     }
 
     #[tokio::test]
     async fn requested_packages_are_not_replaced() {
-        let (used, attempts, remarks) = built(DemoPackages::Clusterd, true, expired).await;
+        let (used, attempts, remarks) = built(DemoPackages::Clusterd, Fallback::Forbidden, expired).await;
         assert!(used.is_err());
         assert_eq!((attempts, remarks.as_str()), (vec![DemoPackages::Clusterd], ""));
     }
@@ -151,7 +160,7 @@ mod tests {
     #[tokio::test]
     async fn other_errors_do_not_cause_a_second_build() {
         let cancelled = || Error::Cancelled { doing: "fetch package sources".into() };
-        let (used, attempts, _) = built(DemoPackages::Clusterd, false, cancelled).await;
+        let (used, attempts, _) = built(DemoPackages::Clusterd, Fallback::Allowed, cancelled).await;
         assert!(used.is_err());
         assert_eq!(attempts, [DemoPackages::Clusterd]);
     }

@@ -6,9 +6,10 @@ use ipnet::Ipv4Net;
 use jiff::{SignedDuration, Timestamp};
 use mesostack_cluster::{Obstacle, Validation};
 use mesostack_image::permissions;
+use mesostack_messages::first_few;
 use serde::Serialize;
 
-use crate::cli::{commands::init::is_private, terminal::table::first_few};
+use crate::cli::commands::init::is_private;
 
 /// Difference of the clocks that is worth a warning.
 const NOTABLE_DIFFERENCE: SignedDuration = SignedDuration::from_secs(30);

@@ -66,7 +66,7 @@ async fn examine(run: &Run) -> Vec<Check> {
         }
     };
     checks.insert(0, file(&document));
-    let (key, identity, key_check) = private_key(&document).await;
+    let CheckedKey { key, identity, check: key_check } = private_key(&document).await;
     checks.push(key_check);
     match connect(&document, &mut checks).await {
         Ok(client) => {
@@ -118,12 +118,24 @@ fn ssh_program() -> Check {
     }
 }
 
+/// The check of the operator's key, with the parts of the key that could be read.
+struct CheckedKey {
+    key: Option<OperatorKey>,
+    identity: Option<Identity>,
+    check: Check,
+}
+
 /// Checks the private key without asking for its passphrase.
-async fn private_key(document: &Document) -> (Option<OperatorKey>, Option<Identity>, Check) {
+async fn private_key(document: &Document) -> CheckedKey {
     const NAME: &str = "private key";
     let path = &document.spec.access.private_key;
     let shown = path.display();
-    let usable = |check, identity: Identity| (Some(OperatorKey::of(&identity)), Some(identity), check);
+    let usable = |check, identity: Identity| CheckedKey {
+        key: Some(OperatorKey::of(&identity)),
+        identity: Some(identity),
+        check,
+    };
+    let without_key = |check| CheckedKey { key: None, identity: None, check };
     if let Some(identity) = crate::cli::cluster::private_key::listed_in_agent(&document.spec.access).await {
         let check = Check::ok(NAME, format!("{} is in the SSH agent", identity.fingerprint()));
         return usable(check, identity);
@@ -131,29 +143,30 @@ async fn private_key(document: &Document) -> (Option<OperatorKey>, Option<Identi
     match find_key(path) {
         Ok(None) if !document.spec.access.operators.is_empty() => {
             let message = "neither ssh-agent nor ~/.ssh has a key of `access.operators`";
-            (None, None, Check::failed(NAME, message, "name your key in the variable MESOSTACK_SSH_KEY"))
+            without_key(Check::failed(NAME, message, "name your key in the variable MESOSTACK_SSH_KEY"))
         }
-        Ok(None) => (None, None, Check::ok(NAME, format!("{shown} does not exist yet; `apply` creates it"))),
+        Ok(None) => without_key(Check::ok(NAME, format!("{shown} does not exist yet; `apply` creates it"))),
         Ok(Some(identity)) => {
             usable(Check::ok(NAME, format!("{shown}, {}", identity.fingerprint())), identity)
         }
-        Err(error @ (KeyError::Encrypted { .. } | KeyError::Public { .. })) => match Identity::in_agent(path)
-            .await
-        {
-            Some(identity) => usable(Check::ok(NAME, format!("{shown} is in the SSH agent")), identity),
-            None if matches!(error, KeyError::Public { .. }) => (
-                None,
-                None,
-                Check::failed(NAME, error.to_string(), "name the private key, or add that key to ssh-agent"),
-            ),
-            None => {
-                let message = format!("{shown} has a passphrase, which each command asks for");
-                let check = Check::warning(NAME, message, format!("run `ssh-add {shown}`"));
-                (Identity::public_key_of(path).map(OperatorKey::from_public), None, check)
+        Err(error @ (KeyError::Encrypted { .. } | KeyError::Public { .. })) => {
+            match Identity::in_agent(path).await {
+                Some(identity) => usable(Check::ok(NAME, format!("{shown} is in the SSH agent")), identity),
+                None if matches!(error, KeyError::Public { .. }) => without_key(Check::failed(
+                    NAME,
+                    error.to_string(),
+                    "name the private key, or add that key to ssh-agent",
+                )),
+                None => {
+                    let message = format!("{shown} has a passphrase, which each command asks for");
+                    let check = Check::warning(NAME, message, format!("run `ssh-add {shown}`"));
+                    let key = Identity::public_key_of(path).map(OperatorKey::from_public);
+                    CheckedKey { key, identity: None, check }
+                }
             }
-        },
+        }
         Err(error) => {
-            (None, None, Check::failed(NAME, error.to_string(), "name another key in `access.private_key`"))
+            without_key(Check::failed(NAME, error.to_string(), "name another key in `access.private_key`"))
         }
     }
 }

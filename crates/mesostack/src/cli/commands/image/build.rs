@@ -26,6 +26,13 @@ use crate::cli::{
     },
 };
 
+/// The condition under which a build makes a template.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::cli) enum Rebuild {
+    Always,
+    IfChanged,
+}
+
 /// Asks on the terminal whether to keep the resources of a failed build.
 #[async_trait]
 impl AskOperator for Progress {
@@ -45,7 +52,7 @@ const DATASOURCE_HINT: &str = "On XenServer, XCP-ng and VMware, the base templat
 pub(in crate::cli) async fn build(
     run: &Run,
     on_error: arguments::OnError,
-    if_changed: bool,
+    rebuild: Rebuild,
 ) -> miette::Result<()> {
     let document = run.read_file()?;
     let spec = &document.spec;
@@ -62,10 +69,9 @@ pub(in crate::cli) async fn build(
         arguments::OnError::Keep => OnError::Keep,
         arguments::OnError::Ask => OnError::Ask(Arc::new(run.progress.clone())),
     };
-    let built = if if_changed {
-        Box::pin(builder.build_if_changed(spec, &recipe, &options)).await
-    } else {
-        Box::pin(builder.build(spec, &recipe, &options)).await
+    let built = match rebuild {
+        Rebuild::Always => Box::pin(builder.build(spec, &recipe, &options)).await,
+        Rebuild::IfChanged => Box::pin(builder.build_if_changed(spec, &recipe, &options)).await,
     };
     if let Err(unchanged @ Error::Unchanged { template }) = &built {
         journal.finish(&Ok::<_, ()>(()), &run.stop);
@@ -74,9 +80,8 @@ pub(in crate::cli) async fn build(
         });
     }
     journal.finish(&built, &run.stop);
-    if let (Err(Error::Cancelled { .. }), arguments::OnError::Cleanup | arguments::OnError::Ask) =
-        (&built, on_error)
-    {
+    let cleans_up = matches!(on_error, arguments::OnError::Cleanup | arguments::OnError::Ask);
+    if cleans_up && matches!(built, Err(Error::Cancelled { .. })) {
         return Err(Interrupted::with_advice(
             "what the build had made was removed; the next build starts anew",
         )

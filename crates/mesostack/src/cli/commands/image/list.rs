@@ -108,8 +108,7 @@ pub(super) async fn prune(run: &Run, keep: u16, confirmation: Confirmation) -> m
             return Ok(Exit::Failed);
         }
     }
-    // The oldest image is first, since the cloud refuses an image whose destroyed machines are not expunged yet.
-    for image in surplus.iter().rev() {
+    for image in catalogue::deletion_order(&surplus) {
         let deleted =
             run.until_interrupted(catalogue::delete(&client, image, run.deadline(REMOVAL_TIMEOUT))).await?;
         deleted.context("not all images were deleted")?;

@@ -11,7 +11,7 @@ use mesostack_image::{recipe::Recipe, validate};
 use serde_json::json;
 
 pub(super) use self::{
-    build::build,
+    build::{Rebuild, build},
     list::{image_table, names},
 };
 use crate::cli::{
@@ -29,7 +29,11 @@ const REMOVAL_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 
 pub(super) async fn image(run: &Run, command: Image) -> miette::Result<Exit> {
     match command {
-        Image::Build { on_error, if_changed } => build(run, on_error, if_changed).await.map(|()| Exit::Done),
+        Image::Build { on_error, if_changed } => {
+            let rebuild = if if_changed { Rebuild::IfChanged } else { Rebuild::Always };
+            build(run, on_error, rebuild).await?;
+            Ok(Exit::Done)
+        }
         Image::Validate => validate_image(run).await,
         Image::List => list::list(run).await,
         Image::Delete { image, confirmation } => list::delete(run, &image, confirmation).await,
@@ -48,12 +52,16 @@ async fn validate_image(run: &Run) -> miette::Result<Exit> {
     let spec = &document.spec;
     run.within(QUERY_TIMEOUT, async {
         let recipe = Recipe::of_spec(spec, None).await.context("the build recipe cannot be created")?;
-        recipe.warning().inspect(|message| run.warn(message));
+        if let Some(message) = recipe.warning() {
+            run.warn(message);
+        }
         let client = connect(run, &document).await?;
         let checked = validate::with_package_source(&client, spec, &recipe).await;
         let (simulated, source) =
             build::locate_obstacles(checked, &document.source)?.context("the image could not be checked")?;
-        source.offered().iter().chain(&source.remarks).for_each(|remark| run.print_note(remark));
+        for remark in source.offered().iter().chain(&source.remarks) {
+            run.print_note(remark);
+        }
         let answer = json!({
             "image": spec.image.name,
             "recipe": recipe.digest(),

@@ -40,7 +40,7 @@ pub(super) async fn complete(interview: &mut Interview<'_>, path: &Path) -> miet
         Ok(client) => Some(client),
         Err(error) if error.is::<Interrupted>() => return Err(error),
         Err(error) if interview.proposal.get("cloud.zone").is_some() => {
-            let (cause, help) = describe(interview.run, &error);
+            let CloudFailure { cause, help } = describe(interview.run, &error);
             let help = help.map(|help| format!("; {help}")).unwrap_or_default();
             interview.chosen.push(format!("nothing was taken from the cloud: {cause}{help}"));
             interview.chosen.push(
@@ -50,7 +50,7 @@ pub(super) async fn complete(interview: &mut Interview<'_>, path: &Path) -> miet
             None
         }
         Err(error) => {
-            let (cause, help) = describe(interview.run, &error);
+            let CloudFailure { cause, help } = describe(interview.run, &error);
             let usual = "keys come from CLOUDSTACK_API_URL, CLOUDSTACK_API_KEY and CLOUDSTACK_SECRET_KEY, or from a profile \
                         of cloudmonkey (--from-cmk NAME); --write-profile NAME asks for them and saves them. Without the \
                         cloud, --set cloud.zone=NAME is needed";
@@ -87,13 +87,23 @@ pub(super) async fn complete(interview: &mut Interview<'_>, path: &Path) -> miet
     Ok(own)
 }
 
-/// Returns why the cloud could not be asked, and advice if no CloudStack answers at the address.
-fn describe(run: &Run, error: &miette::Report) -> (String, Option<String>) {
-    let explained = run.connected.get().and_then(|connected| {
-        let why = explain(cause::<cloudstack::Error>(error)?, connected.client.endpoint())?;
-        Some((format!("no CloudStack answers at {}: {}", connected.address, why.message), Some(why.help)))
-    });
-    explained.unwrap_or_else(|| (error.chain().map(ToString::to_string).collect::<Vec<_>>().join(": "), None))
+/// The reason why the cloud could not be asked.
+struct CloudFailure {
+    cause: String,
+    /// Advice, if no CloudStack answers at the address.
+    help: Option<String>,
+}
+
+fn describe(run: &Run, error: &miette::Report) -> CloudFailure {
+    if let Some(connected) = run.connected.get()
+        && let Some(of_client) = cause::<cloudstack::Error>(error)
+        && let Some(why) = explain(of_client, connected.client.endpoint())
+    {
+        let cause = format!("no CloudStack answers at {}: {}", connected.address, why.message);
+        return CloudFailure { cause, help: Some(why.help) };
+    }
+    let causes = error.chain().map(ToString::to_string).collect::<Vec<_>>();
+    CloudFailure { cause: causes.join(": "), help: None }
 }
 
 /// Connects to the cloud and lists its zones.
@@ -169,8 +179,9 @@ async fn choose_rest(interview: &mut Interview<'_>, client: &Client) -> miette::
     for key in ["cluster.master_offering", "cluster.agent_offering", "image.offering"] {
         // The build needs what a master needs.
         let masters = interview.proposal.text("cluster.master_offering").map(str::to_owned);
-        if let Some(masters) =
-            masters.filter(|_| key == "image.offering" && interview.proposal.get(key).is_none())
+        if let Some(masters) = masters
+            && key == "image.offering"
+            && interview.proposal.get(key).is_none()
         {
             interview.proposal.set(key, masters);
             for name in CustomSize::KEYS {

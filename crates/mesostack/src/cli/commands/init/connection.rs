@@ -21,6 +21,12 @@ use crate::cli::{
 /// Time limit for the first answer of the API.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
+/// The address of the API, and keys for the API.
+pub(super) struct ApiLogin {
+    pub(super) address: String,
+    pub(super) keys: Credentials,
+}
+
 /// Asks for keys that are missing, and for an address that is missing or wrong. A source of keys that the user has named stays.
 pub(super) async fn complete(interview: &mut Interview<'_>, path: &Path) -> miette::Result<()> {
     let document = cloud_document(&interview.proposal, path)?;
@@ -39,7 +45,7 @@ pub(super) async fn complete(interview: &mut Interview<'_>, path: &Path) -> miet
         // The first call to the cloud reports the error.
         (Err(_), _) => return Ok(()),
     };
-    let (answer, _) = ask(interview, &cloud, address.clone(), Some(keys)).await?;
+    let answer = ask(interview, &cloud, address.clone(), Some(keys)).await?.address;
     if address.as_ref() != Some(&answer) {
         interview.proposal.set("cloud.api_url", answer);
     }
@@ -61,7 +67,7 @@ pub(super) async fn ask(
     cloud: &Cloud,
     address: Option<String>,
     keys: Option<Credentials>,
-) -> miette::Result<(String, Credentials)> {
+) -> miette::Result<ApiLogin> {
     let mut address = match address {
         Some(address) => address,
         None => ask_address(interview, "", None).await?,
@@ -72,7 +78,7 @@ pub(super) async fn ask(
         None => ask_keys(interview, "").await?,
     };
     loop {
-        let Ok(url) = Url::parse(&address) else { return Ok((address, keys)) };
+        let Ok(url) = Url::parse(&address) else { return Ok(ApiLogin { address, keys }) };
         let client = client(&ConnectionSettings::entered(cloud, url.clone(), keys.clone()), cloud).await?;
         let zones = ListZones::new();
         let cause = match interview.run.until_interrupted(timeout(TIMEOUT, client.list(&zones))).await? {
@@ -84,13 +90,13 @@ pub(super) async fn ask(
             Ok(Ok(_)) => None,
             Err(_) => Some("the time limit has passed".to_owned()),
         };
-        let Some(cause) = cause else { return Ok((address, keys)) };
+        let Some(cause) = cause else { return Ok(ApiLogin { address, keys }) };
         let problem =
             format!("No CloudStack answers at {}: {}\n", without_passwords(&address), printable(&cause));
         let proposed = with_api_path(&url).map_or_else(|| address.clone(), String::from);
         let answer = ask_address(interview, &problem, Some(&proposed)).await?;
         if answer == address {
-            return Ok((address, keys));
+            return Ok(ApiLogin { address, keys });
         }
         address = answer;
     }

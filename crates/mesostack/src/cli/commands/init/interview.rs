@@ -3,6 +3,7 @@
 use std::io::IsTerminal;
 
 use mesostack_import::{Choice, Proposal, Question};
+use mesostack_messages::first_few;
 use remote::ask_passphrase;
 use secrecy::{ExposeSecret, SecretString};
 
@@ -13,7 +14,6 @@ use crate::cli::{
     terminal::{
         confirmation::ask_line,
         report::{ErrorContext, Interrupted, UserError},
-        table::first_few,
     },
 };
 

@@ -25,6 +25,13 @@ use crate::cli::{
 
 pub(super) use self::own_address::is_private;
 
+/// The treatment of a file or a profile that exists already.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum IfExists {
+    Refuse,
+    Replace,
+}
+
 /// The result for the output.
 #[derive(Debug, Serialize)]
 struct Written {
@@ -47,10 +54,13 @@ pub(super) async fn init(run: &Run, arguments: Init) -> miette::Result<Exit> {
     proposal
         .set_given(&arguments.set)
         .map_err(|error| miette::Report::new(error).wrap_err("nothing was written: --set has a mistake"))?;
-    arguments.set.iter().for_each(|(key, _)| proposal.forget_missing(key));
+    for (key, _) in &arguments.set {
+        proposal.forget_missing(key);
+    }
+    let if_exists = if arguments.force { IfExists::Replace } else { IfExists::Refuse };
     let mut interview = Interview::new(run, &arguments, proposal);
     if let Some(name) = &arguments.write_profile {
-        profile::write(&mut interview, name, arguments.force, &path).await?;
+        profile::write(&mut interview, name, if_exists, &path).await?;
     } else if interview.is_interactive {
         connection::complete(&mut interview, &path).await?;
     }
@@ -62,7 +72,7 @@ pub(super) async fn init(run: &Run, arguments: Init) -> miette::Result<Exit> {
     proposal.move_paths(folder);
     let text = to_toml(&proposal);
     let document = parse(&text, &path)?;
-    write(&path, &text, arguments.force).context(format!("could not write {}", path.display()))?;
+    write(&path, &text, if_exists).context(format!("could not write {}", path.display()))?;
     warnings.extend(document.warnings.iter().map(ToString::to_string));
     if let Some(own) = own.filter(|own| !document.spec.access.lets_in(*own)) {
         warnings.push(format!(
@@ -75,9 +85,8 @@ pub(super) async fn init(run: &Run, arguments: Init) -> miette::Result<Exit> {
         not_carried_over: proposal.remarks().iter().map(|remark| printable(&remark.to_string())).collect(),
         warnings,
     };
-    run.print_answer(&written, || {
-        describe(&written, &document.spec, is_simulated, arguments.from_terraform.is_some())
-    })?;
+    let is_from_terraform = arguments.from_terraform.is_some();
+    run.print_answer(&written, || describe(&written, &document.spec, is_simulated, is_from_terraform))?;
     Ok(Exit::Done)
 }
 
@@ -105,14 +114,15 @@ fn read_sources(arguments: &Init) -> miette::Result<Proposal> {
 
 /// Returns a file that says how to connect. The zone and `allow` are not known yet, and a connection does not use them.
 fn cloud_document(proposal: &Proposal, path: &Path) -> miette::Result<Document> {
-    let mut known = proposal.clone();
-    proposal
-        .values()
-        .filter(|(key, _)| !key.starts_with("cloud."))
-        .for_each(|(key, _)| drop(known.remove(key)));
-    known.set("cloud.zone", "any");
-    known.set("access.allow", vec!["192.0.2.1"]);
-    parse(&to_toml(&known), path)
+    let mut of_cloud = proposal.clone();
+    for (key, _) in proposal.values() {
+        if !key.starts_with("cloud.") {
+            of_cloud.remove(key);
+        }
+    }
+    of_cloud.set("cloud.zone", "any");
+    of_cloud.set("access.allow", vec!["192.0.2.1"]);
+    parse(&to_toml(&of_cloud), path)
 }
 
 /// Parses the new text, so that no unusable file is written.
@@ -126,11 +136,14 @@ fn parse(text: &str, path: &Path) -> miette::Result<Document> {
 }
 
 /// Writes the file completely or not at all.
-fn write(path: &Path, text: &str, force: bool) -> std::io::Result<()> {
+fn write(path: &Path, text: &str, if_exists: IfExists) -> std::io::Result<()> {
     std::fs::create_dir_all(parent_folder(path))?;
     // The file has no secrets. The user's umask applies.
     let file = write_beside(path, text, 0o666)?;
-    let written = if force { file.persist(path) } else { file.persist_noclobber(path) };
+    let written = match if_exists {
+        IfExists::Replace => file.persist(path),
+        IfExists::Refuse => file.persist_noclobber(path),
+    };
     written.map(drop).map_err(|error| error.error)
 }
 
@@ -143,7 +156,9 @@ fn describe(written: &Written, spec: &Spec, is_simulated: bool, is_from_terrafor
     ] {
         if !lines.is_empty() {
             text.push_str(&format!("\n{heading}:\n"));
-            lines.iter().for_each(|line| text.push_str(&format!("  {line}\n")));
+            for line in lines {
+                text.push_str(&format!("  {line}\n"));
+            }
         }
     }
     let file = if Path::new(&written.file) == Path::new("mesostack.toml") {
@@ -151,20 +166,18 @@ fn describe(written: &Written, spec: &Spec, is_simulated: bool, is_from_terrafor
     } else {
         format!(" --file {}", shell_quote(&written.file))
     };
-    let (heading, commands): (_, &[_]) = if is_simulated {
-        (
-            "next, since a simulated zone builds no image and runs no node",
-            &["validate", "apply --only infrastructure"],
-        )
-    } else {
-        ("next", &["image build", "validate", "apply"])
-    };
     if spec.ingress.is_none() && !is_simulated {
         text.push_str(
             "\nTo reach applications from outside, add the section [ingress] before `image build`.\n",
         );
     }
-    text.push_str(&format!("\n{heading}:\n"));
+    let commands: &[&str] = if is_simulated {
+        text.push_str("\nnext, since a simulated zone builds no image and runs no node:\n");
+        &["validate", "apply --only infrastructure"]
+    } else {
+        text.push_str("\nnext:\n");
+        &["image build", "validate", "apply"]
+    };
     text.extend(commands.iter().map(|command| format!("  mesostack{file} {command}\n")));
     if is_from_terraform {
         text.push_str(&format!(

@@ -66,7 +66,9 @@ pub(super) async fn choose(interview: &mut Interview<'_>, account: Account<'_>) 
         if vpc.is_some() { tier_offerings(account.offerings) } else { network_offerings(account.offerings) };
     let has_default = offerings.find(config::Network::default_offering(vpc.is_some())).is_some();
     let tier = vpc.as_ref().and_then(|vpc| balancing_tier(vpc, account.networks));
-    if let Some(tier) = tier.filter(|_| !interview.is_fixed(OFFERING)) {
+    if let Some(tier) = tier
+        && !interview.is_fixed(OFFERING)
+    {
         take_offering_of(interview, tier, &offerings);
     } else if !has_default || interview.proposal.get(OFFERING).is_some() {
         interview.choose(&offerings).await?;
@@ -163,7 +165,8 @@ fn set_range(interview: &mut Interview<'_>, range: &str) {
     }
     interview.proposal.set(RANGE, range);
     let prefix = range.parse::<Ipv4Net>().map_or(24, |range| range.prefix_len());
-    let (first_master, first_agent) = if prefix < 28 { (4, 14) } else { (3, 8) };
+    let first_master = if prefix < 28 { 4 } else { 3 };
+    let first_agent = if prefix < 28 { 14 } else { 8 };
     for (key, offset) in [("cluster.first_master", first_master), ("cluster.first_agent", first_agent)] {
         if prefix > 24 && interview.proposal.get(key).is_none() {
             interview.proposal.set(key, offset);

@@ -5,7 +5,11 @@ use std::path::{Path, PathBuf};
 use cloudstack::{Credentials, credentials};
 use secrecy::ExposeSecret;
 
-use super::{cloud_document, connection, interview::Interview};
+use super::{
+    IfExists, cloud_document,
+    connection::{self, ApiLogin},
+    interview::Interview,
+};
 use crate::cli::{
     commands::zone::Profile,
     terminal::report::{ErrorContext, UserError},
@@ -31,27 +35,28 @@ pub(super) async fn offer(interview: &mut Interview<'_>, path: &Path) -> miette:
     if interview.ask(&question).await?.starts_with(['n', 'N']) {
         return Ok(());
     }
-    write(interview, &name, false, path).await
+    write(interview, &name, IfExists::Refuse, path).await
 }
 
 /// Writes the keys of the files, of the environment or of the user, and makes the file at `path` name the profile.
 pub(super) async fn write(
     interview: &mut Interview<'_>,
     name: &str,
-    force: bool,
+    if_exists: IfExists,
     path: &Path,
 ) -> miette::Result<()> {
     let config = config_path()?;
-    let (keys, endpoint) = known_keys(interview)?;
+    let KnownKeys { keys, endpoint } = known_keys(interview)?;
     let url = interview.proposal.text("cloud.api_url").map(str::to_owned).or(endpoint);
-    let (url, Credentials { api_key, secret_key }) = if interview.is_interactive {
+    let ApiLogin { address: url, keys: Credentials { api_key, secret_key } } = if interview.is_interactive {
         let cloud = cloud_document(&interview.proposal, path)?.spec.cloud;
         connection::ask(interview, &cloud, url, keys).await?
     } else {
         let help = "set CLOUDSTACK_API_KEY and CLOUDSTACK_SECRET_KEY, or run the command on a terminal";
         let keys = keys.ok_or_else(|| UserError::new("there are no API keys to write", help))?;
         let help = "add --set cloud.api_url=https://cloud.example.org/client/api";
-        (url.ok_or_else(|| UserError::new("the address of the API is missing", help))?, keys)
+        let address = url.ok_or_else(|| UserError::new("the address of the API is missing", help))?;
+        ApiLogin { address, keys }
     };
     if url::Url::parse(&url).is_err() {
         return Err(UserError::new(
@@ -61,12 +66,11 @@ pub(super) async fn write(
         .into());
     }
     // A profile without keys is an existing one too.
-    let existing = match credentials::cmk_profile(&config, Some(name)) {
-        Ok(found) => Some(found.credentials.api_key.expose_secret() == api_key.expose_secret()),
-        Err(error) if is_absent(&error) => None,
-        Err(_) => Some(false),
+    let has_other_keys = match credentials::cmk_profile(&config, Some(name)) {
+        Ok(existing) => existing.credentials.api_key.expose_secret() != api_key.expose_secret(),
+        Err(error) => !is_absent(&error),
     };
-    if existing == Some(false) && !force {
+    if has_other_keys && if_exists == IfExists::Refuse {
         let message = format!("{} has a profile {name} with other keys", config.display());
         return Err(UserError::new(message, "choose another name, or replace it with --force").into());
     }
@@ -91,15 +95,20 @@ fn is_absent(error: &credentials::Error) -> bool {
     matches!(error, credentials::Error::NoSection { .. } | credentials::Error::Unreadable { .. })
 }
 
-/// Returns the keys of the files or of the environment, and the address beside the keys.
-fn known_keys(interview: &Interview<'_>) -> miette::Result<(Option<Credentials>, Option<String>)> {
+/// The keys of the files or of the environment, and the address beside the keys.
+struct KnownKeys {
+    keys: Option<Credentials>,
+    endpoint: Option<String>,
+}
+
+fn known_keys(interview: &Interview<'_>) -> miette::Result<KnownKeys> {
     if let Some(keys) = &interview.proposal.api_keys {
         let keys = Credentials { api_key: keys.api_key.clone(), secret_key: keys.secret_key.clone() };
-        return Ok((Some(keys), None));
+        return Ok(KnownKeys { keys: Some(keys), endpoint: None });
     }
     if !environment::has_api_key() {
-        return Ok((None, environment::value(environment::API_URL.name)));
+        return Ok(KnownKeys { keys: None, endpoint: environment::value(environment::API_URL.name) });
     }
     let found = credentials::environment().context("could not get the API keys")?;
-    Ok((Some(found.credentials), found.endpoint.map(String::from)))
+    Ok(KnownKeys { keys: Some(found.credentials), endpoint: found.endpoint.map(String::from) })
 }

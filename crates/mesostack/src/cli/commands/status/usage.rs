@@ -10,11 +10,19 @@ const MAX_FRAMEWORKS: usize = 10;
 /// Formats a line for each resource: the sum of all agents, and the most that one task can still get.
 pub(super) fn resources_text(Usage { resources: agents, .. }: &Usage) -> String {
     let line = |name: &str, of: fn(&AgentUse) -> ResourceUse, divisor: f64, unit: &str| {
-        let (used, total) =
-            agents.iter().map(of).fold((0.0, 0.0), |(used, total), one| (used + one.used, total + one.total));
-        let free = agents.iter().map(of).map(|one| one.total - one.used).fold(0.0, f64::max);
+        let mut used = 0.0;
+        let mut total = 0.0;
+        let mut free = 0.0;
+        for resource in agents.iter().map(of) {
+            used += resource.used;
+            total += resource.total;
+            free = f64::max(free, resource.total - resource.used);
+        }
         let percent = 100.0 * used / f64::max(total, f64::EPSILON);
-        let [used, total, free] = [used, total, free].map(|amount| (amount / divisor * 10.0).round() / 10.0);
+        let rounded = |amount: f64| (amount / divisor * 10.0).round() / 10.0;
+        let used = rounded(used);
+        let total = rounded(total);
+        let free = rounded(free);
         format!(
             "{name:10} {used} of {total}{unit} reserved ({percent:.0}%); at most {free}{unit} free on one agent\n"
         )
@@ -22,9 +30,9 @@ pub(super) fn resources_text(Usage { resources: agents, .. }: &Usage) -> String 
     if agents.is_empty() {
         String::new()
     } else {
-        line("processors", |one| one.cpus, 1.0, "")
-            + &line("memory", |one| one.mem, 1024.0, " GiB")
-            + &line("disk", |one| one.disk, 1024.0, " GiB")
+        line("processors", |agent| agent.cpus, 1.0, "")
+            + &line("memory", |agent| agent.mem, 1024.0, " GiB")
+            + &line("disk", |agent| agent.disk, 1024.0, " GiB")
     }
 }
 

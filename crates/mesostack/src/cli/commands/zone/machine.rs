@@ -60,16 +60,21 @@ pub(super) async fn cut(run: &Run, cut: ZoneCut) -> miette::Result<Exit> {
 /// Cuts a machine off or freezes it, or undoes one of both.
 pub(super) async fn isolate(run: &Run, target: &ZoneMachine, change: &Isolation) -> miette::Result<Exit> {
     let places = host_folders()?;
-    let (done, undo) = match change {
-        Isolation::Cut(_) => ("cut off", Some("reconnect")),
-        Isolation::Reconnect => ("reconnected", None),
-        Isolation::Freeze => ("frozen", Some("thaw")),
-        Isolation::Thaw => ("thawed", None),
+    let done = match change {
+        Isolation::Cut(_) => "cut off",
+        Isolation::Reconnect => "reconnected",
+        Isolation::Freeze => "frozen",
+        Isolation::Thaw => "thawed",
     };
     let zone = &target.zone.name;
     let machine = &target.machine;
     let changed = run.run_to_completion(host::isolate(&places, zone, machine, change)).await?;
     changed.context(format!("{machine} was not {done}"))?;
+    let undo = match change {
+        Isolation::Cut(_) => Some("reconnect"),
+        Isolation::Freeze => Some("thaw"),
+        Isolation::Reconnect | Isolation::Thaw => None,
+    };
     run.print_answer(&json!({ "zone": zone.as_str(), "machine": machine }), || match undo {
         Some(undo) => format!("{machine} is {done}, until `mesostack zone {undo} --name {zone} {machine}`"),
         None => format!("{machine} is {done}"),

@@ -53,7 +53,9 @@ pub(super) async fn zone(run: &Run, command: arguments::Zone) -> miette::Result<
                 Zone::of(host::status(&places, &name.name).context("could not read the state of the zone")?);
             if zone.simulated && zone.pid.is_some() {
                 let running = host::running(&places, &name.name).await;
-                (zone.routers, zone.machines) = running.context("could not read the state of the zone")?;
+                let (routers, machines) = running.context("could not read the state of the zone")?;
+                zone.routers = routers;
+                zone.machines = machines;
             }
             run.print_answer(&zone, || text(&zone))?;
             Ok(if zone.pid.is_some() { Exit::Done } else { Exit::Unhealthy })
@@ -255,8 +257,8 @@ fn credentials(run: &Run, zone: &ZoneName, profile: Option<&str>) -> miette::Res
 /// Returns this host's address in the public network of a local zone, if the API at `url` is that zone's.
 pub(super) fn operator_address(zone: &str, url: &url::Url) -> Option<std::net::Ipv4Addr> {
     let status = host::status(&ZoneDirectories::standard().ok()?, &zone.parse().ok()?).ok()?;
-    let same = status.url.parse::<url::Url>().ok()?.port() == url.port();
-    status.public_range.hosts().next().filter(|_| same)
+    let is_same_port = status.url.parse::<url::Url>().ok()?.port() == url.port();
+    if is_same_port { status.public_range.hosts().next() } else { None }
 }
 
 fn host_folders() -> miette::Result<ZoneDirectories> {

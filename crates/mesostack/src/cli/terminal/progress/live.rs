@@ -20,6 +20,13 @@ use super::{run_state::RunState, screen::Screen};
 /// Time between two drawings.
 const REDRAW_INTERVAL: Duration = Duration::from_millis(125);
 
+/// The state of the tree below the finished lines.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Tree {
+    Shown,
+    Hidden,
+}
+
 /// Draws the tree on standard error, from the first event on.
 #[derive(Debug)]
 pub(super) struct Live {
@@ -113,9 +120,9 @@ impl RedrawThread {
         let thread = std::thread::spawn(move || {
             let mut screen = Screen::new(std::io::stderr());
             while let Err(RecvTimeoutError::Timeout) = ended.recv_timeout(REDRAW_INTERVAL) {
-                shared.draw(&mut screen, true);
+                shared.draw(&mut screen, Tree::Shown);
             }
-            shared.draw(&mut screen, false);
+            shared.draw(&mut screen, Tree::Hidden);
         });
         Self { ending, thread }
     }
@@ -126,7 +133,7 @@ impl Shared {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn draw(&self, screen: &mut Screen<Stderr>, tree: bool) {
+    fn draw(&self, screen: &mut Screen<Stderr>, tree: Tree) {
         if self.panicked.load(Ordering::SeqCst) {
             return;
         }
@@ -136,13 +143,13 @@ impl Shared {
         // The tree uses at most half of the terminal, so that finished lines stay visible. An empty line and the cursor need a
         // row each. The last column stays empty, since terminals wrap a full line at different times.
         let most = (height / 2).max(4).min(height.saturating_sub(2));
-        let (stay, tree) = {
-            let mut state = self.state();
-            let now = self.started.elapsed();
-            let picture =
-                if tree { state.run.tree_lines(now, width.saturating_sub(1), most) } else { Vec::new() };
-            (std::mem::take(&mut state.permanent_lines), picture)
+        let mut state = self.state();
+        let tree_lines = match tree {
+            Tree::Shown => state.run.tree_lines(self.started.elapsed(), width.saturating_sub(1), most),
+            Tree::Hidden => Vec::new(),
         };
-        let _ = screen.draw(&stay, &tree, width);
+        let permanent_lines = std::mem::take(&mut state.permanent_lines);
+        drop(state);
+        let _ = screen.draw(&permanent_lines, &tree_lines, width);
     }
 }

@@ -44,15 +44,16 @@ pub(crate) enum OutputMode {
 }
 
 impl OutputMode {
-    /// Chooses the mode. The tree needs a terminal without other output, so it is not used with `verbose` logs.
-    pub(crate) fn choose(json: bool, quiet: bool, verbose: bool) -> Self {
+    /// Chooses the mode that shows the progress to people. The tree needs a terminal without other output, such as logs.
+    pub(crate) fn for_people(is_logging: bool) -> Self {
         let terminal =
             std::io::stderr().is_terminal() && std::env::var_os("TERM").is_none_or(|term| term != "dumb");
-        match (json, quiet) {
-            (true, _) => Self::Json,
-            (false, true) => Self::Quiet,
-            (false, false) if terminal && !verbose => Self::Live,
-            (false, false) => Self::Lines { output: verbose },
+        if is_logging {
+            Self::Lines { output: true }
+        } else if terminal {
+            Self::Live
+        } else {
+            Self::Lines { output: false }
         }
     }
 }
@@ -111,8 +112,9 @@ impl Progress {
 
     /// Shows in the live tree that the run is stopping. Returns whether there is a live tree.
     pub(crate) fn stopping(&self) -> bool {
-        self.live.iter().for_each(|live| live.stopping());
-        self.live.is_some()
+        let Some(live) = &self.live else { return false };
+        live.stopping();
+        true
     }
 
     /// Removes the live tree from the terminal, so that other output can follow. Finished lines stay.

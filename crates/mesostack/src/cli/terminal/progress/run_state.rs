@@ -175,7 +175,9 @@ impl RunState {
         ended: Result<Option<String>, String>,
     ) -> Vec<String> {
         self.graph.end(work, ended.is_ok());
-        self.left = self.left.filter(|_| self.graph.steps.len() > 1000);
+        if self.graph.steps.len() <= 1000 {
+            self.left = None;
+        }
         let kind = self.graph.kind(work);
         let of_kind = self.graph.kinds.get(&kind).copied();
         let at = self.running.iter().position(|running| running.work == *work);
@@ -273,7 +275,9 @@ fn done(work: &Work, detail: Option<String>, took: Duration) -> String {
 impl Graph {
     fn of(groups: BTreeMap<String, usize>, steps: Vec<GraphStep>) -> Self {
         let mut kinds = BTreeMap::new();
-        steps.iter().for_each(|step| *kinds.entry(step.kind.clone()).or_default() += 1);
+        for step in &steps {
+            *kinds.entry(step.kind.clone()).or_default() += 1;
+        }
         let indices = steps.iter().enumerate().map(|(at, step)| (step.work.clone(), at)).collect();
         Self { indices, kinds, finished: vec![false; steps.len()], groups, steps, done: 0, failed: false }
     }
@@ -282,11 +286,14 @@ impl Graph {
         self.indices.get(work).map(|at| self.steps[*at].kind.clone()).unwrap_or_default()
     }
 
-    fn end(&mut self, work: &Work, well: bool) {
+    fn end(&mut self, work: &Work, has_succeeded: bool) {
         if let Some(at) = self.indices.get(work) {
-            self.done += usize::from(well && !self.finished[*at]);
+            if !has_succeeded {
+                self.failed = true;
+            } else if !self.finished[*at] {
+                self.done += 1;
+            }
             self.finished[*at] = true;
-            self.failed |= !well;
         }
     }
 }

@@ -86,7 +86,9 @@ mod tests {
             assert_eq!(self.row + 1, self.rows.len());
             let lines = self.text();
             *self = Self::new(width);
-            lines.iter().for_each(|line| self.take(&format!("{line}\r\n")));
+            for line in lines {
+                self.take(&format!("{line}\r\n"));
+            }
         }
 
         fn take(&mut self, text: &str) {
