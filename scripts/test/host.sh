@@ -79,7 +79,7 @@ nothing_added_to_host() {
 remove_test_zones() {
     local folder name
     [ -n "${uses_machines:-}" ] || return 0
-    for folder in /var/lib/mesostack/zones/e2e-{lifecycle,operations} /var/tmp/mesostack-{t-*,conform}; do
+    for folder in /var/lib/mesostack/zones/e2e-clusters /var/tmp/mesostack-{t-*,conform}; do
         [ -d "$folder" ] || continue
         name=${folder##*/}
         target/debug/mesostack zone down --quiet --name "${name#mesostack-}"

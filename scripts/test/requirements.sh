@@ -36,7 +36,7 @@ select_tests() {
         'binary(=sshd) or test(/^(tests::reaching|recipe::tests::sshd)::/) or (binary(=command_line) and test(/^(nodes|public_keys)::/))' test -x /usr/sbin/sshd
     need haproxy "no HAProxy; $setup" 'binary(=gateway)' test -x /usr/sbin/haproxy
     need zookeeper "no Java or no ZooKeeper; $setup" 'binary(=zookeeper) or binary(=rehearsal)' has_zookeeper
-    need python "no Python; $setup" 'test(/ingress/) or test(/^job_output::/) or test(/^three_masters_survive/) or test(/^lifecycle::cluster_lifecycle/)' has python3
+    need python "no Python; $setup" 'test(/ingress/) or test(/^job_output::/) or test(/^three_masters_survive/) or binary(=end_to_end)' has python3
     need age "no age; $setup" 'test(/^backup_inputs::/)' has age ssh-keygen
     need gpg "no gpg; $setup" 'test(/^recipe::tests::(clusterd::|only_a_single_valid_key)/) or test(/^package_source::/)' has gpg
     need sandbox "image scripts need root on Debian or Ubuntu" 'test(/^recipe::tests::(clusterd|seal|sshd|tasks)::/)' has_sandbox

@@ -4,15 +4,34 @@ use std::time::Duration;
 
 use cloudstack::{
     Client, Credentials, Effect, Id, JobLength,
-    resource::{DestroyVirtualMachine, ExpungeVirtualMachine, ListVirtualMachines, VirtualMachineState},
+    resource::{DestroyVirtualMachine, ExpungeVirtualMachine},
 };
 use devcloud::host;
 use serde_json::Value;
 use tokio::{runtime::Runtime, time::Instant};
 
-/// A blocking client of the zone.
+use crate::zone::ZONE;
+
+/// An ordinary account of the zone, with its keys.
+#[derive(Debug)]
+pub(crate) struct Account {
+    pub(crate) name: &'static str,
+    pub(crate) api_url: String,
+    pub(crate) api_key: String,
+    pub(crate) secret_key: String,
+}
+
+/// A virtual machine's state, with the id of its root disk. A reinstalled machine keeps its own id.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Machine {
+    root_disk: String,
+    pub(crate) state: String,
+}
+
+/// A blocking client of one account.
 #[derive(Debug)]
 pub(crate) struct Cloud {
+    account: Account,
     client: Client,
     /// The root admin, who may expunge.
     admin: Client,
@@ -37,16 +56,57 @@ pub(crate) const KINDS: &[(&str, &str)] = &[
 ];
 
 impl Cloud {
-    /// Connects to a zone with the output of `zone credentials --json`.
-    pub(crate) fn new(zone: &str, credentials: &Value) -> Self {
-        let text = |name: &str| credentials[name].as_str().unwrap_or_else(|| panic!("no {name}")).to_owned();
-        let keys = Credentials::new(text("api_key"), text("secret_key"));
-        let client = Client::builder(text("api_url").parse().unwrap(), keys).build().unwrap();
+    pub(crate) fn new(account: Account) -> Self {
+        let keys = Credentials::new(account.api_key.clone(), account.secret_key.clone());
+        let client = Client::builder(account.api_url.parse().unwrap(), keys).build().unwrap();
         let places = host::ZoneDirectories::standard().unwrap();
-        let admin = host::credentials(&places, &zone.parse().unwrap(), "admin").unwrap();
+        let admin = host::credentials(&places, &ZONE.parse().unwrap(), "admin").unwrap();
         let keys = Credentials { api_key: admin.api_key, secret_key: admin.secret_key };
         let admin = Client::builder(admin.url.parse().unwrap(), keys).build().unwrap();
-        Self { client, admin, runtime: Runtime::new().unwrap() }
+        Self { account, client, admin, runtime: Runtime::new().unwrap() }
+    }
+
+    /// Returns the environment variables with the account's keys.
+    pub(crate) fn variables(&self) -> Vec<(&'static str, String)> {
+        vec![
+            ("CLOUDSTACK_API_URL", self.account.api_url.clone()),
+            ("CLOUDSTACK_API_KEY", self.account.api_key.clone()),
+            ("CLOUDSTACK_SECRET_KEY", self.account.secret_key.clone()),
+        ]
+    }
+
+    fn call_as_admin(&self, command: &str, effect: Effect, parameters: &[(&str, &str)]) -> Value {
+        self.runtime.block_on(self.admin.raw(command, effect, parameters)).unwrap()
+    }
+
+    /// Creates another ordinary account, and connects to it.
+    pub(crate) fn create_account(&self, name: &'static str) -> Self {
+        let parameters = [
+            ("accounttype", "0"),
+            ("username", name),
+            ("password", "secret"),
+            ("email", "operator@example.org"),
+            ("firstname", "An"),
+            ("lastname", "Operator"),
+        ];
+        let created = self.call_as_admin("createAccount", Effect::Write, &parameters);
+        let user = created["account"]["user"][0]["id"].as_str().unwrap();
+        let registered = self.call_as_admin("registerUserKeys", Effect::Write, &[("id", user)]);
+        let key = |field: &str| registered["userkeys"][field].as_str().unwrap().to_owned();
+        Self::new(Account {
+            name,
+            api_url: self.account.api_url.clone(),
+            api_key: key("apikey"),
+            secret_key: key("secretkey"),
+        })
+    }
+
+    /// Lets all accounts use the template with this name.
+    pub(crate) fn publish_template(&self, name: &str) {
+        let filter = [("templatefilter", "all"), ("listall", "true"), ("name", name)];
+        let found = self.call_as_admin("listTemplates", Effect::Read, &filter);
+        let id = found["template"][0]["id"].as_str().unwrap();
+        self.call_as_admin("updateTemplatePermissions", Effect::Write, &[("id", id), ("ispublic", "true")]);
     }
 
     /// Lists all resources of a kind.
@@ -71,6 +131,23 @@ impl Cloud {
         census
     }
 
+    /// Lists the account's virtual machines, sorted by their root disks.
+    pub(crate) fn machines(&self) -> Vec<Machine> {
+        let volumes = self.list("listVolumes", "volume");
+        let mut machines = Vec::new();
+        for machine in self.list("listVirtualMachines", MACHINE) {
+            let is_root =
+                |volume: &&Value| volume["virtualmachineid"] == machine["id"] && volume["type"] == "ROOT";
+            let root = volumes.iter().find(is_root).expect("a root disk");
+            machines.push(Machine {
+                root_disk: root["id"].as_str().unwrap().to_owned(),
+                state: machine["state"].as_str().unwrap().to_owned(),
+            });
+        }
+        machines.sort();
+        machines
+    }
+
     /// The virtual machine with this name.
     pub(crate) fn machine(&self, name: &str) -> Value {
         let machines = self.list("listVirtualMachines", MACHINE);
@@ -90,17 +167,16 @@ impl Cloud {
         });
     }
 
-    /// Expunges the destroyed virtual machines, as the cloud does after a day.
+    /// Expunges the account's destroyed virtual machines, as the cloud does after a day.
     pub(crate) fn expunge_destroyed_machines(&self) {
-        let destroyed = ListVirtualMachines::new().list_all(true).state(VirtualMachineState::Destroyed);
-        self.runtime.block_on(async {
-            let deadline = Instant::now() + Duration::from_secs(600);
-            for machine in self.admin.list(&destroyed).await.unwrap() {
-                self.admin
-                    .run(&ExpungeVirtualMachine::new(&machine.id), JobLength::Long, deadline)
-                    .await
-                    .unwrap();
-            }
-        });
+        let filter = [("listall", "true"), ("state", "Destroyed")];
+        let found = self.call_as_admin("listVirtualMachines", Effect::Read, &filter);
+        let destroyed = found[MACHINE].as_array().into_iter().flatten();
+        let deadline = Instant::now() + Duration::from_secs(600);
+        for machine in destroyed.filter(|machine| machine["account"] == self.account.name) {
+            let id = Id::from(machine["id"].as_str().unwrap());
+            let expunge = ExpungeVirtualMachine::new(&id);
+            self.runtime.block_on(self.admin.run(&expunge, JobLength::Long, deadline)).unwrap();
+        }
     }
 }

@@ -5,6 +5,7 @@ use serde_json::Value;
 use crate::{
     first_cluster,
     rehearsal::{Rehearsal, program},
+    zone::ZONE,
 };
 
 /// Runs three faults. Other tests share the host, so only the run with real programs judges times.
@@ -12,21 +13,19 @@ pub(crate) fn meet_their_goals(rehearsal: &Rehearsal) {
     first_cluster::run(
         rehearsal,
         &format!(
-            "python3 -B '{}/../../tests/faults/main.py' --program '{}' --zone {} --no-volume --untimed --seed 1 \
+            "python3 -B '{}/../../tests/faults/main.py' --program '{}' --zone {ZONE} --no-volume --untimed --seed 1 \
              --seconds 8 --fault cut-nodes:mesos-leader --fault hang-all:master --fault freeze:web",
             env!("CARGO_MANIFEST_DIR"),
             program().display(),
-            rehearsal.zone
         ),
     );
 }
 
 /// Checks which connections each kind of cut and a freeze prevent. Leaves agent-1 frozen, and agent-2 cut off.
-pub(crate) fn cut_and_freeze_agents(rehearsal: &mut Rehearsal, output: &Value) {
-    let zone = rehearsal.zone.clone();
-    let change = |rehearsal: &mut Rehearsal, line: &str| {
+pub(crate) fn cut_and_freeze_agents(rehearsal: &Rehearsal, output: &Value) {
+    let change = |line: &str| {
         let words: Vec<_> = line.split(' ').collect();
-        rehearsal.run(&[&["zone"], &words[..], &["--name", &zone]].concat());
+        rehearsal.run(&[&["zone"], &words[..], &["--name", ZONE]].concat());
     };
     let address = |role: &str, index: usize| output[role][index]["address"].as_str().unwrap();
     // Prints + or - for master-1, agent-1 and the router's metadata service.
@@ -36,9 +35,8 @@ pub(crate) fn cut_and_freeze_agents(rehearsal: &mut Rehearsal, output: &Value) {
         address("masters", 0),
         address("agents", 0)
     );
-    let reached = |rehearsal: &mut Rehearsal| {
-        rehearsal.run(&["zone", "exec", "--name", &zone, "mesos-agent-2", "--", "bash", "-c", &script])
-    };
+    let reached =
+        || rehearsal.run(&["zone", "exec", "--name", ZONE, "mesos-agent-2", "--", "bash", "-c", &script]);
     for (line, expected) in [
         ("cut mesos-agent-2 --from mesos-master-1", "-++"),
         ("cut mesos-agent-2 --keep-router", "--+"),
@@ -47,16 +45,16 @@ pub(crate) fn cut_and_freeze_agents(rehearsal: &mut Rehearsal, output: &Value) {
         ("thaw mesos-agent-1", "+++"),
         ("cut mesos-agent-2", "---"),
     ] {
-        change(rehearsal, line);
-        let mut found = reached(rehearsal);
+        change(line);
+        let mut found = reached();
         // After the end of a fault, the kernel can still wait for ARP requests that were dropped, for up to 3 s.
         if expected == "+++" && found != expected {
             std::thread::sleep(std::time::Duration::from_secs(3));
-            found = reached(rehearsal);
+            found = reached();
         }
         assert_eq!(found, expected, "after `zone {line}`");
     }
-    change(rehearsal, "freeze mesos-agent-1");
-    let refused = rehearsal.try_run(&["zone", "exec", "--name", &zone, "mesos-agent-1", "--", "true"]);
+    change("freeze mesos-agent-1");
+    let refused = rehearsal.try_run(&["zone", "exec", "--name", ZONE, "mesos-agent-1", "--", "true"]);
     assert!(String::from_utf8_lossy(&refused.stderr).contains("frozen"), "{refused:?}");
 }

@@ -3,7 +3,10 @@
 
 use std::{path::Path, process::Command, time::Instant};
 
-use crate::rehearsal::{IMAGE_FILES, Rehearsal, program};
+use crate::{
+    rehearsal::{IMAGE_FILES, Rehearsal, program},
+    zone::{HOST_NETWORK, ZONE},
+};
 
 pub(crate) const PAGE: &str = include_str!("../../../../docs/start/first-cluster.md");
 
@@ -16,38 +19,43 @@ const OTHER_PAGES: [&str; 5] = [
     include_str!("../../../../docs/guides/backup.md"),
 ];
 
-/// Names in the page that are examples, and what stands for them in the test.
-#[derive(Debug)]
-pub(crate) struct Examples {
-    pub(crate) zone: String,
-    /// The network of this host, as the zone sees it.
-    pub(crate) network: String,
+/// The name of the page's image.
+pub(crate) const IMAGE: &str = "mesos";
+/// The heading that follows the build of the image.
+const CLUSTER_HEADING: &str = "## 4. The cluster";
+
+/// Returns the configuration file of the page, with stand-ins as packages.
+pub(crate) fn file() -> String {
+    let files = blocks(PAGE, "toml");
+    assert_eq!(files.len(), 1, "the page has one file");
+    // The tests add keys at the end. They use the zone's default offering, which has two processors.
+    let lines = files[0].lines().filter(|line| !line.contains("Medium Instance") && *line != "[image]");
+    let file = lines.collect::<Vec<_>>().join("\n");
+    format!("{}\n\n[image]\npackages = \"standin\"\nfiles = {IMAGE_FILES}\n", fill_in(&file))
 }
 
-impl Examples {
-    /// Returns the configuration file of the page, with stand-ins as packages.
-    pub(crate) fn file(&self) -> String {
-        let files = blocks(PAGE, "toml");
-        assert_eq!(files.len(), 1, "the page has one file");
-        // The tests add keys at the end. They use the zone's default offering, which has two processors.
-        let lines = files[0].lines().filter(|line| !line.contains("Medium Instance") && *line != "[image]");
-        let file = lines.collect::<Vec<_>>().join("\n");
-        format!("{}\n\n[image]\npackages = \"standin\"\nfiles = {IMAGE_FILES}\n", self.fill_in(&file))
-    }
+/// Replaces the manual's examples of a zone and a network.
+pub(crate) fn fill_in(text: &str) -> String {
+    text.replace("zone-1", ZONE).replace("203.0.113.0/24", HOST_NETWORK)
+}
 
-    pub(crate) fn fill_in(&self, text: &str) -> String {
-        text.replace("zone-1", &self.zone).replace("203.0.113.0/24", &self.network)
+/// Runs the blocks of shell commands up to the build of the image.
+pub(crate) fn run_image_commands(rehearsal: &Rehearsal) {
+    let (before, _) = PAGE.split_once(CLUSTER_HEADING).expect("the page has the heading");
+    for block in blocks(before, "sh") {
+        run(rehearsal, &fill_in(&block));
     }
 }
 
-/// Runs every block of shell commands. The cluster's address is known from the fourth step on.
-pub(crate) fn run_all_commands(rehearsal: &mut Rehearsal, examples: &Examples) {
-    let first = blocks(PAGE, "sh");
-    assert!(first.len() >= 5, "the page has its commands in blocks: {first:?}");
+/// Runs all later blocks. The cluster's address is known after the first of them.
+pub(crate) fn run_cluster_commands(rehearsal: &Rehearsal) {
+    let (_, after) = PAGE.split_once(CLUSTER_HEADING).expect("the page has the heading");
+    let first = blocks(after, "sh");
+    assert!(first.len() >= 4, "the page has its commands in blocks: {first:?}");
     let others = OTHER_PAGES.map(|page| blocks(page, "sh machines"));
     assert!(others.iter().all(|blocks| !blocks.is_empty()), "each page has commands: {others:?}");
     for block in first.into_iter().chain(others.into_iter().flatten()) {
-        let mut script = examples.fill_in(&block);
+        let mut script = fill_in(&block);
         if script.contains("198.51.100.10") {
             let output = rehearsal.ask(&["output"]);
             let address = output["public_ip"].as_str().expect("an address");
@@ -71,8 +79,7 @@ pub(crate) fn run(rehearsal: &Rehearsal, script: &str) {
         .envs(rehearsal.variables.iter().cloned())
         .output()
         .expect("a shell");
-    let shown = script.trim().lines().next().unwrap_or_default().to_owned();
-    println!("{:7.1} s  {shown}", started.elapsed().as_secs_f64());
+    rehearsal.print_step(started.elapsed(), script);
     assert!(
         output.status.success(),
         "{script}ended with {}\n{}\n{}",

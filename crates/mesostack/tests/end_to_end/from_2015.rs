@@ -3,7 +3,7 @@
 use std::{fs, path::Path};
 
 use crate::{
-    first_cluster::{Examples, blocks, run},
+    first_cluster::{IMAGE, blocks, fill_in, run},
     rehearsal::{IMAGE_FILES, Rehearsal},
 };
 
@@ -30,8 +30,17 @@ mesostack status --strict >strict.txt || status=$?
 grep -q '^  - the certificate of the gateway' strict.txt
 "#;
 
-/// Runs the commands with stand-ins as packages and without protection, in a zone without a cluster.
-pub(crate) fn run_all_commands(rehearsal: &Rehearsal, examples: &Examples) {
+/// The image from which the cluster is created.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum FirstImage {
+    /// The image that the page's second command builds.
+    Own,
+    /// The public image of the other account, which saves a build.
+    OfTheTutorial,
+}
+
+/// Runs the commands with stand-ins as packages and without protection, in an account without a cluster.
+pub(crate) fn run_all_commands(rehearsal: &Rehearsal, image: FirstImage) {
     let files = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/from-2015");
     for name in ["mesostack.json", "mesostack.tf"] {
         fs::copy(files.join(name), rehearsal.folder().join(name)).unwrap();
@@ -40,18 +49,19 @@ pub(crate) fn run_all_commands(rehearsal: &Rehearsal, examples: &Examples) {
     let settings = format!(
         "--set image.packages=standin --set cluster.agents=2 --set cluster.agent_data_disk=2GB --set 'image.files={IMAGE_FILES}'"
     );
-    let commands = [blocks(PAGE, "sh"), blocks(PAGE, "sh machines")].concat().concat();
-    assert_eq!(commands.lines().count(), 3, "{commands}");
-    let commands = examples
-        .fill_in(&commands)
-        .replace("mesostack init", &format!("mesostack init {settings}{open}"))
-        .replace("mesostack apply", "mesostack apply --yes");
-    let checks = [
-        "mesostack status",
-        "mesostack list | grep '^Ubuntu1404_mesos .* ready'",
-        r#"test "$(mesostack ssh master-1 hostname)" = vm-master-1"#,
-    ];
-    for script in commands.lines().chain(checks) {
-        run(rehearsal, script);
+    let commands = fill_in(&[blocks(PAGE, "sh"), blocks(PAGE, "sh machines")].concat().concat());
+    let lines: Vec<_> = commands.lines().collect();
+    let [init, build, apply] = lines[..] else { panic!("the page has three commands: {commands}") };
+    let init = init.replace("mesostack init", &format!("mesostack init {settings}{open}"));
+    match image {
+        FirstImage::Own => {
+            run(rehearsal, &init);
+            run(rehearsal, build);
+            run(rehearsal, "mesostack list | grep '^Ubuntu1404_mesos .* ready'");
+        }
+        FirstImage::OfTheTutorial => run(rehearsal, &format!("{init} --set image.name={IMAGE}")),
     }
+    run(rehearsal, &apply.replace("mesostack apply", "mesostack apply --yes"));
+    run(rehearsal, "mesostack status");
+    run(rehearsal, r#"test "$(mesostack ssh master-1 hostname)" = vm-master-1"#);
 }

@@ -13,7 +13,7 @@ pub(crate) struct Reply {
 }
 
 /// Writes the configuration of curl.
-pub(crate) fn write_configuration(rehearsal: &mut Rehearsal) {
+pub(crate) fn write_configuration(rehearsal: &Rehearsal) {
     rehearsal.ask(&["credentials", "--curl", "cluster.curl"]);
 }
 

@@ -1,22 +1,23 @@
-//! The life of the tutorial's cluster: image, growth, loss of the leader, restart of the zone, killed runs, faults, destruction.
+//! The life of the tutorial's cluster: image, growth, loss of the leader, cuts and destruction.
+//! A long run creates the cluster a second time, for killed runs and faults.
 
 use std::{
     net::IpAddr,
-    process::{Command, Stdio},
+    process::Stdio,
     thread::sleep,
     time::{Duration, Instant},
 };
 
-use rand::{RngExt, SeedableRng, rngs::StdRng};
 use serde_json::Value;
 
 use crate::{
-    cloud::{Cloud, KINDS, MACHINE},
-    faults,
-    first_cluster::{self, Examples},
-    http, outsiders,
+    cloud::{Cloud, KINDS},
+    faults, first_cluster, http,
+    length::Length,
+    outsiders,
     rehearsal::Rehearsal,
     web_server,
+    zone::ZONE,
 };
 
 /// The number of successive answers after which all gateways are known to lead to the new leader.
@@ -24,6 +25,8 @@ const ANSWERS_IN_A_ROW: u32 = 10;
 
 /// The time limit for a new leader. ZooKeeper's sessions expire and the gateways check within seconds.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(90);
+/// The number of killed runs.
+const KILLS: u32 = 10;
 /// The range of random times after which a run is killed.
 const FIRST_MOMENT: Duration = Duration::from_millis(100);
 const LAST_MOMENT: Duration = Duration::from_millis(2_500);
@@ -31,30 +34,23 @@ const LAST_MOMENT: Duration = Duration::from_millis(2_500);
 const LEASE_EXPIRY: Duration = Duration::from_secs(13);
 
 /// The file of docs/start/first-cluster.md with another number of agents.
-fn file(examples: &Examples, agents: u16) -> String {
-    let file = examples.file().replace("agents = 3", &format!("agents = {agents}"));
+fn file(agents: u16) -> String {
+    let file = first_cluster::file().replace("agents = 3", &format!("agents = {agents}"));
     assert!(file.contains(&format!("agents = {agents}")), "{file}");
     file
 }
 
-#[test]
-#[ignore = "real machines: needs root on Linux, and minutes"]
-fn cluster_lifecycle_on_real_machines() {
-    let mut rehearsal = Rehearsal::start("e2e-lifecycle", 7);
-    run_all_steps(&mut rehearsal);
-    rehearsal.end();
+/// Writes the tutorial's files, and builds its image.
+pub(crate) fn build_image(rehearsal: &Rehearsal, cloud: &Cloud) {
+    rehearsal.run(&["zone", "credentials", "--name", ZONE, "--profile", "example"]);
+    rehearsal.write_file(&file(3));
+    first_cluster::run_image_commands(rehearsal);
+    remove_build_network(rehearsal, cloud);
 }
 
-fn run_all_steps(rehearsal: &mut Rehearsal) {
-    let examples = rehearsal.examples();
-    let zone = examples.zone.as_str();
-    rehearsal.run(&["zone", "credentials", "--name", zone, "--profile", "example"]);
-    rehearsal.write_file(&file(&examples, 3));
-    let cloud = Cloud::new(zone, &rehearsal.ask(&["zone", "credentials", "--name", zone]));
-
-    rehearsal.run(&["image", "validate"]);
-    first_cluster::run_all_commands(rehearsal, &examples);
-    remove_build_network(rehearsal, &cloud);
+/// Creates the cluster from the image, changes it, and destroys it.
+pub(crate) fn run_all_steps(rehearsal: &Rehearsal, cloud: &Cloud, length: Length) {
+    first_cluster::run_cluster_commands(rehearsal);
     let status = rehearsal.ask(&["status"]);
     assert_eq!(status["healthy"], true, "{status}");
 
@@ -75,25 +71,25 @@ fn run_all_steps(rehearsal: &mut Rehearsal) {
     assert_eq!(rehearsal.ask(&["audit"])["protected"], true, "after all passwords changed");
     assert_both_ports_answer(rehearsal, address);
     assert!(rehearsal.run(&["ssh", "master-1", "--", "hostname"]).contains("master-1"));
-    run_command_in_machine_from_host(rehearsal, zone);
+    run_command_in_machine_from_host(rehearsal);
 
     assert_eq!(rehearsal.try_run(&["plan"]).status.code(), Some(0), "nothing to change after an apply");
-    let before = machines(&cloud);
+    let before = cloud.machines();
     let whole = cloud.census();
     rehearsal.run(&["apply", "--yes"]);
-    assert_eq!(machines(&cloud), before, "an apply on a finished cluster changes nothing");
+    assert_eq!(cloud.machines(), before, "an apply on a finished cluster changes nothing");
 
-    rehearsal.write_file(&file(&examples, 4));
+    rehearsal.write_file(&file(4));
     rehearsal.run(&["apply", "--yes"]);
-    let grown = machines(&cloud);
+    let grown = cloud.machines();
     assert_eq!(grown.len(), before.len() + 1);
     assert!(before.iter().all(|machine| grown.contains(machine)), "growing touches nothing else");
     assert_eq!(rehearsal.ask(&["status"])["agents"].as_array().map(Vec::len), Some(4));
 
-    replace_two_nodes(rehearsal, &cloud);
+    replace_two_nodes(rehearsal, cloud);
     web_server::answering_tasks(rehearsal, address);
 
-    destroy_leading_master(rehearsal, &cloud, address);
+    destroy_leading_master(rehearsal, cloud, address);
     rehearsal.run(&["apply", "--yes"]);
     assert_eq!(rehearsal.ask(&["status"])["healthy"], true, "an apply brings the lost master back");
 
@@ -101,44 +97,47 @@ fn run_all_steps(rehearsal: &mut Rehearsal) {
     first_cluster::run(rehearsal, &route);
     rehearsal.run(&["ssh", "agent-2", "--", "getent hosts web.marathon.mesos"]);
 
-    kill_zone_process(rehearsal, &cloud);
-
-    // The next cluster has the same addresses, and must not inherit these faults.
+    // A long run's next cluster has the same addresses, and must not inherit these faults.
     let output = rehearsal.ask(&["output"]);
     faults::cut_and_freeze_agents(rehearsal, &output);
-    destroy_everything(rehearsal, &cloud);
+    destroy_everything(rehearsal, cloud);
 
-    rehearsal.write_file(&file(&examples, 3));
+    if length == Length::Long {
+        create_with_killed_applies(rehearsal);
+        assert_eq!(cloud.census(), whole, "nothing twice, nothing lost");
+        faults::meet_their_goals(rehearsal);
+        destroy_everything(rehearsal, cloud);
+    }
+}
+
+fn create_with_killed_applies(rehearsal: &Rehearsal) {
+    rehearsal.write_file(&file(3));
     kill_applies(rehearsal);
     rehearsal.run(&["apply", "--yes", "--wait"]);
     assert_eq!(rehearsal.ask(&["status"])["healthy"], true, "healthy after killed applies");
     assert_eq!(rehearsal.try_run(&["plan"]).status.code(), Some(0), "and nothing to change");
-    assert_eq!(cloud.census(), whole, "nothing twice, nothing lost");
-    // The goals are times, so the faults come last, when most other tests have ended.
-    faults::meet_their_goals(rehearsal);
-    destroy_everything(rehearsal, &cloud);
 }
 
 /// Runs commands in a virtual machine with `zone exec`, which needs no network, key or rule.
-fn run_command_in_machine_from_host(rehearsal: &mut Rehearsal, zone: &str) {
-    let exec = ["zone", "exec", "--name", zone, "mesos-master-1", "--"];
+fn run_command_in_machine_from_host(rehearsal: &Rehearsal) {
+    let exec = ["zone", "exec", "--name", ZONE, "mesos-master-1", "--"];
     let script = r#"hostname; id -un; test -n "$HOME" && echo at home; echo "$1""#;
     let said = rehearsal.run(&[&exec[..], &["sh", "-c", script, "sh", "$HOME %n"]].concat());
     assert_eq!(said, "mesos-master-1\nroot\nat home\n$HOME %n\n");
     let output = rehearsal.try_run(&[&exec[..], &["sh", "-c", "echo wrong >&2; exit 7"]].concat());
     assert_eq!(output.status.code(), Some(7));
     assert_eq!(String::from_utf8_lossy(&output.stderr), "wrong\n");
-    let console = rehearsal.run(&["zone", "console", "--name", zone, "mesos-master-1"]);
+    let console = rehearsal.run(&["zone", "console", "--name", ZONE, "mesos-master-1"]);
     assert!(console.contains("cloud-init") && !console.contains('\u{1b}'), "{console}");
-    assert!(rehearsal.run(&["zone", "logs", "--name", zone]).contains("the zone answers"));
+    assert!(rehearsal.run(&["zone", "logs", "--name", ZONE]).contains("the zone answers"));
 }
 
 /// Replaces an agent and a master, and checks that the others stay unchanged.
-fn replace_two_nodes(rehearsal: &mut Rehearsal, cloud: &Cloud) {
+fn replace_two_nodes(rehearsal: &Rehearsal, cloud: &Cloud) {
     for node in ["agent-2", "master-3"] {
-        let before = machines(cloud);
+        let before = cloud.machines();
         rehearsal.run(&["replace", node, "--yes"]);
-        let after = machines(cloud);
+        let after = cloud.machines();
         let stayed = before.iter().filter(|machine| after.contains(machine)).count();
         assert_eq!(
             (after.len(), stayed),
@@ -155,7 +154,7 @@ fn replace_two_nodes(rehearsal: &mut Rehearsal, cloud: &Cloud) {
 }
 
 /// Removes the network of the image build, which its destroyed machine keeps until the expunge.
-fn remove_build_network(rehearsal: &mut Rehearsal, cloud: &Cloud) {
+fn remove_build_network(rehearsal: &Rehearsal, cloud: &Cloud) {
     cloud.expunge_destroyed_machines();
     for network in cloud.list("listNetworks", "network") {
         if let Some(build) = network["name"].as_str().unwrap().strip_prefix("mesostack-build-") {
@@ -165,7 +164,7 @@ fn remove_build_network(rehearsal: &mut Rehearsal, cloud: &Cloud) {
 }
 
 /// Destroys the cluster, and after the expunge the network that it has left.
-fn destroy_everything(rehearsal: &mut Rehearsal, cloud: &Cloud) {
+fn destroy_everything(rehearsal: &Rehearsal, cloud: &Cloud) {
     rehearsal.run(&["destroy", "--yes"]);
     cloud.expunge_destroyed_machines();
     rehearsal.run(&["destroy", "--yes"]);
@@ -179,11 +178,8 @@ fn destroy_everything(rehearsal: &mut Rehearsal, cloud: &Cloud) {
 
 /// Starts an apply and kills it at a random moment, several times. Each run continues where the one before was killed.
 fn kill_applies(rehearsal: &Rehearsal) {
-    let (kills, seed) =
-        if std::env::var_os("MESOSTACK_TEST_LONG").is_some() { (10, rand::random()) } else { (2, 1) };
-    let mut random = StdRng::seed_from_u64(seed);
-    for kill in 1..=kills {
-        let moment = random.random_range(FIRST_MOMENT..LAST_MOMENT);
+    for kill in 1..=KILLS {
+        let moment = rand::random_range(FIRST_MOMENT..LAST_MOMENT);
         let mut run = rehearsal.command(&["apply", "--yes", "--wait", "--lease", "10s"]);
         let mut run = run.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
         sleep(moment);
@@ -193,37 +189,17 @@ fn kill_applies(rehearsal: &Rehearsal) {
         if ended.is_none() {
             sleep(LEASE_EXPIRY);
         }
-        println!(
-            "{:7.1} s  kill {kill} of {kills}: {}",
-            moment.as_secs_f64(),
-            match ended {
-                None => "killed",
-                Some(status) if status.success() => "had ended well",
-                Some(status) => panic!("it ended by itself with {status}"),
-            }
-        );
+        let outcome = match ended {
+            None => "killed",
+            Some(status) if status.success() => "had ended well",
+            Some(status) => panic!("it ended by itself with {status}"),
+        };
+        rehearsal.print_step(moment, &format!("kill {kill} of {KILLS}: {outcome}"));
     }
 }
 
-/// The ids of all virtual machines' root disks, and the machines' states. A reinstalled machine keeps its own id.
-fn machines(cloud: &Cloud) -> Vec<(String, String)> {
-    let volumes = cloud.list("listVolumes", "volume");
-    let mut machines: Vec<_> = cloud
-        .list("listVirtualMachines", MACHINE)
-        .iter()
-        .map(|machine| {
-            let is_root =
-                |volume: &&Value| volume["virtualmachineid"] == machine["id"] && volume["type"] == "ROOT";
-            let root = volumes.iter().find(is_root).expect("a root disk");
-            (root["id"].as_str().unwrap().to_owned(), machine["state"].as_str().unwrap().to_owned())
-        })
-        .collect();
-    machines.sort();
-    machines
-}
-
 /// Checks that both ports lead to the leading master and the leading Marathon, without a proxy between.
-fn assert_both_ports_answer(rehearsal: &mut Rehearsal, address: IpAddr) {
+fn assert_both_ports_answer(rehearsal: &Rehearsal, address: IpAddr) {
     http::write_configuration(rehearsal);
     // The router uses a gateway after two checks, which are 2 s apart.
     let started = Instant::now();
@@ -252,7 +228,7 @@ fn answers_as_leader(rehearsal: &Rehearsal, address: IpAddr) -> bool {
 }
 
 /// Destroys the leading master's virtual machine through the API, and checks that both ports answer again.
-fn destroy_leading_master(rehearsal: &mut Rehearsal, cloud: &Cloud, address: IpAddr) {
+fn destroy_leading_master(rehearsal: &Rehearsal, cloud: &Cloud, address: IpAddr) {
     let status = rehearsal.ask(&["status"]);
     let leader = status["leading_master"].as_str().unwrap().to_owned();
     cloud.destroy_machine(&format!("mesos-{leader}"));
@@ -264,22 +240,10 @@ fn destroy_leading_master(rehearsal: &mut Rehearsal, cloud: &Cloud, address: IpA
         in_a_row = if answers_as_leader(rehearsal, address) { in_a_row + 1 } else { 0 };
         sleep(Duration::from_millis(100));
     }
-    println!("{:7.1} s  both ports answer from the new leader", started.elapsed().as_secs_f64());
+    rehearsal.print_step(started.elapsed(), "both ports answer from the new leader");
     assert_both_ports_answer(rehearsal, address);
     let output = rehearsal.try_run(&["status", "--json"]);
     assert_eq!(output.status.code(), Some(3), "a cluster without one of its masters is not healthy");
     let status: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert!(status["leading_master"].is_string() && status["leading_master"] != leader.as_str(), "{status}");
-}
-
-/// Kills the zone's process, and checks that its records and virtual machines are the same after a restart.
-fn kill_zone_process(rehearsal: &mut Rehearsal, cloud: &Cloud) {
-    let before = machines(cloud);
-    let zone = rehearsal.zone.clone();
-    let status = rehearsal.ask(&["zone", "status", "--name", &zone]);
-    let pid = status["pid"].as_u64().unwrap_or_else(|| panic!("no process id: {status}"));
-    assert!(Command::new("kill").args(["-9", &pid.to_string()]).status().unwrap().success());
-    rehearsal.zone_up();
-    assert_eq!(machines(cloud), before, "records and machines are as they were");
-    assert_eq!(rehearsal.ask(&["status"])["healthy"], true);
 }

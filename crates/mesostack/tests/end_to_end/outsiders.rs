@@ -49,7 +49,7 @@ pub(crate) fn try_from_outside(address: IpAddr) {
 }
 
 /// Checks that an ordinary user of an agent gets nothing from the other nodes.
-pub(crate) fn try_inside(rehearsal: &mut Rehearsal, output: &Value) {
+pub(crate) fn try_inside(rehearsal: &Rehearsal, output: &Value) {
     let address = |role: &str, index: usize| output[role][index]["address"].as_str().unwrap().to_owned();
     let script = ATTEMPTS.replace("MASTER", &address("masters", 0)).replace("AGENT", &address("agents", 1));
     let said = rehearsal.run(&["ssh", "agent-1", "--", &script]);

@@ -12,9 +12,12 @@ use serde_json::Value;
 
 use crate::{
     cloud::{Cloud, MACHINE},
-    first_cluster, from_2015, http, outsiders,
+    first_cluster,
+    from_2015::{self, FirstImage},
+    http, outsiders,
     rehearsal::{Rehearsal, program},
     web_server,
+    zone::Zone,
 };
 
 const CRON_SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/cron/run-entry.sh");
@@ -23,45 +26,46 @@ const LATER: &str = r#"{"cmd": "exec sleep infinity", "cpus": 0.1, "mem": 32}"#;
 /// The time limit for the public address to lead to Marathon.
 const TIMEOUT: Duration = Duration::from_secs(90);
 
-#[test]
-#[ignore = "real machines: needs root on Linux, and minutes"]
-fn applications_outlast_protection_restore_upgrade_and_recovery() {
-    let mut rehearsal = Rehearsal::start("e2e-operations", 8);
-    let examples = rehearsal.examples();
-    let keys = rehearsal.ask(&["zone", "credentials", "--name", &examples.zone]);
-    let variables = [
-        ("CLOUDSTACK_API_URL", "api_url"),
-        ("CLOUDSTACK_API_KEY", "api_key"),
-        ("CLOUDSTACK_SECRET_KEY", "secret_key"),
-    ];
-    rehearsal.variables = variables.map(|(name, key)| (name, keys[key].as_str().unwrap().to_owned())).into();
-    from_2015::run_all_commands(&rehearsal, &examples);
-
-    let address = rehearsal.ask(&["output"])["public_ip"].as_str().unwrap().parse().unwrap();
-    let cloud = Cloud::new(&rehearsal.zone, &keys);
-    let mut cluster = Cluster { rehearsal, cloud, address };
-    assert!(cluster.applications().is_empty());
-    cluster.change("PUT", "/web", web_server::definition());
-    cluster.protect();
-    cluster.restore_everything();
-    cluster.restore_applications();
-    cluster.upgrade();
-    cluster.back_up_and_check();
-    cluster.recover();
-    first_cluster::run(&cluster.rehearsal, from_2015::OWN_CERTIFICATE);
-    // A zone with a frozen machine leaves nothing on the host either.
-    cluster.rehearsal.run(&["zone", "freeze", "--name", &examples.zone, "vm-master-2"]);
-    cluster.rehearsal.end();
-}
-
-struct Cluster {
+/// The cluster of examples/from-2015, with two agents that have data disks.
+#[derive(Debug)]
+pub(crate) struct Cluster {
     rehearsal: Rehearsal,
     cloud: Cloud,
     address: IpAddr,
 }
 
 impl Cluster {
-    fn protect(&mut self) {
+    /// Creates the cluster, and deploys the web server.
+    pub(crate) fn create(cloud: Cloud, image: FirstImage) -> Self {
+        let mut rehearsal = Rehearsal::new("imported");
+        rehearsal.variables = cloud.variables();
+        from_2015::run_all_commands(&rehearsal, image);
+        let address = rehearsal.ask(&["output"])["public_ip"].as_str().unwrap().parse().unwrap();
+        let cluster = Self { rehearsal, cloud, address };
+        assert!(cluster.applications().is_empty());
+        cluster.change("PUT", "/web", web_server::definition());
+        cluster
+    }
+
+    pub(crate) fn run_all_steps(&self) {
+        self.protect();
+        self.restore_everything();
+        self.restore_applications();
+        self.upgrade();
+        self.back_up_and_check();
+        self.recover();
+        first_cluster::run(&self.rehearsal, from_2015::OWN_CERTIFICATE);
+    }
+
+    /// Kills the zone's process, and checks that its records and virtual machines are the same after a restart.
+    pub(crate) fn outlast_killed_zone(&self, zone: &Zone) {
+        let before = self.cloud.machines();
+        zone.kill_and_restart();
+        assert_eq!(self.cloud.machines(), before, "records and machines are as they were");
+        assert_eq!(self.rehearsal.ask(&["status"])["healthy"], true);
+    }
+
+    fn protect(&self) {
         let tasks = self.answering_tasks();
         let path = self.rehearsal.folder().join("mesostack.toml");
         let switch_on =
@@ -72,14 +76,14 @@ impl Cluster {
         assert_eq!(self.rehearsal.try_run(&["audit"]).status.code(), Some(3), "the cluster is open");
 
         self.rehearsal.run(&["apply", "--secure", "--yes"]);
-        http::write_configuration(&mut self.rehearsal);
+        http::write_configuration(&self.rehearsal);
         assert_eq!(self.rehearsal.ask(&["audit"])["protected"], true);
         self.rehearsal.run(&["ssh", "master-1", "--", "sudo", "wg", "show", "mesostack-wg1"]);
         assert_eq!(self.answering_tasks(), tasks, "the tasks go on");
         outsiders::try_from_outside(self.address);
     }
 
-    fn restore_everything(&mut self) {
+    fn restore_everything(&self) {
         self.rehearsal.run(&["backup", "web.tar.gz"]);
         self.change("DELETE", "/web", "");
         self.change("PUT", "/later", LATER);
@@ -90,7 +94,7 @@ impl Cluster {
         self.answering_tasks();
     }
 
-    fn restore_applications(&mut self) {
+    fn restore_applications(&self) {
         self.change("DELETE", "/web", "");
         self.change("PUT", "/later", LATER);
         assert_eq!(self.applications(), ["/later"]);
@@ -100,7 +104,7 @@ impl Cluster {
         self.answering_tasks();
     }
 
-    fn upgrade(&mut self) {
+    fn upgrade(&self) {
         let before = self.templates();
         // The first image has most packages already, which halves the time of the build.
         let file = fs::read_to_string(self.rehearsal.folder().join("mesostack.toml")).unwrap();
@@ -117,7 +121,7 @@ impl Cluster {
         self.assert_whole();
     }
 
-    fn back_up_and_check(&mut self) {
+    fn back_up_and_check(&self) {
         assert_eq!(self.run_cron_entry("backup"), "");
         assert_eq!(self.rehearsal.folder().join("backups").read_dir().unwrap().count(), 1);
         assert_eq!(
@@ -140,7 +144,7 @@ impl Cluster {
         mail
     }
 
-    fn recover(&mut self) {
+    fn recover(&self) {
         let templates = self.templates();
         for master in ["vm-master-1", "vm-master-3"] {
             self.cloud.destroy_machine(master);
@@ -151,21 +155,21 @@ impl Cluster {
 
         self.rehearsal.run(&["recover", "--yes"]);
         // The new masters have new passwords.
-        http::write_configuration(&mut self.rehearsal);
+        http::write_configuration(&self.rehearsal);
         assert_eq!(self.templates(), templates);
         self.assert_whole();
     }
 
     /// Checks that the cluster is healthy, has both applications, and needs no change.
-    fn assert_whole(&mut self) {
+    fn assert_whole(&self) {
         self.rehearsal.run(&["status", "--wait-healthy", "5m"]);
         assert_eq!(self.applications(), ["/later", "/web"]);
         self.answering_tasks();
         self.rehearsal.run(&["plan"]);
     }
 
-    fn answering_tasks(&mut self) -> Vec<String> {
-        web_server::answering_tasks(&mut self.rehearsal, self.address)
+    fn answering_tasks(&self) -> Vec<String> {
+        web_server::answering_tasks(&self.rehearsal, self.address)
     }
 
     fn change(&self, method: &str, id: &str, definition: &str) {

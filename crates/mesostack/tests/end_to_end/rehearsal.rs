@@ -1,70 +1,39 @@
-//! A zone with a cluster, used through the program's commands. The zone is removed also after a failure.
+//! An operator's folder, in which the program's commands run.
 
 use std::{
-    collections::BTreeSet,
     path::{Path, PathBuf},
     process::{Command, Output},
-    time::Instant,
+    time::{Duration, Instant},
 };
 
-use ipnet::Ipv4Net;
 use serde_json::Value;
-
-use crate::{first_cluster::Examples, host};
 
 /// Settings of systemd with which Java starts in half the processor time. The tests start ZooKeeper about 50 times.
 const JAVA_SETTINGS: &str = "[Manager]\nDefaultEnvironment=JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1\n";
 /// The value of `image.files` that puts these settings into the image.
 pub(crate) const IMAGE_FILES: &str = r#"[{source="java.conf",path="/etc/systemd/system.conf.d/java.conf"}]"#;
 
-/// A zone that is removed on drop, also when the test fails.
+/// The folder and the environment of one operator.
 #[derive(Debug)]
 pub(crate) struct Rehearsal {
-    pub(crate) zone: String,
+    /// The first word of each printed line.
+    label: &'static str,
     /// Environment variables of all commands.
     pub(crate) variables: Vec<(&'static str, String)>,
-    number: u8,
     folder: tempfile::TempDir,
 }
 
 impl Rehearsal {
-    /// Starts a zone with stock settings, this name and the public range 198.18.`number`.0/24.
-    pub(crate) fn start(zone: &str, number: u8) -> Self {
-        let mut rehearsal = Self {
-            zone: zone.to_owned(),
-            variables: Vec::new(),
-            number,
-            folder: tempfile::tempdir().unwrap(),
-        };
-        std::fs::write(rehearsal.folder().join("java.conf"), JAVA_SETTINGS).unwrap();
-        // Removes the remains of an earlier run that was killed.
-        rehearsal.run(&["zone", "down", "--name", zone]);
-        rehearsal.zone_up();
-        rehearsal
+    pub(crate) fn new(label: &'static str) -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::write(folder.path().join("java.conf"), JAVA_SETTINGS).unwrap();
+        Self { label, variables: Vec::new(), folder }
     }
 
-    pub(crate) fn zone_up(&mut self) {
-        let (zone, range) = (self.zone.clone(), self.range().to_string());
-        let port = (8880 + u16::from(self.number)).to_string();
-        self.run(&["zone", "up", "--name", &zone, "--port", &port, "--public-range", &range, "--stock"]);
-    }
-
-    fn range(&self) -> Ipv4Net {
-        format!("198.18.{}.0/24", self.number).parse().unwrap()
-    }
-
-    pub(crate) fn examples(&self) -> Examples {
-        Examples { zone: self.zone.clone(), network: format!("198.18.{}.1/32", self.number) }
-    }
-
-    /// Takes the zone down, and checks that the host has nothing of it.
-    pub(crate) fn end(mut self) {
-        let (zone, range) = (self.zone.clone(), self.range());
-        let on_host = || host::seen(&zone.parse().unwrap(), range);
-        assert!(!on_host().is_empty(), "the zone is not found on the host");
-        self.run(&["zone", "down", "--name", &zone]);
-        assert_eq!(on_host(), BTreeSet::new(), "left on the host");
-        assert!(!Path::new("/var/lib/mesostack/zones").join(&zone).exists());
+    /// Prints the time of a step, and the first line of its text.
+    pub(crate) fn print_step(&self, time: Duration, text: &str) {
+        let line = text.trim().lines().next().unwrap_or_default();
+        println!("{:<8} {:7.1} s  {line}", self.label, time.as_secs_f64());
     }
 
     pub(crate) fn folder(&self) -> &Path {
@@ -93,15 +62,10 @@ impl Rehearsal {
     }
 
     /// Runs the program, which must succeed, and prints the time. Returns the standard output.
-    pub(crate) fn run(&mut self, arguments: &[&str]) -> String {
+    pub(crate) fn run(&self, arguments: &[&str]) -> String {
         let started = Instant::now();
         let output = self.try_run(arguments);
-        let took = started.elapsed();
-        println!(
-            "{:7.1} s  mesostack {}",
-            took.as_secs_f64(),
-            arguments.join(" ").lines().next().unwrap_or_default()
-        );
+        self.print_step(started.elapsed(), &format!("mesostack {}", arguments.join(" ")));
         assert!(
             output.status.success(),
             "mesostack {} ended with {}\n{}\n{}",
@@ -114,18 +78,9 @@ impl Rehearsal {
     }
 
     /// Runs a command with `--json`, and returns its output.
-    pub(crate) fn ask(&mut self, arguments: &[&str]) -> Value {
+    pub(crate) fn ask(&self, arguments: &[&str]) -> Value {
         let answer = self.run(&[arguments, &["--json"]].concat());
         serde_json::from_str(&answer).unwrap()
-    }
-}
-
-impl Drop for Rehearsal {
-    fn drop(&mut self) {
-        let output = self.try_run(&["zone", "down", "--name", &self.zone]);
-        if !output.status.success() {
-            eprintln!("could not take zone {} down: {}", self.zone, String::from_utf8_lossy(&output.stderr));
-        }
     }
 }
 

@@ -20,7 +20,7 @@ pub(crate) fn definition() -> &'static str {
 }
 
 /// Waits until both tasks are healthy, and requests each task's log from the task itself. Returns their ids.
-pub(crate) fn answering_tasks(rehearsal: &mut Rehearsal, address: IpAddr) -> Vec<String> {
+pub(crate) fn answering_tasks(rehearsal: &Rehearsal, address: IpAddr) -> Vec<String> {
     let started = Instant::now();
     let shown = loop {
         let body =
@@ -33,7 +33,8 @@ pub(crate) fn answering_tasks(rehearsal: &mut Rehearsal, address: IpAddr) -> Vec
         sleep(Duration::from_millis(500));
     };
     let tasks = shown["app"]["tasks"].as_array().unwrap().iter().map(|task| {
-        let (id, host) = (task["id"].as_str().unwrap(), task["host"].as_str().unwrap());
+        let id = task["id"].as_str().unwrap();
+        let host = task["host"].as_str().unwrap();
         let request = format!("curl --fail --silent --show-error http://{host}:{}/stderr", task["ports"][0]);
         let log = rehearsal.run(&["ssh", "master-1", "--", &request]);
         assert!(log.contains(id) && log.contains("\"GET / HTTP/1.1\" 200"), "{id}: {log}");
