@@ -1,4 +1,4 @@
-//! The operations on a cluster that began as files of Packer and Terraform: protection, restore, upgrade, recovery.
+//! The operations on a cluster that began as files of Packer and Terraform: protection, restore, upgrade, stop, recovery.
 
 use std::{
     collections::BTreeSet,
@@ -23,6 +23,11 @@ use crate::{
 const CRON_SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/cron/run-entry.sh");
 /// An application that the backup does not have.
 const LATER: &str = r#"{"cmd": "exec sleep infinity", "cpus": 0.1, "mem": 32}"#;
+const AGENTS: [&str; 2] = ["agent-1", "agent-2"];
+/// A file on each agent's data disk. The stand-ins have no persistent volumes.
+const DATA_FILE: &str = "/var/lib/mesos/agent/data.txt";
+const BEFORE_SNAPSHOT: &str = "written before the snapshot";
+const AFTER_SNAPSHOT: &str = "written after the snapshot";
 /// The time limit for the public address to lead to Marathon.
 const TIMEOUT: Duration = Duration::from_secs(90);
 
@@ -52,7 +57,11 @@ impl Cluster {
         self.restore_everything();
         self.restore_applications();
         self.upgrade();
+        self.write_to_data_disks(BEFORE_SNAPSHOT);
         self.back_up_and_check();
+        self.write_to_data_disks(AFTER_SNAPSHOT);
+        self.stop_and_start();
+        self.restore_disk();
         self.recover();
         first_cluster::run(&self.rehearsal, from_2015::OWN_CERTIFICATE);
     }
@@ -142,6 +151,42 @@ impl Cluster {
         let mail = fs::read_to_string(self.rehearsal.folder().join("mail.txt")).unwrap();
         println!("{mail}");
         mail
+    }
+
+    fn stop_and_start(&self) {
+        let running = self.cloud.machines();
+        self.rehearsal.run(&["stop", "--yes"]);
+        let stopped = self.cloud.machines();
+        assert!(stopped.iter().all(|machine| machine.state == "Stopped"), "{stopped:?}");
+        let status = self.rehearsal.try_run(&["status"]);
+        assert_eq!(status.status.code(), Some(3), "{status:?}");
+        assert!(String::from_utf8_lossy(&status.stdout).contains("stopped on purpose"), "{status:?}");
+
+        self.rehearsal.run(&["start", "--yes"]);
+        assert_eq!(self.cloud.machines(), running, "the same machines run again");
+        for agent in AGENTS {
+            assert_eq!(self.read_data_disk(agent), AFTER_SNAPSHOT, "{agent}");
+        }
+        self.assert_whole();
+    }
+
+    /// Returns one agent's disk to the snapshot of the nightly backup.
+    fn restore_disk(&self) {
+        self.rehearsal.run(&["restore", "--disk", "agent-2", "--yes"]);
+        assert_eq!(self.read_data_disk("agent-2"), BEFORE_SNAPSHOT);
+        assert_eq!(self.read_data_disk("agent-1"), AFTER_SNAPSHOT, "the other disk is unchanged");
+        self.assert_whole();
+    }
+
+    fn write_to_data_disks(&self, text: &str) {
+        let script = format!("printf '{text}' | sudo tee {DATA_FILE} && sudo sync --file-system {DATA_FILE}");
+        for agent in AGENTS {
+            self.rehearsal.run(&["ssh", agent, "--", &script]);
+        }
+    }
+
+    fn read_data_disk(&self, agent: &str) -> String {
+        self.rehearsal.run(&["ssh", agent, "--", "sudo", "cat", DATA_FILE])
     }
 
     fn recover(&self) {
