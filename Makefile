@@ -27,9 +27,8 @@ demo: setup build
 demo-down:
 	scripts/demo.sh --down
 
-# Huge pages for the compiler's allocator save about a tenth of its time.
 build:
-	MALLOC_CONF=thp:always,metadata_thp:always cargo build $(WORKSPACE) --bins
+	cargo build $(WORKSPACE) --bins
 
 package:
 	cargo deny --locked check bans licenses sources
@@ -55,9 +54,10 @@ test-real: build
 test-cloud: build
 	python3 -B tests/cloud/in_new_accounts.py $(PARTS)
 
+# The measurements of devcloud's records need an optimised SQLite.
 bench:
 	CARGO_PROFILE_DEV_OPT_LEVEL=1 cargo build $(WORKSPACE) --config profile.dev.package.libsqlite3-sys.opt-level=1 \
-		--config profile.dev.package.rusqlite.opt-level=1 --bins --example bench --example numbers
+		--bins --example bench --example numbers
 	target/debug/examples/bench
 	target/debug/examples/numbers
 	[ "$$(id -u)" != 0 ] || target/debug/examples/numbers machines

@@ -2,12 +2,12 @@
 # Compiles one crate, and runs its tests whose names contain NAME: test-one.sh CRATE[/TEST] [NAME]
 #
 # CRATE is a folder of crates/, with or without `mesostack-`, or `cli`. TEST names an integration test, to run in place of the unit tests.
-# The compiler's wrapper and the features are those of test.sh, so nothing is compiled again that has not changed.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 IFS=/ read -r crate test <<<"${1:-}"
-name=${2:-} target=(--lib)
+name=${2:-}
+target=(--lib)
 case $crate in
 cli | mesostack) crate=mesostack target=(--bin mesostack) ;;
 workspace-checks) target=(--tests) ;;
@@ -19,10 +19,11 @@ if [ ! -f "crates/$crate/Cargo.toml" ]; then
     exit 64
 fi
 
-export PATH=$PATH:/usr/sbin:/sbin RUSTC_WORKSPACE_WRAPPER=$PWD/scripts/clippy-wrapper WITHOUT_CLIPPY=1
+export PATH=$PATH:/usr/sbin:/sbin
 export PROPTEST_CASES=64 PROPTEST_RNG_SEED=${MESOSTACK_SEED:-1}
 # Ignored tests can need machines or a real cloud. They run only by name, and those of `no_tests` never run.
 # shellcheck source=scripts/test/requirements.sh
 . scripts/test/requirements.sh
 [ -z "$name" ] || target+=(--run-ignored all -E "not ($no_tests)" -- "$name")
+# With workspace-checks, the dependencies have the same features as in `make test`, and are not compiled again.
 exec cargo nextest run --locked --package "$crate" --package workspace-checks --profile one "${target[@]}"

@@ -20,9 +20,7 @@ long)
     ;;
 *) echo "usage: $0 [quick | long]" >&2 && exit 64 ;;
 esac
-# The tests of simulated zones spend more time in these libraries than their optimisation takes.
-[ "$mode" != all ] || export OPTIMISED_LIBRARIES="cloudstack devcloud"
-export PATH=$PATH:/usr/sbin:/sbin RUSTC_WORKSPACE_WRAPPER=$PWD/scripts/clippy-wrapper CARGO_TERM_COLOR=never
+export PATH=$PATH:/usr/sbin:/sbin CARGO_TERM_COLOR=never
 # nextest would start each test through a second copy of itself, only to be safe from a Ctrl-Z at that moment.
 export NEXTEST_DOUBLE_SPAWN=0
 work=$(mktemp -d)
@@ -58,14 +56,10 @@ part() {
 
 # Builds all targets: the stand-ins must be in the same directory as mesostack, and all use the same features.
 build() {
-    # Huge pages for the compiler's allocator save about a tenth of its time.
-    MALLOC_CONF=thp:always,metadata_thp:always cargo build --locked --workspace --all-targets 2>&1 | tee "$work/build" &&
+    cargo build --locked --workspace --all-targets &&
         cargo metadata --locked --no-deps --format-version 1 >"$work/packages.json" &&
         cargo nextest list --locked --workspace --list-type binaries-only --message-format json >"$work/programs.json"
 }
-
-# The build has run clippy. Cargo repeats the warnings of crates that it did not compile again.
-no_warnings() { ! grep -v '^warning: spurious network error' "$work/build" | grep -A 1 '^warning'; }
 
 built=(--cargo-metadata "$work/packages.json" --binaries-metadata "$work/programs.json" --run-ignored all)
 
@@ -123,8 +117,8 @@ last_release() {
 part "formatting" cargo fmt --all --check
 part "scripts" scripts/lint-scripts.sh
 part "the goals of faults" python3 -B -m unittest discover --quiet --start-directory tests/faults
-if part "build with clippy" build; then
-    part "no warnings" no_warnings
+part "clippy" cargo clippy --locked --workspace --all-targets -- -D warnings
+if part "build" build; then
     [ "$mode" != long ] || part "the last release compiles" last_release
     # The tests of simulated clusters append the numbers of their repeated scenarios to this file.
     # `finish` also recognises the processes of tests by this variable, so the build must not have it.
