@@ -1,7 +1,7 @@
 # make demo       rehearse everything on this host, and print where to look
 # make demo-down  take the rehearsal away again
 # make test       everything that CI runs
-# make test-long  the same with many more repetitions, and third-party clients on machines
+# make test-long  the same with all kill points, more steps on machines, and the slow tests of devcloud
 # make test-real PACKAGES=DIR
 #                 applications and day-two commands with real Mesos and Marathon: docs/reference/real-programs.md
 # make test-cloud the cloud's side of a cluster's life, on the CloudStack whose keys are in the environment:
@@ -43,7 +43,8 @@ one:
 test: setup-test
 	scripts/test.sh
 
-test-long: setup-test
+test-long:
+	scripts/host-setup.sh test-long
 	scripts/test.sh long
 
 test-real: build

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs missing packages, Rust and the test runner: host-setup.sh demo | test | real
+# Installs missing packages, Rust and the test runner: host-setup.sh demo | test | test-long | real
 # Prints the packages that zones with real machines need: host-setup.sh zone-packages
 #
 # Supports Debian 12 or later and Ubuntu 22.04 or later. Does nothing if everything is installed. No service is started or
@@ -17,12 +17,13 @@ packages=(gcc libc6-dev make curl "${zone_packages[@]}")
 case $purpose in
 demo) ;;
 zone-packages) printf '%s\n' "${zone_packages[@]}" && exit ;;
-# For tests: the library of ZooKeeper without a daemon, podman for the image's scripts, Python for third-party clients, QEMU,
+# For tests: the library of ZooKeeper without a daemon, podman for the image's scripts, Python,
 # linters, the interpreters of completions and of the web interface, the ingress' name server with a client, and an ACME client with an authority.
-# age makes encrypted backups and their keys.
-test)
-    packages+=(git openssh-server libzookeeper-java default-jre-headless python3-venv shellcheck lua-check qemu-system-x86 jq
+# age makes encrypted backups and their keys. Only the long tests start a guest under QEMU.
+test | test-long)
+    packages+=(git openssh-server libzookeeper-java default-jre-headless python3-venv shellcheck lua-check jq
         gnupg podman procps zsh fish nodejs nsd bind9-dnsutils lego pebble age)
+    [ "$purpose" != test-long ] || packages+=(qemu-system-x86)
     ;;
 # For tests with real Mesos: registries, images, an archive of packages and an ACME authority. QEMU gives an agent its own kernel.
 # dosfstools, fdisk and qemu-utils make a disk image. age reads an encrypted backup. tinyproxy is for `network.proxy`.
@@ -30,10 +31,12 @@ real)
     packages+=(age apt-utils docker-registry dosfstools fdisk gnupg jq openssl pebble perl python3 qemu-system-x86 qemu-utils skopeo
         tcpdump tinyproxy-bin umoci wrk xz-utils)
     ;;
-*) echo "usage: $0 demo|test|real|zone-packages" >&2 && exit 64 ;;
+*) echo "usage: $0 demo|test|test-long|real|zone-packages" >&2 && exit 64 ;;
 esac
 
 say() { printf 'host-setup: %s\n' "$*"; }
+
+is_for_tests() { [ "$purpose" = test ] || [ "$purpose" = test-long ]; }
 
 missing_packages() {
     local package
@@ -94,7 +97,7 @@ set_up_packages() {
 # A browser for the test of the zone's page, which is skipped without one. On Ubuntu it is a snap, which needs a running
 # snapd, so the test is skipped there too.
 set_up_browser() {
-    [ "$purpose" = test ] && grep -qx 'ID=debian' /etc/os-release 2>/dev/null || return 0
+    [ "$purpose" = test-long ] && grep -qx 'ID=debian' /etc/os-release 2>/dev/null || return 0
     [ ! -x /usr/bin/chromium ] && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null || return 0
     install_packages chromium || say "no chromium: the test of the zone's page is left out"
 }
@@ -107,7 +110,7 @@ rust_is_installed() {
     local have
     have=$(cargo --version 2>/dev/null | cut -d' ' -f2) || return 1
     [ "$(printf '%s\n' "$(wanted_rust)" "$have" | sort -V | head -n 1)" = "$(wanted_rust)" ] || return 1
-    [ "$purpose" != test ] || { cargo clippy --version && cargo fmt --version; } >/dev/null 2>&1
+    ! is_for_tests || { cargo clippy --version && cargo fmt --version; } >/dev/null 2>&1
 }
 
 set_up_rust() {
@@ -136,7 +139,7 @@ set_up_rust() {
 
 # Installs the test runner. Debian 12 and Ubuntu 22.04 have no package of it. An unoptimised build is sufficient.
 set_up_nextest() {
-    [ "$purpose" = test ] || return 0
+    is_for_tests || return 0
     cargo nextest show-config version >/dev/null 2>&1 && return
     local version
     version=$(sed -n 's/^nextest-version = "\(.*\)"/\1/p' .config/nextest.toml)
@@ -148,7 +151,7 @@ set_up_nextest() {
 # Installs the pinned linters for Python. Debian 12 has no package of ruff.
 set_up_linters() {
     local venv=target/linters wanted=crates/mesostack-node/python/requirements.txt
-    [ "$purpose" = test ] && ! cmp -s "$wanted" "$venv/installed" || return 0
+    is_for_tests && ! cmp -s "$wanted" "$venv/installed" || return 0
     say "installing the linters of $wanted"
     if python3 -m venv --clear "$venv" && "$venv/bin/pip" install --quiet --no-compile --disable-pip-version-check -r "$wanted"; then
         cp "$wanted" "$venv/installed"

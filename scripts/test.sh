@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs formatting, lints and tests: test.sh [quick | long]
 #
-# quick: only the unit tests. long: more repetitions, and third-party clients on real machines.
+# quick: only the unit tests. long: all kill points, more steps on machines, and the slow tests of devcloud.
 # The summary has the time of each part, the slowest tests, and the skipped tests with the reason.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
@@ -129,7 +129,11 @@ if part "build" build; then
         select_tests "kind(lib) or kind(bin) or package(workspace-checks)"
         part "unit tests" run_tests loopback "all()" "${only_loopback[@]}"
     else
-        select_tests "all()"
+        if [ "$mode" = long ]; then
+            select_tests "all()"
+        else
+            select_tests "not ($only_long)"
+        fi
         ! machines_can_run || uses_machines=yes
         # Machines and daemons wait much of their time, so these parts run side by side.
         part "tests on machines" run_tests machines "$on_machines" &
@@ -137,7 +141,7 @@ if part "build" build; then
         part "tests of simulated clusters" run_tests "${profile_prefix}simulated" "$simulated" scripts/test/low-priority.sh "${only_loopback[@]}" &
         part "tests on loopback" run_tests "${profile_prefix}loopback" "not ($on_machines or $simulated)" "${only_loopback[@]}"
         part "documentation tests" recorded timeout 600 "${only_loopback[@]}" cargo test --locked --workspace --doc
-        part "third-party clients" clients
+        [ "$mode" != long ] || part "third-party clients" clients
         part "programs on nodes" node_programs
         wait
         if [ "$mode" = long ] && [ -n "${uses_machines:-}" ]; then
@@ -148,10 +152,12 @@ if part "build" build; then
     [ ${#only_loopback[@]} = 0 ] || part "connections to loopback only" no_other_connections
 fi
 
-case $mode in
-quick) left_out "integration tests, tests on machines and third-party clients (make test)" ;;
-all) left_out "long repetitions, and third-party clients on machines (make test-long)" ;;
-esac
+[ "$mode" != quick ] || left_out "integration tests and tests on machines (make test)"
+if [ "$mode" != long ]; then
+    left_out "most kill points, long repetitions, and the check against the last release (make test-long)"
+    left_out "on machines: killed applies, tests/faults, and the imported cluster's own first image (make test-long)"
+    left_out "devcloud's QEMU guest, random kills with machines, page in Chromium, fuzzing and third-party clients (make test-long)"
+fi
 left_out "real Mesos and Marathon (make test-real PACKAGES=DIR); these tests use stand-ins"
 left_out "a real CloudStack (make test-cloud); these tests use devcloud"
 left_out "the licenses and sources of dependencies (make package)"

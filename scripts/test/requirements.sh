@@ -3,6 +3,8 @@
 # The filters are nextest's filtersets.
 on_machines='binary(=end_to_end) or binary(=machines) or test(/^(guests|killed::hosted)::/)'
 simulated='binary(=simulated_cluster)'
+# The slow tests of devcloud itself, which only `make test-long` runs.
+only_long='package(=devcloud) and binary(=zone) and test(/^(guests::qemu|killed::hosted|browser|fuzz)::/)'
 # Other tests start the first two as processes, and `make test-cloud` starts the third.
 no_tests='test(=killed::serves_until_it_is_killed) or test(=login::log_in_with_the_agent) or test(=each_network_kind::on_the_cloud_of_the_environment)'
 
@@ -26,10 +28,11 @@ need() {
 # select_tests FILTER: sets `runnable` to the filter of those tests that this host can run.
 select_tests() {
     local setup='scripts/host-setup.sh test installs it'
+    local long_setup='scripts/host-setup.sh test-long installs it'
     runnable="($1) and not ($no_tests)"
     need machines "no machines: they need root on Linux, the zone's packages, and MESOSTACK_TEST_NO_MACHINES unset" \
         "$on_machines" machines_can_run
-    need qemu "no QEMU for x86-64; $setup" 'test(/^guests::qemu::/)' has_qemu
+    need qemu "no QEMU for x86-64; $long_setup" 'test(/^guests::qemu::/)' has_qemu
     # sshd gives a terminal to the group tty, which needs root unless /dev/pts is mounted with that group.
     need root "not root" '(binary(=sshd) and test(/^(delivery::|shell::a_shell_gets_the_terminal)/)) or test(/^transfer::tests::a_folder_that_the_user_may_not/)' is_root
     need sshd "no sshd; $setup" \
@@ -39,13 +42,13 @@ select_tests() {
     need python "no Python; $setup" 'test(/ingress/) or test(/^job_output::/) or test(/^three_masters_survive/) or binary(=end_to_end)' has python3
     need age "no age; $setup" 'test(/^backup_inputs::/)' has age ssh-keygen
     need gpg "no gpg; $setup" 'test(/^recipe::tests::(clusterd::|only_a_single_valid_key)/) or test(/^package_source::/)' has gpg
-    need sandbox "image scripts need root on Debian or Ubuntu" 'test(/^recipe::tests::(clusterd|seal|sshd|tasks)::/)' has_sandbox
+    need sandbox "image scripts need root on Debian or Ubuntu" 'test(/^recipe::tests::(clusterd|seal|sshd|tasks|updates_and_proxy)::/)' has_sandbox
     need podman "no podman; $setup" 'test(/::a_missing_container_image_is_reported_with_advice$/)' has podman
     need shells "no zsh or no fish; $setup" 'test(=help::each_shell_accepts_its_completions)' has zsh fish
     need script "no script of util-linux" 'binary(=command_line) and test(/^terminal::/)' has_script
     need node "no Node.js; $setup" 'test(/::web_interface::agents_pages_/)' has node
     need dpkg "no dpkg-deb" 'test(/^package::/) or (binary(=rehearsal) and test(/^program::.*packages/))' has dpkg-deb
-    need chromium "no /usr/bin/chromium; $setup on Debian" 'test(/^browser::/)' test -x /usr/bin/chromium
+    need chromium "no /usr/bin/chromium; $long_setup on Debian" 'test(/^browser::/)' test -x /usr/bin/chromium
     need recordings "DEVCLOUD_RECORDINGS names no recordings of a real CloudStack; the repository has none" \
         'test(/^recorded::/)' test -n "${DEVCLOUD_RECORDINGS:-}"
 }
