@@ -125,6 +125,7 @@ impl Drop for Browser {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Chromium"]
 async fn dashboard_follows_changes_and_escapes_names() {
     let directory = tempfile::tempdir().expect("a directory");
     let path = directory.path().to_owned();

@@ -102,7 +102,7 @@ impl TestNodes {
 
 #[test]
 fn a_command_runs_on_a_node_with_and_without_two_hyphens() {
-    let nodes = TestNodes::start(19);
+    let nodes = TestNodes::start(28);
     assert_eq!(nodes.ok(&["ssh", "master-1", "echo", "one"]), "one\n");
     assert_eq!(nodes.ok(&["ssh", "master-1", "--", "echo", "two"]), "two\n");
     assert_eq!(nodes.ok(&["ssh", "mesos-agent-1", "printf", "%s", "-n"]), "-n", "its options are its own");

@@ -15,6 +15,7 @@ fn file(path: String, mode: u32, owner: &str, contents: &[u8]) -> RemoteFile {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn files_arrive_with_their_modes_owners_and_bytes() {
     assert!(is_root(), "only root can give files to others");
     let (server, session) = logged_in().await;
@@ -45,6 +46,7 @@ async fn files_arrive_with_their_modes_owners_and_bytes() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn an_existing_file_is_replaced_atomically() {
     assert!(is_root(), "only root can give files to others");
     let (server, session) = logged_in().await;
@@ -69,6 +71,7 @@ async fn an_existing_file_is_replaced_atomically() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn a_delivery_that_fails_changes_nothing_and_leaves_nothing_behind() {
     assert!(is_root(), "only root can give files to others");
     let (server, session) = logged_in().await;
@@ -90,6 +93,7 @@ async fn a_delivery_that_fails_changes_nothing_and_leaves_nothing_behind() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn a_delivery_removes_what_a_killed_delivery_of_its_files_has_left() {
     assert!(is_root(), "only root can give files to others");
     let (server, session) = logged_in().await;
@@ -108,6 +112,7 @@ async fn a_delivery_removes_what_a_killed_delivery_of_its_files_has_left() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn an_interrupted_delivery_leaves_nothing_behind() {
     assert!(is_root(), "only root can give files to others");
     let (server, session) = logged_in().await;

@@ -128,7 +128,8 @@ fn the_ssh_agent_logs_in_with_a_key_that_has_a_passphrase() {
 #[tokio::test]
 #[ignore = "the test above runs it"]
 async fn log_in_with_the_agent() {
-    let key = std::path::PathBuf::from(std::env::var_os("TEST_KEY").unwrap());
+    // `cargo test -- --ignored` starts this function too, without an agent.
+    let Some(key) = std::env::var_os("TEST_KEY").map(std::path::PathBuf::from) else { return };
     assert!(matches!(Identity::load(&key), Err(KeyError::Encrypted { .. })));
     let identity = Identity::in_agent(&key).await.unwrap();
     let server = Server::start(&[identity.public_openssh()]);

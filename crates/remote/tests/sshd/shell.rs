@@ -11,6 +11,7 @@ use tokio::{
 use crate::{deadline, logged_in};
 
 #[tokio::test]
+#[ignore = "needs root, since sshd gives the terminal to the group tty"]
 async fn a_shell_gets_the_terminal_size_and_its_changes_and_returns_its_status() {
     let (_server, session) = logged_in().await;
     let size = TerminalSize { columns: 101, rows: 33 };

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use devcloud::host;
 use serde_json::Value;
+use tokio::sync::{Mutex, MutexGuard};
 use tokio_util::sync::CancellationToken;
 
 use crate::killed::hosted::TearDown;
@@ -23,6 +24,9 @@ pub(crate) const RAISED: Victim =
     Victim { name: "t-guests", public_range: "198.19.17.0/24", faults: "", ..hosted::WITH_MACHINES };
 const DIRECTORY: &str = "/var/tmp/mesostack-t-guests";
 
+/// The right to use the zone's name, among the threads of `cargo test`. For nextest, these tests are a test group.
+static ZONE_NAME: Mutex<()> = Mutex::const_new(());
+
 /// The zone, its clients, and access to its machines.
 struct World {
     phone: ApiClient,
@@ -32,13 +36,16 @@ struct World {
     network: String,
     port: u16,
     served: Served,
-    /// Has to be dropped last.
+    /// Has to be dropped after the zone's process.
     _guard: TearDown,
+    /// Has to be dropped last.
+    _zone_name: MutexGuard<'static, ()>,
 }
 
 impl World {
     /// Starts a zone with a network.
     async fn raise() -> Self {
+        let zone_name = ZONE_NAME.lock().await;
         // Removes the remains of an earlier run that was killed.
         drop(TearDown(&RAISED, DIRECTORY));
         let guard = TearDown(&RAISED, DIRECTORY);
@@ -55,6 +62,7 @@ impl World {
             port,
             served,
             _guard: guard,
+            _zone_name: zone_name,
         };
         world.zone = world.id_of("listZones", "zone", &[]).await;
         world.offering =
