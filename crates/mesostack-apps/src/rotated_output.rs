@@ -397,7 +397,8 @@ mod tests {
         fn a_reader_that_keeps_up_gets_each_byte_once(
             events in prop::collection::vec((0..100_usize, prop::option::of(prop_oneof![0..300_usize, 0..4000_usize])), 0..200),
         ) {
-            let (output, mut position) = (Output(Mutex::new(Written { events, ..Written::default() })), Position::default());
+            let output = Output(Mutex::new(Written { events, ..Written::default() }));
+            let mut position = Position::default();
             let read = output.read_all(&mut position);
             prop_assert!(read == output.0.lock().unwrap().all && !position.has_gap);
         }

@@ -102,7 +102,8 @@ mod tests {
             let one = (a..a + m).collect::<BTreeSet<_>>();
             let other = (b..b + n).collect::<BTreeSet<_>>();
             let shared = one.intersection(&other).next().copied().map(u64::from);
-            let (one, other) = (AddressBlock { first: a, count: m }, AddressBlock { first: b, count: n });
+            let one = AddressBlock { first: a, count: m };
+            let other = AddressBlock { first: b, count: n };
             prop_assert_eq!(first_shared_offset(one, other), shared);
         }
     }

@@ -26,6 +26,13 @@ impl<'a> HostName<'a> {
         machine.strip_prefix(cluster)?.strip_prefix('-')
     }
 
+    /// Returns the cluster in an agent's host name. The name can end with any text, since users name volumes too.
+    pub fn cluster_of_agent(host_name: &'a str) -> Option<&'a str> {
+        let separator = Self::prefix("", Role::Agent);
+        let (cluster, _) = host_name.rsplit_once(&separator)?;
+        Some(cluster)
+    }
+
     /// Returns the text before the number in the host names of a role.
     pub fn prefix(cluster: &str, role: Role) -> String {
         format!("{cluster}-{}-", role.name())

@@ -1,7 +1,9 @@
 //! The check of the account's limits before a build.
 
 use cloudstack::Client;
-use mesostack_cluster::{LimitedResource::*, Needs, Obstacle, check_limits, read_allowance, shortage};
+use mesostack_cluster::{
+    AccountLimits, LimitHolder, LimitedResource::*, Needs, Obstacle, Shortage, check_limits, read_allowance,
+};
 use mesostack_config::Spec;
 
 use super::{
@@ -17,7 +19,8 @@ const MACHINES: u64 = 2;
 /// # Errors
 /// [`Error::Obstacles`] with every limit that is too low, or the call that failed.
 pub(super) async fn check(client: &Client, spec: &Spec, inputs: &BuildInputs) -> Result<()> {
-    let (allowance, owners) = read_allowance(client).await.map_err(Error::cloud("read the limits"))?;
+    let AccountLimits { allowance, owners } =
+        read_allowance(client).await.map_err(Error::cloud("read the limits"))?;
     let BuildInputs { offering, size, disk, network, .. } = inputs;
     let mut needs = Needs::default();
     for (resource, amount) in [
@@ -36,8 +39,19 @@ pub(super) async fn check(client: &Client, spec: &Spec, inputs: &BuildInputs) ->
     check_limits(&needs, &allowance, &mut obstacles);
     for (index, owner) in owners.iter().enumerate() {
         let Some((limit, used)) = owner.secondary_storage_gib() else { continue };
-        let names = ("GiB of secondary storage", "secondary_storage");
-        obstacles.extend(shortage((&allowance, index > 0), names, [limit, used, used + disk.gib]));
+        let peak = used + disk.gib;
+        if peak > limit {
+            let shortage = Shortage {
+                allowance: &allowance,
+                holder: if index == 0 { LimitHolder::Account } else { LimitHolder::Domain },
+                noun: "GiB of secondary storage",
+                name: "secondary_storage",
+                limit,
+                used,
+                peak,
+            };
+            obstacles.push(shortage.into());
+        }
     }
     let of_image = |obstacle| Obstacle { path: "image.name".to_owned(), ..obstacle };
     let obstacles = obstacles.into_iter().map(of_image).collect::<Vec<_>>();

@@ -8,7 +8,7 @@ use cloudstack::{
     },
 };
 use mesostack_cluster::{
-    BuildDisk, Obstacle, OfferedSizes, ResourceRef, find_base, find_offering, find_suitable,
+    BuildDisk, NamedResource, Obstacle, OfferedSizes, ResourceRef, find_base, find_offering, find_suitable,
     networks::image_build::{self, BuildNetwork},
     resource_ref,
     templates::is_simulator,
@@ -87,7 +87,8 @@ pub(super) async fn look_up(client: &Client, spec: &Spec) -> Result<BuildInputs>
     let ready = templates.iter().filter(|it| it.is_ready && in_zone(&it.zone_id));
     let base = obstacles.record(find_base(&image.base, ready)).cloned();
     let build = offering.as_ref().zip(base.as_ref());
-    let disk = build.and_then(|build| obstacles.record(BuildDisk::choose(spec, build, &offerings)));
+    let disk = build
+        .and_then(|(offering, base)| obstacles.record(BuildDisk::choose(spec, offering, base, &offerings)));
     if image.access == BuildAccess::None
         && let Some((offering, base)) = build
     {
@@ -141,7 +142,8 @@ fn find_zone(wanted: &str, zones: &[Zone], needs: ZoneNeeds) -> std::result::Res
         ZoneNeeds::IsolatedNetworks => zone_problem(zone).map(str::to_owned),
         ZoneNeeds::Nothing => None,
     };
-    find_suitable(("cloud.zone", "zone", wanted), zones.iter(), reference, problem).map(reference)
+    let named = NamedResource { path: "cloud.zone", kind: "zone", wanted };
+    find_suitable(named, zones.iter(), reference, problem).map(reference)
 }
 
 #[cfg(test)]
@@ -163,7 +165,7 @@ mod tests {
 
     fn picked(wanted: &str) -> std::result::Result<String, Obstacle> {
         let things = things();
-        let named = ("image.offering", "service offering", wanted);
+        let named = NamedResource { path: "image.offering", kind: "service offering", wanted };
         find_suitable(named, things.iter(), |(id, name)| resource_ref(id, name), |_| None)
             .map(|(id, _)| id.to_string())
     }

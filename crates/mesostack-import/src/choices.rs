@@ -6,8 +6,8 @@ use cloudstack::{
 };
 pub use mesostack_cluster::is_network_of;
 use mesostack_cluster::{
-    Record, cluster_services, fitting_offerings, network_offering_problem, network_problem, offering_size,
-    resource_ref, tags_of, templates::is_own_image, zone_problem,
+    ISOLATED_SERVICES, Record, TIER_SERVICES, fitting_offerings, network_offering_problem, network_problem,
+    offering_size, resource_ref, tags_of, templates::is_own_image, zone_problem,
 };
 use mesostack_config::{self as config, login_of};
 use mesostack_image::Release;
@@ -88,9 +88,8 @@ pub fn tier_offerings(offerings: &[NetworkOffering]) -> Question {
 }
 
 fn offerings_of_kind(offerings: &[NetworkOffering], is_tier: bool) -> Question {
-    let usable = offerings
-        .iter()
-        .filter(|offering| network_offering_problem(offering, cluster_services(is_tier)).is_none());
+    let needed = if is_tier { TIER_SERVICES } else { ISOLATED_SERVICES };
+    let usable = offerings.iter().filter(|offering| network_offering_problem(offering, needed).is_none());
     let mut choices =
         usable.map(|offering| choice(&offering.id, &offering.name, String::new())).collect::<Vec<_>>();
     choices.sort_by_key(|choice| choice.name != config::Network::default_offering(is_tier));

@@ -100,7 +100,7 @@ pub use ports::{
     SECRETS_FILE, ZOOKEEPER_DATA, ZOOKEEPER_PORT, host_name, host_name_of, public_url,
 };
 pub use programs::enter_task_code;
-pub use quorum::RestartedServices;
+pub use quorum::{Leadership, RestartedServices};
 pub use reach::{NodeEndpoint, SshNodes};
 pub use refused_logins::{LoginResults, RefusedLogin};
 #[expect(deprecated, reason = "programs written for earlier releases use them")]
@@ -123,14 +123,14 @@ pub use simulated::SimulatedNodes;
 pub use status::{
     Absence, AdvisedCommand, AgentState, AgentStatus, AgentUse, ApplicationCause, ApplicationProblem,
     ApplicationReading, Cause, Condition, DisconnectedFramework, GatewayStatus, LOST_MASTERS_HELP,
-    MarathonStatus, MasterStatus, Members, Problem, Remedy, ResourceUse, Status, Usage, ZooKeeperRole,
-    ZooKeeperStatus, application_problems, condition_problems, conditions, one_line, read_applications,
-    read_problems, registry, status, usage,
+    MarathonStatus, MasterStatus, Members, Problem, Remedy, ResourceUse, SecretsCommand, Status, Usage,
+    ZooKeeperRole, ZooKeeperStatus, application_problems, condition_problems, conditions, one_line,
+    read_applications, read_problems, registry, status, usage,
 };
 pub use task_secrets::TASK_SECRETS_FOLDER;
 pub use tunnel::Tunnel;
 pub use unit::{Unit, image_files, units};
-pub use updates::{MAX_IMAGE_DAYS, MAX_LISTS_DAYS, UPDATE_METRICS_PROGRAM};
+pub use updates::{MAX_IMAGE_DAYS, MAX_LISTS_DAYS, UPDATE_METRICS_PROGRAM, UpdateRemark};
 pub use user_data::{SUDO_RULE, is_user_data_of_node, login, user_data_with_disk};
 pub use volumes::FrameworkVolumes;
 pub use workloads::{ChangeOutcome, WorkloadChange, Workloads};

@@ -95,9 +95,8 @@ impl Status {
     /// Position of a master in an order that ends with ZooKeeper's leader, since all instances of Marathon exit with it.
     ///
     /// The leading Marathon exits with Mesos' leader. Its master comes after that one, and leads nothing by then.
-    pub fn removal_order(&self, master: &str) -> (bool, bool, bool) {
-        let leads = self.leadership(master);
-        (leads.zookeeper, leads.marathon, leads.mesos)
+    pub fn removal_order(&self, master: &str) -> Leadership {
+        self.leadership(master)
     }
 
     fn leadership(&self, master: &str) -> Leadership {
@@ -184,11 +183,12 @@ impl Status {
     }
 }
 
-/// The services of a master that lead.
-struct Leadership {
-    zookeeper: bool,
-    marathon: bool,
-    mesos: bool,
+/// The services of a master that lead. The order of the fields is the order of [`Status::removal_order`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Leadership {
+    pub zookeeper: bool,
+    pub marathon: bool,
+    pub mesos: bool,
 }
 
 /// Services of a master that restart after a change of its configuration.

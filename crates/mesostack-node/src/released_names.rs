@@ -18,7 +18,7 @@ pub fn render(spec: &Spec, node: &Node, facts: &Facts) -> Configuration {
 
 /// Creates the user-data of a node's machine, with the operators of the file and without a data disk.
 pub fn user_data(spec: &Spec, node: &Node, facts: Option<&Facts>, host_key: &HostKeyPair) -> SecretString {
-    user_data_with_disk(spec, node, facts, (host_key, &Vec::from_iter(&spec.access.operators)), None)
+    user_data_with_disk(spec, node, facts, host_key, &Vec::from_iter(&spec.access.operators), None)
 }
 
 /// Applies the configuration to a node. A refusal by ZooKeeper to shorten an election is only logged.

@@ -14,47 +14,65 @@ pub const MAX_LISTS_DAYS: i64 = 3;
 pub(super) const NEW_IMAGE: &str =
     "`mesostack image build` and `mesostack upgrade` give the nodes the present packages";
 
+/// A part of a node that is outdated, or whose state is unknown.
+#[derive(Clone, Debug)]
+pub struct UpdateRemark {
+    pub message: String,
+    pub next_step: &'static str,
+}
+
 impl AuditFacts {
     /// Says what is outdated on the node, and what cannot be known. Each remark has its next step.
-    pub fn remarks_on_updates(&self) -> Vec<(String, &'static str)> {
+    pub fn remarks_on_updates(&self) -> Vec<UpdateRemark> {
         const LOGS: &str = "each node fetches its lists daily, first within an hour of its boot. \
                             `mesostack ssh NODE -- sudo /usr/lib/mesostack/update-metrics --refresh` does that now, and shows errors";
         let number = |name| self.get(name).parse::<i64>().ok();
         let mut remarks = Vec::new();
         if self.get("docker-proxy") == "outdated" {
-            let cure = "`mesostack replace NODE` moves the tasks, and gives the node a new machine";
-            remarks.push((
+            let next_step = "`mesostack replace NODE` moves the tasks, and gives the node a new machine";
+            let message =
                 "Docker lacks the last change of the proxy's keys, since its restart would end tasks"
-                    .to_owned(),
-                cure,
-            ));
+                    .to_owned();
+            remarks.push(UpdateRemark { message, next_step });
         }
         if self.get("update-metrics") == "missing" {
-            remarks.push(("updates are unknown, since the image has no collectors".to_owned(), NEW_IMAGE));
+            let message = "updates are unknown, since the image has no collectors".to_owned();
+            remarks.push(UpdateRemark { message, next_step: NEW_IMAGE });
             return remarks;
         }
         match (number("security-updates"), number("lists-days")) {
-            (Some(count @ 1..), _) => remarks.push((format!("security updates are waiting: {count}"), NEW_IMAGE)),
+            (Some(count @ 1..), _) => {
+                let message = format!("security updates are waiting: {count}");
+                remarks.push(UpdateRemark { message, next_step: NEW_IMAGE });
+            }
             (Some(_), Some(..MAX_LISTS_DAYS)) => {}
-            (Some(_), _) => remarks.push((format!("waiting updates are unknown, since no package lists were fetched in the last {MAX_LISTS_DAYS} days"), LOGS)),
-            (None, _) => remarks.push(("waiting updates are unknown, since their collector has failed".to_owned(), LOGS)),
+            (Some(_), _) => {
+                let message = format!(
+                    "waiting updates are unknown, since no package lists were fetched in the last {MAX_LISTS_DAYS} days"
+                );
+                remarks.push(UpdateRemark { message, next_step: LOGS });
+            }
+            (None, _) => {
+                let message = "waiting updates are unknown, since their collector has failed".to_owned();
+                remarks.push(UpdateRemark { message, next_step: LOGS });
+            }
         }
         if number("kernel-replaced") == Some(1) {
-            remarks.push(("the running kernel has been replaced".to_owned(), NEW_IMAGE));
+            let message = "the running kernel has been replaced".to_owned();
+            remarks.push(UpdateRemark { message, next_step: NEW_IMAGE });
         }
         match self.get("replaced-libraries") {
             "none" => {}
-            "" => remarks.push((
-                "replaced libraries are unknown, since their collector has failed".to_owned(),
-                "run the audit again",
-            )),
+            "" => {
+                let message = "replaced libraries are unknown, since their collector has failed".to_owned();
+                remarks.push(UpdateRemark { message, next_step: "run the audit again" });
+            }
             names => {
                 let mut names = names.split(' ').collect::<Vec<_>>();
                 names.sort_unstable();
-                remarks.push((
-                    one_line(&format!("processes still use replaced libraries: {}", first_few(&names, 3))),
-                    NEW_IMAGE,
-                ));
+                let message =
+                    one_line(&format!("processes still use replaced libraries: {}", first_few(&names, 3)));
+                remarks.push(UpdateRemark { message, next_step: NEW_IMAGE });
             }
         }
         remarks
@@ -75,7 +93,7 @@ mod tests {
         );
         let output = Command::new("bash").args(["-c", &script]).output().unwrap();
         let facts = AuditFacts::parse(&String::from_utf8(output.stdout).unwrap());
-        facts.remarks_on_updates().into_iter().map(|(text, _)| text).collect()
+        facts.remarks_on_updates().into_iter().map(|remark| remark.message).collect()
     }
 
     const CURRENT: &str = "apt_upgrades_pending{origin=\"Debian:bookworm/stable\",arch=\"all\"} 4\nmesostack_kernel_replaced 0\n\

@@ -46,7 +46,8 @@ pub fn user_data_with_disk(
     spec: &Spec,
     node: &Node,
     facts: Option<&Facts>,
-    (host_key, operators): (&HostKeyPair, &[&Operator]),
+    host_key: &HostKeyPair,
+    operators: &[&Operator],
     disk: Option<DataDiskMount<'_>>,
 ) -> SecretString {
     let mut config = ssh_settings(&spec.access.user, host_key, operators);

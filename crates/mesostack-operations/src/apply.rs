@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use cloudstack::resource::ListCapabilities;
-use mesostack_cluster::{Action, Applied, Observed, SavedPlan, plan_destruction, spread_after_replacement};
+use mesostack_cluster::{
+    Action, Applied, CleanUp, Observed, SavedPlan, plan_destruction, spread_after_replacement,
+};
 use mesostack_messages::{ErrorContext, UserError, events::Event};
 use miette::Result;
 use tokio::time::Instant;
@@ -165,7 +167,8 @@ pub async fn apply_or_destroy(
         let Planned { desired, observed, plan, .. } = &mut planned;
         if snapshots == Snapshots::Delete {
             operation.read(observed.read_snapshots(&operation.client)).await?;
-            plan.delete_snapshots(desired, observed, request.destroys);
+            let clean_up = if request.destroys { CleanUp::Destroy } else { CleanUp::Apply };
+            plan.delete_snapshots(desired, observed, clean_up);
         } else if request.destroys && desired.spec.cluster.has_data_disks() {
             operation.read(observed.read_snapshots(&operation.client)).await?;
             plan.remark_on_kept_snapshots(observed);

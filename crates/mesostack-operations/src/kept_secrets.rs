@@ -13,7 +13,7 @@ use mesostack_config::write_whole;
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::{
     self as node,
-    protection::{Logins, Protection, Secrets},
+    protection::{ChangeCounts, Logins, Protection, Secrets},
 };
 use miette::Result;
 use secrecy::ExposeSecret;
@@ -82,8 +82,7 @@ pub(super) async fn ask_masters(
     });
     let answers = operation.cancellable(OBSERVE_TIMEOUT, async { Ok(join_all(reading).await) }).await?;
     let newest = answers.iter().flatten().flatten().max_by_key(|secrets| secrets.changes()).cloned();
-    let is_current =
-        newest.as_ref().is_some_and(|secrets| secrets.changes() >= (recorded.logins, recorded.task_secrets));
+    let is_current = newest.as_ref().is_some_and(|secrets| secrets.changes() >= ChangeCounts::from(recorded));
     let error = if is_current { None } else { answers.into_iter().find_map(Result::err) };
     Ok(Answers { newest: newest.map(|secrets| secrets.for_new_masters(recorded)), error })
 }

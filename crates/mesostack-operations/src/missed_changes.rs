@@ -6,7 +6,7 @@ use futures::{StreamExt, future::join_all, stream};
 use mesostack_cluster::OperatorList;
 use mesostack_config::{Node, NodeName, Role};
 use mesostack_node::{
-    self as node, Cause, Problem,
+    self as node, Cause, Problem, SecretsCommand,
     protection::{Protection, Secrets},
 };
 use tokio::time::{Instant, timeout_at};
@@ -74,14 +74,14 @@ impl Inventory<'_> {
             problems.extend(outdated.iter().map(|node| Problem::of(&node.name(), cause.clone())));
         };
         if saved.iter().any(|secrets| secrets.logins.changes() > recorded.logins) {
-            add(self.with_machines(Role::Master), Cause::ChangeInterrupted("credentials"));
+            add(self.with_machines(Role::Master), Cause::ChangeInterrupted(SecretsCommand::Credentials));
         } else {
-            add(self.masters_behind(recorded), Cause::ChangeMissed("credentials"));
+            add(self.masters_behind(recorded), Cause::ChangeMissed(SecretsCommand::Credentials));
         }
         if saved.iter().any(|secrets| secrets.of_tasks.changes > recorded.task_secrets) {
-            add(self.with_machines(Role::Agent), Cause::ChangeInterrupted("secrets"));
+            add(self.with_machines(Role::Agent), Cause::ChangeInterrupted(SecretsCommand::Secrets));
         } else {
-            add(agents_behind, Cause::ChangeMissed("secrets"));
+            add(agents_behind, Cause::ChangeMissed(SecretsCommand::Secrets));
         }
         problems
     }

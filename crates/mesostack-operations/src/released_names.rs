@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use crate::{
     Operation, Planned,
     apply::{ApplyOutcome, ApplyRequest, Snapshots, apply_or_destroy, run_plan},
-    backup::{BackupRequest, DiskSnapshots, Written, take_backup, write_only_file},
+    backup::{BackupRequest, DiskSnapshots, Written, take_backup},
     change::{Confirmed, permit},
     restore::{RestoreRequest, Restored, restore_zookeeper},
     upgrade::{self, Rounds, Upgrade, UpgradeOverview, Upgraded, rounds::Reading},
@@ -47,15 +47,6 @@ pub async fn apply_plan(
     make_plan: impl AsyncFnOnce(&Operation<'_>) -> Result<Planned>,
 ) -> Result<Option<ApplyOutcome>> {
     run_plan(operation, &permit::OF_OTHER_PROGRAM, question, make_plan).await
-}
-
-/// Works like [`take_backup`] with [`DiskSnapshots::Omit`].
-pub async fn backup(
-    operation: &Operation<'_>,
-    observed: &Observed,
-    request: BackupRequest<'_>,
-) -> Result<Written> {
-    write_only_file(operation, observed, request).await
 }
 
 /// Calls [`take_backup`] with [`DiskSnapshots::Take`].

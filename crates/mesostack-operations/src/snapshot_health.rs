@@ -69,7 +69,7 @@ impl Inventory<'_> {
                 .any(|other| snapshots.has_own_policy(other))
                 .then_some(Cause::SnapshotPolicyMissing);
         };
-        if !snapshots.is_overdue((host_name, disk), interval) {
+        if !snapshots.is_overdue(host_name, disk, interval) {
             return None;
         }
         Some(Cause::SnapshotOverdue(newest.map(|snapshot| snapshots.time_and_age(snapshot))))

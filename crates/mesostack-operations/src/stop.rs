@@ -2,7 +2,7 @@
 
 use futures::future::select_ok;
 use jiff::Timestamp;
-use mesostack_cluster::{ClusterState, Desired, Observed, Plan, plan_start, plan_stop};
+use mesostack_cluster::{ClusterState, Desired, Observed, Plan, StopMode, plan_start, plan_stop};
 use mesostack_messages::UserError;
 use mesostack_node::host_name;
 use miette::Result;
@@ -19,11 +19,11 @@ use crate::{
 /// # Errors
 /// The plan was refused, or did not finish. Tasks that could not be ended are an error, unless the stop `is_forced`.
 pub async fn stop(operation: &Operation<'_>, is_forced: bool) -> Result<Option<ApplyOutcome>> {
+    let mode = if is_forced { StopMode::Forced } else { StopMode::AfterTasks };
     let question = "Stop the cluster? No application answers until `mesostack start`.";
     let make_plan = async |operation: &Operation<'_>| {
         let planned =
-            plan(operation, |desired, observed| plan_stop(desired, observed, Timestamp::now(), is_forced))
-                .await?;
+            plan(operation, |desired, observed| plan_stop(desired, observed, Timestamp::now(), mode)).await?;
         if !is_forced
             && planned.plan.has_steps_on_nodes()
             && planned.observed.state() == ClusterState::InService

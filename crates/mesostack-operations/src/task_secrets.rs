@@ -3,7 +3,7 @@
 use mesostack_config::Spec;
 use mesostack_messages::UserError;
 use mesostack_node::{
-    Cause,
+    Cause, SecretsCommand,
     protection::{SecretName, Secrets, TaskSecret, TaskSecrets},
 };
 use miette::Result;
@@ -102,7 +102,7 @@ async fn check_agents(operation: &Operation<'_>) -> Result<()> {
     let deadline = operation.time_budget.step_deadline(OBSERVE_TIMEOUT);
     let asking = async { Ok(operation.inventory(&observed).outdated_secrets(&*nodes, deadline).await) };
     let problems = operation.cancellable(OBSERVE_TIMEOUT, asking).await?;
-    match problems.iter().find(|problem| problem.cause == Cause::ChangeMissed("secrets")) {
+    match problems.iter().find(|problem| problem.cause == Cause::ChangeMissed(SecretsCommand::Secrets)) {
         Some(problem) => {
             Err(UserError::new(problem.to_string(), "`mesostack plan` says what prevents the set-up").into())
         }

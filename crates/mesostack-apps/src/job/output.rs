@@ -225,7 +225,8 @@ mod tests {
         fn the_output_ends_at_the_exit_marker_wherever_the_parts_end(
             text in "(~|~mesostack-exit-|~mesostack-exit-b 1\n|\r|\n|\\x00|ü){0,12}", size in 1..40_usize, code: u8,
         ) {
-            let (mut reader, mut read) = (OutputReader::new(Stream::Stdout, "a"), Vec::new());
+            let mut reader = OutputReader::new(Stream::Stdout, "a");
+            let mut read = Vec::new();
             for part in format!("{text}~mesostack-exit-a {code}\nlater").as_bytes().chunks(size) {
                 if reader.exit_code.is_none() {
                     reader.add(part);

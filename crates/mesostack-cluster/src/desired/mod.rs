@@ -18,12 +18,17 @@ mod rotation;
 mod sizes;
 mod spare_addresses;
 
-use std::{borrow::Cow, net::Ipv4Addr};
+use std::{borrow::Cow, net::Ipv4Addr, ops::RangeInclusive};
 
 use cloudstack::Id;
 use ipnet::Ipv4Net;
 use mesostack_config::{self as config, AntiAffinity, CustomSize, DiskSize, Node, NodeName, Role, Spec};
 use mesostack_node::{self as node, AgentInfo, Ensemble, Facts, protection::Protection};
+
+use crate::{
+    record::{SetUpMark, TagKind},
+    state::{HasName, NameIndex, Observed, OpenPortRange, VirtualMachine, identity},
+};
 
 pub(super) use self::{agents::AgentChoice, hosts::hosts_mark, needs::Removal};
 pub use self::{
@@ -31,10 +36,6 @@ pub use self::{
     moves::MoveOptions,
     needs::Needs,
     restore::{ClusterRestore, DiskSource, Restore},
-};
-use crate::{
-    record::{SetUpMark, TagKind},
-    state::{HasName, NameIndex, Observed, OpenPortRange, VirtualMachine, identity},
 };
 
 /// All resources that the cluster needs. They follow from the configuration, the operator's key, the
@@ -350,11 +351,11 @@ impl Desired {
             || wanted.node.role == Role::Agent && observed.pending_removal(machine).is_some()
     }
 
-    /// Returns the first and last port for SSH to agents; none if no agent has one.
-    pub(crate) fn agent_ports(&self) -> Option<(u16, u16)> {
+    /// Returns the ports for SSH to agents; none if no agent has one.
+    pub(crate) fn agent_ports(&self) -> Option<RangeInclusive<u16>> {
         let agents = self.machines.iter().filter(|machine| machine.node.role == Role::Agent);
         let last = agents.filter_map(|agent| agent.node.ssh_port).max()?;
-        Some((self.spec.access.first_agent_port, last))
+        Some(self.spec.access.first_agent_port..=last)
     }
 
     pub fn machine(&self, host_name: &str) -> Option<&WantedMachine> {

@@ -32,7 +32,8 @@ impl Needs {
 
     /// Adds up the needs of an account that may expunge machines, or may not.
     pub(crate) fn of_account(
-        (desired, observed): (&Desired, &Observed),
+        desired: &Desired,
+        observed: &Observed,
         missing: &[&WantedMachine],
         may_expunge: bool,
     ) -> Self {

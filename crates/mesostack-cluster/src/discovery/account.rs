@@ -5,7 +5,7 @@ use cloudstack::{Client, Error, Id, resource::*};
 use futures::try_join;
 
 use super::list_all;
-use crate::state::{Allowance, LimitedResource, Observed, Quota};
+use crate::state::{AccountLimits, Allowance, LimitedResource, Observed, Quota};
 
 /// The name of the top domain, which has no limits.
 const ROOT_DOMAIN: &str = "ROOT";
@@ -16,7 +16,7 @@ impl Observed {
     /// Reads the limits, unless they were read with the cluster.
     pub async fn read_limits(&mut self, client: &Client) -> Result<(), Error> {
         if self.allowance == Allowance::default() {
-            self.allowance = read_allowance(client).await?.0;
+            self.allowance = read_allowance(client).await?.allowance;
         }
         Ok(())
     }
@@ -32,7 +32,8 @@ pub(super) async fn allowance(client: &Client, zone_of_new_address: Option<&Id>)
         let free = ListPublicIpAddresses::new().allocated_only(false).state("Free").zone_id(zone);
         if_permitted(client.has_any(&free).await.map(Some))
     };
-    let ((mut allowance, _), free_address) = try_join!(read_allowance(client), free_address)?;
+    let (AccountLimits { mut allowance, .. }, free_address) =
+        try_join!(read_allowance(client), free_address)?;
     match free_address {
         Ok(free) => allowance.free_address = free,
         Err(refusal) => allowance.remarks.push(AllowanceRemark::FreeAddressUnknown { refusal }.to_string()),
@@ -40,14 +41,13 @@ pub(super) async fn allowance(client: &Client, zone_of_new_address: Option<&Id>)
     Ok(allowance)
 }
 
-/// Reads the limits in one call, and in one more for each domain except ROOT. Also returns the account or the project, and then
-/// its domains.
+/// Reads the limits in one call, and in one more for each domain except ROOT.
 ///
 /// Limits that the caller may not see become remarks: CloudStack itself refuses what exceeds them.
 ///
 /// # Errors
 /// A call fails for another reason than missing permission.
-pub async fn read_allowance(client: &Client) -> Result<(Allowance, Vec<LimitOwner>), Error> {
+pub async fn read_allowance(client: &Client) -> Result<AccountLimits, Error> {
     let mut allowance = Allowance { is_project: client.project().is_some(), ..Allowance::default() };
     let listed = match client.project() {
         Some(project) => list_all(client, ListLimitsOfProject::new(project)).await,
@@ -62,7 +62,7 @@ pub async fn read_allowance(client: &Client) -> Result<(Allowance, Vec<LimitOwne
                 Err(refusal) => AllowanceRemark::AccountRefused { refusal },
             };
             allowance.remarks.push(remark.to_string());
-            return Ok((allowance, Vec::new()));
+            return Ok(AccountLimits { allowance, owners: Vec::new() });
         }
     };
     let mut domain = owners[0].account.domain.clone();
@@ -85,7 +85,7 @@ pub async fn read_allowance(client: &Client) -> Result<(Allowance, Vec<LimitOwne
         }
         allowance.quotas.push(quota);
     }
-    Ok((allowance, owners))
+    Ok(AccountLimits { allowance, owners })
 }
 
 /// Separates missing permission from other errors. CloudStack refuses a command that the role lacks with 432,

@@ -47,7 +47,8 @@ impl BuildDisk {
     /// CloudStack would refuse the machine or the template, or nodes could not be created from the image.
     pub fn choose(
         spec: &Spec,
-        (offering, base): (&ServiceOffering, &Template),
+        offering: &ServiceOffering,
+        base: &Template,
         offerings: &[ServiceOffering],
     ) -> Result<Self, Obstacle> {
         check_offering(spec, offering)?;
@@ -226,7 +227,7 @@ mod tests {
         let base = Template { name: "Debian 12".to_owned(), ..base };
         let offering =
             offerings.iter().find(|listed| listed.name == spec.image.offering).expect("an offering");
-        BuildDisk::choose(&spec, (offering, &base), &offerings)
+        BuildDisk::choose(&spec, offering, &base, &offerings)
             .map(|disk| (disk.gib, disk.is_requested))
             .map_err(|obstacle| format!("{}: {}", obstacle.path, obstacle.message))
     }

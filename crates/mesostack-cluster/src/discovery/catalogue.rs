@@ -11,18 +11,26 @@ use crate::{
         BuildDisk, ClusterResources, Error, TemplatesAndOfferings, find_base, find_newest, find_offering,
         find_only, list_all, resource_ref, unsuitable,
     },
-    networks::suitable::{self, cluster_services, network_offering_problem, zone_problem},
+    networks::suitable::{self, ISOLATED_SERVICES, TIER_SERVICES, network_offering_problem, zone_problem},
     record::templates::{
         is_simulator, is_unmanaged, lacks_wireguard, marathon_version, simulated_zone_help, task_features,
     },
     state::{Catalogue, Observed, Obstacle, OfferedSizes, ResourceRef, Size},
 };
 
-/// Reads the cluster, and looks up all names in the file, also those that only an image build needs. The texts are remarks.
+/// The cloud as `validate` reads it.
+pub(crate) struct ValidationReading {
+    pub(crate) observed: Observed,
+    /// The resources for all names in the file.
+    pub(crate) catalogue: Catalogue,
+    pub(crate) remarks_on_names: Vec<String>,
+}
+
+/// Reads the cluster, and looks up all names in the file, also those that only an image build needs.
 pub(crate) async fn read_for_validation(
     client: &Client,
     desired: &Desired,
-) -> Result<(Observed, Catalogue, Vec<String>), Error> {
+) -> Result<ValidationReading, Error> {
     let spec = &desired.spec;
     let (existing, made_from, networks, zones, network_offerings) = try_join!(
         ClusterResources::read(client, desired),
@@ -45,8 +53,9 @@ pub(crate) async fn read_for_validation(
     let build_offering = catalogue.offerings.get(&spec.image.offering);
     let build_offering =
         build_offering.and_then(|found| offerings.iter().find(|offering| offering.id == found.id));
-    if let Some(Err(problem)) =
-        build_offering.zip(base).map(|build| BuildDisk::choose(spec, build, offerings))
+    if let Some(offering) = build_offering
+        && let Some(base) = base
+        && let Err(problem) = BuildDisk::choose(spec, offering, base, offerings)
     {
         catalogue.problems.push(problem);
     }
@@ -66,7 +75,7 @@ pub(crate) async fn read_for_validation(
         let unsuitable = catalogue.problems.extract_if(.., |problem| problem.path == "network.offering");
         remarks.extend(unsuitable.map(|problem| problem.message));
     }
-    Ok((observed, catalogue, remarks))
+    Ok(ValidationReading { observed, catalogue, remarks_on_names: remarks })
 }
 
 /// Lists the networks if the file names one for building images.
@@ -125,7 +134,7 @@ impl Catalogue {
             return;
         }
         let wanted = network.offering.as_str();
-        let needed = cluster_services(network.vpc.is_some());
+        let needed = if network.vpc.is_some() { TIER_SERVICES } else { ISOLATED_SERVICES };
         let suits = |offering: &&NetworkOffering| network_offering_problem(offering, needed).is_none();
         // Of several offerings with the same name, only those count that can be used.
         let mut named = offerings

@@ -61,7 +61,10 @@ pub use self::{
     offerings::{find_offering, fitting_offerings, offering_size},
     project::in_project,
 };
-pub(super) use self::{catalogue::read_for_validation, replaced_machines::MachineRows};
+pub(super) use self::{
+    catalogue::{ValidationReading, read_for_validation},
+    replaced_machines::MachineRows,
+};
 
 impl Observed {
     /// Reads the cluster's resources, and the offerings and templates for new ones.

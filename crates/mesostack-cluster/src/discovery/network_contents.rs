@@ -12,7 +12,7 @@ use crate::{
     convert,
     desired::Desired,
     record::templates::is_simulator,
-    state::{LoadBalancerRule, Observed, OpenPortRange, RulesBeingRemoved},
+    state::{LoadBalancerRule, Observed, OpenPortRange, RulesBeingRemoved, UnresolvedChange},
 };
 
 impl Observed {
@@ -146,7 +146,7 @@ impl Observed {
                     "the node cannot be reached from outside; make {} its default network again in CloudStack",
                     own.name
                 );
-                self.changes_of_others.unresolved.push((what, remedy));
+                self.changes_of_others.unresolved.push(UnresolvedChange { what, remedy });
             }
         }
     }

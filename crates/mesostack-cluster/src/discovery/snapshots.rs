@@ -7,7 +7,7 @@ use cloudstack::{
     resource::{self, ListCapabilities, ListSnapshotPolicies, ListSnapshots, Volume},
 };
 use futures::future::try_join_all;
-use mesostack_config::Role;
+use mesostack_config::{HostName, Role};
 
 use super::{list_all, read_allowance};
 use crate::{
@@ -67,7 +67,7 @@ impl Observed {
             if snapshots::is_of_unfinished_backup(row) {
                 self.snapshots.of_unfinished_backups.insert(row.id.clone());
             }
-            let named = snapshots::agent_of(row).filter(|name| identity::cluster_of_agent(name).is_some());
+            let named = snapshots::agent_of(row).filter(|name| HostName::cluster_of_agent(name).is_some());
             let agent = agents.get(row.volume_id.as_str()).map(String::as_str).or(named);
             if let Some((agent, snapshot)) = agent.zip(Snapshot::of(row)) {
                 self.snapshots.by_agent.entry(agent.to_owned()).or_default().push(snapshot);

@@ -17,7 +17,7 @@ use crate::{
     state::{Observed, Obstacle},
 };
 
-/// Adds the obstacles of the account's limits for a whole command, after [`inspect`] has chosen the extra agents. Without an
+/// Adds the obstacles of the account's limits for a whole command, after `inspect_nodes` has chosen the extra agents. Without an
 /// obstacle, adds the ways in which the new machines differ from the machines that they replace, and returns these.
 ///
 /// A plan knows neither the machines `later`, nor whether the account may expunge. Makes calls only if machines are created.
@@ -72,16 +72,6 @@ pub async fn inspect_account(
         plan.add_remark(Remark::NewMachine { difference });
     }
     Ok(differences)
-}
-
-/// Calls [`inspect_account`], and drops its differences.
-pub async fn inspect_limits(
-    client: &Client,
-    plan: &mut Plan,
-    (desired, observed): (&Desired, &mut Observed),
-    later: &[String],
-) -> Result<(), Error> {
-    inspect_account(client, plan, desired, observed, later).await.map(drop)
 }
 
 /// The reason why the account can create no machine.

@@ -19,7 +19,7 @@ use crate::{
     storage::{lost_disks::LostDisk, volumes::VolumeSearch},
 };
 
-pub use self::account::{inspect_account, inspect_limits};
+pub use self::account::inspect_account;
 
 /// Asks the nodes about the effects of a plan, and adds them to it. Nothing can be checked without `nodes`.
 ///

@@ -4,7 +4,7 @@ use cloudstack::Client;
 
 use crate::{
     desired::Desired,
-    discovery::{Error, read_for_validation},
+    discovery::{Error, ValidationReading, read_for_validation},
     planner::{self, limits},
     state::{Observed, Obstacle},
 };
@@ -25,10 +25,11 @@ pub struct Validation {
 /// # Errors
 /// The API keys are rejected, or a list call fails.
 pub async fn validate(client: &Client, desired: &Desired) -> Result<Validation, Error> {
-    let (observed, catalogue, of_names) = read_for_validation(client, desired).await?;
+    let ValidationReading { observed, catalogue, remarks_on_names } =
+        read_for_validation(client, desired).await?;
     let plan = planner::plan(desired, &observed);
     let remains = plan.unresolved_drift().map(ToString::to_string);
-    let remarks = plan.remarks.iter().cloned().chain(remains).chain(of_names).collect();
+    let remarks = plan.remarks.iter().cloned().chain(remains).chain(remarks_on_names).collect();
     let needs = limits::Needs::for_image_build(&catalogue);
     let mut problems = catalogue.problems;
     limits::check(&needs, &observed.allowance, &mut problems);

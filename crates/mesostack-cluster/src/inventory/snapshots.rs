@@ -6,14 +6,13 @@ use cloudstack::{
     Client, Error, Id,
     resource::{self, ListLoadBalancerRules, ListNetworks, ListSnapshots, ListVolumes, Volume},
 };
-use mesostack_config::Role;
+use mesostack_config::{HostName, Role};
 
 use super::cluster_of;
 use crate::{
     DataDisks, Observed, Snapshot, add_deleted_tags, convert,
     data_disks::{former_agent, tagged_agent},
     record::snapshots::agent_of,
-    state::identity::cluster_of_agent,
     storage::retention::{JudgedSnapshot, Owner, judge},
 };
 
@@ -86,7 +85,9 @@ fn clusters_with_data<'a>(
         volumes.iter().map(|volume| (&volume.zone_id, tagged_agent(volume).or(former_agent(volume))));
     of_snapshots
         .chain(of_volumes)
-        .filter_map(|(zone, agent)| Some(ClusterInZone { zone, cluster: cluster_of_agent(agent?)? }))
+        .filter_map(|(zone, agent)| {
+            Some(ClusterInZone { zone, cluster: HostName::cluster_of_agent(agent?)? })
+        })
         .collect()
 }
 

@@ -17,7 +17,7 @@ use crate::{
     record::{self, Entry, Record},
     state::{
         self, Observed, Obstacle, identity,
-        names::{find_suitable, resource_ref},
+        names::{NamedResource, find_suitable, resource_ref},
     },
 };
 
@@ -41,7 +41,7 @@ pub(crate) fn choose<'a>(
             other.map(|other| format!("has the cluster {other}, and a network can have only one cluster"));
         other.or_else(|| network_problem(network))
     };
-    let named = ("network.name", "network", spec.network.name.as_str());
+    let named = NamedResource { path: "network.name", kind: "network", wanted: spec.network.name.as_str() };
     let here = networks.iter().filter(is_here);
     find_suitable(named, here, |network| resource_ref(&network.id, &network.name), problem)
 }

@@ -20,7 +20,7 @@ use crate::{
     record::is_network_of,
     state::{
         Obstacle,
-        names::{find_suitable, resource_ref},
+        names::{NamedResource, find_suitable, resource_ref},
     },
 };
 
@@ -92,7 +92,7 @@ pub async fn choose(client: &Client, spec: &Spec) -> Chosen {
                 || resource_ref(&network.zone_id, &network.zone_name).matches(&spec.cloud.zone)
         };
         let here = networks.iter().filter(is_here);
-        let named = ("image.network", "network", name.as_str());
+        let named = NamedResource { path: "image.network", kind: "network", wanted: name.as_str() };
         return match find_suitable(named, here, |network| resource_ref(&network.id, &network.name), |_| None)
         {
             Ok(network) => in_existing(client, spec, network).await,

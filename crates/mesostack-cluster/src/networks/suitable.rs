@@ -6,7 +6,7 @@ use mesostack_config::BuildAccess;
 
 use crate::state::{
     Obstacle,
-    names::{find_suitable, resource_ref},
+    names::{NamedResource, find_suitable, resource_ref},
 };
 
 /// A service of a network.
@@ -28,17 +28,11 @@ const ACL: Service = Service { name: "NetworkACL", in_messages: "ACL lists" };
 const PORT_FORWARDING: Service = Service { name: "PortForwarding", in_messages: "port forwarding" };
 pub(super) const LOAD_BALANCING: Service = Service { name: "Lb", in_messages: "load balancing" };
 
-/// The services that a cluster needs in an isolated network. [`build_services`] relies on the places of the last two.
-pub(super) const ISOLATED_SERVICES: Services =
+/// The services that a cluster needs in an isolated network. `build_services` relies on the places of the last two.
+pub const ISOLATED_SERVICES: Services =
     &[DHCP, DNS, USER_DATA, SOURCE_NAT, FIREWALL, PORT_FORWARDING, LOAD_BALANCING];
 /// The same services for a tier, which has ACL lists instead of a firewall.
-pub(super) const TIER_SERVICES: Services =
-    &[DHCP, DNS, USER_DATA, SOURCE_NAT, ACL, PORT_FORWARDING, LOAD_BALANCING];
-
-/// Returns the services that a cluster needs from the router of an isolated network or of a tier.
-pub fn cluster_services(is_tier: bool) -> Services {
-    if is_tier { TIER_SERVICES } else { ISOLATED_SERVICES }
-}
+pub const TIER_SERVICES: Services = &[DHCP, DNS, USER_DATA, SOURCE_NAT, ACL, PORT_FORWARDING, LOAD_BALANCING];
 
 /// Returns the services that a build needs. No build has a load balancer rule, and only one kind of access has a port
 /// forwarding rule.
@@ -62,7 +56,7 @@ pub(crate) fn find_offering<'a>(
     needed: Services,
 ) -> Result<&'a NetworkOffering, Obstacle> {
     let problem = |offering: &NetworkOffering| network_offering_problem(offering, needed);
-    let named = ("network.offering", "network offering", wanted);
+    let named = NamedResource { path: "network.offering", kind: "network offering", wanted };
     find_suitable(named, offerings, |offering| resource_ref(&offering.id, &offering.name), problem)
 }
 
@@ -134,7 +128,8 @@ pub fn network_problem(network: &Network) -> Option<String> {
         service: network.service.clone(),
         ..NetworkOffering::default()
     };
-    network_offering_problem(&offering, cluster_services(offering.for_vpc))
+    let needed = if offering.for_vpc { TIER_SERVICES } else { ISOLATED_SERVICES };
+    network_offering_problem(&offering, needed)
 }
 
 /// Names the needed services that are not among `present`. A resource without a list of services may have all of them.
@@ -172,10 +167,8 @@ mod tests {
     }
 
     fn offering(changes: &serde_json::Value) -> NetworkOffering {
-        let services = cluster_services(false)
-            .iter()
-            .map(|Service { name, .. }| json!({ "name": name }))
-            .collect::<Vec<_>>();
+        let services =
+            ISOLATED_SERVICES.iter().map(|Service { name, .. }| json!({ "name": name })).collect::<Vec<_>>();
         let mut offering = json!({
             "id": "o", "name": "isolated", "state": "Enabled", "guestiptype": "Isolated", "service": services
         });
@@ -187,9 +180,8 @@ mod tests {
 
     #[test]
     fn unusable_network_offerings_are_explained() {
-        let lacks = |changes| {
-            network_offering_problem(&offering(&changes), cluster_services(false)).unwrap_or_default()
-        };
+        let lacks =
+            |changes| network_offering_problem(&offering(&changes), ISOLATED_SERVICES).unwrap_or_default();
         assert_eq!(lacks(json!({})), "");
         assert_eq!(lacks(json!({ "service": [] })), "", "a server that lists no services");
         for (changes, word) in [
@@ -215,7 +207,7 @@ mod tests {
         let offering = offering(&json!({ "service": services }));
         assert_eq!(network_offering_problem(&offering, for_build()), None);
         assert_eq!(
-            network_offering_problem(&offering, cluster_services(false)).as_deref(),
+            network_offering_problem(&offering, ISOLATED_SERVICES).as_deref(),
             Some("lacks load balancing")
         );
     }
@@ -245,15 +237,15 @@ mod tests {
         let problem = |balancer: &str| {
             let provider =
                 |name: &str| json!([{ "name": if name == "Lb" { balancer } else { "VpcVirtualRouter" } }]);
-            let services = cluster_services(true)
+            let services = TIER_SERVICES
                 .iter()
                 .map(|Service { name, .. }| json!({ "name": name, "provider": provider(name) }));
             let offering = offering(&json!({ "forvpc": true, "service": services.collect::<Vec<_>>() }));
-            network_offering_problem(&offering, cluster_services(true))
+            network_offering_problem(&offering, TIER_SERVICES)
         };
         assert_eq!(problem("VpcVirtualRouter"), None);
         assert_eq!(problem("InternalLbVm").as_deref(), Some("lacks load balancing"));
-        let isolated = network_offering_problem(&offering(&json!({})), cluster_services(true));
+        let isolated = network_offering_problem(&offering(&json!({})), TIER_SERVICES);
         assert_eq!(isolated.as_deref(), Some("is not for tiers of VPCs"));
     }
 

@@ -3,8 +3,8 @@
 pub(crate) mod document;
 mod graph;
 mod machine_difference;
+mod released_names;
 mod remark;
-mod rule_label;
 
 use std::{collections::BTreeMap, fmt, net::Ipv4Addr};
 
@@ -16,14 +16,13 @@ use serde::Serialize;
 use crate::{
     moves::{InstanceLoss, LossCause},
     state::{Obstacle, VolumeLoss},
-    steps::{Action, DeleteNetwork, Destroy, Discard, Phase, Sign},
+    steps::{Action, DeleteNetwork, Destroy, Discard, Phase, RuleLabel, Sign},
 };
 
 pub use self::machine_difference::MachineDifference;
 pub(crate) use self::{
     machine_difference::{DifferenceKind, PropertyChange},
     remark::{MemoryProblem, Remark, UpgradeAdvice, features_text},
-    rule_label::RuleLabel,
 };
 
 /// A graph of steps from the observed cluster to the wanted one.
@@ -225,15 +224,6 @@ impl Plan {
     pub fn effects(&self) -> String {
         let role = self.role_change.as_ref().map(|change| format!("  ~ {change}\n")).unwrap_or_default();
         format!("{role}{}{}", self.service, self.volume_loss)
-    }
-
-    /// Returns the remarks on how new machines differ from present machines, for commands that do not show the whole plan.
-    pub fn machine_differences(&self) -> Vec<String> {
-        self.remarks
-            .iter()
-            .filter(|remark| remark.starts_with(machine_difference::NEW_MACHINE))
-            .cloned()
-            .collect()
     }
 
     /// Counts the resources that are added, changed and removed.

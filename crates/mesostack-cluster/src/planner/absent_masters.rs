@@ -7,7 +7,7 @@ use crate::{
     desired::Desired,
     plan::Plan,
     state::{Observed, Obstacle},
-    steps::ExcludeMaster,
+    steps::{ExcludeMaster, RuleMember},
 };
 
 /// Refuses changes of the file that restart more than the gateways of the other masters. The quorum may need each of them.
@@ -45,7 +45,9 @@ pub(super) fn exclude(desired: &Desired, observed: &Observed, network: &[usize],
         let memberships = rules.filter_map(|wanted| {
             let rule = load_balancer_rule_at(observed, wanted.public_port)?;
             let machine = machine?;
-            rule.members.contains(machine).then(|| (rule.id.clone(), machine.clone()))
+            rule.members
+                .contains(machine)
+                .then(|| RuleMember { rule: rule.id.clone(), machine: machine.clone() })
         });
         let memberships = memberships.collect::<Vec<_>>();
         if !memberships.is_empty() || !observed.has_outdated_logins(host_name) {

@@ -4,9 +4,9 @@ use ipnet::Ipv4Net;
 
 use crate::{
     desired::Desired,
-    plan::{Plan, RuleLabel},
+    plan::Plan,
     state::{AclRule, Observed, Obstacle, open_ports::join_ranges},
-    steps::Action,
+    steps::{Action, RuleLabel},
 };
 
 const REMEDY: &str = "in CloudStack, give the rule a number far above the other rules; or `mesostack apply --prune` removes the rule";

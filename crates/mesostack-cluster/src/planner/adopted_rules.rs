@@ -8,9 +8,9 @@ use mesostack_config::{MARATHON_PORT, MESOS_PORT};
 use super::{Prerequisites, adopted_nodes, rules};
 use crate::{
     desired::Desired,
-    plan::{Plan, Remark, RuleLabel},
+    plan::{Plan, Remark},
     state::{Observed, PublicAddress, open_ports},
-    steps::{CreatePortForwardingRule, OwnRules},
+    steps::{CreatePortForwardingRule, OwnRules, RuleLabel},
 };
 
 /// Returns the public address that others chose, if it is not the source NAT address.

@@ -63,7 +63,7 @@ pub(crate) fn of_command(
         machines::classify(&desired, observed, &mut Vec::new()).limited_to(&desired.changes).to_create;
     let names = first.iter().map(|wanted| &wanted.host_name).chain(later).collect::<BTreeSet<_>>();
     let machines = names.into_iter().filter_map(|name| desired.machine(name)).collect::<Vec<_>>();
-    let needs = Needs::of_account((&desired, observed), &machines, may_expunge);
+    let needs = Needs::of_account(&desired, observed, &machines, may_expunge);
     let needs_volumes = needs.rise(Volumes);
     let mut obstacles = Vec::new();
     let allowance = desired.restore().allowance_after_copies(observed);
@@ -94,16 +94,6 @@ pub fn check(needs: &Needs, allowance: &Allowance, obstacles: &mut Vec<Obstacle>
     if needs.rise(Addresses) > 0 && allowance.free_address == Some(false) {
         obstacles.push(LimitObstacle::NoFreeAddress.into());
     }
-}
-
-/// Returns an obstacle without a path if the use would reach `peak`, and that is above the limit with this name.
-pub fn shortage(
-    (allowance, is_of_domain): (&Allowance, bool),
-    (noun, name): (&str, &str),
-    [limit, used, peak]: [u64; 3],
-) -> Option<Obstacle> {
-    let holder = if is_of_domain { LimitHolder::Domain } else { LimitHolder::Account };
-    (peak > limit).then(|| Shortage { allowance, holder, noun, name, limit, used, peak }.into())
 }
 
 /// A resource of which the plan would need too much.

@@ -100,7 +100,7 @@ pub use self::{
     },
     replacement_advice::{replacement_obstacles, replacement_refusal},
     shortage::{LimitHolder, Shortage},
-    stop::{plan_start, plan_stop, stop_obstacle},
+    stop::{StopMode, plan_start, plan_stop, stop_obstacle},
     upgrade_tags::{plan_upgrade_tags, upgrade_target_remark},
 };
 
@@ -310,8 +310,8 @@ fn describe_drift(
 ) -> unmanaged::Unmanaged {
     let mut unmanaged = unmanaged::Unmanaged::default();
     machines.blocked.describe(plan);
-    for (what, remedy) in &observed.changes_of_others.unresolved {
-        plan.add_unresolved(what, remedy);
+    for change in &observed.changes_of_others.unresolved {
+        plan.add_unresolved(&change.what, &change.remedy);
     }
     let builds = image_builds::ImageBuilds::of(observed);
     drift::describe_machines(desired, observed, machines, &builds, &mut unmanaged, plan);

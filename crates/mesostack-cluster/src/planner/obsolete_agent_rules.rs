@@ -93,15 +93,14 @@ impl<'a> ObsoleteAgentRules<'a> {
             .map(|forward| forward.public_ports)
             .chain(observed.load_balancer_rules.iter().map(|rule| (rule.public_port, rule.public_port)))
             .chain(desired.open_ports.iter().map(|opening| (opening.first, opening.last)))
-            .filter(|ports| Some(*ports) != agents)
+            .filter(|&(first, last)| Some(first..=last) != agents)
             .collect::<Vec<_>>();
         let Some(ports) = ports(desired, observed) else { return Vec::new() };
         let left_over = |opening: &OpenPortRange| {
             // A range that is open for existing agents stays open, even if it is larger than needed.
-            let beyond =
-                |(_, last)| opening.first > last || (opening.last > last && opening.last <= *ports.end());
+            let beyond = |last| opening.first > last || (opening.last > last && opening.last <= *ports.end());
             ports.contains(&opening.first)
-                && agents.is_none_or(beyond)
+                && agents.as_ref().is_none_or(|agents| beyond(*agents.end()))
                 && others.iter().all(|(first, last)| opening.last < *first || *last < opening.first)
         };
         let firewall = observed.firewall_rules.iter().chain(&observed.rules_being_removed.firewall_rules);

@@ -40,7 +40,8 @@ pub(super) fn checked(
 
 /// Returns the reason why a command that replaces these nodes would be refused.
 pub fn replacement_refusal(
-    (desired, observed): (&Desired, &Observed),
+    desired: &Desired,
+    observed: &Observed,
     nodes: &[&WantedMachine],
 ) -> Option<String> {
     refusal(desired, observed, nodes).map(|refusal| refusal.to_string())

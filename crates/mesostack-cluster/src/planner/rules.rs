@@ -11,11 +11,11 @@ use super::{
 };
 use crate::{
     desired::{Desired, WantedLoadBalancerRule, WantedMachine, adopted},
-    plan::{Plan, RuleLabel},
+    plan::Plan,
     state::{LoadBalancerRule, Observed, Obstacle, PortForwardingRule},
     steps::{
         AssignLoadBalancerRule, CreateLoadBalancerRule, CreatePortForwardingRule, DeletePortForwardingRule,
-        SSH,
+        RuleLabel, SSH,
     },
 };
 

@@ -91,7 +91,7 @@ fn add_lacking(desired: &Desired, observed: &Observed, plan: &mut Plan) {
                 plan.add_remark(Remark::LaterSnapshotsFail { obstacle });
             }
             // CloudStack accepts a policy while the limit is used up, unless the policy alone exceeds the limit.
-            let (_, owners) = &observed.snapshots.limits;
+            let owners = &observed.snapshots.limits.owners;
             let limits = owners.iter().filter_map(|owner| owner.snapshots()).map(|(limit, _)| limit);
             let lowest_limit = limits.min().unwrap_or(u64::MAX);
             if obstacles.iter().all(|obstacle| obstacle.is_limit) {

@@ -13,7 +13,7 @@ use super::{
 use crate::{
     desired::{Desired, WantedMachine},
     plan::{Plan, Remark, Step},
-    state::{Observed, Obstacle, Snapshot, SnapshotOrigin, identity, join_first_few},
+    state::{AccountLimits, Observed, Obstacle, Snapshot, SnapshotOrigin, identity, join_first_few},
     steps::{Action, DeleteSnapshot},
     storage::retention::{self, CleanUp, JudgedSnapshot, Owner},
 };
@@ -74,7 +74,7 @@ fn disk_gib(desired: &Desired, observed: &Observed, wanted: &WantedMachine) -> O
 
 /// Lists the limits that further snapshots and further secondary storage would exceed.
 fn shortages(observed: &Observed, more_snapshots: u64, more_gib: u64) -> Vec<Shortage<'_>> {
-    let (allowance, owners) = &observed.snapshots.limits;
+    let AccountLimits { allowance, owners } = &observed.snapshots.limits;
     let mut shortages = Vec::new();
     for (index, owner) in owners.iter().enumerate() {
         let holder = if index == 0 { LimitHolder::Account } else { LimitHolder::Domain };
@@ -137,10 +137,9 @@ fn own<'a>(cluster: &'a str, observed: &'a Observed) -> impl Iterator<Item = (&'
 }
 
 impl Plan {
-    /// Adds the deletion of the cluster's own snapshots: of all if the plan `destroys` the cluster, and otherwise of the snapshots of
-    /// earlier disks, earlier policies and unfinished backups that nothing needs.
-    pub fn delete_snapshots(&mut self, desired: &Desired, observed: &Observed, destroys: bool) {
-        let clean_up = if destroys { CleanUp::Destroy } else { CleanUp::Apply };
+    /// Adds the deletion of the cluster's own snapshots: of all for [`CleanUp::Destroy`], and for [`CleanUp::Apply`] of the
+    /// snapshots of earlier disks, earlier policies and unfinished backups that nothing needs.
+    pub fn delete_snapshots(&mut self, desired: &Desired, observed: &Observed, clean_up: CleanUp) {
         let mut obsolete = judge(&desired.with_existing_agents(observed), observed, &self.steps);
         obsolete.retain(|judged| clean_up.deletes(judged.reason));
         if obsolete.is_empty() || !self.obstacles.iter().all(is_snapshot_limit) {

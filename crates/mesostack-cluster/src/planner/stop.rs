@@ -20,8 +20,17 @@ pub fn stop_obstacle(observed: &Observed) -> Option<Obstacle> {
     ClusterState::Stopped { since: observed.stopped_since()? }.obstacle()
 }
 
-/// Plans to end all tasks and to stop all machines. With `is_forced`, the machines stop also if tasks could not be ended.
-pub fn plan_stop(desired: &Desired, observed: &Observed, now: Timestamp, is_forced: bool) -> Plan {
+/// The way in which a stop treats tasks that could not be ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StopMode {
+    /// The machines stop only after all tasks have ended.
+    AfterTasks,
+    /// The machines stop in any case.
+    Forced,
+}
+
+/// Plans to end all tasks and to stop all machines.
+pub fn plan_stop(desired: &Desired, observed: &Observed, now: Timestamp, mode: StopMode) -> Plan {
     let mut plan = checked_plan(desired, observed);
     if !plan.obstacles.is_empty() {
         return plan;
@@ -35,6 +44,7 @@ pub fn plan_stop(desired: &Desired, observed: &Observed, now: Timestamp, is_forc
     let running = agents.iter().filter(|machine| machine.state != MachineState::Stopped);
     let running = running.filter_map(|machine| desired.node_of(machine)).collect::<Vec<_>>();
     if !running.is_empty() && !observed.is_simulated {
+        let is_forced = mode == StopMode::Forced;
         before = vec![plan.add(EndTasks { agents: running, is_forced }, before, [])];
     }
     for group in [agents, masters] {

@@ -106,7 +106,8 @@ impl TestCloud<'_> {
         &mut self,
         host_name: &str,
         node: &Node,
-        (offering, template): (&ResourceRef, &ResourceRef),
+        offering: &ResourceRef,
+        template: &ResourceRef,
         state: MachineState,
     ) -> &mut VirtualMachine {
         let observed = &mut *self.observed;

@@ -13,13 +13,12 @@ use super::{
 use crate::{
     desired::{Desired, WantedMachine},
     networks::Firewall,
-    plan::RuleLabel,
     planner::machines::MachineChanges,
     state::{
         EgressRule, LoadBalancerRule, Observed, OpenPortRange, PortForwardingRule, ResourceRef,
         VirtualMachine, open_ports,
     },
-    steps::RuleKind,
+    steps::{RuleKind, RuleLabel},
 };
 
 /// Collects unmanaged rules.

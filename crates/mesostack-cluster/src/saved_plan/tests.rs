@@ -403,7 +403,8 @@ proptest! {
             steps.iter().take(count).for_each(|step| simulate_step(&desired, &mut observed, &step.action));
             observed
         };
-        let (then, now) = (after(done.index(steps.len())), after(more.index(steps.len())));
+        let then = after(done.index(steps.len()));
+        let now = after(more.index(steps.len()));
         let same = plan(&desired, &then).steps == plan(&desired, &now).steps;
         let holds = saved(&desired, &then).check_current(&saved(&desired, &now)).is_ok();
         prop_assert!(same || !holds);

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use cloudstack::resource::LimitOwner;
+
 /// Resources that CloudStack limits for an account or a project.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum LimitedResource {
@@ -99,4 +101,12 @@ pub struct Size {
     pub memory_mib: u64,
     /// Root disk in GiB, rounded up; 0 for the template's size.
     pub root_disk_gib: u64,
+}
+
+/// The limits of the account or of the project, with the rows from which they were read.
+#[derive(Clone, Debug, Default)]
+pub struct AccountLimits {
+    pub allowance: Allowance,
+    /// The account or the project, and then its domains.
+    pub owners: Vec<LimitOwner>,
 }

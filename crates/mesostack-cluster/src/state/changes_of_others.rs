@@ -22,8 +22,8 @@ pub struct ChangesOfOthers {
     pub(crate) vpc_of_named_network: Option<String>,
     /// All rules of the cluster's own ACL list.
     pub(crate) acl_rules: Vec<AclRule>,
-    /// Changes that keep the cluster from working and that no step undoes, each with its remedy.
-    pub(crate) unresolved: Vec<(String, String)>,
+    /// Changes that keep the cluster from working and that no step undoes.
+    pub(crate) unresolved: Vec<UnresolvedChange>,
     /// Host names of the nodes whose root disks are newer than their set-up.
     pub(crate) reinstalled: BTreeSet<String>,
     /// Host names of the agents whose data disks have lost their tag.
@@ -49,4 +49,11 @@ pub(crate) struct AclRule {
     pub(crate) ssh_sources: Vec<Ipv4Net>,
     /// Text that plans and messages show.
     pub(crate) text: String,
+}
+
+/// A change that the user has to undo.
+#[derive(Clone, Debug)]
+pub(crate) struct UnresolvedChange {
+    pub(crate) what: String,
+    pub(crate) remedy: String,
 }

@@ -1,6 +1,6 @@
 //! The names and descriptions that a cluster's resources get when they are created.
 
-use mesostack_config::{AntiAffinity, HostName, NodeName, Role};
+use mesostack_config::{AntiAffinity, NodeName};
 
 /// Type of the masters' affinity group: CloudStack places its members on different hosts.
 pub(crate) const ANTI_AFFINITY: &str = "host anti-affinity";
@@ -26,13 +26,6 @@ pub(crate) fn is_affinity_group(cluster: &str, name: &str) -> bool {
 /// Returns true if the name has the form of this cluster's node names, with any number.
 pub(crate) fn is_node_name(cluster: &str, name: &str) -> bool {
     NodeName::of_host(cluster, name).is_some()
-}
-
-/// Returns the cluster in an agent's host name. The name can end with any text, since users name volumes too.
-pub(crate) fn cluster_of_agent(host_name: &str) -> Option<&str> {
-    let separator = HostName::prefix("", Role::Agent);
-    let (cluster, _) = host_name.rsplit_once(&separator)?;
-    Some(cluster)
 }
 
 #[cfg(test)]

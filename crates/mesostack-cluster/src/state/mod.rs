@@ -20,7 +20,7 @@ mod user_resources;
 mod volumes;
 
 pub use self::{
-    allowance::{Allowance, LimitedResource, Quota, Size},
+    allowance::{AccountLimits, Allowance, LimitedResource, Quota, Size},
     changes_of_others::ChangesOfOthers,
     cluster_state::ClusterState,
     data_disks::{DataDisk, DataDisks, DiskOfferingChoice},
@@ -40,4 +40,8 @@ pub use self::{
     user_resources::{Tier, UserResources},
     volumes::{PersistentVolume, VolumeLoss, VolumesAtRisk},
 };
-pub(crate) use self::{changes_of_others::AclRule, first_few::join_first_few, snapshots::SnapshotPolicy};
+pub(crate) use self::{
+    changes_of_others::{AclRule, UnresolvedChange},
+    first_few::join_first_few,
+    snapshots::SnapshotPolicy,
+};

@@ -36,20 +36,32 @@ pub(crate) fn find_only(
     }
 }
 
-/// Finds the only resource whose id or name is `wanted`, and refuses it if `problem` returns a reason.
+/// A resource that mesostack.toml names.
+#[derive(Clone, Copy, Debug)]
+pub struct NamedResource<'a> {
+    /// The key in the file, such as `cloud.zone`.
+    pub path: &'a str,
+    /// The kind of the resource in messages.
+    pub kind: &'a str,
+    /// The id or the name.
+    pub wanted: &'a str,
+}
+
+/// Finds the only resource with the wanted id or name, and refuses it if `problem` returns a reason.
 pub fn find_suitable<'a, T>(
-    (path, kind, wanted): (&str, &str, &str),
+    named: NamedResource<'_>,
     candidates: impl Iterator<Item = &'a T> + Clone,
     reference: impl Fn(&T) -> ResourceRef,
     problem: impl Fn(&T) -> Option<String>,
 ) -> Result<&'a T, Obstacle> {
+    let NamedResource { path, kind, wanted } = named;
     let id = find_only(path, kind, wanted, &candidates.clone().map(&reference).collect::<Vec<_>>())?.id;
     let found = candidates.clone().find(|candidate| reference(candidate).id == id);
     let why = found.and_then(&problem);
     if why.is_none()
-        && let Some(named) = found
+        && let Some(resource) = found
     {
-        return Ok(named);
+        return Ok(resource);
     }
     let suitable =
         candidates.filter(|candidate| problem(candidate).is_none()).map(&reference).collect::<Vec<_>>();

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cloudstack::{Id, resource::LimitOwner};
+use cloudstack::Id;
 use jiff::Timestamp;
 use mesostack_config::SnapshotInterval;
 use mesostack_messages::counted;
 use serde::Serialize;
 
-use super::{Allowance, DataDisk};
+use super::{AccountLimits, DataDisk};
 
 /// The cloud's means of bringing data disks back. Each part is empty unless the command has needed the part.
 #[derive(Clone, Debug, Default)]
@@ -36,7 +36,7 @@ pub struct Snapshots {
     /// True if the cloud takes no snapshots of the disks of running agents.
     pub(crate) needs_stopped_machines: bool,
     /// The account or the project, and the limits of that owner and of its domains.
-    pub(crate) limits: (Allowance, Vec<LimitOwner>),
+    pub(crate) limits: AccountLimits,
 }
 
 /// A finished snapshot of a volume.
@@ -110,7 +110,7 @@ impl Snapshots {
     }
 
     /// Returns true if a policy should have finished a newer snapshot of the disk. The cloud gets half an interval for its copy.
-    pub fn is_overdue(&self, (host_name, disk): (&str, &DataDisk), interval: SnapshotInterval) -> bool {
+    pub fn is_overdue(&self, host_name: &str, disk: &DataDisk, interval: SnapshotInterval) -> bool {
         let own = self.of(host_name).iter().find(|snapshot| snapshot.volume == disk.reference.id);
         let policy = self.policies_of(disk).iter().find(|policy| policy.interval == interval);
         let last = own.map(|snapshot| snapshot.created).max(policy.and_then(|policy| policy.own_since));

@@ -97,6 +97,7 @@ mod nodes {
 /// Steps for the rules of the firewall, of port forwarding and of the load balancer.
 mod rules {
     pub(super) mod firewall;
+    pub(super) mod label;
     pub(super) mod load_balancer;
     pub(super) mod own_rules;
     pub(super) mod port_forwarding;
@@ -114,7 +115,8 @@ use self::wait::{Check, Deadline};
 use crate::engine::{ConcurrencyGroup, StepError};
 
 pub(super) use self::{
-    context::RunContext, machines::restore_disk::smaller_disk_remark, rules::firewall::rule_name,
+    context::RunContext, machines::restore_disk::smaller_disk_remark, masters::outdated_logins::RuleMember,
+    rules::label::RuleLabel,
 };
 pub use self::{effect::Effect, masters::configure_masters::Stage, rules::unmanaged_rule::RuleKind};
 pub(super) use crate::networks::SSH;

@@ -94,18 +94,11 @@ impl LostDisk {
     }
 
     pub(crate) fn remedy(&self) -> String {
-        let command = format!("mesostack restore --disk {}", self.agent.name());
-        match self.snapshot {
-            Some(_) => format!(
-                "`{command}` brings the disk back from that snapshot. With --empty, the agent gets an empty disk instead"
-            ),
-            None => format!(
-                "CloudStack can recover a destroyed volume until it expunges the volume; otherwise `{command} --empty` gives the agent an empty disk"
-            ),
-        }
+        self.problem().next_step()
     }
 
     pub fn problem(&self) -> Problem {
-        Problem::of(&self.agent.name(), Cause::DataDiskLost { loss: self.loss(), remedy: self.remedy() })
+        let cause = Cause::DataDiskLost { loss: self.loss(), has_snapshot: self.snapshot.is_some() };
+        Problem::of(&self.agent.name(), cause)
     }
 }

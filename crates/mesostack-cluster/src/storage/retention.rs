@@ -45,7 +45,7 @@ pub enum Reason {
 
 /// An occasion on which snapshots are deleted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum CleanUp {
+pub enum CleanUp {
     /// `backup --keep`, before its own snapshots.
     BeforeBackup,
     /// The same, if the limits have no room otherwise.

@@ -240,8 +240,10 @@ proptest! {
         let output = Command::new("/bin/bash").args(["--noprofile", "--norc", "-c", &text]).output().unwrap();
         prop_assert!(output.stderr.is_empty(), "{}", String::from_utf8_lossy(&output.stderr));
         let local = uploaded(material.local_files().next().unwrap());
-        let (fetched, key) = (format!("{BUILD_DIRECTORY}/fetched-1.deb"), format!("{BUILD_DIRECTORY}/mesostack-source-2.key"));
-        let (sum, fingerprint) = ("0".repeat(64), "A".repeat(40));
+        let fetched = format!("{BUILD_DIRECTORY}/fetched-1.deb");
+        let key = format!("{BUILD_DIRECTORY}/mesostack-source-2.key");
+        let sum = "0".repeat(64);
+        let fingerprint = "A".repeat(40);
         let mut expected = vec!["fetch", &url, &fetched, "expect_sum", &sum, &fetched, "fetch", &url, &key];
         expected.extend(["trust", "mesostack-source-2", &key, &fingerprint]);
         expected.extend(["apt-get", "-q", "install", "--", &local, &fetched]);

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, fmt, str::FromStr};
 use secrecy::{ExposeSecret, SecretString};
 use serde::{Deserialize, Serialize};
 
-use super::secrets::password;
+use super::{DifferingSecrets, secrets::password};
 
 /// Largest length of a name. `audit` takes every word of 32 letters in the masters' secrets for a password.
 const MAX_NAME_LENGTH: usize = 30;
@@ -218,12 +218,12 @@ impl Logins {
         self.count_change(if has_frameworks { LoginKind::Framework } else { LoginKind::Full });
     }
 
-    /// Takes the `saved` logins that are missing, and with `replaces` those that differ. Returns their names.
-    pub(super) fn restore<'a>(&mut self, saved: &'a Self, replaces: bool) -> Vec<&'a LoginName> {
+    /// Takes the `saved` logins that are missing, and with [`DifferingSecrets::Replace`] those that differ. Returns their names.
+    pub(super) fn restore<'a>(&mut self, saved: &'a Self, differing: DifferingSecrets) -> Vec<&'a LoginName> {
         let mut restored = Vec::new();
         for (name, login) in saved.iter() {
             let differs = |own: &Login| own.password.expose_secret() != login.password.expose_secret();
-            if self.get(name).is_none_or(|own| replaces && differs(own)) {
+            if self.get(name).is_none_or(|own| differing == DifferingSecrets::Replace && differs(own)) {
                 self.remove(name);
                 self.by_name.insert(name.clone(), login.clone());
                 self.groups.extend(saved.groups.get(name).map(|group| (name.clone(), group.clone())));

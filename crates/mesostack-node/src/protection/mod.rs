@@ -18,7 +18,7 @@ pub use self::{
     logins::{
         InvalidLoginGroup, InvalidLoginName, Login, LoginChanges, LoginGroup, LoginKind, LoginName, Logins,
     },
-    secrets::{Passwords, Secrets, UnreadableSecrets},
+    secrets::{ChangeCounts, DifferingSecrets, Passwords, Secrets, UnreadableSecrets},
     task_secrets::{InvalidSecretName, SecretName, TaskSecret, TaskSecrets},
 };
 

@@ -125,8 +125,8 @@ impl Secrets {
     }
 
     /// Returns the numbers of the changes to the logins and to the secrets of applications. Newer secrets have higher numbers.
-    pub fn changes(&self) -> (LoginChanges, u32) {
-        (self.logins.changes(), self.of_tasks.changes)
+    pub fn changes(&self) -> ChangeCounts {
+        ChangeCounts { logins: self.logins.changes(), task_secrets: self.of_tasks.changes }
     }
 
     /// Forgets the cluster's own passwords. Also forgets logins that lack a recorded change, since one of them was removed.
@@ -137,10 +137,16 @@ impl Secrets {
         Self { generations: BTreeMap::new(), ..self }
     }
 
-    /// Takes the `saved` logins and secrets of applications that are missing. With `replaces`, also takes those that differ, and
-    /// the authority. Returns a text for each change.
-    pub fn restore(&mut self, saved: &Self, replaces: bool, recorded: Protection) -> Vec<String> {
-        let logins = self.logins.restore(&saved.logins, replaces);
+    /// Takes the `saved` logins and secrets of applications that are missing. With [`DifferingSecrets::Replace`], also takes
+    /// those that differ, and the authority. Returns a text for each change.
+    pub fn restore(
+        &mut self,
+        saved: &Self,
+        differing: DifferingSecrets,
+        recorded: Protection,
+    ) -> Vec<String> {
+        let replaces = differing == DifferingSecrets::Replace;
+        let logins = self.logins.restore(&saved.logins, differing);
         let mut restored = logins.iter().map(|name| format!("login {name}")).collect::<Vec<_>>();
         for (name, secret) in saved.of_tasks.iter() {
             let before = self.of_tasks.changes;
@@ -248,6 +254,26 @@ impl Secrets {
             later => Err(UnreadableSecrets::Newer(later)),
         }
     }
+}
+
+/// The numbers of the changes to a cluster's secrets. A comparison looks at the logins first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ChangeCounts {
+    pub logins: LoginChanges,
+    pub task_secrets: u32,
+}
+
+impl From<Protection> for ChangeCounts {
+    fn from(protection: Protection) -> Self {
+        Self { logins: protection.logins, task_secrets: protection.task_secrets }
+    }
+}
+
+/// The way in which a restore treats present values that differ from the saved values.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DifferingSecrets {
+    Keep,
+    Replace,
 }
 
 #[cfg(test)]
@@ -440,12 +466,12 @@ mod tests {
         };
         let saved = with(b"old");
         let mut present = with(b"new");
-        assert_eq!(present.restore(&saved, false, Protection::none()), [""; 0]);
+        assert_eq!(present.restore(&saved, DifferingSecrets::Keep, Protection::none()), [""; 0]);
         assert_eq!(
-            present.restore(&saved, true, Protection::none()),
+            present.restore(&saved, DifferingSecrets::Replace, Protection::none()),
             ["login ci", "secret token", "certificate authority"]
         );
-        assert_eq!(present.restore(&saved, true, Protection::none()), [""; 0]);
+        assert_eq!(present.restore(&saved, DifferingSecrets::Replace, Protection::none()), [""; 0]);
         assert!(present.changes() > saved.changes() && present.logins.groups() == saved.logins.groups());
     }
 }

@@ -29,6 +29,12 @@ pub enum AdvisedCommand<'a> {
         node: &'a str,
         unit: &'a str,
     },
+    RestoreDisk {
+        node: &'a str,
+    },
+    RestoreEmptyDisk {
+        node: &'a str,
+    },
     /// The repair of a host key. The user completes the fingerprint.
     RestoreHostKey {
         node: &'a str,
@@ -67,6 +73,8 @@ impl<'a> AdvisedCommand<'a> {
             Self::Recover => vec!["recover"],
             Self::Replace { node } => vec!["replace", node],
             Self::RestartUnit { node, unit } => vec!["ssh", node, "--", "sudo", "systemctl", "restart", unit],
+            Self::RestoreDisk { node } => vec!["restore", "--disk", node],
+            Self::RestoreEmptyDisk { node } => vec!["restore", "--disk", node, "--empty"],
             Self::RestoreHostKey { node } => vec!["ssh", node, "--restore-host-key", "SHA256:…"],
             Self::Rotate => vec!["rotate"],
             Self::SameRestore => vec!["restore"],

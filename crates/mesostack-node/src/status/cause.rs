@@ -74,18 +74,18 @@ pub enum Cause {
     OperatorsOutdated,
     /// With the names of the operators in whom the file and the cluster differ.
     OperatorsUnapplied(String),
-    /// With the command `secrets` or `credentials`. The node's set-up after a change of that command has not finished.
-    ChangeMissed(&'static str),
-    /// With the same commands. A master has saved a change, and no node's set-up has begun.
-    ChangeInterrupted(&'static str),
+    /// The node's set-up after a change of the command has not finished.
+    ChangeMissed(SecretsCommand),
+    /// A master has saved a change, and no node's set-up has begun.
+    ChangeInterrupted(SecretsCommand),
     /// The node does not accept the SSH key in use.
     KeyRefused,
     /// The node has shown another SSH host key than the network's tags have.
     HostKeyChanged,
-    /// The cloud no longer has the agent's data disk. The texts describe the loss and its remedy.
+    /// The cloud no longer has the agent's data disk. The text describes the loss.
     DataDiskLost {
         loss: String,
-        remedy: String,
+        has_snapshot: bool,
     },
     /// The agent's data disk exists, and is attached to no machine.
     DataDiskDetached,
@@ -205,6 +205,23 @@ impl Cause {
             DifferentImages(_) | OldImage { .. } => "image",
             ClusterStopped { .. } => "stopped",
             MastersLost(cause) | RemedyRefused { cause, .. } => cause.about(),
+        }
+    }
+}
+
+/// A command that changes a cluster's secrets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SecretsCommand {
+    Credentials,
+    Secrets,
+}
+
+impl SecretsCommand {
+    /// Returns the word on the command line.
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Credentials => "credentials",
+            Self::Secrets => "secrets",
         }
     }
 }

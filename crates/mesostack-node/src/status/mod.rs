@@ -29,7 +29,7 @@ pub use self::{
         read_applications, read_problems,
     },
     ask::{registry, status},
-    cause::Cause,
+    cause::{Cause, SecretsCommand},
     condition::{Condition, condition_problems, conditions},
     problem::Problem,
     remedy::{LOST_MASTERS_HELP, Remedy},

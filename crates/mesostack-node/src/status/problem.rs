@@ -155,12 +155,14 @@ impl fmt::Display for Problem {
                 write!(f, "all nodes differ from mesostack.toml in these operators: {names}")
             }
             Cause::ChangeMissed(command) => {
+                let command = command.name();
                 write!(
                     f,
                     "{node} may lack the last change of `mesostack {command}`, since its set-up has not finished"
                 )
             }
             Cause::ChangeInterrupted(command) => {
+                let command = command.name();
                 write!(f, "{node} may lack the last change of `mesostack {command}`, which was interrupted")
             }
             Cause::OperatorsOutdated => {

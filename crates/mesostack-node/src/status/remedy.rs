@@ -184,9 +184,17 @@ pub enum Remedy<'a> {
     #[error("`mesostack ssh {node} -- sudo systemctl restart {unit}` starts it")]
     RestartUnit { node: &'a str, unit: &'a str },
 
-    /// The text with which a plan advises `restore --disk`.
-    #[error("{text}")]
-    RestoreDisk { text: &'a str },
+    #[error(
+        "`mesostack restore --disk {node}` brings the disk back from that snapshot. With --empty, the agent \
+         gets an empty disk instead"
+    )]
+    RestoreDisk { node: &'a str },
+
+    #[error(
+        "CloudStack can recover a destroyed volume until it expunges the volume; otherwise \
+         `mesostack restore --disk {node} --empty` gives the agent an empty disk"
+    )]
+    RecoverVolumeOrUseEmptyDisk { node: &'a str },
 
     #[error("`mesostack heal` attaches the disk again")]
     AttachDisk,
@@ -296,11 +304,12 @@ impl<'a> Remedy<'a> {
             Cause::LoginsOutdated => Self::SetUpAgain,
             Cause::OperatorsUnapplied(_) => Self::UpdateFileOrApply,
             Cause::ChangeMissed(_) => Self::ApplyWhenNodeAnswers,
-            Cause::ChangeInterrupted(command) => Self::RepeatChange { command },
+            Cause::ChangeInterrupted(command) => Self::RepeatChange { command: command.name() },
             Cause::OperatorsOutdated | Cause::KeyRefused => Self::AdmitOperators { node },
             Cause::HostKeyChanged => Self::RestoreHostKey { node },
             Cause::ServiceStopped(unit) => Self::RestartUnit { node, unit },
-            Cause::DataDiskLost { remedy, .. } => Self::RestoreDisk { text: remedy },
+            Cause::DataDiskLost { has_snapshot: true, .. } => Self::RestoreDisk { node },
+            Cause::DataDiskLost { has_snapshot: false, .. } => Self::RecoverVolumeOrUseEmptyDisk { node },
             Cause::DataDiskDetached => Self::AttachDisk,
             Cause::SnapshotFailed(_) => Self::ReadSnapshotEvents,
             Cause::SnapshotPolicyMissing => Self::SetSnapshotPolicy,
@@ -322,11 +331,9 @@ impl<'a> Remedy<'a> {
     pub fn commands(self) -> Vec<AdvisedCommand<'a>> {
         use AdvisedCommand::*;
         match self {
-            Self::Refused { .. }
-            | Self::WaitForCopy
-            | Self::CheckAgents
-            | Self::RestoreDisk { .. }
-            | Self::ReadSnapshotEvents => Vec::new(),
+            Self::Refused { .. } | Self::WaitForCopy | Self::CheckAgents | Self::ReadSnapshotEvents => {
+                Vec::new()
+            }
             Self::RepeatChange { command } => vec![AnyChangeWith { command }],
             Self::ContinueSetUp
             | Self::WaitForDrain
@@ -353,6 +360,8 @@ impl<'a> Remedy<'a> {
             | Self::CheckNetworkOfMaster { node } => vec![Replace { node }],
             Self::RestartUnit { node, unit } => vec![RestartUnit { node, unit }],
             Self::RestoreHostKey { node } => vec![RestoreHostKey { node }, Replace { node }],
+            Self::RestoreDisk { node } => vec![RestoreDisk { node }],
+            Self::RecoverVolumeOrUseEmptyDisk { node } => vec![RestoreEmptyDisk { node }],
             Self::IssueIngressCertificate => vec![Rotate],
             Self::RenewGatewayCertificate => vec![Rotate, Apply],
             Self::RepeatRestore => vec![SameRestore],
@@ -368,8 +377,7 @@ impl<'a> Remedy<'a> {
 
     /// Returns true if the remedy has a command that an obstacle to changes would stop.
     pub(super) fn advises_change(self) -> bool {
-        matches!(self, Self::RestoreDisk { .. })
-            || self.commands().iter().any(|command| !command.ignores_obstacles())
+        self.commands().iter().any(|command| !command.ignores_obstacles())
     }
 }
 
@@ -416,6 +424,8 @@ mod tests {
             Remedy::AdmitOperators { node },
             Remedy::RestoreHostKey { node },
             Remedy::RestartUnit { node, unit: "mesostack-watch.service" },
+            Remedy::RestoreDisk { node },
+            Remedy::RecoverVolumeOrUseEmptyDisk { node },
             Remedy::AttachDisk,
             Remedy::ReadSnapshotEvents,
             Remedy::SetSnapshotPolicy,

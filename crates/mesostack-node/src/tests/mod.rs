@@ -109,7 +109,8 @@ proptest! {
 
     #[test]
     fn more_agents_do_not_change_the_configuration_of_existing_nodes(masters in 1..=5_u16, before in 0..20_u16, more in 1..20_u16) {
-        let (small, large) = (spec(masters, before), spec(masters, before + more));
+        let small = spec(masters, before);
+        let large = spec(masters, before + more);
         for node in small.masters().iter().chain(&small.agents()) {
             prop_assert_eq!(render(&small, node, &facts()), render(&large, node, &facts()));
         }

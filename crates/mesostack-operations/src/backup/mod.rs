@@ -23,7 +23,7 @@ use crate::{
     kept_secrets::{self, Answers},
 };
 
-pub use crate::released_names::{backup, backup_with_snapshots};
+pub use crate::released_names::backup_with_snapshots;
 
 /// Time limit for the file in a run without a deadline.
 const LONGEST: Duration = Duration::from_secs(60 * 60);
@@ -112,7 +112,7 @@ pub async fn take_backup(
 }
 
 /// Writes a backup without snapshots.
-pub(crate) async fn write_only_file(
+async fn write_only_file(
     operation: &Operation<'_>,
     observed: &Observed,
     request: BackupRequest<'_>,

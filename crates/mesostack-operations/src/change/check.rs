@@ -3,7 +3,7 @@
 use std::{fmt, sync::Arc, time::Duration};
 
 use futures::future::select_ok;
-use mesostack_cluster::{Observed, Obstacle, VolumesAtRisk, inspect, inspect_limits, obstacles_error};
+use mesostack_cluster::{Observed, Obstacle, VolumesAtRisk, inspect_account, inspect_nodes, obstacles_error};
 use mesostack_config::Source;
 use mesostack_messages::UserError;
 use mesostack_node::{Nodes, RefusedLogin, SimulatedNodes};
@@ -53,10 +53,13 @@ impl fmt::Display for Refusal {
 impl Operation<'_> {
     /// Adds to a plan what only the nodes know, such as the persistent volumes that it destroys.
     pub(crate) async fn inspect(&self, planned: &mut Planned, volumes: Volumes) -> Result<()> {
-        let Planned { desired, observed, plan, .. } = planned;
+        let Planned { desired, observed, plan, differences, .. } = planned;
         let nodes = self.any_nodes(observed).ok();
         let asking = async {
-            inspect(plan, (desired, observed), nodes.as_deref(), &[]).await;
+            let lost_disks = inspect_nodes(plan, desired, observed, nodes.as_deref(), &[]).await;
+            for difference in differences {
+                difference.name_lost_volumes(&lost_disks);
+            }
             plan.volume_loss.is_allowed = volumes == Volumes::MayBeDestroyed;
             if let Some(nodes) = nodes.as_deref()
                 && plan.has_steps_on_nodes()
@@ -77,9 +80,10 @@ impl Operation<'_> {
 
     /// Adds the limits that the plan exceeds with its extra agents, or because the account may not expunge.
     pub(crate) async fn inspect_limits(&self, planned: &mut Planned) -> Result<()> {
-        let Planned { desired, observed, plan, .. } = planned;
-        let reading = async { Ok(inspect_limits(&self.client, plan, (desired, observed), &[]).await?) };
-        self.cancellable(OBSERVE_TIMEOUT, reading).await
+        let Planned { desired, observed, plan, differences, .. } = planned;
+        let reading = async { Ok(inspect_account(&self.client, plan, desired, observed, &[]).await?) };
+        differences.extend(self.cancellable(OBSERVE_TIMEOUT, reading).await?);
+        Ok(())
     }
 
     /// Inspects the plan of a command that works on the nodes, and may destroy no persistent volume.

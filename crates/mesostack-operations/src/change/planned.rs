@@ -2,7 +2,10 @@
 
 use std::{collections::BTreeMap, fmt};
 
-use mesostack_cluster::{Action, Desired, Observed, Plan, ResourceRef, plan_keeping_marathon};
+use mesostack_cluster::{
+    Action, Desired, MachineDifference, Observed, Plan, ResourceRef, plan_keeping_marathon,
+    planned_machine_differences,
+};
 use mesostack_config::Role;
 use mesostack_timeline::Estimate;
 use miette::Result;
@@ -22,6 +25,9 @@ pub struct Planned {
     pub plan: Plan,
     /// The expected duration, if the user is told one.
     pub estimate: Option<Estimate>,
+    /// The ways in which new machines differ from present machines. Complete after [`Self::with_image`] and an inspection.
+    #[serde(skip)]
+    pub(crate) differences: Vec<MachineDifference>,
 }
 
 impl Planned {
@@ -31,7 +37,7 @@ impl Planned {
         let mut obstacles = observed.record_obstacles();
         obstacles.retain(|obstacle| !plan.obstacles.contains(obstacle));
         plan.obstacles.extend(obstacles);
-        Self { desired: desired.clone(), observed, plan, estimate: None }
+        Self { desired: desired.clone(), observed, plan, estimate: None, differences: Vec::new() }
     }
 
     /// Plans the steps from `observed` to `desired`. New machines get `image`, or else the image that `desired` names.
@@ -40,7 +46,13 @@ impl Planned {
     pub(crate) fn with_image(desired: &Desired, mut observed: Observed, image: Option<ResourceRef>) -> Self {
         use_image(&mut observed, image);
         let plan = plan_keeping_marathon(desired, &mut observed);
-        Self::new(desired, observed, plan)
+        let differences = planned_machine_differences(desired, &observed);
+        Self { differences, ..Self::new(desired, observed, plan) }
+    }
+
+    /// Describes how new machines differ, for commands that do not show the whole plan.
+    pub(crate) fn difference_texts(&self) -> Vec<String> {
+        self.differences.iter().map(ToString::to_string).collect()
     }
 
     /// Adds the text of a remark to the plan.

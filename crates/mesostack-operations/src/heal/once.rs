@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mesostack_cluster::{Observed, inspect_limits};
+use mesostack_cluster::{Observed, inspect_account};
 use mesostack_config::NodeName;
 use mesostack_node::{Cause, Problem, Status, host_name_of};
 use miette::Result;
@@ -145,17 +145,20 @@ impl Healer<'_> {
         status: &Status,
     ) -> Result<Option<Vec<String>>> {
         let operation = &self.operation;
-        let Planned { desired, mut observed, mut plan, .. } =
+        let Planned { desired, mut observed, mut plan, mut differences, .. } =
             plan_repair(&operation.desired, observed.clone(), repair, status);
         let broken = repair.nodes().into_iter().map(|node| host_name_of(&desired.spec, node));
         let broken = broken.filter(|name| observed.machine(name).is_some()).collect::<Vec<_>>();
-        let reading = inspect_limits(&operation.client, &mut plan, (&desired, &mut observed), &broken);
+        let reading = inspect_account(&operation.client, &mut plan, &desired, &mut observed, &broken);
         // The repair may need no new machine, so a failed call does not prevent it.
         let read = operation.cancellable(OBSERVE_TIMEOUT, async { Ok(reading.await) }).await?;
-        if let Err(error) = &read {
-            operation.command.note(&format!("it is not known how new machines would differ: {error}"));
+        match &read {
+            Ok(of_replacements) => differences.extend_from_slice(of_replacements),
+            Err(error) => {
+                operation.command.note(&format!("it is not known how new machines would differ: {error}"));
+            }
         }
-        let differences = plan.machine_differences();
+        let differences = differences.iter().map(ToString::to_string).collect::<Vec<_>>();
         for difference in &differences {
             operation.command.note(difference);
         }

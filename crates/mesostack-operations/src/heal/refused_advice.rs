@@ -71,7 +71,7 @@ pub async fn explain_refused_advice(
             AdvisedChange::Apply => refusal_of(Planned::with_image(desired, observed.clone(), None)),
             AdvisedChange::Replace(node) => {
                 let wanted = existing.machine(&host_name_of(&desired.spec, node));
-                wanted.and_then(|wanted| replacement_refusal((&existing, &observed), &[wanted]))
+                wanted.and_then(|wanted| replacement_refusal(&existing, &observed, &[wanted]))
             }
         };
         let Some(refusal) = refusal else { continue };

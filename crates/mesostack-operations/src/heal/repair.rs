@@ -122,7 +122,7 @@ impl Healer<'_> {
             plan_repair(&operation.with_public_groups(&observed).await?, observed, repair, &finding.status);
         Ok(match operation.refusal(&mut planned).await? {
             None => {
-                let differences = &planned.plan.machine_differences();
+                let differences = &planned.difference_texts();
                 if !differences.is_empty() {
                     HealEvent::Differing { repair, differences }.show(operation)?;
                 }

@@ -143,7 +143,7 @@ pub async fn recover(operation: &Operation<'_>, request: RecoverRequest<'_>) -> 
             continues: observed.interrupted_recovery().is_some(),
             secrets: secrets_text(&observed, data.secrets.as_ref(), is_lost),
             removed: removed.map(|(_, line)| line).collect(),
-            differences: planned.plan.machine_differences(),
+            differences: planned.difference_texts(),
         };
         operation.show("recover", &overview, &overview.text())?;
         let question = if overview.continues { "Continue?" } else { "Create new masters?" };

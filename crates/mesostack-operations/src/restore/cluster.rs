@@ -15,7 +15,7 @@ use mesostack_config::NodeName;
 use mesostack_messages::UserError;
 use mesostack_node::{
     marathon_role,
-    protection::{Protection, Secrets},
+    protection::{ChangeCounts, Protection, Secrets},
 };
 use miette::Result;
 use serde::Serialize;
@@ -173,7 +173,7 @@ fn with_backup(mut desired: Desired, manifest: &Manifest, secrets: Option<&Secre
     desired.restore_mut().cluster = Some(ClusterRestore { backup, agents: agents.collect() });
     let first = Protection::of_new_cluster(desired.spec.security.measures);
     desired.changes.protection = first.zip(secrets).map(|(first, secrets)| {
-        let (logins, task_secrets) = secrets.changes();
+        let ChangeCounts { logins, task_secrets } = secrets.changes();
         Protection { logins, task_secrets, ..first }
     });
     desired

@@ -1,6 +1,6 @@
 //! Gives a running cluster the secrets and the named logins of a backup, in the same steps as any change of the logins.
 
-use mesostack_node::protection::Secrets;
+use mesostack_node::protection::{ChangeCounts, DifferingSecrets, Secrets};
 use miette::Result;
 use serde_json::json;
 
@@ -21,15 +21,16 @@ pub async fn restore_secrets(
     saved: &Secrets,
     replaces: bool,
 ) -> Result<Option<Vec<String>>> {
+    let differing = if replaces { DifferingSecrets::Replace } else { DifferingSecrets::Keep };
     let restoring = operation.run(&permit::SECRETS, async |operation| {
         let mut planned =
             plan(operation, &operation.desired, operation.observe(&operation.desired).await?).await?;
         operation.check(&mut planned, APPLY_FIRST).await?;
         let mut secrets = read_secrets(operation, &planned).await?;
         let recorded = protection_of(&planned);
-        let restored = secrets.restore(saved, replaces, recorded);
+        let restored = secrets.restore(saved, differing, recorded);
         // A trial on a copy finds the values that only --replace would change.
-        let kept = secrets.clone().restore(saved, true, recorded);
+        let kept = secrets.clone().restore(saved, DifferingSecrets::Replace, recorded);
         let mut lines = String::new();
         for what in &restored {
             lines += &format!("+ {what}, as in the backup\n");
@@ -44,13 +45,13 @@ pub async fn restore_secrets(
             "plan": planned.plan,
         });
         operation.show("restore_secrets", &fields, &after_plan(&planned.plan, &lines))?;
-        if planned.plan.is_empty() && secrets.changes() == (recorded.logins, recorded.task_secrets) {
+        if planned.plan.is_empty() && secrets.changes() == ChangeCounts::from(recorded) {
             return Ok(Proposal::Done(restored));
         }
         let question = "Whoever has known these values can use them again. Restore them?";
         Ok(Proposal::ask(question, planned, async move |confirmed, planned| {
             let changing = carry_out(confirmed, planned, |planned, mut secrets| {
-                secrets.restore(saved, replaces, protection_of(planned));
+                secrets.restore(saved, differing, protection_of(planned));
                 Ok(secrets)
             });
             changing.await.map(|()| restored)

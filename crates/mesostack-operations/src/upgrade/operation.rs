@@ -121,7 +121,7 @@ impl Command for Upgrading<'_> {
     ) -> Result<()> {
         let later = replaced.iter().map(|name| host_name_of(&desired.spec, *name)).collect::<Vec<_>>();
         let nodes = self.operation.any_nodes(observed).ok();
-        cluster::inspect(plan, (desired, observed), nodes.as_deref(), &later).await;
+        cluster::inspect_nodes(plan, desired, observed, nodes.as_deref(), &later).await;
         plan.volume_loss.is_allowed = self.request.destroy_volumes;
         Ok(())
     }

@@ -49,12 +49,12 @@ pub(crate) fn main() -> ExitCode {
             return Exit::Usage.into();
         }
     };
-    let json = cli.global.json;
+    let format = if cli.global.json { report::ErrorFormat::Json } else { report::ErrorFormat::Text };
     let continuation = advice::other_continuation(&cli.command);
     match start(cli) {
         Ok(exit) => exit.into(),
         Err(error) => {
-            report::print_error(&error, json, continuation);
+            report::print_error(&error, format, continuation);
             let exit = if error.downcast_ref::<Interrupted>().is_some() {
                 Exit::Interrupted
             } else if error.downcast_ref::<LeaseError>().is_some_and(LeaseError::is_held) {

@@ -144,7 +144,8 @@ proptest! {
         prop_assert!(!has(&next, replaces));
         let left = by_group(&observed);
         for (at, group) in ["", "a", "b"].into_iter().enumerate() {
-            let (there, left) = (there.get(group).cloned().unwrap_or_default(), left.get(group).cloned().unwrap_or_default());
+            let there = there.get(group).cloned().unwrap_or_default();
+            let left = left.get(group).cloned().unwrap_or_default();
             prop_assert_eq!(left.len(), usize::from(after[at]));
             let kept = there.iter().take(usize::from(after[at].min(before[at])));
             prop_assert!(kept.into_iter().all(|(number, id)| left.get(number) == Some(id)), "{} {:?} {:?}", group, there, left);

@@ -68,8 +68,13 @@ impl StepKind for Deploy {
     fn simulate(&self, cloud: &mut TestCloud<'_>) {
         assert!(!self.apart || cloud.observed.affinity_group.is_some());
         let group = self.apart.then(|| cloud.desired.affinity_group.clone());
-        let made_from = (&self.offering, &self.template);
-        let machine = cloud.add_machine(&self.host_name, &self.node, made_from, MachineState::Stopped);
+        let machine = cloud.add_machine(
+            &self.host_name,
+            &self.node,
+            &self.offering,
+            &self.template,
+            MachineState::Stopped,
+        );
         machine.affinity_groups.extend(group);
     }
 }
@@ -115,8 +120,7 @@ impl StepKind for Launch {
 
     #[cfg(test)]
     fn simulate(&self, cloud: &mut TestCloud<'_>) {
-        let made_from = (&self.offering, &self.template);
-        cloud.add_machine(&self.host_name, &self.node, made_from, MachineState::Running);
+        cloud.add_machine(&self.host_name, &self.node, &self.offering, &self.template, MachineState::Running);
         cloud.network().state = NetworkState::Implemented;
     }
 }

@@ -58,7 +58,7 @@ impl RunContext<'_> {
         let replaced = machines.iter().find(|wanted| observed.counted_machine(&wanted.host_name).is_some());
         let Some(replaced) = replaced else { return Ok(()) };
         let desired = &self.desired;
-        let mut needs = Needs::of_account((desired, observed), machines, self.may_expunge().await?);
+        let mut needs = Needs::of_account(desired, observed, machines, self.may_expunge().await?);
         let mut disk_gib = None;
         if disks == NewDataDisks::Missing {
             needs = needs.with_data_disks(desired, observed, machines);

@@ -17,8 +17,9 @@ impl RunContext<'_> {
     ) -> Result<UserData, StepError> {
         let network = self.network_id()?;
         let disk = self.mounted_data_disk(host_name);
-        // A disk that the run has not observed was created by the run.
-        let is_new = self.observed.data_disks.by_agent.get(host_name).is_none_or(|disk| disk.is_new);
+        // A disk that the run has not observed was created by the run. A restored disk has data in any case.
+        let is_new = self.observed.data_disks.by_agent.get(host_name).is_none_or(|disk| disk.is_new)
+            && self.desired.restore().data_for(host_name).is_none();
         let agent_id = self.known().agent_ids.get(host_name).cloned();
         let disk = disk.as_ref().map(|id| node::DataDiskMount {
             volume: id.as_str(),
@@ -44,7 +45,8 @@ impl RunContext<'_> {
             &self.desired.spec,
             node,
             facts.as_ref(),
-            (host_key, &self.desired.operators(self.observed)),
+            host_key,
+            &self.desired.operators(self.observed),
             disk,
         )))
     }

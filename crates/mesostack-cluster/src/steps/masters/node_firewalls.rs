@@ -37,8 +37,12 @@ impl RunContext<'_> {
     async fn open_firewall(&self, wanted: &WantedMachine) -> Result<(), StepError> {
         let change = async {
             let at = self.endpoint(&wanted.node)?;
-            let configuration =
-                node::render(&self.desired.spec, &wanted.node, &self.facts(&wanted.host_name)?);
+            let configuration = node::render_with_ensemble(
+                &self.desired.spec,
+                node::Ensemble::of(self.desired.spec.cluster.masters),
+                &wanted.node,
+                &self.facts(&wanted.host_name)?,
+            );
             Ok(self.nodes()?.set_firewall(&at, &configuration, Instant::now() + FIREWALL_TIMEOUT).await?)
         };
         // The set-up of an agent follows. It tries again, and reports the failure.

@@ -16,7 +16,14 @@ pub struct ExcludeMaster {
     pub host_name: String,
     /// The rules that have the master, each with its machine.
     #[serde(skip)]
-    pub memberships: Vec<(cloudstack::Id, cloudstack::Id)>,
+    pub memberships: Vec<RuleMember>,
+}
+
+/// A machine in a load balancer rule.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RuleMember {
+    pub rule: cloudstack::Id,
+    pub machine: cloudstack::Id,
 }
 
 impl StepKind for ExcludeMaster {
@@ -38,7 +45,7 @@ impl StepKind for ExcludeMaster {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         run.update_tags(work, &[Entry::OutdatedLogins(&self.host_name).tag()], &[]).await?;
-        for (rule, machine) in &self.memberships {
+        for RuleMember { rule, machine } in &self.memberships {
             run.remove_member(work, rule, machine).await?;
         }
         Ok(None)

@@ -367,11 +367,11 @@ impl Removal<'_, '_> {
                 ));
             }
             // All instances restart when ZooKeeper's leader changes. Before that, Marathon's successor has to be ready.
-            let (zookeeper, marathon, mesos) = order(&left[at]);
+            let leads = order(&left[at]);
             let is_starting = |other: &Node| *other != left[at] && !status.marathon_answers(&other.name());
             let lacks_successor = !status.marathon.is_empty() && self.others.iter().any(is_starting);
-            let needs_marathon =
-                status.lacks_marathon() || !zookeeper && (marathon || mesos) && lacks_successor;
+            let needs_marathon = status.lacks_marathon()
+                || !leads.zookeeper && (leads.marathon || leads.mesos) && lacks_successor;
             if needs_marathon && absent.is_empty() && started_at.elapsed() < MARATHON_TIMEOUT {
                 return Ok(self.again(started_at, &left[at], "no other Marathon answers yet".to_owned()));
             }

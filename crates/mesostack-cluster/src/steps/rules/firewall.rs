@@ -5,23 +5,19 @@ use ipnet::Ipv4Net;
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Effect, Line, RunContext, StepKind, StepResult};
-#[cfg(test)]
-use crate::planner::test_model::TestCloud;
-#[cfg(test)]
-use crate::state;
-#[cfg(test)]
-use crate::state::EgressRule;
+use super::{Effect, Line, RunContext, StepKind, StepResult, label::RuleLabel};
 use crate::{
     convert,
     engine::{ConcurrencyGroup, StepError, accept_not_found},
     state::OpenPortRange,
 };
 
-/// Returns the name of a rule in plans.
-pub(crate) fn rule_name(is_acl: bool) -> &'static str {
-    if is_acl { "ACL rule" } else { "firewall rule" }
-}
+#[cfg(test)]
+use crate::planner::test_model::TestCloud;
+#[cfg(test)]
+use crate::state;
+#[cfg(test)]
+use crate::state::EgressRule;
 
 /// Creates a firewall rule that opens ports of the public address, or an ACL rule that opens ports of the tier's machines.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -42,7 +38,7 @@ impl StepKind for OpenPorts {
     }
 
     fn line(&self) -> Option<Line> {
-        Some(Line::add(format!("{} {}", rule_name(self.is_acl), self.opening)))
+        Some(Line::add(RuleLabel::of_firewall(self.is_acl).describe(&self.opening)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -101,7 +97,8 @@ impl StepKind for ClosePorts {
     }
 
     fn line(&self) -> Option<Line> {
-        Some(Line::remove(format!("{} {} ({})", rule_name(self.is_acl), self.text, self.why)))
+        let rule = RuleLabel::of_firewall(self.is_acl).describe(&self.text);
+        Some(Line::remove(format!("{rule} ({})", self.why)))
     }
 
     fn reason(&self) -> Option<&str> {

@@ -133,7 +133,7 @@ impl<C: Command> Rounds<'_, C> {
         plan.obstacles.extend(cluster::replacement_obstacles(&existing, &observed, &later));
         let inspecting = self.command.inspect(&mut plan, (self.desired, &observed), &replaced);
         self.command.read(deadline, inspecting).await?;
-        let limits = cluster::inspect_limits(self.client, &mut plan, (self.desired, &mut observed), &later);
+        let limits = cluster::inspect_account(self.client, &mut plan, self.desired, &mut observed, &later);
         self.command.read(deadline, async { Ok(limits.await?) }).await?;
         self.command.check(&observed, &plan)?;
         Ok(Reading { observed, plan, upgrade })

@@ -111,8 +111,8 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
             not_checked.push(node.name());
             continue;
         };
-        for (message, cure) in facts.remarks_on_updates() {
-            remarks.entry((cure, message)).or_default().push(node.name());
+        for remark in facts.remarks_on_updates() {
+            remarks.entry((remark.next_step, remark.message)).or_default().push(node.name());
         }
         let lacking = node::judge(node.role, &facts, protection, wanted).into_iter();
         let lacking = lacking

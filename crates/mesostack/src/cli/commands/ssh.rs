@@ -36,7 +36,7 @@ pub(super) async fn ssh(run: &Run, arguments: arguments::Ssh) -> miette::Result<
     let command = (!arguments.command.is_empty()).then(|| arguments.command.join(" "));
     match command {
         Some(command) if run.options.json => {
-            run_for_json(run, (&arguments.node, connect(run, &arguments.node).await?), &command).await
+            run_for_json(run, &arguments.node, connect(run, &arguments.node).await?, &command).await
         }
         None if run.options.json => {
             Err(UserError::new("a shell has no JSON", "add a command, or leave out --json").into())
@@ -93,20 +93,31 @@ async fn connect(run: &Run, node: &str) -> miette::Result<Session> {
 
 /// Runs a command, or a shell, with the standard streams of this process.
 pub(super) async fn attach(run: &Run, node: &str, command: Option<&str>) -> miette::Result<Exit> {
-    attach_to(run, (node, connect(run, node).await?), command, false).await
+    let program = command.map_or(RemoteProgram::Shell, RemoteProgram::Command);
+    attach_to(run, node, connect(run, node).await?, program).await
 }
 
-/// Runs a command or a shell in a session. With `has_terminal`, a command gets a terminal too.
+/// The program to which the standard streams are attached.
+#[derive(Clone, Copy)]
+pub(super) enum RemoteProgram<'a> {
+    Shell,
+    Command(&'a str),
+    CommandOnTerminal(&'a str),
+}
+
+/// Runs a command or a shell in a session.
 pub(super) async fn attach_to(
     run: &Run,
-    (node, session): (&str, Session),
-    command: Option<&str>,
-    has_terminal: bool,
+    node: &str,
+    session: Session,
+    program: RemoteProgram<'_>,
 ) -> miette::Result<Exit> {
     let ended = async {
-        match command {
-            Some(command) if has_terminal => session.on_terminal(command, run.deadline(TIMEOUT)).await,
-            _ => session.interactive(command, run.deadline(TIMEOUT)).await,
+        let deadline = run.deadline(TIMEOUT);
+        match program {
+            RemoteProgram::Shell => session.interactive(None, deadline).await,
+            RemoteProgram::Command(command) => session.interactive(Some(command), deadline).await,
+            RemoteProgram::CommandOnTerminal(command) => session.on_terminal(command, deadline).await,
         }
     };
     let status = tokio::select! {
@@ -135,7 +146,8 @@ pub(super) async fn attach_to(
 /// Runs a command, and prints its output and its exit status as one document.
 pub(super) async fn run_for_json(
     run: &Run,
-    (node, session): (&str, Session),
+    node: &str,
+    session: Session,
     command: &str,
 ) -> miette::Result<Exit> {
     let deadline = run.deadline(JSON_TIMEOUT);

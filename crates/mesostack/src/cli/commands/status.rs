@@ -194,6 +194,8 @@ mod tests {
             | Recover
             | Replace { .. }
             | RestartUnit { .. }
+            | RestoreDisk { .. }
+            | RestoreEmptyDisk { .. }
             | RestoreHostKey { .. }
             | Rotate
             | ShowClock { .. }
@@ -226,6 +228,8 @@ mod tests {
             Recover,
             Replace { node },
             RestartUnit { node, unit: "mesostack-watch.service" },
+            RestoreDisk { node },
+            RestoreEmptyDisk { node },
             RestoreHostKey { node },
             Rotate,
             SameRestore,

@@ -28,12 +28,19 @@ const MIN_WIDTH: usize = 30;
 /// Code of [`mesostack_config::Invalid`], which the errors around that error pass on.
 const INVALID_FILE_CODE: &str = "mesostack::spec::invalid";
 
+/// The form in which an error is printed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ErrorFormat {
+    Text,
+    Json,
+}
+
 /// Prints the error that ends a command. `continuation` replaces the advice to repeat the same command.
-pub(crate) fn print_error(error: &Report, json: bool, continuation: Option<&'static str>) {
+pub(crate) fn print_error(error: &Report, format: ErrorFormat, continuation: Option<&'static str>) {
     let mut text = String::new();
     let continuation = if advises_same_command(error) { continuation } else { None };
     let distinct = DistinctCauses { continuation, ..DistinctCauses::of(error.as_ref()) };
-    let shown = if json {
+    let shown = if format == ErrorFormat::Json {
         JSONReportHandler::new().render_report(&mut text, &distinct)
     } else {
         handler().render_report(&mut text, &distinct.for_people())
@@ -41,7 +48,7 @@ pub(crate) fn print_error(error: &Report, json: bool, continuation: Option<&'sta
     if shown.is_err() {
         text = format!("error: {error}");
     }
-    if !json {
+    if format == ErrorFormat::Text {
         let lines =
             error.chain().flat_map(|cause| long_settings(&cause.to_string())).collect::<BTreeSet<_>>();
         text.truncate(text.trim_end().len());

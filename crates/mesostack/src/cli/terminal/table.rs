@@ -1,7 +1,6 @@
 //! Formats tables.
 
 use console::{Alignment, measure_text_width, pad_str};
-pub(crate) use mesostack_messages::first_few;
 
 /// Formats a heading and rows in columns, with two spaces between them.
 pub(crate) fn table<const N: usize>(heading: [&str; N], rows: &[[String; N]]) -> String {

@@ -7,7 +7,7 @@ use mesostack_config::{MISPLACED_SECRET_HELP, looks_like_secret};
 use miette::Report;
 
 use super::hints;
-use crate::cli::terminal::report::{UserError, print_error};
+use crate::cli::terminal::report::{ErrorFormat, UserError, print_error};
 
 /// Prints an error about the arguments of this process.
 pub(crate) fn print_usage_error(error: &clap::Error) {
@@ -15,7 +15,7 @@ pub(crate) fn print_usage_error(error: &clap::Error) {
     let hint = hints::hint(std::env::args_os(), error);
     let hint = without_secret(std::env::args_os(), error, hint.as_deref()).or(hint);
     if has_json_option(std::env::args_os()) {
-        print_error(&hint.map_or_else(|| in_parts(error), Report::msg), true, None);
+        print_error(&hint.map_or_else(|| in_parts(error), Report::msg), ErrorFormat::Json, None);
         return;
     }
     match hint {

@@ -60,7 +60,7 @@ impl StatusAdvice {
     /// Lists the advised commands, without the program's name. Errors and plans have their advice only as text.
     fn commands(&self) -> BTreeSet<String> {
         let of_problem = |problem: &Problem| match problem.remedy() {
-            Remedy::Refused { text } | Remedy::RestoreDisk { text } => commands_in(text),
+            Remedy::Refused { text } => commands_in(text),
             remedy => remedy.commands().iter().map(|command| command.arguments().join(" ")).collect(),
         };
         match self {

@@ -45,7 +45,7 @@ impl Messages {
         let remedy = problem.remedy();
         let line = format!("{problem}: {remedy}");
         match remedy {
-            Remedy::Refused { .. } | Remedy::RestoreDisk { .. } => self.add_text(line),
+            Remedy::Refused { .. } => self.add_text(line),
             _ => self.add(&line, &remedy.commands()),
         }
     }

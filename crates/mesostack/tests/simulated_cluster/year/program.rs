@@ -7,14 +7,14 @@ use std::{
 };
 
 use futures::FutureExt;
-use mesostack_backup::{Backup, Keys, Recipient};
+use mesostack_backup::{Backup, BackupFile, Keys, Recipient};
 use mesostack_cluster::{MoveOptions, NetworkChoice, Observed};
 use mesostack_messages::UserError;
 use mesostack_node::protection::{LoginKind, TaskSecret};
 use mesostack_operations::{
     Operation, TimeBudget,
-    apply::{ApplyRequest, apply_with_snapshots},
-    backup::{BackupRequest, backup, backup_with_snapshots},
+    apply::{ApplyRequest, Snapshots, apply_or_destroy},
+    backup::{BackupRequest, DiskSnapshots, take_backup},
     heal::Healer,
     logins::{LoginChange, change_logins},
     observe_existing,
@@ -50,7 +50,7 @@ fn keys() -> Keys {
 }
 
 pub(super) fn read_backup(file: &Path) -> Result<Backup> {
-    Ok(Backup::read_with(file, &keys())?)
+    Ok(Backup::of(&BackupFile::open(file)?, &keys())?)
 }
 
 pub(super) struct Program<'a> {
@@ -140,8 +140,8 @@ impl Program<'_> {
             destroy_volumes: self.run.has("--destroy-volumes"),
             ..ApplyRequest::default()
         };
-        let outcome =
-            apply_with_snapshots(&self.operation, request, self.run.has("--delete-snapshots")).await?;
+        let snapshots = if self.run.has("--delete-snapshots") { Snapshots::Delete } else { Snapshots::Keep };
+        let outcome = apply_or_destroy(&self.operation, request, snapshots).await?;
         let differs = outcome.is_some_and(|outcome| outcome.planned.plan.unresolved_drift().next().is_some());
         Ok(if differs && self.run.word(0) == "apply" { Exit::Failed } else { Exit::Done })
     }
@@ -151,11 +151,12 @@ impl Program<'_> {
         let request =
             BackupRequest { file: &self.new_backup, recipients, encrypts_all: self.run.has("--encrypt") };
         let keep = self.run.value("--keep").map(|count| count.parse().expect("a number"));
-        let written = if self.run.has("--snapshots") {
-            backup_with_snapshots(&self.operation, request, keep).await?.expect("no dry run")
+        let snapshots = if self.run.has("--snapshots") {
+            DiskSnapshots::Take { keep }
         } else {
-            backup(&self.operation, &self.observe().await?, request).await?
+            DiskSnapshots::Omit { observed: &self.observe().await? }
         };
+        let written = take_backup(&self.operation, request, snapshots).await?.expect("no dry run");
         Ok(if written.missing.is_empty() { Exit::Done } else { Exit::Unhealthy })
     }
 
@@ -199,7 +200,7 @@ impl Program<'_> {
         } else if restore::needs_creation(&self.observe().await?) {
             restore::restore_cluster(operation, request, keys(), &choice).boxed_local().await?;
         } else {
-            restore::restore_with(operation, request, keys()).boxed_local().await?;
+            restore::restore_zookeeper(operation, request, keys()).boxed_local().await?;
         }
         Ok(())
     }

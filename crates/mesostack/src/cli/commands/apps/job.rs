@@ -17,7 +17,7 @@ use tokio::{
 use super::{TIMEOUT, logs::printable};
 use crate::cli::{
     run::Run,
-    terminal::report::{Interrupted, UserError, print_error},
+    terminal::report::{ErrorFormat, Interrupted, UserError, print_error},
     usage::exit::Exit,
 };
 
@@ -72,7 +72,8 @@ fn report_exit(run: &Run, id: &str, ExitedJob { code, losses }: ExitedJob) -> mi
         let message =
             format!("the command has exited with {code}, but output is missing: {}", losses.join("; "));
         let help = "do not rely on the output. The command has run to its end; check its effects before you repeat it";
-        print_error(&UserError::new(message, help).into(), run.options.json, None);
+        let format = if run.options.json { ErrorFormat::Json } else { ErrorFormat::Text };
+        print_error(&UserError::new(message, help).into(), format, None);
         return Ok(if code == 0 { Exit::Failed } else { Exit::Command(code) });
     }
     if run.options.json {

@@ -3,15 +3,12 @@
 use std::{fmt::Write, net::Ipv4Addr};
 
 use mesos::RunSpec;
+use mesostack_messages::first_few;
 use mesostack_node::ApplicationRoutes;
 use serde::Serialize;
 
 use super::{Opened, TIMEOUT};
-use crate::cli::{
-    run::Run,
-    terminal::table::{first_few, table},
-    usage::exit::Exit,
-};
+use crate::cli::{run::Run, terminal::table::table, usage::exit::Exit};
 
 /// Largest number of addresses in a row of the table.
 const MAX_ADDRESSES: usize = 3;

@@ -197,8 +197,13 @@ async fn exec(
     let session = run.within(TIMEOUT, cluster.reach(&nodes, &endpoint, run.deadline(TIMEOUT))).await?;
     run.progress.finish();
     if run.options.json {
-        ssh::run_for_json(run, (&task.host, session), &command).await
+        ssh::run_for_json(run, &task.host, session, &command).await
     } else {
-        ssh::attach_to(run, (&task.host, session), Some(&command), has_terminal).await
+        let program = if has_terminal {
+            ssh::RemoteProgram::CommandOnTerminal(&command)
+        } else {
+            ssh::RemoteProgram::Command(&command)
+        };
+        ssh::attach_to(run, &task.host, session, program).await
     }
 }

@@ -4,14 +4,11 @@ use std::fmt::Write;
 
 use mesos::RunSpec;
 use mesostack_apps::{Client, Task, Version};
+use mesostack_messages::first_few;
 use serde_json::json;
 
 use super::{Opened, TIMEOUT, list, tasks};
-use crate::cli::{
-    run::Run,
-    terminal::table::{first_few, table},
-    usage::exit::Exit,
-};
+use crate::cli::{run::Run, terminal::table::table, usage::exit::Exit};
 
 /// Largest number of ended tasks, and of versions, in the text.
 const MAX_EARLIER: usize = 5;

@@ -140,7 +140,8 @@ mod tests {
         ) {
             let mut terminal = Terminal::new(20);
             let mut screen = Screen::new(Vec::new());
-            let (mut expected, mut last) = (Vec::new(), Vec::new());
+            let mut expected = Vec::new();
+            let mut last = Vec::new();
             for (width, stay, tree) in draws {
                 let tree: Vec<String> =
                     tree.into_iter().map(|line| line.chars().take(width - 1).collect()).collect();

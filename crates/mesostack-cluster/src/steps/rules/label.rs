@@ -1,8 +1,6 @@
-//! The names of rules in a plan's drift.
+//! The names of rules in a plan's steps and drift.
 
 use std::fmt;
-
-use crate::steps::rule_name;
 
 /// The kind of a rule, with which the rule's description begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,7 +24,8 @@ impl RuleLabel {
     /// Describes a rule of this kind.
     pub(crate) fn describe(self, details: impl fmt::Display) -> String {
         let name = match self {
-            Self::Firewall | Self::Acl => rule_name(self == Self::Acl),
+            Self::Firewall => "firewall rule",
+            Self::Acl => "ACL rule",
             Self::Egress => "egress rule",
             Self::PortForwarding => "port forwarding rule",
             Self::LoadBalancer => "load balancer rule",
@@ -35,7 +34,7 @@ impl RuleLabel {
     }
 
     /// Reverses [`Self::describe`]. The released `Drift` has only the description, and can get no field for the label.
-    pub(super) fn of_description(description: &str) -> Option<Self> {
+    pub(crate) fn of_description(description: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|label| description.starts_with(&label.describe("")))
     }
 }
