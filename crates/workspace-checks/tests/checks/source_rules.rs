@@ -101,3 +101,15 @@ fn the_planner_and_the_image_build_do_not_ask_for_the_kind_of_a_network() {
         [] as [String; 0]
     );
 }
+
+#[test]
+fn no_statement_binds_several_values_through_a_tuple() {
+    let packed = Regex::new(r"(?m)^ *let \([^=;]*,[^=;]*\)\s*=\s*\([^;]*,[^;]*\);").expect("a pattern");
+    for example in ["let (a, b) = (x, y);", "let (mut a, b): (u8, u8) =\n    (f(x), y);"] {
+        assert!(packed.is_match(example), "the pattern does not find {example}");
+    }
+    assert!(!packed.is_match("let (a, b) = split(x, y);"));
+    let all = product_sources();
+    let uses = all.iter().filter_map(|(path, code)| Some(format!("{path}: {}", packed.find(code)?.as_str())));
+    assert_eq!(uses.collect::<Vec<_>>(), [] as [String; 0]);
+}
