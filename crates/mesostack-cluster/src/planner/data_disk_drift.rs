@@ -142,6 +142,7 @@ fn size_difference(disk_gib: u64, wanted_gib: Option<u64>) -> Option<DiskDrift> 
     }
 }
 
+/// Adds the remarks on empty disks that follow disks with data, and on disks that stay without their agents.
 fn add_remarks(desired: &Desired, observed: &Observed, machines: &MachineChanges<'_>, plan: &mut Plan) {
     for wanted in &machines.to_create {
         if let Some(difference) = &empty_disk(desired, observed, wanted) {

@@ -82,7 +82,7 @@ fn check(desired: &Desired, observed: &Observed, unmanaged: &[&VirtualMachine], 
             plan.obstacles.push(DestructionObstacle::UntaggedNetwork { name, machines }.into());
         }
     }
-    plan.obstacles.extend(observed.move_obstacle(desired));
+    plan.obstacles.extend(observed.network_kind_obstacle(desired));
     plan.obstacles.extend(network::taken_ports(observed, |_| true));
     given_address::check_destruction(desired, observed, &mut plan.obstacles);
 }

@@ -20,7 +20,9 @@ use crate::{
 
 pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Obstacle>) {
     let wanted = &desired.spec.network;
-    obstacles.extend(observed.surroundings.problems.iter().cloned().chain(observed.move_obstacle(desired)));
+    obstacles.extend(
+        observed.surroundings.problems.iter().cloned().chain(observed.network_kind_obstacle(desired)),
+    );
     let Some(network) = observed.present_network() else {
         obstacles.extend(observed.networks_of_same_name.first().map(|id| taken_name(desired, observed, id)));
         return;

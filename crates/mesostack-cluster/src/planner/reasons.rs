@@ -79,8 +79,8 @@ pub(super) fn for_configuring(
             None => "its configuration changed; mesos-agent can restart, and keeps its tasks",
         },
         Some(mark) => {
-            let wanted = wanted_mark(desired, wanted, observed, Ensemble::of(masters));
-            let after = wanted.as_ref().map(SetUpMark::service_digests).unwrap_or_default();
+            let next_mark = wanted_mark(desired, wanted, observed, Ensemble::of(masters));
+            let after = next_mark.as_ref().map(SetUpMark::service_digests).unwrap_or_default();
             return format!("its configuration changed; {}", restarts(&mark.service_digests(), &after));
         }
     };

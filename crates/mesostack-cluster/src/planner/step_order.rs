@@ -99,6 +99,8 @@ fn add_prerequisites(
 }
 
 /// Adds a step that waits for all steps so far, if the next start of a machine also starts the router.
+///
+/// Until then CloudStack only stores rules and machines as records, which is quick. The router then starts once, with all of them.
 fn add_wait_for_records(
     comparison: Comparison<'_>,
     before: &Prerequisites,
