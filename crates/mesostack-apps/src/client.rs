@@ -177,7 +177,7 @@ impl std::fmt::Debug for Client {
     }
 }
 
-pub(super) fn absolute(id: &str) -> String {
+pub fn absolute(id: &str) -> String {
     format!("/{}", id.trim_matches('/'))
 }
 

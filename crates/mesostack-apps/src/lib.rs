@@ -33,7 +33,7 @@ pub use mesostack_backup as backup;
 
 pub use self::{
     change::Version,
-    client::Client,
+    client::{Client, absolute},
     definition::{Definition, read_definitions},
     deployment::{DeploymentState, Observations},
     difference::Difference,

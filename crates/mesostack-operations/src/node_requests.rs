@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 use mesostack_backup::{Error, Masters};
-use mesostack_node::{self as node, Condition, NodeEndpoint, SshNodes, protection::DataAccess};
+use mesostack_node::{self as node, Condition, NodeEndpoint, SshNodes, VolumeFiles, protection::DataAccess};
 use tokio::time::Instant;
 
 /// The services on the nodes of a running cluster. [`SshNodes`] implements it.
@@ -27,6 +27,11 @@ pub trait Services: Masters {
         None
     }
 
+    /// Returns the requests about the folders of persistent volumes, if these connections can send them.
+    fn volume_files(&self) -> Option<&dyn VolumeFiles> {
+        None
+    }
+
     /// Asks a node to write its cached data to its disks. Callers go on whether or not that has worked.
     async fn flush_disks(&self, _: &NodeEndpoint, _deadline: Instant) {}
 
@@ -38,6 +43,10 @@ pub trait Services: Masters {
 
 #[async_trait(?Send)]
 impl Services for SshNodes {
+    fn volume_files(&self) -> Option<&dyn VolumeFiles> {
+        Some(self)
+    }
+
     async fn flush_disks(&self, at: &NodeEndpoint, deadline: Instant) {
         self.output_as_root(at, "writing cached data", "sync", deadline).await.ok();
     }

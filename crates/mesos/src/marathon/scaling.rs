@@ -66,6 +66,21 @@ impl Marathon {
         })
     }
 
+    /// Returns true if no task of an application or a pod can still run. A task that is being killed or is unreachable can.
+    ///
+    /// # Errors
+    /// See [`Marathon::definition`].
+    pub async fn have_all_tasks_ended(
+        &self,
+        kind: DefinitionKind,
+        id: &str,
+        deadline: Instant,
+    ) -> Result<bool, Error> {
+        let path = kind.path_of(id) + if kind == DefinitionKind::Pod { "::status" } else { "" };
+        let reply: Value = self.daemon.get(&path, deadline).await?.json()?;
+        Ok(!has_task_that_can_run(&reply))
+    }
+
     /// Ends the delay before the next launch of an application or a pod, if there is one.
     ///
     /// # Errors
@@ -74,5 +89,38 @@ impl Marathon {
         let answer = self.daemon.delete(&format!("/v2/queue{id}/delay"), deadline).await?;
         let is_reset = answer.status.is_success() || answer.status == StatusCode::NOT_FOUND;
         if is_reset { Ok(()) } else { Err(answer.refused()) }
+    }
+}
+
+/// Reads the states of the tasks in the reply about an application, or in the status of a pod.
+fn has_task_that_can_run(reply: &Value) -> bool {
+    let of_app = items(&reply["app"]["tasks"]).map(|task| &task["state"]);
+    let containers = items(&reply["instances"]).flat_map(|instance| items(&instance["containers"]));
+    let of_pod = containers.map(|container| &container["status"]);
+    let mut states = of_app.chain(of_pod).filter_map(Value::as_str);
+    states.any(|state| {
+        matches!(
+            state,
+            "TASK_STAGING" | "TASK_STARTING" | "TASK_RUNNING" | "TASK_KILLING" | "TASK_UNREACHABLE"
+        )
+    })
+}
+
+fn items(array: &Value) -> impl Iterator<Item = &Value> {
+    array.as_array().into_iter().flatten()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_task_that_is_being_killed_has_not_ended() {
+        for (state, can_run) in [("TASK_KILLING", true), ("TASK_UNREACHABLE", true), ("TASK_KILLED", false)] {
+            let app = json!({ "app": { "tasks": [{ "state": state }] } });
+            let pod = json!({ "instances": [{ "containers": [{ "status": "TASK_FINISHED" }, { "status": state }] }] });
+            assert_eq!(has_task_that_can_run(&app), can_run, "{state}");
+            assert_eq!(has_task_that_can_run(&pod), can_run, "{state}");
+        }
     }
 }

@@ -27,7 +27,8 @@ impl Observed {
     ) -> Result<(), cloudstack::Error> {
         let is_needed = desired.spec.cluster.has_data_disks()
             || desired.changes.delete_data_disks
-            || self.record().has(TagKind::DataDisk);
+            || self.record().has(TagKind::DataDisk)
+            || self.record().has(TagKind::AppRestore);
         if !is_needed {
             return Ok(());
         }

@@ -12,8 +12,8 @@ use mesostack_config::{HostName, Role};
 use super::{list_all, read_allowance};
 use crate::{
     desired::Desired,
-    record::{TagKind, data_disks, snapshots},
-    state::{DataDisk, Observed, Snapshot, SnapshotPolicy, Snapshots, identity},
+    record::{TagKind, app_restore::source_of_temporary_disk, data_disks, snapshots},
+    state::{DataDisk, Observed, Snapshot, SnapshotPolicy, Snapshots, TemporaryDisk, identity},
 };
 
 impl Snapshots {
@@ -29,6 +29,8 @@ impl Snapshots {
                 self.former_disks.push((agent.to_owned(), DataDisk::of(volume)));
             } else if let Some(agent) = data_disks::agent_of_unused_copy(volume).filter(is_own) {
                 self.unused_copies.push((agent.to_owned(), DataDisk::of(volume)));
+            } else if let Some(snapshot) = source_of_temporary_disk(cluster, volume) {
+                self.temporary_disks.push(TemporaryDisk { snapshot, disk: DataDisk::of(volume) });
             }
         }
     }

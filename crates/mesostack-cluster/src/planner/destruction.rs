@@ -7,7 +7,10 @@ use crate::{
     desired::Desired,
     plan::{Plan, Remark},
     state::{MachineState, Observed, Obstacle, VirtualMachine, identity, join_first_few},
-    steps::{Action, DeleteAffinityGroup, DeleteKeyPair, DeleteNetwork, Destroy, RemoveMasterTags},
+    steps::{
+        Action, DeleteAffinityGroup, DeleteKeyPair, DeleteNetwork, DeleteTemporaryDisk, Destroy,
+        RemoveMasterTags,
+    },
 };
 
 /// Plans the removal of everything that belongs to the cluster. A pure function.
@@ -53,6 +56,13 @@ pub fn plan_destruction(desired: &Desired, observed: &Observed) -> Plan {
     let earlier = key_pairs::earlier(desired, observed).into_keys().map(str::to_owned);
     for name in key_pair_to_delete(desired, observed, &mut plan).into_iter().chain(earlier) {
         before.push(plan.add(DeleteKeyPair { name, tag: None }, gone.clone(), []));
+    }
+    for temporary in &observed.snapshots.temporary_disks {
+        before.push(plan.add(
+            DeleteTemporaryDisk { disk: temporary.disk.reference.clone() },
+            gone.clone(),
+            [],
+        ));
     }
     network::removal_steps(observed, before, disbanded, &mut plan);
     given_address::reserve_step(desired, observed, &mut plan);

@@ -16,6 +16,7 @@ mod affinity_group;
 mod agent_groups;
 mod agent_replacements;
 mod agents;
+mod app_restores;
 mod backups;
 mod blocked_nodes;
 mod client_addresses;
@@ -88,6 +89,10 @@ pub(super) use self::reasons::new_id_reason;
 pub use self::{
     adoption::{AdoptedNode, after_adoption, plan_adoption},
     agent_replacements::plan_agent_replacements,
+    app_restores::{
+        plan_app_restore_record, plan_temporary_disk, plan_temporary_disk_attachment,
+        plan_temporary_disks_release, temporary_disk_obstacles,
+    },
     backups::{BackupPlans, plan_backup_snapshots},
     destruction::plan_destruction,
     disk_restores::plan_disk_restores,

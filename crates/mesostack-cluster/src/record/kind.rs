@@ -46,11 +46,13 @@ pub(crate) enum TagKind {
     DiskSource,
     ExtraAgent,
     PreventsDestroy,
+    AppRestore,
+    VolumeSwitch,
 }
 
 /// The key of each kind after [`PREFIX`], in the order of the variants. A key that ends with a dot continues with the tag's
 /// subject, such as a host name or a number.
-const KEYS: [(TagKind, &str); 36] = [
+const KEYS: [(TagKind, &str); 38] = [
     (TagKind::Cluster, "cluster"),
     (TagKind::AdoptedCluster, "adopted"),
     (TagKind::AdoptedAddress, "adopted.address"),
@@ -87,6 +89,8 @@ const KEYS: [(TagKind, &str); 36] = [
     (TagKind::DiskSource, "source."),
     (TagKind::ExtraAgent, "extra."),
     (TagKind::PreventsDestroy, "prevent-destroy"),
+    (TagKind::AppRestore, "app-restore"),
+    (TagKind::VolumeSwitch, "app-switch."),
 ];
 
 impl TagKind {

@@ -9,6 +9,7 @@
 //!
 //! [`Observed::roster`]: super::Observed::roster
 
+pub(crate) mod app_restore;
 pub mod builds;
 mod copy;
 pub(crate) mod data_disks;

@@ -6,7 +6,7 @@
 use mesostack_config::NodeName;
 
 use super::{
-    MoveRecord, SetUpMark, TagKind,
+    MoveRecord, SetUpMark, TagKind, app_restore,
     entry::{read_protection, read_removal},
     kind::PREFIX,
     obstacles::RecordObstacle,
@@ -48,6 +48,8 @@ fn is_readable(cluster: &str, key: &str, value: &str) -> bool {
         ReconfiguringMasters | MarathonStopped | Recovering | Operator | RotatesOutput => true,
         SnapshotPolicies | Restoring | Stopped | DataRestored | PreventsDestroy => true,
         DiskSource | ExtraAgent => node.is_some(),
+        AppRestore => app_restore::AppRestore::read(value).is_some(),
+        VolumeSwitch => app_restore::VolumeSwitch::read(value).is_some(),
         Masters => subject.parse::<u16>().is_ok(),
         Protection => read_protection(subject, value).is_some(),
         Target => subject.parse::<u32>().is_ok() && read_target(value).is_some(),

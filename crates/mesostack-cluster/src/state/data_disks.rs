@@ -49,7 +49,7 @@ pub struct DiskOfferingChoice {
 }
 
 impl DataDisk {
-    pub(crate) fn is_attached_to(&self, machine: &Id) -> bool {
+    pub fn is_attached_to(&self, machine: &Id) -> bool {
         self.machine.as_ref().is_some_and(|attached| attached.id == *machine)
     }
 }

@@ -36,7 +36,7 @@ pub use self::{
     open_ports::OpenPortRange,
     record_copy::RecordCopy,
     removed::Removed,
-    snapshots::{Snapshot, SnapshotOrigin, Snapshots},
+    snapshots::{Snapshot, SnapshotOrigin, Snapshots, TemporaryDisk},
     user_resources::{Tier, UserResources},
     volumes::{PersistentVolume, VolumeLoss, VolumesAtRisk},
 };

@@ -29,6 +29,8 @@ pub struct Snapshots {
     pub former_disks: Vec<(String, DataDisk)>,
     /// The volumes that an interrupted restore has made from snapshots, each with the agent that has not got the volume.
     pub(crate) unused_copies: Vec<(String, DataDisk)>,
+    /// The disks from which `restore --app` copies volumes, or which such a restore has left.
+    pub temporary_disks: Vec<TemporaryDisk>,
     /// The ids of encrypted volumes and disk offerings.
     pub(crate) encrypted: BTreeSet<Id>,
     /// True if the agents run under KVM.
@@ -37,6 +39,13 @@ pub struct Snapshots {
     pub(crate) needs_stopped_machines: bool,
     /// The account or the project, and the limits of that owner and of its domains.
     pub(crate) limits: AccountLimits,
+}
+
+/// A disk that exists only so that an agent can read a snapshot.
+#[derive(Clone, Debug)]
+pub struct TemporaryDisk {
+    pub snapshot: Id,
+    pub disk: DataDisk,
 }
 
 /// A finished snapshot of a volume.
@@ -121,6 +130,10 @@ impl Snapshots {
 }
 
 impl Snapshot {
+    pub fn has_id_or_name(&self, text: &str) -> bool {
+        self.id.as_str().eq_ignore_ascii_case(text) || self.name == text
+    }
+
     /// Describes the time of the snapshot.
     pub fn time(&self) -> String {
         self.created.strftime("%Y-%m-%d %H:%M:%S UTC").to_string()

@@ -18,9 +18,19 @@ pub struct PersistentVolume {
 }
 
 impl PersistentVolume {
-    pub(crate) fn new(agent: &str, id: &str) -> Self {
+    pub fn new(agent: &str, id: &str) -> Self {
         let application = marathon_parts(id).map(|parts| format!("/{}", parts.application.replace('_', "/")));
         Self { agent: agent.to_owned(), application, id: id.to_owned() }
+    }
+
+    /// Returns the start of the ids of all volumes of an application or a pod.
+    pub fn id_prefix(application: &str) -> String {
+        format!("{}#", application.trim_start_matches('/').replace('/', "_"))
+    }
+
+    /// Returns the name of a pod's volume, or the path of an application's volume.
+    pub fn name(&self) -> Option<&str> {
+        Some(marathon_parts(&self.id)?.name)
     }
 
     /// Returns when Marathon created the volume.

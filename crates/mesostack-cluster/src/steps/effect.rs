@@ -27,6 +27,8 @@ pub enum Effect {
     DisbandsMasters,
     /// Gives an agent another data disk, and keeps the earlier disk.
     RestoresDisk,
+    /// Creates, attaches or deletes a disk that only has a copy of a snapshot.
+    UsesTemporaryDisk,
     DeletesDisk,
     /// Deletes a snapshot policy, or lets the policy keep fewer snapshots.
     ReducesPolicy,

@@ -59,6 +59,7 @@ mod machines {
     pub(super) mod snapshot;
     pub(super) mod start_machine;
     pub(super) mod stop_machine;
+    pub(super) mod temporary_disk;
     pub(super) mod trial_deployment;
     mod user_data;
 
@@ -302,6 +303,10 @@ steps! {
     machines::data_disk => DeleteDataDisk,
     machines::restore_disk => CopySnapshot,
     machines::restore_disk => SwitchDataDisk,
+    machines::temporary_disk => CreateTemporaryDisk,
+    machines::temporary_disk => AttachTemporaryDisk,
+    machines::temporary_disk => DetachTemporaryDisk,
+    machines::temporary_disk => DeleteTemporaryDisk,
     machines::snapshot => SetSnapshotPolicy,
     machines::snapshot => DeleteSnapshotPolicy,
     machines::snapshot => TakeSnapshot,

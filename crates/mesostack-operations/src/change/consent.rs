@@ -83,6 +83,8 @@ impl Consent {
             | Action::DeletePortForwardingRule(_)
             | Action::DeleteKeyPair(_)
             | Action::DeleteAffinityGroup(_) => !self.nodes.is_empty(),
+            // This disk has only a copy of a snapshot.
+            Action::DeleteTemporaryDisk(_) => true,
             // A repeated API call has created this network, and no machine is in it.
             Action::DeleteNetwork(step) => observed.duplicate_networks.contains(&step.network),
             _ => false,

@@ -88,6 +88,7 @@ impl Harms {
             | Effect::StopsNodes
             | Effect::DisbandsMasters
             | Effect::RestoresDisk
+            | Effect::UsesTemporaryDisk
             | Effect::TakesSnapshot
             | Effect::AllowsDestruction => {}
         }

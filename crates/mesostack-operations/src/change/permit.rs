@@ -70,7 +70,13 @@ pub(crate) const DESTROY: Permit = Permit {
     effects: &[
         TAGS,
         DELETIONS,
-        &[Effect::ChangesResources, Effect::RemovesNode, Effect::DisbandsMasters, Effect::ReducesPolicy],
+        &[
+            Effect::ChangesResources,
+            Effect::RemovesNode,
+            Effect::DisbandsMasters,
+            Effect::ReducesPolicy,
+            Effect::UsesTemporaryDisk,
+        ],
     ],
     harms: &[&[Harm::FewerNodes, Harm::FewerSnapshots, Harm::LastCopy]],
     harms_if_read: &[],
@@ -107,6 +113,14 @@ pub(crate) const RESTORE_DATA: Permit = Permit {
 
 pub(crate) const RESTORE_APPLICATIONS: Permit =
     Permit { also_runs_in: |_| false, effects: &[], harms: &[], harms_if_read: &[] };
+
+/// `restore --app`.
+pub(crate) const RESTORE_VOLUMES: Permit = Permit {
+    also_runs_in: |_| false,
+    effects: &[TAGS, &[Effect::UsesTemporaryDisk]],
+    harms: &[],
+    harms_if_read: &[],
+};
 
 pub(crate) const RESTORE_DISK: Permit = Permit {
     also_runs_in: |_| false,
@@ -146,6 +160,7 @@ pub(crate) const OF_OTHER_PROGRAM: Permit = Permit {
             Effect::StopsNodes,
             Effect::RestoresDisk,
             Effect::TakesSnapshot,
+            Effect::UsesTemporaryDisk,
         ],
     ],
     harms: APPLY.harms,

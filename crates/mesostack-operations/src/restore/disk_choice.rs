@@ -18,10 +18,6 @@ pub struct DiskChoice {
     pub empty: bool,
 }
 
-fn is_named(snapshot: &Snapshot, text: &str) -> bool {
-    snapshot.id.as_str().eq_ignore_ascii_case(text) || snapshot.name == text
-}
-
 fn refused<T>(message: String, help: &str) -> Result<T, UserError> {
     Err(UserError::new(message, format!("nothing was changed. {help}")))
 }
@@ -62,10 +58,11 @@ impl DiskChoice {
             };
             agent.check_place(&desired)?;
             let snapshots = observed.snapshots.of(&agent.earlier_host_name);
-            let named =
-                snapshots.iter().find(|snapshot| self.snapshots.iter().any(|text| is_named(snapshot, text)));
+            let named = snapshots
+                .iter()
+                .find(|snapshot| self.snapshots.iter().any(|text| snapshot.has_id_or_name(text)));
             if let Some(named) = named {
-                unused.retain(|text| !is_named(named, text));
+                unused.retain(|text| !named.has_id_or_name(text));
             }
             let source = self.for_returning_agent(observed, &agent, named)?;
             sources.insert(agent.host_name, source);
@@ -214,7 +211,7 @@ fn kept_disk(observed: &Observed, agent: &str, id: &str) -> Result<DiskSource, U
 /// Chooses the `named` snapshot, or else the newest snapshot. An interrupted restore continues with its copy of that snapshot.
 fn from_snapshot(observed: &Observed, agent: &str, named: Option<&str>) -> Result<DiskSource, UserError> {
     let chosen = match named {
-        Some(text) => observed.snapshots.of(agent).iter().find(|snapshot| is_named(snapshot, text)),
+        Some(text) => observed.snapshots.of(agent).iter().find(|snapshot| snapshot.has_id_or_name(text)),
         None => observed.snapshot_to_restore(agent),
     };
     let Some(snapshot) = chosen else {

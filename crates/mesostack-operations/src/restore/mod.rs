@@ -1,6 +1,8 @@
-//! Brings ZooKeeper's data back from a backup. The modules restore only applications, only secrets, one disk, or a whole cluster.
+//! Brings ZooKeeper's data back from a backup. The modules restore only applications, only secrets, the volumes of one
+//! application, one disk, or a whole cluster.
 
 mod agents;
+mod app;
 mod applications;
 mod cluster;
 mod disk;
@@ -39,6 +41,7 @@ use super::{
 };
 
 pub use self::{
+    app::{AppAction, AppRequest, ReplacedData, RestoredApp, SavedData, restore_app},
     applications::{Sent, restore_applications},
     cluster::{needs_creation, restore_cluster},
     disk::{RestoredDisk, restore_disk},

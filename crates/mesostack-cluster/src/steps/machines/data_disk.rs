@@ -231,7 +231,7 @@ impl RunContext<'_> {
     }
 
     /// Runs a job until `is_done` holds. CloudStack refuses the job as invalid if an earlier one has done its work.
-    async fn change_attachment(
+    pub(super) async fn change_attachment(
         &self,
         work: &Work,
         disk: &Id,

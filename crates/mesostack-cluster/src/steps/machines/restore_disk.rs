@@ -44,22 +44,13 @@ impl StepKind for CopySnapshot {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let zone = run.observed.catalogue.zone.as_ref().ok_or_else(|| StepError::unknown("the zone"))?;
-        let engine = &run.engine;
         let name = data_disks::name_of_copy(&self.agent, &self.snapshot.id);
-        let began = Instant::now();
-        let check = async || run.check_copies(work, &name, &zone.id, began).await;
-        let find = async || run.wait(work, None).until(&check).await;
-        let command = CreateVolume::new(&name).zone_id(&zone.id).snapshot_id(&self.snapshot.id);
-        let create = async || engine.run_copy_job(&command).await;
-        let copy = match find().await? {
-            Some(copy) => copy,
-            None => engine.create_once_if(work, async || Ok(()), OnDuplicate::Created, find, create).await?,
-        };
+        let is_own = |volume: &Volume| data_disks::agent_of_unused_copy(volume).is_some();
+        let copy = run.copy_snapshot(work, &self.snapshot, &name, is_own).await?;
         let copy = DataDisk::of(&copy);
         // CloudStack lists a snapshot with the latest size of its volume, so the plan can have named a larger size.
         if copy.size_gib < self.snapshot.size_gib {
-            engine.emit(Event::Warning {
+            run.engine.emit(Event::Warning {
                 message: smaller_disk_remark(&self.agent, copy.size_gib, self.snapshot.size_gib),
             });
         }
@@ -127,6 +118,35 @@ impl SwitchDataDisk {
 }
 
 impl RunContext<'_> {
+    /// Makes a volume with this name from a snapshot, unless an earlier attempt has made a volume that `is_own`.
+    pub(super) async fn copy_snapshot(
+        &self,
+        work: &Work,
+        snapshot: &Snapshot,
+        name: &str,
+        is_own: impl Fn(&Volume) -> bool,
+    ) -> Result<Volume, StepError> {
+        let of_network = self.observed.network.as_ref().map(|network| &network.zone);
+        let zone = self
+            .observed
+            .catalogue
+            .zone
+            .as_ref()
+            .or(of_network)
+            .ok_or_else(|| StepError::unknown("the zone"))?;
+        let began = Instant::now();
+        let check = async || self.check_copies(work, name, &zone.id, began, &is_own).await;
+        let find = async || self.wait(work, None).until(&check).await;
+        let command = CreateVolume::new(name).zone_id(&zone.id).snapshot_id(&snapshot.id);
+        let create = async || self.engine.run_copy_job(&command).await;
+        match find().await? {
+            Some(copy) => Ok(copy),
+            None => {
+                self.engine.create_once_if(work, async || Ok(()), OnDuplicate::Created, find, create).await
+            }
+        }
+    }
+
     /// Returns the id of the snapshot from which the disk of the agent's next machine was made.
     pub(in crate::steps) fn source_of_next_disk(&self, host_name: &str) -> Option<Id> {
         let next = self.next_data_disk(host_name)?;
@@ -144,9 +164,10 @@ impl RunContext<'_> {
         name: &str,
         zone: &Id,
         began: Instant,
+        is_own: impl Fn(&Volume) -> bool,
     ) -> Result<Check<Option<Volume>>, StepError> {
         let mut copies = self.engine.client.list(&ListVolumes::new().name(name).zone_id(zone)).await?;
-        copies.retain(|copy| data_disks::agent_of_unused_copy(copy).is_some());
+        copies.retain(is_own);
         let is_busy = |copy: &&Volume| match copy.state.as_str() {
             "Ready" => false,
             // The copy has this state until its job begins, and also after that job has failed.

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use super::{LeaseOptions, OperationOptions, names};
+use super::{LeaseOptions, OperationOptions, names, restore_app::AppOptions};
 
 /// `mesostack backup`
 #[derive(Args, Debug)]
@@ -41,13 +41,15 @@ pub(crate) struct Backup {
 #[derive(Args, Debug)]
 pub(crate) struct Restore {
     /// The backup
-    #[arg(value_name = "FILE", required_unless_present = "disk")]
+    #[arg(value_name = "FILE", required_unless_present_any = ["disk", "app"])]
     pub(crate) backup: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) of_app: AppOptions,
     /// Only give this agent its data disk back, from its newest snapshot. The agent gets a new machine, so its tasks move or stop.
     /// Needs no backup, and the present disk is kept
     #[arg(long, value_name = "NODE", conflicts_with_all = ["backup", "part", "identity", "destroy_volumes"], add = names::nodes())]
     pub(crate) disk: Option<String>,
-    /// Use the snapshot with this id or name; for a whole cluster, can be used once for each agent
+    /// Use the snapshot with this id or name; for a whole cluster and with --app, can be used once for each agent
     #[arg(long, value_name = "SNAPSHOT", conflicts_with = "part")]
     pub(crate) snapshot: Vec<String>,
     /// With --disk: undo a restore, with the disk that the restore has kept

@@ -11,6 +11,7 @@ mod machines;
 mod moves;
 mod nodes;
 mod protection;
+mod restore_app;
 mod verify;
 mod zone;
 

@@ -26,6 +26,7 @@ mod plan;
 mod protection;
 mod recover;
 mod restore;
+mod restore_app;
 mod secrets;
 mod ssh;
 mod status;

@@ -20,6 +20,9 @@ use crate::cli::{
 };
 
 pub(super) async fn restore(run: &Run, arguments: Restore) -> miette::Result<Exit> {
+    if let Some(application) = &arguments.of_app.app {
+        return Box::pin(super::restore_app::restore(run, application, &arguments)).await;
+    }
     let choice = DiskChoice {
         snapshots: arguments.snapshot.clone(),
         kept_disk: arguments.kept_disk.clone(),

@@ -1,0 +1,86 @@
+//! The record of an unfinished `mesostack restore --app`, and the names of its temporary disks.
+
+use cloudstack::{Id, resource::Volume};
+
+use super::{Record, Tag, TagKind, data_disks::is_deleted};
+
+/// Text between the name of the cluster and the id of the snapshot, in the name of a temporary disk.
+const DISK_INFIX: &str = "-temporary-copy-of-";
+
+/// An unfinished restore of one application's volumes. A cluster has at most one such restore.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AppRestore {
+    /// The id of the restore, which is the time of its start.
+    pub run: String,
+    /// A digest of the command's options, by which a repeated command is recognized.
+    pub request: String,
+    /// The application or pod whose volumes get other data.
+    pub application: String,
+    /// The state of the application once all copies are complete. Until then, the application and its volumes are unchanged.
+    pub switch: Option<VolumeSwitch>,
+}
+
+/// The facts that are recorded before a restore stops the application.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct VolumeSwitch {
+    /// The number of instances that the application has to get back.
+    pub instances: u32,
+    /// The number of volumes that get other data.
+    pub volumes: usize,
+}
+
+impl AppRestore {
+    /// The length of the longest id of an application that fits into the tag.
+    pub const LONGEST_APPLICATION: usize = 220;
+
+    pub(crate) fn tags(&self) -> Vec<Tag> {
+        let Self { run, request, application, switch } = self;
+        let mut tags = vec![(TagKind::AppRestore.key(), format!("{run} {request} {application}"))];
+        if let Some(VolumeSwitch { instances, volumes }) = switch {
+            tags.push((TagKind::VolumeSwitch.key_for(run), format!("{instances} {volumes}")));
+        }
+        tags
+    }
+
+    pub(super) fn read(value: &str) -> Option<Self> {
+        let [run, request, application] = value.split(' ').collect::<Vec<_>>()[..] else { return None };
+        // The id becomes a part of paths on agents.
+        if run.is_empty() || !run.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
+            return None;
+        }
+        Some(Self {
+            run: run.to_owned(),
+            request: request.to_owned(),
+            application: application.to_owned(),
+            switch: None,
+        })
+    }
+}
+
+impl VolumeSwitch {
+    pub(super) fn read(value: &str) -> Option<Self> {
+        let (instances, volumes) = value.split_once(' ')?;
+        Some(Self { instances: instances.parse().ok()?, volumes: volumes.parse().ok()? })
+    }
+}
+
+impl Record<'_> {
+    /// Returns the restore of an application that is running, or was interrupted.
+    pub fn app_restore(self) -> Option<AppRestore> {
+        let mut restore = AppRestore::read(self.value(TagKind::AppRestore, "")?)?;
+        restore.switch = self.value(TagKind::VolumeSwitch, &restore.run).and_then(VolumeSwitch::read);
+        Some(restore)
+    }
+}
+
+pub(crate) fn name_of_temporary_disk(cluster: &str, snapshot: &Id) -> String {
+    format!("{cluster}{DISK_INFIX}{snapshot}")
+}
+
+/// Returns the id of the snapshot from which a volume was made, if the volume is a temporary disk of this cluster.
+pub(crate) fn source_of_temporary_disk(cluster: &str, volume: &Volume) -> Option<Id> {
+    if !volume.tags.is_empty() || is_deleted(volume) {
+        return None;
+    }
+    volume.name.strip_prefix(cluster)?.strip_prefix(DISK_INFIX).map(Id::from)
+}

@@ -1,0 +1,89 @@
+//! The user's request for one application, and the checks that need neither the cloud nor the cluster.
+
+use jiff::Timestamp;
+use mesostack_backup::Definitions;
+use mesostack_cluster::AppRestore;
+use mesostack_node::marathon_definition::is_id;
+use sha2::{Digest, Sha256};
+
+use super::refusal::Refused;
+
+/// A request of `mesostack restore --app`.
+#[derive(Clone, Debug)]
+pub struct AppRequest<'a> {
+    /// The absolute id of the application or pod whose volumes change.
+    pub target: String,
+    pub action: AppAction<'a>,
+}
+
+/// The things that `mesostack restore --app` can do.
+#[derive(Clone, Debug)]
+pub enum AppAction<'a> {
+    Restore(SavedData<'a>),
+    /// Puts back the data that the restore with this id has replaced.
+    Undo {
+        run: String,
+    },
+    /// Removes the temporary disks and the copies of an interrupted restore.
+    Cancel,
+    /// Deletes the data that restores of the application have replaced.
+    DeleteReplaced,
+}
+
+/// The user's choice of the data that returns.
+#[derive(Clone, Debug, Default)]
+pub struct SavedData<'a> {
+    /// The absolute id of the application or pod that has written the data.
+    pub application: String,
+    /// The latest time that a snapshot may have.
+    pub before: Option<Timestamp>,
+    /// Ids or names of snapshots, in place of the newest snapshots.
+    pub snapshots: Vec<String>,
+    /// Ids of volumes, which choose among the instances in the snapshots.
+    pub volumes: Vec<String>,
+    /// The definitions of a backup, from which an application that was removed is deployed again.
+    pub definitions: Option<&'a Definitions>,
+}
+
+impl SavedData<'_> {
+    /// Returns true if the user has named the data, and so may leave instances out.
+    pub(super) fn is_named(&self) -> bool {
+        !self.snapshots.is_empty() || !self.volumes.is_empty()
+    }
+}
+
+impl AppRequest<'_> {
+    pub(super) fn check(&self) -> Result<(), Refused> {
+        check_id(&self.target)?;
+        match &self.action {
+            AppAction::Restore(saved) => check_id(&saved.application),
+            AppAction::Undo { .. } | AppAction::Cancel | AppAction::DeleteReplaced => Ok(()),
+        }
+    }
+
+    /// Returns true if the request is that of an interrupted restore, or only names the application of that restore.
+    pub(super) fn finishes(&self, restore: &AppRestore) -> bool {
+        let has_no_options = matches!(&self.action, AppAction::Restore(saved) if saved.application == self.target && saved.before.is_none() && !saved.is_named());
+        self.target == restore.application && (has_no_options || self.digest() == restore.request)
+    }
+
+    /// Returns a short text that is the same for requests that ask for the same data.
+    pub(super) fn digest(&self) -> String {
+        let options = match &self.action {
+            AppAction::Restore(SavedData { application, before, snapshots, volumes, definitions: _ }) => {
+                serde_json::json!([application, before, snapshots, volumes])
+            }
+            AppAction::Undo { run } => serde_json::json!(run),
+            AppAction::Cancel | AppAction::DeleteReplaced => serde_json::Value::Null,
+        };
+        hex::encode(&Sha256::digest(options.to_string())[..6])
+    }
+}
+
+fn check_id(id: &str) -> Result<(), Refused> {
+    let has_relative_part = id.split('/').any(|part| part.starts_with('.'));
+    if !is_id(id) || has_relative_part || id.len() > AppRestore::LONGEST_APPLICATION {
+        return Err(Refused::InvalidId { id: id.to_owned() });
+    }
+    Ok(())
+}

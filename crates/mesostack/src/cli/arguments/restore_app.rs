@@ -1,0 +1,85 @@
+//! The options of `mesostack restore --app`.
+
+use clap::Args;
+use jiff::{Timestamp, civil::DateTime, tz::Offset};
+
+/// The options that restore something else than the volumes of one application.
+const OTHER_RESTORES: [&str; 7] =
+    ["disk", "kept_disk", "empty", "allow_outage", "part", "replace", "destroy_volumes"];
+/// The options that choose data from snapshots.
+const CHOICES: [&str; 6] = ["backup", "identity", "snapshot", "before", "volume", "into"];
+
+#[derive(Args, Debug)]
+#[group(conflicts_with_all = OTHER_RESTORES, requires = "app")]
+pub(crate) struct AppOptions {
+    /// Only return the persistent volumes of this application or pod to the newest snapshot. No other application stops, and the
+    /// replaced data is kept. With FILE, an application that was removed is deployed again
+    #[arg(long, value_name = "ID")]
+    pub(crate) app: Option<String>,
+    /// With --app: use the newest snapshot that is not later than this time, such as "2027-01-31 14:30", in UTC unless it has an offset
+    #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with = "snapshot")]
+    pub(crate) before: Option<Timestamp>,
+    /// With --app: put the data into the volumes of this other application, and leave the original running
+    #[arg(long, value_name = "ID")]
+    pub(crate) into: Option<String>,
+    /// With --app: use the instance that had this volume, if the snapshots have several candidates; can be repeated
+    #[arg(long, value_name = "ID")]
+    pub(crate) volume: Vec<String>,
+    /// With --app: put back the data that the restore with this id has replaced
+    #[arg(long, value_name = "RESTORE", group = "instead", conflicts_with_all = CHOICES)]
+    pub(crate) undo: Option<String>,
+    /// With --app: delete the data that restores have replaced, so that these restores can no longer be undone
+    #[arg(long, group = "instead", conflicts_with_all = CHOICES)]
+    pub(crate) delete_replaced: bool,
+    /// With --app: remove the temporary disks and the copies of an interrupted restore
+    #[arg(long, group = "instead", conflicts_with_all = CHOICES)]
+    pub(crate) cancel: bool,
+}
+
+/// Parses a time with an offset, or a time in UTC as `mesostack list` prints it.
+fn parse_time(text: &str) -> Result<Timestamp, &'static str> {
+    let text = text.trim().to_uppercase();
+    let text = text.trim_end_matches("UTC").trim_end().replace(" +", "+").replace(" -", "-");
+    let in_utc = || Offset::UTC.to_timestamp(text.parse::<DateTime>().ok()?).ok();
+    // A time without an offset would lose a zone in brackets.
+    let time = if text.contains('[') { text.parse().ok() } else { text.parse().ok().or_else(in_utc) };
+    time.ok_or("write a time such as \"2027-01-31 14:30\" in UTC, or 2027-01-31T15:30+01:00")
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser as _;
+
+    use super::*;
+    use crate::cli::arguments::Cli;
+
+    #[test]
+    fn a_time_is_in_utc_unless_it_has_an_offset() {
+        for text in
+            ["2027-01-31 14:30", "2027-01-31 14:30:00 UTC", "2027-01-31t14:30z", "2027-01-31 15:30:00 +0100"]
+        {
+            assert_eq!(parse_time(text).unwrap().to_string(), "2027-01-31T14:30:00Z", "{text}");
+        }
+        for text in
+            ["", "yesterday", "14:30", "31.1.2027", "2027-01-31 14:30 CET", "2027-01-31 14:30[Europe/Paris]"]
+        {
+            assert!(parse_time(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn no_other_restore_ignores_an_option_for_one_application() {
+        let parses =
+            |line: String| Cli::try_parse_from(format!("mesostack restore {line}").split(' ')).is_ok();
+        for option in
+            ["--before 2027-01-31", "--into /b", "--volume v", "--undo r", "--cancel", "--delete-replaced"]
+        {
+            assert!(parses(format!("--app /a {option}")), "{option}");
+            for other in
+                ["file", "file --apps-only", "--disk agent-1", "--app /a --disk agent-1", "--app /a --empty"]
+            {
+                assert!(!parses(format!("{other} {option}")), "{other} {option}");
+            }
+        }
+    }
+}

@@ -1,0 +1,58 @@
+//! `mesostack restore --app`: turns the options into a request, and prints the result.
+
+use mesostack_messages::counted;
+use mesostack_operations::restore::{AppAction, AppRequest, RestoredApp, SavedData, restore_app};
+
+use crate::cli::{arguments::Restore, cluster::backup_keys, run::Run, terminal::Terminal, usage::exit::Exit};
+
+pub(super) async fn restore(run: &Run, application: &str, arguments: &Restore) -> miette::Result<Exit> {
+    let backup = match &arguments.backup {
+        Some(file) => Some(backup_keys::open(run, file, arguments.identity.as_deref()).await?.backup),
+        None => None,
+    };
+    let options = &arguments.of_app;
+    let action = if let Some(undone) = &options.undo {
+        AppAction::Undo { run: undone.clone() }
+    } else if options.cancel {
+        AppAction::Cancel
+    } else if options.delete_replaced {
+        AppAction::DeleteReplaced
+    } else {
+        AppAction::Restore(SavedData {
+            application: mesostack_apps::absolute(application),
+            before: options.before,
+            snapshots: arguments.snapshot.clone(),
+            volumes: options.volume.clone(),
+            definitions: backup.as_ref().map(|backup| &backup.definitions),
+        })
+    };
+    let target = mesostack_apps::absolute(options.into.as_deref().unwrap_or(application));
+    let request = AppRequest { target, action };
+    let terminal = Terminal::open(run, arguments.options).await?;
+    let Some(restored) = restore_app(&terminal.operation("restore"), &request).await? else {
+        return Ok(run.unconfirmed());
+    };
+    run.print_result(&restored, || text(&request.action, &restored))?;
+    Ok(Exit::Done)
+}
+
+fn text(action: &AppAction<'_>, restored: &RestoredApp) -> String {
+    let RestoredApp { application, restore, was_interrupted, volumes, deleted } = restored;
+    if let Some(restore) = restore {
+        let start = if *was_interrupted {
+            format!("the interrupted restore {restore} is finished: ")
+        } else {
+            String::new()
+        };
+        let command = format!("mesostack restore --app {application}");
+        return format!(
+            "{start}{} of {application} restored\nthe replaced data is kept. `{command} --undo {restore}` puts that data back, and \
+             `{command} --delete-replaced` deletes it",
+            counted(volumes.len(), "volume")
+        );
+    }
+    match action {
+        AppAction::Cancel => "no restore of an application is unfinished".to_owned(),
+        _ => format!("{} with replaced data of {application} deleted", counted(deleted.len(), "folder")),
+    }
+}
