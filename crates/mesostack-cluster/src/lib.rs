@@ -61,8 +61,8 @@ pub use self::{
         document::VERSION as PLAN_VERSION,
     },
     planner::{
-        AdoptedNode, BackupPlans, LimitHolder, Shortage, StopMode, after_adoption, after_masters_removal,
-        encryption_obstacle, has_lost_masters,
+        AdoptedNode, BackupPlans, KeptDiskSnapshot, LimitHolder, Shortage, StopMode, after_adoption,
+        after_masters_removal, encryption_obstacle, has_lost_masters,
         limits::{Needs, check as check_limits},
         plan, plan_adoption, plan_agent_replacements, plan_app_restore_record, plan_backup_snapshots,
         plan_destruction, plan_disk_restores, plan_keeping_marathon, plan_marathon, plan_masters_removal,

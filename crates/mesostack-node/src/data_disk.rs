@@ -3,7 +3,12 @@
 //! They belong to the machine and come with its user-data. So a change of the configuration never mounts a disk over an agent's
 //! data, and never removes the mount.
 
-use super::{File, Script, Unit, ports::CONFIG_DIRECTORY};
+use tokio::time::Instant;
+
+use super::{File, NodeEndpoint, Script, SshNodes, Unit, ports::CONFIG_DIRECTORY};
+
+/// The file on the root disk with the ids of the volumes that a restored disk had before Mesos first started.
+const RESTORED_VOLUMES: &str = "data-disk.restored-volumes";
 
 /// A data disk that a new machine mounts.
 #[derive(Clone, Copy, Debug)]
@@ -22,13 +27,24 @@ impl DataDiskMount<'_> {
     /// Creates the script, and the drop-in that runs it before each start of the agent. The agent does not start if it fails.
     pub(super) fn files(self) -> [File; 2] {
         let path = format!("{CONFIG_DIRECTORY}/mount-data-disk");
-        let script = self.functions("/dev", CONFIG_DIRECTORY).command(["mount_data_disk"]);
+        let script = self.add_calls(self.functions("/dev", CONFIG_DIRECTORY), CONFIG_DIRECTORY);
         let script = format!("#!/bin/bash\n{}", script.into_code());
         let drop_in = format!("/etc/systemd/system/{}.d/mesostack-data-disk.conf", Unit::MesosAgent.name());
         [
             File::public(drop_in, format!("[Service]\nExecStartPre={path}\nTimeoutStartSec=10min\n"), &[]),
             File { mode: 0o755, ..File::public(path, script, &[]) },
         ]
+    }
+
+    /// Adds the mount, and for a restored disk the record of its volumes.
+    fn add_calls(self, functions: Script, state: &str) -> Script {
+        let script = functions.command(["mount_data_disk"]);
+        if self.agent_id.is_none() {
+            return script;
+        }
+        script
+            .text(include_str!("scripts/record-restored-volumes.sh"))
+            .command(["record_restored_volumes", &format!("{state}/{RESTORED_VOLUMES}")])
     }
 
     fn functions(self, devices: &str, state: &str) -> Script {
@@ -42,6 +58,16 @@ impl DataDiskMount<'_> {
             .variables(&[("DEVICES", devices), ("STATE", state)])
             .text(include_str!("scripts/inherit-agent-id.sh"))
             .text(include_str!("scripts/mount-data-disk.sh"))
+    }
+}
+
+impl SshNodes {
+    /// Returns the ids of the volumes that an agent's restored disk had before Mesos first started, if the agent tells them.
+    pub async fn read_restored_volumes(&self, at: &NodeEndpoint, deadline: Instant) -> Option<Vec<String>> {
+        let path = format!("{CONFIG_DIRECTORY}/{RESTORED_VOLUMES}");
+        let script = Script::default().command(["cat", &path]).into_text();
+        let text = self.output_as_root(at, "listing the restored volumes", &script, deadline).await.ok()?;
+        Some(text.lines().map(str::to_owned).collect())
     }
 }
 

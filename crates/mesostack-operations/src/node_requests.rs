@@ -32,6 +32,11 @@ pub trait Services: Masters {
         None
     }
 
+    /// Returns the ids of the volumes that an agent's restored disk had before Mesos first started, if the agent tells them.
+    async fn restored_volumes(&self, _agent: &NodeEndpoint, _deadline: Instant) -> Option<Vec<String>> {
+        None
+    }
+
     /// Asks a node to write its cached data to its disks. Callers go on whether or not that has worked.
     async fn flush_disks(&self, _: &NodeEndpoint, _deadline: Instant) {}
 
@@ -45,6 +50,10 @@ pub trait Services: Masters {
 impl Services for SshNodes {
     fn volume_files(&self) -> Option<&dyn VolumeFiles> {
         Some(self)
+    }
+
+    async fn restored_volumes(&self, agent: &NodeEndpoint, deadline: Instant) -> Option<Vec<String>> {
+        self.read_restored_volumes(agent, deadline).await
     }
 
     async fn flush_disks(&self, at: &NodeEndpoint, deadline: Instant) {

@@ -26,6 +26,9 @@ impl Snapshots {
                     self.encrypted.insert(volume.id.clone());
                 }
             } else if let Some(agent) = data_disks::former_agent(volume).filter(is_own) {
+                if volume.encrypt_format.is_some() {
+                    self.encrypted.insert(volume.id.clone());
+                }
                 self.former_disks.push((agent.to_owned(), DataDisk::of(volume)));
             } else if let Some(agent) = data_disks::agent_of_unused_copy(volume).filter(is_own) {
                 self.unused_copies.push((agent.to_owned(), DataDisk::of(volume)));

@@ -99,6 +99,10 @@ pub(crate) enum Remark<'a> {
         agent: &'a str,
         newest_snapshot: Option<&'a Snapshot>,
     },
+    SnapshotOfRestoredDisk {
+        agent: &'a str,
+        snapshot: &'a Snapshot,
+    },
     SnapshotIsLastCopy {
         agent: &'a str,
         snapshot: &'a Snapshot,
@@ -231,6 +235,11 @@ impl fmt::Display for Remark<'_> {
                 };
                 write!(f, "! the data disk {id} of {agent} is the last copy of {data}")
             }
+            Self::SnapshotOfRestoredDisk { agent, snapshot } => write!(
+                f,
+                "! the snapshot {} is the last copy of any volumes that Marathon no longer knew when the disk of {agent} was restored",
+                snapshot.id
+            ),
             Self::SnapshotIsLastCopy { agent, snapshot } => write!(
                 f,
                 "! the snapshot {} is the last copy of the data that {agent} had at {}",

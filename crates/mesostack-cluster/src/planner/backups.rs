@@ -10,7 +10,7 @@ use crate::{
     desired::{Desired, WantedMachine},
     plan::{Plan, Remark, Step},
     record::snapshots::name_for_backup,
-    state::Observed,
+    state::{Observed, SnapshotOrigin},
     steps::{DeleteSnapshot, MarkBackupFinished, TakeSnapshot},
     storage::retention::{CleanUp, JudgedSnapshot},
 };
@@ -75,7 +75,12 @@ pub fn plan_backup_snapshots(
                 [],
                 [],
             );
-            plans.snapshots.add(TakeSnapshot { agent, disk: disk.reference.clone(), snapshot }, [], []);
+            let disk = disk.reference.clone();
+            plans.snapshots.add(
+                TakeSnapshot { agent, disk, snapshot, origin: SnapshotOrigin::Backup },
+                [],
+                [],
+            );
             agents.push(wanted);
         } else if should_have_disk(wanted, observed) {
             plans.snapshots.add_remark(Remark::DiskGetsNoSnapshot { agent: &agent });

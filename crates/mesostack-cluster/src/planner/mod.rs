@@ -35,6 +35,7 @@ mod given_address;
 mod hosts;
 mod image_builds;
 mod insertions;
+mod kept_disk_snapshot;
 mod key_pairs;
 mod keys;
 mod limited;
@@ -97,6 +98,7 @@ pub use self::{
     destruction::plan_destruction,
     disk_restores::plan_disk_restores,
     encryption::encryption_obstacle,
+    kept_disk_snapshot::KeptDiskSnapshot,
     marathon::{plan_keeping_marathon, plan_marathon},
     moves::{plan_spreading, spread_after_replacement},
     record_repair::plan_record_repair,

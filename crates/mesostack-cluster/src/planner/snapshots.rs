@@ -13,6 +13,7 @@ use super::{
 use crate::{
     desired::{Desired, WantedMachine},
     plan::{Plan, Remark, Step},
+    record::data_disks::source_in_name,
     state::{AccountLimits, Observed, Obstacle, Snapshot, SnapshotOrigin, identity, join_first_few},
     steps::{Action, DeleteSnapshot},
     storage::retention::{self, CleanUp, JudgedSnapshot, Owner},
@@ -73,7 +74,7 @@ fn disk_gib(desired: &Desired, observed: &Observed, wanted: &WantedMachine) -> O
 }
 
 /// Lists the limits that further snapshots and further secondary storage would exceed.
-fn shortages(observed: &Observed, more_snapshots: u64, more_gib: u64) -> Vec<Shortage<'_>> {
+pub(super) fn shortages(observed: &Observed, more_snapshots: u64, more_gib: u64) -> Vec<Shortage<'_>> {
     let AccountLimits { allowance, owners } = &observed.snapshots.limits;
     let mut shortages = Vec::new();
     for (index, owner) in owners.iter().enumerate() {
@@ -128,12 +129,18 @@ pub(super) fn judge(desired: &Desired, observed: &Observed, steps: &[Step]) -> V
     )
 }
 
-/// Lists the snapshots that the policies and the backups of a cluster have taken.
+/// Lists the snapshots that the policies, the backups and the restores of a cluster have taken.
 fn own<'a>(cluster: &'a str, observed: &'a Observed) -> impl Iterator<Item = (&'a String, &'a Snapshot)> {
     let agents =
         observed.snapshots.by_agent.iter().filter(move |(agent, _)| identity::is_node_name(cluster, agent));
     let all = agents.flat_map(|(agent, all)| all.iter().map(move |snapshot| (agent, snapshot)));
     all.filter(|(_, snapshot)| snapshot.origin != SnapshotOrigin::Others)
+}
+
+/// Returns true if a restore has given an agent the data of this snapshot. Marathon can have destroyed a part of that data at once.
+fn can_have_unknown_volumes(observed: &Observed, snapshot: &Snapshot) -> bool {
+    let mut sources = observed.all_data_disks().filter_map(|(_, disk)| source_in_name(&disk.reference.name));
+    snapshot.origin == SnapshotOrigin::Restore || sources.any(|source| source == snapshot.id.as_str())
 }
 
 impl Plan {
@@ -160,6 +167,9 @@ impl Plan {
             self.add_remark(Remark::BackupsLoseSnapshots { backups });
         }
         for JudgedSnapshot { agent, snapshot, .. } in obsolete {
+            if can_have_unknown_volumes(observed, &snapshot) {
+                self.add_remark(Remark::SnapshotOfRestoredDisk { agent: &agent, snapshot: &snapshot });
+            }
             self.add(DeleteSnapshot { agent, snapshot }, others.clone(), []);
         }
     }

@@ -11,6 +11,7 @@ use cloudstack::{
 use jiff::Timestamp;
 use mesostack_config::SnapshotInterval;
 use mesostack_messages::events::Work;
+use sha2::{Digest, Sha256};
 
 use super::{
     Record, Tag, TagKind,
@@ -28,6 +29,8 @@ pub(crate) type Policies = BTreeMap<SnapshotInterval, u32>;
 const UNFINISHED_TAG: &str = "mesostack.unfinished-backup";
 /// Text between the agent's host name and the time, in the name of a backup's snapshot.
 const BACKUP_INFIX: &str = "-backup-";
+/// Tag with the agent's host name on the snapshot that is taken before a kept disk returns.
+const KEPT_DISK_TAG: &str = "mesostack.kept-disk";
 /// CloudStack's name of the type of resource.
 const SNAPSHOT: &str = "Snapshot";
 
@@ -57,6 +60,21 @@ pub(crate) fn tags_for_backup(host_name: &str) -> TagList {
 
 pub(crate) fn name_for_backup(host_name: &str, now: Timestamp) -> String {
     format!("{host_name}{BACKUP_INFIX}{}", now.strftime("%Y%m%dT%H%M%SZ"))
+}
+
+pub(crate) fn tags_for_kept_disk(host_name: &str) -> TagList {
+    TagList::from_iter([(KEPT_DISK_TAG, host_name)])
+}
+
+/// Returns a name that a continued restore finds again, but only while the kept disk is unchanged.
+///
+/// Only a new machine can mount that disk, and the host key of each new machine is recorded first.
+pub(crate) fn name_for_kept_disk(host_name: &str, observed: &Observed) -> String {
+    let digest = match observed.record().value(TagKind::HostKey, host_name) {
+        Some(host_key) => Sha256::digest(host_key),
+        None => Sha256::digest(observed.snapshots.read_at.unwrap_or_default().to_string()),
+    };
+    format!("{host_name}-kept-disk-{}", hex::encode(&digest[..6]))
 }
 
 pub(crate) fn is_of_unfinished_backup(listed: &resource::Snapshot) -> bool {
@@ -160,6 +178,7 @@ pub(crate) fn agent_of(snapshot: &resource::Snapshot) -> Option<&str> {
     of_policy
         .or(value_of(&snapshot.tags, AGENT_TAG))
         .or(value_of(&snapshot.tags, UNFINISHED_TAG))
+        .or(value_of(&snapshot.tags, KEPT_DISK_TAG))
         .or_else(|| agent_in_name(snapshot.volume_name.as_ref()?))
 }
 
@@ -178,6 +197,8 @@ impl Snapshot {
             SnapshotOrigin::Policy
         } else if value_of(&listed.tags, AGENT_TAG).is_some() || is_of_unfinished_backup(listed) {
             SnapshotOrigin::Backup
+        } else if value_of(&listed.tags, KEPT_DISK_TAG).is_some() {
+            SnapshotOrigin::Restore
         } else {
             SnapshotOrigin::Others
         };

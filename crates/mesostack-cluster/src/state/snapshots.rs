@@ -71,6 +71,8 @@ pub enum SnapshotOrigin {
     Policy,
     /// `mesostack backup --snapshots`.
     Backup,
+    /// `mesostack restore --kept-disk`, before Marathon can destroy volumes on that disk.
+    Restore,
     /// A person or a policy of others. mesostack restores such a snapshot, and never deletes it.
     Others,
 }

@@ -221,7 +221,13 @@ fn of_data_disks() -> Vec<Action> {
         DeleteTemporaryDisk { disk: disk() }.into(),
         SetSnapshotPolicy { agent: agent(), interval, keep: 3, kept: Some(2) }.into(),
         DeleteSnapshotPolicy { disk: disk(), interval, policy: "1".into() }.into(),
-        TakeSnapshot { agent: agent(), disk: disk(), snapshot: "first".to_owned() }.into(),
+        TakeSnapshot {
+            agent: agent(),
+            disk: disk(),
+            snapshot: "first".to_owned(),
+            origin: SnapshotOrigin::Backup,
+        }
+        .into(),
         DeleteSnapshot { agent: agent(), snapshot: snapshot() }.into(),
         MarkBackupFinished { agent: agent(), snapshot: "first".to_owned() }.into(),
         MarkRestore { set: Vec::new() }.into(),

@@ -39,6 +39,8 @@ pub enum Reason {
     NewestBackup,
     /// The snapshot is the newest of a disk that no longer exists, and no disk was made from the snapshot.
     LastCopy,
+    /// The snapshot was taken before a kept disk returned, and can have volumes that Marathon has destroyed since.
+    UnknownVolumes,
     EarlierDisk,
     EarlierPolicy,
 }
@@ -79,7 +81,9 @@ impl CleanUp {
             Reason::OnlySnapshot => follows_backup,
             Reason::LastUnfinishedBackup => follows_backup || matches!(self, Self::AtLimit { .. }),
             Reason::UnfinishedBackup => true,
-            Reason::LastCopy | Reason::EarlierDisk | Reason::EarlierPolicy => self == Self::Apply,
+            Reason::LastCopy | Reason::UnknownVolumes | Reason::EarlierDisk | Reason::EarlierPolicy => {
+                self == Self::Apply
+            }
         }
     }
 }
@@ -102,6 +106,9 @@ impl fmt::Display for Reason {
             Self::NextRestore => "`restore --disk` would use it",
             Self::NewestOfAgent => "the agent's present disk has no snapshot yet",
             Self::LastCopy => "the last copy of a deleted disk; until `apply --delete-snapshots`",
+            Self::UnknownVolumes => {
+                "can have volumes that Marathon has destroyed; until `apply --delete-snapshots`"
+            }
             Self::EarlierDisk => "of an earlier disk; until `apply --delete-snapshots`",
             Self::EarlierPolicy => "of an earlier policy; until `apply --delete-snapshots`",
         })
@@ -175,6 +182,7 @@ pub(crate) fn judge(owner: &Owner<'_>, observed: &Observed) -> Vec<JudgedSnapsho
                 SnapshotOrigin::Backup if is_of_disk(snapshot) => Reason::UnfinishedBackup,
                 _ if is_of_disk(snapshot) && has_policy(snapshot) => Reason::Policy,
                 _ if next_restore == Some(snapshot) => Reason::NextRestore,
+                SnapshotOrigin::Restore if is_of_disk(snapshot) => Reason::UnknownVolumes,
                 _ if is_of_disk(snapshot) => Reason::EarlierPolicy,
                 SnapshotOrigin::Backup if newest_backup == Some(snapshot.backup_name()) => {
                     Reason::NewestBackup

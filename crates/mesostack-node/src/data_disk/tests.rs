@@ -47,7 +47,7 @@ impl Machine {
 
     fn start_with(&self, mount: DataDiskMount<'_>) -> Result<String, String> {
         let script = mount.functions("dev", "state").text(WITHOUT_KERNEL);
-        self.run(&script.command(["mount_data_disk"]).command(["cat", "mounted"]).into_code())
+        self.run(&mount.add_calls(script, "state").command(["cat", "mounted"]).into_code())
     }
 
     fn start(&self) -> Result<String, String> {
@@ -176,4 +176,24 @@ fn the_machine_of_a_restored_disk_takes_the_given_id_or_a_new_id() {
         let link = machine.run("readlink work/meta/slaves/latest").ok();
         assert_eq!(link.as_deref().and_then(|link| link.rsplit('/').next()), latest);
     }
+}
+
+#[test]
+fn only_a_restored_disk_has_its_volumes_recorded_and_only_at_the_first_start() {
+    let machine = Machine::with_disks(&["sda", "sdb"]);
+    let restored = DataDiskMount { volume: VOLUME, network: "network", is_new: false, agent_id: Some("") };
+    let recorded = || fs::read_to_string(machine.path("state").join(RESTORED_VOLUMES)).ok();
+    machine.run("mkdir -p work/volumes/roles/{a/db#1/table,b/log}").unwrap();
+    machine.start().unwrap();
+    assert_eq!(recorded(), None);
+
+    machine.replace_root_disk();
+    machine.start_with(restored).unwrap();
+    machine.run("rm -r work/volumes").unwrap();
+    machine.start_with(restored).unwrap();
+    assert_eq!(recorded().as_deref(), Some("db#1\nlog\n"));
+
+    machine.replace_root_disk();
+    machine.start_with(restored).unwrap();
+    assert_eq!(recorded().as_deref(), Some(""));
 }

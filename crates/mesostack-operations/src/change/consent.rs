@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use mesostack_cluster::{Action, Desired, Observed, Plan, Sign, VolumeLoss};
+use mesostack_cluster::{Action, Desired, Observed, Plan, Sign, SnapshotOrigin, VolumeLoss};
 use mesostack_config::NodeName;
 use mesostack_messages::UserError;
 
@@ -15,6 +15,8 @@ pub(super) struct Consent {
     removals: BTreeSet<String>,
     /// Host names of the nodes that may lose whichever machine they have.
     nodes: BTreeSet<String>,
+    /// The names of the snapshots that the confirmed plan takes for a restore, and that the restore may delete again.
+    extra_snapshots: BTreeSet<String>,
     /// The public SSH ports of the extra agents.
     extra_ports: Vec<u16>,
     /// The persistent volumes that may be destroyed. The steps check them.
@@ -30,6 +32,7 @@ impl Consent {
         let consent = Self {
             removals: actions().filter_map(removal).collect(),
             nodes: created.filter_map(Action::host_name).map(str::to_owned).collect(),
+            extra_snapshots: actions().filter_map(extra_snapshot).collect(),
             extra_ports: extra_agents.clone().filter_map(|agent| agent.ssh_port).collect(),
             volume_loss: plan.volume_loss.clone(),
         };
@@ -83,12 +86,21 @@ impl Consent {
             | Action::DeletePortForwardingRule(_)
             | Action::DeleteKeyPair(_)
             | Action::DeleteAffinityGroup(_) => !self.nodes.is_empty(),
+            Action::DeleteSnapshot(step) => self.extra_snapshots.contains(&step.snapshot.name),
             // This disk has only a copy of a snapshot.
             Action::DeleteTemporaryDisk(_) => true,
             // A repeated API call has created this network, and no machine is in it.
             Action::DeleteNetwork(step) => observed.duplicate_networks.contains(&step.network),
             _ => false,
         }
+    }
+}
+
+/// Returns the name of the snapshot that a step takes for a restore.
+fn extra_snapshot(action: &Action) -> Option<String> {
+    match action {
+        Action::TakeSnapshot(step) if step.origin == SnapshotOrigin::Restore => Some(step.snapshot.clone()),
+        _ => None,
     }
 }
 

@@ -124,7 +124,7 @@ pub(crate) const RESTORE_VOLUMES: Permit = Permit {
 
 pub(crate) const RESTORE_DISK: Permit = Permit {
     also_runs_in: |_| false,
-    effects: &[NODES, &[Effect::RestoresDisk]],
+    effects: &[NODES, &[Effect::RestoresDisk, Effect::TakesSnapshot, Effect::DeletesSnapshot]],
     harms: &[],
     harms_if_read: DIFFERENCES,
 };

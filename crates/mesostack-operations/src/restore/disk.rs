@@ -13,7 +13,13 @@ use mesostack_node::host_name_of;
 use miette::Result;
 use serde::Serialize;
 
-use super::{DiskChoice, disk_choice::state_text, show_with_plan, volumes};
+use super::{
+    DiskChoice,
+    disk_choice::state_text,
+    show_with_plan,
+    unknown_volumes::{self, OtherCopy, UnknownVolumes},
+    volumes,
+};
 use crate::{
     OBSERVE_TIMEOUT, Operation, Planned,
     change::{Proposal, Volumes, permit, running_image, use_image},
@@ -30,8 +36,14 @@ pub struct RestoredDisk {
     pub kept_disk: Option<Id>,
     /// Marathon's volumes that the source has.
     pub returned: Vec<PersistentVolume>,
-    /// Marathon's volumes that are newer than the source.
+    /// Marathon's volumes that the source lacks.
     pub missing: Vec<PersistentVolume>,
+    /// The source's volumes that Marathon no longer knows, and so destroys. The list is empty before the restore.
+    pub unknown: Vec<PersistentVolume>,
+    /// The snapshot that has the unknown volumes, or that can have such volumes.
+    pub snapshot_of_unknown: Option<Id>,
+    /// True if `unknown` is sure to have all such volumes.
+    pub is_unknown_complete: bool,
 }
 
 /// Restores an agent's disk, and waits for the applications that have volumes there. Returns `None` if the user does not want that.
@@ -43,14 +55,34 @@ pub async fn restore_disk(
     node: NodeName,
     choice: &DiskChoice,
 ) -> Result<Option<RestoredDisk>> {
+    restore_disk_with(operation, node, choice, UnknownVolumes::Save).await
+}
+
+/// Works like [`restore_disk`], with a choice for the unknown volumes of a kept disk.
+///
+/// # Errors
+/// The restore was refused, or did not finish. The same restore continues it.
+pub async fn restore_disk_with(
+    operation: &Operation<'_>,
+    node: NodeName,
+    choice: &DiskChoice,
+    unknown: UnknownVolumes,
+) -> Result<Option<RestoredDisk>> {
     let restoring = operation.run(&permit::RESTORE_DISK, async |operation| {
-        let Proposed { planned, restored } = Box::pin(propose(operation, node, choice)).await?;
+        let Proposed { planned, mut restored, other_copy } =
+            Box::pin(propose(operation, node, choice, unknown)).await?;
         Ok(Proposal::ask("Restore this disk?", planned, async move |confirmed, planned| {
             let observed = planned.observed.clone();
             confirmed.apply(planned).await?;
+            Box::pin(unknown_volumes::find(confirmed, &observed, &other_copy, &mut restored)).await?;
             let ids = restored.returning_applications();
-            volumes::await_applications(confirmed, &observed, &ids, Some(&restored.agent)).await?;
-            Ok(restored)
+            let waited = volumes::await_applications(confirmed, &observed, &ids, Some(&restored.agent)).await;
+            if waited.is_err() {
+                for line in restored.advice() {
+                    confirmed.operation.command.note(&line);
+                }
+            }
+            waited.map(|()| restored)
         }))
     });
     restoring.await
@@ -60,10 +92,16 @@ pub async fn restore_disk(
 struct Proposed {
     planned: Planned,
     restored: RestoredDisk,
+    other_copy: OtherCopy,
 }
 
 /// Plans, checks and shows the restore. Changes nothing.
-async fn propose(operation: &Operation<'_>, node: NodeName, choice: &DiskChoice) -> Result<Proposed> {
+async fn propose(
+    operation: &Operation<'_>,
+    node: NodeName,
+    choice: &DiskChoice,
+    unknown: UnknownVolumes,
+) -> Result<Proposed> {
     let agent = host_name_of(&operation.desired.spec, node);
     let mut observed = operation.observe_for_repair().await?;
     permit::RESTORE_DISK.check_state(&observed, &operation.source)?;
@@ -102,7 +140,16 @@ async fn propose(operation: &Operation<'_>, node: NodeName, choice: &DiskChoice)
     use_image(&mut observed, image);
     let disks = BTreeMap::from([(agent.clone(), source.clone())]);
     *desired.restore_mut() = Restore { cluster: None, disks, agent_id };
-    let plan = plan_disk_restores(&desired, &mut observed);
+    let mut plan = plan_disk_restores(&desired, &mut observed);
+    let other_copy = match &source {
+        DiskSource::Disk(disk) if choice.kept_disk.is_some() => {
+            OtherCopy::of_kept_disk(&observed, &agent, disk, unknown)
+        }
+        _ => OtherCopy::of_source(&observed, &agent, &source),
+    };
+    if let OtherCopy::Extra(snapshot) = &other_copy {
+        snapshot.insert_into(&mut plan, &observed);
+    }
     let plan = if observed.is_simulated { plan.infrastructure_only() } else { plan };
     let mut planned = Planned::new(&desired, observed, plan);
     operation.inspect(&mut planned, present_volumes).await?;
@@ -116,9 +163,18 @@ async fn propose(operation: &Operation<'_>, node: NodeName, choice: &DiskChoice)
         .into());
     }
 
-    let restored = RestoredDisk { agent, source, kept_disk, returned, missing };
-    show_with_plan(operation, "restore_disk", &planned, &restored, &restored.text(&state))?;
-    Ok(Proposed { planned, restored })
+    let restored = RestoredDisk {
+        agent,
+        source,
+        kept_disk,
+        returned,
+        missing,
+        unknown: Vec::new(),
+        snapshot_of_unknown: None,
+        is_unknown_complete: false,
+    };
+    show_with_plan(operation, "restore_disk", &planned, &restored, &restored.text(&state, &other_copy))?;
+    Ok(Proposed { planned, restored, other_copy })
 }
 
 /// Marathon's knowledge about an agent.
@@ -168,7 +224,7 @@ impl RestoredDisk {
         applications(&self.returned).difference(&applications(&self.missing)).cloned().collect()
     }
 
-    fn text(&self, state: &str) -> String {
+    fn text(&self, state: &str, other_copy: &OtherCopy) -> String {
         let mut text = format!("the data disk of {} {state}", self.agent);
         for volume in &self.returned {
             text += &format!("\n  the {volume} {state}");
@@ -177,6 +233,14 @@ impl RestoredDisk {
             text += &format!(
                 "\n  ! the {volume} is not on that disk. `mesostack status` will say how its task gets an empty volume"
             );
+        }
+        if self.source != DiskSource::Empty {
+            text += "\nvolumes that Marathon no longer knows, after a removal or a wipe, will not return: Marathon destroys them";
+            text += match other_copy {
+                OtherCopy::None => ", and no snapshot is taken",
+                OtherCopy::Existing(_) | OtherCopy::Extra(_) => ", and only the snapshot keeps their data",
+            };
+            text += "\n`mesostack restore --app ID` restores one application, also after its removal, and leaves the other applications alone";
         }
         text
     }

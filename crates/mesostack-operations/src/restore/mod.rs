@@ -9,6 +9,7 @@ mod disk;
 mod disk_choice;
 mod overview;
 mod secrets;
+mod unknown_volumes;
 mod volumes;
 
 use std::{
@@ -44,9 +45,10 @@ pub use self::{
     app::{AppAction, AppRequest, ReplacedData, RestoredApp, SavedData, restore_app},
     applications::{Sent, restore_applications},
     cluster::{needs_creation, restore_cluster},
-    disk::{RestoredDisk, restore_disk},
+    disk::{RestoredDisk, restore_disk, restore_disk_with},
     disk_choice::DiskChoice,
     secrets::restore_secrets,
+    unknown_volumes::UnknownVolumes,
 };
 
 pub use crate::released_names::{restore, restore_with};

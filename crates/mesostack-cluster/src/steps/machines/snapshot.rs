@@ -18,7 +18,7 @@ use super::{Check, Effect, Line, RunContext, StepKind, StepResult};
 use crate::{
     engine::{COPY_TIMEOUT, ConcurrencyGroup, OnDuplicate, StepError, absent_as_found, accept_not_found},
     record::snapshots,
-    state::{ResourceRef, Snapshot},
+    state::{ResourceRef, Snapshot, SnapshotOrigin},
 };
 
 /// Creates or overwrites a snapshot policy of an agent's data disk.
@@ -107,13 +107,15 @@ impl StepKind for DeleteSnapshotPolicy {
     }
 }
 
-/// Takes a snapshot of an agent's data disk for a backup.
+/// Takes a snapshot of an agent's data disk for a backup, or of a kept disk for a restore.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct TakeSnapshot {
     pub agent: String,
     pub disk: ResourceRef,
     /// The name of the new snapshot.
     pub snapshot: String,
+    #[serde(skip)]
+    pub origin: SnapshotOrigin,
 }
 
 impl StepKind for TakeSnapshot {
@@ -127,7 +129,13 @@ impl StepKind for TakeSnapshot {
     }
 
     fn line(&self) -> Option<Line> {
-        Some(Line::add(format!("snapshot {}", self.snapshot)))
+        Some(Line::add(match self.origin {
+            SnapshotOrigin::Restore => format!(
+                "snapshot {} of the kept disk; deleted again if Marathon knows all volumes on that disk",
+                self.snapshot
+            ),
+            _ => format!("snapshot {}", self.snapshot),
+        }))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -148,16 +156,26 @@ impl StepKind for TakeSnapshot {
             })
         };
         let await_idle = async || run.wait(work, None).until(&is_idle).await;
-        let command = CreateSnapshot::new(&self.disk.id)
-            .name(&self.snapshot)
-            .tags(snapshots::tags_for_backup(&self.agent));
+        let tags = match self.origin {
+            SnapshotOrigin::Restore => snapshots::tags_for_kept_disk(&self.agent),
+            _ => snapshots::tags_for_backup(&self.agent),
+        };
+        let command = CreateSnapshot::new(&self.disk.id).name(&self.snapshot).tags(tags);
         let find = async || {
             await_idle().await?;
-            Ok(list()
-                .await?
-                .into_iter()
-                .find(|listed| listed.name == self.snapshot && listed.state == snapshots::FINISHED))
+            Ok::<_, StepError>(
+                list()
+                    .await?
+                    .into_iter()
+                    .find(|listed| listed.name == self.snapshot && listed.state == snapshots::FINISHED),
+            )
         };
+        // Only a restore uses the name of an earlier run.
+        if self.origin == SnapshotOrigin::Restore
+            && let Some(taken) = find().await?
+        {
+            return Ok(Some(taken.id.to_string()));
+        }
         let create = async || engine.run_copy_job(&command).await;
         let taken = engine.create_once_if(work, &await_idle, OnDuplicate::Created, find, create).await?;
         Ok(Some(taken.id.to_string()))
@@ -188,7 +206,7 @@ impl StepKind for MarkBackupFinished {
     }
 }
 
-/// Deletes a snapshot that a policy or a backup of mesostack has taken.
+/// Deletes a snapshot that a policy, a backup or a restore of mesostack has taken.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct DeleteSnapshot {
     pub agent: String,

@@ -41,19 +41,19 @@ pub(crate) struct Backup {
 #[derive(Args, Debug)]
 pub(crate) struct Restore {
     /// The backup
-    #[arg(value_name = "FILE", required_unless_present_any = ["disk", "app"])]
+    #[arg(value_name = "FILE", group = "earlier_state", required_unless_present_any = ["disk", "app"])]
     pub(crate) backup: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) of_app: AppOptions,
     /// Only give this agent its data disk back, from its newest snapshot. The agent gets a new machine, so its tasks move or stop.
     /// Needs no backup, and the present disk is kept
-    #[arg(long, value_name = "NODE", conflicts_with_all = ["backup", "part", "identity", "destroy_volumes"], add = names::nodes())]
+    #[arg(long, value_name = "NODE", conflicts_with_all = ["backup", "part", "identity"], add = names::nodes())]
     pub(crate) disk: Option<String>,
     /// Use the snapshot with this id or name; for a whole cluster and with --app, can be used once for each agent
     #[arg(long, value_name = "SNAPSHOT", conflicts_with = "part")]
     pub(crate) snapshot: Vec<String>,
     /// With --disk: undo a restore, with the disk that the restore has kept
-    #[arg(long, value_name = "ID", conflicts_with_all = ["backup", "snapshot", "empty"])]
+    #[arg(long, value_name = "ID", group = "earlier_state", conflicts_with_all = ["backup", "snapshot", "empty"])]
     pub(crate) kept_disk: Option<String>,
     /// Use an empty disk: with --disk in place of a lost disk, and for a whole cluster in place of each missing snapshot
     #[arg(long, conflicts_with = "part")]
@@ -73,8 +73,9 @@ pub(crate) struct Restore {
     /// With --apps-only: change applications that exist with another definition. With --secrets-only: change secrets, logins and the authority that differ
     #[arg(long, requires = "part")]
     pub(crate) replace: bool,
-    /// Give up the persistent volumes that the backup does not know, with their data; --yes does not imply it
-    #[arg(long, conflicts_with = "part")]
+    /// Give up the persistent volumes that the backup does not know, with their data; --yes does not imply it. With --kept-disk:
+    /// take no snapshot of that disk, and give up its volumes that Marathon no longer knows
+    #[arg(long, requires = "earlier_state", conflicts_with = "part")]
     pub(crate) destroy_volumes: bool,
     #[command(flatten)]
     pub(crate) options: OperationOptions,
@@ -100,6 +101,16 @@ mod tests {
     use clap::Parser as _;
 
     use crate::cli::arguments::{Cli, Command};
+
+    #[test]
+    fn only_a_backup_and_a_kept_disk_can_destroy_volumes() {
+        let parses = |words: &str| {
+            Cli::try_parse_from(format!("mesostack restore {words} --destroy-volumes").split(' ')).is_ok()
+        };
+        assert!(parses("a.tar.gz"));
+        assert!(parses("--disk agent-1 --kept-disk 1"));
+        assert!(!parses("--disk agent-1"));
+    }
 
     #[test]
     fn the_backup_is_another_file_than_the_one_with_the_settings() {

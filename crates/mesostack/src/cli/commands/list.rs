@@ -117,6 +117,7 @@ fn snapshot_table(by_agent: &BTreeMap<String, Vec<JudgedSnapshot>>) -> String {
         let origin = match snapshot.origin {
             SnapshotOrigin::Policy => "[snapshots]",
             SnapshotOrigin::Backup => "backup",
+            SnapshotOrigin::Restore => "restore",
             SnapshotOrigin::Others => "others",
         };
         [

@@ -7,7 +7,7 @@ use mesostack_cluster::MoveOptions;
 use mesostack_messages::counted;
 use mesostack_operations::{
     Operation,
-    restore::{self, DiskChoice, RestoreRequest, Restored},
+    restore::{self, DiskChoice, RestoreRequest, Restored, UnknownVolumes},
 };
 use serde_json::json;
 
@@ -38,7 +38,9 @@ async fn disk(run: &Run, arguments: &Restore, choice: &DiskChoice) -> miette::Re
     let mut terminal = Terminal::open(run, arguments.options).await?;
     terminal.cluster.desired.moves = MoveOptions::new(false, arguments.allow_outage);
     let node = terminal.cluster.parse_node_name(arguments.disk.as_deref().unwrap_or_default())?;
-    let Some(restored) = restore::restore_disk(&terminal.operation("restore"), node, choice).await? else {
+    let unknown = if arguments.destroy_volumes { UnknownVolumes::Destroy } else { UnknownVolumes::Save };
+    let operation = terminal.operation("restore");
+    let Some(restored) = restore::restore_disk_with(&operation, node, choice, unknown).await? else {
         return Ok(run.unconfirmed());
     };
     let kept = restored.kept_disk.as_ref().map(|id| format!(
@@ -46,7 +48,9 @@ async fn disk(run: &Run, arguments: &Restore, choice: &DiskChoice) -> miette::Re
          `mesostack apply --delete-data-disks` deletes the kept disk"
     ));
     let kind = if choice.empty { "an empty" } else { "the restored" };
-    run.print_result(&restored, || format!("{node} has {kind} data disk{}", kept.unwrap_or_default()))?;
+    let mut lines = vec![format!("{node} has {kind} data disk{}", kept.unwrap_or_default())];
+    lines.extend(restored.advice());
+    run.print_result(&restored, || lines.join("\n"))?;
     Ok(Exit::Done)
 }
 

@@ -1,0 +1,105 @@
+//! The snapshot that is taken before a kept disk returns. Marathon destroys the volumes on that disk that Marathon no longer knows.
+
+use super::{empty_plan, insertions::Insertions, snapshots::shortages};
+use crate::{
+    desired::Desired,
+    plan::Plan,
+    record::snapshots::name_for_kept_disk,
+    state::{DataDisk, Observed, Obstacle, ResourceRef, Snapshot, SnapshotOrigin},
+    steps::{DeleteSnapshot, TakeSnapshot},
+};
+
+/// The snapshot of a kept disk, which may not exist yet.
+#[derive(Clone, Debug)]
+pub struct KeptDiskSnapshot {
+    agent: String,
+    disk: DataDisk,
+    name: String,
+}
+
+impl KeptDiskSnapshot {
+    /// Returns the snapshot that a disk needs. A disk needs no snapshot if the disk is unused, or has returned already.
+    pub fn needed_for(observed: &Observed, agent: &str, kept: &ResourceRef) -> Option<Self> {
+        let (_, disk) = observed.all_data_disks().find(|(_, disk)| disk.reference == *kept)?;
+        let has_returned = match observed.record().data_disk(agent) {
+            Some(recorded) => recorded == kept.id.as_str(),
+            // A run was interrupted between the tags of the old machine and the tags of the new machine.
+            None => observed.data_disks.by_agent.get(agent) == Some(disk),
+        };
+        if disk.is_new || has_returned {
+            return None;
+        }
+        Some(Self { agent: agent.to_owned(), disk: disk.clone(), name: name_for_kept_disk(agent, observed) })
+    }
+
+    /// Returns the snapshot, if the cloud has finished the snapshot.
+    pub fn find<'a>(&self, observed: &'a Observed) -> Option<&'a Snapshot> {
+        self.all_of_disk(observed).into_iter().find(|snapshot| snapshot.name == self.name)
+    }
+
+    /// Returns true if the snapshot exists, and the disk has no other snapshot.
+    pub fn is_only_snapshot(&self, observed: &Observed) -> bool {
+        matches!(self.all_of_disk(observed)[..], [only] if only.name == self.name)
+    }
+
+    fn all_of_disk<'a>(&self, observed: &'a Observed) -> Vec<&'a Snapshot> {
+        let of_agent = observed.snapshots.of(&self.agent).iter();
+        of_agent.filter(|snapshot| snapshot.volume == self.disk.reference.id).collect()
+    }
+
+    /// Makes all steps of a plan wait for the snapshot, or adds the obstacle to the snapshot.
+    pub fn insert_into(&self, plan: &mut Plan, observed: &Observed) {
+        if let Some(obstacle) = self.obstacle(observed) {
+            plan.obstacles.push(obstacle);
+            return;
+        }
+        let step = TakeSnapshot {
+            agent: self.agent.clone(),
+            disk: self.disk.reference.clone(),
+            snapshot: self.name.clone(),
+            origin: SnapshotOrigin::Restore,
+        };
+        let first_steps = (0..plan.steps.len()).filter(|at| plan.steps[*at].after.is_empty()).collect();
+        let mut insertions = Insertions::default();
+        insertions.first(step, first_steps, Vec::new());
+        insertions.insert_into(plan);
+    }
+
+    /// Reports why the cloud cannot take the snapshot. `kvm.snapshot.enabled` does not matter, since the disk is detached.
+    fn obstacle(&self, observed: &Observed) -> Option<Obstacle> {
+        if self.find(observed).is_some() {
+            return None;
+        }
+        if observed.snapshots.is_forbidden {
+            return Some(refusal(
+                "the account's role may not list snapshots",
+                "ask the cloud's administrator to allow listSnapshots",
+            ));
+        }
+        if observed.snapshots.encrypted.contains(&self.disk.reference.id) {
+            return Some(refusal(
+                "CloudStack cannot restore an encrypted disk from a snapshot",
+                "attach the disk to another machine, and copy the data that you need",
+            ));
+        }
+        let shortage = shortages(observed, 1, self.disk.size_gib).into_iter().next()?;
+        Some(refusal(&shortage.to_string(), &shortage.help()))
+    }
+
+    /// Plans the deletion of the snapshot.
+    pub fn plan_deletion(&self, desired: &Desired, observed: &Observed) -> Plan {
+        let mut plan = empty_plan(desired, observed);
+        if let Some(snapshot) = self.find(observed) {
+            plan.add(DeleteSnapshot { agent: self.agent.clone(), snapshot: snapshot.clone() }, [], []);
+        }
+        plan
+    }
+}
+
+fn refusal(cause: &str, advice: &str) -> Obstacle {
+    let message = format!("the kept disk cannot get a snapshot before its return: {cause}");
+    let help = format!(
+        "{advice}. Or add --destroy-volumes, which gives up the disk's volumes that Marathon no longer knows"
+    );
+    Obstacle::new("cluster", message).with_help(help)
+}
