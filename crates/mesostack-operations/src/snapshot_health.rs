@@ -75,6 +75,17 @@ impl Inventory<'_> {
         Some(Cause::SnapshotOverdue(newest.map(|snapshot| snapshots.time_and_age(snapshot))))
     }
 
+    /// Reports a restore of an application that is running, or was interrupted.
+    pub fn unfinished_app_restore(self) -> Option<Problem> {
+        let restore = self.observed.record().app_restore()?;
+        let application = restore.application.escape_debug().to_string();
+        let cause = match restore.switch {
+            Some(_) => Cause::AppSwitchUnfinished { application },
+            None => Cause::AppCopyUnfinished { application },
+        };
+        Some(Problem { node: None, cause })
+    }
+
     /// Says that a restore has not finished, or that the snapshots could not be checked.
     pub fn notes_on_restores(self) -> impl Iterator<Item = String> {
         let mut notes = Vec::new();

@@ -67,6 +67,7 @@ pub enum ReasonKind {
     Certificate,
     Unchecked,
     Application,
+    Restore,
 }
 
 impl Verdict {
@@ -109,6 +110,7 @@ fn kind_of(cause: &Cause) -> Option<ReasonKind> {
         Cause::CertificateExpires { .. } | Cause::IngressCertificateExpires { .. } => {
             Some(ReasonKind::Certificate)
         }
+        Cause::AppCopyUnfinished { .. } | Cause::AppSwitchUnfinished { .. } => Some(ReasonKind::Restore),
         _ => None,
     }
 }
@@ -196,6 +198,8 @@ mod tests {
             (Cause::SnapshotFailed(String::new()), Some(ReasonKind::Snapshot)),
             (Cause::SnapshotPolicyMissing, Some(ReasonKind::Snapshot)),
             (Cause::CertificateExpires { days_left: 3 }, Some(ReasonKind::Certificate)),
+            (Cause::AppCopyUnfinished { application: String::new() }, Some(ReasonKind::Restore)),
+            (Cause::AppSwitchUnfinished { application: String::new() }, Some(ReasonKind::Restore)),
             (of_ingress, Some(ReasonKind::Certificate)),
             (Cause::OperatorsUnapplied("ada".to_owned()), None),
         ] {

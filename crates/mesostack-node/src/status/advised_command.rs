@@ -11,6 +11,9 @@ pub enum AdvisedCommand<'a> {
     },
     Apply,
     BuildImage,
+    CancelAppRestore {
+        application: &'a str,
+    },
     Doctor,
     Heal,
     Logs {
@@ -34,6 +37,9 @@ pub enum AdvisedCommand<'a> {
     },
     RestoreEmptyDisk {
         node: &'a str,
+    },
+    RestoreApp {
+        application: &'a str,
     },
     /// The repair of a host key. The user completes the fingerprint.
     RestoreHostKey {
@@ -65,6 +71,7 @@ impl<'a> AdvisedCommand<'a> {
             Self::AnyChangeWith { command } => vec![command],
             Self::Apply => vec!["apply"],
             Self::BuildImage => vec!["image", "build"],
+            Self::CancelAppRestore { application } => vec!["restore", "--app", application, "--cancel"],
             Self::Doctor => vec!["doctor"],
             Self::Heal => vec!["heal"],
             Self::Logs { node } => vec!["logs", node],
@@ -75,6 +82,7 @@ impl<'a> AdvisedCommand<'a> {
             Self::RestartUnit { node, unit } => vec!["ssh", node, "--", "sudo", "systemctl", "restart", unit],
             Self::RestoreDisk { node } => vec!["restore", "--disk", node],
             Self::RestoreEmptyDisk { node } => vec!["restore", "--disk", node, "--empty"],
+            Self::RestoreApp { application } => vec!["restore", "--app", application],
             Self::RestoreHostKey { node } => vec!["ssh", node, "--restore-host-key", "SHA256:…"],
             Self::Rotate => vec!["rotate"],
             Self::SameRestore => vec!["restore"],

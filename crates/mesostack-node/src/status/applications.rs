@@ -302,11 +302,12 @@ impl ApplicationCause {
                 "`mesostack open` shows whether the agents have free resources, and whether another framework holds their offers; \
                  otherwise {NEW_LEADER}"
             ),
-            Self::WaitsForVolume(_) => {
-                "`mesostack heal` brings a lost agent back with its data disk, and `mesostack restore --disk` a lost disk. If the volume \
-                 is lost for good, kill the instance with `?wipe=true` at Marathon's API: it starts again with an empty volume"
-                    .to_owned()
-            }
+            Self::WaitsForVolume(_) => format!(
+                "`mesostack heal` brings a lost agent back with its data disk. `mesostack restore --disk NODE` restores a lost disk, and \
+                 with `--kept-disk` the disk that a restore has replaced. Only if the disk cannot return, kill the instance with \
+                 `?wipe=true` at Marathon's API. The instance then gets an empty volume, which `mesostack restore --app {id}` fills \
+                 from a snapshot"
+            ),
             Self::Unreachable(_) => {
                 "`mesostack heal` repairs the agent; the `unreachableStrategy` of the definition says when Marathon uses another one"
                     .to_owned()

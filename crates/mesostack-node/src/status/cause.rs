@@ -95,6 +95,14 @@ pub enum Cause {
     SnapshotFailed(String),
     /// The agent's data disk has no policy, and another disk has one of `[snapshots]`.
     SnapshotPolicyMissing,
+    /// `restore --app` has not finished its copies, and has changed no volume.
+    AppCopyUnfinished {
+        application: String,
+    },
+    /// `restore --app` has finished its copies, and has not started the application again.
+    AppSwitchUnfinished {
+        application: String,
+    },
     DiskNearlyFull {
         free_mb: u64,
         size_mb: u64,
@@ -199,6 +207,7 @@ impl Cause {
             ServiceStopped(_) => "service",
             DiskNearlyFull { .. } | DataDiskDetached | DataDiskLost { .. } => "disk",
             SnapshotOverdue(_) | SnapshotFailed(_) | SnapshotPolicyMissing => "snapshot",
+            AppCopyUnfinished { .. } | AppSwitchUnfinished { .. } => "restore",
             ClockDiffers { .. } => "clock",
             CertificateExpires { .. } | IngressCertificateExpires { .. } | OrderFails { .. } => "certificate",
             TunnelBroken(_) => "encryption",

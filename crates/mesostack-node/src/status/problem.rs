@@ -181,6 +181,13 @@ impl fmt::Display for Problem {
             Cause::SnapshotFailed(time) => {
                 write!(f, "the snapshot of the data disk of {node} from {time} has failed")
             }
+            Cause::AppCopyUnfinished { application } => write!(
+                f,
+                "the restore of {application} has not finished. No volume has changed, but a temporary disk can be left"
+            ),
+            Cause::AppSwitchUnfinished { application } => {
+                write!(f, "the restore of {application} has not finished, and the application can be stopped")
+            }
             Cause::SnapshotPolicyMissing => {
                 write!(
                     f,

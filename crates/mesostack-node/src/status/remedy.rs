@@ -79,6 +79,15 @@ pub enum Remedy<'a> {
     RepeatRestore,
 
     #[error(
+        "if the restore was interrupted, run the same `mesostack restore` again, or give the restore up \
+         with `mesostack restore --app {application} --cancel`"
+    )]
+    RepeatOrCancelAppRestore { application: &'a str },
+
+    #[error("if the restore was interrupted, `mesostack restore --app {application}` finishes the restore")]
+    FinishAppRestore { application: &'a str },
+
+    #[error(
         "the agent returns with its tasks when its machine and the network work; \
          `mesostack replace {node}` gives the node a new machine"
     )]
@@ -283,6 +292,8 @@ impl<'a> Remedy<'a> {
             | Cause::GatewaySilent(_)
             | Cause::GatewayWithout(_) => Self::RestartService { node },
             Cause::RestoreUnfinished => Self::RepeatRestore,
+            Cause::AppCopyUnfinished { application } => Self::RepeatOrCancelAppRestore { application },
+            Cause::AppSwitchUnfinished { application } => Self::FinishAppRestore { application },
             Cause::AgentUnreachable => Self::WaitForUnreachableAgent { node },
             Cause::AgentGone => Self::ReplaceGoneAgent { node },
             Cause::AgentReturning => Self::WaitForRegistration { node },
@@ -365,6 +376,10 @@ impl<'a> Remedy<'a> {
             Self::IssueIngressCertificate => vec![Rotate],
             Self::RenewGatewayCertificate => vec![Rotate, Apply],
             Self::RepeatRestore => vec![SameRestore],
+            Self::RepeatOrCancelAppRestore { application } => {
+                vec![SameRestore, CancelAppRestore { application }]
+            }
+            Self::FinishAppRestore { application } => vec![RestoreApp { application }],
             Self::SynchronizeClock { node } => vec![ShowClock { node }, SynchronizeClock { node }],
             Self::ShowDiskUse { node } => vec![ShowDiskUse { node }],
             Self::StartCluster => vec![Start],
@@ -403,6 +418,8 @@ mod tests {
             Remedy::RecoverMasters,
             Remedy::RestartService { node },
             Remedy::RepeatRestore,
+            Remedy::RepeatOrCancelAppRestore { application: "/db" },
+            Remedy::FinishAppRestore { application: "/db" },
             Remedy::WaitForUnreachableAgent { node },
             Remedy::ReplaceGoneAgent { node },
             Remedy::WaitForRegistration { node },

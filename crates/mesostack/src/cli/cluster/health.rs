@@ -286,6 +286,7 @@ impl<'a> HealthReader<'a> {
         warnings.extend(conditions.missed.clone());
         warnings.extend(node::certificate_problems(ingress, now));
         warnings.extend(inventory.overdue_snapshots());
+        warnings.extend(inventory.unfinished_app_restore());
         warnings.extend(self.images.iter().filter_map(|image| image.age_problem(now)));
         warnings.extend(image_problem(inventory.desired.cluster(), inventory.observed));
         for host_name in &status.unexpected_agents {

@@ -186,6 +186,8 @@ mod tests {
             SameRestore => &["backup.tar.gz"],
             Apply
             | BuildImage
+            | CancelAppRestore { .. }
+            | RestoreApp { .. }
             | Doctor
             | Heal
             | Logs { .. }
@@ -233,6 +235,8 @@ mod tests {
             RestoreHostKey { node },
             Rotate,
             SameRestore,
+            RestoreApp { application: "/db" },
+            CancelAppRestore { application: "/db" },
             ShowClock { node },
             ShowDiskUse { node },
             Start,
