@@ -10,7 +10,7 @@ use mesostack_node::ApplicationProblem;
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::{Opened, TIMEOUT, list, logs::printable};
+use super::{Opened, TIMEOUT, list, logs::printable, snapshots::SavedVolumes};
 use crate::cli::{
     arguments::ChangeOptions,
     run::Run,
@@ -54,6 +54,9 @@ pub(super) async fn carry_out(
     let mut planned = run.within(TIMEOUT, plan(opened)).await?;
     let changes = &planned.changes;
     run.print_event("changes", &planned, || overview(changes))?;
+    if destroy_volumes {
+        note_newest_snapshots(run, opened, changes).await?;
+    }
     if run.is_dry_run {
         return Ok(Exit::of_preview(changes.iter().any(Change::has_effect)));
     }
@@ -103,6 +106,19 @@ pub(super) async fn carry_out(
         removed.iter().map(|id| format!("removed {id}\n")).collect::<String>() + &table
     })?;
     Ok(Exit::Done)
+}
+
+/// Names the newest snapshots of the volumes that the changes destroy, if the cloud tells them.
+async fn note_newest_snapshots(run: &Run, opened: &Opened, changes: &[Change]) -> miette::Result<()> {
+    let destroying = Vec::from_iter(changes.iter().filter(|change| change.destroys_volumes));
+    if !destroying.is_empty()
+        && let Some(saved) = SavedVolumes::read(run, opened).await?
+    {
+        for line in destroying.iter().flat_map(|change| saved.newest_lines(&change.id)) {
+            run.print_note(&line);
+        }
+    }
+    Ok(())
 }
 
 fn overview(changes: &[Change]) -> String {

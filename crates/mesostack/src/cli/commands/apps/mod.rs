@@ -6,6 +6,7 @@ mod list;
 mod login;
 mod logs;
 mod show;
+mod snapshots;
 mod top;
 
 use std::{

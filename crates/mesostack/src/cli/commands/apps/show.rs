@@ -7,7 +7,11 @@ use mesostack_apps::{Client, Task, Version};
 use mesostack_messages::first_few;
 use serde_json::json;
 
-use super::{Opened, TIMEOUT, list, tasks};
+use super::{
+    Opened, TIMEOUT, list,
+    snapshots::{self, SavedVolumes},
+    tasks,
+};
 use crate::cli::{run::Run, terminal::table::table, usage::exit::Exit};
 
 /// Largest number of ended tasks, and of versions, in the text.
@@ -27,16 +31,21 @@ pub(super) async fn show(run: &Run, opened: &Opened, of: &RunSpec) -> miette::Re
         run.within(TIMEOUT, client.versions(of, |_, _| false)),
         run.within(TIMEOUT, client.problem(of)),
     )?;
+    let saved = if of.needs.is_resident { SavedVolumes::read(run, opened).await? } else { None };
+    let points = saved.as_ref().map(|saved| saved.restore_points(&of.id));
     let known = tasks.iter().map(|Task { name, host, on_agent, .. }| json!({ "name": name, "id": on_agent.id, "host": host, "state": on_agent.state }));
     let answer = json!({
         "application": listed.first(), "problem": problem, "tasks": known.collect::<Vec<_>>(), "versions": versions,
+        "snapshots": points,
     });
     run.print_answer(&answer, || {
         let mut text = list::text(&listed);
         if let Some(problem) = &problem {
             let _ = write!(text, "\n! {problem}\n  next: {}", problem.next_step());
         }
-        format!("{text}\n\n{}\n\n{}", tasks_text(&tasks), versions_text(&versions))
+        let mut parts = vec![text, tasks_text(&tasks), versions_text(&versions)];
+        parts.extend(points.as_ref().map(|points| snapshots::text(&of.id, points)));
+        parts.join("\n\n")
     })?;
     Ok(Exit::Done)
 }
