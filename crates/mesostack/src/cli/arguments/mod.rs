@@ -188,9 +188,11 @@ pub(crate) enum Command {
     /// The cluster keeps running. The file gets its name only when the backup is complete and has been checked. Exits with
     /// 3 if the backup lacks a part: the list of applications, the secrets, your certificates, or the snapshot of a disk.
     Backup(Backup),
-    /// Bring back a cluster from a backup, or a data disk from a snapshot
+    /// Bring back an application's data, a data disk, or a whole cluster
     ///
-    /// If the cluster does not exist, creates it with the backup's disks, applications, secrets, logins and certificates.
+    /// --app restores the persistent volumes of one application from snapshots, and --disk the whole data disk of an agent.
+    ///
+    /// With only a backup: if the cluster does not exist, creates it with the backup's disks, applications, secrets, logins and certificates.
     ///
     /// In a running cluster, replaces only the data of ZooKeeper, including the state that Marathon stores there. The Mesos masters and
     /// Marathon stop meanwhile, but tasks keep running. The present state is saved first.
