@@ -242,6 +242,12 @@ impl Services for FakeNodes {
         self.passwords.lock().expect("no panic").access.get(&agent.host_key.to_string())?.last_change
     }
 
+    async fn restored_volumes(&self, agent: &NodeEndpoint, _: Instant) -> Option<Vec<String>> {
+        let volumes = self.volumes.lock().expect("no panic");
+        let ids = volumes.restored.clone().unwrap_or_else(|| volumes.on_disk(&agent.node.name()));
+        (!volumes.hides_restored).then_some(ids)
+    }
+
     async fn conditions(&self, _: &[NodeEndpoint], _: Instant) -> Vec<Condition> {
         Vec::new()
     }

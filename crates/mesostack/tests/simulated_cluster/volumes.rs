@@ -30,6 +30,10 @@ pub(crate) struct Volumes {
     /// Agents that the leading master does not list.
     unregistered: BTreeSet<String>,
     marathon_is_silent: bool,
+    /// The volumes of a restored disk, if they differ from Marathon's volumes.
+    pub(crate) restored: Option<Vec<String>>,
+    /// Set if the agents do not tell the volumes of restored disks.
+    pub(crate) hides_restored: bool,
     other_frameworks: Vec<String>,
     /// A volume that is created while an agent is drained.
     created_during_drain: Option<(String, Ipv4Addr, &'static str)>,
