@@ -26,7 +26,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{nodes::FakeNodes, test_cluster::TestCluster};
 
-/// A command whose user answers every question with yes.
+/// A command whose user answers with yes, unless the test chooses a question to decline.
 #[derive(Debug)]
 pub(crate) struct TestCommand {
     nodes: Arc<FakeNodes>,
@@ -37,6 +37,8 @@ pub(crate) struct TestCommand {
     pub(crate) has_yes: bool,
     /// The address from which the masters see this command connect.
     pub(crate) caller_address: Option<Ipv4Addr>,
+    /// The number of the question that the user answers with no, from 1.
+    pub(crate) declined_question: Option<usize>,
     /// The time for which each question stays open.
     answers_after: Duration,
     /// The events with their fields, in their order.
@@ -87,6 +89,7 @@ impl TestCommand {
             is_dry_run: false,
             has_yes: false,
             caller_address: None,
+            declined_question: None,
             answers_after: Duration::ZERO,
             events: RefCell::default(),
             shown: RefCell::default(),
@@ -224,6 +227,6 @@ impl Command for TestCommand {
         if !self.answers_after.is_zero() {
             sleep(self.answers_after).await;
         }
-        Ok(true)
+        Ok(self.declined_question != Some(self.questions.borrow().len()))
     }
 }

@@ -45,6 +45,7 @@ mod network_lock;
 mod networks;
 mod node_answers;
 mod nodes;
+mod one_application;
 mod operators;
 mod other_zone;
 mod outdated_nodes;

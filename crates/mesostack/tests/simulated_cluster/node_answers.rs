@@ -18,7 +18,7 @@ use mesos::{
 use mesostack_backup::{Error, Masters};
 use mesostack_node::{
     Absence, AgentState, AgentStatus, Cause, Condition, Members, NodeEndpoint, Nodes, Problem, Status,
-    protection::DataAccess,
+    VolumeFiles, protection::DataAccess,
 };
 use mesostack_operations::Services;
 use serde_json::{Value, json};
@@ -171,7 +171,11 @@ impl Masters for FakeNodes {
     async fn marathon(&self, masters: &[NodeEndpoint], _: Instant) -> Option<Marathon> {
         sleep(ROUND_TRIP).await;
         let applications = Arc::clone(&self.applications);
-        let connect = scripted(move |_, request| applications.lock().expect("no panic").answer(&request));
+        let residents = Arc::clone(&self.residents);
+        let connect = scripted(move |_, request| {
+            let of_residents = residents.lock().expect("no panic").answer(&request);
+            of_residents.unwrap_or_else(|| applications.lock().expect("no panic").answer(&request))
+        });
         let runs = masters.iter().any(|at| self.disk(at).runs("marathon"));
         runs.then(|| Marathon::new(connect, Address::new("marathon.invalid", 8080)))
     }
@@ -227,6 +231,10 @@ impl Masters for FakeNodes {
 
 #[async_trait(?Send)]
 impl Services for FakeNodes {
+    fn volume_files(&self) -> Option<&dyn VolumeFiles> {
+        Some(self)
+    }
+
     async fn public_groups(&self, master: &NodeEndpoint, _: Instant) -> Option<Vec<String>> {
         self.passwords
             .lock()

@@ -29,6 +29,7 @@ use crate::{
     leaders::Leaders,
     master_disks::MasterDisks,
     node_answers::{Applications, Machines},
+    one_application::marathon::Residents,
     passwords::Passwords,
     roles::Roles,
     scheduler::Scheduler,
@@ -96,6 +97,8 @@ pub(crate) struct FakeNodes {
     pub(crate) disks: MasterDisks,
     /// The applications of Marathon.
     pub(crate) applications: Arc<Mutex<Applications>>,
+    /// The applications with persistent volumes, and the contents of these volumes.
+    pub(crate) residents: Arc<Mutex<Residents>>,
     /// The masters whose ingress was drained, in their order.
     pub(crate) ingress_drains: Mutex<Vec<String>>,
     /// The tasks whose connections were drained, each with whether it was killed afterwards.
@@ -134,6 +137,7 @@ impl FakeNodes {
         let upgrade = self.upgrade.lock().expect("no panic").clone();
         let passwords = self.passwords.lock().expect("no panic").clone();
         Self {
+            residents: Arc::new(Mutex::new(self.residents().clone())),
             roles: Mutex::new(self.roles.lock().expect("no panic").clone()),
             machines: Mutex::new(self.machines.lock().expect("no panic").clone()),
             leaders: Mutex::new(self.leaders.lock().expect("no panic").clone()),
@@ -160,7 +164,7 @@ impl FakeNodes {
     }
 }
 
-fn unhealthy_error(at: &NodeEndpoint, lacks: &str) -> node::Error {
+pub(crate) fn unhealthy_error(at: &NodeEndpoint, lacks: &str) -> node::Error {
     node::Error::Unhealthy { node: at.node.name(), lacks: lacks.to_owned(), waited: Duration::ZERO }
 }
 

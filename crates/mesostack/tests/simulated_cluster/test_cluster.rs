@@ -229,7 +229,7 @@ impl TestCluster {
         let zone = Zone::open(config, simulator.clone(), Records::memory(records.clone())).await;
         let nodes = Arc::new(self.nodes.fork());
         let next_lease_seed = AtomicU64::new(self.next_lease_seed.load(Ordering::Relaxed));
-        Self {
+        let fork = Self {
             zone: zone.expect("a zone"),
             simulator,
             nodes,
@@ -237,7 +237,11 @@ impl TestCluster {
             api_url: self.api_url.clone(),
             records,
             next_lease_seed,
+        };
+        if let Some(cloud) = &mut fork.nodes.residents().cloud {
+            *cloud = fork.client();
         }
+        fork
     }
 
     pub(crate) fn transport(&self) -> Arc<TestTransport> {

@@ -242,3 +242,6 @@ pub(super) fn volume_sizes(definition: &serde_json::Value) -> BTreeMap<&str, u64
     });
     sizes.collect()
 }
+
+#[cfg(test)]
+mod tests;

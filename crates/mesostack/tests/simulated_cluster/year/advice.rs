@@ -164,8 +164,8 @@ impl World {
         let lines = named.filter(changes_cluster).filter_map(|line| match line {
             "restore" => self.last_restore.clone(),
             "restore FILE" => Some("restore BACKUP --yes".to_owned()),
-            "backup" | "credentials" | "credentials add" | "restore --disk" => None,
-            _ if line.contains("NODE") => None,
+            "backup" | "credentials" | "credentials add" | "restore --disk" | "restore --app" => None,
+            _ if ["NODE", "APPLICATION"].iter().any(|placeholder| line.contains(placeholder)) => None,
             _ => Some(format!("{line} --yes")),
         });
         let mut lines = Vec::from_iter(lines);

@@ -108,6 +108,12 @@ impl Cloud {
         self.tags.contains_key("mesostack.restoring") || self.tags.contains_key("mesostack.recovering")
     }
 
+    /// Returns true if `restore --app` has left its record or a temporary disk.
+    pub(super) fn has_unfinished_app_restore(&self) -> bool {
+        self.tags.contains_key("mesostack.app-restore")
+            || self.disks.iter().any(|disk| field(disk, "name").contains("-temporary-"))
+    }
+
     /// Returns a text that changes with each change of the tags, the machines or the disks.
     pub(super) fn state(&self) -> String {
         let resources = self.machines.iter().chain(&self.disks);

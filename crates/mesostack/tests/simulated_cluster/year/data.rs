@@ -42,17 +42,22 @@ pub(super) struct KeptBackup {
     later: usize,
 }
 
-fn copies(cloud: &Cloud) -> impl Iterator<Item = &Value> {
+pub(super) fn copies(cloud: &Cloud) -> impl Iterator<Item = &Value> {
     cloud.disks.iter().chain(&cloud.snapshots)
+}
+
+/// Returns the disk of a snapshot, the snapshot from which a data disk was made, or an empty text.
+pub(super) fn source_of(copy: &Value) -> &str {
+    // `listVolumes` does not name the snapshot of a disk.
+    let of_disk = field(copy, "name").split("-data-from-").nth(1);
+    copy["volumeid"].as_str().or(of_disk).unwrap_or_default()
 }
 
 impl Data {
     /// Gives each new disk and snapshot the rows of its source.
     pub(super) fn notice(&mut self, cloud: &Cloud) {
         for copy in copies(cloud) {
-            // `listVolumes` does not name the snapshot of a disk.
-            let of_disk = field(copy, "name").split("-data-from-").nth(1);
-            let source = copy["volumeid"].as_str().or(of_disk).unwrap_or_default().to_owned();
+            let source = source_of(copy).to_owned();
             let rows = self.copies.get(&source).map(|source| source.rows.clone()).unwrap_or_default();
             self.copies.entry(field(copy, "id").to_owned()).or_insert(Contents { rows, source });
         }

@@ -22,6 +22,7 @@ pub(super) enum Event {
 #[derive(Clone, Debug)]
 pub(super) struct Run {
     /// The arguments. `BACKUP`, `SNAPSHOT` and `KEPT` stand for the newest good backup, and for the agent's oldest snapshot and kept disk.
+    /// `NOW`, `VOLUME` and `RESTORE` stand for the time, and for the volume and the last restore of the application.
     pub(super) line: String,
     pub(super) computer: Computer,
     pub(super) disturbance: Option<Disturbance>,

@@ -1,11 +1,13 @@
 //! A year of a cluster that cron looks after, while operators change the cluster, runs are killed, and machines and disks are lost.
 //!
-//! `calendar` draws the events, and `world` carries them out. After each command, `data`, `access` and `advice` check their rules.
+//! `calendar` draws the events, and `world` carries them out. After each command, `data`, `applications`, `access` and `advice`
+//! check their rules.
 //! `MESOSTACK_YEARS` sets the number of years, and `MESOSTACK_SEED` the first seed. With `MESOSTACK_NO_SHRINKING`, a failure
 //! prints its whole sequence at once.
 
 mod access;
 mod advice;
+mod applications;
 mod calendar;
 mod cloud;
 mod coverage;
@@ -33,6 +35,7 @@ enum Rule {
     LastCopyEndsOnlyOnRequest,
     DiskKeepsSnapshotToReturnTo,
     RestoreBringsChosenData,
+    RestoreLeavesNothingBehind,
     BackupIsWhole,
     NoMoreAccess,
     NoFewerPolicies,

@@ -21,7 +21,7 @@ use mesostack_operations::{
     protect::{Change, protect},
     recover::{RecoverRequest, recover, recover_tags},
     renew::renew,
-    restore::{self, DiskChoice, RestoreRequest},
+    restore::{self, AppAction, AppRequest, DiskChoice, RestoreRequest, SavedData},
     stop::{start, stop},
     task_secrets::put_secret,
     upgrade::{UpgradeRequest, upgrade},
@@ -93,6 +93,7 @@ impl Program<'_> {
                 recover(operation, request).boxed_local().await?;
             }
             "repair-tags" => drop(recover_tags(operation).boxed_local().await?),
+            "restore" if run.has("--app") => self.restore_app().boxed_local().await?,
             "restore" => self.restore().boxed_local().await?,
             "rotate" if run.has("--revoke") => drop(renew(operation).boxed_local().await?),
             "rotate" => {
@@ -169,6 +170,25 @@ impl Program<'_> {
         }
         let healed = Healer::new(self.operation.clone())?.repair_all().await?;
         Ok(if healed.healthy { Exit::Done } else { Exit::Unhealthy })
+    }
+
+    async fn restore_app(&self) -> Result<()> {
+        let value = |option| self.run.value(option).map(str::to_owned);
+        let application = value("--app").expect("an application");
+        let target = value("--into").unwrap_or_else(|| application.clone());
+        let action = match value("--undo") {
+            Some(run) => AppAction::Undo { run },
+            None if self.run.has("--cancel") => AppAction::Cancel,
+            None if self.run.has("--delete-replaced") => AppAction::DeleteReplaced,
+            None => AppAction::Restore(SavedData {
+                application,
+                before: value("--before").map(|time| time.parse().expect("a time")),
+                snapshots: Vec::from_iter(value("--snapshot")),
+                volumes: Vec::from_iter(value("--volume")),
+                definitions: None,
+            }),
+        };
+        restore::restore_app(&self.operation, &AppRequest { target, action }).await.map(drop)
     }
 
     async fn restore(&self) -> Result<()> {

@@ -3,7 +3,7 @@
 use mesostack_cluster::{SnapshotReason, inventory::judged_snapshots};
 
 use super::{
-    calendar::{WATCH, cron_line},
+    calendar::{WATCH, WORK, cron_line},
     event::{Disturbance::KilledAtStep, Event, Run},
     faults::Fault,
     file::Edit,
@@ -297,4 +297,24 @@ async fn the_advice_recovers_masters_that_are_lost_before_the_removal_of_a_group
         Event::FollowAdvice,
     ])
     .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_option_for_one_application_works_after_a_nightly_backup() {
+    let mut world = after(&[cron("backup")]).await;
+    for line in WORK.concat().into_iter().filter(|line| line.starts_with("restore --app ")) {
+        world.expect(Run::by_operator(line), Exit::Done, "").await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_advice_ends_a_killed_restore_of_an_application_after_a_backup_and_a_replacement() {
+    for step in ["copy the", "stop /db"] {
+        let mut world = after(&[cron("backup"), killed("restore --app /db --yes", step)]).await;
+        assert!(world.cloud.has_unfinished_app_restore(), "{}", world.log);
+        for event in [cron("backup"), operator("replace agent-1 --yes"), Event::FollowAdvice] {
+            world.handle(&event).await.unwrap_or_else(|violation| panic!("{}{violation:?}", world.log));
+        }
+        assert!(!world.cloud.has_unfinished_app_restore(), "{}", world.log);
+    }
 }

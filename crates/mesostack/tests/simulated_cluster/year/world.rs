@@ -11,6 +11,7 @@ use super::{
     Checked, Violation,
     access::Agreed,
     advice::Goal,
+    applications::AGENT,
     calendar::WATCH,
     cloud::{Cloud, field},
     data::Data,
@@ -84,6 +85,7 @@ impl World {
             log: format!("# both files: {:?}\n", File::FIRST),
         };
         world.run(&Run::by_operator("apply --yes")).await.expect("a cluster");
+        world.deploy_applications().await;
         world.pass_nights(1).await;
         world
     }
@@ -165,7 +167,9 @@ impl World {
     async fn read_cloud(&mut self) -> Cloud {
         let cloud = Cloud::read(&self.cluster).await;
         self.data.notice(&cloud);
-        std::mem::replace(&mut self.cloud, cloud)
+        let earlier = std::mem::replace(&mut self.cloud, cloud);
+        self.update_disks_of_agents();
+        earlier
     }
 
     fn master_keys(&self) -> impl Iterator<Item = String> {
@@ -181,6 +185,7 @@ impl World {
     fn let_applications_write(&mut self) {
         if !self.cloud.awaits_data() {
             self.data.write(&self.cloud);
+            self.cluster.nodes.residents().write(&self.cluster.zone.now().to_string());
             let disks = self.master_disks();
             disks.iter().filter(|disk| disk.runs("zookeeper") && !disk.is_filled()).for_each(Disk::fill);
         }
@@ -189,12 +194,16 @@ impl World {
     /// Runs a command, and checks the rules about data and access.
     pub(super) async fn run(&mut self, run: &Run) -> Result<Output, Violation> {
         let run = &self.with_ids(run);
-        let restores_backup = run.word(0) == "restore" && !run.has("--disk") && !run.line.contains("-only");
+        let restores_backup = run.word(0) == "restore"
+            && !run.has("--disk")
+            && !run.has("--app")
+            && !run.line.contains("-only");
         if restores_backup && (self.cloud.machines.is_empty() || self.cloud.awaits_data()) {
             self.make_room_for(run.word(1));
         }
         self.commands += 1;
         self.log += &run.to_string();
+        let folders = self.folders();
         let output = self.run_disturbed(run).boxed_local().await;
         let error = output.text.lines().next().unwrap_or_default();
         self.log += &format!("  # {:?} {error:.150}\n", output.exit);
@@ -205,6 +214,7 @@ impl World {
         let finished = Finished { run, output: &output, before: &before, after: &self.cloud };
         self.agreed.note(&finished, self.file_of(run));
         self.agreed.check(&self.cluster, &finished).await?;
+        self.check_applications(&finished, &folders)?;
         self.data.check(&finished, &self.new_backup())?;
         self.let_applications_write();
         Ok(output)
@@ -212,12 +222,17 @@ impl World {
 
     /// Replaces the placeholders of a command line.
     fn with_ids(&self, run: &Run) -> Run {
-        let prefix = format!("mesos-{}-", run.value("--disk").unwrap_or_default());
+        let prefix = format!("mesos-{}-", run.value("--disk").unwrap_or(AGENT));
         let snapshot = self.cloud.snapshots.iter().find(|one| field(one, "volumename").starts_with(&prefix));
         let mut kept = self.cloud.disks.iter().filter(|one| one["virtualmachineid"].is_null());
         let kept = kept.find(|one| field(one, "name").starts_with(&prefix));
+        let volume = self.volume_of(run.value("--app").unwrap_or_default());
+        let replaced = self.folders().replaced.into_keys().rfind(|place| place.volume == volume);
         let line = run
             .line
+            .replace("NOW", &self.cluster.zone.now().to_string())
+            .replace("VOLUME", &volume)
+            .replace("RESTORE", replaced.as_ref().map_or("none", |place| &place.run))
             .replace("BACKUP", self.data.backups.last().map_or("none", |backup| &backup.file))
             .replace("SNAPSHOT", snapshot.map_or("none", |one| field(one, "id")))
             .replace("KEPT", kept.map_or("none", |one| field(one, "id")));

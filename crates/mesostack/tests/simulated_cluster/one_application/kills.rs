@@ -1,0 +1,146 @@
+//! Restores that are killed, and the commands that follow.
+
+use std::time::Duration;
+
+use mesostack_operations::restore::{AppAction, AppRequest, SavedData};
+use tokio::time::sleep;
+
+use super::{
+    disks::{Disks, NextData},
+    shop::*,
+};
+use crate::{
+    command::TestCommand, crashes::kill_operation, data_disks::file_with_disks, test_cluster::TestCluster,
+};
+
+/// Kills a request at its polls. `finish` makes the next runs, and checks the cluster.
+async fn kill(
+    name: &str,
+    prepared: &TestCluster,
+    request: &AppRequest<'_>,
+    finish: impl AsyncFn(&TestCluster),
+) {
+    let killed = async |cluster: &TestCluster, client| {
+        run_as(&TestCommand::of(cluster), cluster, client, request).await.expect("a restore");
+    };
+    kill_operation(name, prepared, 5, killed, async |cluster, _| finish(cluster).await).await;
+}
+
+/// Kills the restore of the database as soon as the disks are in a certain state.
+async fn kill_when(cluster: &TestCluster, is_reached: fn(&Disks) -> bool) {
+    let request = newest(DB);
+    let waiting = async {
+        while !is_reached(&cluster.nodes.residents().disks) {
+            sleep(Duration::from_millis(50)).await;
+        }
+    };
+    tokio::select! {
+        _ = run(cluster, &request) => panic!("the restore was not killed"),
+        () = waiting => {}
+    }
+}
+
+fn is_half_copied(disks: &Disks) -> bool {
+    disks.in_use().flat_map(|folders| folders.copies.values()).any(|copy| *copy == NextData::HalfCopied)
+}
+
+/// Runs another request after a kill. Finishes the killed restore first if the error asks for that.
+async fn run_as_advised(cluster: &TestCluster, request: &AppRequest<'_>) {
+    if let Err(said) = try_run(cluster, request).await {
+        assert!(said.contains("`mesostack restore --app /shop/db` finishes"), "{said}");
+        assert!(run(cluster, &newest(DB)).await.was_interrupted);
+        run(cluster, request).await;
+    }
+    if replaced(cluster).contains(&format!("{DB} 0 latest")) {
+        assert_runs_with(cluster, DB, "saved");
+    } else {
+        assert_untouched(cluster, DB);
+    }
+    assert_no_leftovers(cluster).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_same_command_finishes_a_killed_restore_and_keeps_the_original_data() {
+    let prepared = shop_with(&[AGENT, OTHER_AGENT], &["data", "log"]).await;
+    let original = data(&prepared, DB);
+    kill("restore --app", &prepared, &newest(DB), async |cluster| {
+        run(cluster, &newest(DB)).await;
+        assert_db_has(cluster, "saved").await;
+        let kept = replaced(cluster);
+        assert!(original.iter().all(|data| kept.contains(data)), "{kept:?}");
+        for host in [AGENT, OTHER_AGENT] {
+            assert_eq!(cluster.root_disk(host).await, prepared.root_disk(host).await);
+        }
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_kill_during_a_copy_and_another_between_two_swaps_lose_nothing() {
+    let cluster = shop_with(&[AGENT], &["data", "log"]).await;
+    kill_when(&cluster, is_half_copied).await;
+    assert_untouched(&cluster, DB);
+    kill_when(&cluster, Disks::is_half_swapped).await;
+    let restored = run(&cluster, &newest(DB)).await;
+    assert!(restored.was_interrupted);
+    assert_db_has(&cluster, "saved").await;
+    run(&cluster, &undo(restored)).await;
+    assert_db_has(&cluster, "latest").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_same_command_finishes_the_killed_restore_of_a_removed_application() {
+    let prepared = shop().await;
+    prepared.nodes.residents().remove(DB);
+    let definitions = backup_definitions();
+    let request = from(SavedData { definitions: Some(&definitions), ..saved_db() });
+    kill("restore FILE --app", &prepared, &request, async |cluster| {
+        run(cluster, &request).await;
+        assert_db_has(cluster, "saved").await;
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_same_command_finishes_a_killed_undo() {
+    let prepared = shop().await;
+    let request = undo(run(&prepared, &newest(DB)).await);
+    // A copy of the zone keeps only this part of the time. Without it, the undo could get the id of the restore.
+    prepared.pass_days(1).await;
+    kill("restore --app --undo", &prepared, &request, async |cluster| {
+        if let Err(said) = try_run(cluster, &request).await {
+            // The killed run had only its lease left to release.
+            assert!(said.contains("can be undone once"), "{said}");
+        }
+        assert_db_has(cluster, "latest").await;
+        assert_eq!(replaced(cluster), ["/shop/db 0 saved"]);
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn cancel_removes_the_leftovers_of_a_killed_restore_or_says_how_to_finish_it() {
+    kill("restore --app before --cancel", &shop().await, &newest(DB), async |cluster| {
+        run_as_advised(cluster, &for_db(AppAction::Cancel)).await;
+        assert_untouched(cluster, NEIGHBOUR);
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_restore_of_a_neighbour_never_leaves_the_application_of_a_killed_restore_stopped() {
+    kill("restore --app before another", &shop().await, &newest(DB), async |cluster| {
+        run_as_advised(cluster, &newest(NEIGHBOUR)).await;
+        assert_runs_with(cluster, NEIGHBOUR, "saved");
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn destroy_deletes_the_temporary_disk_of_a_killed_restore() {
+    kill("restore --app before destroy", &shop().await, &newest(DB), async |cluster| {
+        cluster.run_with_snapshots(file_with_disks(2), true, false).await;
+        assert_clean_zone(cluster).await;
+    })
+    .await;
+}
