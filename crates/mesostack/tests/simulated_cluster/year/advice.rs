@@ -46,6 +46,10 @@ impl Messages {
         let line = format!("{problem}: {remedy}");
         match remedy {
             Remedy::Refused { .. } => self.add_text(line),
+            // The operator remembers only the restores of backups, and so cannot repeat this restore.
+            Remedy::RepeatOrCancelAppRestore { application } => {
+                self.add(&line, &[AdvisedCommand::CancelAppRestore { application }])
+            }
             _ => self.add(&line, &remedy.commands()),
         }
     }
@@ -93,6 +97,9 @@ impl World {
                     }
                 }
                 Err(error) => messages.add_text(all_text(error.as_ref())),
+            }
+            if let Some(problem) = inventory.unfinished_app_restore() {
+                messages.add_problem(&problem);
             }
         }
         if self.has_stopped_zookeeper(observed) {
