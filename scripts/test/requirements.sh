@@ -1,7 +1,7 @@
 # The requirements of tests. A test fails without its requirement, so the run leaves it out and counts it as skipped.
 # shellcheck shell=bash disable=SC2034,SC2154 # test.sh sets and reads the variables
 # The filters are nextest's filtersets.
-on_machines='binary(=end_to_end) or binary(=machines) or test(/^(guests|killed::hosted)::/)'
+on_machines='binary(=end_to_end) or binary(=machines) or test(/^(guests|killed::hosted|volume_files::tests::as_root)::/)'
 simulated='binary(=simulated_cluster)'
 # The slow tests of devcloud itself, which only `make test-long` runs.
 only_long='package(=devcloud) and binary(=zone) and test(/^(guests::qemu|killed::hosted|browser|fuzz)::/)'
@@ -39,7 +39,7 @@ select_tests() {
         'binary(=sshd) or test(/^(tests::reaching|recipe::tests::sshd)::/) or (binary(=command_line) and test(/^(nodes|public_keys)::/))' test -x /usr/sbin/sshd
     need haproxy "no HAProxy; $setup" 'binary(=gateway)' test -x /usr/sbin/haproxy
     need zookeeper "no Java or no ZooKeeper; $setup" 'binary(=zookeeper) or binary(=rehearsal)' has_zookeeper
-    need python "no Python; $setup" 'test(/ingress/) or test(/^job_output::/) or test(/^three_masters_survive/) or binary(=end_to_end)' has python3
+    need python "no Python; $setup" 'test(/ingress/) or test(/^volume_files::tests::as_root::/) or test(/^job_output::/) or test(/^three_masters_survive/) or binary(=end_to_end)' has python3
     need age "no age; $setup" 'test(/^backup_inputs::/)' has age ssh-keygen
     need gpg "no gpg; $setup" 'test(/^recipe::tests::(clusterd::|only_a_single_valid_key)/) or test(/^package_source::/)' has gpg
     need sandbox "image scripts need root on Debian or Ubuntu" 'test(/^recipe::tests::(clusterd|seal|sshd|tasks|updates_and_proxy)::/)' has_sandbox

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use mesostack_backup::Keys;
 use mesostack_cluster::{Applied, Observed, Plan};
+use mesostack_config::NodeName;
 use mesostack_timeline::Estimate;
 use miette::Result;
 use tokio::time::Instant;
@@ -13,7 +14,10 @@ use crate::{
     apply::{ApplyOutcome, ApplyRequest, Snapshots, apply_or_destroy, run_plan},
     backup::{BackupRequest, DiskSnapshots, Written, take_backup},
     change::{Confirmed, permit},
-    restore::{RestoreRequest, Restored, restore_zookeeper},
+    restore::{
+        DiskChoice, RestoreRequest, Restored, RestoredDisk, UnknownVolumes, restore_data_disk,
+        restore_zookeeper,
+    },
     upgrade::{self, Rounds, Upgrade, UpgradeOverview, Upgraded, rounds::Reading},
 };
 
@@ -131,4 +135,16 @@ impl<C: upgrade::Command> Rounds<'_, C> {
         first.plan.volume_loss.check().map_err(upgrade::Error::from)?;
         self.carry_out(observe_timeout, first, labels).await.map(Some)
     }
+}
+
+/// Restores an agent's disk. Takes a snapshot of a kept disk first. Returns `None` if the user does not want that.
+///
+/// # Errors
+/// The restore was refused, or did not finish. The same restore continues it.
+pub async fn restore_disk(
+    operation: &Operation<'_>,
+    node: NodeName,
+    choice: &DiskChoice,
+) -> Result<Option<RestoredDisk>> {
+    restore_data_disk(operation, node, choice, UnknownVolumes::Save).await
 }

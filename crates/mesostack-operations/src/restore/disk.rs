@@ -50,19 +50,7 @@ pub struct RestoredDisk {
 ///
 /// # Errors
 /// The restore was refused, or did not finish. The same restore continues it.
-pub async fn restore_disk(
-    operation: &Operation<'_>,
-    node: NodeName,
-    choice: &DiskChoice,
-) -> Result<Option<RestoredDisk>> {
-    restore_disk_with(operation, node, choice, UnknownVolumes::Save).await
-}
-
-/// Works like [`restore_disk`], with a choice for the unknown volumes of a kept disk.
-///
-/// # Errors
-/// The restore was refused, or did not finish. The same restore continues it.
-pub async fn restore_disk_with(
+pub async fn restore_data_disk(
     operation: &Operation<'_>,
     node: NodeName,
     choice: &DiskChoice,

@@ -45,13 +45,13 @@ pub use self::{
     app::{AppAction, AppRequest, ReplacedData, RestoredApp, SavedData, restore_app},
     applications::{Sent, restore_applications},
     cluster::{needs_creation, restore_cluster},
-    disk::{RestoredDisk, restore_disk, restore_disk_with},
+    disk::{RestoredDisk, restore_data_disk},
     disk_choice::DiskChoice,
     secrets::restore_secrets,
     unknown_volumes::UnknownVolumes,
 };
 
-pub use crate::released_names::{restore, restore_with};
+pub use crate::released_names::{restore, restore_disk, restore_with};
 
 /// Time limit for each part of the work in a run without a deadline. Large data takes most of it.
 pub const LONGEST: Duration = Duration::from_secs(2 * 60 * 60);

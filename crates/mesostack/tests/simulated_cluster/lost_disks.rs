@@ -9,7 +9,7 @@ use cloudstack::{
 use devcloud::{InProcess, Limits, ZoneConfig};
 use mesostack_cluster::{SnapshotOrigin, inventory, name_of_copy};
 use mesostack_operations::restore::{
-    DiskChoice, RestoredDisk, UnknownVolumes, restore_disk, restore_disk_with,
+    DiskChoice, RestoredDisk, UnknownVolumes, restore_data_disk, restore_disk,
 };
 use tokio::time::sleep;
 
@@ -403,7 +403,7 @@ async fn an_undo_without_room_for_a_snapshot_needs_the_option() {
 
     let operation = command.operation(&cluster, client, &file_with_snapshots(2));
     let node = "agent-2".parse().expect("a node");
-    Box::pin(restore_disk_with(&operation, node, &undo, UnknownVolumes::Destroy)).await.expect("an undo");
+    Box::pin(restore_data_disk(&operation, node, &undo, UnknownVolumes::Destroy)).await.expect("an undo");
     assert_eq!(Some(cluster.disk_of(AGENT).await.id.to_string()), undo.kept_disk);
 }
 

@@ -40,7 +40,7 @@ async fn disk(run: &Run, arguments: &Restore, choice: &DiskChoice) -> miette::Re
     let node = terminal.cluster.parse_node_name(arguments.disk.as_deref().unwrap_or_default())?;
     let unknown = if arguments.destroy_volumes { UnknownVolumes::Destroy } else { UnknownVolumes::Save };
     let operation = terminal.operation("restore");
-    let Some(restored) = restore::restore_disk_with(&operation, node, choice, unknown).await? else {
+    let Some(restored) = restore::restore_data_disk(&operation, node, choice, unknown).await? else {
         return Ok(run.unconfirmed());
     };
     let kept = restored.kept_disk.as_ref().map(|id| format!(
