@@ -29,7 +29,7 @@ test | test-long)
 # dosfstools, fdisk and qemu-utils make a disk image. age reads an encrypted backup. tinyproxy is for `network.proxy`.
 real)
     packages+=(age apt-utils docker-registry dosfstools fdisk gnupg jq openssl pebble perl python3 qemu-system-x86 qemu-utils skopeo
-        tcpdump tinyproxy-bin umoci wrk xz-utils)
+        tcpdump time tinyproxy-bin umoci wrk xz-utils)
     ;;
 *) echo "usage: $0 demo|test|test-long|real|zone-packages" >&2 && exit 64 ;;
 esac

@@ -78,8 +78,9 @@ prepare_cluster_for_one() {
 }
 
 # Starts a pod with two instances on one agent. Each instance has two volumes, and writes a random text to each volume once.
+# The pod names no user, since Mesos gives the volumes of a pod to the user of its executor.
 deploy_pod_with_volumes() {
-    jq -n '{id: "/one/pod", user: "db", networks: [{mode: "host"}], scaling: {kind: "fixed", instances: 2},
+    jq -n '{id: "/one/pod", networks: [{mode: "host"}], scaling: {kind: "fixed", instances: 2},
         scheduling: {unreachableStrategy: "disabled", upgrade: {minimumHealthCapacity: 0, maximumOverCapacity: 0},
             placement: {constraints: [{fieldName: "hostname", operator: "LIKE", value: "mesos-agent-1([.].*)?"}]}},
         volumes: [("a", "b") | {name: ., persistent: {size: 10}}],

@@ -184,7 +184,7 @@ fn named_candidates<'a>(
     }
     let mut named = Vec::from_iter(all);
     named.retain(|candidate| saved.volumes.is_empty() || saved.volumes.iter().any(|id| has(candidate, id)));
-    named.sort_by_key(|candidate| candidate.volumes[0].created());
+    named.sort_by_key(|candidate| (candidate.volumes[0].created(), &candidate.volumes[0].id));
     Ok(named)
 }
 

@@ -18,7 +18,7 @@ pub(super) enum Refused {
         "the restore of {application} was interrupted after it had copied the data, and the application can be stopped"
     )]
     #[diagnostic(help(
-        "`mesostack restore --app {application}` finishes that restore, and prints how to undo it"
+        "`mesostack restore --app {application}` finishes that restore, and prints how to undo it. If its agent cannot return, first remove the application"
     ))]
     Unfinished { application: String },
 
