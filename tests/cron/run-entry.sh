@@ -35,9 +35,9 @@ timeout 5m sh -c 'until grep -qsF "[y/N]" question.txt; do sleep 0.2; done' || f
 timeout 1h env -i "HOME=$PWD" "LOGNAME=$(id -un)" PATH=/usr/bin:/bin SHELL=/bin/sh /bin/sh -c "$entry" </dev/null &
 running=$!
 # `timeout` leads the process group of the entry.
-is_waiting() { pgrep -g "$running" -f '^mesostack .*--wait' >/dev/null; }
+is_waiting() { pgrep -g "$running" -f '^mesostack .*--wait=' >/dev/null; }
 while kill -0 "$running" 2>/dev/null && ! is_waiting; do sleep 0.2; done
-if [[ $entry == *--wait* ]]; then
+if [[ $entry == *--wait=* ]]; then
     sleep 5
     is_waiting || fail "the entry has not waited for the lease"
 fi
