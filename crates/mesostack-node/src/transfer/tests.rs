@@ -167,6 +167,7 @@ fn a_target_that_cannot_be_written_is_refused_with_the_reason() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_folder_that_the_user_may_not_write_to_is_refused() {
     assert!(is_root(), "only root can run the script as another user");
     let scratch = tempfile::tempdir().unwrap();

@@ -111,6 +111,7 @@ async fn steps(settings: &str) -> Vec<Step> {
 }
 
 #[tokio::test]
+#[ignore = "needs root on Debian or Ubuntu"]
 async fn packages_are_installed_from_a_mirror_with_its_own_key() {
     for daemons in [DAEMONS, ["/opt/clusterd/sbin/mesos-master", "/opt/clusterd/sbin/mesos-agent"]] {
         Archive::new("never", &daemons).install().await.unwrap_or_else(|error| panic!("{error}"));
@@ -118,6 +119,7 @@ async fn packages_are_installed_from_a_mirror_with_its_own_key() {
 }
 
 #[tokio::test]
+#[ignore = "needs root on Debian or Ubuntu"]
 async fn an_expired_key_stops_the_build_machine_with_a_line_that_installs_the_package() {
     let archive = Archive::new("1y", &DAEMONS);
     let said = archive.install().await.unwrap_err();
@@ -129,6 +131,7 @@ async fn an_expired_key_stops_the_build_machine_with_a_line_that_installs_the_pa
 }
 
 #[tokio::test]
+#[ignore = "needs root on Debian or Ubuntu"]
 async fn errors_of_the_archive_are_reported_with_advice() {
     let expired = Archive::new("1y", &DAEMONS);
     let unsigned = Archive::new("never", &DAEMONS);
@@ -161,6 +164,7 @@ async fn errors_of_the_archive_are_reported_with_advice() {
 }
 
 #[tokio::test]
+#[ignore = "needs root on Debian or Ubuntu"]
 async fn only_the_pinned_release_is_installed() {
     let archive = Archive::new("never", &DAEMONS);
     let said =
@@ -169,6 +173,7 @@ async fn only_the_pinned_release_is_installed() {
 }
 
 #[tokio::test]
+#[ignore = "needs root on Debian or Ubuntu"]
 async fn the_archive_supplies_nothing_after_mesos() {
     let archive = Archive::new("never", &DAEMONS);
     let script = "dpkg -s aventer-mesos && apt-get -q update && ! apt-cache show other-of-clusterd";
@@ -176,6 +181,7 @@ async fn the_archive_supplies_nothing_after_mesos() {
 }
 
 #[tokio::test]
+#[ignore = "needs root on Debian or Ubuntu"]
 async fn a_package_with_a_checksum_needs_no_key() {
     let archive = Archive::new("1y", &DAEMONS);
     let url = format!("http://{}/Debian/mesos.deb", archive.server.address());
@@ -216,6 +222,7 @@ printf '[storage]\ndriver = "vfs"\nrunroot = "/run/containers"\ngraphroot = "/va
 "#;
 
 #[tokio::test]
+#[ignore = "needs root on Debian or Ubuntu"]
 async fn a_missing_container_image_is_reported_with_advice() {
     let directory = tempfile::tempdir().unwrap();
     let made =

@@ -14,6 +14,7 @@ printf '%s\n' 'provider ALL=(ALL) ALL' "builder ALL=(ALL) NOPASSWD:ALL $SUDO_MAR
 "#;
 
 #[test]
+#[ignore = "needs root on Debian or Ubuntu"]
 fn the_login_of_the_build_keeps_no_key_password_or_sudo_rule() {
     let context = BuildContext { build_key: None, ..circumstances() };
     let seal = Recipe::new(&material(Vec::new()), &[]).steps(&context).pop().unwrap();
@@ -28,6 +29,7 @@ fn the_login_of_the_build_keeps_no_key_password_or_sudo_rule() {
 }
 
 #[test]
+#[ignore = "needs root on Debian or Ubuntu"]
 fn the_networks_configuration_stays_only_if_cloud_init_does_not_write_it_again() {
     let context = BuildContext { build_key: None, ..circumstances() };
     for (setting, stays) in [

@@ -39,6 +39,7 @@ fn admit(settings: &str, before: &str, afterwards: &str) -> String {
 const INCLUDE: &str = "Include /etc/ssh/sshd_config.d/*.conf";
 
 #[test]
+#[ignore = "needs root on Debian or Ubuntu"]
 fn only_an_operator_logs_in_whatever_the_base_allows_and_cloud_init_writes() {
     for settings in [
         &format!("{INCLUDE}\nSubsystem sftp internal-sftp\nPasswordAuthentication no"),
@@ -55,6 +56,7 @@ fn only_an_operator_logs_in_whatever_the_base_allows_and_cloud_init_writes() {
 }
 
 #[test]
+#[ignore = "needs root on Debian or Ubuntu"]
 fn settings_that_would_lock_the_operators_out_are_not_kept() {
     for (fault, cure) in [
         // sshd accepts the settings, and refuses to run a command that others can write.

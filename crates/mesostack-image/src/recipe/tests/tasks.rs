@@ -31,6 +31,7 @@ chmod 755 /usr/local/bin/dpkg-query"#
 }
 
 #[test]
+#[ignore = "needs root on Debian or Ubuntu"]
 fn mesos_gets_the_cgroups_that_it_knows_and_other_bases_are_refused() {
     let apache = "cgroups-isolator";
     let said = set_up(apache, "252.39-1~deb12u1", "20.10.24+dfsg1-1").unwrap();

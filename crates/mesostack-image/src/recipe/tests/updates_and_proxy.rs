@@ -27,6 +27,7 @@ echo 'deb [trusted=yes] file:/archive ./' >/etc/apt/sources.list
 "#;
 
 #[tokio::test]
+#[ignore = "needs root on Debian or Ubuntu"]
 async fn updates_are_installed_with_their_new_dependencies_unless_the_file_says_no() {
     for (keys, is_updated) in [("", true), ("image.updates = false", false)] {
         let mut steps = load(keys).await.1.steps(&circumstances());
@@ -53,6 +54,7 @@ async fn the_proxy_is_in_each_step_but_not_in_the_digest_or_in_user_data() {
 }
 
 #[test]
+#[ignore = "needs root on Debian or Ubuntu"]
 fn a_kernel_counts_as_replaced_by_a_later_kernel_of_its_flavour_and_by_a_new_file() {
     // The running kernel, another installed kernel, the time of the files, and the metric.
     for (running, other, written, metric) in [
