@@ -32,6 +32,8 @@ mod saved_plan;
 mod state;
 mod steps;
 mod storage;
+#[cfg(test)]
+mod test_model;
 
 pub(crate) use self::record::{add_deleted_tags, data_disks, host_name_of, left_by};
 pub use self::{

@@ -57,7 +57,7 @@ impl Desired {
 
 #[cfg(test)]
 mod tests {
-    use crate::planner::test_model::desired;
+    use crate::test_model::desired;
 
     #[test]
     fn spare_addresses_are_no_nodes_and_leave_room_for_growth() {

@@ -215,8 +215,8 @@ impl From<AdoptionObstacle<'_>> for Obstacle {
 mod tests {
     use super::*;
     use crate::{
-        planner::test_model::{desired, named},
         state::{NetworkState, ResourceRef},
+        test_model::{desired, named},
     };
 
     fn network(id: &str, zone: &str, tags: &[(&str, &str)]) -> Network {

@@ -208,7 +208,7 @@ mod tests {
     use serde_json::{from_value, json};
 
     use super::*;
-    use crate::planner::test_model::desired_from_toml;
+    use crate::test_model::desired_from_toml;
 
     /// Chooses the disk for a file that continues in `[cluster]` with `lines`.
     fn choose(lines: &str, base_mib: Option<u64>) -> Result<(u64, bool), String> {

@@ -9,8 +9,8 @@ use mesostack_config::Node;
 
 use super::{forecast, full_groups};
 use crate::{
-    planner::test_model::desired,
     record::{MoveRecord, Record},
+    test_model::desired,
 };
 
 fn node(number: u16) -> Node {

@@ -265,7 +265,7 @@ fn range_obstacle<'a>(wanted: Ipv4Net, vpc: &'a Vpc, networks: &'a [Network]) ->
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::planner::test_model::desired_from_toml;
+    use crate::test_model::desired_from_toml;
 
     #[test]
     fn a_list_of_sources_needs_a_server_that_has_it_for_port_forwarding_rules() {

@@ -85,7 +85,7 @@ impl Serialize for Plan {
 mod tests {
     use insta::assert_json_snapshot;
 
-    use crate::{plan, planner::test_model::*};
+    use crate::{plan, test_model::*};
 
     #[test]
     fn the_document_of_a_first_plan() {

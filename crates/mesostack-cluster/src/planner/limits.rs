@@ -124,7 +124,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::{RequestedChanges, Size, discovery::adds_resources, planner::test_model::*};
+    use crate::{RequestedChanges, Size, discovery::adds_resources, test_model::*};
 
     fn quota(resource: LimitedResource, limit: u64, used: u64) -> Quota {
         Quota { resource, limit, used }

@@ -64,8 +64,6 @@ mod stop;
 mod tags;
 mod task_features;
 #[cfg(test)]
-pub(crate) mod test_model;
-#[cfg(test)]
 mod tests;
 mod unmanaged;
 mod unmanaged_rules;

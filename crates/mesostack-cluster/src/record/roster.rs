@@ -222,7 +222,7 @@ impl Observed {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::planner::test_model::{complete_cluster, desired};
+    use crate::test_model::{complete_cluster, desired};
 
     #[test]
     fn the_roster_has_the_state_of_each_node() {

@@ -7,8 +7,8 @@ use proptest::prelude::*;
 use super::*;
 use crate::{
     plan,
-    planner::test_model::{complete_cluster, desired, desired_from_toml, empty_zone, named, simulate_step},
     state::MachineState,
+    test_model::{complete_cluster, desired, desired_from_toml, empty_zone, named, simulate_step},
 };
 
 const CLOUD: &str = "https://cloud.example.org/client/api";

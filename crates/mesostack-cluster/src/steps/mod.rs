@@ -122,7 +122,7 @@ pub(super) use self::{
 pub use self::{effect::Effect, masters::configure_masters::Stage, rules::unmanaged_rule::RuleKind};
 pub(super) use crate::networks::SSH;
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
+use crate::test_model::TestCloud;
 
 /// The detail that events show for a finished step, if there is one.
 type StepResult = Result<Option<String>, StepError>;

@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
+use crate::test_model::TestCloud;
 use crate::{
     engine::StepError,
     record::{Entry, OperatorList, Tag, TagKind, with_fingerprint},

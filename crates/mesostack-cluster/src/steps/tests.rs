@@ -11,8 +11,8 @@ use serde_json::json;
 use super::*;
 use crate::{
     plan::Plan,
-    planner::test_model::{desired, named},
     state::{Snapshot, SnapshotOrigin},
+    test_model::{desired, named},
 };
 
 /// Returns a step of each kind, and more where the plan line depends on the data.

@@ -258,8 +258,8 @@ mod tests {
     use super::*;
     use crate::{
         plan,
-        planner::test_model::{complete_cluster, desired, empty_zone},
         steps::{Action, DeleteKeyPair},
+        test_model::{complete_cluster, desired, empty_zone},
     };
 
     fn first_plan(masters: u16, agents: u16) -> Plan {

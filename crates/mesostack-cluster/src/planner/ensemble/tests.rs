@@ -5,10 +5,10 @@ use proptest::prelude::*;
 use super::*;
 use crate::{
     plan,
-    planner::test_model::{complete_cluster, desired, empty_zone, simulate_step},
     record::Entry,
     state::MachineState,
     steps::{Action, Discard, RollOut, WriteTags},
+    test_model::{complete_cluster, desired, empty_zone, simulate_step},
 };
 
 fn steps(plan: &crate::Plan) -> Vec<&Action> {

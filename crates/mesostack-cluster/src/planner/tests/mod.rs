@@ -29,10 +29,10 @@ use crate::{
     OperatorKey, RequestedChanges,
     engine::ConcurrencyGroup,
     plan::Plan,
-    planner::test_model::*,
     record::TagKind,
     state::*,
     steps::{Action, MarkSetUp, Phase, RecordsWritten, Sign},
+    test_model::*,
 };
 
 fn has(plan: &Plan, what: impl Fn(&Action) -> bool) -> bool {

@@ -15,7 +15,7 @@ use crate::{
 };
 
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
+use crate::test_model::TestCloud;
 
 /// Writes tags that say which agents are about to be removed. A drained agent cannot return to service, so the next run has
 /// to continue from there.

@@ -23,7 +23,7 @@ use crate::{
 };
 
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
+use crate::test_model::TestCloud;
 
 /// The pause between two questions to Mesos and Marathon.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);

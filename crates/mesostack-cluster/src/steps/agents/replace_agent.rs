@@ -17,7 +17,7 @@ use crate::{
 };
 
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
+use crate::test_model::TestCloud;
 
 /// Moves an agent's tasks when the cluster can do without it, and writes the tag that it leaves. A drained agent cannot return to
 /// service, so the next run has to continue from there.

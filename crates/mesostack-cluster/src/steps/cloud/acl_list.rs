@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
+use crate::test_model::TestCloud;
 use crate::{
     engine::OnDuplicate,
     state::{ResourceRef, identity},

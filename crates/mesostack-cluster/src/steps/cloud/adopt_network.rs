@@ -7,7 +7,7 @@ use super::{Effect, Line, RunContext, StepKind, StepResult};
 use crate::record::Tag;
 
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
+use crate::test_model::TestCloud;
 
 /// Writes the tags by which later runs know the cluster. Nothing else is changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

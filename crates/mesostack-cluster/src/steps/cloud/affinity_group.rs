@@ -9,11 +9,11 @@ use serde::Serialize;
 
 use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
-#[cfg(test)]
-use crate::planner::test_model::named;
-#[cfg(test)]
 use crate::state::AffinityGroup;
+#[cfg(test)]
+use crate::test_model::TestCloud;
+#[cfg(test)]
+use crate::test_model::named;
 use crate::{
     engine::{StepError, absent_as_found, accept_not_found},
     state::identity,

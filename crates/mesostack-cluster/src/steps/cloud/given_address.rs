@@ -17,9 +17,9 @@ use crate::{
 };
 
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
-#[cfg(test)]
 use crate::state::PublicAddress;
+#[cfg(test)]
+use crate::test_model::TestCloud;
 
 /// Makes the given address the network's source NAT address.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 use crate::engine::{StepError, absent_as_found, accept_not_found};
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
+use crate::test_model::TestCloud;
 
 /// Registers the operator's public key. The key is generated first if this machine has none.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

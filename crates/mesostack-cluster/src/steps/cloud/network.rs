@@ -23,15 +23,15 @@ use crate::{
 };
 
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
-#[cfg(test)]
-use crate::planner::test_model::named;
-#[cfg(test)]
 use crate::state::Network;
 #[cfg(test)]
 use crate::state::Observed;
 #[cfg(test)]
 use crate::state::Tier;
+#[cfg(test)]
+use crate::test_model::TestCloud;
+#[cfg(test)]
+use crate::test_model::named;
 
 /// Waits until the network's router runs or is gone.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

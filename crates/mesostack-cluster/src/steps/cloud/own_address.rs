@@ -20,9 +20,9 @@ use crate::{
 };
 
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
-#[cfg(test)]
 use crate::state::PublicAddress;
+#[cfg(test)]
+use crate::test_model::TestCloud;
 
 /// The number of free addresses that are tried. Another account can take one between the list and the call.
 const MAX_ATTEMPTS: usize = 3;

@@ -20,9 +20,9 @@ use crate::{
 };
 
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
-#[cfg(test)]
 use crate::state::PublicAddress;
+#[cfg(test)]
+use crate::test_model::TestCloud;
 
 /// Acquires the network's public address.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

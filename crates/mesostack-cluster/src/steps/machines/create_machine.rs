@@ -16,9 +16,9 @@ use crate::{
 };
 
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
-#[cfg(test)]
 use crate::state::NetworkState;
+#[cfg(test)]
+use crate::test_model::TestCloud;
 
 /// Deploys a machine without starting it, or reinstalls the node's retired one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

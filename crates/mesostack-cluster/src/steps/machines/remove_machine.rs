@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
+use crate::test_model::TestCloud;
 use crate::{
     engine::{ConcurrencyGroup, OnDuplicate, StepError, absent_as_found, accept_not_found},
     state,

@@ -20,9 +20,9 @@ use crate::{
 };
 
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
-#[cfg(test)]
 use crate::state::NetworkState;
+#[cfg(test)]
+use crate::test_model::TestCloud;
 
 /// The number of times that a machine is recreated.
 const MAX_RECREATIONS: u32 = 2;

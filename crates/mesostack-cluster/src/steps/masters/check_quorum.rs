@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use super::{Effect, Line, RunContext, StepKind, StepResult};
 use crate::engine::StepError;
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
+use crate::test_model::TestCloud;
 
 /// The time in which all masters have to answer.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(30);

@@ -14,9 +14,9 @@ use tokio::time::Instant;
 use super::{Check, Deadline, Effect, Line, Phase, RunContext, StepKind, StepResult};
 use crate::engine::StepError;
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
-#[cfg(test)]
 use crate::state::MachineState;
+#[cfg(test)]
+use crate::test_model::TestCloud;
 
 /// The pause between two requests for the masters' status.
 pub(super) const STATUS_INTERVAL: Duration = Duration::from_secs(1);

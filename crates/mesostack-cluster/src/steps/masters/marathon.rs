@@ -9,9 +9,9 @@ use serde::Serialize;
 use tokio::time::Instant;
 
 use super::{Effect, Line, Phase, RunContext, StepKind, StepResult, configure_masters::STATUS_INTERVAL};
-#[cfg(test)]
-use crate::planner::test_model::TestCloud;
 use crate::state::join_first_few;
+#[cfg(test)]
+use crate::test_model::TestCloud;
 
 /// Starts Marathon on a master and waits until it answers, or stops it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -14,11 +14,11 @@ use tokio::time::{Instant, timeout_at};
 
 use super::{Effect, Phase, RunContext, StepKind, StepResult};
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
-#[cfg(test)]
 use crate::state::MachineState;
 #[cfg(test)]
 use crate::state::ResourceRef;
+#[cfg(test)]
+use crate::test_model::TestCloud;
 use crate::{
     desired::WantedMachine,
     engine::StepError,

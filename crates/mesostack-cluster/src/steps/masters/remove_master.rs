@@ -14,11 +14,11 @@ use super::{
     configure_masters::{MARATHON_TIMEOUT, STATUS_INTERVAL, quorum_at_risk},
 };
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
-#[cfg(test)]
 use crate::record::TagKind;
 #[cfg(test)]
 use crate::state::MachineState;
+#[cfg(test)]
+use crate::test_model::TestCloud;
 use crate::{engine::StepError, record::Entry};
 
 /// The time in which the leaving master's ZooKeeper server votes again after a restart, unless it is broken.

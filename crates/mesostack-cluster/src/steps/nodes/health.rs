@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use super::{Effect, Phase, RunContext, StepKind, StepResult, context::KnownResources};
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
+use crate::test_model::TestCloud;
 use crate::{
     desired::WantedMachine,
     engine::StepError,

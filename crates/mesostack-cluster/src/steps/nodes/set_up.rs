@@ -11,9 +11,9 @@ use tokio::time::{Instant, timeout};
 use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 use crate::engine::{ConcurrencyGroup, StepError};
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
-#[cfg(test)]
 use crate::state::MachineState;
+#[cfg(test)]
+use crate::test_model::TestCloud;
 
 /// The time after which a set-up is slow: usually it takes less, counted from the machine's start.
 const SLOW_SET_UP: Duration = Duration::from_secs(60);

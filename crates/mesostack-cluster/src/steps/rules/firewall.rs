@@ -13,11 +13,11 @@ use crate::{
 };
 
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
-#[cfg(test)]
 use crate::state;
 #[cfg(test)]
 use crate::state::EgressRule;
+#[cfg(test)]
+use crate::test_model::TestCloud;
 
 /// Creates a firewall rule that opens ports of the public address, or an ACL rule that opens ports of the tier's machines.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -14,11 +14,11 @@ use serde::Serialize;
 
 use super::{Effect, Line, RunContext, StepKind, StepResult};
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
-#[cfg(test)]
-use crate::planner::test_model::named;
-#[cfg(test)]
 use crate::state::LoadBalancerRule;
+#[cfg(test)]
+use crate::test_model::TestCloud;
+#[cfg(test)]
+use crate::test_model::named;
 use crate::{
     engine::{ConcurrencyGroup, StepError, absent_as_found, accept_not_found},
     networks::cidr_list,

@@ -6,9 +6,9 @@ use mesostack_messages::events::Work;
 use serde::Serialize;
 
 use super::{Effect, Line, RunContext, StepKind, StepResult};
-#[cfg(test)]
-use crate::planner::test_model::TestCloud;
 use crate::record::TagKind;
+#[cfg(test)]
+use crate::test_model::TestCloud;
 
 /// Removes the tag that keeps others' rules and names their public address. The cluster's address is the source NAT
 /// address then, and its firewall rules follow `access.allow`.

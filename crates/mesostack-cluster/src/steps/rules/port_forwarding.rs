@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::{Effect, Line, RunContext, StepKind, StepResult};
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
+use crate::test_model::TestCloud;
 use crate::{
     convert,
     engine::{ConcurrencyGroup, StepError},

@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::{Effect, Line, RunContext, StepKind, StepResult};
 use crate::engine::ConcurrencyGroup;
 #[cfg(test)]
-use crate::planner::test_model::TestCloud;
+use crate::test_model::TestCloud;
 
 /// Deletes an unmanaged rule.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -7,9 +7,9 @@ use proptest::prelude::*;
 use super::*;
 use crate::{
     plan,
-    planner::test_model::{complete_cluster, desired, simulate_plan, simulate_step},
     record::Entry,
     steps::{Action, WriteTags},
+    test_model::{complete_cluster, desired, simulate_plan, simulate_step},
 };
 
 fn names(plan: &Plan) -> Vec<String> {
