@@ -31,13 +31,14 @@ deploy_postgres() {
     mesostack apps deploy "$1.json" && within 60 accepts_queries "$1" && query "$1" 'create table orders (number bigint)' && add_row "$1"
 }
 
-# keep_adding_rows NAME: adds rows until the file stop exists. NAME.failures gets the time of each failed request.
+# keep_adding_rows NAME: adds rows while agent-1 has the file /run/adding-rows. NAME.failures gets the time of each failed request.
+# The loop runs in the machine, since `zone exec` starts no command while the zone freezes that machine for a snapshot.
 keep_adding_rows() {
-    : >"$1.failures"
-    while [ ! -e stop ] && kill -0 $$; do
-        add_row "$1" 2>/dev/null || date >>"$1.failures"
+    # shellcheck disable=SC2016 # the machine's shell expands them
+    in_machine agent-1 timeout 1h sh -c 'while [ -e /run/adding-rows ]; do
+        timeout 20 psql -qAt -h 127.0.0.1 -p "$0" -U db postgres -c "insert into orders values ($(date +%s%N)) returning number" || date >&2
         sleep 0.5
-    done
+    done' "${database_port[$1]}" >>"$1.rows" 2>"$1.failures"
 }
 
 back_up_disks() { rm -f one.tar.gz && mesostack backup --snapshots one.tar.gz; }
@@ -60,7 +61,7 @@ clear_group_one() {
         for name in "${!database_agent[@]}" pod; do restore_one "$name" >/dev/null 2>&1 || true; done
         restore_one db --cancel || return
     fi
-    for name in agent-1 agent-2; do in_machine "$name" rm -rf /usr/local/bin/ionice "$agent_directory/mesostack-restore" || return; done
+    for name in agent-1 agent-2; do in_machine "$name" rm -rf /run/adding-rows /usr/local/bin/ionice "$agent_directory/mesostack-restore" || return; done
     for id in $(cloud listSnapshots | jq -r '.[].snapshot[]?.id'); do cloud_job deleteSnapshot "id=$id" >/dev/null || return; done
 }
 
@@ -194,7 +195,7 @@ restores_pod() {
 part_one_application() {
     local name machines neighbour_task writers=()
     prepare_cluster_for_one
-    rm -f stop
+    in_machine agent-1 touch /run/adding-rows
     for name in db neighbour; do
         need "the database /one/$name" deploy_postgres "$name"
         keep_adding_rows "$name" &
@@ -212,7 +213,7 @@ part_one_application() {
     restores_into_copy
     restores_removed_database
     restores_pod
-    touch stop && wait "${writers[@]}"
+    in_machine agent-1 rm /run/adding-rows && wait "${writers[@]}"
     check "no temporary disk is left" prints 0 count_temporary_disks
     check "no machine was replaced" prints "$machines" all_machine_ids
     check "the neighbour has all $(wc -l <neighbour.rows) rows" holds_rows neighbour neighbour.rows
