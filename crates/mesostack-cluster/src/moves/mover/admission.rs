@@ -98,7 +98,8 @@ impl Mover {
             for Leaving { spec, instances } in on_agent {
                 let Some(application) = self.applications.get_mut(&spec.id) else { continue };
                 application.ended.extend(instances.into_iter().map(Launch::of));
-                if departure.returns {
+                let can_lose_volume = self.changes_disks && spec.needs.is_resident;
+                if departure.returns && !can_lose_volume {
                     application.awaited_agent = Some(agent)
                 } else {
                     application.fewer = Some(application.ready(spec))

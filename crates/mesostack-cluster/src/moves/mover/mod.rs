@@ -81,6 +81,8 @@ pub(crate) struct Mover {
     spreading: BTreeSet<String>,
     /// The time until which the outdated agents stay deactivated.
     steers_until: Option<Instant>,
+    /// True if agents return with other data disks, which can lack the volumes of their tasks.
+    changes_disks: bool,
     /// Agents that this run creates.
     coming: BTreeSet<Ipv4Addr>,
     /// The time until which the room of new and replaced agents is awaited.
@@ -107,6 +109,7 @@ impl Mover {
             outdated: BTreeSet::new(),
             spreading: BTreeSet::new(),
             steers_until: None,
+            changes_disks: false,
             coming: BTreeSet::new(),
             awaits_room_until: now,
             blocked_since: None,
@@ -115,6 +118,11 @@ impl Mover {
             warnings: Vec::new(),
             failure: None,
         }
+    }
+
+    /// Leaves the wait for tasks with volumes to the restore, which knows the volumes of the restored disks.
+    pub(crate) fn expect_other_disks(&mut self) {
+        self.changes_disks = true;
     }
 
     /// Prefers other agents to these.

@@ -80,6 +80,9 @@ impl Moves {
     pub(crate) fn new(desired: &Desired, observed: &Observed, actions: &[&Action], limits: &Limits) -> Self {
         let now = Instant::now();
         let mut mover = Mover::new(observed.record().moves().collect(), limits.health, now);
+        if !desired.restore().disks.is_empty() {
+            mover.expect_other_disks();
+        }
         let is_upgrade = actions.iter().any(|action| matches!(action, Action::Leave(_)));
         if is_upgrade {
             mover.avoid(agents_with_another_image(desired, observed));
