@@ -1,6 +1,7 @@
 //! The record of an unfinished `mesostack restore --app`, and the names of its temporary disks.
 
 use cloudstack::{Id, resource::Volume};
+use jiff::Timestamp;
 
 use super::{Record, Tag, TagKind, data_disks::is_deleted};
 
@@ -32,6 +33,15 @@ pub struct VolumeSwitch {
 impl AppRestore {
     /// The length of the longest id of an application that fits into the tag.
     pub const LONGEST_APPLICATION: usize = 220;
+
+    /// Returns the id of a restore that begins at this time.
+    pub fn run_at(time: Timestamp) -> String {
+        time.strftime("%Y%m%dT%H%M%SZ").to_string()
+    }
+
+    pub fn began(&self) -> Option<Timestamp> {
+        self.run.parse().ok()
+    }
 
     pub(crate) fn tags(&self) -> Vec<Tag> {
         let Self { run, request, application, switch } = self;

@@ -8,7 +8,7 @@ use std::{fmt, path::Path, time::Duration};
 
 use futures::{StreamExt, stream};
 use mesostack_backup::{BackupSource, ClusterPart, Recipient, SavedAgent, SavedSecrets, SecretsPart, Taken};
-use mesostack_cluster::{Action, BackupPlans, Observed, Plan, plan_backup_snapshots};
+use mesostack_cluster::{Action, AppRestore, BackupPlans, Observed, Plan, plan_backup_snapshots};
 use mesostack_messages::{ErrorContext, UserError, events::Event};
 use mesostack_node::host_name;
 use miette::Result;
@@ -255,6 +255,15 @@ async fn write(
         .await?;
     if taken.manifest.marathon.is_none() {
         missing.push(MissingPart::Applications);
+    }
+    if let Some(AppRestore { application, switch: Some(_), .. }) = observed.record().app_restore() {
+        let advice = format!("run `mesostack restore --app {application}`, and take another backup");
+        warn(
+            operation,
+            format!(
+                "the backup can have {application} with 0 instances, since its restore is unfinished; {advice}"
+            ),
+        );
     }
     for part in &missing {
         warn(operation, part.to_string());

@@ -415,10 +415,10 @@ async fn interleave_all(seeds: impl Iterator<Item = u64>) {
     let mut kills = 0;
     for seed in seeds {
         let (more_leases, more_changes, more_kills) = interleave(seed).await;
-        times = times + 1;
-        leases = leases + more_leases;
-        changes = changes + more_changes;
-        kills = kills + more_kills;
+        times += 1;
+        leases += more_leases;
+        changes += more_changes;
+        kills += more_kills;
     }
     println!(
         "two or three operators interleaved {times} times: the lease changed its holder {leases} times, {kills} runs were \

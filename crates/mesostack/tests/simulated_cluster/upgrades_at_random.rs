@@ -146,9 +146,9 @@ async fn kill_upgrades(prepared: &Prepared, seeds: impl Iterator<Item = u64>) {
         cluster.assert_instances("/pod", 2, if faulty { 0 } else { 2 });
         let agents = cluster.nodes.agents.lock().expect("no panic").clone();
         assert_eq!(agents.drained(), Vec::<&str>::new(), "seed {seed}: left draining");
-        runs = runs + 1;
-        with_faults = with_faults + usize::from(faulty);
-        returns = returns + usize::from(target == 0);
+        runs += 1;
+        with_faults += usize::from(faulty);
+        returns += usize::from(target == 0);
     }
     println!(
         "{runs} upgrades ({with_faults} with faults in the zone, {returns} of them back), {kills} kills and {failures} failed \

@@ -58,6 +58,12 @@ impl RunContext<'_> {
             return Ok(false);
         }
         let template = &step.template.id;
+        // A reinstalled machine keeps its disks, and could mount the temporary disk of an interrupted restore as its data disk.
+        for temporary in &self.observed.snapshots.temporary_disks {
+            if temporary.disk.is_attached_to(&id) {
+                self.detach_temporary_disk(work, &temporary.disk.reference.id).await?;
+            }
+        }
         let refusal = self.restore(work, &id, template, size).await?;
         if refusal.is_some() || !self.has_root_disk(work, &id, template, size).await? {
             let why = refusal.unwrap_or_else(|| "its new root disk has another size".to_owned());

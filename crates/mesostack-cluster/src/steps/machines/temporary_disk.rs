@@ -115,7 +115,7 @@ impl StepKind for DeleteTemporaryDisk {
 
 impl RunContext<'_> {
     /// Waits until no job creates or attaches the disk, and detaches the disk if it is attached.
-    async fn detach_temporary_disk(&self, work: &Work, disk: &Id) -> Result<(), StepError> {
+    pub(super) async fn detach_temporary_disk(&self, work: &Work, disk: &Id) -> Result<(), StepError> {
         let began = Instant::now();
         let check = async || {
             let volume = self.engine.client.list(&ListVolumes::new().id(disk)).await?.pop();

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jiff::Timestamp;
 use mesostack_cluster::{Observed, PersistentVolume, Snapshot};
 use mesostack_config::NodeName;
 use serde::Serialize;
@@ -62,17 +63,20 @@ pub(super) fn by_instance(volumes: &[PersistentVolume]) -> Vec<Vec<PersistentVol
 }
 
 /// Chooses the snapshots. `present` has the volumes that the saved application has now.
+///
+/// A repeated restore ignores the snapshots since its first run `began`, which have the damaged data or the empty volumes.
 pub(super) fn sources(
     cluster: &str,
     observed: &Observed,
     saved: &SavedData<'_>,
     present: &[PersistentVolume],
+    began: Option<Timestamp>,
 ) -> Result<Sources, Refused> {
     if observed.snapshots.is_forbidden {
         return Err(Refused::SnapshotsForbidden);
     }
     let mut snapshots = if saved.snapshots.is_empty() {
-        newest_snapshots(cluster, observed, saved)
+        newest_snapshots(cluster, observed, saved.before, began)
     } else {
         named_snapshots(observed, &saved.snapshots)?
     };
@@ -87,13 +91,24 @@ pub(super) fn sources(
 }
 
 /// Returns the newest snapshot of each agent. A removed agent counts only if its snapshot is as new as that of a present agent.
-fn newest_snapshots(cluster: &str, observed: &Observed, saved: &SavedData<'_>) -> Vec<AgentSnapshot> {
+fn newest_snapshots(
+    cluster: &str,
+    observed: &Observed,
+    before: Option<Timestamp>,
+    began: Option<Timestamp>,
+) -> Vec<AgentSnapshot> {
     let mut newest = Vec::new();
     for (agent, all) in &observed.snapshots.by_agent {
-        let snapshot = match saved.before {
-            Some(limit) => all.iter().find(|snapshot| snapshot.created <= limit),
+        let newest_until = |limit| all.iter().find(|snapshot| snapshot.created <= limit);
+        let mut snapshot = match before {
+            Some(limit) => newest_until(limit),
             None => observed.snapshot_to_restore(agent),
         };
+        if let Some(began) = began
+            && snapshot.is_some_and(|snapshot| snapshot.created > began)
+        {
+            snapshot = newest_until(began);
+        }
         if let Some(snapshot) = snapshot
             && NodeName::of_host(cluster, agent).is_some()
         {
@@ -167,6 +182,25 @@ pub(super) fn transfers(
     transfers.extend(take_pairs(&mut candidates, &mut instances, |from, to| from.agent == to.agent)?);
     transfers.extend(take_pairs(&mut candidates, &mut instances, |_, _| true)?);
     Ok(transfers)
+}
+
+/// Checks that a definition that is not deployed yet asks for one instance for each candidate.
+pub(super) fn check_instances(
+    saved: &SavedData<'_>,
+    candidates: &[SavedInstance],
+    definition: &serde_json::Value,
+) -> Result<(), Refused> {
+    let candidates = named_candidates(saved, candidates)?;
+    let wanted =
+        definition["instances"].as_u64().or(definition["scaling"]["instances"].as_u64()).unwrap_or(1);
+    let found = candidates.len() as u64;
+    if wanted == 0 || found < wanted {
+        return Err(Refused::OtherNumberOfInstances { wanted, found });
+    }
+    if found > wanted {
+        return Err(several(&candidates));
+    }
+    Ok(())
 }
 
 /// Returns the candidates that `--volume` names, or all candidates without that option, the oldest first.

@@ -104,13 +104,18 @@ impl<'a> Cluster<'a> {
         Ok(())
     }
 
-    /// Records the state of the restore, or with `None` its end.
-    pub(super) async fn record(
-        &mut self,
-        confirmed: &Confirmed<'_>,
-        restore: Option<&AppRestore>,
-    ) -> Result<()> {
-        let plan = plan_app_restore_record(&self.desired, &self.observed, restore);
+    /// Removes the record. The cloud is not read again, so that a finished restore cannot fail afterwards.
+    pub(super) async fn end_record(&self, confirmed: &Confirmed<'_>) -> Result<()> {
+        let plan = plan_app_restore_record(&self.desired, &self.observed, None);
+        if !plan.is_empty() {
+            confirmed.apply(Planned::new(&self.desired, self.observed.clone(), plan)).boxed_local().await?;
+        }
+        Ok(())
+    }
+
+    /// Records the state of the restore.
+    pub(super) async fn record(&mut self, confirmed: &Confirmed<'_>, restore: &AppRestore) -> Result<()> {
+        let plan = plan_app_restore_record(&self.desired, &self.observed, Some(restore));
         self.apply(confirmed, plan).await
     }
 

@@ -7,6 +7,7 @@ use std::{
 
 use cloudstack::Id;
 use futures::FutureExt;
+use jiff::Timestamp;
 use mesostack_backup::Change;
 use mesostack_cluster::{Obstacle, PersistentVolume, temporary_disk_obstacles};
 use mesostack_messages::{
@@ -60,6 +61,7 @@ impl<'a> CopyPlan<'a> {
         cluster: &mut Cluster<'_>,
         target: &'a str,
         saved: &'a SavedData<'a>,
+        began: Option<Timestamp>,
     ) -> Result<Self> {
         let operation = cluster.operation;
         operation.read(cluster.observed.read_snapshots(&operation.client)).await?;
@@ -69,7 +71,12 @@ impl<'a> CopyPlan<'a> {
         if let Some(application) = cluster.find_application(target).await? {
             application.check()?;
             volumes = application.volumes;
-        } else if let Some(definitions) = saved.definitions {
+        } else if let Some(definitions) = saved.definitions
+            && let Some(definition) = saved.definition(target)
+        {
+            if volume_sizes(definition).is_empty() {
+                return Err(Refused::NoVolumes { application: target.to_owned() }.into());
+            }
             deployment = cluster.deployment_of(target, definitions).await?;
         } else {
             return Err(Refused::NotDeployed { application: target.to_owned() }.into());
@@ -79,7 +86,7 @@ impl<'a> CopyPlan<'a> {
         }
         let original = cluster.find_application(&saved.application).await?;
         let present = original.map(|original| original.volumes).unwrap_or_default();
-        let sources = choice::sources(cluster.desired.cluster(), &cluster.observed, saved, &present)?;
+        let sources = choice::sources(cluster.desired.cluster(), &cluster.observed, saved, &present, began)?;
         let expected = match sources.expected {
             Some(instances) => choice::transfers(saved, &instances, &volumes)?,
             None => Vec::new(),
@@ -126,7 +133,10 @@ impl<'a> CopyPlan<'a> {
         if found.instances.is_empty() {
             return Err(Refused::NotInSnapshots { application: self.saved.application.clone() }.into());
         }
-        if !self.deployment.is_empty() {
+        if !self.deployment.is_empty()
+            && let Some(definition) = self.saved.definition(self.target)
+        {
+            choice::check_instances(self.saved, &found.instances, definition)?;
             let step = format!("deploy {}", self.target);
             with_steps(confirmed, async |steps| {
                 steps.run(&step, self.deploy(cluster).boxed_local(), |()| None).await

@@ -12,11 +12,7 @@ use miette::Result;
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::{
-    choice::{by_instance, volume_sizes},
-    cluster::Cluster,
-    refusal::Refused,
-};
+use super::{choice::by_instance, cluster::Cluster, refusal::Refused};
 use crate::{OBSERVE_TIMEOUT, restore::MARATHON_TIMEOUT};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -37,7 +33,7 @@ impl Application {
     /// Checks that the application can be stopped alone, and that it will start again on the same volumes.
     pub(super) fn check(&self) -> Result<(), Refused> {
         let application = self.spec.id.clone();
-        let wanted = self.spec.wanted;
+
         let with_volumes = by_instance(&self.volumes).len();
         if with_volumes == 0 {
             return Err(Refused::NoVolumes { application });
@@ -45,13 +41,20 @@ impl Application {
         if let Some(unreachable) = self.spec.instances.iter().find(|instance| instance.is_unreachable) {
             return Err(Refused::AgentAway { agent: unreachable.host.clone() });
         }
-        if wanted > 0 && with_volumes > wanted as usize {
-            return Err(Refused::SpareVolumes { application, wanted, with_volumes });
-        }
+        self.check_spare_volumes()?;
         if !self.has_all_volumes() {
             return Err(Refused::WaitingInstances { application, with_volumes });
         }
         self.check_is_deployed_alone()
+    }
+
+    pub(super) fn check_spare_volumes(&self) -> Result<(), Refused> {
+        let wanted = self.spec.wanted;
+        let with_volumes = by_instance(&self.volumes).len();
+        if wanted > 0 && with_volumes > wanted as usize {
+            return Err(Refused::SpareVolumes { application: self.spec.id.clone(), wanted, with_volumes });
+        }
+        Ok(())
     }
 
     fn check_is_deployed_alone(&self) -> Result<(), Refused> {
@@ -178,15 +181,6 @@ impl Cluster<'_> {
 
     /// Returns the changes that deploy a backup's definition again, with the groups above that definition.
     pub(super) async fn deployment_of(&self, id: &str, backup: &Definitions) -> Result<Vec<Change>> {
-        let application = id.to_owned();
-        let Some(definition) =
-            backup.apps.iter().chain(&backup.pods).find(|definition| definition["id"] == id)
-        else {
-            return Err(Refused::NotDeployed { application }.into());
-        };
-        if volume_sizes(definition).is_empty() {
-            return Err(Refused::NoVolumes { application }.into());
-        }
         self.ask_marathon("read Marathon's applications", async |marathon, deadline| {
             let present = Definitions::read(marathon, deadline).await?;
             let wanted = match marathon.role(deadline).await? {

@@ -90,6 +90,14 @@ pub async fn restore_app(operation: &Operation<'_>, request: &AppRequest<'_>) ->
                 ..RestoredApp::default()
             })));
         }
+        if let Some(other) = cluster.observed.record().app_restore()
+            && other.application != request.target
+        {
+            operation.command.note(&format!(
+                "this also cancels the interrupted restore of {}, which has changed no volume",
+                other.application
+            ));
+        }
         overview.show(operation)?;
         let question = overview.question();
         let planned = Planned::new(&cluster.desired, cluster.observed, Plan::default());
@@ -102,16 +110,24 @@ impl<'a> Task<'a> {
     async fn of(cluster: &mut Cluster<'_>, request: &'a AppRequest<'a>) -> Result<Self> {
         let target = &request.target;
         if let Some(restore) = cluster.observed.record().app_restore()
-            && let Some(switch) = restore.switch
+            && let Some(mut switch) = restore.switch
         {
             if !request.finishes(&restore) {
                 return Err(Refused::Unfinished { application: restore.application }.into());
+            }
+            // Somebody can have scaled the application since. With the recorded number, Marathon would choose among the volumes.
+            if let Some(application) = cluster.find_application(target).await?
+                && application.spec.wanted > 0
+            {
+                application.check_spare_volumes()?;
+                switch.instances = application.spec.wanted;
             }
             return Ok(Self::Finish { restore, switch });
         }
         Ok(match &request.action {
             AppAction::Restore(saved) => {
-                let plan = CopyPlan::new(cluster, target, saved).await?;
+                let began = request.repeats(&cluster.observed).and_then(|restore| restore.began());
+                let plan = CopyPlan::new(cluster, target, saved, began).await?;
                 check_obstacles(&plan.obstacles(cluster), &cluster.operation.source)?;
                 Self::Begin(NextData::Snapshots(plan))
             }
@@ -119,9 +135,7 @@ impl<'a> Task<'a> {
                 Self::Begin(NextData::Replaced(cluster.data_for_undo(target, run).await?))
             }
             AppAction::Cancel => Self::CleanUp(Vec::new()),
-            AppAction::DeleteReplaced => {
-                Self::CleanUp(cluster.replaced_data(target, &cluster.agents()).await?)
-            }
+            AppAction::DeleteReplaced => Self::CleanUp(cluster.data_for_deletion(target).await?),
         })
     }
 
@@ -168,12 +182,12 @@ async fn begin(
     data: &NextData<'_>,
 ) -> Result<Option<RestoredApp>> {
     let operation = confirmed.operation;
-    let restore = AppRestore {
-        run: operation.client.now().strftime("%Y%m%dT%H%M%SZ").to_string(),
+    let restore = request.repeats(&cluster.observed).unwrap_or_else(|| AppRestore {
+        run: AppRestore::run_at(operation.client.now()),
         request: request.digest(),
         application: request.target.clone(),
         switch: None,
-    };
+    });
     let prepared = prepare(cluster, confirmed, &restore, data).boxed_local().await;
     if let Ok(Some(switch)) = prepared {
         return finish(cluster, confirmed, restore, switch).boxed_local().await.map(Some);
@@ -207,7 +221,7 @@ async fn prepare(
         };
         cluster.remove_leftovers(confirmed, &needed).await?;
     }
-    cluster.record(confirmed, Some(restore)).await?;
+    cluster.record(confirmed, restore).await?;
     let run = &restore.run;
     let volumes: Vec<PersistentVolume> = match data {
         NextData::Snapshots(plan) => match plan.copy(cluster, confirmed, run).boxed_local().await? {
@@ -239,15 +253,12 @@ async fn finish(
     switch: VolumeSwitch,
 ) -> Result<RestoredApp> {
     restore.switch = Some(switch);
-    cluster.record(confirmed, Some(&restore)).await?;
+    cluster.record(confirmed, &restore).await?;
+    let AppRestore { run, application, .. } = restore.clone();
+    confirmed.operation.command.note(&format!(
+"the data of the restore {run} is ready. If this command is interrupted, {application} can stay stopped until you run it again"
+));
     let finished = switch::finish(cluster, confirmed, &restore, switch).boxed_local().await;
-    let AppRestore { run, application, .. } = restore;
-    if cluster.observed.record().app_restore().is_some() {
-        confirmed
-            .operation
-            .command
-            .note(&format!("{application} can stay stopped until the same command has finished the restore"));
-    }
     Ok(RestoredApp { application, restore: Some(run), volumes: finished?, ..RestoredApp::default() })
 }
 
@@ -255,7 +266,7 @@ async fn finish(
 async fn cancel(cluster: &mut Cluster<'_>, confirmed: &Confirmed<'_>) -> Result<()> {
     cluster.observed = confirmed.operation.observe_existing().await?;
     cluster.remove_leftovers(confirmed, &BTreeSet::new()).await?;
-    cluster.record(confirmed, None).await
+    cluster.end_record(confirmed).await
 }
 
 async fn delete(cluster: &Cluster<'_>, confirmed: &Confirmed<'_>, replaced: &[ReplacedData]) -> Result<()> {

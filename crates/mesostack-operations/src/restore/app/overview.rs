@@ -44,6 +44,8 @@ impl Overview<'_> {
     pub(super) fn question(&self) -> &'static str {
         if self.changes_volumes() {
             "Restore these volumes?"
+        } else if self.deploys {
+            "Search these snapshots, and deploy the application if they have its data?"
         } else if self.snapshots.is_empty() {
             "Delete this data?"
         } else {

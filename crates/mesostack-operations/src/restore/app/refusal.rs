@@ -18,7 +18,7 @@ pub(super) enum Refused {
         "the restore of {application} was interrupted after it had copied the data, and the application can be stopped"
     )]
     #[diagnostic(help(
-        "`mesostack restore --app {application}` finishes that restore, and prints how to undo it. If its agent cannot return, first remove the application"
+        "`mesostack restore --app {application}` finishes that restore, and prints how to undo it. If an agent is away, first run `mesostack heal`, or wipe only the task on that agent"
     ))]
     Unfinished { application: String },
 
@@ -90,6 +90,15 @@ pub(super) enum Refused {
         "choose another time, or name the snapshots with --snapshot to restore only the other instances. A new definition must not have more instances than the snapshots"
     ))]
     TooFewInstances { volume: PersistentVolume },
+
+    #[error(
+        "the backup's definition asks for {}, and the chosen snapshots have the volumes of {found}",
+        counted(wanted, "instance")
+    )]
+    #[diagnostic(help(
+        "choose another time, or deploy the definition with that number of instances and run the command again"
+    ))]
+    OtherNumberOfInstances { wanted: u64, found: u64 },
 
     #[error("the snapshots have more candidates than the application has instances for them:\n{}", candidates.join("\n"))]
     #[diagnostic(help(

@@ -41,6 +41,17 @@ impl Cluster<'_> {
         Ok(replaced)
     }
 
+    /// Lists the replaced data of an application on all agents whose machines run, and names the other agents.
+    pub(super) async fn data_for_deletion(&self, application: &str) -> Result<Vec<ReplacedData>> {
+        let mut agents = self.agents();
+        for absent in agents.extract_if(.., |agent| !self.observed.is_in_service(agent)) {
+            self.operation
+                .command
+                .note(&format!("{absent} does not serve, so any replaced data on that agent stays"));
+        }
+        self.replaced_data(application, &agents).await
+    }
+
     /// Returns the data that the undo of a restore puts back.
     pub(super) async fn data_for_undo(&self, id: &str, run: &str) -> Result<Vec<ReplacedData>> {
         let application = self.application(id).await?;

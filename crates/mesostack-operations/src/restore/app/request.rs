@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use mesostack_backup::Definitions;
-use mesostack_cluster::AppRestore;
+use mesostack_cluster::{AppRestore, Observed};
 use mesostack_node::marathon_definition::is_id;
 use sha2::{Digest, Sha256};
 
@@ -46,6 +46,12 @@ pub struct SavedData<'a> {
 }
 
 impl SavedData<'_> {
+    /// Returns the backup's definition of an application or a pod.
+    pub(super) fn definition(&self, id: &str) -> Option<&serde_json::Value> {
+        let backup = self.definitions?;
+        backup.apps.iter().chain(&backup.pods).find(|definition| definition["id"] == id)
+    }
+
     /// Returns true if the user has named the data, and so may leave instances out.
     pub(super) fn is_named(&self) -> bool {
         !self.snapshots.is_empty() || !self.volumes.is_empty()
@@ -65,6 +71,14 @@ impl AppRequest<'_> {
     pub(super) fn finishes(&self, restore: &AppRestore) -> bool {
         let has_no_options = matches!(&self.action, AppAction::Restore(saved) if saved.application == self.target && saved.before.is_none() && !saved.is_named());
         self.target == restore.application && (has_no_options || self.digest() == restore.request)
+    }
+
+    /// Returns the interrupted restore that had the same request.
+    pub(super) fn repeats(&self, observed: &Observed) -> Option<AppRestore> {
+        observed
+            .record()
+            .app_restore()
+            .filter(|restore| restore.application == self.target && restore.request == self.digest())
     }
 
     /// Returns a short text that is the same for requests that ask for the same data.

@@ -48,7 +48,7 @@ enum Failure {
 
 /// Finishes a restore whose copies are complete, and removes its record. Returns the volumes that have got other data.
 pub(super) async fn finish(
-    cluster: &mut Cluster<'_>,
+    cluster: &Cluster<'_>,
     confirmed: &Confirmed<'_>,
     restore: &AppRestore,
     switch: VolumeSwitch,
@@ -56,7 +56,7 @@ pub(super) async fn finish(
     let application = restore.application.clone();
     let Some(before) = cluster.find_application(&application).await? else {
         cluster.change_where_possible(&cluster.agents(), VolumeChange::DiscardCopies).await;
-        cluster.record(confirmed, None).await?;
+        cluster.end_record(confirmed).await?;
         return Err(Failure::Removed { application }.into());
     };
     let agents = agents_of(&before.volumes);
@@ -72,7 +72,7 @@ pub(super) async fn finish(
     let ready = switching.await?;
     let replaced = cluster.replaced_data(&application, &agents).await?;
     cluster.change_where_possible(&agents, VolumeChange::DiscardCopies).await;
-    cluster.record(confirmed, None).await?;
+    cluster.end_record(confirmed).await?;
 
     let Some(Application { mut volumes, .. }) = ready else {
         return Err(Failure::NotReady { application, run: restore.run.clone() }.into());

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use devcloud::ZoneConfig;
 use mesostack_operations::restore::{AppAction, AppRequest, SavedData};
 use tokio::time::sleep;
 
@@ -10,7 +11,10 @@ use super::{
     shop::*,
 };
 use crate::{
-    command::TestCommand, crashes::kill_operation, data_disks::file_with_disks, test_cluster::TestCluster,
+    command::TestCommand,
+    crashes::kill_operation,
+    data_disks::file_with_disks,
+    test_cluster::{Request, TestCluster},
 };
 
 /// Kills a request at its polls. `finish` makes the next runs, and checks the cluster.
@@ -143,4 +147,25 @@ async fn destroy_deletes_the_temporary_disk_of_a_killed_restore() {
         assert_clean_zone(cluster).await;
     })
     .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_repeated_restore_ignores_a_snapshot_that_was_taken_after_the_kill() {
+    let cluster = shop().await;
+    kill_when(&cluster, is_half_copied).await;
+    save(&cluster, AGENT, "damaged").await;
+    run(&cluster, &newest(DB)).await;
+    assert_db_has(&cluster, "saved").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_reinstalled_agent_does_not_boot_with_the_temporary_disk_of_a_killed_restore() {
+    let prepared = shop().await;
+    let cluster = prepared.fork_with(ZoneConfig { users_may_expunge: false, ..prepared.zone.config() }).await;
+    kill_when(&cluster, is_half_copied).await;
+    let machine = cluster.disk_of(AGENT).await.virtual_machine_id;
+    cluster.apply(Request::replacing(file_with_disks(2), "agent-2")).await;
+    let mut attached = cluster.data_volumes().await;
+    attached.retain(|disk| disk.virtual_machine_id == machine);
+    assert_eq!(Vec::from_iter(attached.iter().map(|disk| disk.name.as_str())), ["mesos-agent-2-data"]);
 }

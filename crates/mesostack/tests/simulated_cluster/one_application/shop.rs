@@ -29,6 +29,7 @@ pub(super) async fn shop_with(hosts: &[&str], volumes: &[&str]) -> TestCluster {
     let cluster = TestCluster::running(&file_with_disks(2)).await;
     for host in [AGENT, OTHER_AGENT] {
         let disk = cluster.disk_of(host).await.id.to_string();
+        cluster.nodes.residents().disks.by_id.entry(disk.clone()).or_default();
         cluster.nodes.residents().disks.mounted.insert(host.to_owned(), disk);
     }
     cluster.deploy_resident(definition(DB, hosts.len(), volumes), hosts).await;

@@ -66,7 +66,7 @@ fn choose(saved: &SavedData<'_>, present: &[PersistentVolume]) -> Result<Sources
         let all = vec![snapshot(&host, 20), snapshot(&host, 10)];
         observed.snapshots.by_agent.insert(host, all);
     }
-    sources("mesos", &observed, saved, present)
+    sources("mesos", &observed, saved, present, None)
 }
 
 fn ids(sources: &Sources) -> Vec<&str> {
