@@ -35,6 +35,7 @@ impl TestCluster {
     pub(crate) async fn disk_of(&self, host_name: &str) -> Volume {
         let mut disks = self.data_volumes().await;
         disks.retain(|disk| disk.vm_name.as_ref().is_some_and(|name| name.starts_with(host_name)));
+        disks.retain(|disk| !disk.name.contains("-temporary-copy-of-"));
         assert_eq!(disks.len(), 1, "{disks:?}");
         disks.remove(0)
     }

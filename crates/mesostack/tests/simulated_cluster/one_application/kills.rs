@@ -24,6 +24,8 @@ async fn kill(
     request: &AppRequest<'_>,
     finish: impl AsyncFn(&TestCluster),
 ) {
+    // A copy of the zone keeps only this part of the time. Its clock would otherwise be behind the snapshots and earlier restores.
+    prepared.pass_days(1).await;
     let killed = async |cluster: &TestCluster, client| {
         run_as(&TestCommand::of(cluster), cluster, client, request).await.expect("a restore");
     };
@@ -109,8 +111,7 @@ async fn the_same_command_finishes_the_killed_restore_of_a_removed_application()
 async fn the_same_command_finishes_a_killed_undo() {
     let prepared = shop().await;
     let request = undo(run(&prepared, &newest(DB)).await);
-    // A copy of the zone keeps only this part of the time. Without it, the undo could get the id of the restore.
-    prepared.pass_days(1).await;
+
     kill("restore --app --undo", &prepared, &request, async |cluster| {
         if let Err(said) = try_run(cluster, &request).await {
             // The killed run had only its lease left to release.
