@@ -22,6 +22,9 @@ impl Snapshots {
         let is_own = |agent: &&str| identity::is_node_name(cluster, agent);
         for volume in volumes {
             if data_disks::tagged_agent(volume).is_some() {
+                if data_disks::former_agent(volume).is_some() {
+                    self.returned_disks.insert(volume.id.clone());
+                }
                 if volume.encrypt_format.is_some() {
                     self.encrypted.insert(volume.id.clone());
                 }

@@ -27,6 +27,8 @@ pub struct Snapshots {
     pub(crate) policies: BTreeMap<Id, Vec<SnapshotPolicy>>,
     /// The disks that a restore has replaced, each with the host name of its agent.
     pub former_disks: Vec<(String, DataDisk)>,
+    /// The ids of the present disks that were former disks once, and so have been in use before.
+    pub returned_disks: BTreeSet<Id>,
     /// The volumes that an interrupted restore has made from snapshots, each with the agent that has not got the volume.
     pub(crate) unused_copies: Vec<(String, DataDisk)>,
     /// The disks from which `restore --app` copies volumes, or which such a restore has left.

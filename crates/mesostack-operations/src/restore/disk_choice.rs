@@ -225,7 +225,11 @@ fn from_snapshot(observed: &Observed, agent: &str, named: Option<&str>) -> Resul
     };
     let present = observed.data_disks.by_agent.get(agent);
     let has_copy = present.is_some_and(|disk| disk.reference.name == name_of_copy(agent, &snapshot.id));
-    if has_copy && let Some(copy) = unfinished_disk(observed, agent) {
+    // A copy that an interrupted undo has returned has later writes than its snapshot.
+    if has_copy
+        && let Some(copy) = unfinished_disk(observed, agent)
+        && !observed.snapshots.returned_disks.contains(&copy.reference.id)
+    {
         return Ok(DiskSource::Disk(copy.reference.clone()));
     }
     // A restore that was killed in its last wait must not go back a second time.

@@ -318,3 +318,11 @@ async fn the_advice_ends_a_killed_restore_of_an_application_after_a_backup_and_a
         assert!(!world.cloud.has_unfinished_app_restore(), "{}", world.log);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_copy_that_a_killed_undo_has_returned_does_not_count_as_its_snapshot() {
+    let restore = "restore --disk agent-1 --yes --snapshot SNAPSHOT";
+    let undo = "restore --disk agent-1 --yes --kept-disk KEPT";
+    let mut world = after(&[cron("backup"), operator(restore), operator(undo), killed(undo, "set up")]).await;
+    world.expect(Run::by_operator(restore), Exit::Done, "").await;
+}
