@@ -12,7 +12,7 @@ const TAIL: usize = 256;
 /// Largest number of requests that bring no new bytes, in one reading.
 const MAX_STEPS: usize = 8;
 
-/// One of the two files of an output.
+/// A file of an output, which has two files.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum OutputFile {
     #[default]

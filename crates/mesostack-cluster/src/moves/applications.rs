@@ -17,7 +17,7 @@ pub(super) fn is_complete(spec: &RunSpec) -> bool {
         && spec.instances.iter().filter(|instance| instance.is_ready).count() >= spec.wanted as usize
 }
 
-/// One launch of an instance. An instance keeps its id when Marathon launches the instance again.
+/// A launch of an instance. An instance keeps its id when Marathon launches the instance again.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Launch {
     instance: String,

@@ -55,7 +55,7 @@ impl StepKind for SpreadInstances {
 
 /// The result of spreading applications.
 enum Spreading {
-    /// These applications were spread, and no other application is crowded.
+    /// The applications that were spread. No other application is crowded.
     Finished { applications: Vec<String> },
     /// An application is left on one agent.
     Unfinished { why: String },

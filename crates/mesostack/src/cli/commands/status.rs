@@ -128,7 +128,7 @@ async fn recent(
     if health.status.healthy && asked_at.elapsed() > MAX_AGE { read_again.await } else { Ok(health) }
 }
 
-/// One reading of `--watch`, in both forms.
+/// A reading of `--watch`, in both forms.
 struct WatchedStatus {
     text: String,
     json: String,

@@ -29,7 +29,7 @@ const FAILED: &str = "the deployment has failed, and Marathon keeps trying. With
 const LATE: &str =
     "the deployment has not ended in time, and Marathon continues it; --deadline 30m waits longer";
 
-/// What a command may do beyond its change.
+/// The things that a command may do beyond its change.
 pub(super) struct Allowed {
     pub(super) destroy_volumes: bool,
     /// True to return to the last working definitions after a failure.
