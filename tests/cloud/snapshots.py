@@ -41,6 +41,17 @@ def chosen(variable: str, candidates: list[Resource]) -> Resource:
     raise CloudError(f"the cloud offers nothing that fits {variable}")
 
 
+def tag_parameters(tags: dict[str, str]) -> dict[str, str]:
+    parameters: dict[str, str] = {}
+    for index, (key, value) in enumerate(tags.items()):
+        parameters |= {f"tags[{index}].key": key, f"tags[{index}].value": value}
+    return parameters
+
+
+def tags_of(resource: Resource) -> dict[str, str]:
+    return {tag["key"]: tag["value"] for tag in resource.get("tags", [])}
+
+
 @dataclass
 class Cluster:
     program: Path
@@ -112,6 +123,13 @@ class Cluster:
         expect(f"the number of disks of {agent}", len(attached), 1)
         return attached[0]
 
+    def machine_of(self, disk: str) -> str | None:
+        return self.disks()[disk].get("virtualmachineid")
+
+    def attach(self, disk: str, machine: str) -> None:
+        run_job(self.keys, "attachVolume", id=disk, virtualmachineid=machine)
+        expect(f"the machine of {disk}", self.machine_of(disk), machine)
+
     def policies(self, disk: str) -> dict[str, Resource]:
         return {
             INTERVALS[one["intervaltype"]]: one for one in self.listed("listSnapshotPolicies", "snapshotpolicy", volumeid=disk)
@@ -125,9 +143,7 @@ class Cluster:
         return {one["id"] for one in self.listed("listSnapshots", "snapshot") if one["intervaltype"] == "MANUAL"}
 
     def take_snapshot(self, agent: str, tags: dict[str, str] | None = None) -> str:
-        parameters = {"volumeid": self.disk_of(agent)}
-        for index, (key, value) in enumerate((tags or {}).items()):
-            parameters |= {f"tags[{index}].key": key, f"tags[{index}].value": value}
+        parameters = {"volumeid": self.disk_of(agent)} | tag_parameters(tags or {})
         return str(run_job(self.keys, "createSnapshot", **parameters)["snapshot"]["id"])
 
     def expect_restored(self, agent: str, snapshot: str) -> None:
@@ -187,6 +203,7 @@ def a_restore_and_its_undo(cluster: Cluster) -> None:
     cluster.expect_policies(first)
     copy = cluster.disk_of(SECOND)
     cluster.run(f"restore --disk {SECOND} --kept-disk {first} --yes")
+    expect("the snapshots after the undo", cluster.snapshots(), {snapshot})
     expect("the disk after the undo", cluster.disk_of(SECOND), first)
     cluster.expect_policies(first, daily=3)
     cluster.expect_policies(copy)
@@ -245,7 +262,7 @@ def snapshots_after_destroy(cluster: Cluster) -> None:
     cluster.take_snapshot(FIRST)
     of_others = cluster.snapshots()
     # A backup needs real nodes, and a policy needs up to an hour. So these snapshots get the tags of both by hand.
-    of_policy = {tag["key"]: tag["value"] for tag in cluster.policies(cluster.disk_of(SECOND))["daily"]["tags"]}
+    of_policy = tags_of(cluster.policies(cluster.disk_of(SECOND))["daily"])
     own = {cluster.take_snapshot(FIRST, {"mesostack.agent": f"{NAME}-{FIRST}"}), cluster.take_snapshot(SECOND, of_policy)}
     own.add(cluster.take_snapshot(FIRST, {"mesostack.unfinished-backup": f"{NAME}-{FIRST}"}))
     cluster.run("list --snapshots", "the last backup is unfinished", "the newest finished backup needs it")
@@ -255,6 +272,50 @@ def snapshots_after_destroy(cluster: Cluster) -> None:
     cluster.run("list", "backup", "[snapshots]", "others", *own, *of_others)
     cluster.run("destroy --delete-snapshots --yes", "is the last copy")
     expect("the snapshots after --delete-snapshots", cluster.snapshots(), of_others)
+
+
+def make_temporary_disk(cluster: Cluster, snapshot: str) -> str:
+    named = {"name": f"{NAME}-temporary-copy-of-{snapshot}", "zoneid": cluster.zone["id"]}
+    disk = run_job(cluster.keys, "createVolume", snapshotid=snapshot, **named, **cluster.owner)["volume"]["id"]
+    found = [(one["id"], one["state"], tags_of(one)) for one in cluster.listed("listVolumes", "volume", **named)]
+    expect("the id, state and tags of the temporary disk", found, [(disk, "Ready", {})])
+    return str(disk)
+
+
+def record_app_restore(cluster: Cluster) -> None:
+    run, longest_application = "20260101T000000Z", "/".ljust(220, "a")
+    tags = {"mesostack.app-restore": f"{run} 0123456789ab {longest_application}", f"mesostack.app-switch.{run}": "2 2"}
+    network = cluster.listed("listVirtualMachines", "virtualmachine")[0]["nic"][0]["networkid"]
+    run_job(cluster.keys, "createTags", resourcetype="Network", resourceids=network, **tag_parameters(tags))
+    # mesostack keeps a copy of the network's tags on this rule.
+    rule = cluster.listed("listLoadBalancerRules", "loadbalancerrule", networkid=network, name="mesos")[0]["id"]
+    run_job(cluster.keys, "createTags", resourcetype="LoadBalancer", resourceids=rule, **tag_parameters(tags))
+    found = tags_of(cluster.listed("listNetworks", "network", id=network)[0])
+    expect("the tags of the restore", {key: found.get(key) for key in tags}, tags)
+
+
+def an_interrupted_app_restore(cluster: Cluster) -> None:
+    """`restore --app` needs real nodes, so this stage makes that command's calls itself, in a new cluster."""
+    cluster.apply()
+    data_disks = [cluster.disk_of(agent) for agent in AGENTS]
+    first, second = (cluster.disks()[disk]["virtualmachineid"] for disk in data_disks)
+    temporary = make_temporary_disk(cluster, cluster.take_snapshot(FIRST, {"mesostack.agent": f"{NAME}-{FIRST}"}))
+    cluster.attach(temporary, first)
+    run_job(cluster.keys, "detachVolume", id=temporary)
+    cluster.attach(temporary, second)
+    record_app_restore(cluster)
+    cluster.plan()
+
+    # `replace` needs real nodes too. So the machine is retired by hand, and `apply` completes the replacement.
+    run_job(cluster.keys, "stopVirtualMachine", id=second)
+    call(cluster.keys, "updateVirtualMachine", id=second, displayname=f"{NAME}-{SECOND} (retired by mesostack)")
+    cluster.apply()
+    expect("the machine of the temporary disk after a reinstall", cluster.machine_of(temporary), None)
+    expect("the machines of the data disks", [cluster.machine_of(disk) for disk in data_disks], [first, second])
+
+    cluster.attach(temporary, second)
+    cluster.run("destroy --yes", f"- temporary disk {NAME}-temporary-copy-of-")
+    expect("the disks after destroy", set(cluster.disks()), set(data_disks))
 
 
 # Each stage continues with the cluster that the one before has left.
@@ -270,6 +331,7 @@ STAGES = [
     a_protected_cluster,
     a_stop_and_a_start,
     snapshots_after_destroy,
+    an_interrupted_app_restore,
 ]
 
 
