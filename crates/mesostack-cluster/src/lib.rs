@@ -59,7 +59,7 @@ pub use self::{
     },
     output::{Endpoint, Output, export, interface_url, output},
     plan::{
-        Drift, MachineDifference, Plan, Resources, ServiceEffects, Step, Totals,
+        Drift, MachineDifference, ONLY_PRIMARY_STORAGE, Plan, Resources, ServiceEffects, Step, Totals,
         document::VERSION as PLAN_VERSION,
     },
     planner::{
@@ -68,10 +68,11 @@ pub use self::{
         limits::{Needs, check as check_limits},
         plan, plan_adoption, plan_agent_replacements, plan_app_restore_record, plan_backup_snapshots,
         plan_destruction, plan_disk_restores, plan_keeping_marathon, plan_marathon, plan_masters_removal,
-        plan_record_repair, plan_recovery_end, plan_restored_mark, plan_spreading, plan_start, plan_stop,
-        plan_temporary_disk, plan_temporary_disk_attachment, plan_temporary_disks_release, plan_upgrade_tags,
-        planned_machine_differences, replacement_obstacles, replacement_refusal, spread_after_replacement,
-        stop_obstacle, temporary_disk_obstacles, upgrade_target_remark,
+        plan_policies_pause, plan_policies_return, plan_record_repair, plan_recovery_end, plan_restored_mark,
+        plan_spreading, plan_start, plan_stop, plan_temporary_disk, plan_temporary_disk_attachment,
+        plan_temporary_disks_release, plan_upgrade_tags, planned_machine_differences, replacement_obstacles,
+        replacement_refusal, spread_after_replacement, stop_obstacle, temporary_disk_obstacles,
+        upgrade_target_remark,
     },
     record::{
         OperatorList, Record, Soak,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use cloudstack::resource::ListCapabilities;
 use mesostack_cluster::{
-    Action, Applied, CleanUp, Observed, SavedPlan, plan_destruction, spread_after_replacement,
+    Action, Applied, CleanUp, Effect, Observed, SavedPlan, plan_destruction, spread_after_replacement,
 };
 use mesostack_messages::{ErrorContext, UserError, events::Event};
 use miette::Result;
@@ -96,6 +96,9 @@ async fn inspected_plan(operation: &Operation<'_>, request: ApplyRequest<'_>) ->
         planned.plan.remarks.extend(remark);
     } else {
         operation.inspect(&mut planned, request.volumes()).await?;
+    }
+    if planned.plan.steps.iter().any(|step| step.action.effect() == Effect::DeletesDisk) {
+        operation.read(planned.observed.read_snapshots_before_deletion(&operation.client)).await?;
     }
     Ok(planned)
 }

@@ -1,9 +1,10 @@
 //! The findings of `status` about snapshots. None of them makes a cluster unhealthy.
 
 use cloudstack::Client;
-use mesostack_cluster::{DataDisk, Desired, Observed};
+use jiff::Timestamp;
+use mesostack_cluster::{DataDisk, Desired, ONLY_PRIMARY_STORAGE, Observed};
 use mesostack_config::NodeName;
-use mesostack_messages::first_few;
+use mesostack_messages::{counted, first_few};
 use mesostack_node::{Cause, Problem};
 
 use crate::{Inventory, Services, strict::Strictness};
@@ -28,6 +29,10 @@ pub async fn read_snapshot_health(
     observed.read_snapshots(client).await.ok();
 }
 
+fn time_text(time: Timestamp) -> String {
+    time.strftime("%Y-%m-%d %H:%M:%S UTC").to_string()
+}
+
 impl Inventory<'_> {
     fn may_have_policies(self) -> bool {
         !self.desired.spec.snapshots.is_empty() || self.observed.has_had_snapshot_policies()
@@ -39,7 +44,7 @@ impl Inventory<'_> {
         !data_disks.by_agent.is_empty() && (snapshots.read_at.is_none() || snapshots.is_forbidden)
     }
 
-    /// Lists the agents whose disks lack a snapshot: it has failed, is overdue, or has no policy.
+    /// Lists the agents whose disks lack a snapshot: it has failed, is stuck, is overdue, or has no policy.
     /// The agents are those of the cloud, since the file can be outdated.
     pub fn overdue_snapshots(self) -> Vec<Problem> {
         if self.has_unknown_snapshots() {
@@ -57,10 +62,13 @@ impl Inventory<'_> {
     fn lacking_snapshot(self, host_name: &str, disk: &DataDisk) -> Option<Cause> {
         let snapshots = &self.observed.snapshots;
         let newest = snapshots.of(host_name).iter().find(|snapshot| snapshot.volume == disk.reference.id);
-        if let Some(failed) = snapshots.last_failure(disk)
+        if let Some(since) = snapshots.stuck_since(disk) {
+            return Some(Cause::SnapshotStuck { since: time_text(since) });
+        }
+        if let Some(&failed) = snapshots.failures(disk).first()
             && newest.is_none_or(|newest| newest.created < failed)
         {
-            return Some(Cause::SnapshotFailed(failed.strftime("%Y-%m-%d %H:%M:%S UTC").to_string()));
+            return Some(Cause::SnapshotFailed(time_text(failed)));
         }
         let of_file = self.desired.spec.snapshots.keys().copied();
         let Some(interval) = of_file.chain(snapshots.shortest_interval(disk)).min() else {
@@ -86,7 +94,7 @@ impl Inventory<'_> {
         Some(Problem { node: None, cause })
     }
 
-    /// Says that a restore has not finished, or that the snapshots could not be checked.
+    /// Says that a restore has not finished, or why a later restore could lack a snapshot.
     pub fn notes_on_restores(self) -> impl Iterator<Item = String> {
         let mut notes = Vec::new();
         if let Some(backup) = self.observed.interrupted_restore() {
@@ -99,6 +107,18 @@ impl Inventory<'_> {
                 "the cloud has not listed the snapshots or their policies, so a snapshot may be overdue"
                     .to_owned(),
             );
+        }
+        let Observed { snapshots, data_disks, .. } = self.observed;
+        if snapshots.stay_on_primary_storage() {
+            notes.push(ONLY_PRIMARY_STORAGE.to_owned());
+        }
+        for (agent, disk) in &data_disks.by_agent {
+            let failed = snapshots.failures(disk).len();
+            if failed > 0 && snapshots.shortest_interval(disk).is_some() {
+                notes.push(format!(
+                    "the data disk of {agent} has {}. A policy counts its failed snapshots too, and deletes usable snapshots for them. \
+                     Delete the snapshots with the state Error in CloudStack", counted(failed, "failed snapshot")));
+            }
         }
         notes.into_iter()
     }

@@ -104,9 +104,10 @@ impl Verdict {
 /// Returns `None` for a warning that does not fail the check.
 fn kind_of(cause: &Cause) -> Option<ReasonKind> {
     match cause {
-        Cause::SnapshotOverdue(_) | Cause::SnapshotFailed(_) | Cause::SnapshotPolicyMissing => {
-            Some(ReasonKind::Snapshot)
-        }
+        Cause::SnapshotOverdue(_)
+        | Cause::SnapshotFailed(_)
+        | Cause::SnapshotStuck { .. }
+        | Cause::SnapshotPolicyMissing => Some(ReasonKind::Snapshot),
         Cause::CertificateExpires { .. } | Cause::IngressCertificateExpires { .. } => {
             Some(ReasonKind::Certificate)
         }

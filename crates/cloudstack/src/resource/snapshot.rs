@@ -64,8 +64,12 @@ command! {
         volume_id: Id,
         /// Includes snapshots of other accounts; for administrators.
         list_all: bool,
-        /// Only snapshots in this zone.
+        /// Only snapshots in this zone. A snapshot on S3 or Swift is in no zone.
         zone_id: Id,
+        /// False for a row for each storage that has the snapshot. Servers before 4.19 ignore this parameter.
+        show_unique: bool,
+        /// Only snapshots on `primary` or on `secondary` storage, if `show_unique` is false. Servers before 4.19 ignore this parameter.
+        location_type: String,
     }
     maps {
         /// Only snapshots with one of these tags.

@@ -112,6 +112,7 @@ fn choose(offerings: &[DiskOffering], named: Option<&str>, gib: u64) -> Result<D
     let choice = |offering: &DiskOffering| DiskOfferingChoice {
         reference: reference(offering),
         is_custom: offering.is_customized,
+        is_local: offering.storage_type == "local",
     };
     let Some(named) = named else {
         // A disk on local storage is lost with its host.

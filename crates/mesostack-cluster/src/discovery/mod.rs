@@ -35,6 +35,7 @@ mod replaced_machines;
 mod root_disks;
 pub(super) mod separated_machines;
 mod snapshot_health;
+pub(crate) mod snapshot_locations;
 mod snapshots;
 mod user_resources;
 

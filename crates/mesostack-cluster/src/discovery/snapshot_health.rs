@@ -1,33 +1,36 @@
 //! The snapshots that a data disk should get, and the snapshots that have failed.
 
-use std::collections::BTreeMap;
-
-use cloudstack::{Id, resource};
+use cloudstack::resource;
 use jiff::Timestamp;
 use mesostack_config::SnapshotInterval;
 
 use crate::{
     record::TagKind,
-    state::{DataDisk, Observed, Snapshots},
+    state::{DataDisk, Observed, Snapshots, snapshot_progress::Progress},
 };
 
-/// The state of a snapshot that the cloud has given up.
-const FAILED: &str = "Error";
-
-/// Keeps the time of a listed snapshot in `failed`, if it is the newest failed snapshot of its disk.
-pub(super) fn note_failure(failed: &mut BTreeMap<Id, Timestamp>, listed: &resource::Snapshot) {
-    if listed.state == FAILED
-        && let Some(created) = listed.created
-    {
-        let newest = failed.entry(listed.volume_id.clone()).or_insert(created);
-        *newest = created.max(*newest);
-    }
-}
-
 impl Snapshots {
-    /// Returns the time of the disk's newest failed snapshot.
-    pub fn last_failure(&self, disk: &DataDisk) -> Option<Timestamp> {
-        self.failed.get(&disk.reference.id).copied()
+    /// Notes a listed snapshot that has failed or is stuck. Newer snapshots have to come first.
+    pub(super) fn note_problem(&mut self, listed: &resource::Snapshot, now: Timestamp) {
+        let Some(created) = listed.created else { return };
+        let disk = listed.volume_id.clone();
+        match Progress::of(listed, now) {
+            Progress::Failed => self.failed.entry(disk).or_default().push(created),
+            Progress::Stuck => {
+                self.stuck.insert(disk, created);
+            }
+            Progress::Running | Progress::Finished | Progress::Unusable => {}
+        }
+    }
+
+    /// Returns the times of the disk's failed snapshots, the newest first.
+    pub fn failures(&self, disk: &DataDisk) -> &[Timestamp] {
+        self.failed.get(&disk.reference.id).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the time of a snapshot of the disk that the cloud has neither finished nor given up in time.
+    pub fn stuck_since(&self, disk: &DataDisk) -> Option<Timestamp> {
+        self.stuck.get(&disk.reference.id).copied()
     }
 
     /// Returns true if mesostack has set a policy of the disk.

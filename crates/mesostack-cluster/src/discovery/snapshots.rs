@@ -4,12 +4,13 @@ use std::{cmp::Reverse, collections::BTreeMap};
 
 use cloudstack::{
     Client, Error,
-    resource::{self, ListCapabilities, ListSnapshotPolicies, ListSnapshots, Volume},
+    resource::{self, ListCapabilities, ListSnapshotPolicies, ListSnapshots, ListVolumes, Volume},
 };
 use futures::future::try_join_all;
+use jiff::Timestamp;
 use mesostack_config::{HostName, Role};
 
-use super::{list_all, read_allowance};
+use super::{list_all, read_allowance, snapshot_locations::of_zone};
 use crate::{
     desired::Desired,
     record::{TagKind, app_restore::source_of_temporary_disk, data_disks, snapshots},
@@ -43,25 +44,34 @@ impl Snapshots {
 }
 
 impl Observed {
-    /// Reads the snapshots of all data disks of the zone in one call, unless they were read.
+    /// Reads the snapshots of all data disks of the zone and their locations, unless they were read.
     ///
     /// # Errors
-    /// The call fails.
+    /// A call fails.
     pub async fn read_snapshots(&mut self, client: &Client) -> Result<(), Error> {
         if self.snapshots.read_at.is_some() {
             return Ok(());
         }
-        let Some(zone) = self.cluster_zone() else { return Ok(()) };
-        match client.list(&ListSnapshots::new().zone_id(&zone.id)).await {
+        let Some(zone) = self.cluster_zone().map(|zone| zone.id.clone()) else { return Ok(()) };
+        // A filter by the zone would hide the snapshots on S3 and Swift.
+        match client.list(&ListSnapshots::new()).await {
             Err(error) if error.is_forbidden() => self.snapshots.is_forbidden = true,
-            listed => self.add_snapshots(listed?.iter().collect()),
+            listed => {
+                let listed = listed?;
+                let mut volumes = Vec::new();
+                if listed.iter().any(|snapshot| snapshot.zone_id != zone) {
+                    volumes = client.list(&ListVolumes::new().type_("DATADISK")).await?;
+                }
+                self.add_snapshots(of_zone(&listed, &zone, &volumes), client.now());
+                Box::pin(self.read_snapshot_locations(client)).await?;
+            }
         }
         self.snapshots.read_at = Some(client.now());
         Ok(())
     }
 
     /// Sorts the snapshots of the zone by their agents. The id of a disk counts before tags and names.
-    pub(crate) fn add_snapshots(&mut self, mut listed: Vec<&resource::Snapshot>) {
+    pub(crate) fn add_snapshots(&mut self, mut listed: Vec<resource::Snapshot>, now: Timestamp) {
         let cluster = self.record().cluster().unwrap_or_default();
         let agents = self.roster(cluster, Role::Agent).into_iter();
         let mounted = agents.filter_map(|agent| Some((agent.data_disk?, agent.name.host_name(cluster))));
@@ -70,8 +80,9 @@ impl Observed {
             mounted.chain(existing).map(|(disk, agent)| (disk.to_owned(), agent)).collect::<BTreeMap<_, _>>();
         listed.sort_by_key(|snapshot| Reverse(snapshot.created));
         self.snapshots.by_agent.clear();
-        for row in listed {
-            super::snapshot_health::note_failure(&mut self.snapshots.failed, row);
+        self.snapshots.failed.clear();
+        for row in &listed {
+            self.snapshots.note_problem(row, now);
             if snapshots::is_of_unfinished_backup(row) {
                 self.snapshots.of_unfinished_backups.insert(row.id.clone());
             }
@@ -112,6 +123,7 @@ impl Observed {
             }
             listed => listed?,
         };
+        self.snapshots.policies.clear();
         for policy in listed {
             self.snapshots
                 .policies

@@ -247,6 +247,17 @@ pub enum StepError {
         "{0}, so the agent is left as it is; run the command again to see its plan, and add --destroy-volumes"
     )]
     Volumes(VolumesAtRisk),
+    /// The cloud has given up the copy of a disk at its own time limit.
+    #[error(
+        "the cloud has given up the copy after {minutes} minutes, and would give up another attempt too: by default, CloudStack allows a \
+         copy one hour. Keep less data on each disk, or ask the cloud's administrator for more time. The cloud says: {source}"
+    )]
+    CopyTooSlow {
+        /// The duration of the job.
+        minutes: u64,
+        /// The job's error.
+        source: Box<cloudstack::Error>,
+    },
     /// The cluster's secrets cannot be read or made.
     #[error("the cluster's passwords cannot be used: {0}")]
     Secrets(String),

@@ -60,8 +60,6 @@ const STALLED_QUEUE_TIMEOUT: Duration = Duration::from_secs(20);
 /// The most open jobs of rules that let the next call pass. The end of a job is noticed up to a second late while many
 /// machines are deployed, and about 20 calls fit into that time.
 const MAX_OPEN_RULE_JOBS: usize = 20;
-/// The time limit for the copy of a disk to or from the secondary storage. It is CloudStack's default for `backup.snapshot.wait`.
-pub(super) const COPY_TIMEOUT: Duration = Duration::from_secs(6 * 60 * 60);
 
 /// The client, limits and locks that all steps of a run share.
 pub(super) struct Engine {
@@ -87,8 +85,8 @@ pub(super) struct Engine {
     address_lock: Mutex<()>,
     /// True if the last job in the network's queue timed out.
     network_queue_stalled: AtomicBool,
-    /// The time at which a long job has succeeded last.
-    long_job_ended_at: watch::Sender<Instant>,
+    /// The last time at which a long job has succeeded, or has waited for the copy of a disk.
+    long_jobs_renewed_at: watch::Sender<Instant>,
 }
 
 impl Engine {
@@ -116,7 +114,7 @@ impl Engine {
             network_rule_lock: Mutex::default(),
             address_lock: Mutex::default(),
             network_queue_stalled: AtomicBool::new(false),
-            long_job_ended_at: watch::Sender::new(Instant::now()),
+            long_jobs_renewed_at: watch::Sender::new(Instant::now()),
             limits,
         }
     }
@@ -168,12 +166,9 @@ impl Engine {
             .await
     }
 
-    /// Runs a job that copies a whole disk.
-    pub(super) async fn run_copy_job<C: AsyncCommand>(
-        &self,
-        command: &C,
-    ) -> Result<C::Outcome, cloudstack::Error> {
-        self.client.run(command, JobLength::Long, Instant::now() + COPY_TIMEOUT).await
+    /// Lets the time limit of the running long jobs begin again.
+    pub(super) fn renew_long_jobs(&self) {
+        self.long_jobs_renewed_at.send_replace(Instant::now());
     }
 
     /// Waits for a job. The time limit of a long job begins again with each other long job that succeeds, since the router
@@ -187,7 +182,7 @@ impl Engine {
         loop {
             let result = wait(deadline).await;
             let now = Instant::now();
-            let later = *self.long_job_ended_at.borrow() + self.limits.long_job;
+            let later = *self.long_jobs_renewed_at.borrow() + self.limits.long_job;
             match (&result, length) {
                 (Err(cloudstack::Error::Deadline { .. }), JobLength::Long)
                     if (deadline..later).contains(&now) =>
@@ -195,7 +190,7 @@ impl Engine {
                     deadline = later
                 }
                 (Ok(_), JobLength::Long) => {
-                    self.long_job_ended_at.send_replace(now);
+                    self.renew_long_jobs();
                     return result;
                 }
                 _ => return result,

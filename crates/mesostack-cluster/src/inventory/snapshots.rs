@@ -12,6 +12,7 @@ use super::cluster_of;
 use crate::{
     DataDisks, Observed, Snapshot, add_deleted_tags, convert,
     data_disks::{former_agent, tagged_agent},
+    discovery::snapshot_locations::of_zone,
     record::snapshots::agent_of,
     storage::retention::{JudgedSnapshot, Owner, judge},
 };
@@ -38,16 +39,20 @@ pub async fn judged_snapshots(client: &Client) -> Result<BTreeMap<String, Vec<Ju
     let volumes = unless_forbidden(client.list(&ListVolumes::new().type_("DATADISK")).await)?;
     let mut networks = client.list(&ListNetworks::new()).await?;
     add_deleted_tags(&mut networks, &client.list(&ListLoadBalancerRules::new()).await?);
-    for ClusterInZone { zone, cluster } in clusters_with_data(&listed, &volumes) {
-        let network = networks
-            .iter()
-            .find(|network| network.zone_id == *zone && cluster_of(network).as_deref() == Some(cluster));
+    let mut seen = BTreeSet::new();
+    let mut clusters = Vec::from_iter(clusters_with_data(&listed, &volumes));
+    clusters.sort_by_key(|cluster| cluster.zone.is_empty());
+    for ClusterInZone { zone, cluster } in clusters {
+        let network = networks.iter().find(|network| {
+            (network.zone_id == *zone || zone.is_empty()) && cluster_of(network).as_deref() == Some(cluster)
+        });
         let mut observed = Observed { network: network.map(convert::network), ..Observed::default() };
+        let of_zone = of_zone(&listed, zone, &volumes);
         let mut volumes = Vec::from_iter(volumes.iter().filter(|volume| volume.zone_id == *zone).cloned());
         observed.record().add_deleted_disk_tags(&mut volumes);
         observed.data_disks = DataDisks::among(cluster, &volumes);
         observed.snapshots.add_volumes(cluster, &volumes);
-        observed.add_snapshots(listed.iter().filter(|snapshot| snapshot.zone_id == *zone).collect());
+        observed.add_snapshots(of_zone, client.now());
         if observed.has_had_snapshot_policies() && observed.record().policies().is_none() {
             unless_forbidden(observed.read_all_policies(client).await)?;
         }
@@ -62,7 +67,10 @@ pub async fn judged_snapshots(client: &Client) -> Result<BTreeMap<String, Vec<Ju
         };
         let policies = &observed.applied_policies().unwrap_or_default();
         for judged in judge(&Owner { cluster, agents, policies }, &observed) {
-            by_agent.entry(judged.agent.clone()).or_default().push(judged);
+            // A snapshot without a zone can belong to clusters of the same name in several zones.
+            if seen.insert(judged.snapshot.id.clone()) {
+                by_agent.entry(judged.agent.clone()).or_default().push(judged);
+            }
         }
     }
     Ok(by_agent)

@@ -179,7 +179,7 @@ pub(crate) fn is_before_4_19_2_or_4_20_1(version: &str) -> bool {
 }
 
 /// Parses the first three numbers of a version such as `4.22.0.0-SNAPSHOT`.
-fn numbers(version: &str) -> Option<[u32; 3]> {
+pub(crate) fn numbers(version: &str) -> Option<[u32; 3]> {
     let mut numbers = version.split(['.', '-']).map(|number| number.parse().ok());
     Some([numbers.next()??, numbers.next()??, numbers.next().flatten().unwrap_or_default()])
 }

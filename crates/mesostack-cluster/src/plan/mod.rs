@@ -20,6 +20,7 @@ use crate::{
 };
 
 pub use self::machine_difference::MachineDifference;
+pub use self::remark::ONLY_PRIMARY_STORAGE;
 pub(crate) use self::{
     machine_difference::{DifferenceKind, PropertyChange},
     remark::{MemoryProblem, Remark, UpgradeAdvice, features_text},

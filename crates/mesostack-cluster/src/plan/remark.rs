@@ -14,6 +14,10 @@ use crate::{
     steps::smaller_disk_remark,
 };
 
+/// The warning of plans and of `status` in a cloud that copies no snapshot to secondary storage.
+pub const ONLY_PRIMARY_STORAGE: &str = "this cloud keeps snapshots only on primary storage, so a deleted or lost disk loses its \
+    snapshots too. Keep dumps outside of the cloud, or ask the cloud's administrator to turn on snapshot.backup.to.secondary";
+
 /// A finding that does not prevent a plan.
 #[derive(Debug)]
 pub(crate) enum Remark<'a> {
@@ -93,6 +97,24 @@ pub(crate) enum Remark<'a> {
     },
     SnapshotsKept {
         count: usize,
+    },
+    SnapshotsCanFillStorage {
+        kept: u64,
+        needed_gib: u64,
+        limit_gib: u64,
+    },
+    SnapshotsOnPrimaryStorage,
+    SnapshotsEndWithDisk {
+        id: &'a Id,
+        count: usize,
+    },
+    SnapshotsMayEndWithDisk {
+        id: &'a Id,
+        count: usize,
+    },
+    PoliciesOutlastStop,
+    LocalDataDisks {
+        offering: &'a str,
     },
     DiskIsLastCopy {
         id: &'a Id,
@@ -227,6 +249,34 @@ impl fmt::Display for Remark<'_> {
                 f,
                 "kept: {} of data disks. `mesostack list` shows them, and --delete-snapshots deletes them",
                 counted(*count, "snapshot")
+            ),
+            Self::SnapshotsCanFillStorage { kept, needed_gib, limit_gib } => write!(
+                f,
+                "! with {} of each data disk, full disks need {needed_gib} GiB of secondary storage besides the images, and the limit is \
+                 {limit_gib} GiB. The cloud takes no snapshot of a disk that is larger than the free storage. Keep fewer snapshots, or \
+                 ask an administrator to raise the limit secondary_storage",
+                counted(*kept, "snapshot")
+            ),
+            Self::SnapshotsOnPrimaryStorage => write!(f, "! {ONLY_PRIMARY_STORAGE}"),
+            Self::SnapshotsEndWithDisk { id, count } => write!(
+                f,
+                "! the cloud deletes {} together with the data disk {id}, since only primary storage has a copy",
+                counted(*count, "snapshot")
+            ),
+            Self::SnapshotsMayEndWithDisk { id, count } => write!(
+                f,
+                "! the cloud deletes {} together with the data disk {id}, if snapshot.backup.to.secondary is off. CloudStack before 4.19 \
+                 does not show that, so ask the cloud's administrator",
+                counted(*count, "snapshot")
+            ),
+            Self::PoliciesOutlastStop => write!(
+                f,
+                "the snapshot policies continue during the stop, and replace earlier snapshots with snapshots of the stopped disks"
+            ),
+            Self::LocalDataDisks { offering } => write!(
+                f,
+                "! the disk offering {offering} has local storage. Such a disk is lost with its host, and a new machine on another host \
+                 cannot get the disk, so `upgrade`, `replace`, `heal` and `restore` can fail. Prefer an offering with shared storage"
             ),
             Self::DiskIsLastCopy { id, agent, newest_snapshot } => {
                 let data = match newest_snapshot {

@@ -1,12 +1,15 @@
 //! The cloud's part of `mesostack restore --app`: its record, and the temporary disks from which agents copy volumes.
 
-use super::{empty_plan, limits};
+use super::{empty_plan, limits, snapshot_policies::deletion_before_copy};
 use crate::{
     desired::{Desired, Needs},
     plan::Plan,
     record::{TagKind, app_restore::AppRestore},
     state::{LimitedResource, Observed, Obstacle, Snapshot, TemporaryDisk},
-    steps::{AttachTemporaryDisk, CreateTemporaryDisk, DeleteTemporaryDisk, DetachTemporaryDisk, WriteTags},
+    steps::{
+        AttachTemporaryDisk, CreateTemporaryDisk, DeleteTemporaryDisk, DetachTemporaryDisk,
+        SetSnapshotPolicy, WriteTags,
+    },
 };
 
 /// Plans to record the state of a restore, or with `None` its end.
@@ -35,6 +38,32 @@ pub fn temporary_disk_obstacles(observed: &Observed, snapshots: &[&Snapshot]) ->
     let mut obstacles = Vec::new();
     limits::check(&needs, &observed.allowance, &mut obstacles);
     obstacles
+}
+
+/// Plans to delete the policies that would delete these snapshots during their copies. [`plan_policies_return`] undoes that.
+pub fn plan_policies_pause(desired: &Desired, observed: &Observed, snapshots: &[&Snapshot]) -> Plan {
+    let mut plan = empty_plan(desired, observed);
+    let recorded = observed.record().policies().unwrap_or_default();
+    for deletion in snapshots.iter().filter_map(|snapshot| deletion_before_copy(observed, snapshot)) {
+        if recorded.contains_key(&deletion.interval) {
+            plan.add(deletion, [], []);
+        }
+    }
+    plan
+}
+
+/// Plans to set the policies that the cluster's record has, and that a mounted disk lacks.
+pub fn plan_policies_return(desired: &Desired, observed: &Observed) -> Plan {
+    let mut plan = empty_plan(desired, observed);
+    for agent in desired.machines.iter().map(|wanted| &wanted.host_name) {
+        let Some(disk) = observed.mounted_data_disk(agent).filter(|disk| !disk.is_new) else { continue };
+        for (interval, keep) in observed.record().policies().unwrap_or_default() {
+            if observed.snapshots.policies_of(disk).iter().all(|policy| policy.interval != interval) {
+                plan.add(SetSnapshotPolicy { agent: agent.clone(), interval, keep, kept: None }, [], []);
+            }
+        }
+    }
+    plan
 }
 
 /// Plans to make a temporary disk with the data of a snapshot, unless that disk exists.

@@ -110,6 +110,12 @@ pub fn plan_backup_snapshots(
             deleted_by(CleanUp::AfterIncompleteBackup).filter(is_left),
         );
     }
+    let of_policies =
+        observed.applied_policies().unwrap_or_default().into_values().map(u64::from).sum::<u64>();
+    let kept = of_policies.saturating_add(keep.unwrap_or(1) as u64);
+    if let Some(remark) = snapshots::remark_on_room(desired, observed, &agents, kept) {
+        plans.snapshots.add_remark(remark);
+    }
     for mut obstacle in obstacles_after(&deleted_first) {
         if let SnapshotObstacle::Limit { can_keep_fewer, .. } = &mut obstacle {
             *can_keep_fewer = keep != Some(1);

@@ -23,33 +23,33 @@ pub fn plan_disk_restores(desired: &Desired, observed: &mut Observed) -> Plan {
     else {
         return plan;
     };
-    let copies = copies(restore);
+    let mut copies = copies(restore);
     add_remarks_on_sizes(desired, observed, &copies, &mut plan);
+
+    let early_deletions = copies.iter().filter_map(|copy| {
+        let deletion = snapshot_policies::deletion_before_copy(observed, &copy.snapshot)?;
+        (restore.replaced_disk(&copy.agent, observed) == Some(&deletion.disk)).then_some(deletion)
+    });
+    let early_deletions = early_deletions.collect::<Vec<_>>();
 
     let begins_cluster_restore = restore.cluster.is_some() && observed.interrupted_restore().is_none();
     let mut insertions = Insertions::default();
-    match &plan.steps[write_tags].action {
-        // The tag of the restore comes before the copies, so that no `apply` makes empty disks after an interruption.
-        Action::WriteTags(tags) if begins_cluster_restore => {
-            insertions.before(write_tags, MarkRestore { set: tags.set.clone() });
-            insertions.all_before(write_tags, copies);
-        }
-        // No other step begins before the cloud has made all copies.
-        _ => {
-            let first_steps =
-                (0..plan.steps.len()).filter(|at| plan.steps[*at].after.is_empty()).collect::<Vec<_>>();
-            for copy in copies {
-                insertions.first(copy, first_steps.clone(), Vec::new());
-            }
-        }
+    // The tag of the restore comes before the copies, so that no `apply` makes empty disks after an interruption.
+    if begins_cluster_restore && let Action::WriteTags(tags) = &plan.steps[write_tags].action {
+        insertions.before(write_tags, MarkRestore { set: tags.set.clone() });
+        insertions.all_before(write_tags, std::mem::take(&mut copies));
     }
     for switch in restore.disks.keys().filter_map(|agent| switch(restore, agent, observed)) {
         insertions.before(write_tags, switch);
     }
     insertions.insert_into(&mut plan);
-    snapshot_policies::insert_deletions(observed, &mut plan, |agent, disk, _| {
+    // No other step begins before the cloud has made all copies.
+    Insertions::prepend(&mut plan, copies);
+    snapshot_policies::insert_deletions(observed, &mut plan, |agent, disk, policy| {
         restore.replaced_disk(agent, observed) == Some(&disk.reference)
+            && early_deletions.iter().all(|early| early.policy != policy.id)
     });
+    Insertions::prepend(&mut plan, early_deletions);
     plan
 }
 

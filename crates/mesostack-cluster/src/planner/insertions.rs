@@ -44,6 +44,17 @@ impl Insertions {
         self.after.entry(step).or_default().push(vec![action.into()]);
     }
 
+    /// Inserts steps whose success all present steps of the plan need.
+    pub(super) fn prepend(plan: &mut Plan, actions: impl IntoIterator<Item = impl Into<Action>>) {
+        let first_steps =
+            (0..plan.steps.len()).filter(|at| plan.steps[*at].after.is_empty()).collect::<Vec<_>>();
+        let mut insertions = Self::default();
+        for action in actions {
+            insertions.first(action, first_steps.clone(), Vec::new());
+        }
+        insertions.insert_into(plan);
+    }
+
     pub(super) fn insert_into(mut self, plan: &mut Plan) {
         let steps = std::mem::take(&mut plan.steps);
         let mut dependencies = vec![Dependencies::default(); steps.len()];

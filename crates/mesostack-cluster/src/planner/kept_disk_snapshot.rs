@@ -59,10 +59,7 @@ impl KeptDiskSnapshot {
             snapshot: self.name.clone(),
             origin: SnapshotOrigin::Restore,
         };
-        let first_steps = (0..plan.steps.len()).filter(|at| plan.steps[*at].after.is_empty()).collect();
-        let mut insertions = Insertions::default();
-        insertions.first(step, first_steps, Vec::new());
-        insertions.insert_into(plan);
+        Insertions::prepend(plan, [step]);
     }
 
     /// Reports why the cloud cannot take the snapshot. `kvm.snapshot.enabled` does not matter, since the disk is detached.

@@ -89,8 +89,8 @@ pub use self::{
     adoption::{AdoptedNode, after_adoption, plan_adoption},
     agent_replacements::plan_agent_replacements,
     app_restores::{
-        plan_app_restore_record, plan_temporary_disk, plan_temporary_disk_attachment,
-        plan_temporary_disks_release, temporary_disk_obstacles,
+        plan_app_restore_record, plan_policies_pause, plan_policies_return, plan_temporary_disk,
+        plan_temporary_disk_attachment, plan_temporary_disks_release, temporary_disk_obstacles,
     },
     backups::{BackupPlans, plan_backup_snapshots},
     destruction::plan_destruction,

@@ -8,7 +8,7 @@ use crate::{
     desired::{Desired, WantedMachine},
     plan::{Plan, Remark},
     record::{Entry, TagKind},
-    state::{DataDisk, Observed, Obstacle, SnapshotPolicy},
+    state::{DataDisk, Observed, Obstacle, Snapshot, SnapshotPolicy},
     steps::{Action, DeleteSnapshotPolicy, SetSnapshotPolicy},
 };
 
@@ -104,6 +104,10 @@ fn add_lacking(desired: &Desired, observed: &Observed, plan: &mut Plan) {
             plan.obstacles = obstacles;
             return;
         }
+        let kept = desired.spec.snapshots.values().sum::<u32>().into();
+        if let Some(remark) = snapshots::remark_on_room(desired, observed, &agents, kept) {
+            plan.add_remark(remark);
+        }
     }
     for (step, after) in added {
         plan.add(step, after.into_iter().chain(write_tags), []);
@@ -121,6 +125,22 @@ fn further_snapshots(desired: &Desired, observed: &Observed, agent: &str) -> u64
     let taken = of_policies.filter(|snapshot| disk == Some(snapshot.volume.as_str())).count();
     // The cloud deletes the oldest snapshot only after it has taken another snapshot.
     u64::from(desired.spec.snapshots.values().sum::<u32>()).saturating_sub(taken as u64) + 1
+}
+
+fn deletion(disk: &DataDisk, policy: &SnapshotPolicy) -> DeleteSnapshotPolicy {
+    DeleteSnapshotPolicy {
+        disk: disk.reference.clone(),
+        interval: policy.interval,
+        policy: policy.id.clone(),
+    }
+}
+
+/// Returns the deletion of mesostack's policy that would delete this snapshot during a copy. CloudStack does not lock a snapshot that it reads.
+pub(super) fn deletion_before_copy(observed: &Observed, snapshot: &Snapshot) -> Option<DeleteSnapshotPolicy> {
+    let (_, disk) = observed.all_data_disks().find(|(_, disk)| disk.reference.id == snapshot.volume)?;
+    let mut own = observed.snapshots.policies_of(disk).iter().filter(|policy| policy.own_since.is_some());
+    own.find(|policy| observed.snapshots.is_rotated_soon(snapshot, policy))
+        .map(|policy| deletion(disk, policy))
 }
 
 /// Inserts the deletion of mesostack's obsolete policies. The policy of a disk that the plan deletes ends with that disk.
@@ -142,11 +162,7 @@ pub(super) fn insert_deletions(
     for (agent, disk) in observed.all_data_disks().filter(|(_, disk)| !deleted.contains(&disk.reference.id)) {
         let own = observed.snapshots.policies_of(disk).iter().filter(|policy| policy.own_since.is_some());
         for policy in own.filter(|policy| is_obsolete(agent, disk, policy)) {
-            let step = DeleteSnapshotPolicy {
-                disk: disk.reference.clone(),
-                interval: policy.interval,
-                policy: policy.id.clone(),
-            };
+            let step = deletion(disk, policy);
             // The agent stays if its drain fails.
             match by_machine.get(agent.as_str()).and_then(|steps| steps.removal) {
                 Some(removal) => insertions.after(removal, step),

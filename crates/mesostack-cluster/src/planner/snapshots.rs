@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use cloudstack::{Id, resource::LimitOwner};
 use mesostack_config::{NodeName, Role};
 use mesostack_messages::counted;
 use mesostack_node::host_name_of;
@@ -14,7 +15,10 @@ use crate::{
     desired::{Desired, WantedMachine},
     plan::{Plan, Remark, Step},
     record::data_disks::source_in_name,
-    state::{AccountLimits, Observed, Obstacle, Snapshot, SnapshotOrigin, identity, join_first_few},
+    state::{
+        AccountLimits, Observed, Obstacle, Snapshot, SnapshotLocation, SnapshotOrigin, identity,
+        join_first_few,
+    },
     steps::{Action, DeleteSnapshot},
     storage::retention::{self, CleanUp, JudgedSnapshot, Owner},
 };
@@ -93,6 +97,7 @@ pub(super) fn shortages(observed: &Observed, more_snapshots: u64, more_gib: u64)
             });
         }
         if more_gib > 0
+            && !observed.snapshots.stay_on_primary_storage()
             && let Some((limit, used)) = owner.secondary_storage_gib()
         {
             shortages.push(Shortage {
@@ -108,6 +113,23 @@ pub(super) fn shortages(observed: &Observed, more_snapshots: u64, more_gib: u64)
     }
     shortages.retain(|shortage| shortage.peak > shortage.limit);
     shortages
+}
+
+/// Returns a remark if `kept` snapshots of each of these disks can leave no room for the next snapshot, once the disks are full.
+pub(super) fn remark_on_room(
+    desired: &Desired,
+    observed: &Observed,
+    agents: &[&WantedMachine],
+    kept: u64,
+) -> Option<Remark<'static>> {
+    if observed.snapshots.stay_on_primary_storage() {
+        return Some(Remark::SnapshotsOnPrimaryStorage);
+    }
+    let owners = observed.snapshots.limits.owners.iter();
+    let limit_gib = owners.filter_map(LimitOwner::secondary_storage_gib).map(|(limit, _)| limit).min()?;
+    let sizes = agents.iter().filter_map(|wanted| disk_gib(desired, observed, wanted));
+    let needed_gib = sizes.clone().sum::<u64>().saturating_mul(kept).saturating_add(sizes.max()?);
+    (needed_gib > limit_gib).then_some(Remark::SnapshotsCanFillStorage { kept, needed_gib, limit_gib })
 }
 
 /// Judges the snapshots for the cluster after these steps. An agent that the file lacks stays unless a step removes that agent.
@@ -174,16 +196,19 @@ impl Plan {
         }
     }
 
+    /// Returns the ids of the disks and of the snapshots that the steps delete.
+    fn deleted_data(&self) -> BTreeSet<&Id> {
+        let ids = self.steps.iter().filter_map(|step| match &step.action {
+            Action::DeleteDataDisk(step) => Some(&step.disk.id),
+            Action::DeleteSnapshot(step) => Some(&step.snapshot.id),
+            _ => None,
+        });
+        ids.collect()
+    }
+
     /// Describes each disk and each snapshot that the plan deletes, and that has data of which no other copy stays.
     pub fn last_copies(&self, observed: &Observed) -> Vec<String> {
-        let mut deleted = BTreeSet::new();
-        for step in &self.steps {
-            match &step.action {
-                Action::DeleteDataDisk(step) => deleted.insert(&step.disk.id),
-                Action::DeleteSnapshot(step) => deleted.insert(&step.snapshot.id),
-                _ => continue,
-            };
-        }
+        let deleted = self.deleted_data();
         let snapshots = &observed.snapshots;
         let mut remarks = Vec::new();
         let mut staying = Vec::new();
@@ -194,11 +219,23 @@ impl Plan {
             if !deleted.contains(id) {
                 staying.push(disk);
             } else if !disk.is_new {
-                let newest_snapshot = snapshots
+                let left = snapshots
                     .of(agent)
                     .iter()
-                    .find(|snapshot| snapshot.volume == *id && !deleted.contains(&snapshot.id));
-                remarks.push(Remark::DiskIsLastCopy { id, agent, newest_snapshot });
+                    .filter(|snapshot| snapshot.volume == *id && !deleted.contains(&snapshot.id));
+                let on =
+                    |location| left.clone().filter(move |snapshot| snapshots.location(snapshot) == location);
+                remarks.push(Remark::DiskIsLastCopy {
+                    id,
+                    agent,
+                    newest_snapshot: on(SnapshotLocation::Secondary).next(),
+                });
+                if let count @ 1.. = on(SnapshotLocation::OnlyPrimary).count() {
+                    remarks.push(Remark::SnapshotsEndWithDisk { id, count });
+                }
+                if let count @ 1.. = on(SnapshotLocation::Unknown).count() {
+                    remarks.push(Remark::SnapshotsMayEndWithDisk { id, count });
+                }
             }
         }
         let last = retention::last_copies(snapshots.by_agent.values().flatten(), &staying);
@@ -212,7 +249,12 @@ impl Plan {
 
     /// Says how many snapshots outlast the cluster.
     pub fn remark_on_kept_snapshots(&mut self, observed: &Observed) {
-        let count = own(&self.cluster, observed).count();
+        let deleted = self.deleted_data();
+        let is_kept = |snapshot: &Snapshot| {
+            !deleted.contains(&snapshot.volume)
+                || observed.snapshots.location(snapshot) == SnapshotLocation::Secondary
+        };
+        let count = own(&self.cluster, observed).filter(|(_, snapshot)| is_kept(snapshot)).count();
         if count > 0 {
             self.add_remark(Remark::SnapshotsKept { count });
         }

@@ -9,7 +9,7 @@ use mesostack_config::{Node, Role};
 use super::empty_plan;
 use crate::{
     desired::Desired,
-    plan::Plan,
+    plan::{Plan, Remark},
     record::{Entry, TagKind},
     state::{ClusterState, MachineState, Observed, Obstacle, VirtualMachine},
     steps::{AwaitNetwork, AwaitService, EndTasks, ResumeTasks, Start, Stop, WriteTags},
@@ -38,6 +38,9 @@ pub fn plan_stop(desired: &Desired, observed: &Observed, now: Timestamp, mode: S
     let mut before = Vec::new();
     if observed.stopped_since().is_none() {
         before.push(plan.add(WriteTags::setting(vec![Entry::Stopped(now).tag()]), [], []));
+    }
+    if observed.record().policies().is_some_and(|policies| !policies.is_empty()) {
+        plan.add_remark(Remark::PoliciesOutlastStop);
     }
     let masters = machines(desired, observed, Role::Master);
     let agents = machines(desired, observed, Role::Agent);

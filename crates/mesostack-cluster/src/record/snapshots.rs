@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use cloudstack::{
-    JobLength, TagList,
+    Id, JobLength, TagList,
     resource::{self, CreateTags, DeleteTags, ListTags},
 };
 use jiff::Timestamp;
@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     engine::{Engine, StepError},
-    state::{Observed, Snapshot, SnapshotOrigin, SnapshotPolicy},
+    state::{Observed, Snapshot, SnapshotOrigin, SnapshotPolicy, snapshot_progress::FINISHED},
 };
 
 /// The number of snapshots that the cloud keeps for each interval.
@@ -36,8 +36,6 @@ const SNAPSHOT: &str = "Snapshot";
 
 /// Tag with the agent's host name and the time at which a policy was set. CloudStack does not list that time.
 const POLICY_TAG: &str = "mesostack.policy";
-/// The state of a snapshot from which a volume can be made.
-pub(crate) const FINISHED: &str = "BackedUp";
 
 pub(crate) fn tags_of_policy(host_name: &str, now: Timestamp) -> TagList {
     TagList::from_iter([(POLICY_TAG, format!("{host_name} {now:.0}").as_str())])
@@ -54,16 +52,13 @@ fn read_policy_tag(tags: &[resource::Tag]) -> Option<PolicyTag<'_>> {
     Some(PolicyTag { agent, since: since.parse().ok()? })
 }
 
-pub(crate) fn tags_for_backup(host_name: &str) -> TagList {
-    TagList::from_iter([(UNFINISHED_TAG, host_name)])
+/// Returns the key of the tag that a new snapshot of a backup or of a restore gets. The tag's value is the agent's host name.
+pub(crate) fn first_tag_key(origin: SnapshotOrigin) -> &'static str {
+    if origin == SnapshotOrigin::Restore { KEPT_DISK_TAG } else { UNFINISHED_TAG }
 }
 
 pub(crate) fn name_for_backup(host_name: &str, now: Timestamp) -> String {
     format!("{host_name}{BACKUP_INFIX}{}", now.strftime("%Y%m%dT%H%M%SZ"))
-}
-
-pub(crate) fn tags_for_kept_disk(host_name: &str) -> TagList {
-    TagList::from_iter([(KEPT_DISK_TAG, host_name)])
 }
 
 /// Returns a name that a continued restore finds again, but only while the kept disk is unchanged.
@@ -81,6 +76,25 @@ pub(crate) fn is_of_unfinished_backup(listed: &resource::Snapshot) -> bool {
     value_of(&listed.tags, UNFINISHED_TAG).is_some() && value_of(&listed.tags, AGENT_TAG).is_none()
 }
 
+async fn has_tag(engine: &Engine, snapshot: &Id, key: &str) -> Result<bool, StepError> {
+    let tags = engine.client.list(&ListTags::new().resource_type(SNAPSHOT).resource_id(snapshot)).await?;
+    Ok(value_of(&tags, key).is_some())
+}
+
+pub(crate) async fn add_tag(
+    engine: &Engine,
+    work: &Work,
+    snapshot: &Id,
+    key: &str,
+    host_name: &str,
+) -> Result<(), StepError> {
+    let create = CreateTags::new(vec![snapshot.clone()], SNAPSHOT, TagList::from_iter([(key, host_name)]));
+    let is_created = async || Ok(has_tag(engine, snapshot, key).await?.then_some(()));
+    engine
+        .create_once(work, is_created, async || engine.run_job(&create, JobLength::Short).await.map(drop))
+        .await
+}
+
 /// Replaces the tag of an unfinished backup by the agent's tag. The snapshot has one of these tags at every moment.
 pub(crate) async fn mark_backup_finished(
     engine: &Engine,
@@ -88,20 +102,10 @@ pub(crate) async fn mark_backup_finished(
     host_name: &str,
     snapshot: &Snapshot,
 ) -> Result<(), StepError> {
-    let list = ListTags::new().resource_type(SNAPSHOT).resource_id(&snapshot.id);
-    let has = async |key| Ok::<_, StepError>(value_of(&engine.client.list(&list).await?, key).is_some());
-    let create =
-        CreateTags::new(vec![snapshot.id.clone()], SNAPSHOT, TagList::from_iter([(AGENT_TAG, host_name)]));
-    let is_created = async || Ok(has(AGENT_TAG).await?.then_some(()));
-    engine
-        .create_once(work, is_created, async || engine.run_job(&create, JobLength::Short).await.map(drop))
-        .await?;
-    // CloudStack writes no tag if the snapshot's job has timed out, although the copy goes on.
-    if snapshot.origin == SnapshotOrigin::Others {
-        return Ok(());
-    }
-    let delete = DeleteTags::new(vec![snapshot.id.clone()], SNAPSHOT).tags(tags_for_backup(host_name));
-    let is_deleted = async || Ok((!has(UNFINISHED_TAG).await?).then_some(()));
+    add_tag(engine, work, &snapshot.id, AGENT_TAG, host_name).await?;
+    let delete = DeleteTags::new(vec![snapshot.id.clone()], SNAPSHOT)
+        .tags(TagList::from_iter([(UNFINISHED_TAG, host_name)]));
+    let is_deleted = async || Ok((!has_tag(engine, &snapshot.id, UNFINISHED_TAG).await?).then_some(()));
     engine
         .create_once(work, is_deleted, async || engine.run_job(&delete, JobLength::Short).await.map(drop))
         .await

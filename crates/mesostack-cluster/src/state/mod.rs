@@ -15,6 +15,7 @@ mod offered_sizes;
 pub(crate) mod open_ports;
 mod record_copy;
 pub(crate) mod removed;
+pub(crate) mod snapshot_progress;
 mod snapshots;
 mod user_resources;
 mod volumes;
@@ -43,5 +44,5 @@ pub use self::{
 pub(crate) use self::{
     changes_of_others::{AclRule, UnresolvedChange},
     first_few::join_first_few,
-    snapshots::SnapshotPolicy,
+    snapshots::{SnapshotLocation, SnapshotPolicy},
 };

@@ -3,20 +3,24 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::Id;
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use mesostack_config::SnapshotInterval;
 use mesostack_messages::counted;
 use serde::Serialize;
 
-use super::{AccountLimits, DataDisk};
+use super::{AccountLimits, DataDisk, snapshot_progress::COPY_TIMEOUT};
 
 /// The cloud's means of bringing data disks back. Each part is empty unless the command has needed the part.
 #[derive(Clone, Debug, Default)]
 pub struct Snapshots {
     /// The finished snapshots by the host names of their agents, the newest first.
     pub by_agent: BTreeMap<String, Vec<Snapshot>>,
-    /// The time of each disk's newest failed snapshot, by the ids of the disks.
-    pub(crate) failed: BTreeMap<Id, Timestamp>,
+    /// The times of the failed snapshots by the ids of their disks, the newest first.
+    pub(crate) failed: BTreeMap<Id, Vec<Timestamp>>,
+    /// The time of each disk's oldest snapshot that the cloud has neither finished nor given up in time, by the ids of the disks.
+    pub(crate) stuck: BTreeMap<Id, Timestamp>,
+    /// The locations of the finished snapshots that are not known to be on secondary storage, by the ids of the snapshots.
+    pub(crate) locations: BTreeMap<Id, SnapshotLocation>,
     /// The ids of the snapshots whose backups have not marked them as finished.
     pub(crate) of_unfinished_backups: BTreeSet<Id>,
     /// The time at which the snapshots were listed.
@@ -79,6 +83,17 @@ pub enum SnapshotOrigin {
     Others,
 }
 
+/// The storage that has a snapshot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum SnapshotLocation {
+    /// The snapshot outlasts its disk.
+    Secondary,
+    /// The cloud has `snapshot.backup.to.secondary = false`, and deletes the snapshot with its disk.
+    OnlyPrimary,
+    /// The server is older than 4.19.
+    Unknown,
+}
+
 /// A snapshot policy of a data disk.
 #[derive(Clone, Debug)]
 pub(crate) struct SnapshotPolicy {
@@ -105,6 +120,24 @@ impl Snapshots {
     /// Returns true if an empty disk for this agent needs the user's decision.
     pub fn may_exist_for(&self, host_name: &str) -> bool {
         self.is_forbidden || !self.of(host_name).is_empty()
+    }
+
+    pub(crate) fn location(&self, snapshot: &Snapshot) -> SnapshotLocation {
+        self.locations.get(&snapshot.id).copied().unwrap_or(SnapshotLocation::Secondary)
+    }
+
+    /// Returns true if the newest snapshot is only on primary storage. Users cannot read the setting that decides this.
+    pub fn stay_on_primary_storage(&self) -> bool {
+        let newest = self.by_agent.values().flatten().max_by_key(|snapshot| snapshot.created);
+        newest.is_some_and(|snapshot| self.location(snapshot) == SnapshotLocation::OnlyPrimary)
+    }
+
+    /// Returns true if this policy of the snapshot's disk can delete the snapshot before a copy that begins now has ended.
+    pub(crate) fn is_rotated_soon(&self, snapshot: &Snapshot, policy: &SnapshotPolicy) -> bool {
+        let lifetime = SignedDuration::from_hours(policy.interval.hours() * i64::from(policy.keep));
+        let is_old = self.read_at.is_none_or(|now| snapshot.created + lifetime <= now + COPY_TIMEOUT);
+        // The policy counts each failed attempt as one of its snapshots.
+        snapshot.interval == Some(policy.interval) && (is_old || self.failed.contains_key(&snapshot.volume))
     }
 
     pub(crate) fn policies_of(&self, disk: &DataDisk) -> &[SnapshotPolicy] {

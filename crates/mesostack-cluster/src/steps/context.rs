@@ -39,6 +39,8 @@ pub(crate) struct RunContext<'a> {
     known: Mutex<KnownResources>,
     /// True until a machine's start has brought up the network's router. It is locked during that start.
     pub(super) needs_first_start: tokio::sync::Mutex<bool>,
+    /// Locked by the step whose snapshot starts next.
+    pub(super) snapshot_start: tokio::sync::Mutex<()>,
     /// Slots for health checks.
     pub(super) health_check_slots: Semaphore,
     /// Agents that an upgrade replaces, or that get a new id.
@@ -86,6 +88,7 @@ impl<'a> RunContext<'a> {
             health_check_slots: Semaphore::new(engine.limits.nodes.max(1)),
             protection: desired.protection(observed),
             secrets: OnceCell::new(),
+            snapshot_start: tokio::sync::Mutex::default(),
             last_peers: tokio::sync::Mutex::default(),
             agents_away: AgentsAway::default(),
             record: Recorder::new(observed),

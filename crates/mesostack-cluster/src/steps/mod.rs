@@ -51,6 +51,7 @@ mod machines {
     pub(super) mod create_machine;
     pub(super) mod data_disk;
     mod deployment;
+    mod disk_copies;
     mod first_start;
     mod reinstall;
     pub(super) mod remove_machine;
@@ -59,6 +60,7 @@ mod machines {
     pub(super) mod snapshot;
     pub(super) mod start_machine;
     pub(super) mod stop_machine;
+    pub(super) mod take_snapshot;
     pub(super) mod temporary_disk;
     pub(super) mod trial_deployment;
     mod user_data;
@@ -309,7 +311,7 @@ steps! {
     machines::temporary_disk => DeleteTemporaryDisk,
     machines::snapshot => SetSnapshotPolicy,
     machines::snapshot => DeleteSnapshotPolicy,
-    machines::snapshot => TakeSnapshot,
+    machines::take_snapshot => TakeSnapshot,
     machines::snapshot => MarkBackupFinished,
     machines::snapshot => DeleteSnapshot,
     agents::lost_agent => RemoveLostAgent,

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use cloudstack::resource::Volume;
 use mesostack_config::Node;
 use mesostack_messages::events::{Event, Work};
 use mesostack_node as node;
@@ -11,10 +12,14 @@ use tokio::{
 };
 
 use super::RunContext;
-use crate::engine::{Engine, StepError};
+use crate::{
+    engine::{Engine, StepError},
+    state::snapshot_progress::COPY_TIMEOUT,
+};
 
 /// The pause before a resource that changes its state is listed again.
 const STATE_INTERVAL: Duration = Duration::from_secs(2);
+const LONGEST_PAUSE_IN_COPY: Duration = Duration::from_secs(30);
 
 /// The time after which a node that is still not ready is asked less often, and the longest pause that this leads to.
 const SLOW_NODE: Duration = Duration::from_secs(30);
@@ -39,6 +44,24 @@ pub(super) enum Check<T> {
 }
 
 impl<T> Check<T> {
+    /// Returns the result of a check that has found the cloud busy with the copy of a disk. Long copies are checked less often.
+    pub(super) fn during_copy(waits_for: String, began: Instant) -> Self {
+        let error = StepError::Timeout {
+            what: format!("the wait for {waits_for} did not end"),
+            seconds: COPY_TIMEOUT.as_secs(),
+        };
+        Self::Again {
+            pause: (began.elapsed() / 10).clamp(STATE_INTERVAL, LONGEST_PAUSE_IN_COPY),
+            waits_for,
+            deadline: Deadline::At { time: began + COPY_TIMEOUT, result: Err(error) },
+        }
+    }
+
+    /// Returns the result of a check that has found a volume in a state that can last as long as a copy.
+    pub(super) fn with_busy_volume(volume: &Volume, began: Instant) -> Self {
+        Self::during_copy(format!("volume {} to leave the state {}", volume.name, volume.state), began)
+    }
+
     /// Returns the result of a check that has found a resource of the cloud in a state that it has to leave within `limit`.
     pub(super) fn in_state(resource: &str, state: &str, began: Instant, limit: Duration) -> Self {
         let what = format!("{resource} did not leave the state {state}");

@@ -93,6 +93,10 @@ pub enum Cause {
     SnapshotOverdue(Option<String>),
     /// With the time of a failed snapshot of the agent's data disk. No later snapshot has finished.
     SnapshotFailed(String),
+    /// The cloud has neither finished nor given up a snapshot of the agent's data disk within six hours.
+    SnapshotStuck {
+        since: String,
+    },
     /// The agent's data disk has no policy, and another disk has one of `[snapshots]`.
     SnapshotPolicyMissing,
     /// `restore --app` has not finished its copies, and has changed no volume.
@@ -206,7 +210,9 @@ impl Cause {
             ChangeMissed(_) | ChangeInterrupted(_) => "access",
             ServiceStopped(_) => "service",
             DiskNearlyFull { .. } | DataDiskDetached | DataDiskLost { .. } => "disk",
-            SnapshotOverdue(_) | SnapshotFailed(_) | SnapshotPolicyMissing => "snapshot",
+            SnapshotOverdue(_) | SnapshotFailed(_) | SnapshotStuck { .. } | SnapshotPolicyMissing => {
+                "snapshot"
+            }
             AppCopyUnfinished { .. } | AppSwitchUnfinished { .. } => "restore",
             ClockDiffers { .. } => "clock",
             CertificateExpires { .. } | IngressCertificateExpires { .. } | OrderFails { .. } => "certificate",

@@ -178,6 +178,9 @@ impl fmt::Display for Problem {
             Cause::ServiceStopped(unit) => write!(f, "{unit} does not run on {node}"),
             Cause::DataDiskLost { loss, .. } => f.write_str(loss),
             Cause::DataDiskDetached => write!(f, "the data disk of {node} is detached"),
+            Cause::SnapshotStuck { since } => {
+                write!(f, "the snapshot of the data disk of {node} from {since} has never ended")
+            }
             Cause::SnapshotFailed(time) => {
                 write!(f, "the snapshot of the data disk of {node} from {time} has failed")
             }

@@ -214,6 +214,11 @@ pub enum Remedy<'a> {
     )]
     ReadSnapshotEvents,
 
+    #[error(
+        "ask the cloud's administrator to remove that snapshot. It counts against the limits, and users cannot delete it"
+    )]
+    RemoveStuckSnapshot,
+
     #[error("`mesostack apply` with the team's present mesostack.toml sets the policy again")]
     SetSnapshotPolicy,
 
@@ -322,6 +327,7 @@ impl<'a> Remedy<'a> {
             Cause::DataDiskLost { has_snapshot: true, .. } => Self::RestoreDisk { node },
             Cause::DataDiskLost { has_snapshot: false, .. } => Self::RecoverVolumeOrUseEmptyDisk { node },
             Cause::DataDiskDetached => Self::AttachDisk,
+            Cause::SnapshotStuck { .. } => Self::RemoveStuckSnapshot,
             Cause::SnapshotFailed(_) => Self::ReadSnapshotEvents,
             Cause::SnapshotPolicyMissing => Self::SetSnapshotPolicy,
             Cause::SnapshotOverdue(_) => Self::CheckSnapshotPolicy,
@@ -342,9 +348,11 @@ impl<'a> Remedy<'a> {
     pub fn commands(self) -> Vec<AdvisedCommand<'a>> {
         use AdvisedCommand::*;
         match self {
-            Self::Refused { .. } | Self::WaitForCopy | Self::CheckAgents | Self::ReadSnapshotEvents => {
-                Vec::new()
-            }
+            Self::Refused { .. }
+            | Self::WaitForCopy
+            | Self::CheckAgents
+            | Self::ReadSnapshotEvents
+            | Self::RemoveStuckSnapshot => Vec::new(),
             Self::RepeatChange { command } => vec![AnyChangeWith { command }],
             Self::ContinueSetUp
             | Self::WaitForDrain
@@ -445,6 +453,7 @@ mod tests {
             Remedy::RecoverVolumeOrUseEmptyDisk { node },
             Remedy::AttachDisk,
             Remedy::ReadSnapshotEvents,
+            Remedy::RemoveStuckSnapshot,
             Remedy::SetSnapshotPolicy,
             Remedy::CheckSnapshotPolicy,
             Remedy::ShowDiskUse { node },

@@ -185,6 +185,7 @@ async fn carry_out(
     apply(observed, plans.snapshots.clone()).await?;
     let mut observed = operation.observe_existing().await?;
     operation.read(observed.read_snapshots(&operation.client)).await?;
+
     parts.snapshots = plans.snapshots;
     parts.missing.extend(plans.skipped_agents.into_iter().map(|agent| MissingPart::Snapshot { agent }));
     let written = write(operation, &observed, request, parts).await?;

@@ -114,11 +114,11 @@ pub(crate) const RESTORE_DATA: Permit = Permit {
 pub(crate) const RESTORE_APPLICATIONS: Permit =
     Permit { also_runs_in: |_| false, effects: &[], harms: &[], harms_if_read: &[] };
 
-/// `restore --app`.
+/// `restore --app`, which can pause a snapshot policy.
 pub(crate) const RESTORE_VOLUMES: Permit = Permit {
     also_runs_in: |_| false,
-    effects: &[TAGS, &[Effect::UsesTemporaryDisk]],
-    harms: &[],
+    effects: &[TAGS, &[Effect::UsesTemporaryDisk, Effect::ReducesPolicy, Effect::ChangesResources]],
+    harms: &[&[Harm::FewerSnapshots]],
     harms_if_read: &[],
 };
 

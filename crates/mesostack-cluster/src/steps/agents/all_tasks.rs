@@ -50,6 +50,7 @@ impl StepKind for EndTasks {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let agents = self.running_agents(run, work).await?;
+        run.await_snapshots(work, &agents).await?;
         // Otherwise Marathon would start the first tasks again on agents that are not draining yet. A drain deactivates its agent too.
         run.deactivate(&agents).await?;
         let outcomes =

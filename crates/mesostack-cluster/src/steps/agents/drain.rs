@@ -74,6 +74,8 @@ impl StepKind for Drain {
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let drained = async {
             run.let_leave(work, &self.node, Way::Marked).await?;
+            // A snapshot can have begun during the moves.
+            run.await_snapshots(work, &[&self.node]).await?;
             match run.drain(work, &self.node).await? {
                 failed @ (DrainOutcome::NoLeader | DrainOutcome::Refused(_))
                     if run.protects_applications() =>

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use cloudstack::{Id, JobLength, resource::*};
+use cloudstack::{AsyncCommand, Id, JobLength, resource::*};
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
@@ -157,7 +157,8 @@ impl RunContext<'_> {
             absent_as_found(volumes.map(|volumes| volumes.iter().all(data_disks::is_deleted)))
         };
         let delete = async || accept_not_found(client.call(&DeleteVolume::new(id)).await);
-        self.engine.create_once(work, find, delete).await
+        self.change_between_copies(work, id, async || self.engine.create_once(work, &find, &delete).await)
+            .await
     }
 
     /// Gives an agent's data disk its tag.
@@ -206,9 +207,7 @@ impl RunContext<'_> {
             _ => self.detach_from_earlier_machine(work, host_name, &disk).await?,
         }
         let command = AttachVolume::new(&disk, &machine);
-        let engine = &self.engine;
-        let attach = async || engine.run_job(&command, JobLength::Long).await.map(drop);
-        self.change_attachment(work, &disk, |now| now.is_attached_to(&machine), attach).await
+        self.change_attachment(work, &disk, &machine, &command, |now| now.is_attached_to(&machine)).await
     }
 
     /// Detaches a disk from the machine that the agent had before this run. Most clouds have done that when they destroyed it.
@@ -224,10 +223,7 @@ impl RunContext<'_> {
         if self.fetch_data_disk(disk).await?.as_ref().is_none_or(is_detached) {
             return Ok(());
         }
-        let engine = &self.engine;
-        let command = DetachVolume::new(disk);
-        let detach = async || engine.run_job(&command, JobLength::Long).await.map(drop);
-        self.change_attachment(work, disk, is_detached, detach).await
+        self.change_attachment(work, disk, &earlier.id, &DetachVolume::new(disk), is_detached).await
     }
 
     /// Runs a job until `is_done` holds. CloudStack refuses the job as invalid if an earlier one has done its work.
@@ -235,11 +231,18 @@ impl RunContext<'_> {
         &self,
         work: &Work,
         disk: &Id,
+        machine: &Id,
+        command: &impl AsyncCommand,
         is_done: impl Fn(&DataDisk) -> bool,
-        change: impl AsyncFn() -> Result<(), cloudstack::Error>,
     ) -> Result<(), StepError> {
         let find = async || Ok(self.fetch_data_disk(disk).await?.filter(&is_done).map(drop));
-        let Err(error) = self.engine.create_once(work, &find, change).await else { return Ok(()) };
+        let job = async || {
+            self.behind_copies(work, &[machine, disk], self.engine.run_job(command, JobLength::Long))
+                .await
+                .map(drop)
+        };
+        let change = async || self.engine.create_once(work, &find, &job).await;
+        let Err(error) = self.change_between_copies(work, disk, change).await else { return Ok(()) };
         match self.engine.find(work, retry_policy::LOOKUP_DELAYS, &find).await {
             Ok(Some(())) => Ok(()),
             _ => Err(error),

@@ -55,7 +55,8 @@ impl RunContext<'_> {
             }
         };
         let is_running = |state| state == MachineState::Running;
-        Ok(self.engine.run_machine_job(command, JobLength::Long, is_running, machine_id, before_polls).await)
+        let job = self.engine.run_machine_job(command, JobLength::Long, is_running, machine_id, before_polls);
+        Ok(self.behind_copies(work, machine_id.as_slice(), job).await)
     }
 
     /// Waits until the router runs, or until it is not expected any longer. These polls take the place of the polls of the

@@ -106,7 +106,8 @@ impl RunContext<'_> {
         let mut command = RestoreVirtualMachine::new(id).template_id(template);
         command.root_disk_size = size.map(DiskSize::gib);
         let engine = &self.engine;
-        let restore = async || engine.run_job(&command, JobLength::Long).await;
+        let restore =
+            async || self.behind_copies(work, &[id], engine.run_job(&command, JobLength::Long)).await;
         // No list shows whether a restore from the same template has happened, so it is repeated after a lost reply.
         match engine.create_once(work, async || Ok(None), restore).await {
             Ok(_) => Ok(None),

@@ -215,7 +215,9 @@ impl RunContext<'_> {
             Ok(absent_as_found(machines.map(|machines| machines.iter().all(is_destroyed)))?.map(|()| true))
         };
         let command = DestroyVirtualMachine::new(id).expunge(expunge);
-        let delete = async || match self.engine.run_job(&command, JobLength::Long).await {
+        let job =
+            async || self.behind_copies(work, &[id], self.engine.run_job(&command, JobLength::Long)).await;
+        let delete = async || match job().await {
             // The result of a machine that is expunged has no machine in it, and cannot be decoded.
             Err(cloudstack::Error::Decode { .. }) if expunge => Ok(true),
             Err(error) if expunge && !error.is_not_found() && error.is_expunge_refused() => {

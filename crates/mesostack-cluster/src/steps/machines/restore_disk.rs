@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::{Check, Effect, Line, RunContext, StepKind, StepResult};
 use crate::{
-    engine::{COPY_TIMEOUT, ConcurrencyGroup, OnDuplicate, StepError},
+    engine::{ConcurrencyGroup, StepError},
     record::data_disks,
     state::{DataDisk, ResourceRef, Snapshot},
 };
@@ -138,12 +138,10 @@ impl RunContext<'_> {
         let check = async || self.check_copies(work, name, &zone.id, began, &is_own).await;
         let find = async || self.wait(work, None).until(&check).await;
         let command = CreateVolume::new(name).zone_id(&zone.id).snapshot_id(&snapshot.id);
-        let create = async || self.engine.run_copy_job(&command).await;
+        let start = async || self.engine.client.start(&command).await;
         match find().await? {
             Some(copy) => Ok(copy),
-            None => {
-                self.engine.create_once_if(work, async || Ok(()), OnDuplicate::Created, find, create).await
-            }
+            None => self.copy_once::<CreateVolume>(work, find, start).await,
         }
     }
 
@@ -175,7 +173,7 @@ impl RunContext<'_> {
             _ => true,
         };
         if let Some(busy) = copies.iter().find(is_busy) {
-            return Ok(Check::in_state(&format!("volume {name}"), &busy.state, began, COPY_TIMEOUT));
+            return Ok(Check::with_busy_volume(busy, began));
         }
         let ready = copies.iter().find(|copy| copy.state == "Ready").cloned();
         for copy in &copies {

@@ -39,7 +39,7 @@ impl RunContext<'_> {
     ) -> Result<(), StepError> {
         let engine = &self.engine;
         let command = StopVirtualMachine::new(id);
-        let stop = async || engine.run_job(&command, JobLength::Long).await;
+        let stop = async || self.behind_copies(work, &[id], engine.run_job(&command, JobLength::Long)).await;
         engine.create_once_if(work, check, OnDuplicate::Refused, async || Ok(None), stop).await.map(drop)
     }
 

@@ -1,24 +1,18 @@
 //! Snapshots of data disks, and the policies by which the cloud takes them.
 
-use std::time::Duration;
-
 use cloudstack::{
     Id, JobLength,
-    resource::{
-        self, CreateSnapshot, CreateSnapshotPolicy, DeleteSnapshotPolicies, ListSnapshotPolicies,
-        ListSnapshots,
-    },
+    resource::{self, CreateSnapshotPolicy, DeleteSnapshotPolicies, ListSnapshotPolicies, ListSnapshots},
 };
 use mesostack_config::SnapshotInterval;
 use mesostack_messages::events::Work;
 use serde::Serialize;
-use tokio::time::Instant;
 
-use super::{Check, Effect, Line, RunContext, StepKind, StepResult};
+use super::{Effect, Line, RunContext, StepKind, StepResult};
 use crate::{
-    engine::{COPY_TIMEOUT, ConcurrencyGroup, OnDuplicate, StepError, absent_as_found, accept_not_found},
+    engine::{ConcurrencyGroup, StepError, absent_as_found, accept_not_found},
     record::snapshots,
-    state::{ResourceRef, Snapshot, SnapshotOrigin},
+    state::{ResourceRef, Snapshot},
 };
 
 /// Creates or overwrites a snapshot policy of an agent's data disk.
@@ -57,7 +51,7 @@ impl StepKind for SetSnapshotPolicy {
         let client = &run.engine.client;
         let interval = self.interval;
         let command = CreateSnapshotPolicy::new(
-            disk,
+            &disk,
             interval.name().to_uppercase(),
             self.keep,
             interval.schedule(),
@@ -65,9 +59,9 @@ impl StepKind for SetSnapshotPolicy {
         )
         .tags(snapshots::tags_of_policy(&self.agent, client.now()));
         // A repeated call overwrites the policy, so nothing has to be looked up.
-        run.engine
-            .create_once(work, async || Ok(None), async || client.call(&command).await.map(|_| None))
-            .await
+        let call = async || client.call(&command).await.map(|_| None);
+        let set = async || run.engine.create_once(work, async || Ok(None), &call).await;
+        run.change_between_copies(work, &disk, set).await
     }
 }
 
@@ -104,81 +98,6 @@ impl StepKind for DeleteSnapshotPolicy {
         let delete = async || accept_not_found(client.call(&DeleteSnapshotPolicies::new(&self.policy)).await);
         run.engine.create_once(work, find, delete).await?;
         Ok(None)
-    }
-}
-
-/// Takes a snapshot of an agent's data disk for a backup, or of a kept disk for a restore.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct TakeSnapshot {
-    pub agent: String,
-    pub disk: ResourceRef,
-    /// The name of the new snapshot.
-    pub snapshot: String,
-    #[serde(skip)]
-    pub origin: SnapshotOrigin,
-}
-
-impl StepKind for TakeSnapshot {
-    const KIND: &'static str = "take_snapshot";
-    const EFFECT: Effect = Effect::TakesSnapshot;
-    const TYPICAL_DURATION: Duration = Duration::from_secs(60);
-    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Machines;
-
-    fn name(&self) -> String {
-        format!("take a snapshot of the data disk of {}", self.agent)
-    }
-
-    fn line(&self) -> Option<Line> {
-        Some(Line::add(match self.origin {
-            SnapshotOrigin::Restore => format!(
-                "snapshot {} of the kept disk; deleted again if Marathon knows all volumes on that disk",
-                self.snapshot
-            ),
-            _ => format!("snapshot {}", self.snapshot),
-        }))
-    }
-
-    async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let engine = &run.engine;
-        let began = Instant::now();
-        let list = async || engine.client.list(&ListSnapshots::new().volume_id(&self.disk.id)).await;
-        // CloudStack takes one snapshot of a volume at a time. A policy or a killed run can have begun another snapshot.
-        let is_idle = async || {
-            let busy = list()
-                .await?
-                .into_iter()
-                .find(|listed| matches!(listed.state.as_str(), "Creating" | "BackingUp"));
-            Ok(match busy {
-                None => Check::Done(()),
-                Some(busy) => {
-                    Check::in_state(&format!("snapshot {}", busy.name), &busy.state, began, COPY_TIMEOUT)
-                }
-            })
-        };
-        let await_idle = async || run.wait(work, None).until(&is_idle).await;
-        let tags = match self.origin {
-            SnapshotOrigin::Restore => snapshots::tags_for_kept_disk(&self.agent),
-            _ => snapshots::tags_for_backup(&self.agent),
-        };
-        let command = CreateSnapshot::new(&self.disk.id).name(&self.snapshot).tags(tags);
-        let find = async || {
-            await_idle().await?;
-            Ok::<_, StepError>(
-                list()
-                    .await?
-                    .into_iter()
-                    .find(|listed| listed.name == self.snapshot && listed.state == snapshots::FINISHED),
-            )
-        };
-        // Only a restore uses the name of an earlier run.
-        if self.origin == SnapshotOrigin::Restore
-            && let Some(taken) = find().await?
-        {
-            return Ok(Some(taken.id.to_string()));
-        }
-        let create = async || engine.run_copy_job(&command).await;
-        let taken = engine.create_once_if(work, &await_idle, OnDuplicate::Created, find, create).await?;
-        Ok(Some(taken.id.to_string()))
     }
 }
 
@@ -235,7 +154,10 @@ impl StepKind for DeleteSnapshot {
         let delete = async || {
             accept_not_found(engine.run_job(&resource::DeleteSnapshot::new(id), JobLength::Long).await)
         };
-        engine.create_once(work, find, delete).await?;
-        Ok(None)
+        match engine.create_once(work, &find, delete).await {
+            // CloudStack refuses to delete a snapshot that a policy has deleted, or that has ended with its disk.
+            Err(error) if !matches!(find().await, Ok(Some(()))) => Err(error),
+            _ => Ok(None),
+        }
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use cloudstack::{
-    Id, JobLength,
+    Id,
     resource::{AttachVolume, DetachVolume, ListVolumes, Volume},
 };
 use mesostack_messages::events::Work;
@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::{Check, Effect, Line, RunContext, StepKind, StepResult};
 use crate::{
-    engine::{COPY_TIMEOUT, StepError},
+    engine::StepError,
     record::app_restore::{name_of_temporary_disk, source_of_temporary_disk},
     state::{ResourceRef, Snapshot},
 };
@@ -64,8 +64,8 @@ impl StepKind for AttachTemporaryDisk {
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let machine = run.machine_id(&self.agent)?;
         let command = AttachVolume::new(&self.disk.id, &machine);
-        let attach = async || run.engine.run_job(&command, JobLength::Long).await.map(drop);
-        run.change_attachment(work, &self.disk.id, |now| now.is_attached_to(&machine), attach).await?;
+        run.change_attachment(work, &self.disk.id, &machine, &command, |now| now.is_attached_to(&machine))
+            .await?;
         Ok(None)
     }
 }
@@ -121,17 +121,13 @@ impl RunContext<'_> {
             let volume = self.engine.client.list(&ListVolumes::new().id(disk)).await?.pop();
             Ok(match volume {
                 Some(busy) if matches!(busy.state.as_str(), "Creating" | "Attaching" | "Migrating") => {
-                    Check::in_state(&format!("volume {}", busy.name), &busy.state, began, COPY_TIMEOUT)
+                    Check::with_busy_volume(&busy, began)
                 }
-                idle => Check::Done(idle.is_some_and(|volume| volume.virtual_machine_id.is_some())),
+                idle => Check::Done(idle.and_then(|volume| volume.virtual_machine_id)),
             })
         };
-        let is_attached = self.wait(work, None).until(&check).await?;
-        if !is_attached {
-            return Ok(());
-        }
-        let command = DetachVolume::new(disk);
-        let detach = async || self.engine.run_job(&command, JobLength::Long).await.map(drop);
-        self.change_attachment(work, disk, |now| now.machine.is_none(), detach).await
+        let Some(machine) = self.wait(work, None).until(&check).await? else { return Ok(()) };
+        self.change_attachment(work, disk, &machine, &DetachVolume::new(disk), |now| now.machine.is_none())
+            .await
     }
 }

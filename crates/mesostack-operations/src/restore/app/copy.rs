@@ -129,6 +129,9 @@ impl<'a> CopyPlan<'a> {
         confirmed: &Confirmed<'_>,
         run: &str,
     ) -> Result<Option<Vec<Transfer>>> {
+        cluster
+            .pause_policies(confirmed, &Vec::from_iter(self.snapshots.iter().map(|source| &source.snapshot)))
+            .await?;
         let found = self.search(cluster, confirmed).boxed_local().await?;
         if found.instances.is_empty() {
             return Err(Refused::NotInSnapshots { application: self.saved.application.clone() }.into());

@@ -236,6 +236,7 @@ async fn prepare(
             replaced.iter().map(|data| data.volume.clone()).collect()
         }
     };
+    cluster.resume_policies(confirmed).await?;
     // A copy can take hours, and the lease does not keep anybody from changing the application.
     let application = cluster.application(&restore.application).await?;
     application.check()?;
@@ -265,6 +266,7 @@ async fn finish(
 /// Removes the temporary disks, the copies and the record of a restore that has changed no volume.
 async fn cancel(cluster: &mut Cluster<'_>, confirmed: &Confirmed<'_>) -> Result<()> {
     cluster.observed = confirmed.operation.observe_existing().await?;
+    cluster.resume_policies(confirmed).await?;
     cluster.remove_leftovers(confirmed, &BTreeSet::new()).await?;
     cluster.end_record(confirmed).await
 }

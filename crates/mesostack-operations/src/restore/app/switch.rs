@@ -17,7 +17,7 @@ use crate::change::Confirmed;
 /// A restore that has begun to change the application, and has not reached its goal.
 #[derive(Debug, thiserror::Error, Diagnostic)]
 enum Failure {
-    #[error("the tasks of {application} have not ended in time, so its volumes were not changed")]
+    #[error("the tasks of {application} have not ended in time, so the restore is unfinished")]
     #[diagnostic(help("`mesostack status` shows whether an agent is away. Then run the same command again"))]
     NotStopped { application: String },
 
