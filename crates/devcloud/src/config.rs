@@ -3,11 +3,14 @@
 //! They are chosen before the zone is opened and can change between two openings. Persistent state is in the
 //! records.
 
+mod storage;
+
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use ipnet::Ipv4Net;
 
+pub use self::storage::{ImageStore, SnapshotFault, SnapshotMethod, Storage};
 use crate::fault_rules::Faults;
 use crate::latency::ApiLatencies;
 use crate::version::CloudStackVersion;

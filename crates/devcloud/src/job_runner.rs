@@ -3,22 +3,26 @@
 //! A command's changes and the job's record are one transaction; the result is written in another one. This module uses
 //! `command`, and `http_api` starts jobs with it.
 
-use std::panic::AssertUnwindSafe;
-use std::sync::Arc;
+use std::{
+    panic::AssertUnwindSafe,
+    sync::{Arc, Mutex},
+};
 
 use futures::FutureExt;
 use jiff::Timestamp;
 use serde_json::Value;
 use uuid::Uuid;
 
-use crate::command::{
-    AcceptedJob, Caller, Command, EventRecorder, JobContext, JobKind, OnFault, ReportedInstance, Work,
+use crate::{
+    command::{
+        AcceptedJob, Caller, Command, EventRecorder, JobContext, JobKind, OnFault, ReportedInstance, Work,
+    },
+    error::ApiError,
+    fault_rules::{JobFault, run_failing},
+    model::{Job, JobStatus, Model},
+    queues::RecordLock,
+    zone_core::Core,
 };
-use crate::error::ApiError;
-use crate::fault_rules::{JobFault, run_failing};
-use crate::model::{Job, JobStatus, Model};
-use crate::queues::RecordLock;
-use crate::zone_core::Core;
 
 impl Core {
     /// Starts a job, and returns its id and the id of what it creates.
@@ -82,11 +86,14 @@ impl Core {
         // Fault rules count jobs in the order in which they are created.
         let fault = self.job_faults().next_for_job(command.name);
         let core = Arc::clone(self);
-        let context = JobContext { core: Arc::clone(self), caller: caller.clone() };
+        let caller = caller.clone();
         // The job runs even if the client no longer waits for the answer.
         drop(self.spawn(async move {
             let [first, second] = positions;
-            let _slots = (first.wait().await, second.wait().await);
+            let _first_slot = first.wait().await;
+            let second_slot = Arc::new(Mutex::new(second.wait().await));
+            let context =
+                JobContext { core: Arc::clone(&core), caller, second_slot: Arc::clone(&second_slot) };
             core.record_start(recorder.as_ref());
             let result = match core.wait_until_written(transaction).await {
                 Ok(()) => {

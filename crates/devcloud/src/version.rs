@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 /// A CloudStack version that a zone can answer as.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum CloudStackVersion {
-    /// CloudStack 4.18. 4.19 has the same differences.
+    /// CloudStack 4.18. 4.19 has the same differences, but lists snapshots as 4.20 does.
     #[serde(rename = "4.18")]
     V4_18,
     /// CloudStack 4.20. 4.21 has the same differences.
@@ -45,6 +45,8 @@ pub(crate) struct Differences {
     pub(crate) tiers_conserve: bool,
     /// True if `listSnapshotPolicies` needs neither a policy's id nor a volume's.
     pub(crate) lists_policies_by_owner: bool,
+    /// True if `listSnapshots` knows the stores of a snapshot, and takes `showunique` and `locationtype`. CloudStack 4.19 does.
+    pub(crate) lists_snapshot_stores: bool,
 }
 
 impl CloudStackVersion {
@@ -72,6 +74,7 @@ impl CloudStackVersion {
                 updates_balancer_sources: false,
                 tiers_conserve: false,
                 lists_policies_by_owner: false,
+                lists_snapshot_stores: false,
             },
             Self::V4_20 => &Differences {
                 name: "4.20",
@@ -85,6 +88,7 @@ impl CloudStackVersion {
                 updates_balancer_sources: false,
                 tiers_conserve: false,
                 lists_policies_by_owner: false,
+                lists_snapshot_stores: true,
             },
             Self::V4_22 => &Differences {
                 name: "4.22",
@@ -98,6 +102,7 @@ impl CloudStackVersion {
                 updates_balancer_sources: true,
                 tiers_conserve: true,
                 lists_policies_by_owner: true,
+                lists_snapshot_stores: true,
             },
         }
     }

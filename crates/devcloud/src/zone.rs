@@ -2,23 +2,24 @@
 //!
 //! This module uses `http_api`, `orchestration` and `zone_core`. `transport`, `dashboard`, `serve` and `host` build on it.
 
-use std::sync::Arc;
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use jiff::Timestamp;
 use secrecy::SecretString;
 use tokio::time::Instant;
 
-use crate::clock::{ClockOffset, ClockStatus, MAX_OFFSET};
-use crate::config::ZoneConfig;
-use crate::driver::{BaseTemplate, Driver, DriverError};
-use crate::error::ApiError;
-use crate::fault_rules::Faults;
-use crate::faults_file::FaultsFile;
-use crate::http_api::{HttpApi, Reply, Request};
-use crate::orchestration::RecoveryError;
-use crate::records::{Records, RecordsError};
-use crate::zone_core::Core;
+use crate::{
+    clock::{ClockOffset, ClockStatus, MAX_OFFSET},
+    config::{Storage, ZoneConfig},
+    driver::{BaseTemplate, Driver, DriverError},
+    error::ApiError,
+    fault_rules::Faults,
+    faults_file::FaultsFile,
+    http_api::{HttpApi, Reply, Request},
+    orchestration::RecoveryError,
+    records::{Records, RecordsError},
+    zone_core::Core,
+};
 
 /// Open zone. Dropping it ends its jobs like a crash. Opening it again with the same records recovers from that.
 #[derive(Debug)]
@@ -122,7 +123,17 @@ impl Zone {
         self.core.job_faults().set(faults);
     }
 
-    /// Applies a fault file: latencies, limits and faults, including those of calls at the zone's socket. Resets all counts.
+    /// Returns the behaviour of the zone's storage.
+    pub fn storage(&self) -> Storage {
+        self.core.settings().storage
+    }
+
+    /// Sets the behaviour of the zone's storage for the copies that begin from now on. The records do not keep this setting.
+    pub fn set_storage(&self, storage: Storage) {
+        self.core.set_storage(storage);
+    }
+
+    /// Applies a fault file: latencies, storage, limits and faults, including those of calls at the zone's socket. Resets all counts.
     ///
     /// Settings that the file does not contain get their defaults.
     ///
@@ -130,7 +141,7 @@ impl Zone {
     /// Returns an error if the driver cannot do what the file says. Nothing has changed then.
     pub fn apply_faults_file(&self, file: &FaultsFile) -> Result<(), ZoneError> {
         let FaultsFile { text, latencies, pace, capacity, limits, throttle, delays, faults } = file.clone();
-        let changed = self.core.reconfigure(text, latencies, capacity, |config| {
+        let changed = self.core.reconfigure(text, latencies, capacity, file.storage(), |config| {
             ZoneConfig { pace, limits, throttle, faults, ..config }.with_delays(delays)
         });
         changed.map_err(|error| ZoneError::Refused(error.to_string()))

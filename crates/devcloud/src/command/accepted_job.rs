@@ -1,14 +1,18 @@
 //! Jobs that commands start, and their context while they run.
 
+use std::sync::{Arc, Mutex, PoisonError};
+
 use futures::future::BoxFuture;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::{Arguments, Call, Caller, View};
-use crate::error::ApiError;
-use crate::model::Model;
-use crate::queues::OperationQueue;
-use crate::zone_core::{Core, DEFAULT_HOST};
+use crate::{
+    error::ApiError,
+    model::Model,
+    queues::{OperationQueue, QueueSlot},
+    zone_core::{Core, DEFAULT_HOST},
+};
 
 /// Kind of a job, as clients see it.
 #[derive(Clone, Copy, Debug)]
@@ -67,8 +71,10 @@ pub(crate) type Work = Box<dyn FnOnce(JobContext) -> BoxFuture<'static, Result<V
 /// Context of a running job.
 #[derive(Clone, Debug)]
 pub(crate) struct JobContext {
-    pub(crate) core: std::sync::Arc<Core>,
+    pub(crate) core: Arc<Core>,
     pub(crate) caller: Caller,
+    /// Slot in the job's second queue.
+    pub(crate) second_slot: Arc<Mutex<Option<QueueSlot>>>,
 }
 
 impl JobKind {
@@ -83,6 +89,11 @@ impl JobKind {
 }
 
 impl JobContext {
+    /// Takes the slot in the job's second queue, so that the work can free that queue before the job ends.
+    pub(crate) fn take_second_slot(&self) -> Option<QueueSlot> {
+        self.second_slot.lock().unwrap_or_else(PoisonError::into_inner).take()
+    }
+
     /// Changes the zone with the rights of the caller. For checks that CloudStack makes only in the job.
     pub(crate) async fn change_as_caller<T>(
         &self,

@@ -2,12 +2,16 @@
 
 use serde_json::{Value, json};
 
-use super::call::{View, merge_objects};
-use super::response_fields::ResponseFields;
-use super::{Call, Command, CommonParameters, Entity, Listing, Parameter};
-use crate::catalogue::OsType;
-use crate::config::Networking;
-use crate::error::ApiError;
+use super::{
+    Call, Command, CommonParameters, Entity, Listing, Parameter,
+    call::{View, merge_objects},
+    response_fields::ResponseFields,
+};
+use crate::{
+    catalogue::OsType,
+    config::{ImageStore, Networking},
+    error::ApiError,
+};
 
 pub(super) const COMMANDS: &[Command] = &[
     Command::read("listCapabilities", "Lists the capabilities of this zone", &[], list_capabilities)
@@ -133,7 +137,7 @@ fn list_capabilities(call: &Call<'_>) -> Result<Value, ApiError> {
         "allowusercreateprojects": true,
         "customdiskofferingminsize": 1,
         "customdiskofferingmaxsize": 1024,
-        "regionsecondaryenabled": false,
+        "regionsecondaryenabled": call.settings.storage.image_store == ImageStore::Region,
         "kvmsnapshotenabled": call.model.takes_kvm_snapshots(),
         "allowuserviewdestroyedvm": admin,
         "allowuserexpungerecovervm": call.may_expunge_machines(),

@@ -6,9 +6,9 @@ use super::call::merge_objects;
 use super::response_fields::ResponseFields;
 use super::virtual_machine::host_name;
 use super::{Call, Command, CommonParameters, Entity, Listing, Parameter};
-use crate::config::ZoneConfig;
 use crate::error::ApiError;
 use crate::model::Model;
+use crate::zone_core::Settings;
 
 pub(super) const COMMANDS: &[Command] = &[
     Command::list(
@@ -50,7 +50,7 @@ struct ConfigurationKey {
     default: &'static str,
     kind: Kind,
     /// Initial value from the zone's configuration. `None` if the zone does not use the setting.
-    value: fn(&ZoneConfig) -> Option<String>,
+    value: fn(&Settings) -> Option<String>,
 }
 
 /// Type of a setting's value, which also decides whether it can change at run time.
@@ -81,7 +81,7 @@ const fn number(
     group: &'static str,
     description: &'static str,
     default: &'static str,
-    value: fn(&ZoneConfig) -> Option<String>,
+    value: fn(&Settings) -> Option<String>,
 ) -> ConfigurationKey {
     let (component, displayed, kind) = ("management-server", description, Kind::Number);
     ConfigurationKey { name, group, component, display_text: displayed, description, default, kind, value }
@@ -91,7 +91,7 @@ const fn limit(
     name: &'static str,
     description: &'static str,
     default: &'static str,
-    value: fn(&ZoneConfig) -> Option<String>,
+    value: fn(&Settings) -> Option<String>,
 ) -> ConfigurationKey {
     number(name, "Account", description, default, value)
 }
@@ -105,7 +105,7 @@ const SETTINGS: &[ConfigurationKey] = &[
         description: "Allows users to expunge and recover their machines",
         default: "false",
         kind: Kind::Switch,
-        value: |config| Some(config.users_may_expunge.to_string()),
+        value: |settings| Some(settings.config.users_may_expunge.to_string()),
     },
     ConfigurationKey {
         name: EXPUNGE_VOLUMES,
@@ -135,13 +135,13 @@ const SETTINGS: &[ConfigurationKey] = &[
         description: "Limits the number of API calls per account",
         default: "false",
         kind: Kind::Boolean,
-        value: |config| Some(config.throttle.is_some().to_string()),
+        value: |settings| Some(settings.config.throttle.is_some().to_string()),
     },
-    number("api.throttling.interval", "API", "Interval of the API limit in seconds", "1", |config| {
-        Some(config.throttle?.window.as_secs().to_string())
+    number("api.throttling.interval", "API", "Interval of the API limit in seconds", "1", |settings| {
+        Some(settings.config.throttle?.window.as_secs().to_string())
     }),
-    number("api.throttling.max", "API", "Calls that an account may send in the interval", "25", |config| {
-        Some(config.throttle?.calls.to_string())
+    number("api.throttling.max", "API", "Calls that an account may send in the interval", "25", |settings| {
+        Some(settings.config.throttle?.calls.to_string())
     }),
     number(
         "default.page.size",
@@ -155,14 +155,14 @@ const SETTINGS: &[ConfigurationKey] = &[
         "Compute",
         "Seconds after which a destroyed machine is expunged",
         "86400",
-        |config| Some(config.expunge_delay.as_secs().to_string()),
+        |settings| Some(settings.config.expunge_delay.as_secs().to_string()),
     ),
     number(
         "job.expire.minutes",
         "Miscellaneous",
         "Minutes for which the result of a job is stored",
         "1440",
-        |config| Some((config.job_retention.as_secs() / 60).to_string()),
+        |settings| Some((settings.config.job_retention.as_secs() / 60).to_string()),
     ),
     ConfigurationKey {
         name: Model::KVM_SNAPSHOTS,
@@ -174,59 +174,69 @@ const SETTINGS: &[ConfigurationKey] = &[
         kind: Kind::Switch,
         value: |_| Some("true".to_owned()),
     },
-    limit("max.account.cpus", "Maximum number of processors per account", "40", |config| {
-        Some(config.limits.processors.to_string())
+    limit("max.account.cpus", "Maximum number of processors per account", "40", |settings| {
+        Some(settings.config.limits.processors.to_string())
     }),
-    limit("max.account.memory", "Maximum memory per account, in MiB", "40960", |config| {
-        Some(config.limits.memory_mib.to_string())
+    limit("max.account.memory", "Maximum memory per account, in MiB", "40960", |settings| {
+        Some(settings.config.limits.memory_mib.to_string())
     }),
-    limit("max.account.networks", "Maximum number of networks per account", "20", |config| {
-        Some(config.limits.networks.to_string())
+    limit("max.account.networks", "Maximum number of networks per account", "20", |settings| {
+        Some(settings.config.limits.networks.to_string())
     }),
     limit(
         "max.account.primary.storage",
         "Maximum size of all volumes per account, in GiB",
         "200",
-        |config| Some(config.limits.primary_storage_gib.to_string()),
+        |settings| Some(settings.config.limits.primary_storage_gib.to_string()),
     ),
-    limit("max.account.projects", "Maximum number of projects per account", "10", |config| {
-        Some(config.limits.projects.to_string())
+    limit("max.account.projects", "Maximum number of projects per account", "10", |settings| {
+        Some(settings.config.limits.projects.to_string())
     }),
-    limit("max.account.public.ips", "Maximum number of public addresses per account", "20", |config| {
-        Some(config.limits.public_addresses.to_string())
+    limit("max.account.public.ips", "Maximum number of public addresses per account", "20", |settings| {
+        Some(settings.config.limits.public_addresses.to_string())
     }),
     limit(
         "max.account.secondary.storage",
         "Maximum size of all templates and snapshots per account, in GiB",
         "400",
-        |config| Some(config.limits.secondary_storage_gib.to_string()),
+        |settings| Some(settings.config.limits.secondary_storage_gib.to_string()),
     ),
-    limit("max.account.snapshots", "Maximum number of snapshots per account", "20", |config| {
-        Some(config.limits.snapshots.to_string())
+    limit("max.account.snapshots", "Maximum number of snapshots per account", "20", |settings| {
+        Some(settings.config.limits.snapshots.to_string())
     }),
-    limit("max.account.templates", "Maximum number of templates per account", "20", |config| {
-        Some(config.limits.templates.to_string())
+    limit("max.account.templates", "Maximum number of templates per account", "20", |settings| {
+        Some(settings.config.limits.templates.to_string())
     }),
-    limit("max.account.user.vms", "Maximum number of machines per account", "20", |config| {
-        Some(config.limits.machines.to_string())
+    limit("max.account.user.vms", "Maximum number of machines per account", "20", |settings| {
+        Some(settings.config.limits.machines.to_string())
     }),
-    limit("max.account.volumes", "Maximum number of volumes per account", "20", |config| {
-        Some(config.limits.volumes.to_string())
+    limit("max.account.volumes", "Maximum number of volumes per account", "20", |settings| {
+        Some(settings.config.limits.volumes.to_string())
     }),
     number(
         "network.gc.wait",
         "Network",
         "Seconds after which an unused network is shut down",
         "600",
-        |config| Some(config.network_gc?.as_secs().to_string()),
+        |settings| Some(settings.config.network_gc?.as_secs().to_string()),
     ),
     number(
         "network.guest.cidr.limit",
         "Network",
         "Shortest allowed prefix of a guest network",
         "22",
-        |config| Some(config.shortest_guest_prefix.to_string()),
+        |settings| Some(settings.config.shortest_guest_prefix.to_string()),
     ),
+    ConfigurationKey {
+        name: Model::BACKUP_TO_SECONDARY,
+        group: "Storage",
+        component: "SnapshotManager",
+        display_text: "Snapshot backup to secondary",
+        description: "Copies snapshots to secondary storage; other snapshots end with their volume",
+        default: "true",
+        kind: Kind::Switch,
+        value: |settings| Some(settings.storage.backup_to_secondary.to_string()),
+    },
     ConfigurationKey {
         name: Model::EXTERNAL_DNS,
         group: "Network",
@@ -245,7 +255,9 @@ const SETTINGS: &[ConfigurationKey] = &[
         description: "Scope in which the host names of machines are unique",
         default: "network",
         kind: Kind::Choice(&["global", "domain", "subdomain", "account", "network"]),
-        value: |config| config.cloudstack.differences().host_name_scopes.then(|| "network".to_owned()),
+        value: |settings| {
+            settings.config.cloudstack.differences().host_name_scopes.then(|| "network".to_owned())
+        },
     },
     ConfigurationKey {
         name: Model::GUEST_MTU,
@@ -257,15 +269,19 @@ const SETTINGS: &[ConfigurationKey] = &[
         kind: Kind::Choice(&["1500", "1450", "1400", "1280"]),
         value: |_| Some("1500".to_owned()),
     },
-    number("vm.userdata.max.length", "Compute", "Maximum length of user-data in base64", "32768", |config| {
-        Some(config.user_data_limit.to_string())
-    }),
+    number(
+        "vm.userdata.max.length",
+        "Compute",
+        "Maximum length of user-data in base64",
+        "32768",
+        |settings| Some(settings.config.user_data_limit.to_string()),
+    ),
 ];
 
 impl ConfigurationKey {
     /// Current value: the changed one, or the initial one.
-    fn current(&self, model: &Model, config: &ZoneConfig) -> Option<String> {
-        let initial = (self.value)(config);
+    fn current(&self, model: &Model, settings: &Settings) -> Option<String> {
+        let initial = (self.value)(settings);
         if self.is_choice() && initial.is_none() {
             return None;
         }
@@ -300,7 +316,7 @@ impl ConfigurationKey {
 
 impl Call<'_> {
     fn setting(&self, name: &str) -> Option<String> {
-        SETTINGS.iter().find(|known| known.name == name)?.current(self.model, &self.settings.config)
+        SETTINGS.iter().find(|known| known.name == name)?.current(self.model, self.settings)
     }
 
     fn is_enabled(&self, name: &str) -> bool {
@@ -341,7 +357,7 @@ impl Call<'_> {
 
 fn list(call: &Call<'_>) -> Result<Listing, ApiError> {
     let found = SETTINGS.iter().filter_map(|known| {
-        let value = known.current(call.model, &call.settings.config)?;
+        let value = known.current(call.model, call.settings)?;
         let wanted = call.name_matches(known.name)
             && call.text_matches("category", "Advanced")
             && call.text_matches("group", known.group)
@@ -353,9 +369,9 @@ fn list(call: &Call<'_>) -> Result<Listing, ApiError> {
 
 fn update(call: &mut Call<'_>) -> Result<Value, ApiError> {
     let name = call.arguments.required_text("name")?;
-    let config = &call.settings.config;
+    let settings = call.settings;
     let there = |known: &&ConfigurationKey| {
-        known.name == name && !(known.is_choice() && (known.value)(config).is_none())
+        known.name == name && !(known.is_choice() && (known.value)(settings).is_none())
     };
     let known = SETTINGS.iter().find(there);
     let known =

@@ -1,13 +1,16 @@
 //! Volume snapshots.
 
+mod stores;
+
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use self::stores::StoreFilter;
 use super::call::{View, format_time, merge_objects, without_fields};
 use super::response_fields::{OWNER_FIELDS, ResponseFields, ZONE_FIELDS};
 use super::{AcceptedJob, Call, Command, Entity, JobContext, JobKind, Listing, Parameter};
 use crate::error::ApiError;
-use crate::model::{Entity as _, MachineState, Snapshot, Volume};
+use crate::model::{MachineState, Snapshot, Volume};
 use crate::queues::OperationQueue;
 
 pub(super) const COMMANDS: &[Command] = &[
@@ -40,6 +43,7 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::text("intervaltype"),
             Parameter::id("zoneid", Entity::Zone),
             Parameter::boolean("showunique"),
+            Parameter::text("locationtype").with_description("primary or secondary; needs showunique=false"),
         ],
         list,
     )
@@ -66,7 +70,7 @@ const SNAPSHOT: ResponseFields = ResponseFields::of(&[
     ZONE_FIELDS,
     &["id", "name", "created", "snapshottype", "intervaltype", "volumeid", "volumename", "volumetype"],
     &["volumestate", "state:state", "physicalsize", "virtualsize", "revertable", "ostypeid", "osdisplayname"],
-    &["tags", "hasannotations"],
+    &["tags", "hasannotations", "status", "downloaddetails:map", "datastorestate", "datastoretype"],
 ])
 .with_nested(&[("tags", &super::tag::TAG)]);
 
@@ -85,7 +89,7 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let tags = call.model.tags.remove(id).map(|set| set.tags).unwrap_or_default();
     let queue = volume.virtual_machine.map_or(OperationQueue::Unqueued, OperationQueue::Machine);
     let job = AcceptedJob::creating(id, "Snapshot", queue, move |job| async move {
-        job.core.finish_snapshot(id, tags).await?;
+        job.core.finish_snapshot(id, tags, job.take_second_slot()).await?;
         job.snapshot_answer(id)
     });
     Ok(job.with_second_queue(OperationQueue::Volume(volume.id)))
@@ -111,9 +115,11 @@ fn list(call: &Call<'_>) -> Result<Listing, ApiError> {
             && call.text_matches("intervaltype", snapshot.type_name())
             && arguments.id("volumeid").is_none_or(|volume| snapshot.volume == volume)
     });
-    Listing::of("snapshot", arguments, found, |snapshot| {
+    let filter = StoreFilter::of(call)?;
+    Listing::of("snapshot", arguments, found.flat_map(|snapshot| filter.rows(snapshot)), |row| {
         // Only the job's result contains these fields.
-        without_fields(view(call.view(), snapshot), &["snapshottype", "osdisplayname"])
+        let shown = without_fields(view(call.view(), row.snapshot), &["snapshottype", "osdisplayname"]);
+        filter.view(&row, shown)
     })
 }
 
@@ -145,6 +151,7 @@ fn revert(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
                     }
                     let volume = model.volumes.edit(volume);
                     let volume = volume.ok_or_else(|| ApiError::invalid("The snapshot's volume is gone"))?;
+                    volume.check_idle()?;
                     // The next start discards the data written on top of the old layers.
                     volume.stale = true;
                     Ok(std::mem::replace(&mut volume.layers, layers))
@@ -164,14 +171,14 @@ fn delete(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
         let layers = job
             .core
             .change(|model, _| {
-                if !model.snapshots.get(id).ok_or_else(not_found)?.ready {
+                let snapshot = model.snapshots.get(id).ok_or_else(not_found)?;
+                if snapshot.is_being_copied() {
                     return Err(ApiError::invalid(format!(
-                        "Unable to delete snapshot {id} because it is in the following state: BackingUp"
+                        "Can't delete snapshot {id} due to it is in {} Status",
+                        snapshot.state_name()
                     )));
                 }
-                let snapshot = model.snapshots.remove(id).ok_or_else(not_found)?;
-                model.mark_removed(id, Snapshot::KIND);
-                Ok(snapshot.layers)
+                Ok(model.remove_snapshots(&[id]))
             })
             .await?;
         job.core.remove_unused_layers(layers).await;
@@ -192,8 +199,8 @@ fn view(view: View<'_>, snapshot: &Snapshot) -> Value {
             "volumeid": snapshot.volume,
             "volumename": snapshot.volume_name,
             "volumetype": snapshot.volume_kind.name(),
-            "volumestate": volume.map_or("Expunged", |volume| if volume.ready { "Ready" } else { "Allocated" }),
-            "state": if snapshot.ready { "BackedUp" } else { "BackingUp" },
+            "volumestate": volume.map_or("Expunged", Volume::state_name),
+            "state": snapshot.state_name(),
             "physicalsize": snapshot.physical_bytes,
             "virtualsize": snapshot.bytes,
             "revertable": snapshot.template.is_some(),

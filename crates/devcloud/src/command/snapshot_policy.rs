@@ -3,11 +3,13 @@
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
-use super::call::View;
-use super::response_fields::ResponseFields;
-use super::{Call, Command, CommonParameters, Entity, Listing, Parameter};
-use crate::error::ApiError;
-use crate::model::{INTERVALS, Resource, Schedule, SnapshotPolicy, TaggedKind, Volume};
+use super::{
+    Call, Command, CommonParameters, Entity, Listing, Parameter, call::View, response_fields::ResponseFields,
+};
+use crate::{
+    error::ApiError,
+    model::{INTERVALS, MAX_SNAPS, Resource, Schedule, SnapshotPolicy, TaggedKind, Volume},
+};
 
 pub(super) const COMMANDS: &[Command] = &[
     Command::change(
@@ -46,9 +48,6 @@ const POLICY: ResponseFields = ResponseFields::of(&[
 ])
 .with_nested(&[("tags", &super::tag::TAG)]);
 
-/// Largest `maxsnaps` (`snapshot.max.hourly` and the like).
-const MAX_SNAPS: i64 = 8;
-
 fn create(call: &mut Call<'_>) -> Result<Value, ApiError> {
     let arguments = call.arguments;
     let volume = call.model.volumes.get(arguments.required_id("volumeid")?).cloned();
@@ -56,9 +55,7 @@ fn create(call: &mut Call<'_>) -> Result<Value, ApiError> {
     if call.model.is_encrypted(&volume) {
         return Err(ApiError::internal("Encrypted volumes don't support snapshot schedules"));
     }
-    if !volume.ready || volume.destroyed {
-        return Err(ApiError::invalid(format!("Volume: {} is not in Ready state", volume.id)));
-    }
+    volume.check_ready_for_snapshot()?;
     let name = arguments.required_text("intervaltype")?;
     let interval = INTERVALS.iter().position(|known| known.eq_ignore_ascii_case(name));
     let interval = interval.ok_or_else(|| ApiError::invalid(format!("Unsupported interval type {name}")))?;
@@ -93,7 +90,7 @@ fn max_snaps(call: &Call<'_>, volume: &Volume) -> Result<usize, ApiError> {
     let of_domain = call.model.domain_limit(domain, Resource::Snapshots.number(), limits);
     Err(ApiError::invalid(if wanted <= 0 {
         format!("maxSnaps [{wanted}] for volume {} should be greater than 0.", volume.id)
-    } else if wanted > MAX_SNAPS {
+    } else if wanted > i64::from(MAX_SNAPS) {
         format!("maxSnaps [{wanted}] for volume {} exceeds limit [{MAX_SNAPS}].", volume.id)
     } else if [of_account, of_domain].iter().any(|limit| (0..wanted).contains(limit)) {
         let level = if owner.is_some_and(|owner| owner.project.is_some()) { "project" } else { "account" };

@@ -6,14 +6,20 @@ mod response;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use self::attachment::{attach, attach_or_undo, detach, free_device_id, set_attached};
+use self::{
+    attachment::{attach, attach_or_undo, detach, free_device_id, set_attached},
+    response::{VOLUME, view},
+};
+use super::{
+    AcceptedJob, Call, Command, Entity, JobKind, Listing, Parameter, infrastructure::matches_only_instance,
+};
+use crate::{
+    error::ApiError,
+    model::{Entity as _, Resource, Volume, VolumeActivity, VolumeKind},
+    queues::OperationQueue,
+};
+
 pub(super) use self::attachment::{check_attachment_unchanged, choose_device_id};
-use self::response::{VOLUME, state, view};
-use super::infrastructure::matches_only_instance;
-use super::{AcceptedJob, Call, Command, Entity, JobKind, Listing, Parameter};
-use crate::error::ApiError;
-use crate::model::{Entity as _, Resource, Volume, VolumeKind};
-use crate::queues::OperationQueue;
 
 pub(super) const COMMANDS: &[Command] = &[
     Command::list(
@@ -144,7 +150,7 @@ fn list(call: &Call<'_>) -> Result<Listing, ApiError> {
             && call.keyword_matches(&[&volume.name])
             && call.tags_match(volume.id)
             && call.text_matches("type", volume.kind.name())
-            && call.text_matches("state", state(volume))
+            && call.text_matches("state", volume.state_name())
             && arguments.id("virtualmachineid").is_none_or(|machine| volume.virtual_machine == Some(machine))
             && arguments.id("diskofferingid").is_none_or(|offering| volume.disk_offering == Some(offering))
             && arguments.id("hostid").is_none_or(|host| {
@@ -217,6 +223,8 @@ pub(super) fn new_data_disk(
         destroyed: false,
         delete_protection: false,
         stale: false,
+        activity: None,
+        placed_for: None,
         layers: Vec::new(),
         bytes,
         created: call.now,
@@ -240,6 +248,8 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
             volume.layers = snapshot.layers;
             volume.snapshot = Some(snapshot.id);
             volume.ready = true;
+            volume.activity = Some(VolumeActivity::Creating);
+            volume.placed_for = arguments.id("virtualmachineid");
             volume
         }
         (None, Some(offering)) => {
@@ -264,6 +274,13 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let arguments = arguments.clone();
     let queue = machine.map_or(OperationQueue::Unqueued, OperationQueue::Machine);
     let job = AcceptedJob::creating(id, "Volume", queue, move |job| async move {
+        if let Some(snapshot) = snapshot {
+            if machine.is_none() {
+                // Other jobs of the volume are refused during the copy, and do not wait.
+                drop(job.take_second_slot());
+            }
+            job.core.copy_from_snapshot(id, snapshot).await?;
+        }
         let made = job.change_as_caller(&arguments, |call| {
             if let Some(machine) = machine {
                 set_attached(call, id, machine, None)?;
@@ -296,6 +313,7 @@ fn resize(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let arguments = call.arguments;
     let id = arguments.required_id("id")?;
     let volume = find(call, id)?;
+    volume.check_idle()?;
     let (before, account, root) = (volume.bytes, volume.account, volume.kind == VolumeKind::Root);
     let holder = volume.virtual_machine;
     let queue = holder.map_or(OperationQueue::Unqueued, OperationQueue::Machine);
@@ -371,11 +389,12 @@ fn check_may_delete(call: &Call<'_>, id: Uuid) -> Result<(), ApiError> {
     if volume.virtual_machine.is_some() {
         return Err(ApiError::invalid("Please specify a volume that is not attached to any VM."));
     }
-    if call.model.snapshots.iter().any(|snapshot| snapshot.volume == id && !snapshot.ready) {
+    if call.model.snapshots.iter().any(|snapshot| snapshot.volume == id && snapshot.is_unfinished()) {
         return Err(ApiError::invalid(format!(
             "Unable to delete volume {id}: a snapshot of it is being made"
         )));
     }
+    volume.check_idle()?;
     if volume.delete_protection {
         return Err(ApiError::invalid(format!(
             "Volume [id = {id}, name = {}] has delete protection enabled and cannot be deleted.",

@@ -8,10 +8,12 @@ mod tests;
 
 use std::ops::Range;
 
-use crate::config::{Delays, Limits, Throttle};
-use crate::driver::{Capacity, Latencies};
-use crate::fault_rules::Faults;
-use crate::latency::ApiLatencies;
+use crate::{
+    config::{Delays, Limits, Storage, Throttle},
+    driver::{Capacity, Latencies},
+    fault_rules::Faults,
+    latency::ApiLatencies,
+};
 
 /// Contents of a fault file.
 #[derive(Clone, Debug, PartialEq)]
@@ -54,6 +56,11 @@ impl FaultsFile {
     /// first one.
     pub fn parse(text: &str) -> Result<Self, Vec<FileProblem>> {
         read::read(text)
+    }
+
+    /// Returns the table `[storage]` of the text. A field for the table would break callers' literals of this struct.
+    pub(crate) fn storage(&self) -> Storage {
+        read::storage(&self.text)
     }
 }
 

@@ -1,18 +1,20 @@
 //! Reads the text into a [`FaultsFile`].
 
-use std::collections::BTreeMap;
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
-use serde::de::Error as _;
-use serde::{Deserialize, Deserializer};
+use serde::{Deserialize, Deserializer, de::Error as _};
 use toml::Spanned;
 
-use super::rules::{RawCall, RawJob, RawMachine};
-use super::{FaultsFile, FileProblem};
-use crate::config::{Delays, Limits, Throttle};
-use crate::driver::{Capacity, Latencies};
-use crate::fault_rules::Faults;
-use crate::latency::{ApiLatencies, Latency};
+use super::{
+    FaultsFile, FileProblem,
+    rules::{RawCall, RawJob, RawMachine},
+};
+use crate::{
+    config::{Delays, ImageStore, Limits, SnapshotFault, SnapshotMethod, Storage, Throttle},
+    driver::{Capacity, Latencies},
+    fault_rules::Faults,
+    latency::{ApiLatencies, Latency},
+};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -28,6 +30,8 @@ struct RawFile {
     throttle: Option<RawThrottle>,
     #[serde(default)]
     delays: RawDelays,
+    #[serde(default)]
+    storage: RawStorage,
     #[serde(default)]
     call: Vec<Spanned<RawCall>>,
     #[serde(default)]
@@ -94,6 +98,18 @@ struct RawDelays {
     heartbeat: Option<Spanned<Span>>,
 }
 
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct RawStorage {
+    copy: Option<Time>,
+    snapshot_percent: Option<Spanned<u8>>,
+    snapshot_method: Option<SnapshotMethod>,
+    snapshot_fault: Option<SnapshotFault>,
+    backup_to_secondary: Option<bool>,
+    image_store: Option<ImageStore>,
+    migrates_disks: Option<bool>,
+}
+
 /// Duration: `"250ms"`, `"2s"`, `"1m 30s"`.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Span(pub(super) Duration);
@@ -158,6 +174,9 @@ pub(super) fn read(text: &str) -> Result<FaultsFile, Vec<FileProblem>> {
     let (latencies, pace) = raw.latency.read(&mut problems);
     let capacity = raw.capacity.read(&mut problems);
     let delays = raw.delays.read(&mut problems);
+    if let Some(percent) = raw.storage.snapshot_percent.filter(|percent| *percent.get_ref() > 100) {
+        problems.push(FileProblem::new(percent.span(), "`snapshot_percent` must be between 0 and 100"));
+    }
     let faults = Faults {
         seed: raw.seed,
         calls: raw.call.into_iter().filter_map(|rule| RawCall::read(rule, &mut problems)).collect(),
@@ -180,6 +199,21 @@ pub(super) fn read(text: &str) -> Result<FaultsFile, Vec<FileProblem>> {
         throttle: raw.throttle.map(|throttle| Throttle { calls: throttle.calls, window: window(&throttle) }),
         faults,
     })
+}
+
+/// Reads the table `[storage]` of a text that [`read`] has accepted.
+pub(super) fn storage(text: &str) -> Storage {
+    let raw = toml::from_str::<RawFile>(text).map(|file| file.storage).unwrap_or_default();
+    let usual = Storage::default();
+    Storage {
+        copy: raw.copy.map_or(usual.copy, |Time(time)| time),
+        snapshot_percent: raw.snapshot_percent.map(Spanned::into_inner),
+        snapshot_fault: raw.snapshot_fault,
+        snapshot_method: raw.snapshot_method.unwrap_or(usual.snapshot_method),
+        backup_to_secondary: raw.backup_to_secondary.unwrap_or(usual.backup_to_secondary),
+        image_store: raw.image_store.unwrap_or(usual.image_store),
+        migrates_disks: raw.migrates_disks.unwrap_or(usual.migrates_disks),
+    }
 }
 
 impl RawLatency {

@@ -2,9 +2,8 @@
 
 use uuid::Uuid;
 
-use super::{Domain, MachineState, Model, Volume};
-use crate::config::Limits;
-use crate::error::ApiError;
+use super::{Domain, MachineState, Model, Snapshot, Volume};
+use crate::{config::Limits, error::ApiError};
 
 /// Limited resource. The numbers are CloudStack's resource types.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,7 +18,7 @@ pub(crate) enum Resource {
     Vpcs = 7,
     Processors = 8,
     Memory = 9,
-    /// GiB of volumes.
+    /// GiB of volumes, and of snapshots on primary storage only.
     PrimaryStorage = 10,
     /// GiB of templates and snapshots.
     SecondaryStorage = 11,
@@ -197,7 +196,12 @@ impl Model {
             let own = self.volumes.iter().filter(|volume| volume.account == account);
             own.filter(|volume| !volume.destroyed && !is_of_failed_machine(volume))
         };
-        let snapshots = || self.snapshots.iter().filter(|snapshot| snapshot.account == account);
+        let snapshots =
+            || self.snapshots.iter().filter(|snapshot| snapshot.account == account && !snapshot.has_failed());
+        let snapshot_bytes = || {
+            let stored = snapshots().filter(|snapshot| snapshot.location.resource() == resource);
+            stored.map(Snapshot::booked_bytes).fold(0, u64::saturating_add)
+        };
         let templates = || self.templates.iter().filter(|template| template.account == Some(account));
         let count = |number: usize| i64::try_from(number).unwrap_or(i64::MAX);
         let gigabytes = |bytes: u64| i64::try_from(bytes.div_ceil(1 << 30)).unwrap_or(i64::MAX);
@@ -222,10 +226,12 @@ impl Model {
             Resource::Memory => machines()
                 .map(|machine| i64::try_from(self.size_of(machine).memory_mib).unwrap_or(i64::MAX))
                 .sum(),
-            Resource::PrimaryStorage => volumes().map(|volume| gigabytes(volume.bytes)).sum(),
+            Resource::PrimaryStorage => {
+                volumes().map(|volume| gigabytes(volume.bytes)).sum::<i64>() + gigabytes(snapshot_bytes())
+            }
             Resource::SecondaryStorage => {
                 templates().map(|template| gigabytes(template.bytes)).sum::<i64>()
-                    + snapshots().map(|snapshot| gigabytes(snapshot.bytes)).sum::<i64>()
+                    + gigabytes(snapshot_bytes())
             }
         }
     }

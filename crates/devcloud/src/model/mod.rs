@@ -74,15 +74,15 @@ pub(crate) use self::public_ip_address::{AddressState, PublicIpAddress, StaticNa
 pub(crate) use self::resource_details::ResourceDetails;
 pub(crate) use self::router::ProgrammedGuests;
 pub(crate) use self::setting::Setting;
-pub(crate) use self::snapshot::Snapshot;
-pub(crate) use self::snapshot_policy::{INTERVALS, Schedule, SnapshotPolicy};
+pub(crate) use self::snapshot::{Snapshot, SnapshotLocation, SnapshotProgress};
+pub(crate) use self::snapshot_policy::{INTERVALS, MAX_SNAPS, Schedule, SnapshotPolicy};
 use self::table::entity;
 pub(crate) use self::table::{Entity, Key, Table};
 pub(crate) use self::tag::{TagSet, TaggedKind};
 pub(crate) use self::template::{Format, Template, TemplateKind};
 pub(crate) use self::user_data::UserData;
 pub(crate) use self::virtual_machine::{MachineState, Nic, VirtualMachine};
-pub(crate) use self::volume::{Volume, VolumeKind};
+pub(crate) use self::volume::{Volume, VolumeActivity, VolumeKind};
 pub(crate) use self::vpc::Vpc;
 use crate::driver::{LayerId, Password};
 use crate::records::{RecordsError, Row, StoredRow};
@@ -251,7 +251,10 @@ impl Model {
         self.removed.insert(Removed { number, id, kind: kind.to_owned(), layers: Vec::new() });
         self.tags.remove(id);
         self.resource_details.remove(id);
-        self.remove_snapshot_policies(|policy| policy.volume == id);
+        if kind == Volume::KIND {
+            self.remove_snapshot_policies(|policy| policy.volume == id);
+            self.remove_snapshots_on_primary(id);
+        }
     }
 
     /// Records that a template was removed. A template of the driver is not registered again.

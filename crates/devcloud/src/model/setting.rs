@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::{Model, entity};
-use crate::driver::ETHERNET_MTU;
+use crate::{config::Storage, driver::ETHERNET_MTU};
 
 /// Changed setting with its current value. Unchanged settings have no row.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -30,6 +30,15 @@ impl Model {
     /// Returns true if KVM takes snapshots of running machines' volumes.
     pub(crate) fn takes_kvm_snapshots(&self) -> bool {
         !self.settings.iter().any(|setting| setting.name == Self::KVM_SNAPSHOTS && setting.value == "false")
+    }
+
+    /// Name of the setting with which snapshots are copied to secondary storage.
+    pub(crate) const BACKUP_TO_SECONDARY: &str = "snapshot.backup.to.secondary";
+
+    /// Returns true if snapshots are copied to secondary storage.
+    pub(crate) fn backs_up_snapshots(&self, storage: &Storage) -> bool {
+        let changed = self.settings.iter().find(|setting| setting.name == Self::BACKUP_TO_SECONDARY);
+        changed.map_or(storage.backup_to_secondary, |setting| setting.value == "true")
     }
 
     /// Name of the setting with which routers hand out only the zone's name server.

@@ -11,6 +11,9 @@ use super::{Model, entity};
 /// Names of the intervals, by their number in the API.
 pub(crate) const INTERVALS: [&str; 4] = ["HOURLY", "DAILY", "WEEKLY", "MONTHLY"];
 
+/// Largest `maxsnaps` (`snapshot.max.hourly` and the like).
+pub(crate) const MAX_SNAPS: u8 = 8;
+
 /// Rule for the snapshots of a volume. It belongs to the volume's account.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct SnapshotPolicy {

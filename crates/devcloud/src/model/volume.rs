@@ -5,7 +5,10 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::{Key, Model, entity};
-use crate::driver::{DataDisk, LayerId};
+use crate::{
+    driver::{DataDisk, LayerId},
+    error::ApiError,
+};
 
 /// Root disk or data disk.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -44,9 +47,57 @@ pub(crate) struct Volume {
     pub(crate) created: Timestamp,
     /// True once the volume's machine was started or the volume was attached, so that a disk exists.
     pub(crate) ready: bool,
+    #[serde(default)]
+    pub(crate) activity: Option<VolumeActivity>,
+    /// Machine in whose storage pool a data disk lies.
+    #[serde(default)]
+    pub(crate) placed_for: Option<Uuid>,
+}
+
+/// Copy that occupies a volume.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum VolumeActivity {
+    Creating,
+    Snapshotting,
+    Migrating,
 }
 
 impl Volume {
+    pub(crate) fn state_name(&self) -> &'static str {
+        match self.activity {
+            _ if self.destroyed => "Destroy",
+            Some(VolumeActivity::Creating) => "Creating",
+            Some(VolumeActivity::Snapshotting) => "Snapshotting",
+            Some(VolumeActivity::Migrating) => "Migrating",
+            None if self.ready => "Ready",
+            None => "Allocated",
+        }
+    }
+
+    /// Checks that the volume's state allows a snapshot or a snapshot policy.
+    pub(crate) fn check_ready_for_snapshot(&self) -> Result<(), ApiError> {
+        if self.ready && !self.destroyed && self.activity.is_none() {
+            return Ok(());
+        }
+        Err(ApiError::invalid(format!(
+            "Volume: {} is not in Ready state but {}. Cannot take snapshot.",
+            self.id,
+            self.state_name()
+        )))
+    }
+
+    /// Checks that no copy occupies the volume.
+    pub(crate) fn check_idle(&self) -> Result<(), ApiError> {
+        if self.activity.is_none() {
+            return Ok(());
+        }
+        Err(ApiError::invalid(format!(
+            "Volume {} is in state {}; try again when the volume is Ready",
+            self.id,
+            self.state_name()
+        )))
+    }
+
     /// Returns true if this is a data disk of the machine.
     pub(crate) fn is_data_of(&self, machine: Uuid) -> bool {
         self.virtual_machine == Some(machine) && self.kind == VolumeKind::Data
@@ -89,6 +140,13 @@ entity!(Volume, "volume", keys: |volume| {
 });
 
 impl Model {
+    /// Sets the activity of a volume, if the volume still exists.
+    pub(crate) fn set_volume_activity(&mut self, id: Uuid, activity: Option<VolumeActivity>) {
+        if let Some(volume) = self.volumes.edit(id) {
+            volume.activity = activity;
+        }
+    }
+
     /// Returns true if the volume's offering encrypts it.
     pub(crate) fn is_encrypted(&self, volume: &Volume) -> bool {
         volume

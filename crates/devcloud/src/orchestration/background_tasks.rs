@@ -38,6 +38,7 @@ impl Core {
             self.stop_unmanaged_machines().await,
             self.expunge_destroyed_machines().await,
             self.stop_idle_routers(&mut idle).await,
+            self.remove_failed_snapshots().await,
             self.take_due_snapshots().await,
             self.remove_old_jobs().await,
             self.remove_unused_storage().await,

@@ -154,6 +154,9 @@ impl Core {
         check_must_not_fail()?;
         self.start_routers(networks).await?;
         let machine = self.read(|model| model.driver_machine(id)).ok_or_else(|| not_found(id))?;
+        for disk in &machine.disks {
+            self.place_disk(disk.volume, id).await?;
+        }
         let disks = machine.disks.iter().map(|disk| disk.volume);
         let volumes: Vec<Uuid> = [machine.volume].into_iter().chain(disks).collect();
         for volume in &volumes {

@@ -12,6 +12,7 @@ mod recovery;
 pub(crate) mod router;
 mod seed_data;
 mod snapshot;
+mod snapshot_copy;
 mod snapshot_policy;
 mod storage;
 mod template;

@@ -21,6 +21,9 @@ impl Core {
             fail_interrupted_jobs(model, now);
             settle_unfinished_rules(model);
             remove_unfinished_templates(model);
+            for volume in model.volumes.ids_where(|volume| volume.activity.is_some()) {
+                model.set_volume_activity(volume, None);
+            }
             Ok(())
         })
         .await?;

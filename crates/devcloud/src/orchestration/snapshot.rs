@@ -1,14 +1,18 @@
-//! Begins snapshots, and finishes them with the driver.
+//! Begins snapshots, and removes failed and interrupted snapshots.
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use uuid::Uuid;
 
-use crate::driver::LayerId;
-use crate::error::ApiError;
-use crate::fault_rules::must_fail;
-use crate::model::{Model, Resource, Snapshot, TagSet, TaggedKind, Volume, VolumeKind};
-use crate::orchestration::router::injected_failure;
-use crate::zone_core::{Core, Settings};
+use crate::{
+    config::SnapshotMethod,
+    driver::LayerId,
+    error::ApiError,
+    model::{Model, Resource, Snapshot, SnapshotLocation, SnapshotProgress, Volume},
+    zone_core::{Core, Settings},
+};
+
+/// Age at which a failed snapshot is removed (`storage.cleanup.interval`).
+const CLEANUP_INTERVAL: SignedDuration = SignedDuration::from_hours(24);
 
 impl Model {
     /// Adds an unfinished snapshot and returns its id. A refusal changes nothing.
@@ -20,14 +24,15 @@ impl Model {
         interval: Option<usize>,
         now: Timestamp,
     ) -> Result<Uuid, ApiError> {
-        if !volume.ready {
-            return Err(ApiError::invalid(format!(
-                "VolumeId: {} is not in Ready state but Allocated. Cannot take snapshot.",
-                volume.id
-            )));
-        }
+        volume.check_ready_for_snapshot()?;
+        let storage = &settings.storage;
+        let location = match storage.snapshot_method {
+            _ if !self.backs_up_snapshots(storage) => SnapshotLocation::Primary,
+            SnapshotMethod::Direct => SnapshotLocation::Secondary(storage.image_store),
+            SnapshotMethod::Staged => SnapshotLocation::Both(storage.image_store),
+        };
         let gib = i64::try_from(volume.bytes.div_ceil(1 << 30)).unwrap_or(i64::MAX);
-        for more in [(Resource::Snapshots, 1), (Resource::SecondaryStorage, gib)] {
+        for more in [(Resource::Snapshots, 1), (location.resource(), gib)] {
             self.check_limit(volume.account, more, &settings.config.limits)?;
         }
         let machine = volume.virtual_machine.and_then(|machine| self.virtual_machines.get(machine));
@@ -62,6 +67,8 @@ impl Model {
             ready: false,
             disk_offering: volume.disk_offering,
             interval,
+            progress: SnapshotProgress::Allocated,
+            location,
         };
         self.snapshots.insert(snapshot);
         Ok(id)
@@ -69,66 +76,15 @@ impl Model {
 }
 
 impl Core {
-    /// Copies the written data of a volume into the snapshot's own layer, and marks the snapshot as ready.
-    /// Adds the tags then. Removes the snapshot if the copy fails.
-    pub(crate) async fn finish_snapshot(
-        &self,
-        id: Uuid,
-        mut tags: Vec<(String, String)>,
-    ) -> Result<(), ApiError> {
-        let not_found = || ApiError::internal("The snapshot no longer exists");
-        // Reads the layers now, since the volume may have been captured after the request.
-        let (volume, disk, layer) = self
-            .change(|model, _| {
-                let snapshot = model.snapshots.get(id).ok_or_else(not_found)?;
-                let (volume, own) = (snapshot.volume, snapshot.layers.last().cloned().ok_or_else(not_found)?);
-                let data = model.volumes.get(volume).filter(|volume| volume.kind == VolumeKind::Data);
-                let disk = data.map(Volume::as_disk);
-                let mut layers = model.volumes.get(volume).map(|volume| volume.layers.clone());
-                layers.iter_mut().for_each(|layers| layers.push(own.clone()));
-                let snapshot = model.snapshots.edit(id).ok_or_else(not_found)?;
-                snapshot.layers = layers.unwrap_or_else(|| std::mem::take(&mut snapshot.layers));
-                Ok((volume, disk, own))
-            })
-            .await?;
-        let copied = match disk {
-            _ if must_fail() => Err(injected_failure()),
-            Some(disk) => self.driver().copy_disk(&disk, &layer).await,
-            None => self.driver().copy_volume(volume, &layer).await,
+    /// Removes the snapshots in `Error` that are old enough.
+    pub(super) async fn remove_failed_snapshots(&self) -> Result<(), ApiError> {
+        let is_due = |snapshot: &Snapshot| {
+            snapshot.has_failed() && self.now().duration_since(snapshot.created) >= CLEANUP_INTERVAL
         };
-        let failed = |error: crate::driver::DriverError| {
-            ApiError::internal(format!("Failed to create snapshot: {error}"))
-        };
-        let written = match copied.map_err(failed) {
-            Err(error) => Err(error),
-            Ok(copied) => {
-                self.change(|model, _| {
-                    // The snapshot may have been removed with its account.
-                    let snapshot = model.snapshots.edit(id).ok_or_else(not_found)?;
-                    snapshot.physical_bytes = copied.bytes;
-                    snapshot.ready = true;
-                    let (account, kind) = (snapshot.account, TaggedKind::Snapshot);
-                    if let Some(set) = model.tags.edit(id) {
-                        tags.retain(|(key, _)| set.tags.iter().all(|(other, _)| other != key));
-                        set.tags.extend(tags);
-                    } else if !tags.is_empty() {
-                        let number = model.next_number();
-                        model.tags.insert(TagSet { number, resource: id, kind, account, tags });
-                    }
-                    Ok(())
-                })
-                .await
-            }
-        };
-        if let Err(error) = written {
-            self.change(|model, _| {
-                model.snapshots.remove(id);
-                model.tags.remove(id);
-                Ok(())
-            })
-            .await?;
-            self.remove_unused_layers(vec![layer]).await;
-            return Err(error);
+        let due = self.read(|model| model.snapshots.ids_where(is_due));
+        if !due.is_empty() {
+            let layers = self.change(|model, _| Ok(model.remove_snapshots(&due))).await?;
+            self.remove_unused_layers(layers).await;
         }
         Ok(())
     }
@@ -137,7 +93,7 @@ impl Core {
     pub(crate) async fn remove_unfinished_snapshots(&self) -> Result<(), ApiError> {
         let layers = self
             .change(|model, _| {
-                let ids = model.snapshots.ids_where(|snapshot| !snapshot.ready);
+                let ids = model.snapshots.ids_where(Snapshot::is_unfinished);
                 let mut layers = Vec::new();
                 for id in ids {
                     layers.extend(model.snapshots.remove(id).and_then(|mut snapshot| snapshot.layers.pop()));

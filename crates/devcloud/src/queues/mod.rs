@@ -3,5 +3,5 @@
 mod operation_queue;
 mod record_lock;
 
-pub(crate) use self::operation_queue::{OperationQueue, OperationQueues};
+pub(crate) use self::operation_queue::{OperationQueue, OperationQueues, QueueSlot};
 pub(crate) use self::record_lock::{LockKind, RecordLock, RecordLocks};

@@ -6,31 +6,35 @@
 mod routers;
 mod settings;
 
-use std::panic::AssertUnwindSafe;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
-use std::time::Duration;
+use std::{
+    panic::AssertUnwindSafe,
+    sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock},
+    time::Duration,
+};
 
 use jiff::Timestamp;
 use tokio::time::Instant;
-use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
+use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use uuid::Uuid;
+
+use crate::{
+    call_counts::CallCounts,
+    catalogue::Catalogue,
+    clock::Clock,
+    config::{Storage, ZoneConfig},
+    console_tickets::ConsoleTickets,
+    driver::{Capacity, Driver, DriverError, Latencies},
+    error::ApiError,
+    fault_rules::{JobFaults, SocketFaults},
+    latency::Latency,
+    model::Model,
+    queues::{LockKind, OperationQueues, RecordLock, RecordLocks},
+    records::{Records, RecordsError},
+    seeded_rng::SeededRng,
+};
 
 pub(crate) use self::routers::{IdleRouters, Programmed, Routers};
 pub(crate) use self::settings::{DEFAULT_HOST, ServerState, Settings};
-use crate::call_counts::CallCounts;
-use crate::catalogue::Catalogue;
-use crate::clock::Clock;
-use crate::config::ZoneConfig;
-use crate::console_tickets::ConsoleTickets;
-use crate::driver::{Capacity, Driver, DriverError, Latencies};
-use crate::error::ApiError;
-use crate::fault_rules::{JobFaults, SocketFaults};
-use crate::latency::Latency;
-use crate::model::Model;
-use crate::queues::{LockKind, OperationQueues, RecordLock, RecordLocks};
-use crate::records::{Records, RecordsError};
-use crate::seeded_rng::SeededRng;
 
 /// State and services of a zone that commands, jobs and background tasks share.
 pub(crate) struct Core {
@@ -98,7 +102,7 @@ impl Core {
             tasks: TaskTracker::new(),
             stopped: CancellationToken::new(),
             closing: CancellationToken::new(),
-            settings: RwLock::new(Arc::new(Settings { config, catalogue })),
+            settings: RwLock::new(Arc::new(Settings { config, catalogue, storage: Storage::default() })),
         };
         core.use_faults(&core.settings());
         Ok(core)
@@ -116,7 +120,7 @@ impl Core {
         self.keep_history(faults.longest_lag());
     }
 
-    /// Applies a fault file: its text, the driver's latencies and capacity, and a change of the configuration.
+    /// Applies a fault file: its text, the driver's latencies and capacity, the storage, and a change of the configuration.
     ///
     /// # Errors
     /// Returns an error if the driver refuses the latencies or the capacity. Nothing has changed then.
@@ -125,6 +129,7 @@ impl Core {
         faults_text: String,
         latencies: Latencies,
         capacity: Capacity,
+        storage: Storage,
         change: impl FnOnce(ZoneConfig) -> ZoneConfig,
     ) -> Result<(), DriverError> {
         // Held to the end, so that two concurrent files are not mixed.
@@ -132,12 +137,22 @@ impl Core {
         self.driver.tune(latencies, capacity)?;
         let before = self.settings();
         let settings =
-            Settings { config: change(before.config.clone()), catalogue: before.catalogue.clone() };
+            Settings { config: change(before.config.clone()), catalogue: before.catalogue.clone(), storage };
         self.use_faults(&settings);
         self.record_locks.set_retry_interval(settings.config.heartbeat);
         *self.settings.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(settings);
         *current_text = faults_text;
         Ok(())
+    }
+
+    pub(crate) fn set_storage(&self, storage: Storage) {
+        let mut settings = self.settings.write().unwrap_or_else(PoisonError::into_inner);
+        Arc::make_mut(&mut settings).storage = storage;
+    }
+
+    /// Draws a duration from a latency.
+    pub(crate) fn draw(&self, what: &str, latency: Latency) -> Duration {
+        latency.draw(&mut self.random.next(what))
     }
 
     /// Keeps past states for this time, so that lists can show them.
@@ -195,7 +210,7 @@ impl Core {
         if latency == Latency::NONE {
             return;
         }
-        let time = latency.draw(&mut self.random.next(what));
+        let time = self.draw(what, latency);
         if !time.is_zero() {
             tokio::time::sleep(time).await;
         }
@@ -203,7 +218,7 @@ impl Core {
 
     /// Waits for a latency on the zone's clock.
     pub(crate) async fn wait_on_zone_clock(&self, what: &str, latency: Latency) {
-        self.clock.wait(latency.draw(&mut self.random.next(what))).await;
+        self.clock.wait(self.draw(what, latency)).await;
     }
 
     /// Returns the zone's time.

@@ -1,16 +1,19 @@
 //! Settings of an open zone, and the server's state that commands use.
 
-use crate::call_counts::CallCounts;
-use crate::catalogue::Catalogue;
-use crate::config::ZoneConfig;
-use crate::console_tickets::ConsoleTickets;
-use crate::version::Differences;
+use crate::{
+    call_counts::CallCounts,
+    catalogue::Catalogue,
+    config::{Storage, ZoneConfig},
+    console_tickets::ConsoleTickets,
+    version::Differences,
+};
 
 /// Settings of an open zone. They are replaced as a whole when a fault file is applied.
 #[derive(Clone, Debug)]
 pub(crate) struct Settings {
     pub(crate) config: ZoneConfig,
     pub(crate) catalogue: Catalogue,
+    pub(crate) storage: Storage,
 }
 
 impl Settings {

@@ -43,6 +43,7 @@ mod schema;
 mod snapshot_policies;
 mod source_audit;
 mod storage;
+mod storage_copies;
 mod templates;
 mod unsupported_networks;
 mod versions;

@@ -85,6 +85,8 @@ pub(super) const FIELDS: &[(&str, &str, &str)] = &[
     ("customdiskofferingmaxsize", "long", "maximum size of a custom disk in GiB"),
     ("customdiskofferingminsize", "long", "minimum size of a custom disk in GiB"),
     ("customhypervisordisplayname", "string", "the name shown for a custom hypervisor"),
+    ("datastorestate", "string", "the state of the copy in the store"),
+    ("datastoretype", "string", "the role of the store: Primary or Image"),
     ("defaultuipagesize", "long", "items on a page of the user interface"),
     ("defaultuse", "boolean", "whether it is the default for system VMs"),
     ("defaultvalue", "string", "the default value"),

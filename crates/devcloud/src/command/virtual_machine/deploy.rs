@@ -163,6 +163,8 @@ fn deploy(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
         destroyed: false,
         delete_protection: false,
         stale: false,
+        activity: None,
+        placed_for: None,
         layers: template.disk_layers(),
         bytes,
         created: call.now,

@@ -55,6 +55,16 @@ pub(super) fn reboot(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     }))
 }
 
+/// Returns a job that fails, if a snapshot of the machine's root disk is being copied.
+fn refusal_for_root_snapshot(call: &Call<'_>, id: Uuid, action: &str) -> Option<AcceptedJob> {
+    let root = call.model.virtual_machines.get(id)?.volume;
+    call.model.snapshots.iter().find(|snapshot| snapshot.volume == root && snapshot.is_being_copied())?;
+    let error = ApiError::internal(format!(
+        "There is/are unbacked up snapshot(s) on ROOT volume, {action} is not permitted, please try again later."
+    ));
+    Some(AcceptedJob::new(instance(id), OperationQueue::Unqueued, |_| async { Err(error) }))
+}
+
 pub(super) fn destroy(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let id = call.arguments.required_id("id")?;
     let expunge = call.arguments.boolean("expunge") == Some(true);
@@ -74,6 +84,9 @@ pub(super) fn destroy(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
         return Err(ApiError::invalid(format!(
             "Instance {id} has delete protection enabled and cannot be deleted."
         )));
+    }
+    if let Some(job) = refusal_for_root_snapshot(call, id, "vm destroy") {
+        return Ok(job);
     }
     Ok(AcceptedJob::new(instance(id), OperationQueue::Machine(id), move |job| async move {
         if expunge && !may_expunge {
@@ -157,6 +170,9 @@ pub(super) fn restore(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
                 template.name
             )));
         }
+    }
+    if let Some(job) = refusal_for_root_snapshot(call, id, "Re-install VM") {
+        return Ok(job);
     }
     Ok(AcceptedJob::new(instance(id), OperationQueue::Machine(id), move |job| async move {
         job.core.restore_machine(id, template, bytes).await?;

@@ -3,10 +3,12 @@
 use uuid::Uuid;
 
 use super::{answer, find, not_found};
-use crate::command::{AcceptedJob, Call, JobContext};
-use crate::error::ApiError;
-use crate::model::{MachineState, Model, Volume, VolumeKind};
-use crate::queues::OperationQueue;
+use crate::{
+    command::{AcceptedJob, Call, JobContext},
+    error::ApiError,
+    model::{MachineState, Model, VirtualMachine, Volume, VolumeKind},
+    queues::OperationQueue,
+};
 
 /// Returns the device id for another disk of a machine. 0 is the root disk, 3 the ISO drive.
 pub(super) fn free_device_id(call: &Call<'_>, machine: Uuid, wanted: Option<i64>) -> Result<u32, ApiError> {
@@ -42,6 +44,9 @@ pub(super) fn set_attached(
     volume.virtual_machine = Some(machine);
     volume.device = place;
     volume.attached = Some(now);
+    if !volume.ready {
+        volume.placed_for = Some(machine);
+    }
     volume.ready = true;
     Ok(())
 }
@@ -60,6 +65,29 @@ pub(super) async fn attach_or_undo(job: &JobContext, id: Uuid, machine: Uuid) ->
     Err(ApiError::internal(format!("Failed to attach volume {id} to VM {machine}; {error}")))
 }
 
+/// Checks that a volume can be attached to a machine, and returns the machine.
+fn check_may_attach<'a>(call: &'a Call<'_>, id: Uuid, machine: Uuid) -> Result<&'a VirtualMachine, ApiError> {
+    let volume = find(call, id)?;
+    if volume.kind == VolumeKind::Root || volume.destroyed {
+        return Err(ApiError::invalid("Can't attach a root disk, or one that is destroyed"));
+    }
+    if volume.virtual_machine.is_some() {
+        return Err(ApiError::invalid("Please specify a volume that is not attached to any VM."));
+    }
+    if volume.activity.is_some() {
+        return Err(ApiError::invalid("Volume state must be in Allocated, Ready or in Uploaded state"));
+    }
+    let target = call.model.virtual_machines.get(machine);
+    let target = target.ok_or_else(|| ApiError::invalid("Unable to find the machine"))?;
+    if !matches!(target.state, MachineState::Running | MachineState::Stopped) {
+        return Err(ApiError::invalid("Please specify a VM that is either running or stopped."));
+    }
+    if target.account != volume.account {
+        return Err(ApiError::permission("The volume and the machine belong to different accounts"));
+    }
+    Ok(target)
+}
+
 pub(super) fn attach(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let id = call.arguments.required_id("id")?;
     let machine = call.arguments.required_id("virtualmachineid")?;
@@ -69,29 +97,17 @@ pub(super) fn attach(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
         Some(("Volume", Some(id))),
         OperationQueue::Machine(machine),
         move |job| async move {
+            let has_root_disk = job.change_as_caller(&arguments, |call| {
+                let root = check_may_attach(call, id, machine)?.volume;
+                Ok(call.model.volumes.get(root).is_some_and(|root| root.ready))
+            });
+            // A machine without a root disk gets its storage pool at its first start.
+            if has_root_disk.await? {
+                job.core.place_disk(id, machine).await?;
+            }
             let attached = job
                 .change_as_caller(&arguments, |call| {
-                    let volume = find(call, id)?;
-                    if volume.kind == VolumeKind::Root || volume.destroyed {
-                        return Err(ApiError::invalid("Can't attach a root disk, or one that is destroyed"));
-                    }
-                    if volume.virtual_machine.is_some() {
-                        return Err(ApiError::invalid(
-                            "Please specify a volume that is not attached to any VM.",
-                        ));
-                    }
-                    let target = call.model.virtual_machines.get(machine);
-                    let target = target.ok_or_else(|| ApiError::invalid("Unable to find the machine"))?;
-                    if !matches!(target.state, MachineState::Running | MachineState::Stopped) {
-                        return Err(ApiError::invalid(
-                            "Please specify a VM that is either running or stopped.",
-                        ));
-                    }
-                    if target.account != volume.account {
-                        return Err(ApiError::permission(
-                            "The volume and the machine belong to different accounts",
-                        ));
-                    }
+                    check_may_attach(call, id, machine)?;
                     set_attached(call, id, machine, wanted)?;
                     answer(call, id)
                 })

@@ -36,14 +36,6 @@ pub(super) const VOLUME: ResponseFields = ResponseFields::of(&[
 ])
 .with_nested(&[("tags", &crate::command::tag::TAG)]);
 
-pub(super) fn state(volume: &Volume) -> &'static str {
-    match (volume.destroyed, volume.ready) {
-        (true, _) => "Destroy",
-        (false, true) => "Ready",
-        (false, false) => "Allocated",
-    }
-}
-
 /// Location of a volume, for root admins.
 fn location(view: View<'_>) -> Value {
     let catalogue = &view.settings.catalogue;
@@ -92,7 +84,7 @@ pub(super) fn view(view: View<'_>, volume: &Volume) -> Value {
             "provisioningtype": "thin",
             "size": volume.bytes,
             "created": format_time(volume.created),
-            "state": state(volume),
+            "state": volume.state_name(),
             "attached": volume.attached.map(format_time),
             "encryptformat": (volume.ready && view.model.is_encrypted(volume)).then_some("luks"),
             "destroyed": volume.destroyed,
