@@ -9,9 +9,7 @@ mod acl;
 mod checked_text;
 mod tuning;
 
-use std::borrow::Cow;
-use std::net::Ipv4Addr;
-use std::sync::Arc;
+use std::{borrow::Cow, collections::BTreeMap, net::Ipv4Addr, sync::Arc};
 
 use async_trait::async_trait;
 use ipnet::Ipv4Net;
@@ -385,6 +383,9 @@ pub trait Driver: Send + Sync + std::fmt::Debug {
     /// Sets the MTU of the networks that are raised from now on. They drop larger packets without a message, as VXLAN does.
     /// With `None`, they have the MTU of the host.
     fn use_small_mtu(&self, _mtu: Option<u32>) {}
+
+    /// Sets the MTUs of single networks, by id. These networks ignore [`Driver::use_small_mtu`].
+    fn use_network_mtus(&self, _mtus: BTreeMap<Uuid, u32>) {}
 
     /// Ends a router's services and their connections, until [`Driver::raise_network`] is called. Guests still reach
     /// each other.

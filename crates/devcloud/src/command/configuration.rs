@@ -264,7 +264,7 @@ const SETTINGS: &[ConfigurationKey] = &[
         group: "Network",
         component: "NetworkService",
         display_text: "VR private interface max MTU",
-        description: "MTU of guest networks; below 1500, larger packets are dropped without a message",
+        description: "MTU of new guest networks; below 1500, larger packets are dropped without a message",
         default: "1500",
         kind: Kind::Choice(&["1500", "1450", "1400", "1280"]),
         value: |_| Some("1500".to_owned()),

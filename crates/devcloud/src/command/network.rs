@@ -181,6 +181,7 @@ fn insert_network(call: &mut Call<'_>, account: Uuid, wanted: NewNetwork) -> Res
         vpc: wanted.vpc,
         acl: wanted.vpc.and(call.arguments.id("aclid")),
         router_addresses: Vec::new(),
+        mtu: Some(call.model.guest_mtu()),
     };
     if let Some(vpc) = &vpc {
         super::tier::check_new(call, vpc, &network)?;

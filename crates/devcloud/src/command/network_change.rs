@@ -31,8 +31,8 @@ pub(super) const COMMANDS: &[Command] = &[Command::job(
         Parameter::text("dns2").with_description(REFUSED),
         Parameter::text("ip6dns1").with_description(REFUSED),
         Parameter::text("ip6dns2").with_description(REFUSED),
-        Parameter::integer("privatemtu").with_description("only the current value is supported"),
-        Parameter::integer("publicmtu").with_description("only the current value is supported"),
+        Parameter::integer("privatemtu").with_description("ignored, as by default in CloudStack"),
+        Parameter::integer("publicmtu").with_description("ignored, as by default in CloudStack"),
         Parameter::text("sourcenatipaddress").with_description(REFUSED),
     ],
     update,
@@ -40,9 +40,6 @@ pub(super) const COMMANDS: &[Command] = &[Command::job(
 .with_response(&NETWORK)];
 
 const REFUSED: &str = "not supported: this zone can't change it";
-
-/// MTU of all networks in this zone.
-const MTU: i64 = 1500;
 
 fn update(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let id = call.arguments.required_id("id")?;
@@ -122,11 +119,8 @@ fn check_unsupported_changes(arguments: &Arguments) -> Result<(), ApiError> {
         let mut wanted = wanted.into_iter();
         wanted.find(|(name, as_it_is)| arguments.boolean(name).is_some_and(|wanted| wanted != *as_it_is))
     };
-    let number = || {
-        let mut numbers = ["privatemtu", "publicmtu"].into_iter();
-        numbers.find(|name| arguments.integer(name).is_some_and(|wanted| wanted != MTU))
-    };
-    match text.or_else(|| Some(boolean()?.0)).or_else(number) {
+
+    match text.or_else(|| Some(boolean()?.0)) {
         Some(name) => {
             Err(ApiError::invalid(format!("{name} of a network can't be changed in this zone; omit it")))
         }

@@ -178,7 +178,7 @@ pub(super) fn view(view: View<'_>, network: &Network) -> Value {
             "keepmacaddressonpublicnic": true,
             "egressdefaultpolicy": network.vpc.is_none().then(|| offering.is_some_and(|offering| offering.egress_allowed)),
             "publicmtu": 1500,
-            "privatemtu": view.model.small_guest_mtu().unwrap_or(1500),
+            "privatemtu": network.mtu.unwrap_or_else(|| view.model.guest_mtu()),
             "hasannotations": false,
             "vpcid": network.vpc,
             "vpcname": view.model.vpc_of(network.id).map(|vpc| &vpc.name),

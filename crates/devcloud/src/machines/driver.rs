@@ -1,22 +1,29 @@
 //! The driver: runs each operation on a blocking thread, one at a time for each machine, network and volume.
 
-use std::collections::{BTreeSet, HashMap};
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::{
+    collections::{BTreeMap, BTreeSet, HashMap},
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicBool, AtomicU32, Ordering},
+    },
+};
 
 use async_trait::async_trait;
 use tokio::sync::{OwnedMutexGuard, Semaphore};
 use uuid::Uuid;
 
-use super::cgroup::Hierarchies;
-use super::config::MachinesConfig;
-use super::disk::Disks;
-use super::error::{HostError, Result};
-use super::host::Host;
-use super::machine::Runtime;
-use super::qemu::KERNEL_LAYER;
-use super::uplink::{self, Uplink};
-use super::{files, metadata, process};
+use super::{
+    cgroup::Hierarchies,
+    config::MachinesConfig,
+    disk::Disks,
+    error::{HostError, Result},
+    files,
+    host::Host,
+    machine::Runtime,
+    metadata, process,
+    qemu::KERNEL_LAYER,
+    uplink::{self, Uplink},
+};
 use crate::driver::{
     BaseTemplate, CapturedLayer, DataDisk, Driver, DriverError, LayerId, Machine, Network, Recovered, Stop,
     Stored,
@@ -56,6 +63,7 @@ impl Machines {
             disks: Disks::new(&config.state),
             mtu: uplink::host_mtu()?,
             small_mtu: AtomicU32::new(0),
+            network_mtus: Mutex::default(),
             external_dns: AtomicBool::new(false),
             link_lock: Mutex::new(()),
             config,
@@ -202,12 +210,18 @@ impl Driver for Machines {
         // first.
         self.update_metadata(network).await?;
         let wanted = network.clone();
-        self.on_host(move |host| host.router(wanted.id).program(&wanted, &host.uplink, host.guest_mtu()))
-            .await
+        self.on_host(move |host| {
+            host.router(wanted.id).program(&wanted, &host.uplink, host.guest_mtu(wanted.id))
+        })
+        .await
     }
 
     fn use_external_dns(&self, enabled: bool) {
         self.host.external_dns.store(enabled, Ordering::Relaxed);
+    }
+
+    fn use_network_mtus(&self, mtus: BTreeMap<Uuid, u32>) {
+        *self.host.network_mtus.lock().unwrap_or_else(PoisonError::into_inner) = mtus;
     }
 
     fn use_small_mtu(&self, mtu: Option<u32>) {

@@ -13,6 +13,9 @@ use super::process::Detached;
 use super::program::Program;
 use crate::driver::{Algorithm, LoadBalancerRule, Stickiness};
 
+/// Public port that a CloudStack router handles as HTTP, whatever the protocol of the rule.
+const HTTP_PORT: u16 = 80;
+
 /// Returns HAProxy's configuration. Time limits and retries are those of a CloudStack router.
 ///
 /// Like it, this leaves the checks at HAProxy's defaults: a connection every 2 s, down after three failures, up after two successes.
@@ -41,16 +44,21 @@ fn configuration(balancers: &[LoadBalancerRule], directory: &Path) -> String {
             let _ =
                 writeln!(text, "    tcp-request connection reject unless {{ src {} }}", sources.join(" "));
         }
+        let has_cookie =
+            matches!(balancer.stickiness, Some(Stickiness::BalancerCookie(_) | Stickiness::MemberCookie(_)));
+        if balancer.public_port == HTTP_PORT || has_cookie {
+            text.push_str("    mode http\n    option httpclose\n    option forwardfor\n");
+        }
         let mark = match &balancer.stickiness {
             None => false,
             Some(Stickiness::BalancerCookie(name)) => {
-                let _ = writeln!(text, "    mode http\n    cookie {name} insert indirect nocache");
+                let _ = writeln!(text, "    cookie {name} insert indirect nocache");
                 true
             }
             Some(Stickiness::MemberCookie(name)) => {
                 let _ = writeln!(
                     text,
-                    "    mode http\n    stick-table type string len 64 size 200k expire 3h\n    \
+                    "    stick-table type string len 64 size 200k expire 3h\n    \
                      stick store-response res.cook({name})\n    stick match req.cook({name})"
                 );
                 false
@@ -148,6 +156,14 @@ mod tests {
             "{text}"
         );
         assert!(text.ends_with(" 172.16.0.20:15050 check send-proxy\n"), "{text}");
+    }
+
+    #[test]
+    fn port_80_is_http_also_with_the_proxy_protocol() {
+        let balancer = LoadBalancerRule { public_port: 80, proxy_protocol: true, ..balancer() };
+        let text = configuration(&[balancer], Path::new("/run/x"));
+        assert!(text.contains("mode http\n    option httpclose\n    option forwardfor\n"), "{text}");
+        assert!(text.ends_with(" send-proxy\n"), "{text}");
     }
 
     #[test]

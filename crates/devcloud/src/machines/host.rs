@@ -1,24 +1,32 @@
 //! Operations on the host that involve several parts of a zone. They block, so they run on blocking threads.
 
-use std::collections::BTreeSet;
-use std::fs;
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
-use std::sync::{Mutex, PoisonError};
-use std::time::Duration;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    sync::{
+        Mutex, PoisonError,
+        atomic::{AtomicBool, AtomicU32, Ordering},
+    },
+    time::Duration,
+};
 
 use uuid::Uuid;
 
-use super::cgroup::Group;
-use super::config::MachinesConfig;
-use super::disk::Disks;
-use super::error::{HostError, Result};
-use super::machine::{self, HostMachine, Runtime};
-use super::names::Owner;
-use super::password::TakenPasswords;
-use super::router::Router;
-use super::uplink::{self, Uplink};
-use super::{dnsmasq, files, loops, namespace};
-use crate::driver::{Machine, Network, Stop};
+use super::{
+    cgroup::Group,
+    config::MachinesConfig,
+    disk::Disks,
+    dnsmasq,
+    error::{HostError, Result},
+    files, loops,
+    machine::{self, HostMachine, Runtime},
+    names::Owner,
+    namespace,
+    password::TakenPasswords,
+    router::Router,
+    uplink::{self, Uplink},
+};
+use crate::driver::{ETHERNET_MTU, Machine, Network, Stop};
 
 /// Data for operations on the host, which run on blocking threads.
 #[derive(Debug)]
@@ -31,6 +39,8 @@ pub(super) struct Host {
     pub(super) mtu: u32,
     /// The value of the setting `vr.private.interface.max.mtu`; 0 while the setting has its default.
     pub(super) small_mtu: AtomicU32,
+    /// The MTUs of the networks that do not follow that setting.
+    pub(super) network_mtus: Mutex<BTreeMap<Uuid, u32>>,
     /// The value of the setting `use.external.dns`.
     pub(super) external_dns: AtomicBool,
     /// Held while links are created, since a router's repair and a starting machine may create the same one.
@@ -46,12 +56,19 @@ impl Host {
             group: &self.group,
             state: &self.config.state,
             external_dns,
-            has_small_mtu: self.small_mtu.load(Ordering::Relaxed) != 0,
+            has_small_mtu: self.small_mtu_of(network).is_some(),
         }
     }
 
-    pub(super) fn guest_mtu(&self) -> u32 {
-        Some(self.small_mtu.load(Ordering::Relaxed)).filter(|mtu| *mtu != 0).unwrap_or(self.mtu)
+    /// Returns the MTU of a network, if that MTU is below Ethernet's.
+    fn small_mtu_of(&self, network: Uuid) -> Option<u32> {
+        let own = self.network_mtus.lock().unwrap_or_else(PoisonError::into_inner).get(&network).copied();
+        let mtu = own.unwrap_or_else(|| self.small_mtu.load(Ordering::Relaxed));
+        (1..ETHERNET_MTU).contains(&mtu).then_some(mtu)
+    }
+
+    pub(super) fn guest_mtu(&self, network: Uuid) -> u32 {
+        self.small_mtu_of(network).unwrap_or(self.mtu)
     }
 
     pub(super) fn host_machine(&self, machine: Uuid) -> HostMachine<'_> {
@@ -83,11 +100,13 @@ impl Host {
             self.prepare()?;
         }
         let _wiring = self.link_lock.lock().unwrap_or_else(PoisonError::into_inner);
-        self.router(network.id).raise(network, &self.uplink, self.guest_mtu())
+        self.router(network.id).raise(network, &self.uplink, self.guest_mtu(network.id))
     }
 
     pub(super) fn start(&self, machine: &Machine, runtime: Runtime) -> Result<()> {
-        let mtu = self.guest_mtu();
+        // QEMU gets one upper limit for all interfaces. DHCP tells the guest the MTU of each network.
+        let mtus = machine.interfaces.iter().map(|interface| self.guest_mtu(interface.network));
+        let mtu = mtus.max().unwrap_or(self.mtu);
         self.host_machine(machine.id).start(machine, runtime, &self.disks, mtu, |namespace| {
             let _wiring = self.link_lock.lock().unwrap_or_else(PoisonError::into_inner);
             for (number, interface) in machine.interfaces.iter().enumerate() {
@@ -97,7 +116,7 @@ impl Host {
                     &name,
                     interface.address,
                     &interface.mac,
-                    mtu,
+                    self.guest_mtu(interface.network),
                 )?;
             }
             Ok(())

@@ -39,6 +39,9 @@ pub(crate) struct Network {
     /// Addresses that redundant routers have taken besides the gateway's.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) router_addresses: Vec<Ipv4Addr>,
+    /// MTU that the zone had when the network was created. A network of an older release follows the zone's setting.
+    #[serde(default)]
+    pub(crate) mtu: Option<u32>,
 }
 
 /// State of a network, with CloudStack's names.

@@ -58,6 +58,11 @@ impl Model {
         setting.value.parse().ok().filter(|mtu| *mtu < ETHERNET_MTU)
     }
 
+    /// Returns the MTU of new guest networks.
+    pub(crate) fn guest_mtu(&self) -> u32 {
+        self.small_guest_mtu().unwrap_or(ETHERNET_MTU)
+    }
+
     /// Returns the offset of the zone's clock.
     pub(crate) fn clock_ahead(&self) -> Duration {
         let kept = self.settings.iter().find(|setting| setting.name == CLOCK_AHEAD);

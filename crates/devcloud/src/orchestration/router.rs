@@ -40,10 +40,15 @@ impl Core {
         .await
     }
 
-    /// Tells the driver the zone's settings that hold for all networks.
+    /// Tells the driver the zone's settings for networks, and the MTU of each network.
     pub(super) fn pass_network_settings(&self) {
         self.driver().use_external_dns(self.read(Model::uses_external_dns));
         self.driver().use_small_mtu(self.read(Model::small_guest_mtu));
+        // The model stays locked, so that an older list cannot replace a newer list.
+        self.read(|model| {
+            let mtus = model.networks.iter().filter_map(|network| Some((network.id, network.mtu?)));
+            self.driver().use_network_mtus(mtus.collect());
+        });
     }
 
     /// Returns the configuration of the network's router.

@@ -192,3 +192,19 @@ async fn a_reserved_address_belongs_to_its_account_and_to_no_network() {
         assert!(user.refused(command, &by_id).await.2.contains("in Allocated state"), "{command}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_network_keeps_the_mtu_of_its_creation() {
+    let world = kit::world().await;
+    let user = world.user();
+    let old = user.network("old").await;
+    world
+        .admin()
+        .call("updateConfiguration", &[("name", "vr.private.interface.max.mtu"), ("value", "1450")])
+        .await;
+    let new = user.network("new").await;
+    user.run("updateNetwork", &[("id", &old), ("privatemtu", "1400"), ("publicmtu", "1400")]).await;
+    for (network, mtu) in [(old, 1500), (new, 1450)] {
+        assert_eq!(user.only("listNetworks", "network", &[("id", &network)]).await["privatemtu"], mtu);
+    }
+}

@@ -129,7 +129,6 @@ async fn a_network_changes_only_to_an_offering_with_the_services_it_uses() {
         ("dns1", "9.9.9.9"),
         ("dns2", "9.9.9.9"),
         ("sourcenatipaddress", "198.18.0.9"),
-        ("publicmtu", "1400"),
         ("hideipaddressusage", "true"),
     ] {
         let (code, why) = user.fails("updateNetwork", &[id, refused, ("displaytext", "x")]).await;
