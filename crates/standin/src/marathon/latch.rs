@@ -11,9 +11,6 @@ use super::{Marathon, code, scheduler, store};
 use crate::exit::Exit;
 use crate::zookeeper::{Group, Member, Session, SessionLost, leader};
 
-/// The number of attempts to open the first session with ZooKeeper.
-const ATTEMPTS: usize = 3;
-
 /// The result of the election, as this instance sees it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct LeaderState {
@@ -38,18 +35,19 @@ pub(super) async fn run(marathon: &Arc<Marathon>) -> Exit {
     }
 }
 
+/// Opens the first session. Like Marathon, the stand-in tries for all of `--zk_connection_timeout`, also if connections are refused.
 async fn open(marathon: &Marathon) -> Option<Session> {
     let configuration = &marathon.configuration;
-    for _ in 0..ATTEMPTS {
-        let opening = Session::try_open(&configuration.ensemble, configuration.session_timeout, false);
-        match timeout(configuration.connection_timeout, opening).await {
-            Ok(Ok(session)) => return Some(session),
-            Ok(Err(error)) => tracing::warn!("No session with {}: {error}", configuration.ensemble),
-            Err(_) => tracing::warn!("No session with {} in time", configuration.ensemble),
+    let attempts = async {
+        loop {
+            match Session::try_open(&configuration.ensemble, configuration.session_timeout, false).await {
+                Ok(session) => return session,
+                Err(error) => tracing::warn!("No session with {}: {error}", configuration.ensemble),
+            }
+            sleep(Duration::from_secs(1)).await;
         }
-        sleep(Duration::from_secs(1)).await;
-    }
-    None
+    };
+    timeout(configuration.connection_timeout, attempts).await.ok()
 }
 
 async fn join_election(marathon: &Arc<Marathon>, session: &Session) -> Result<Exit, SessionLost> {

@@ -115,14 +115,16 @@ fn a_port_in_use_ends_each_daemon_with_its_own_code() {
 }
 
 #[test]
-fn marathon_without_zookeeper_gives_up_with_its_code() {
+fn marathon_without_zookeeper_gives_up_with_its_code_only_after_its_connection_timeout() {
     let arguments = ["marathon", "--master=127.0.0.1:1", "--hostname=127.0.0.1", "--http_address=127.0.0.1"];
     let environment =
-        [("MARATHON_ZK", "zk://127.0.0.1:1/marathon"), ("MARATHON_ZK_CONNECTION_TIMEOUT", "100")];
+        [("MARATHON_ZK", "zk://127.0.0.1:1/marathon"), ("MARATHON_ZK_CONNECTION_TIMEOUT", "5000")];
     let (java, port) = (java("11.0.2"), super::daemon::free_port().to_string());
     let own = [("MARATHON_HTTP_PORT", port.as_str()), ("PATH", java.path().to_str().unwrap())];
     let environment = [&environment[..], &own].concat();
+    let start = std::time::Instant::now();
     assert_eq!(run(&arguments, &environment).status.code(), Some(100));
+    assert!(start.elapsed().as_secs() >= 5, "{:?}", start.elapsed());
 }
 
 #[test]
