@@ -95,6 +95,7 @@ pub(super) fn apply_script(configuration: &Configuration) -> String {
         .text(if configuration.initializes_registry { INITIALIZE_REGISTRY } else { "" })
         .text(include_str!("scripts/start-services.sh"))
         .then(of_services(Service::script_after_daemons))
+        .text(include_str!("scripts/reload-new-units.sh"))
         .text(include_str!("scripts/record-digest.sh"))
         .into_code()
 }

@@ -1,7 +1,8 @@
 # shellcheck shell=bash
 # Enables and restarts UNITS if the FILES of the service NAME have changed. Otherwise starts the UNITS if the first is stopped.
 if ! cat "${FILES[@]}" | cmp -s - "$APPLIED/$NAME"; then
-  systemctl daemon-reload
+  reload_once
+  [ -e "$APPLIED/$NAME" ] || : > "$APPLIED/new-units"
   systemctl enable --quiet --no-reload "${UNITS[@]}"
   systemctl restart "${UNITS[@]}" || failed "${UNITS[@]}"
   cat "${FILES[@]}" > "$APPLIED/$NAME"

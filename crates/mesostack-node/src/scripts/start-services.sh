@@ -17,7 +17,11 @@ case " ${restart[*]} " in
   *" $MARATHON "*) ;;
   *" $ZOOKEEPER "*) case " ${ENABLE[*]} " in *" $MARATHON "*) restart+=("$MARATHON");; esac;;
 esac
-if [ ${#off[@]} -gt 0 ]; then systemctl enable --quiet "${off[@]}"; fi
+if [ ${#off[@]} -gt 0 ]; then
+  reload_once
+  : > "$APPLIED/new-units"
+  systemctl enable --quiet --no-reload "${off[@]}"
+fi
 if [ ${#restart[@]} -gt 0 ]; then
   systemctl reset-failed "${restart[@]}" 2>/dev/null || true
   systemctl restart "${restart[@]}" || failed "${restart[@]}"

@@ -39,7 +39,8 @@ case $verb in
         disable) rm -f "$state/enabled/$u"; [ -z "$now" ] || rm -f "$state/active/$u";;
         *) touch "$state/active/$u";;
       esac
-    done;;
+    done
+    [[ $verb != enable || " $* " == *" --no-reload "* ]] || echo daemon-reload >> "$state/calls";;
   *) echo "unexpected: $verb" >&2; exit 64;;
 esac
 exit $status
@@ -117,12 +118,8 @@ impl Machine {
     /// Returns the recorded changes since the last call, without those that start the programs which every master or agent has.
     fn take_calls(&self) -> Vec<String> {
         let mut calls = self.take_all_calls();
-        for unit in ["watch.service", "launches.service", "job-cleaner.timer"] {
-            let start = WATCH_CALLS.map(|call| call.replace("watch.service", unit));
-            if let Some(at) = calls.windows(start.len()).position(|found| found == start) {
-                calls.drain(at..at + start.len());
-            }
-        }
+        let programs = ["watch.service", "launches.service", "job-cleaner.timer"];
+        calls.retain(|call| call.starts_with("disable") || !programs.iter().any(|unit| call.ends_with(unit)));
         calls
     }
 
@@ -138,8 +135,9 @@ fn master() -> Configuration {
     render(&spec, &spec.masters()[0], &facts())
 }
 
-const WATCH_CALLS: [&str; 3] =
-    ["daemon-reload", "enable mesostack-watch.service", "restart mesostack-watch.service"];
+const RELOAD: &str = "daemon-reload";
+const WATCH_CALLS: [&str; 4] =
+    [RELOAD, "enable mesostack-watch.service", "restart mesostack-watch.service", RELOAD];
 const ALL_OF_A_MASTER: &str = "zookeeper.service mesos-master.service marathon.service mesos-gateway.service";
 
 #[test]
@@ -150,11 +148,47 @@ fn a_new_node_gets_its_services_and_the_next_run_changes_nothing() {
     machine.apply(&configuration).unwrap();
     assert_eq!(
         machine.take_calls(),
-        [format!("enable {ALL_OF_A_MASTER}"), format!("restart {ALL_OF_A_MASTER}")]
+        [RELOAD, &format!("enable {ALL_OF_A_MASTER}"), &format!("restart {ALL_OF_A_MASTER}"), RELOAD]
     );
     assert_eq!(machine.check(&configuration), "unchanged");
     machine.apply(&configuration).unwrap();
     assert_eq!(machine.take_calls(), Vec::<String>::new());
+}
+
+#[test]
+fn a_first_set_up_repeats_nothing_between_its_two_reloads() {
+    let machine = Machine::new();
+    machine.apply(&master()).unwrap();
+    let calls = machine.take_all_calls();
+    let is_repeated = |call: &&String| calls.iter().filter(|other| other == call).count() > 1;
+    assert_eq!(calls.iter().filter(is_repeated).collect::<Vec<_>>(), [RELOAD, RELOAD]);
+    assert_eq!(calls.first(), calls.last());
+}
+
+#[test]
+fn the_run_after_a_killed_set_up_makes_the_last_reload() {
+    let machine = Machine::new();
+    machine.deliver(&master());
+    let script = script::apply_script(&master());
+    let (before_reload, _) = script.rsplit_once("systemctl daemon-reload").unwrap();
+    machine.run(&format!("{before_reload}exit 1; fi")).unwrap_err();
+    machine.take_calls();
+    assert_eq!(machine.check(&master()), "changed");
+    machine.apply(&master()).unwrap();
+    assert_eq!(machine.take_all_calls(), [RELOAD]);
+}
+
+#[test]
+fn the_ingress_waits_for_its_configuration_without_starting_programs() {
+    let machine = Machine::new();
+    fs::write(machine.at("when-exists.sh"), include_str!("../ingress/when-exists.sh")).unwrap();
+    std::os::unix::fs::symlink("/bin/bash", machine.at("bin/bash")).unwrap();
+    let script = format!(
+        "cd {}; (sleep 1; echo routes >new; mv new file) &\n\
+         timeout 60 env PATH=bin /bin/sh when-exists.sh file /bin/cat file",
+        machine.at("").display()
+    );
+    assert_eq!(machine.run(&script).unwrap(), "routes");
 }
 
 #[test]
@@ -211,7 +245,7 @@ fn a_service_stopped_by_hand_is_noticed_and_only_started() {
     fs::remove_file(machine.at("state/enabled/zookeeper.service")).unwrap();
     assert_eq!(machine.check(&configuration), "changed");
     machine.apply(&configuration).unwrap();
-    assert_eq!(machine.take_calls(), ["enable zookeeper.service"]);
+    assert_eq!(machine.take_calls(), [RELOAD, "enable zookeeper.service", RELOAD]);
 }
 
 #[test]
@@ -380,9 +414,9 @@ fn the_journal_is_sent_while_the_file_names_a_server() {
         machine.take_calls()
     };
     let started = ["daemon-reload", "enable mesostack-logs.service", "restart mesostack-logs.service"];
-    for host in ["10.0.0.5", "10.0.0.6"] {
+    for (host, afterwards) in [("10.0.0.5", &[RELOAD][..]), ("10.0.0.6", &[])] {
         spec.logs.syslog = Some(server(host));
-        assert_eq!(apply(&spec), started, "{host}");
+        assert_eq!(apply(&spec), [&started[..], afterwards].concat(), "{host}");
         assert_eq!(apply(&spec), Vec::<String>::new(), "{host} again");
     }
     let rules = machine.at("apparmor/rsyslog.d/mesostack-logs");
