@@ -4,7 +4,7 @@
 # make test-long  the same with all kill points, more steps on machines, and the slow tests of devcloud
 # make test-real PACKAGES=DIR
 #                 applications and day-two commands with real Mesos and Marathon: docs/reference/real-programs.md
-# make test-cloud the cloud's side of a cluster's life, on the CloudStack whose keys are in the environment:
+# make test-cloud a cluster's life on the CloudStack whose keys are in the environment, with real nodes if PARTS=nodes:
 #                 docs/reference/real-cloudstack.md
 # make check      formatting, lints and unit tests: quick, for every change
 # make one IN=config NAME=ports
@@ -52,8 +52,15 @@ test-real: build
 	cargo build $(WORKSPACE) --example plan_apps
 	tests/real/run.sh "$(PACKAGES)" $(PARTS)
 
+# The parts with real nodes run only if PARTS names them.
+NODE_PARTS := $(filter nodes%,$(PARTS))
+ACCOUNT_PARTS := $(filter-out nodes%,$(PARTS))
+
 test-cloud: build
-	python3 -B tests/cloud/in_new_accounts.py $(PARTS)
+ifneq ($(if $(PARTS),$(ACCOUNT_PARTS),all),)
+	python3 -B tests/cloud/in_new_accounts.py $(ACCOUNT_PARTS)
+endif
+	@for part in $(NODE_PARTS); do tests/cloud/nodes/run.sh "$$part" || exit; done
 
 # The measurements of devcloud's records need an optimised SQLite.
 bench:

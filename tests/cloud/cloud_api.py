@@ -12,8 +12,10 @@ import urllib.request
 from dataclasses import dataclass
 from typing import Any
 
-CALL_TIMEOUT = 60
-JOB_TIMEOUT = 30 * 60
+# The factor for all time limits.
+SLOWNESS = int(os.environ.get("SLOWNESS") or 1)
+CALL_TIMEOUT = 60 * SLOWNESS
+JOB_TIMEOUT = 30 * 60 * SLOWNESS
 
 
 class CloudError(Exception):
@@ -47,11 +49,14 @@ def call(keys: Keys, command: str, **parameters: str) -> dict[str, Any]:
 
 def run_job(keys: Keys, command: str, **parameters: str) -> dict[str, Any]:
     """Calls an asynchronous command, and returns the result of its job."""
-    job = call(keys, command, **parameters)["jobid"]
+    return await_job(keys, call(keys, command, **parameters)["jobid"], f"{command} {parameters}")
+
+
+def await_job(keys: Keys, job: str, description: str) -> dict[str, Any]:
     deadline = time.monotonic() + JOB_TIMEOUT
     while (state := call(keys, "queryAsyncJobResult", jobid=job))["jobstatus"] == 0 and time.monotonic() < deadline:
         time.sleep(1)
     if state["jobstatus"] != 1:
-        raise CloudError(f"{command} {parameters}: {state.get('jobresult', 'its job still runs')}")
+        raise CloudError(f"{description}: {state.get('jobresult', 'its job still runs')}")
     result: dict[str, Any] = state["jobresult"]
     return result

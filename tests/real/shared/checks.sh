@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 results=()
 failed=0
+poll_seconds=2
 
 # check NAME COMMAND…: runs a command and records its result. The run continues after a failure.
 check() {
@@ -32,7 +33,7 @@ within() {
     shift
     until "$@"; do
         [ "$SECONDS" -lt "$end" ] || return 1
-        sleep 2
+        sleep "$poll_seconds"
     done
 }
 

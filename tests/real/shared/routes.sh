@@ -1,8 +1,8 @@
 # Requests through the ingress, and the number of those that fail during a command.
 # shellcheck shell=bash disable=SC2154 # the other files set the variables
 
-# routed HOST [PATH]: prints what the public address answers for a host name.
-routed() { curl --noproxy '*' -fsS --max-time 20 -H "Host: $1" "http://$public/${2:-}"; }
+# routed HOST [PATH [OPTION…]]: prints what the public address answers for a host name.
+routed() { curl --noproxy '*' -fsS --max-time 20 -H "Host: $1" "${@:3}" "http://$public/${2:-}"; }
 says_hello() { [ "$("$@" 2>/dev/null)" = hello ]; }
 soon_says_hello() { within "$patience" says_hello "$@"; }
 secure() { curl --noproxy '*' -fsS --max-time 20 --cacert "$2" --resolve "$1:443:$public" "https://$1/"; }
