@@ -17,13 +17,16 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
-from in_new_accounts import CloudError, Keys, call, new_account
+from cloud_api import SLOWNESS, CloudError, Keys, call
+from in_new_accounts import new_account
 
 ALLOW = "192.0.2.0/24"
 # CloudStack's numbers for the limits of machines, volumes, processors, memory and primary storage.
 LIMITS = ["0", "2", "8", "9", "10"]
-COMMAND_TIMEOUT = 30 * 60
-IDLE_TIMEOUT = 5 * 60
+COMMAND_TIMEOUT = 30 * 60 * SLOWNESS
+IDLE_TIMEOUT = 5 * 60 * SLOWNESS
+# The time that both tools give a job of the cloud. mesostack accepts at most a day.
+JOB_TIMEOUT = min(15 * 60 * SLOWNESS, 24 * 60 * 60)
 # Terraform's rules can fail while the router starts. Its next apply creates them.
 TERRAFORM_APPLIES = 2
 
@@ -56,8 +59,9 @@ class Run:
 def apply_mesostack(options: argparse.Namespace, run: Run) -> list[float]:
     (run.folder / "mesostack.toml").write_text(
         f"[cloud]\nzone = '{options.zone}'\n[access]\nallow = ['{ALLOW}']\n[image]\nname = '{options.template}'\n"
-        f"[cluster]\nmasters = 3\nagents = {options.agents}\n"
+        f"[cluster]\nmasters = {options.masters}\nagents = {options.agents}\n"
         f"master_offering = '{options.offering}'\nagent_offering = '{options.offering}'\n"
+        f"[deadlines]\nrecord = '{JOB_TIMEOUT}s'\nmachine = '{JOB_TIMEOUT}s'\nnetwork = '{JOB_TIMEOUT}s'\n"
     )
     return run.time([options.mesostack, "apply", "--only", "infrastructure", "--yes"])
 
@@ -65,8 +69,9 @@ def apply_mesostack(options: argparse.Namespace, run: Run) -> list[float]:
 def apply_terraform(options: argparse.Namespace, run: Run) -> list[float]:
     shutil.copy(Path(__file__).with_name("cluster.tf"), run.folder)
     run.time([options.terraform, "init", f"-plugin-dir={options.plugin_dir}"])
-    values = [f"-var={name}={getattr(options, name)}" for name in ["zone", "offering", "template", "agents"]]
-    command = [options.terraform, "apply", "-auto-approve", "-no-color", f"-var=allow={ALLOW}", *values]
+    values = [f"-var={name}={getattr(options, name)}" for name in ["zone", "offering", "template", "masters", "agents"]]
+    values += [f"-var=allow={ALLOW}", f"-var=job_timeout={JOB_TIMEOUT}"]
+    command = [options.terraform, "apply", "-auto-approve", "-no-color", *values]
     return run.time(command, TERRAFORM_APPLIES)
 
 
@@ -99,9 +104,14 @@ def measure(admin: Keys, options: argparse.Namespace, tool: Tool) -> list[float]
         # Neither tool reads the settings of the person who measures, and Terraform does not ask for its newest version.
         variables = {name: os.environ[name] for name in ["PATH", "CLOUDSTACK_API_URL"]}
         seconds = tool(options, Run(Path(folder), variables | keys.variables() | {"HOME": folder, "CHECKPOINT_DISABLE": "1"}))
-        check_cluster(keys, 3 + options.agents)
+        check_cluster(keys, options.masters + options.agents)
+        machines = call(keys, "listVirtualMachines", details="min")["virtualmachine"]
+        # A guest that is still booting ignores the request to shut down, and the hypervisor would wait for minutes.
+        for machine in machines:
+            call(admin, "stopVirtualMachine", id=machine["id"], forced="true")
+        wait_until_idle(admin)
         # The deletion of an account takes several seconds for each machine, one after another.
-        for machine in call(keys, "listVirtualMachines", details="min")["virtualmachine"]:
+        for machine in machines:
             call(admin, "destroyVirtualMachine", id=machine["id"], expunge="true")
         wait_until_idle(admin)
         return seconds
@@ -122,6 +132,7 @@ def parse_options() -> argparse.Namespace:
     )
     for name in ["zone", "offering", "template"]:
         parser.add_argument(f"--{name}", required=True, help="its name in the cloud")
+    parser.add_argument("--masters", type=int, default=3, choices=[1, 3, 5], help="each needs a host of its own")
     parser.add_argument("--agents", type=int, default=3, choices=range(1, 151), metavar="1..150")
     parser.add_argument("--runs", type=int, default=7, choices=range(1, 100), metavar="1..99", help="for each tool")
     options = parser.parse_args()
@@ -135,6 +146,7 @@ def main() -> int:
     # The account is deleted after SIGTERM too.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     admin = Keys(os.environ["CLOUDSTACK_API_KEY"], os.environ["CLOUDSTACK_SECRET_KEY"])
+    size = f"{options.masters} + {options.agents}"
     times: dict[str, list[float]] = {name: [] for name in TOOLS}
     try:
         for number in range(1, options.runs + 1):
@@ -142,12 +154,12 @@ def main() -> int:
                 applies = measure(admin, options, tool)
                 times[name].append(sum(applies))
                 parts = f" ({' + '.join(f'{seconds:.1f}' for seconds in applies)})" if len(applies) > 1 else ""
-                print(f"3 + {options.agents}, run {number}: {name} {sum(applies):.1f} s{parts}", flush=True)
+                print(f"{size}, run {number}: {name} {sum(applies):.1f} s{parts}", flush=True)
     except (CloudError, RunError, subprocess.TimeoutExpired, KeyboardInterrupt) as error:
         print(f"FAILED: {str(error) or 'interrupted'}", file=sys.stderr)
         return 1
     ours, theirs = (statistics.median(seconds) for seconds in times.values())
-    print(f"3 + {options.agents}, medians: mesostack {ours:.1f} s, Terraform {theirs:.1f} s, ratio {ours / theirs:.2f}")
+    print(f"{size}, medians: mesostack {ours:.1f} s, Terraform {theirs:.1f} s, ratio {ours / theirs:.2f}")
     return 0
 
 

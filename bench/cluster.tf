@@ -11,18 +11,22 @@ terraform {
 }
 
 # The address and the keys are in CLOUDSTACK_API_URL, CLOUDSTACK_API_KEY and CLOUDSTACK_SECRET_KEY.
-provider "cloudstack" {}
+provider "cloudstack" {
+  timeout = var.job_timeout
+}
 
 variable "zone" { type = string }
 variable "offering" { type = string }
 variable "template" { type = string }
 variable "allow" { type = string }
+variable "masters" { type = number }
 variable "agents" { type = number }
+variable "job_timeout" { type = number }
 
 locals {
   range = "172.16.0.0/24"
   masters = {
-    for index in range(3) : "mesos-master-${index + 1}" => { host = 20 + index, ssh_port = 1222 + index }
+    for index in range(var.masters) : "mesos-master-${index + 1}" => { host = 20 + index, ssh_port = 1222 + index }
   }
   agents = {
     for index in range(var.agents) : "mesos-agent-${index + 1}" => { host = 100 + index, ssh_port = 2222 + index }
@@ -57,7 +61,7 @@ resource "cloudstack_firewall" "cluster" {
   rule {
     cidr_list = [var.allow]
     protocol  = "tcp"
-    ports     = ["1222-1224", "2222-${2221 + var.agents}", "5050", "8080"]
+    ports     = ["1222-${1221 + var.masters}", "2222-${2221 + var.agents}", "5050", "8080"]
   }
 }
 

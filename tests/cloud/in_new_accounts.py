@@ -19,9 +19,6 @@ from typing import Any
 import snapshots
 from cloud_api import CloudError, Keys, call, run_job
 
-# bench/beside_terraform.py imports these.
-__all__ = ["CloudError", "Keys", "call", "new_account"]
-
 ROOT = Path(__file__).resolve().parents[2]
 # The parts with a cluster, and the names of their kinds of network in the test.
 PLACES = {"isolated": "Isolated", "existing-network": "ExistingNetwork", "vpc": "Vpc", "existing-tier": "ExistingTier"}
@@ -123,7 +120,7 @@ def main(parts: list[str]) -> int:
             summary.append(f"{part:18} {time.monotonic() - began:5.0f} s  {verdict}")
             summary.extend(f"    {line}" for line in lines)
     except (CloudError, KeyboardInterrupt) as error:
-        summary.append(f"FAILED: {error or 'interrupted'}. An account whose name starts with mesostack-test- can be deleted")
+        summary.append(f"FAILED: {str(error) or 'interrupted'}. An account whose name starts with mesostack-test- can be deleted")
         has_failed = True
     print("\n== summary", *summary, sep="\n")
     return int(has_failed)
