@@ -16,7 +16,7 @@ equals_file() { prints "$(<"$1")" "${@:2}"; }
 of_image() { mesostack image list --json | jq -er --arg image "$1" "map(select(.name == \$image or .id == \$image))[0] | $2"; }
 
 has_same_programs() { if has_real_programs; then prints debs of_image "$1" .label.source; else prints standin of_image "$1" .label.source; fi; }
-build() { remove_builds 'Machine|Template' && build_image mesostack; }
+build() { remove_builds Machine Template && build_image mesostack; }
 
 # The first image has all packages already, and the cluster's network has a running router.
 build_second_image() {
@@ -60,7 +60,6 @@ heal_agent() {
 }
 
 destroy_with_disks() { change destroy --delete-data-disks --destroy-volumes "$@"; }
-has_none() { own_resources | jq --arg kinds "$1" 'map(select(.kind | test($kinds)))' | holds '. == []'; }
 
 leader() { leading_master | grep -oE 'master-[0-9]+'; }
 

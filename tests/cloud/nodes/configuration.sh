@@ -58,7 +58,7 @@ image.files = [{ source = "start.conf", path = "/etc/systemd/system.conf.d/slow.
 { source = "watchdog.conf", path = "$units/mesostack-follower.service.d/slow.conf" }]
 mesos.master.agent_ping_timeout = "$(scaled 15 60)"
 mesos.master.authentication_v0_timeout = "$(scaled 15)"
-mesos.master.registry_fetch_timeout = "$(scaled 60)"
+mesos.master.registry_fetch_timeout = "$(scaled 15)"
 mesos.master.registry_store_timeout = "$(scaled 20)"
 mesos.master.zk_session_timeout = "$(scaled 10 40)"
 mesos.agent.authentication_timeout_min = "$(scaled 5 30)"

@@ -1,30 +1,34 @@
 # The resources of a run, and their removal.
 # shellcheck shell=bash disable=SC2154,SC2034,SC2016 # the other files set and read the variables, and jq expands its own
 
-# resources KIND COMMAND [NAME=VALUE…]: lists resources. `is_own` is true if a name or description begins with the run's name, or has it as a build's user.
+# The call that lists each kind. Rules, policies and root disks end with their address, disk or machine.
+declare -A list_calls=([Machine]=listVirtualMachines [Disk]='listVolumes type=DATADISK' [Snapshot]=listSnapshots
+    [Template]='listTemplates templatefilter=self' [KeyPair]=listSSHKeyPairs [AffinityGroup]=listAffinityGroups
+    [InstanceGroup]=listInstanceGroups [Network]=listNetworks [VPC]=listVPCs [Address]=listPublicIpAddresses)
+
+# resources KIND…: lists the account's resources. `is_own` is true if a name or description begins with the run's name or has it
+# as a build's user, and for what belongs to such a network or VPC.
 resources() {
-    cloud "${@:2}" | jq --arg kind "$1" --arg cluster "$cluster" '.[] | select(.state | IN("Destroyed", "Destroy", "Expunging", "Expunged") | not)
-        | {kind: $kind, id: (.id // .name), name: (.name // .ipaddress), parent: (.vpcid // .associatednetworkid),
-           is_own: ([.name, .displayname, .displaytext, .vmname, .volumename] | any(. // "" | startswith($cluster) or contains("\($cluster)@")))}'
+    local kind call
+    for kind in "$@"; do
+        read -ra call <<<"${list_calls[$kind]}"
+        cloud "${call[@]}" | jq --arg kind "$kind" --arg cluster "$cluster" '.[]
+            | select(.state | IN("Destroyed", "Destroy", "Expunging", "Expunged") | not)
+            | [.name, .displayname, .displaytext, .vmname, .volumename | strings] as $texts
+            | {kind: $kind, id: (.id // .name), name: (.name // .ipaddress), parent: (.vpcid // .associatednetworkid),
+               is_own: any($texts[]; startswith($cluster) or contains("\($cluster)@"))}' || exit
+    done | jq -s 'map(select(.is_own).id) as $own | map(.is_own = (.is_own or (.parent | IN($own[]))))'
 }
 
-# Rules, policies and root disks end with their address, disk or machine.
-account_resources() {
-    {
-        resources Machine listVirtualMachines && resources Disk listVolumes type=DATADISK && resources Snapshot listSnapshots &&
-            resources Template listTemplates templatefilter=self && resources KeyPair listSSHKeyPairs &&
-            resources AffinityGroup listAffinityGroups && resources InstanceGroup listInstanceGroups &&
-            resources Network listNetworks && resources VPC listVPCs && resources Address listPublicIpAddresses
-    } | jq -s 'map(select(.is_own).id) as $own | map(.is_own = (.is_own or (.parent | IN($own[]))))'
-}
+account_resources() { resources "${!list_calls[@]}"; }
+own_resources() { resources "$@" | jq 'map(select(.is_own))'; }
+own_ids() { own_resources "$1" | jq -r '.[].id'; }
+has_none() { own_resources "$@" | holds '. == []'; }
 
-own_resources() { account_resources | jq 'map(select(.is_own))'; }
-own_ids() { own_resources | jq -r --arg kind "$1" '.[] | select(.kind == $kind).id'; }
-
-# remove_builds KINDS: removes the run's builds that have left such resources. A plain `image gc` would remove those of others too.
+# remove_builds KIND…: removes the run's builds that have left such resources. A plain `image gc` would remove those of others too.
 remove_builds() {
     local builds build
-    builds=$(own_resources | jq -r --arg kinds "$1" 'map(select(.kind | test($kinds)).name | capture("^mesostack-build-(?<id>[^-]+)").id) | unique[]') || return
+    builds=$(own_resources "$@" | jq -r 'map(.name | capture("^mesostack-build-(?<id>[^-]+)").id) | unique[]') || return
     for build in $builds; do mesostack image gc --build "$build" --yes || return; done
 }
 
@@ -33,7 +37,7 @@ kept_image() { echo "${KEEP_IMAGE:+$cluster-first}"; }
 # Destroyed machines that wait for their expunge make the cloud refuse a plain deletion. An image that another run uses stays.
 remove_images() {
     local images image
-    images=$(own_resources | jq -r --arg kept "$(kept_image)" '.[] | select(.kind == "Template" and .name != $kept).id') || return
+    images=$(own_resources Template | jq -r --arg kept "$(kept_image)" '.[] | select(.name != $kept).id') || return
     for image in $images; do
         cloud listVirtualMachines "templateid=$image" | jq 'map(select(.state != "Destroyed").name) | {machines_with_image: .}' |
             holds '.machines_with_image == []' && cloud deleteTemplate "id=$image" forced=true || return
@@ -48,8 +52,8 @@ remove_vpc() {
 
 # The file of a run that has created nothing can name what the cloud lacks, so `destroy` runs only if there is something.
 remove_resources() {
-    remove_builds . || return
-    has_none 'Machine|Disk|Snapshot|KeyPair|Group|Network' >/dev/null || destroy_with_disks --delete-snapshots || return
+    remove_builds Machine Template Network || return
+    has_none Machine Disk Snapshot KeyPair AffinityGroup InstanceGroup Network >/dev/null || destroy_with_disks --delete-snapshots || return
     remove_images && remove_vpc
 }
 

@@ -83,13 +83,13 @@ stage_lost_cluster() {
     step "backup --snapshots" back_up cluster
     step "a row after the backup" write_row before-destroy
     step "destroy with the data disks" destroy_with_disks
-    step "the cloud lists no machine and no data disk" has_none 'Machine|Disk'
+    step "the cloud lists no machine and no data disk" has_none Machine Disk
     step "restore of the whole cluster" change restore cluster.tar.gz
     step "the agent's disk is from the backup's snapshot" has_disk_from cluster
     step "the database has its secret, and exactly the rows of the backup" has_rows_of cluster.rows
     step "the next plan is empty" mesostack plan
     step "destroy with the data disks and snapshots" destroy_with_disks --delete-snapshots
-    step "the cloud lists no machine, no data disk and no snapshot" has_none 'Machine|Disk|Snapshot'
+    step "the cloud lists no machine, no data disk and no snapshot" has_none Machine Disk Snapshot
 }
 
 stage_lost_leader() {
