@@ -53,6 +53,9 @@ resource "cloudstack_instance" "node" {
   network_id       = cloudstack_network.cluster.id
   ip_address       = cidrhost(local.range, each.value.host)
   zone             = var.zone
+
+  # A machine that starts first makes the network acquire a second address, for source NAT.
+  depends_on = [cloudstack_ipaddress.cluster]
 }
 
 resource "cloudstack_firewall" "cluster" {
