@@ -85,6 +85,10 @@ stage_lost_cluster() {
     step "destroy with the data disks" destroy_with_disks
     step "the cloud lists no machine and no data disk" has_none Machine Disk
     step "restore of the whole cluster" change restore cluster.tar.gz
+    if ! has_real_programs; then
+        remark "the test restarts the database: the stand-in for Marathon does not notice that a restored task is gone"
+        step "apps restart" mesostack apps restart /database --yes --force
+    fi
     step "the agent's disk is from the backup's snapshot" has_disk_from cluster
     step "the database has its secret, and exactly the rows of the backup" has_rows_of cluster.rows
     step "the next plan is empty" mesostack plan
