@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use serde_json::{Map, Value};
 use tokio::time::{Instant, timeout};
 use url::Url;
@@ -18,6 +18,7 @@ use crate::error::{Error, TransportError, TransportFailure};
 use crate::id::{Id, JobId};
 use crate::jobs::{Finished, JobEvent, JobLength, Jobs, notify};
 use crate::parameters::Parameters;
+use crate::server_clock::shortest_lifetime;
 
 /// A client of one CloudStack endpoint with one pair of keys. Clones share connections, limits, counters and the poller
 /// of jobs.
@@ -332,6 +333,24 @@ impl Client {
         })
     }
 
+    /// Measures how far the local clock is ahead of the server's, to a few seconds. Sends `listZones` with several times of expiry,
+    /// of which the server refuses some. Returns `None` if the server refuses all these calls, or none.
+    ///
+    /// # Errors
+    /// Each error of a call, except for a refused signature.
+    pub async fn clock_ahead_by(&self) -> Result<Option<SignedDuration>, Error> {
+        let accepts = |seconds| async move {
+            let signature_lifetime = Some(SignedDuration::from_secs(seconds));
+            let options = CallOptions { signature_lifetime, ..CallOptions::default() };
+            match self.sender.send("listZones", Effect::Read, &Parameters::default(), options).await {
+                Ok(_) => Ok(true),
+                Err(error) if error.is_unauthorized() => Ok(false),
+                Err(error) => Err(error),
+            }
+        };
+        Ok(shortest_lifetime(accepts).await?.map(|seconds| SignedDuration::from_secs(-seconds)))
+    }
+
     /// Returns the time on the clock that decides when signatures expire.
     #[must_use]
     pub fn now(&self) -> Timestamp {
@@ -366,7 +385,11 @@ impl Client {
         parameters: Parameters,
     ) -> Result<Map<String, Value>, Error> {
         let parameters = with_project(self.project.as_ref(), command, parameters);
-        let options = CallOptions { write_deadline: self.write_deadline.as_ref(), priority: self.priority };
+        let options = CallOptions {
+            write_deadline: self.write_deadline.as_ref(),
+            priority: self.priority,
+            signature_lifetime: None,
+        };
         self.sender.send(command, effect, &parameters, options).await
     }
 

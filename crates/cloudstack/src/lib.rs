@@ -29,6 +29,7 @@ mod names;
 mod parameters;
 mod released_names;
 pub mod resource;
+mod server_clock;
 pub mod signature;
 mod transport;
 

@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, net::Ipv4Addr, ops::RangeInclusive};
 
 use futures::{StreamExt, stream};
 use mesos::DefinitionKind;
+use mesostack_config::lengthened;
 use mesostack_messages::UserError;
 use mesostack_node::one_line;
 use miette::Result;
@@ -84,7 +85,7 @@ impl Client {
             }
         }
         let ask = async |address: Option<_>| {
-            self.gateway.agent(address?).flags(Instant::now() + AGENT_TIMEOUT).await.ok()
+            self.gateway.agent(address?).flags(Instant::now() + lengthened(AGENT_TIMEOUT)).await.ok()
         };
         let mut answers = stream::iter(addresses).map(ask).buffer_unordered(MAX_AGENTS);
         while let Some((id, FlagNeed { what, flag, help, .. })) = unmet.first() {
@@ -103,7 +104,7 @@ impl Client {
         let ask = async |address: &Option<_>| {
             let agent = self.gateway.agent((*address)?);
             let path = format!("/users/{user}");
-            agent.page::<bool>(&path, Instant::now() + AGENT_TIMEOUT).await.ok()
+            agent.page::<bool>(&path, Instant::now() + lengthened(AGENT_TIMEOUT)).await.ok()
         };
         stream::iter(agents).map(ask).buffer_unordered(MAX_AGENTS).all(async |has| has == Some(false)).await
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use mesos::{DefinitionKind, RunSpec, StoredDefinitions};
+use mesostack_config::lengthened;
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::{marathon_definition::cleaned, one_line};
 use miette::Result;
@@ -89,8 +90,10 @@ impl Client {
             Command::new("cd /etc/mesostack/ingress && exec python3 -B -m follower settings.json check");
         let command = command.as_root().stdin(json!(routed).to_string());
         for at in &self.masters {
-            if let Ok(session) =
-                self.nodes.reach(at, tokio::time::Instant::now() + std::time::Duration::from_secs(5)).await
+            if let Ok(session) = self
+                .nodes
+                .reach(at, tokio::time::Instant::now() + lengthened(std::time::Duration::from_secs(5)))
+                .await
                 && let Ok(output) = session.run(&command, soon(), |_, _| ()).await
             {
                 return serde_json::from_slice(&output.stdout).unwrap_or_default();

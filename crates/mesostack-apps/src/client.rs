@@ -3,7 +3,7 @@
 use std::{io::ErrorKind, sync::Arc, time::Duration};
 
 use mesos::{Connect, FrameworkSummary, RunSpec};
-use mesostack_config::{MARATHON_PORT, MESOS_PORT, most_similar};
+use mesostack_config::{MARATHON_PORT, MESOS_PORT, lengthened, most_similar};
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::{
     ApplicationProblem, ApplicationRoutes, Gateway, NodeEndpoint, ROUTES_PATH, SshNodes, one_line,
@@ -28,7 +28,7 @@ pub struct Client {
 
 /// Returns the deadline of a request that starts now.
 pub(super) fn soon() -> Instant {
-    Instant::now() + REQUEST_TIMEOUT
+    Instant::now() + lengthened(REQUEST_TIMEOUT)
 }
 
 impl Client {

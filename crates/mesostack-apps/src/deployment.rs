@@ -7,6 +7,7 @@ use std::{
 
 use jiff::Timestamp;
 use mesos::{Health, RunSpec};
+use mesostack_config::lengthened;
 use mesostack_node::{ApplicationCause, ApplicationProblem, read_applications};
 use tokio::time::Instant;
 
@@ -174,11 +175,11 @@ impl Observations {
     fn lasts(&mut self, problem: &ApplicationProblem, now: Instant) -> bool {
         let ProblemTimes { first, last } =
             self.problems.entry(problem.id.clone()).or_insert(ProblemTimes { first: now, last: now });
-        if now - *last > PROBLEM_TIME / 2 {
+        if now - *last > lengthened(PROBLEM_TIME) / 2 {
             *first = now;
         }
         *last = now;
-        now - *first >= PROBLEM_TIME
+        now - *first >= lengthened(PROBLEM_TIME)
     }
 }
 

@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use mesos::{AgentTask, ChangeReply, DefinitionKind, Error, RunSpec};
+use mesostack_config::lengthened;
 use mesostack_messages::UserError;
 use mesostack_node::{ApplicationCause, JOB_LABEL, LAUNCHES_PORT, Script, one_line};
 use miette::Result;
@@ -225,7 +226,8 @@ impl Job {
         }
         let Some(task) = &self.task else { return end.map_or(JobState::Waiting(problem), JobState::Lost) };
         let agent = client.gateway.agent(task.address);
-        let on_agent = if asks { agent.tasks(Instant::now() + AGENT_TIMEOUT).await.ok() } else { None };
+        let on_agent =
+            if asks { agent.tasks(Instant::now() + lengthened(AGENT_TIMEOUT)).await.ok() } else { None };
         let [stdout, stderr] = &mut self.readers;
         let sandbox = &task.on_agent.directory;
         let (of_stdout, of_stderr) = tokio::join!(stdout.read(&agent, sandbox), stderr.read(&agent, sandbox));
@@ -243,7 +245,7 @@ impl Job {
         let lacks_file = on_agent.is_some() && matches!(error, Some(Error::Status { status: 404, .. }));
         let expects_more = (stdout.has_more || stderr.has_more || error.is_some() && on_agent.is_some())
             && !lacks_file
-            && self.failing_since.is_none_or(|since| since.elapsed() < READ_TIMEOUT);
+            && self.failing_since.is_none_or(|since| since.elapsed() < lengthened(READ_TIMEOUT));
         match end.or_else(|| end_of_task(task, of.as_ref(), on_agent.as_deref(), error.as_ref())) {
             Some(reason) if !expects_more => {
                 stdout.exit_code.or(stderr.exit_code).map_or(JobState::Lost(reason), JobState::Exited)
@@ -258,7 +260,7 @@ impl Job {
 
     /// Removes the job, which ends its task. Returns false if Marathon has not confirmed the removal in time.
     pub async fn remove(&self, client: &mut Client) -> bool {
-        let deadline = Instant::now() + REMOVAL_TIMEOUT;
+        let deadline = Instant::now() + lengthened(REMOVAL_TIMEOUT);
         while Instant::now() < deadline {
             match client
                 .gateway

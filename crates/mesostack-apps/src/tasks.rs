@@ -4,6 +4,7 @@ use std::net::Ipv4Addr;
 
 use futures::{StreamExt, stream};
 use mesos::{AgentTask, RegisteredAgent, RunSpec};
+use mesostack_config::lengthened;
 use mesostack_messages::{ErrorContext, UserError};
 use miette::Result;
 use tokio::time::{Duration, Instant};
@@ -61,7 +62,7 @@ impl Client {
             let tasks = self
                 .gateway
                 .agent(address)
-                .tasks(Instant::now() + AGENT_TIMEOUT)
+                .tasks(Instant::now() + lengthened(AGENT_TIMEOUT))
                 .await
                 .map_err(|_| agent.hostname.clone())?;
             let own = |on_agent: AgentTask| {

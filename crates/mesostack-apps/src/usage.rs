@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use futures::{StreamExt, stream};
 use mesos::{ExecutorUsage, RegisteredAgent};
+use mesostack_config::lengthened;
 use miette::Result;
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
@@ -43,9 +44,9 @@ impl Client {
     pub async fn usage(&self) -> Result<(Vec<TaskUsage>, Vec<String>)> {
         let measure = async |agent: &RegisteredAgent| {
             let client = self.gateway.agent(connected_address(agent)?);
-            let before = client.usage(Instant::now() + AGENT_TIMEOUT).await.ok()?;
+            let before = client.usage(Instant::now() + lengthened(AGENT_TIMEOUT)).await.ok()?;
             sleep(INTERVAL).await;
-            let after = client.usage(Instant::now() + AGENT_TIMEOUT).await.ok()?;
+            let after = client.usage(Instant::now() + lengthened(AGENT_TIMEOUT)).await.ok()?;
             Some(after.iter().map(|now| TaskUsage::of(&agent.hostname, &before, now)).collect::<Vec<_>>())
         };
         let agents = self.agents().await?;

@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use mesos::{ChangeReply, DefinitionKind, Marathon};
+use mesostack_config::lengthened;
 use mesostack_node::{JOB_LABEL, set_role};
 use serde::Serialize;
 use serde_json::Value;
@@ -145,14 +146,14 @@ fn is_needed(group: &Value, backup: &Definitions) -> bool {
 pub async fn send(marathon: &Marathon, change: &Change) -> Result<(), Error> {
     let started = Instant::now();
     loop {
-        let soon = Instant::now() + ANSWER_TIMEOUT;
+        let soon = Instant::now() + lengthened(ANSWER_TIMEOUT);
         let reply = if change.replaces {
             marathon.replace(change.kind, &change.id, &change.definition, soon).await?
         } else {
             marathon.create(change.kind, &change.definition, soon).await?
         };
         match reply {
-            ChangeReply::Busy { reason } if started.elapsed() > BUSY_TIMEOUT => {
+            ChangeReply::Busy { reason } if started.elapsed() > lengthened(BUSY_TIMEOUT) => {
                 let what = format!("other deployments of {} ({reason})", change.id);
                 return Err(Error::Late { what, waited: started.elapsed() });
             }

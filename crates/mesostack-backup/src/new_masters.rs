@@ -1,6 +1,7 @@
 //! Gives new masters the data of a backup before their first start, so that their services start only once.
 
 use futures::{FutureExt, future::try_join_all};
+use mesostack_config::lengthened;
 use mesostack_node::{NodeEndpoint, ZOOKEEPER_DATA, daemon_variables};
 use tokio::time::Instant;
 
@@ -32,7 +33,7 @@ impl RestoreTarget<'_> {
         keys: Keys,
         filling: Filling,
     ) -> Result<bool, Error> {
-        let soon = || Instant::now() + SCRIPT_TIMEOUT;
+        let soon = || Instant::now() + lengthened(SCRIPT_TIMEOUT);
         let run = async |at: &NodeEndpoint, function: &str| {
             let script = daemon_variables()
                 .variable("DATA", ZOOKEEPER_DATA)

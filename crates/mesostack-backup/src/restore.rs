@@ -11,6 +11,7 @@ use futures::{
     future::{join_all, try_join_all},
 };
 use mesos::zookeeper::NodeCounts;
+use mesostack_config::lengthened;
 use mesostack_messages::{
     counted,
     events::{Listener, Steps},
@@ -131,7 +132,7 @@ impl RestoreTarget<'_> {
         let mut is_complete = false;
         let mut reported = false;
         loop {
-            let deadline = Instant::now() + ANSWER_TIMEOUT;
+            let deadline = Instant::now() + lengthened(ANSWER_TIMEOUT);
             let counts = join_all(self.masters.iter().map(|at| self.nodes.node_counts(at, deadline))).await;
             let serving = counts.iter().flatten().copied().collect::<Vec<_>>();
             is_complete |= serving.iter().any(|counts| contents.is_in(*counts));
@@ -139,11 +140,11 @@ impl RestoreTarget<'_> {
                 let since = *serving_since.get_or_insert_with(Instant::now);
                 let left = serving.iter().map(|counts| counts.ephemeral).max().unwrap_or(0);
                 // Other programs can have sessions that go on.
-                if left == 0 || since.elapsed() > SESSION_TIMEOUT {
+                if left == 0 || since.elapsed() > lengthened(SESSION_TIMEOUT) {
                     return Ok(if is_complete { None } else { serving.first().copied() });
                 }
                 steps.waiting(START_ZOOKEEPER, "earlier sessions to end", &mut reported);
-            } else if started.elapsed() > ELECTION_TIMEOUT {
+            } else if started.elapsed() > lengthened(ELECTION_TIMEOUT) {
                 let what = "all ZooKeeper servers to serve".to_owned();
                 return Err(Error::Late { what, waited: started.elapsed() });
             }
@@ -155,8 +156,11 @@ impl RestoreTarget<'_> {
         let started = Instant::now();
         let members =
             Members { masters: self.masters, agents: &[], absent: &BTreeMap::new(), gateways: true };
-        let read =
-            async || Ok::<_, Error>(self.nodes.status_of(members, Instant::now() + 2 * ANSWER_TIMEOUT).await);
+        let read = async || {
+            Ok::<_, Error>(
+                self.nodes.status_of(members, Instant::now() + 2 * lengthened(ANSWER_TIMEOUT)).await,
+            )
+        };
         let mut reported = false;
         let pause = async |interval| {
             steps.waiting(START_OTHERS, "the masters and Marathon to elect their leaders", &mut reported);
@@ -164,7 +168,8 @@ impl RestoreTarget<'_> {
             Ok(())
         };
         let status =
-            Status::wait_until_healthy(started + HEALTHY_TIMEOUT, POLL_INTERVAL, read, pause).await?;
+            Status::wait_until_healthy(started + lengthened(HEALTHY_TIMEOUT), POLL_INTERVAL, read, pause)
+                .await?;
         let Some(problem) = status.problems.first() else { return Ok(()) };
         Err(Error::Late {
             what: format!("the cluster to become healthy: {problem}"),
@@ -173,7 +178,7 @@ impl RestoreTarget<'_> {
     }
 
     async fn differences_in_marathon(&self, backup: &Definitions) -> Result<Vec<String>, Error> {
-        let soon = Instant::now() + 2 * ANSWER_TIMEOUT;
+        let soon = Instant::now() + 2 * lengthened(ANSWER_TIMEOUT);
         let Some(marathon) = self.nodes.marathon(self.masters, soon).await else {
             return Ok(vec![
                 "Marathon does not answer, so its applications could not be compared".to_owned(),

@@ -4,7 +4,7 @@ use std::{io, path::Path, time::Duration};
 
 use flate2::read::GzDecoder;
 use futures::future::try_join_all;
-use mesostack_config::{NodeName, Role};
+use mesostack_config::{NodeName, Role, lengthened};
 use mesostack_node::{NodeEndpoint, daemon_variables, quote_all, transfer};
 use tokio::time::Instant;
 
@@ -109,7 +109,7 @@ pub fn check_masters(wanted: &[NodeName], existing: &[NodeName]) -> Result<(), S
 
 /// Runs a script on one master. Returns its output.
 pub(super) async fn run(nodes: &dyn Masters, at: &NodeEndpoint, script: Script) -> Result<String, Error> {
-    let deadline = Instant::now() + SCRIPT_TIMEOUT;
+    let deadline = Instant::now() + lengthened(SCRIPT_TIMEOUT);
 
     nodes.run_script(at, script.doing(), &with_prelude(script.text()), deadline).await
 }
@@ -138,7 +138,14 @@ pub(super) async fn send(
     files: &Path,
 ) -> Result<(), Error> {
     run(nodes, at, Script::Clear).await?;
-    nodes.upload(at, files, &format!("{}/restored", readiness.data), Instant::now() + SCRIPT_TIMEOUT).await
+    nodes
+        .upload(
+            at,
+            files,
+            &format!("{}/restored", readiness.data),
+            Instant::now() + lengthened(SCRIPT_TIMEOUT),
+        )
+        .await
 }
 
 /// Lists the files in a server's data directory.
@@ -166,7 +173,7 @@ pub(super) async fn fetch(
     names: &[&str],
     folder: &Path,
 ) -> Result<Fetched, Error> {
-    let deadline = Instant::now() + SCRIPT_TIMEOUT;
+    let deadline = Instant::now() + lengthened(SCRIPT_TIMEOUT);
     let names = quote_all(names);
     let text = with_prelude(&format!("names=({names})\n{}", include_str!("scripts/send.sh")));
     let (reader, writer) = io::pipe().map_err(local(folder))?;

@@ -9,7 +9,7 @@ use std::{
 use futures::{FutureExt, StreamExt, stream::FuturesUnordered};
 use jiff::Timestamp;
 use mesos::{Marathon, zookeeper::Mode};
-use mesostack_config::parent_folder;
+use mesostack_config::{lengthened, parent_folder};
 use mesostack_messages::{
     counted,
     events::{Listener, Steps},
@@ -116,7 +116,7 @@ impl BackupSource<'_> {
         let finding = self.leader().boxed_local();
         let leader =
             steps.run("find ZooKeeper's leader", finding, |leader| Some(leader.at.node.name())).await?;
-        let soon = Instant::now() + ANSWER_TIMEOUT;
+        let soon = Instant::now() + lengthened(ANSWER_TIMEOUT);
         let marathon = self.nodes.marathon(self.masters, soon).await;
         let folder = &archive::folder_for_plain_data(target, recipients);
         let copying = self.copy(&leader.at, marathon.as_ref(), folder).boxed_local();
@@ -171,7 +171,7 @@ impl BackupSource<'_> {
     /// Returns the leading server, or the only one, with its version.
     async fn leader(&self) -> Result<Leader, Error> {
         let asked = self.masters.iter().map(async |at| {
-            let deadline = Instant::now() + ANSWER_TIMEOUT;
+            let deadline = Instant::now() + lengthened(ANSWER_TIMEOUT);
             let answer = self.nodes.zookeeper_state(at, deadline).await?;
             // Builds of distributions have more after the version.
             let version =
@@ -196,7 +196,8 @@ impl BackupSource<'_> {
         marathon: Option<&Marathon>,
         folder: &Path,
     ) -> Result<Copied, Error> {
-        let read = async || Definitions::read(marathon?, Instant::now() + ANSWER_TIMEOUT).await.ok();
+        let read =
+            async || Definitions::read(marathon?, Instant::now() + lengthened(ANSWER_TIMEOUT)).await.ok();
         let mut before = read().await;
         for attempt in 1.. {
             let stage = stage(folder)?;
@@ -266,7 +267,7 @@ fn stage(folder: &Path) -> Result<tempfile::TempDir, Error> {
 }
 
 async fn marathon_part(marathon: &Marathon, definitions: &Definitions) -> Result<MarathonPart, Error> {
-    let info = marathon.info(Instant::now() + ANSWER_TIMEOUT).await?;
+    let info = marathon.info(Instant::now() + lengthened(ANSWER_TIMEOUT)).await?;
     Ok(MarathonPart {
         version: info.version,
         framework_id: info.framework_id,

@@ -21,6 +21,7 @@ mod cluster;
 mod container_image;
 mod custom_size;
 mod daemons;
+mod deadline_factor;
 mod deadlines;
 mod disk_size;
 mod document;
@@ -75,6 +76,7 @@ pub use self::{
     container_image::ContainerImage,
     custom_size::CustomSize,
     daemons::{Daemons, Variables},
+    deadline_factor::{DeadlineFactor, SLOW_MACHINE_HELP, deadline_factor, lengthened},
     deadlines::Deadlines,
     disk_size::{DiskSize, InvalidDiskSize},
     document::{Document, LocalFiles, check_keys, login_of},

@@ -115,7 +115,7 @@ impl Error {
     /// Returns true if the build machine did not answer, as behind a firewall.
     pub fn may_be_blocked(&self) -> bool {
         let Self::Machine { source, .. } = self else { return false };
-        matches!(source.downcast_ref(), Some(remote::Error::Unreachable { last, .. }) if last.is_transient())
+        matches!(source.downcast_ref(), Some(remote::Error::Unreachable { last, .. }) if last.may_be_blocked())
     }
 
     /// Returns true if the build machine never let the build log in, as when cloud-init does not run.

@@ -101,8 +101,10 @@ pub fn audit_script(node: &Node, masters: &[Node]) -> String {
         ],
         Role::Agent => vec![("agent", own, AGENT_PORT, "/state")],
     };
-    let mut script =
-        Script::default().text(PASSWORD_FUNCTIONS).text(include_str!("scripts/audit-services.sh"));
+    let mut script = Script::default()
+        .deadline_factor()
+        .text(PASSWORD_FUNCTIONS)
+        .text(include_str!("scripts/audit-services.sh"));
     for (name, address, port, path) in requests {
         script = script.command(["ask", name, &address.to_string(), &port.to_string(), path]);
     }
@@ -128,6 +130,7 @@ pub fn audit_script(node: &Node, masters: &[Node]) -> String {
         .text(include_str!("scripts/audit.sh"))
         .then(super::service::proxy::docker_check())
         .variable("UPDATE_METRICS", super::UPDATE_METRICS_PROGRAM)
+        .text(super::WAITING_UPDATES_SCRIPT)
         .text(include_str!("scripts/audit-updates.sh"))
         .into_text()
 }

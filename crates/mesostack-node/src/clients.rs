@@ -4,6 +4,7 @@ use std::{net::Ipv4Addr, sync::Arc, time::Duration};
 
 use futures::FutureExt;
 use mesos::{Address, Agent, Connect, Marathon, Master, Ping, Reply, zookeeper};
+use mesostack_config::lengthened;
 use tokio::time::Instant;
 
 use super::{
@@ -23,13 +24,15 @@ impl SshNodes {
         masters: &[NodeEndpoint],
         ask: impl Fn(Master, Instant) -> F,
     ) -> Option<T> {
-        let ask = |master| ask(master, Instant::now() + ANSWER_TIMEOUT).map(|reply| reply.ok()?.leading());
+        let ask = |master| {
+            ask(master, Instant::now() + lengthened(ANSWER_TIMEOUT)).map(|reply| reply.ok()?.leading())
+        };
         ask_masters(self, masters, ask).await
     }
 
     /// Returns a client for the leading Marathon, or an error if no instance leads.
     pub(super) async fn answering_marathon(&self, masters: &[NodeEndpoint]) -> Result<Marathon, Error> {
-        let marathon = self.leading_marathon(masters, Instant::now() + MARATHON_TIMEOUT).await;
+        let marathon = self.leading_marathon(masters, Instant::now() + lengthened(MARATHON_TIMEOUT)).await;
         marathon.ok_or_else(|| Error::marathon("no instance leads"))
     }
 
@@ -52,12 +55,14 @@ impl SshNodes {
     /// Returns `None` if no gateway does.
     pub async fn gateway(&self, masters: &[NodeEndpoint], deadline: Instant) -> Option<Arc<dyn Connect>> {
         for at in masters {
-            let Ok(session) = self.reach(at, deadline.min(Instant::now() + 2 * ANSWER_TIMEOUT)).await else {
+            let Ok(session) =
+                self.reach(at, deadline.min(Instant::now() + 2 * lengthened(ANSWER_TIMEOUT))).await
+            else {
                 continue;
             };
             let connect: Arc<dyn Connect> = self.through(session).await;
             let marathon = marathon_behind_gateway(Arc::clone(&connect));
-            let answer = marathon.ping(deadline.min(Instant::now() + ANSWER_TIMEOUT)).await;
+            let answer = marathon.ping(deadline.min(Instant::now() + lengthened(ANSWER_TIMEOUT))).await;
             if matches!(answer, Ok(Ping::Leading | Ping::Proxied { .. })) {
                 return Some(connect);
             }

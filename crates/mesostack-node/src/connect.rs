@@ -9,6 +9,7 @@ use std::{
 
 use async_trait::async_trait;
 use mesos::{BasicCredentials, Connect, Stream};
+use mesostack_config::lengthened;
 use remote::{Command, Session};
 use tokio::time::Instant;
 use zeroize::Zeroizing;
@@ -93,7 +94,7 @@ pub(super) fn read_file_command(path: &str) -> Command {
 /// Reads the file with the password. The text is empty on nodes of a cluster without protection.
 async fn read(session: &Session) -> Option<Zeroizing<String>> {
     let command = read_file_command(OPERATOR_FILE);
-    let output = session.run(&command, Instant::now() + READ_TIMEOUT, |_, _| ()).await.ok()?;
+    let output = session.run(&command, Instant::now() + lengthened(READ_TIMEOUT), |_, _| ()).await.ok()?;
     output.status.success().then(|| Zeroizing::new(output.stdout_text()))
 }
 
@@ -102,7 +103,7 @@ impl Connect for ThroughSession {
     async fn connect(&self, host: &str, port: u16) -> io::Result<Box<dyn Stream>> {
         let stream = self
             .session
-            .open_stream(host, port, Instant::now() + CONNECT_TIMEOUT)
+            .open_stream(host, port, Instant::now() + lengthened(CONNECT_TIMEOUT))
             .await
             .map_err(io::Error::other)?;
         Ok(Box::new(stream))

@@ -6,7 +6,7 @@ use std::{fmt, sync::Arc, time::Duration};
 use async_trait::async_trait;
 use futures::{StreamExt, stream::FuturesUnordered};
 use mesos::{Address, Connect, KnownAgents, Master, RecoveredAgent, Reply};
-use mesostack_config::Node;
+use mesostack_config::{Node, lengthened};
 use tokio::{
     sync::{Mutex, Semaphore},
     time::{Instant, timeout_at},
@@ -193,7 +193,7 @@ pub(super) async fn drain(
         if let (None, Some(endpoint), Some(agents)) = (&id, &agent.endpoint, agents)
             && matches!(AgentRegistration::find(agents, &agent.node, None), AgentRegistration::Recovered)
         {
-            id = connector.agent_id(endpoint, Instant::now() + ANSWER_TIMEOUT).await;
+            id = connector.agent_id(endpoint, Instant::now() + lengthened(ANSWER_TIMEOUT)).await;
         }
         let registration = agents.map(|agents| AgentRegistration::find(agents, &agent.node, id.as_deref()));
         if let Some(AgentRegistration::Registered(registered)) = registration {
@@ -203,7 +203,7 @@ pub(super) async fn drain(
             None => report_wait("a master to lead"),
             // After a change of leader, the agent has not registered again yet.
             Some((_, AgentRegistration::Recovered)) => {
-                if expected_since.get_or_insert(polled_at).elapsed() >= REREGISTRATION_TIMEOUT
+                if expected_since.get_or_insert(polled_at).elapsed() >= lengthened(REREGISTRATION_TIMEOUT)
                     && requested_at.is_none()
                 {
                     return DrainOutcome::NotConnected;
@@ -253,7 +253,7 @@ pub(super) async fn drain(
         }
         if leader.is_some() {
             leaderless_since = None;
-        } else if leaderless_since.get_or_insert(polled_at).elapsed() >= LEADER_TIMEOUT
+        } else if leaderless_since.get_or_insert(polled_at).elapsed() >= lengthened(LEADER_TIMEOUT)
             && requested_at.is_none()
         {
             return DrainOutcome::NoLeader;
@@ -269,14 +269,14 @@ pub(super) async fn drain(
     }
 }
 
-/// Sends one request for a drain. Tasks get the time `grace` to end by themselves.
+/// Sends one request for a drain. Tasks get the time `grace` to end by themselves, unless their kill policy has a shorter time.
 async fn request_drain(
     master: &Master,
     agent: &DrainedAgent,
     id: &str,
     grace: Duration,
 ) -> Result<Reply<()>, mesos::Error> {
-    let deadline = Instant::now() + ANSWER_TIMEOUT;
+    let deadline = Instant::now() + lengthened(ANSWER_TIMEOUT);
     if agent.keeps_volumes {
         master.drain_keeping_volumes(id, grace, deadline).await
     } else {
@@ -333,7 +333,7 @@ pub(super) async fn ask_masters<T, F: Future<Output = Option<T>>>(
     ask: impl Fn(Master) -> F,
 ) -> Option<T> {
     let answers = masters.iter().map(async |at| {
-        let deadline = Instant::now() + ANSWER_TIMEOUT;
+        let deadline = Instant::now() + lengthened(ANSWER_TIMEOUT);
         let connect = timeout_at(deadline, connector.connect(at, deadline)).await.ok()??;
         ask(Master::new(connect, Address::new(at.node.address.to_string(), MASTER_PORT))).await
     });
@@ -342,7 +342,7 @@ pub(super) async fn ask_masters<T, F: Future<Output = Option<T>>>(
 
 /// Returns the agents that a master knows, if it is leading. Those that are gone are left out.
 async fn known_agents(master: Master) -> Option<LeadingMaster> {
-    let soon = || Instant::now() + ANSWER_TIMEOUT;
+    let soon = || Instant::now() + lengthened(ANSWER_TIMEOUT);
     let mut agents = master.known_agents(soon()).await.ok().and_then(Reply::leading)?;
     // Mesos goes on listing a recovered agent after it was marked as gone.
     if !agents.recovered.is_empty()

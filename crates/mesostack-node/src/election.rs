@@ -13,6 +13,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use mesos::zookeeper::{Mode, SessionError};
+use mesostack_config::lengthened;
 use tokio::time::{Instant, sleep};
 
 use super::{Error, NodeEndpoint, Script, SshNodes, Unit, ZooKeeperData, zookeeper_data::MESOS_ROOT};
@@ -64,7 +65,7 @@ impl EndingCandidates {
 
     async fn find(&mut self, data: &ZooKeeperData, services: &BTreeSet<Unit>) -> Result<(), SessionError> {
         let server = data.server(&data.address);
-        let deadline = Instant::now() + SERVER_TIMEOUT;
+        let deadline = Instant::now() + lengthened(SERVER_TIMEOUT);
         let mut session = server.open(data.login.as_ref(), deadline).await?;
         if services.contains(&Unit::MesosMaster) {
             let mut all = session.children(&[MESOS_ROOT.to_owned()]).await?;
@@ -114,8 +115,10 @@ async fn delete(data: &ZooKeeperData, paths: &[String]) -> Result<(), SessionErr
     let mut address = &data.address;
     loop {
         let attempt = async {
-            let mut session =
-                data.server(address).open(data.login.as_ref(), Instant::now() + SERVER_TIMEOUT).await?;
+            let mut session = data
+                .server(address)
+                .open(data.login.as_ref(), Instant::now() + lengthened(SERVER_TIMEOUT))
+                .await?;
             session.delete(paths).await?;
             session.close().await;
             Ok(())

@@ -91,7 +91,7 @@ fn files(Inputs { own, facts, .. }: Inputs<'_>) -> Vec<File> {
     let unit = format!(
         "# Written by mesostack\n[Unit]\nDescription=WireGuard between the nodes of the Mesos cluster\n\
          Wants=network-online.target\nAfter=network-online.target {RULES_UNIT}\nBefore={daemons}\nStartLimitIntervalSec=0\n\n\
-         [Service]\nType=notify\nWatchdogSec=30\nWatchdogSignal=SIGKILL\n{}Restart=always\nRestartSec=1\n\n[Install]\nWantedBy=multi-user.target\n",
+         [Service]\nType=notify\nTimeoutStartSec=10min\nWatchdogSec=30\nWatchdogSignal=SIGKILL\n{}Restart=always\nRestartSec=1\n\n[Install]\nWantedBy=multi-user.target\n",
         PROGRAM.unit_lines("serve")
     );
     let rules = format!("{FOLDER}/rules.nft");

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures::future::join_all;
+use mesostack_config::lengthened;
 use remote::Command;
 use serde::Serialize;
 use tokio::time::Instant;
@@ -45,7 +46,7 @@ pub async fn read_failures(
     services: &[(NodeEndpoint, Unit)],
     deadline: Instant,
 ) -> Vec<FailingService> {
-    let deadline = deadline.min(Instant::now() + JOURNAL_TIMEOUT);
+    let deadline = deadline.min(Instant::now() + lengthened(JOURNAL_TIMEOUT));
     let read = services.iter().take(MAX_SERVICES).map(|(at, unit)| async {
         let session = tokio::time::timeout_at(deadline, nodes.reach(at, deadline)).await.ok()?.ok()?;
         let output = session.run(&journal(*unit), deadline, |_, _| ()).await.ok()?;

@@ -3,7 +3,7 @@
 use std::{net::Ipv4Addr, sync::Arc, time::Duration};
 
 use mesos::{Address, Agent, Connect, Marathon, Master, Ping, zookeeper};
-use mesostack_config::Role;
+use mesostack_config::{Role, lengthened};
 use tokio::time::Instant;
 
 use super::{
@@ -48,7 +48,7 @@ pub(super) async fn check(
 }
 
 async fn master(connect: Arc<dyn Connect>, own: Ipv4Addr) -> Result<(), Missing> {
-    let soon = || Instant::now() + ANSWER_TIMEOUT;
+    let soon = || Instant::now() + lengthened(ANSWER_TIMEOUT);
     let here = |port| Address::new(own.to_string(), port);
     let server = zookeeper::Server::new(Arc::clone(&connect), here(ZOOKEEPER_PORT));
     match server.srvr(soon()).await {
@@ -96,7 +96,7 @@ async fn master(connect: Arc<dyn Connect>, own: Ipv4Addr) -> Result<(), Missing>
 /// Checks that the leading master has accepted the agent. The agent's own metrics do not show that.
 async fn agent(nodes: &SshNodes, connect: Arc<dyn Connect>, at: &NodeEndpoint) -> Result<(), Missing> {
     let own = Address::new(at.node.address.to_string(), AGENT_PORT);
-    let id = Agent::new(connect, own.clone()).id(Instant::now() + ANSWER_TIMEOUT).await;
+    let id = Agent::new(connect, own.clone()).id(Instant::now() + lengthened(ANSWER_TIMEOUT)).await;
     let id = &id.map_err(|_| "the agent to answer")?.ok_or(NOT_ACCEPTED)?;
     let listed =
         nodes.ask_leading_master(&at.masters, |master, by| async move { master.agent(id, by).await });

@@ -131,7 +131,9 @@ pub use status::{
 pub use task_secrets::TASK_SECRETS_FOLDER;
 pub use tunnel::Tunnel;
 pub use unit::{Unit, image_files, units};
-pub use updates::{MAX_IMAGE_DAYS, MAX_LISTS_DAYS, UPDATE_METRICS_PROGRAM, UpdateRemark};
+pub use updates::{
+    MAX_IMAGE_DAYS, MAX_LISTS_DAYS, UPDATE_METRICS_PROGRAM, UpdateRemark, WAITING_UPDATES_SCRIPT,
+};
 pub use user_data::{SUDO_RULE, is_user_data_of_node, login, user_data_with_disk};
 pub use volume_files::{RestoreFolder, SavedFolder, VolumeChange, VolumeFiles, WorkDirectory};
 pub use volumes::FrameworkVolumes;

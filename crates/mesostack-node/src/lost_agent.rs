@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use mesos::{Master, RegisteredAgent, Reply};
-use mesostack_config::Node;
+use mesostack_config::{Node, lengthened};
 use tokio::time::{Instant, sleep};
 
 use super::{
@@ -64,7 +64,7 @@ async fn remove_through(
     registered: &[RegisteredAgent],
     agent: &LostAgent,
 ) -> Result<bool, mesos::Error> {
-    let soon = || Instant::now() + 2 * ANSWER_TIMEOUT;
+    let soon = || Instant::now() + 2 * lengthened(ANSWER_TIMEOUT);
     let ip = agent.node.address.to_string();
     let ip_of = |known: &RegisteredAgent| known.address.as_ref().map(|address| address.host.clone());
     let known = registered

@@ -379,7 +379,12 @@ impl Error {
     /// Returns true if nothing answered, as behind a firewall.
     pub fn may_be_blocked(&self) -> bool {
         let Self::Remote { source, .. } = self else { return false };
-        source.may_succeed_later() && !matches!(source, remote::Error::StreamRefused { .. })
+        source.may_be_blocked()
+    }
+
+    /// Returns true if the node has accepted a connection, and the time ran out afterwards.
+    pub fn is_slow(&self) -> bool {
+        matches!(self, Self::Remote { source, .. } if source.is_slow())
     }
 
     /// Returns true if the node refused our SSH key.

@@ -9,7 +9,7 @@ use std::{
 use async_trait::async_trait;
 use futures::{StreamExt, future::join_all, stream};
 use mesos::{AgentResources, AgentVolumes, ChangeReply, FrameworkInfo};
-use mesostack_config::{CertificateCopies, Node, Role};
+use mesostack_config::{CertificateCopies, Node, Role, lengthened};
 use remote::{Command, RemoteFile, Wait};
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::Value;
@@ -281,7 +281,7 @@ impl Nodes for SshNodes {
     }
 
     async fn serves_routes(&self, master: &NodeEndpoint) -> bool {
-        let report = self.ingress_report(master, Instant::now() + Duration::from_secs(10)).await;
+        let report = self.ingress_report(master, Instant::now() + lengthened(Duration::from_secs(10))).await;
         report.is_ok_and(|report| report.serves_routes())
     }
 
@@ -300,7 +300,7 @@ impl Nodes for SshNodes {
     }
 
     async fn workloads(&self, masters: &[NodeEndpoint]) -> Option<Workloads> {
-        let deadline = Instant::now() + MARATHON_TIMEOUT;
+        let deadline = Instant::now() + lengthened(MARATHON_TIMEOUT);
         // Marathon is first, so that the resources of each listed task count as used.
         let run_specs = match self.leading_marathon(masters, deadline).await {
             Some(marathon) => marathon.run_specs(deadline).await.ok(),
@@ -317,10 +317,10 @@ impl Nodes for SshNodes {
         addresses: &[SocketAddrV4],
     ) -> Option<Vec<bool>> {
         // A master whose gateway finds the leader is not cut off from the other nodes.
-        let master = self.gateway(masters, Instant::now() + MARATHON_TIMEOUT).await?;
+        let master = self.gateway(masters, Instant::now() + lengthened(MARATHON_TIMEOUT)).await?;
         let tries = addresses.iter().map(async |address| {
             let host = address.ip().to_string();
-            let deadline = Instant::now() + ANSWER_TIMEOUT;
+            let deadline = Instant::now() + lengthened(ANSWER_TIMEOUT);
             matches!(timeout_at(deadline, master.connect(&host, address.port())).await, Ok(Ok(_)))
         });
         Some(stream::iter(tries.collect::<Vec<_>>()).buffered(MAX_CONCURRENT_CONNECTIONS).collect().await)
@@ -331,7 +331,7 @@ impl Nodes for SshNodes {
         masters: &[NodeEndpoint],
         changes: &[WorkloadChange],
     ) -> Vec<ChangeOutcome> {
-        let marathon = self.leading_marathon(masters, Instant::now() + MARATHON_TIMEOUT).await;
+        let marathon = self.leading_marathon(masters, Instant::now() + lengthened(MARATHON_TIMEOUT)).await;
         let sent = changes
             .iter()
             .map(|change| self.send_change(masters, marathon.as_ref(), change))
@@ -344,10 +344,10 @@ impl Nodes for SshNodes {
     }
 
     async fn volumes_on_disk(&self, at: &NodeEndpoint) -> Option<Vec<String>> {
-        let deadline = Instant::now() + ANSWER_TIMEOUT;
+        let deadline = Instant::now() + lengthened(ANSWER_TIMEOUT);
         let session = timeout_at(deadline, self.reach(at, deadline)).await.ok()?.ok()?;
         let command = Command::new(volumes::script(CONFIG_DIRECTORY)).as_root();
-        let deadline = Instant::now() + ANSWER_TIMEOUT;
+        let deadline = Instant::now() + lengthened(ANSWER_TIMEOUT);
         let output = session.run_checked("listing persistent volumes", &command, deadline, |_, _| ()).await;
         self.release(at).await;
         Some(output.ok()?.stdout_text().lines().map(str::to_owned).collect())
@@ -355,8 +355,9 @@ impl Nodes for SshNodes {
 
     async fn framework_volumes(&self, masters: &[NodeEndpoint]) -> FrameworkVolumes {
         let of_marathon = async {
-            let marathon = self.leading_marathon(masters, Instant::now() + 3 * ANSWER_TIMEOUT).await?;
-            let deadline = Instant::now() + 2 * ANSWER_TIMEOUT;
+            let marathon =
+                self.leading_marathon(masters, Instant::now() + 3 * lengthened(ANSWER_TIMEOUT)).await?;
+            let deadline = Instant::now() + 2 * lengthened(ANSWER_TIMEOUT);
             Some((marathon.info(deadline).await.ok()?, marathon.local_volumes(deadline).await.ok()?))
         };
         let (of_marathon, frameworks) = tokio::join!(of_marathon, self.frameworks(masters));
@@ -375,7 +376,7 @@ impl Nodes for SshNodes {
 
     async fn stored_roles(&self, masters: &[NodeEndpoint]) -> Result<StoredRoles, Error> {
         let marathon = self.answering_marathon(masters).await?;
-        let deadline = Instant::now() + MARATHON_TIMEOUT;
+        let deadline = Instant::now() + lengthened(MARATHON_TIMEOUT);
         let answers =
             tokio::try_join!(marathon.role(deadline), marathon.apps(deadline), marathon.pods(deadline));
         answers.map(|(role, apps, pods)| StoredRoles { role, apps, pods }).map_err(Error::marathon)
@@ -383,7 +384,7 @@ impl Nodes for SshNodes {
 
     async fn update_applications(&self, masters: &[NodeEndpoint], updates: &[Value]) -> Result<(), Error> {
         let marathon = self.answering_marathon(masters).await?;
-        let reply = marathon.update_apps(updates, Instant::now() + MARATHON_TIMEOUT).await;
+        let reply = marathon.update_apps(updates, Instant::now() + lengthened(MARATHON_TIMEOUT)).await;
         match reply.map_err(Error::marathon)? {
             ChangeReply::Accepted => Ok(()),
             ChangeReply::Busy { reason } => Err(Error::marathon(reason)),

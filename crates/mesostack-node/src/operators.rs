@@ -12,6 +12,7 @@ const SETTINGS: &str = "/etc/ssh/sshd_config.d/00-mesostack.conf";
 /// Returns the script that admits only these lines of keys, and ends the connections of other keys. It needs root.
 pub fn admission_script(login: &str, lines: &[String]) -> String {
     Script::default()
+        .deadline_factor()
         .variables(&[("LOGIN", login), ("LIST", LIST), ("SETTINGS", SETTINGS)])
         .array("KEYS", lines)
         .text(include_str!("scripts/admit-operators.sh"))

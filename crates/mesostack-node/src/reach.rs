@@ -18,7 +18,7 @@ use std::{
 };
 
 use futures::{FutureExt, future};
-use mesostack_config::{Node, Role};
+use mesostack_config::{Node, Role, deadline_factor};
 use remote::{HostKey, Identity, Session, Target, Wait, wait_until_reachable, wait_until_reachable_through};
 use tokio::{sync::Mutex, time::Instant};
 
@@ -132,7 +132,7 @@ impl SshNodes {
     /// Fails if the node is not reached by the deadline, shows another host key, or refuses our key for longer
     /// than `wait` allows.
     pub async fn reach(&self, at: &NodeEndpoint, wait: impl Into<Wait>) -> Result<Session, Error> {
-        let wait = wait.into();
+        let wait = wait.into().lengthened(deadline_factor());
         if at.node.ssh_port.is_some() {
             return self.reach_directly(at, wait).await.map_err(at.error());
         }

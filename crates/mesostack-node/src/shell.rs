@@ -28,6 +28,14 @@ impl Script {
         variables.iter().fold(self, |script, (name, value)| script.variable(name, value))
     }
 
+    /// Assigns `DEADLINE_FACTOR`, by which scripts multiply their time limits, unless the factor is 1.
+    pub fn deadline_factor(self) -> Self {
+        match mesostack_config::deadline_factor() {
+            1 => self,
+            factor => self.variable("DEADLINE_FACTOR", factor),
+        }
+    }
+
     /// Assigns an array.
     pub(crate) fn array(self, name: &str, words: impl IntoIterator<Item = impl Display>) -> Self {
         self.text(&format!("{name}=({})\n", quote_all(words)))

@@ -7,6 +7,7 @@ mod mesos_interface;
 
 use std::{sync::Arc, time::Duration};
 
+use mesostack_config::lengthened;
 use remote::Stream;
 use tokio::{io::copy_bidirectional, net::TcpListener, task::JoinSet, time::Instant};
 
@@ -62,7 +63,7 @@ impl Tunnel {
 
     /// Some services listen on the node's address only, and others only on its loopback interface.
     async fn connect_to(&self, endpoint: &NodeEndpoint) -> Result<Stream, Error> {
-        let deadline = Instant::now() + CONNECT_TIMEOUT;
+        let deadline = Instant::now() + lengthened(CONNECT_TIMEOUT);
         let session = self.nodes.reach(endpoint, deadline).await?;
         match session.open_stream("127.0.0.1", self.port, deadline).await {
             Err(remote::Error::StreamRefused { .. }) => {

@@ -6,6 +6,8 @@ use super::{AuditFacts, one_line};
 
 /// The program of an image that prints the metrics.
 pub const UPDATE_METRICS_PROGRAM: &str = "/usr/lib/mesostack/update-metrics";
+/// The beginning of that program, which defines the function `waiting_updates`.
+pub const WAITING_UPDATES_SCRIPT: &str = include_str!("scripts/waiting-updates.sh");
 /// Age of an image in days, after which `status` and the alerts report the image.
 pub const MAX_IMAGE_DAYS: i64 = 60;
 /// Age of a node's package lists in days, after which its waiting updates count as unknown.
@@ -88,7 +90,8 @@ mod tests {
     /// Returns the remarks for a node whose program prints these metrics. `$now` is the present time.
     fn remarks(metrics: &str) -> Vec<String> {
         let script = format!(
-            "UPDATE_METRICS=/bin/sh now=$(date +%s)\ndocker_has_other_proxy() {{ false; }}\ntimeout() {{ cat <<END\n{metrics}\nEND\n}}\n{}",
+            "UPDATE_METRICS=/bin/sh now=$(date +%s)\ndocker_has_other_proxy() {{ false; }}\n\
+             waiting_updates() {{ timeout | grep ^apt_; }}\ntimeout() {{ cat <<END\n{metrics}\nEND\n}}\n{}",
             include_str!("scripts/audit-updates.sh")
         );
         let output = Command::new("bash").args(["-c", &script]).output().unwrap();

@@ -125,7 +125,7 @@ fn watch_files(node: Inputs<'_>) -> Vec<File> {
         .collect();
     let unit = format!(
         "# Written by mesostack\n[Unit]\nDescription=Watches the services of the node\nWants=network-online.target\n\
-         After=network-online.target\nStartLimitIntervalSec=0\n\n[Service]\nType=notify\nWatchdogSec={}\n\
+         After=network-online.target\nStartLimitIntervalSec=0\n\n[Service]\nType=notify\nTimeoutStartSec=10min\nWatchdogSec={}\n\
          WatchdogSignal=SIGKILL\nRuntimeDirectory=mesostack-watch\n{}\
          ExecStopPost=-/usr/sbin/nft \"table inet mesostack-watch; delete table inet mesostack-watch\"\n\
          Restart=always\nRestartSec=500ms\n\n[Install]\nWantedBy=multi-user.target\n",

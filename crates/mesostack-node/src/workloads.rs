@@ -1,6 +1,7 @@
 //! Marathon's applications with the agents' unused resources, and the requests that move their tasks.
 
 use mesos::{Capacity, ChangeReply, DefinitionKind, Marathon, Reply, RunSpec};
+use mesostack_config::lengthened;
 use tokio::time::Instant;
 
 use super::{NodeEndpoint, SshNodes, clients::MARATHON_TIMEOUT};
@@ -66,7 +67,7 @@ impl SshNodes {
         marathon: Option<&Marathon>,
         change: &WorkloadChange,
     ) -> ChangeOutcome {
-        let deadline = Instant::now() + MARATHON_TIMEOUT;
+        let deadline = Instant::now() + lengthened(MARATHON_TIMEOUT);
         ChangeOutcome::of(match (change, marathon) {
             (WorkloadChange::Deactivate(agent), _) => {
                 return self.switch_offers(masters, agent, Offers::Stop).await;

@@ -6,6 +6,7 @@ use mesos::{
     Address, BasicCredentials, Connect,
     zookeeper::{Acl, Server, Session, SessionError},
 };
+use mesostack_config::lengthened;
 use tokio::time::{Instant, sleep};
 use zeroize::Zeroizing;
 
@@ -133,7 +134,7 @@ impl ZooKeeperData {
         depth: Depth,
         deadline: Instant,
     ) -> Result<(), AccessError> {
-        let last_attempt = deadline.min(Instant::now() + RETRY_PERIOD);
+        let last_attempt = deadline.min(Instant::now() + lengthened(RETRY_PERIOD));
         loop {
             let attempt = async {
                 let session = self.server(&self.address).open(self.login.as_ref(), deadline).await?;

@@ -6,6 +6,7 @@ use cloudstack::resource::ListCapabilities;
 use mesostack_cluster::{
     Action, Applied, CleanUp, Effect, Observed, SavedPlan, plan_destruction, spread_after_replacement,
 };
+use mesostack_config::lengthened;
 use mesostack_messages::{ErrorContext, UserError, events::Event};
 use miette::Result;
 use tokio::time::Instant;
@@ -278,7 +279,7 @@ pub async fn lock_out_warning(operation: &Operation<'_>, planned: &Planned) -> R
     if !planned.plan.closes_ports() {
         return Ok(None);
     }
-    let deadline = Instant::now() + CALLER_ADDRESS_TIMEOUT;
+    let deadline = Instant::now() + lengthened(CALLER_ADDRESS_TIMEOUT);
     let asking = async { Ok(operation.command.caller_address(&planned.observed, deadline).await) };
     match operation.cancellable(OBSERVE_TIMEOUT, asking).await? {
         Some(address) if !planned.desired.spec.access.lets_in(address) => {

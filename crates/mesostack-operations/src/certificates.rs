@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use mesostack_cluster::Observed;
-use mesostack_config::CertificateCopies;
+use mesostack_config::{CertificateCopies, lengthened};
 use miette::Result;
 use tokio::time::Instant;
 
@@ -40,7 +40,7 @@ impl Operation<'_> {
         observed: &Observed,
     ) -> Result<Option<CertificateCopies>> {
         let masters = self.inventory(observed).masters_in_service();
-        let deadline = Instant::now() + MASTERS_TIMEOUT;
+        let deadline = Instant::now() + lengthened(MASTERS_TIMEOUT);
         let Ok(nodes) = self.nodes() else { return Ok(None) };
         let asking = join_all(masters.iter().map(|at| nodes.given_certificates(at, deadline)));
         let answers = self.cancellable(OBSERVE_TIMEOUT, async { Ok(asking.await) }).await?;

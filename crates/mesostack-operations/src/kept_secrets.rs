@@ -9,7 +9,7 @@ use std::{
 
 use futures::future::join_all;
 use mesostack_cluster::Observed;
-use mesostack_config::write_whole;
+use mesostack_config::{lengthened, write_whole};
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::{
     self as node,
@@ -58,7 +58,7 @@ pub(super) async fn ask_masters(
     recorded: Protection,
 ) -> Result<Answers> {
     let nodes = operation.nodes()?;
-    let deadline = Instant::now() + HEALTH_TIMEOUT;
+    let deadline = Instant::now() + lengthened(HEALTH_TIMEOUT);
     let spec = &operation.desired.spec;
     let inventory = operation.inventory(observed);
     let masters = spec.masters().into_iter().filter(|master| observed.runs(&node::host_name(spec, master)));

@@ -54,7 +54,7 @@ use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::repairs::Repairs;
 pub use self::{
-    change::{Planned, Refusal, allowed_networks_hint, check_obstacles, release_lease},
+    change::{Planned, Refusal, allowed_networks_hint, check_obstacles, connection_hint, release_lease},
     error::{DeadlinePassed, Interrupted, SimulatedMachines, check_machines_are_real},
     health::{HEALTH_INTERVAL, HEALTH_TIMEOUT, KnownCloud},
     inventory::Inventory,

@@ -7,7 +7,7 @@
 
 use futures::future::try_join_all;
 use mesostack_cluster::{Desired, Observed, RequestedChanges};
-use mesostack_config::NodeName;
+use mesostack_config::{NodeName, lengthened};
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::{
     self as node, NodeEndpoint,
@@ -257,7 +257,7 @@ async fn without_absent_masters(operation: &Operation<'_>, observed: &Observed) 
         spec.masters().into_iter().filter(runs).filter_map(|master| inventory.endpoint(master).ok());
     let running = running.collect::<Vec<_>>();
     let nodes = operation.nodes()?;
-    let asking = async { Ok(nodes.status(&running, &[], Instant::now() + HEALTH_TIMEOUT).await) };
+    let asking = async { Ok(nodes.status(&running, &[], Instant::now() + lengthened(HEALTH_TIMEOUT)).await) };
     let status = operation.cancellable(OBSERVE_TIMEOUT, asking).await?;
     let (present, absent): (Vec<_>, Vec<_>) =
         spec.masters().into_iter().partition(|master| status.missing_for_vote(&master.name()).is_none());

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::{StreamExt, future::join_all, stream};
 use mesostack_cluster::OperatorList;
-use mesostack_config::{Node, NodeName, Role};
+use mesostack_config::{Node, NodeName, Role, lengthened};
 use mesostack_node::{
     self as node, Cause, Problem, SecretsCommand,
     protection::{Protection, Secrets},
@@ -65,7 +65,7 @@ impl Inventory<'_> {
     /// whose last set-up no run has recorded.
     pub async fn outdated_secrets(self, nodes: &dyn Services, deadline: Instant) -> Vec<Problem> {
         let Some(recorded) = self.observed.protection() else { return Vec::new() };
-        let deadline = deadline.min(Instant::now() + TIMEOUT);
+        let deadline = deadline.min(Instant::now() + lengthened(TIMEOUT));
         let (saved, agents_behind) =
             tokio::join!(self.saved_secrets(nodes, deadline), self.agents_behind(recorded, nodes, deadline));
 

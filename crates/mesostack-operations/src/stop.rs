@@ -3,15 +3,17 @@
 use futures::future::select_ok;
 use jiff::Timestamp;
 use mesostack_cluster::{ClusterState, Desired, Observed, Plan, StopMode, plan_start, plan_stop};
+use mesostack_config::lengthened;
 use mesostack_messages::UserError;
 use mesostack_node::host_name;
 use miette::Result;
 use tokio::time::Instant;
 
 use crate::{
-    HEALTH_TIMEOUT, Inventory, OBSERVE_TIMEOUT, Operation, Planned, allowed_networks_hint,
+    HEALTH_TIMEOUT, Inventory, OBSERVE_TIMEOUT, Operation, Planned,
     apply::{ApplyOutcome, run_plan},
     change::permit,
+    connection_hint,
 };
 
 /// Ends all tasks, and stops all machines. Returns `None` if the user does not want that.
@@ -55,22 +57,26 @@ async fn plan(operation: &Operation<'_>, make: impl FnOnce(&Desired, &Observed) 
 
 /// Logs in to a master. A stop that could end no task would still write its tag, and `heal` would then repair nothing.
 async fn check_login(operation: &Operation<'_>, Planned { desired, observed, .. }: &Planned) -> Result<()> {
-    let hint =
-        allowed_networks_hint(&desired.spec.access).map(|hint| format!(". {hint}")).unwrap_or_default();
-    let refusal = UserError::new(
-        "the cluster was not stopped, since no master can be reached to end the tasks",
-        format!(
-            "nothing was changed. `mesostack stop --force` stops the machines without ending their tasks first{hint}"
-        ),
-    );
+    let refusal = |hint: Option<String>| {
+        let hint = hint.map(|hint| format!("; {hint}")).unwrap_or_default();
+        UserError::new(
+            "the cluster was not stopped, since no master can be reached to end the tasks",
+            format!(
+                "nothing was changed. `mesostack stop --force` stops the machines without ending their tasks first{hint}"
+            ),
+        )
+    };
     let mut masters = Inventory { desired, observed }.masters().unwrap_or_default();
     masters.retain(|at| observed.runs(&host_name(&desired.spec, &at.node)));
     if masters.is_empty() {
-        return Err(refusal.into());
+        return Err(refusal(None).into());
     }
     let nodes = operation.nodes()?;
-    let deadline = Instant::now() + HEALTH_TIMEOUT;
+    let deadline = Instant::now() + lengthened(HEALTH_TIMEOUT);
     let login = select_ok(masters.iter().map(|at| nodes.wait_until_reachable(at, deadline)));
-    let login = async { Ok(login.await.map(drop).map_err(|error| refusal.caused_by(error))?) };
+    let explain = |error: mesostack_node::Error| {
+        refusal(connection_hint(&desired.spec.access, &error)).caused_by(error)
+    };
+    let login = async { Ok(login.await.map(drop).map_err(explain)?) };
     operation.cancellable(OBSERVE_TIMEOUT, login).await
 }

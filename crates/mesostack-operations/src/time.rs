@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use mesostack_config::lengthened;
 use miette::Result;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
@@ -31,14 +32,14 @@ impl TimeBudget {
         self.deadline
     }
 
-    /// Returns the deadline of a step that starts now. `usual` is its time limit in a run without a deadline.
+    /// Returns the deadline of a step that starts now. In a run without a deadline, its time limit is `usual`, [`lengthened`].
     pub fn step_deadline(self, usual: Duration) -> Instant {
-        self.deadline.unwrap_or_else(|| Instant::now() + usual)
+        self.deadline.unwrap_or_else(|| Instant::now() + lengthened(usual))
     }
 
     /// Returns the deadline of a reading that is repeated. Each reading gets the whole time limit of the run.
     pub(super) fn reading_deadline(self, usual: Duration) -> Instant {
-        Instant::now() + self.limit.unwrap_or(usual)
+        Instant::now() + self.limit.unwrap_or(lengthened(usual))
     }
 }
 

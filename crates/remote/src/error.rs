@@ -4,6 +4,9 @@ use std::{fmt, io, time::Duration};
 
 use tokio::time::Instant;
 
+/// Name of the operation that opens a connection.
+pub(crate) const CONNECT: &str = "connect";
+
 /// Error of connecting to a machine or of an operation on it. Each variant contains the machine as
 /// `user@host:port`.
 #[derive(Debug, thiserror::Error)]
@@ -116,6 +119,12 @@ pub enum Error {
         /// Error of the system.
         source: io::Error,
     },
+    /// The machine has accepted the TCP connection, but has not finished the login in time.
+    #[error("{target} has accepted the connection, but the login has timed out")]
+    SlowLogin {
+        /// The machine.
+        target: String,
+    },
 }
 
 impl Error {
@@ -124,13 +133,35 @@ impl Error {
     pub fn is_transient(&self) -> bool {
         matches!(
             self,
-            Self::Connect { .. } | Self::Closed { .. } | Self::Deadline { .. } | Self::StreamRefused { .. }
+            Self::Connect { .. }
+                | Self::Closed { .. }
+                | Self::Deadline { .. }
+                | Self::StreamRefused { .. }
+                | Self::SlowLogin { .. }
         )
     }
 
     /// Returns true if the machine was not reached and a later attempt may succeed.
     pub fn may_succeed_later(&self) -> bool {
         self.is_transient() || matches!(self, Self::Unreachable { last, .. } if last.is_transient())
+    }
+
+    /// Returns true if no connection was made, as behind a firewall.
+    pub fn may_be_blocked(&self) -> bool {
+        matches!(self.of_last_attempt(), Self::Connect { .. } | Self::Deadline { doing: CONNECT, .. })
+    }
+
+    /// Returns true if a connection was made, and the time ran out afterwards.
+    pub fn is_slow(&self) -> bool {
+        matches!(self.of_last_attempt(), Self::SlowLogin { .. } | Self::Deadline { .. })
+            && !self.may_be_blocked()
+    }
+
+    fn of_last_attempt(&self) -> &Self {
+        match self {
+            Self::Unreachable { last, .. } => last.of_last_attempt(),
+            other => other,
+        }
     }
 
     /// Returns true if the machine refused the key.

@@ -4,10 +4,16 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::{Error, Identity, Session, Target};
+use crate::{
+    Error, Identity, Session, Target,
+    error::{CONNECT, with_deadline},
+    session::connect_tcp,
+};
 
-/// Time limit of one attempt, so that a lost packet does not use up the whole deadline.
+/// Time limit for the TCP connection of one attempt, so that a lost packet does not use up the whole deadline.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time limit for the login of one attempt, as in sshd (LoginGraceTime). A new attempt would only add to a slow machine's work.
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(120);
 /// Time for which a refused key is retried on a machine that is starting. Its sshd may answer before the
 /// authorized keys are installed, and refuses users until the system has started.
 const KEY_RETRY_TIME_WHILE_BOOTING: Duration = Duration::from_secs(30);
@@ -37,13 +43,20 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 pub struct Wait {
     deadline: Instant,
     just_started: bool,
+    factor: u32,
 }
 
 impl Wait {
     /// Creates the limits for a machine that has just been started. A refused key is retried for half a minute,
     /// because the machine may not have its users yet.
     pub fn for_started_machine(deadline: Instant) -> Self {
-        Self { deadline, just_started: true }
+        Self { deadline, just_started: true, factor: 1 }
+    }
+
+    /// Multiplies the times that a slow machine gets to install its keys, and to answer on an open connection. The deadline stays.
+    #[must_use]
+    pub fn lengthened(self, factor: u32) -> Self {
+        Self { factor: factor.max(1), ..self }
     }
 
     /// Returns the deadline.
@@ -54,7 +67,7 @@ impl Wait {
 
 impl From<Instant> for Wait {
     fn from(deadline: Instant) -> Self {
-        Self { deadline, just_started: false }
+        Self { deadline, just_started: false, factor: 1 }
     }
 }
 
@@ -84,7 +97,12 @@ pub async fn wait_until_reachable(
     wait: impl Into<Wait>,
 ) -> Result<Session, Error> {
     let wait = wait.into();
-    retry(target, wait, |_| Session::connect(target, identity, attempt_deadline(wait.deadline))).await
+    retry(target, wait, |_| async {
+        let stream =
+            with_deadline(attempt_deadline(wait.deadline), target, CONNECT, connect_tcp(target)).await?;
+        limit_login(target, wait, Session::handshake(stream, None, target, identity, wait.factor)).await
+    })
+    .await
 }
 
 /// Connects through another machine as soon as the machine answers. `jump` returns the session to use for
@@ -109,13 +127,31 @@ where
         async move {
             // Getting the jump session has no time limit of its own, because that machine may not exist yet.
             let through = jump.await?;
-            Session::connect_through(&through, target, identity, attempt_deadline(wait.deadline)).await
+            let opening = through.open_stream(&target.host, target.port, wait.deadline);
+            let stream = with_deadline(attempt_deadline(wait.deadline), target, CONNECT, opening).await?;
+            limit_login(
+                target,
+                wait,
+                Session::handshake(stream, Some(through), target, identity, wait.factor),
+            )
+            .await
         }
     })
     .await
 }
 
-/// Deadline of an attempt that starts now.
+/// Awaits the login on a machine that has accepted the TCP connection.
+async fn limit_login<T>(
+    target: &Target,
+    wait: Wait,
+    login: impl Future<Output = Result<T, Error>>,
+) -> Result<T, Error> {
+    let deadline = wait.deadline.min(Instant::now() + LOGIN_TIMEOUT);
+    let ended = tokio::time::timeout_at(deadline, login).await;
+    ended.unwrap_or_else(|_| Err(Error::SlowLogin { target: target.to_string() }))
+}
+
+/// Deadline for the TCP connection of an attempt that starts now.
 fn attempt_deadline(deadline: Instant) -> Instant {
     deadline.min(Instant::now() + ATTEMPT_TIMEOUT)
 }
@@ -144,7 +180,8 @@ where
         let rest = match &failure {
             Error::Authentication { identity, .. } => {
                 let refused = refused.get_or_insert_with(|| RefusedKey::new(identity));
-                let retry_time = if booting { KEY_RETRY_TIME_WHILE_BOOTING } else { KEY_RETRY_TIME_WHEN_UP };
+                let retry_time =
+                    if booting { KEY_RETRY_TIME_WHILE_BOOTING * wait.factor } else { KEY_RETRY_TIME_WHEN_UP };
                 if refused.since.elapsed() >= retry_time {
                     return Err(failure);
                 }
@@ -224,6 +261,42 @@ mod tests {
         .await;
         assert_eq!(reached.unwrap(), 42);
         assert_eq!(tries.into_inner(), 8);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_machine_gets_more_time_to_install_its_keys() {
+        let began = Instant::now();
+        let wait = Wait::for_started_machine(began + Duration::from_secs(600));
+        let attempt = |_| async {
+            if began.elapsed() > Duration::from_secs(200) {
+                return Ok(());
+            }
+            Err(Error::Authentication { target: target().to_string(), identity: String::new() })
+        };
+        assert!(retry(&target(), wait, attempt).await.is_err());
+        assert!(retry(&target(), wait.lengthened(10), attempt).await.is_ok());
+    }
+
+    #[tokio::test]
+    async fn a_machine_that_accepts_the_connection_gets_one_long_login_and_does_not_count_as_blocked() {
+        use tokio::io::AsyncReadExt;
+
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let port = listener.local_addr().unwrap().port();
+        let target = Target { host: "127.0.0.1".to_owned(), port, ..target() };
+        let identity = Identity::generate();
+        let stay_silent = async move {
+            let (mut connection, _) = listener.accept().await.unwrap();
+            // A second attempt would be refused.
+            drop(listener);
+            connection.read_u8().await.unwrap();
+            tokio::time::pause();
+            connection
+        };
+        let reaching = wait_until_reachable(&target, &identity, Instant::now() + Duration::from_secs(100));
+        let (reached, _connection) = tokio::join!(reaching, stay_silent);
+        let error = reached.unwrap_err();
+        assert!(error.is_slow() && error.may_succeed_later() && !error.may_be_blocked(), "{error}");
     }
 
     #[tokio::test(start_paused = true)]

@@ -16,7 +16,9 @@ use tokio::{
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::{
-    Error, HostKey, Identity, agent, cancellable_stream::CancellableStream, error::with_deadline,
+    Error, HostKey, Identity, agent,
+    cancellable_stream::CancellableStream,
+    error::{CONNECT, with_deadline},
     identity::Signer,
 };
 
@@ -87,12 +89,9 @@ impl Session {
     /// # }
     /// ```
     pub async fn connect(target: &Target, identity: &Identity, deadline: Instant) -> Result<Self, Error> {
-        with_deadline(deadline, target, "connect", async {
-            let connect_error = |source| Error::Connect { target: target.to_string(), source };
-            let stream =
-                TcpStream::connect((target.host.as_str(), target.port)).await.map_err(connect_error)?;
-            stream.set_nodelay(true).map_err(connect_error)?;
-            Self::handshake(stream, None, target, identity).await
+        with_deadline(deadline, target, CONNECT, async {
+            let stream = connect_tcp(target).await?;
+            Self::handshake(stream, None, target, identity, 1).await
         })
         .await
     }
@@ -108,18 +107,20 @@ impl Session {
         identity: &Identity,
         deadline: Instant,
     ) -> Result<Self, Error> {
-        with_deadline(deadline, target, "connect", async {
+        with_deadline(deadline, target, CONNECT, async {
             let stream = jump.open_stream(&target.host, target.port, deadline).await?;
-            Self::handshake(stream, Some(jump.clone()), target, identity).await
+            Self::handshake(stream, Some(jump.clone()), target, identity, 1).await
         })
         .await
     }
 
-    async fn handshake<S>(
+    /// Logs in over `stream`. `factor` multiplies the time for which the connection may be silent.
+    pub(crate) async fn handshake<S>(
         stream: S,
         through: Option<Session>,
         target: &Target,
         identity: &Identity,
+        factor: u32,
     ) -> Result<Self, Error>
     where
         S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
@@ -128,7 +129,7 @@ impl Session {
         let guard = sever.clone().drop_guard();
         let pinned = PinnedHostKey { host_key: target.host_key.clone() };
         let mut handle = client::connect_stream(
-            Arc::new(config(&target.host_key)),
+            Arc::new(config(&target.host_key, factor)),
             CancellableStream::new(stream, sever),
             pinned,
         )
@@ -191,6 +192,13 @@ impl Session {
     }
 }
 
+pub(crate) async fn connect_tcp(target: &Target) -> Result<TcpStream, Error> {
+    let connect_error = |source| Error::Connect { target: target.to_string(), source };
+    let stream = TcpStream::connect((target.host.as_str(), target.port)).await.map_err(connect_error)?;
+    stream.set_nodelay(true).map_err(connect_error)?;
+    Ok(stream)
+}
+
 /// Waits for a channel to open. If the caller has stopped waiting, the channel is closed when it opens.
 /// Otherwise it would stay in use until the connection ends.
 pub(crate) async fn finish_opening(
@@ -248,7 +256,7 @@ async fn log_in(
     }
 }
 
-fn config(host_key: &HostKey) -> client::Config {
+fn config(host_key: &HostKey, factor: u32) -> client::Config {
     let mut preferred = russh::Preferred::DEFAULT;
     // A server with several host keys shows the first kind that the client asks for. Asking for the pinned
     // kind first still allows a clear error if the server has another one.
@@ -258,7 +266,7 @@ fn config(host_key: &HostKey) -> client::Config {
     client::Config {
         preferred,
         keepalive_interval: Some(KEEPALIVE_INTERVAL),
-        keepalive_max: KEEPALIVE_MAX,
+        keepalive_max: KEEPALIVE_MAX.saturating_mul(factor as usize),
         // Number of messages that a slow reader may leave unread before the whole connection has to wait.
         channel_buffer_size: 1024,
         nodelay: true,

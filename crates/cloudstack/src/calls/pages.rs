@@ -122,7 +122,7 @@ impl CallSender {
         let parameters = parameters.clone().with("page", number).with("pagesize", size);
         let content = match mode {
             ListMode::Call(priority) => {
-                let options = CallOptions { write_deadline: None, priority };
+                let options = CallOptions { priority, ..CallOptions::default() };
                 self.send(command, Effect::Read, &parameters, options).await?
             }
             ListMode::Poll => self.poll(command, &parameters).await?,

@@ -50,6 +50,8 @@ pub(crate) struct CallSender {
 pub(crate) struct CallOptions<'a> {
     pub(crate) write_deadline: Option<&'a SharedWriteDeadline>,
     pub(crate) priority: Priority,
+    /// Replaces the usual lifetime of the signature.
+    pub(crate) signature_lifetime: Option<SignedDuration>,
 }
 
 impl CallSender {
@@ -105,7 +107,9 @@ impl CallSender {
             return Err(Error::Fenced { command: command.to_owned() });
         }
         let latest_expiry = deadline.map(|deadline| deadline.get().server);
-        let request = self.sign(command, effect, parameters, latest_expiry);
+        let usual_lifetime = SignedDuration::try_from(self.signature_lifetime).unwrap_or_default();
+        let lifetime = options.signature_lifetime.unwrap_or(usual_lifetime);
+        let request = self.sign(command, effect, parameters, lifetime, latest_expiry);
         let pending = PendingWrite::new(deadline);
         self.counts.count_call(command);
         let sent = Instant::now();
@@ -174,9 +178,9 @@ impl CallSender {
         command: &str,
         effect: Effect,
         parameters: &Parameters,
+        lifetime: SignedDuration,
         latest_expiry: Option<Timestamp>,
     ) -> SignedRequest {
-        let lifetime = SignedDuration::try_from(self.signature_lifetime).unwrap_or_default();
         let expires = (self.clock)().saturating_add(lifetime).unwrap_or(Timestamp::MAX);
         let expires = latest_expiry.map_or(expires, |latest| latest.min(expires));
         let expires = expires.strftime("%Y-%m-%dT%H:%M:%S+0000").to_string();

@@ -231,3 +231,20 @@ async fn a_transport_that_never_answers_is_given_up_in_time() {
     assert!(error.is_outcome_unknown(), "{error:?}");
     assert_eq!(started.elapsed(), Duration::from_secs(30));
 }
+
+#[tokio::test(start_paused = true)]
+async fn refused_signatures_tell_how_far_the_local_clock_is_ahead() {
+    let server_time = jiff::Timestamp::from_second(1_790_000_000).unwrap();
+    for ahead in [-3600, 0, 400].map(jiff::SignedDuration::from_secs) {
+        let server = ScriptedServer::new(move |request| {
+            if request.get("expires").parse::<jiff::Timestamp>().unwrap() < server_time {
+                return Answer::Refused(401, "unable to verify user credentials and/or request signature");
+            }
+            Answer::Ok(json!({}))
+        });
+        let keys = cloudstack::Credentials::new("apple", "sesame");
+        let builder = cloudstack::Client::builder("http://cloud.test/client/api".parse().unwrap(), keys);
+        let client = builder.transport(server).clock(move || server_time + ahead).build().unwrap();
+        assert_eq!(client.clock_ahead_by().await.unwrap(), Some(ahead));
+    }
+}

@@ -13,7 +13,7 @@ use std::{fmt, sync::Arc, time::Duration};
 
 use futures::future::join_all;
 use mesos::Connect;
-use mesostack_config::{Node, Packages, Spec};
+use mesostack_config::{Node, Packages, Spec, lengthened};
 use mesostack_node::{Gateway, read_problems};
 use miette::Diagnostic;
 use serde::Serialize;
@@ -128,7 +128,8 @@ pub async fn verify(
     if request.agents.is_empty() {
         return Err(Error::NoAgents);
     }
-    let removal_timeout = REMOVAL_TIMEOUT.max(request.deadline.saturating_duration_since(Instant::now()) / 3);
+    let removal_timeout =
+        lengthened(REMOVAL_TIMEOUT).max(request.deadline.saturating_duration_since(Instant::now()) / 3);
     let gateway = Gateway::new(connect);
     let removed = removal::remove_earlier(&gateway).await?;
     let (registered, problems) = tokio::try_join!(

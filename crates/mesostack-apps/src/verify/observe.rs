@@ -4,7 +4,7 @@ use std::{io, net::Ipv4Addr, time::Duration};
 
 use futures::future::join_all;
 use mesos::{ChangeReply, Error, Executor};
-use mesostack_config::Ingress;
+use mesostack_config::{Ingress, lengthened};
 use mesostack_node::{ApplicationCause, ApplicationProblem, read_problems};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -34,7 +34,7 @@ pub(super) type Problems = OnceCell<Vec<ApplicationProblem>>;
 
 /// Returns the deadline of a request that starts now.
 pub(super) fn request_deadline() -> Instant {
-    Instant::now() + REQUEST_TIMEOUT
+    Instant::now() + lengthened(REQUEST_TIMEOUT)
 }
 
 /// Runs a probe until its checks are decided. The probe may exist afterwards.
@@ -183,7 +183,7 @@ async fn request(gateway: &Gateway, probe: &Probe, address: Ipv4Addr, port: u16)
         stream.take(4096).read_to_end(&mut reply).await?;
         Ok(String::from_utf8_lossy(&reply).into_owned())
     };
-    timeout_at(Instant::now() + TASK_TIMEOUT, exchange)
+    timeout_at(Instant::now() + lengthened(TASK_TIMEOUT), exchange)
         .await
         .unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
 }

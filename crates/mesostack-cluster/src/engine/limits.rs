@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use mesostack_config::Spec;
+use mesostack_config::{Spec, lengthened};
 use mesostack_node::MAX_CONCURRENT_DRAINS;
 
 /// The grace period of running steps after the run is stopped.
@@ -64,12 +64,12 @@ impl From<&Spec> for Limits {
         let deadlines = &spec.deadlines;
         let parallel = &spec.parallel;
         Self {
-            short_job: deadlines.record,
-            long_job: deadlines.machine,
-            network: deadlines.network,
-            set_up: deadlines.set_up,
-            health: deadlines.health,
-            drain: deadlines.drain,
+            short_job: lengthened(deadlines.record),
+            long_job: lengthened(deadlines.machine),
+            network: lengthened(deadlines.network),
+            set_up: lengthened(deadlines.set_up),
+            health: lengthened(deadlines.health),
+            drain: lengthened(deadlines.drain),
             grace: GRACE,
             machines: parallel.machines.into(),
             nodes: parallel.nodes.into(),

@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, net::Ipv4Addr, time::Duration};
 
 use mesos::{DefinitionKind, Health, Instance, RunSpec, TaskFailure};
+use mesostack_config::lengthened;
 use mesostack_node::WorkloadChange;
 use tokio::time::Instant;
 
@@ -127,8 +128,11 @@ impl Application {
         let is_starting =
             self.active(spec).any(|instance| !instance.is_ready && instance.health != Some(Health::Failing));
         // A deployment with enough healthy instances waits for readiness checks.
-        let limit =
-            if is_starting || ready >= spec.wanted { time_limit } else { time_limit.min(BROKEN_AFTER) };
+        let limit = if is_starting || ready >= spec.wanted {
+            time_limit
+        } else {
+            time_limit.min(lengthened(BROKEN_AFTER))
+        };
         if !self.is_judged && now >= self.since + limit {
             self.is_judged = true;
             self.fewer = Some(ready);
@@ -185,6 +189,10 @@ impl Application {
         }
         // The waiting instance gets the room of the instance that Marathon kills.
         let all_are_ready = self.ready(spec) as usize == self.active(spec).count();
-        if all_are_ready && now >= self.since + PLACEMENT_TIMEOUT { Some(lower(id)) } else { None }
+        if all_are_ready && now >= self.since + lengthened(PLACEMENT_TIMEOUT) {
+            Some(lower(id))
+        } else {
+            None
+        }
     }
 }

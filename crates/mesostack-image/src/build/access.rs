@@ -3,6 +3,7 @@
 use std::fmt::Debug;
 
 use async_trait::async_trait;
+use mesostack_config::deadline_factor;
 use remote::{Command, Identity, OutputStream, RemoteFile, Session, Target, Wait, wait_until_reachable};
 use tokio::time::Instant;
 
@@ -72,7 +73,14 @@ impl MachineAccess for Ssh {
         identity: &Identity,
         deadline: Instant,
     ) -> Result<Box<dyn Shell>, Failure> {
-        Ok(Box::new(wait_until_reachable(target, identity, Wait::for_started_machine(deadline)).await?))
+        Ok(Box::new(
+            wait_until_reachable(
+                target,
+                identity,
+                Wait::for_started_machine(deadline).lengthened(deadline_factor()),
+            )
+            .await?,
+        ))
     }
 
     fn needs_real_machines(&self) -> bool {

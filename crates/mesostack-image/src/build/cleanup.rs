@@ -3,15 +3,14 @@
 use std::time::Duration;
 
 use cloudstack::{JobLength, resource::DeleteNetwork};
+use mesostack_config::lengthened;
 use mesostack_messages::events::{Event, Work};
 use tokio::time::Instant;
 
 use super::{Build, Finished, options::OnError, run::PHASE};
 use crate::{
-    error,
-    error::Error,
-    leftover,
-    leftover::{Deletion, RemovalOutcome},
+    error::{self, Error},
+    leftover::{self, Deletion, RemovalOutcome},
 };
 
 /// Time limit for cleaning up, independent of the build's own deadline.
@@ -23,7 +22,7 @@ impl Build<'_> {
     /// Removes the resources that only this build needed. The image exists already, so a failed removal is
     /// reported and does not fail the build.
     pub(super) async fn clean_up(&self, finished: &Finished) -> Option<String> {
-        let deadline = Instant::now() + CLEANUP_TIMEOUT;
+        let deadline = Instant::now() + lengthened(CLEANUP_TIMEOUT);
         let removal = async {
             if let Ok(Some(removed)) = self.clean_up_known(finished, deadline).await {
                 return Ok(removed);
@@ -87,7 +86,7 @@ impl Build<'_> {
             self.report_kept();
             return;
         }
-        let deadline = Instant::now() + CLEANUP_TIMEOUT;
+        let deadline = Instant::now() + lengthened(CLEANUP_TIMEOUT);
         let removal = leftover::remove(self.run.client, &self.options.build, deadline, |thing| {
             let line = format!("removing {thing}");
             self.run.listener.on_event(Event::Output { work: Work::new(STEP), line });

@@ -277,6 +277,9 @@ impl Recipe {
             kind: SEAL,
             script: script(&[("BUILD_KEY", key), ("SUDO_MARK", SUDO_MARK)], SEAL_SCRIPTS),
         });
+        for step in &mut steps {
+            step.script = Script::default().deadline_factor().text(&step.script).into_text();
+        }
         if let Some(proxy) = &self.proxy {
             let direct = quote(&proxy.direct_hosts().collect::<Vec<_>>().join(","));
             let url = quote(proxy.url().expose_secret());
@@ -291,7 +294,7 @@ impl Recipe {
 
     /// Script that has to succeed on a test machine made from the template. `host` is the machine's name.
     pub fn smoke_check(&self, host: &str) -> String {
-        script(
+        let check = script(
             &[
                 ("EXPECTED_HOST", host),
                 ("RECIPE", &self.digest),
@@ -301,7 +304,8 @@ impl Recipe {
                 ("ZOOKEEPER_CLASSES", node::ZOOKEEPER_CLASSES),
             ],
             &[&[include_str!("scripts/smoke.sh")], CHECK].concat(),
-        )
+        );
+        Script::default().deadline_factor().text(&check).into_text()
     }
 }
 
@@ -369,11 +373,15 @@ fn steps(
             script: script(
                 &[
                     ("METRICS_PROGRAM", node::UPDATE_METRICS_PROGRAM),
-                    ("METRICS_SCRIPT", include_str!("scripts/update-metrics.sh")),
+                    (
+                        "METRICS_SCRIPT",
+                        &[node::WAITING_UPDATES_SCRIPT, include_str!("scripts/update-metrics.sh")].concat(),
+                    ),
                 ],
                 &[
                     &install(&base_packages(material)),
                     include_str!("scripts/syslog.sh"),
+                    include_str!("scripts/time_servers.sh"),
                     include_str!("scripts/collectors.sh"),
                 ],
             ),

@@ -1,14 +1,43 @@
-"""Messages to systemd."""
+"""systemd's watchdog, and the load that can make a working program late."""
 
 import os
 import socket
+import threading
+import time
+from contextlib import suppress
+from pathlib import Path
 
 # Commands that inherit the variable would send their own messages.
 _ADDRESS = os.environ.pop("NOTIFY_SOCKET", "").replace("@", "\0", 1)
+# Longest time for which the machine's load counts as the reason for a program's silence.
+OVERLOAD_SECONDS = 600
 
 
-def notify() -> None:
-    """Tells systemd that the program works. systemd restarts the program when these messages stop."""
+def is_overloaded() -> bool:
+    """Returns true if more threads need a processor or a disk than the machine has processors, now or in the last minute."""
+    average, _, _, threads, _ = Path("/proc/loadavg").read_text().split()
+    return max(float(average), int(threads.split("/")[0]) - 1) > (os.cpu_count() or 1)
+
+
+def notify(message: str) -> None:
     if _ADDRESS:
-        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as connection:
-            connection.sendto(b"READY=1\nWATCHDOG=1", _ADDRESS)
+        with suppress(OSError), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as connection:
+            connection.sendto(message.encode(), _ADDRESS)
+
+
+class Watchdog:
+    """Lets systemd restart a program whose rounds stop. On an overloaded machine, a restart would only add to the load."""
+
+    def __init__(self) -> None:
+        self.begin_round()
+        threading.Thread(target=self._extend_rounds, daemon=True).start()
+
+    def begin_round(self) -> None:
+        self._began = time.monotonic()
+        notify("READY=1\nWATCHDOG=1")
+
+    def _extend_rounds(self) -> None:
+        while True:
+            time.sleep(1)
+            if 1 < time.monotonic() - self._began < OVERLOAD_SECONDS and is_overloaded():
+                notify("WATCHDOG=1")

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use mesostack_config::lengthened;
 use remote::Command;
 use tokio::time::Instant;
 
@@ -19,7 +20,7 @@ impl SshNodes {
     /// # Errors
     /// Fails if the master does not answer by `deadline`.
     pub async fn ingress_report(&self, at: &NodeEndpoint, deadline: Instant) -> Result<IngressReport, Error> {
-        let deadline = deadline.min(Instant::now() + REACH_TIMEOUT);
+        let deadline = deadline.min(Instant::now() + lengthened(REACH_TIMEOUT));
         let command = Command::new(unit_variables().text(include_str!("read-report.sh")).into_text());
         let output = self.reach(at, deadline).await?.run(&command, deadline, |_, _| ()).await;
         Ok(IngressReport::parse(at.node.name(), &output.map_err(at.error())?.stdout_text()))
@@ -39,8 +40,8 @@ impl SshNodes {
     pub(crate) async fn run_drain(&self, at: &NodeEndpoint, script: &str) {
         let script = unit_variables().text(script).into_text();
         let drained = async {
-            self.reach(at, Instant::now() + REACH_TIMEOUT).await?;
-            let deadline = Instant::now() + DRAIN_TIMEOUT + REACH_TIMEOUT;
+            self.reach(at, Instant::now() + lengthened(REACH_TIMEOUT)).await?;
+            let deadline = Instant::now() + DRAIN_TIMEOUT + lengthened(REACH_TIMEOUT);
             self.run_as_root(at, "draining connections", script, deadline).await
         };
         if let Err(error) = drained.await {

@@ -57,7 +57,8 @@ pub(super) fn of_masters() -> [File; 3] {
     let folders = format!("StateDirectory={USER}\nRuntimeDirectory={USER}\nRuntimeDirectoryPreserve=yes\n");
     let when_exists = format!("{folders}ExecStart=/bin/sh {DIRECTORY}/when-exists.sh");
     let start = PROGRAM.unit_lines("settings.json follow");
-    let follower = format!("{folders}{start}WatchdogSec=90\nWatchdogSignal=SIGKILL\n");
+    // The follower shortens this time when it has started. With `Type=notify`, the set-up would wait for that start.
+    let follower = format!("{folders}{start}WatchdogSec=10min\nWatchdogSignal=SIGKILL\n");
     // After SIGUSR1, HAProxy stops listening and finishes its requests.
     let haproxy = format!(
         "{when_exists} {state}/haproxy.cfg /usr/sbin/haproxy -W -S {run}/haproxy-master.sock,mode,600 -f {state}/haproxy.cfg\n\

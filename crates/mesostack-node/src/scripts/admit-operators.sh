@@ -72,7 +72,7 @@ try_settings() {
     ssh-keygen -q -t ed25519 -N '' -f "$work/key" && settings "$work/key.pub" >"$work/settings" &&
         printf '%s\n' "AllowUsers $LOGIN" "Include $work/settings" "Include $main" >"$work/config" &&
         sshd -t -f "$work/config" && echo "trial $(cat /etc/ssh/ssh_host_ed25519_key.pub)" >"$work/hosts" &&
-        timeout 40 ssh -n -F none -i "$work/key" -o BatchMode=yes -o IdentitiesOnly=yes -o "UserKnownHostsFile=$work/hosts" \
+        timeout $((40 * ${DEADLINE_FACTOR:-1})) ssh -n -F none -i "$work/key" -o BatchMode=yes -o IdentitiesOnly=yes -o "UserKnownHostsFile=$work/hosts" \
             -o "ProxyCommand=$(command -v sshd) -i -f $work/config" "$LOGIN@trial" true 9>&-
 }
 

@@ -8,7 +8,7 @@ has_secret() { [ -n "${secrets:-}" ] && grep -qaFf <(printf '%s\n' "$secrets") "
 page() {
     # shellcheck disable=SC2016 # the inner shell expands them
     printf 'GET %s HTTP/1.0\r\nHost: audit\r\nConnection: close\r\nAuthorization: Basic %s\r\n\r\n' "$3" "$(tr -d '\n' | base64 -w 0)" |
-        timeout 5 bash -c 'exec 3<>"/dev/tcp/$0/$1" && cat >&3 && cat <&3' "$1" "$2"
+        timeout $((5 * ${DEADLINE_FACTOR:-1})) bash -c 'exec 3<>"/dev/tcp/$0/$1" && cat >&3 && cat <&3' "$1" "$2"
 } 2>/dev/null
 
 # Searches the journal, the newest lines first. The argument is the time limit in seconds.

@@ -4,12 +4,12 @@
 # Prints the status of the reply to a request. Arguments: the fact's name, address, port, path.
 ask() {
     # shellcheck disable=SC2016 # the inner shell expands them
-    echo "$1 $(timeout 5 bash -c 'exec 3<>"/dev/tcp/$0/$1" && printf "GET %s HTTP/1.0\r\nHost: audit\r\n\r\n" "$2" >&3 && head -n 1 <&3' \
+    echo "$1 $(timeout $((5 * ${DEADLINE_FACTOR:-1})) bash -c 'exec 3<>"/dev/tcp/$0/$1" && printf "GET %s HTTP/1.0\r\nHost: audit\r\n\r\n" "$2" >&3 && head -n 1 <&3' \
         "$2" "$3" "$4" 2>/dev/null | cut -d ' ' -f 2)"
 }
 
 # Prints whether a port is open. Arguments: the fact's name, address, port.
 reach() {
     # shellcheck disable=SC2016 # the inner shell expands them
-    if timeout 2 bash -c ': <"/dev/tcp/$0/$1"' "$2" "$3" 2>/dev/null; then echo "$1 open"; else echo "$1 closed"; fi
+    if timeout $((2 * ${DEADLINE_FACTOR:-1})) bash -c ': <"/dev/tcp/$0/$1"' "$2" "$3" 2>/dev/null; then echo "$1 open"; else echo "$1 closed"; fi
 }

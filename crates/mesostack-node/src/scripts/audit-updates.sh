@@ -2,7 +2,11 @@
 # Prints the facts that updates.rs judges. A fact is missing if its collector has failed.
 if docker_has_other_proxy; then echo "docker-proxy outdated"; fi
 [ -x "$UPDATE_METRICS" ] || echo "update-metrics missing"
-timeout 30 "$UPDATE_METRICS" 2>/dev/null | awk -v now="$(date +%s)" '
+# The program of an older image can miss waiting updates.
+[ ! -x "$UPDATE_METRICS" ] || {
+    timeout $((30 * ${DEADLINE_FACTOR:-1})) "$UPDATE_METRICS" 2>/dev/null | grep -v ^apt_upgrades_pending
+    waiting_updates
+} | awk -v now="$(date +%s)" '
     /^apt_upgrades_pending/ { has_updates = 1; if (/[Ss]ecurity/) updates += $NF }
     /^mesostack_package_lists_timestamp_seconds/ { print "lists-days", int((now - $2) / 86400) }
     /^mesostack_kernel_replaced/ { print "kernel-replaced", $2 }

@@ -181,10 +181,10 @@ impl Daemon {
         let needs_zookeeper = matches!(unit, Unit::MesosMaster | Unit::Marathon);
         let after = if needs_zookeeper { format!(" {}", Unit::ZooKeeper.name()) } else { String::new() };
         // All daemons exit when they lose ZooKeeper or the leadership, so systemd has to restart them
-        // without a limit.
+        // without a limit. On an overloaded machine, a start can need more than systemd's 90 s.
         let text = format!(
             "# Written by mesostack\n[Unit]\nDescription={description}\nWants=network-online.target\n\
-             After=network-online.target{after}\nStartLimitIntervalSec=0\n\n[Service]\n{}Restart=always\n\n\
+             After=network-online.target{after}\nStartLimitIntervalSec=0\n\n[Service]\n{}TimeoutStartSec=10min\nRestart=always\n\n\
              [Install]\nWantedBy=multi-user.target\n",
             section(packages)
         );

@@ -74,7 +74,7 @@ fn files(Inputs { spec, .. }: Inputs<'_>) -> Vec<File> {
     let of_apt = ["http", "https"]
         .map(|scheme| format!("Acquire::{scheme}::Proxy \"http://{ADDRESS}\" {{\n{direct}}};\n"));
     let section = format!(
-        "Wants=network-online.target\nAfter=network-online.target\n\n[Service]\nType=notify\n\
+        "Wants=network-online.target\nAfter=network-online.target\n\n[Service]\nType=notify\nTimeoutStartSec=10min\n\
          ExecStart=/usr/sbin/haproxy -Ws -f {CONFIGURATION_PATH}\nSuccessExitStatus=143\nRestart=always\nRestartSec=2\n"
     );
     vec![

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
+use mesostack_config::lengthened;
 use tokio::time::{Instant, timeout_at};
 
 use super::Service;
@@ -28,7 +29,7 @@ pub async fn stopped_services(
     deadline: Instant,
 ) -> Vec<Problem> {
     let asked = stream::iter(endpoints).map(async |at| {
-        let deadline = deadline.min(Instant::now() + NODE_TIMEOUT);
+        let deadline = deadline.min(Instant::now() + lengthened(NODE_TIMEOUT));
         let units =
             timeout_at(deadline, nodes.stopped_units(at, deadline)).await.into_iter().flatten().flatten();
         stream::iter(units.map(|unit| Problem::of(&at.node.name(), Cause::ServiceStopped(unit))))

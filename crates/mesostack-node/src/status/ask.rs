@@ -7,7 +7,7 @@ use mesos::{
     Address, AgentList, Connect, Marathon, Master, Ping, Registry, Reply,
     zookeeper::{self, MntrReply},
 };
-use mesostack_config::Node;
+use mesostack_config::{Node, lengthened};
 use remote::Session;
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_util::sync::CancellationToken;
@@ -98,7 +98,7 @@ impl Daemons {
 /// Returns by `deadline` at most. Half of that time is available for reaching the first master. An
 /// unreachable master delays the result by seconds, and so does a gateway that does not find the leaders.
 pub async fn status(nodes: &SshNodes, members: Members<'_>, deadline: Instant) -> Status {
-    let settled = deadline.min(Instant::now() + GATEWAY_DELAY);
+    let settled = deadline.min(Instant::now() + lengthened(GATEWAY_DELAY));
     loop {
         let status = ask_all(nodes, members, deadline).await;
         let lags = status.gateways.iter().any(|gateway| gateway.answers && !status.finds_leaders(gateway));
@@ -154,7 +154,7 @@ async fn ask_all(nodes: &SshNodes, members: Members<'_>, deadline: Instant) -> S
 /// Waits until another master has been reached, and then a little longer.
 async fn slow_master_timeout(first_reached: &CancellationToken) {
     first_reached.cancelled().await;
-    sleep(SLOW_MASTER_TIMEOUT).await;
+    sleep(lengthened(SLOW_MASTER_TIMEOUT)).await;
 }
 
 impl Answers {
@@ -185,7 +185,7 @@ async fn ask_daemons(
     has_gateway: bool,
     deadline: Instant,
 ) -> Answers {
-    let until = deadline.min(Instant::now() + ANSWER_TIMEOUT);
+    let until = deadline.min(Instant::now() + lengthened(ANSWER_TIMEOUT));
     let daemons = Daemons::of(Arc::clone(&connect), node);
     let watch =
         async { if has_gateway { WatchReport::ask(&*connect, until).await } else { WatchReport::default() } };
@@ -229,7 +229,7 @@ async fn ask_gateway(gateway: &Gateway, until: Instant) -> Result<GatewayAnswer,
 /// Reads which agents the leading master's registry has as unreachable or gone. Returns `None` if the master
 /// does not say it.
 pub async fn registry(nodes: &SshNodes, leader: &NodeEndpoint, deadline: Instant) -> Option<Registry> {
-    let deadline = deadline.min(Instant::now() + ANSWER_TIMEOUT);
+    let deadline = deadline.min(Instant::now() + lengthened(ANSWER_TIMEOUT));
     let session = timeout_at(deadline, nodes.reach(leader, deadline)).await.ok()?.ok()?;
     Daemons::of(nodes.through(session).await, &leader.node).master.registry(deadline).await.ok()
 }

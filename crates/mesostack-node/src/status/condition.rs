@@ -7,6 +7,7 @@ use std::{
 };
 
 use futures::{StreamExt, stream};
+use mesostack_config::lengthened;
 use remote::Command;
 use tokio::time::{Instant, timeout_at};
 
@@ -54,7 +55,7 @@ pub async fn conditions(nodes: &SshNodes, endpoints: &[NodeEndpoint], deadline: 
     let start = Instant::now();
     let now_ms = move || milliseconds(clock.duration_since(UNIX_EPOCH).unwrap_or_default() + start.elapsed());
     let asked = stream::iter(endpoints).map(async |at| {
-        let deadline = deadline.min(Instant::now() + NODE_TIMEOUT);
+        let deadline = deadline.min(Instant::now() + lengthened(NODE_TIMEOUT));
         let condition = async {
             let session = nodes.reach(at, deadline).await.ok()?;
             let before = now_ms();
@@ -82,6 +83,7 @@ fn milliseconds(time: Duration) -> i64 {
 /// 6. the peers that do not answer through WireGuard
 fn script() -> String {
     daemon_variables()
+        .deadline_factor()
         .variable("CERTIFICATE", CERTIFICATE_PATH)
         .variable("GATEWAY_PORT", GATEWAY_MESOS_PORT)
         .variable("ENCRYPTION", encryption::FOLDER)

@@ -50,7 +50,8 @@ pub enum Remedy<'a> {
 
     #[error(
         "unless a line below has the cause, run `mesostack doctor`: the address of this computer has to \
-         be in `access.allow`. Otherwise check the router and the masters' machines in CloudStack"
+         be in `access.allow`, and slow masters need MESOSTACK_DEADLINE_FACTOR. \
+         Otherwise check the router and the masters' machines in CloudStack"
     )]
     CheckAccess,
 

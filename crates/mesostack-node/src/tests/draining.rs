@@ -131,6 +131,8 @@ impl Connect for MasterConnection {
             let read = theirs.read(&mut question).await.unwrap_or(0);
             let question = String::from_utf8_lossy(&question[..read]);
             let to_drain = question.contains("\"DRAIN_AGENT\"");
+            // stopping.md states this time, which Mesos gives to each task without a kill policy.
+            assert!(!to_drain || question.contains(r#""max_grace_period":{"seconds":150}"#), "{question}");
             let reads_registry = question.starts_with("GET /registrar(1)/registry");
             asked.fetch_add(usize::from(to_drain), Ordering::Relaxed);
             looked.fetch_add(usize::from(!to_drain), Ordering::Relaxed);

@@ -9,6 +9,7 @@ use std::{fmt, path::Path, time::Duration};
 use futures::{StreamExt, stream};
 use mesostack_backup::{BackupSource, ClusterPart, Recipient, SavedAgent, SavedSecrets, SecretsPart, Taken};
 use mesostack_cluster::{Action, AppRestore, BackupPlans, Observed, Plan, plan_backup_snapshots};
+use mesostack_config::lengthened;
 use mesostack_messages::{ErrorContext, UserError, events::Event};
 use mesostack_node::host_name;
 use miette::Result;
@@ -204,7 +205,7 @@ async fn carry_out(
 async fn flush_disks(operation: &Operation<'_>, observed: &Observed) -> Result<()> {
     let nodes = operation.nodes()?;
     let spec = &operation.desired.spec;
-    let deadline = Instant::now() + HEALTH_TIMEOUT;
+    let deadline = Instant::now() + lengthened(HEALTH_TIMEOUT);
     let agents =
         operation.desired.agents(observed).into_iter().filter(|agent| observed.runs(&host_name(spec, agent)));
     let agents =

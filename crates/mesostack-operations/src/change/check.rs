@@ -4,7 +4,7 @@ use std::{fmt, sync::Arc, time::Duration};
 
 use futures::future::select_ok;
 use mesostack_cluster::{Observed, Obstacle, VolumesAtRisk, inspect_account, inspect_nodes, obstacles_error};
-use mesostack_config::Source;
+use mesostack_config::{Source, lengthened};
 use mesostack_messages::UserError;
 use mesostack_node::{Nodes, RefusedLogin, SimulatedNodes};
 use miette::Result;
@@ -141,7 +141,7 @@ impl Operation<'_> {
 /// Logs in to a master of a cluster with operators, so that a refused key is known before the operators or the machines change.
 async fn try_key(nodes: &dyn Nodes, inventory: Inventory<'_>) {
     let masters = inventory.masters_in_service();
-    let deadline = Instant::now() + LOGIN_TIMEOUT;
+    let deadline = Instant::now() + lengthened(LOGIN_TIMEOUT);
     if !masters.is_empty() && !inventory.desired.spec.access.operators.is_empty() {
         select_ok(masters.iter().map(|at| nodes.wait_until_reachable(at, deadline))).await.ok();
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use futures::FutureExt;
 use mesostack_cluster::{self as cluster, Applied, Context, Failure, Limits, Plan};
-use mesostack_config::Access;
+use mesostack_config::{Access, SLOW_MACHINE_HELP};
 use mesostack_messages::events::{Event, Listener, Outcome};
 use miette::Result;
 
@@ -104,4 +104,12 @@ impl<'a> Confirmed<'a> {
 pub fn allowed_networks_hint(access: &Access) -> Option<String> {
     let names = access.only_networks()?;
     Some(format!("`access.allow` lets in only {names}: is your address in it?"))
+}
+
+/// Names the likely cause of a failed connection to a node, if the error suggests a cause.
+pub fn connection_hint(access: &Access, error: &mesostack_node::Error) -> Option<String> {
+    if error.is_slow() {
+        return Some(SLOW_MACHINE_HELP.to_owned());
+    }
+    allowed_networks_hint(access).filter(|_| error.may_be_blocked())
 }

@@ -37,7 +37,7 @@ pub(super) use self::{
 };
 pub use self::{
     check::{Refusal, check_obstacles},
-    confirmed::allowed_networks_hint,
+    confirmed::{allowed_networks_hint, connection_hint},
     planned::Planned,
 };
 

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use mesostack_config::NodeName;
+use mesostack_config::{NodeName, lengthened};
 use mesostack_node::{Cause, Problem, Status, host_name_of, stopped_services};
 use miette::Result;
 use tokio::time::Instant;
@@ -46,7 +46,7 @@ impl<'a> Healer<'a> {
     /// There is no private key.
     pub fn new(operation: Operation<'a>) -> Result<Self> {
         let cloud = KnownCloud::default();
-        let history = History::with_patience(PATIENCE);
+        let history = History::with_patience(lengthened(PATIENCE));
         Ok(Self { nodes: operation.nodes()?, operation, cloud, history })
     }
 

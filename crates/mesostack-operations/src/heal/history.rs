@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use mesostack_config::NodeName;
+use mesostack_config::{NodeName, lengthened};
 use tokio::time::Instant;
 
 use super::{NodeFault, Repair};
@@ -67,7 +67,7 @@ impl History {
             }
             node.broken_since = None;
             node.refused = None;
-            node.last.is_some() && now - *node.works_since.get_or_insert(now) < FORGET_AFTER
+            node.last.is_some() && now - *node.works_since.get_or_insert(now) < lengthened(FORGET_AFTER)
         });
     }
 
@@ -123,14 +123,17 @@ impl History {
 
     /// Returns true if the node gets more time before the next repair of it or of others.
     pub(super) fn is_settling(&self, name: NodeName, now: Instant) -> bool {
-        self.nodes.get(&name).and_then(|node| node.last).is_some_and(|last| now - last < SETTLING_TIME)
+        self.nodes
+            .get(&name)
+            .and_then(|node| node.last)
+            .is_some_and(|last| now - last < lengthened(SETTLING_TIME))
     }
 
     /// Returns true if a node may still recover by itself.
     pub(super) fn may_recover(&self, name: NodeName, fault: &NodeFault, now: Instant) -> bool {
         let time = match fault {
             NodeFault::Services(_) => self.patience,
-            NodeFault::Recovering(_) => RECOVERY_TIME,
+            NodeFault::Recovering(_) => lengthened(RECOVERY_TIME),
             _ => return false,
         };
         let since = self.nodes.get(&name).and_then(|node| node.broken_since).unwrap_or(now);

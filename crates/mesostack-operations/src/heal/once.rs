@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mesostack_cluster::{Observed, inspect_account};
-use mesostack_config::NodeName;
+use mesostack_config::{NodeName, lengthened};
 use mesostack_node::{Cause, Problem, Status, host_name_of};
 use miette::Result;
 use serde::Serialize;
@@ -93,7 +93,7 @@ impl Healer<'_> {
     /// # Errors
     /// The cloud or the nodes cannot be asked, another run has the lease, or the run was interrupted.
     pub async fn repair_all(&mut self) -> Result<Healed> {
-        let patience = self.operation.desired.spec.deadlines.health;
+        let patience = lengthened(self.operation.desired.spec.deadlines.health);
         let mut waits_until = Instant::now() + patience;
         let mut repairs = Vec::new();
         let mut shown = String::new();

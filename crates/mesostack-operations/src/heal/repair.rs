@@ -7,7 +7,7 @@ use std::{
 
 use futures::{FutureExt, future::join_all};
 use mesostack_cluster::{Desired, Observed, Plan, RequestedChanges, Unfinished};
-use mesostack_config::{NodeName, Spec};
+use mesostack_config::{NodeName, Spec, lengthened};
 use mesostack_messages::{ErrorContext, UserError, events::Steps};
 use mesostack_node::{Status, Unit, host_name_of};
 use miette::{Report, Result};
@@ -147,7 +147,8 @@ impl Healer<'_> {
         services: &BTreeMap<NodeName, BTreeSet<Unit>>,
     ) -> Result<()> {
         let budget = confirmed.operation.time_budget;
-        let deadline = budget.step_deadline(RESTART_TIMEOUT).min(Instant::now() + RESTART_TIMEOUT);
+        let deadline =
+            budget.step_deadline(RESTART_TIMEOUT).min(Instant::now() + lengthened(RESTART_TIMEOUT));
         let peers = observed.peer_list();
         let restart = async |name: NodeName, units: &BTreeSet<Unit>| {
             let node = desired.node(name, observed);

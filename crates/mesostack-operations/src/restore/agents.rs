@@ -7,6 +7,7 @@ use std::{sync::Arc, time::Duration};
 
 use futures::FutureExt;
 use mesostack_cluster::Observed;
+use mesostack_config::lengthened;
 use mesostack_messages::events::{Listener, Steps};
 use mesostack_node::{AgentState, AgentStatus};
 use miette::Result;
@@ -34,10 +35,10 @@ pub(super) async fn await_registration(
     // New masters list the agents soon. Others can have no leader for good.
     let mut expects_list = has_new_masters;
     let waiting = async {
-        let deadline = Instant::now() + REGISTRATION_TIMEOUT;
+        let deadline = Instant::now() + lengthened(REGISTRATION_TIMEOUT);
         let mut reported = false;
         loop {
-            let reading = inventory.status(nodes, Instant::now() + HEALTH_TIMEOUT);
+            let reading = inventory.status(nodes, Instant::now() + lengthened(HEALTH_TIMEOUT));
             let agents = operation.cancellable(2 * HEALTH_TIMEOUT, reading).await?.agents;
             expects_list |= agents.iter().any(|agent| agent.state != AgentState::Unknown);
             let is_awaited = |agent: &AgentStatus| {

@@ -4,6 +4,7 @@ use futures::FutureExt;
 use mesos::Marathon;
 use mesostack_backup::{self as backup, Backup, Change, Definitions, Merge, compare, merge};
 use mesostack_cluster::Plan;
+use mesostack_config::lengthened;
 use mesostack_messages::{ErrorContext, UserError, events::Steps};
 use mesostack_node::NodeEndpoint;
 use miette::Result;
@@ -53,7 +54,7 @@ struct RunningMarathon {
 
 impl RunningMarathon {
     async fn read(nodes: &dyn Services, masters: &[NodeEndpoint]) -> Result<Self> {
-        let soon = Instant::now() + MARATHON_TIMEOUT;
+        let soon = Instant::now() + lengthened(MARATHON_TIMEOUT);
         let marathon = nodes.marathon(masters, soon).await;
         let help = "`mesostack status` shows what is wrong";
         let marathon = marathon.ok_or_else(|| UserError::new("Marathon does not answer", help))?;
@@ -115,7 +116,7 @@ async fn send(steps: &Steps, marathon: &Marathon, changes: &[Change], wanted: &D
         let sent = steps.run(&step, backup::send(marathon, change).boxed_local(), |()| None).await;
         sent.context(format!("Marathon did not take {}; the same command continues", change.id))?;
     }
-    let present = Definitions::read(marathon, Instant::now() + MARATHON_TIMEOUT).await;
+    let present = Definitions::read(marathon, Instant::now() + lengthened(MARATHON_TIMEOUT)).await;
     let missing = compare(&present.context("could not read Marathon's applications")?, wanted).missing;
     if missing.is_empty() {
         return Ok(());

@@ -28,7 +28,7 @@ use mesostack_backup::{
 use mesostack_cluster::{
     Desired, MachineState, Observed, PersistentVolume, VolumeLoss, VolumeSearch, plan_recovery_end,
 };
-use mesostack_config::NodeName;
+use mesostack_config::{NodeName, lengthened};
 use mesostack_messages::{ErrorContext, UserError, events::Listener};
 use mesostack_node::{NodeEndpoint, RoleChange, StoredRoles, marathon_role, move_applications};
 use miette::{IntoDiagnostic, Report, Result};
@@ -252,7 +252,7 @@ impl<'a> Prepared<'a> {
         let replacing =
             async { target.replace(&backup).await.map_err(|error| interrupted(error, saved.as_deref())) };
         let restored = operation.cancellable(LONGEST, replacing).await?;
-        let deadline = Instant::now() + operation.desired.spec.deadlines.health;
+        let deadline = Instant::now() + lengthened(operation.desired.spec.deadlines.health);
         let moving = async {
             let moved = move_applications(nodes, masters, &self.role, deadline).await;
             moved.context(
@@ -368,7 +368,7 @@ fn is_unknown_to(backup: &Backup, volume: &PersistentVolume) -> bool {
 
 /// Returns what Marathon has now, if it answers.
 async fn present_definitions(nodes: &dyn Services, masters: &[NodeEndpoint]) -> Option<Definitions> {
-    let soon = Instant::now() + MARATHON_TIMEOUT;
+    let soon = Instant::now() + lengthened(MARATHON_TIMEOUT);
     let marathon = nodes.marathon(masters, soon).await?;
     Definitions::read(&marathon, soon).await.ok()
 }

@@ -11,6 +11,7 @@ use mesostack_cluster::{
     DiskSource, KeptDiskSnapshot, Observed, PersistentVolume, ResourceRef, Snapshot, SnapshotOrigin,
     VolumeSearch, name_of_copy,
 };
+use mesostack_config::lengthened;
 use miette::Result;
 use tokio::time::Instant;
 
@@ -144,7 +145,7 @@ async fn read_lists(operation: &Operation<'_>, inventory: Inventory<'_>, agent: 
     let endpoint = desired.machine(agent).and_then(|wanted| inventory.endpoint(wanted.node.clone()).ok());
     let Some(endpoint) = endpoint else { return Ok(Lists::default()) };
     let nodes = operation.nodes()?;
-    let on_disk = nodes.restored_volumes(&endpoint, Instant::now() + LIST_TIMEOUT).await;
+    let on_disk = nodes.restored_volumes(&endpoint, Instant::now() + lengthened(LIST_TIMEOUT)).await;
     let of_marathon = VolumeSearch::new(desired, observed, Some(&*nodes)).of_marathon().await;
     Ok(Lists { on_disk, of_marathon })
 }

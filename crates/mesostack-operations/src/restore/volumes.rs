@@ -9,6 +9,7 @@ use std::{collections::BTreeSet, time::Duration};
 use futures::FutureExt;
 use mesos::Instance;
 use mesostack_cluster::Observed;
+use mesostack_config::lengthened;
 use mesostack_messages::{UserError, events::Steps};
 use mesostack_node::{NodeEndpoint, Nodes, Unit, Workloads};
 use miette::Result;
@@ -52,7 +53,7 @@ pub(super) async fn await_applications(
     let waiting = async {
         let mut late = Vec::from_iter(ids.iter().cloned());
         let mut has_restarted = false;
-        while began.elapsed() < operation.desired.spec.deadlines.health {
+        while began.elapsed() < lengthened(operation.desired.spec.deadlines.health) {
             let workloads = operation.cancellable(OBSERVE_TIMEOUT, nodes.workloads(&masters).map(Ok)).await?;
             if let Some(awaited) = workloads.and_then(|workloads| awaited(workloads, ids, host)) {
                 if awaited.is_empty() {
@@ -60,7 +61,7 @@ pub(super) async fn await_applications(
                 }
                 let has_unreachable =
                     awaited.iter().any(|application| application.late_instance.is_unreachable);
-                if has_unreachable && !has_restarted && began.elapsed() > PATIENCE {
+                if has_unreachable && !has_restarted && began.elapsed() > lengthened(PATIENCE) {
                     has_restarted = restart_leading_marathon(&*nodes, &masters).await;
                 }
                 late = awaited.into_iter().map(|application| application.id).collect();
@@ -82,9 +83,10 @@ pub(super) async fn await_applications(
 
 /// Restarts the leading Marathon, so that the next leader asks Mesos for its tasks. Returns true after a restart.
 async fn restart_leading_marathon(nodes: &dyn Nodes, masters: &[NodeEndpoint]) -> bool {
-    let leader = nodes.status(masters, &[], Instant::now() + HEALTH_TIMEOUT).await.leading_marathon;
+    let leader =
+        nodes.status(masters, &[], Instant::now() + lengthened(HEALTH_TIMEOUT)).await.leading_marathon;
     let Some(at) = masters.iter().find(|at| Some(at.node.name()) == leader) else { return false };
-    nodes.restart(at, &[Unit::Marathon].into(), Instant::now() + HEALTH_TIMEOUT).await.is_ok()
+    nodes.restart(at, &[Unit::Marathon].into(), Instant::now() + lengthened(HEALTH_TIMEOUT)).await.is_ok()
 }
 
 /// An application that runs fewer instances than it should.

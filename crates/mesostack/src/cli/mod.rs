@@ -86,6 +86,7 @@ fn parse() -> Result<Cli, clap::Error> {
 }
 
 fn start(cli: Cli) -> miette::Result<Exit> {
+    usage::environment::install_deadline_factor()?;
     let logging = log::start(&cli.global);
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().into_diagnostic()?;
     let ended = runtime.block_on(async {

@@ -175,3 +175,19 @@ fn replaced_flags_and_a_missing_tasks_section_are_named() {
     assert!(remarks(&text, &["validate", "--offline"]).contains("no [tasks]"));
     assert!(!remarks(&format!("{text}[tasks]\n"), &["validate", "--offline"]).contains("[tasks]"));
 }
+
+#[test]
+fn the_deadline_factor_lengthens_a_fixed_time_limit_and_is_checked() {
+    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+    let folder = with_profile(&format!("http://{}/client/api", silent.local_addr().unwrap()));
+    let doctor =
+        |factor| run(mesostack(folder.path()).arg("doctor").env("MESOSTACK_DEADLINE_FACTOR", factor));
+    for wrong in ["0", "101", "1.5", "-2", "slow"] {
+        let (code, _, errors) = doctor(wrong);
+        assert!(code == 1 && errors.contains("is not a whole number"), "{wrong}: {errors}");
+    }
+    let began = std::time::Instant::now();
+    let (_, output, _) = doctor("2");
+    assert!(output.contains("does not answer"), "{output}");
+    assert!(began.elapsed().as_secs() >= 20, "the server usually gets 10 s");
+}

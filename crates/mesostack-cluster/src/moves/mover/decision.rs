@@ -7,6 +7,7 @@ use std::{
 };
 
 use mesos::{AgentCapacity, Instance, RunSpec};
+use mesostack_config::lengthened;
 use mesostack_node::{WorkloadChange, Workloads};
 use tokio::time::Instant;
 
@@ -57,7 +58,7 @@ impl Mover {
         } else {
             self.registering_since = None;
         }
-        if self.registering_since.is_some_and(|since| now < since + REGISTRATION_TIMEOUT)
+        if self.registering_since.is_some_and(|since| now < since + lengthened(REGISTRATION_TIMEOUT))
             && self.misses_agents(&view)
         {
             "agents to register with the new leader".clone_into(&mut self.waits_for);

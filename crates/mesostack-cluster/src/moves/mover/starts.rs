@@ -1,6 +1,7 @@
 //! The requests that start the replacements of instances, as far as the other agents have room.
 
 use mesos::Instance;
+use mesostack_config::lengthened;
 use mesostack_node::WorkloadChange;
 
 use super::{
@@ -62,8 +63,11 @@ impl Mover {
         if is_short {
             requests.truncate(1);
         }
-        self.steers_until =
-            if steers && !requests.is_empty() { Some(view.now + PLACEMENT_TIMEOUT) } else { None };
+        self.steers_until = if steers && !requests.is_empty() {
+            Some(view.now + lengthened(PLACEMENT_TIMEOUT))
+        } else {
+            None
+        };
         Starts { requests, unplaced }
     }
 

@@ -4,7 +4,7 @@ use std::{cell::Cell, collections::BTreeMap, net::Ipv4Addr, time::Duration};
 
 use futures::future::{join_all, try_join_all};
 use mesos::{RegisteredAgent, RunSpec};
-use mesostack_config::Node;
+use mesostack_config::{Node, lengthened};
 use mesostack_messages::{
     counted,
     events::{Event, Work},
@@ -147,7 +147,7 @@ impl ResumeTasks {
                 first_seen.set(Some(now));
             }
             let others_are_late =
-                first_seen.get().is_some_and(|at| now >= deadline.min(at + TIME_FOR_OTHERS));
+                first_seen.get().is_some_and(|at| now >= deadline.min(at + lengthened(TIME_FOR_OTHERS)));
             if listed.len() == agents.len() || others_are_late {
                 listed.retain(|agent| agent.registration.deactivated);
                 run.reactivate(work, &listed).await?;

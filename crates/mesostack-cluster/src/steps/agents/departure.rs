@@ -8,7 +8,7 @@ use std::{
 };
 
 use mesos::AgentResources;
-use mesostack_config::{Node, Role};
+use mesostack_config::{Node, Role, lengthened};
 use mesostack_messages::events::Work;
 use mesostack_node::{NodeEndpoint, agent_address};
 use tokio::{
@@ -166,7 +166,7 @@ impl RunContext<'_> {
         }
         let (agents, status) = tokio::join!(
             resources_of_other_frameworks(nodes, &masters),
-            nodes.status(&masters, &[], Instant::now() + STATUS_TIMEOUT)
+            nodes.status(&masters, &[], Instant::now() + lengthened(STATUS_TIMEOUT))
         );
         // Agents at another address than the file says are not expected to stay as they are.
         let expected = self.desired.machines.iter().filter(|wanted| {

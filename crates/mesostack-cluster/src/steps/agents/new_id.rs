@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use mesos::AgentResources;
-use mesostack_config::{Node, Role};
+use mesostack_config::{Node, Role, lengthened};
 use mesostack_messages::events::Work;
 use mesostack_node::{
     self as node, AgentInfo, Configuration, DrainOutcome, NodeEndpoint, RestartEffect, agent_address,
@@ -87,7 +87,7 @@ impl RunContext<'_> {
         work: &Work,
         node: &Node,
     ) -> Result<Option<AgentResources>, StepError> {
-        let until = Instant::now() + REGISTRATION_TIMEOUT;
+        let until = Instant::now() + lengthened(REGISTRATION_TIMEOUT);
         let check = async || {
             let agents = self.nodes()?.agent_resources(&self.reachable_masters()).await;
             let waits_for = "its registration with the leading master".to_owned();

@@ -12,6 +12,7 @@ use std::{
 };
 
 use cloudstack::{AsyncCommand, Id, JobLength, resource::*};
+use mesostack_config::lengthened;
 use mesostack_messages::events::Work;
 use tokio::time::Instant;
 
@@ -73,8 +74,11 @@ impl RunContext<'_> {
                 Some(state) => has_begun.store(state == NetworkState::Changing, Relaxed),
                 None => {}
             }
-            let limit =
-                if has_begun.load(Relaxed) { self.engine.limits.network } else { ROUTER_BEGINS_WITHIN };
+            let limit = if has_begun.load(Relaxed) {
+                self.engine.limits.network
+            } else {
+                lengthened(ROUTER_BEGINS_WITHIN)
+            };
             let deadline =
                 Deadline::At { time: began + limit.min(self.engine.limits.long_job), result: Ok(()) };
             let pause = POLL_INTERVAL.max(began.elapsed() / 60);

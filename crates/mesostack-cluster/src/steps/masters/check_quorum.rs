@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mesostack_config::{Node, Role};
+use mesostack_config::{Node, Role, lengthened};
 use mesostack_messages::events::Work;
 use mesostack_node::Status;
 use serde::Serialize;
@@ -10,6 +10,7 @@ use tokio::time::Instant;
 
 use super::{Effect, Line, RunContext, StepKind, StepResult};
 use crate::engine::StepError;
+
 #[cfg(test)]
 use crate::test_model::TestCloud;
 
@@ -65,7 +66,7 @@ impl RunContext<'_> {
                 Err(_) => missing.push(node.name()),
             }
         }
-        let status = self.nodes()?.status(&existing, &[], Instant::now() + STATUS_TIMEOUT).await;
+        let status = self.nodes()?.status(&existing, &[], Instant::now() + lengthened(STATUS_TIMEOUT)).await;
         Ok(missing.into_iter().fold(status, Status::with_missing_master))
     }
 

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use mesostack_config::{Node, Role};
+use mesostack_config::{Node, Role, lengthened};
 use mesostack_messages::events::Work;
 use mesostack_node::{self as node, Ensemble, RestartedServices, Status};
 use serde::Serialize;
@@ -13,6 +13,7 @@ use tokio::time::Instant;
 
 use super::{Check, Deadline, Effect, Line, Phase, RunContext, StepKind, StepResult};
 use crate::engine::StepError;
+
 #[cfg(test)]
 use crate::state::MachineState;
 #[cfg(test)]
@@ -231,7 +232,7 @@ impl RunContext<'_> {
             // Of the masters that are next, the first one that can restart. It may be down for want of this configuration.
             for at in (0..left.len()).filter(|at| Some(order[*at]) == next) {
                 let leaves_no_marathon = restarts.zookeeper
-                    && started_at.elapsed() < MARATHON_TIMEOUT
+                    && started_at.elapsed() < lengthened(MARATHON_TIMEOUT)
                     && status.leaves_marathon_without_a_leader(&left[at].name());
                 let can_restart = if leaves_no_marathon {
                     Err("no other Marathon answers yet".to_owned())

@@ -8,7 +8,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use mesostack_config::Node;
+use mesostack_config::{Node, lengthened};
 use mesostack_messages::events::{Event, Work};
 use mesostack_node::{Status, Unit};
 use tokio::time::Instant;
@@ -87,7 +87,7 @@ impl RunContext<'_> {
     /// Restarts services, and returns whether that worked. A failure is only a warning: a broken master has to be removable.
     pub(super) async fn try_restart(&self, node: &Node, units: &BTreeSet<Unit>) -> Result<bool, StepError> {
         let at = self.endpoint(node)?;
-        let Err(error) = self.nodes()?.restart(&at, units, Instant::now() + TIMEOUT).await else {
+        let Err(error) = self.nodes()?.restart(&at, units, Instant::now() + lengthened(TIMEOUT)).await else {
             return Ok(true);
         };
         let message = format!("Mesos and Marathon may be away longer, since a restart has failed: {error}");
@@ -98,7 +98,7 @@ impl RunContext<'_> {
     /// Waits a limited time until all that served `before` serves again. Returns the last status.
     async fn wait_for_return(&self, work: &Work, before: &Status) -> Result<Status, StepError> {
         let masters = u16::try_from(before.masters.len()).unwrap_or(u16::MAX);
-        let deadline = Instant::now() + TIMEOUT;
+        let deadline = Instant::now() + lengthened(TIMEOUT);
         let check = async || match self.masters_status(masters).await? {
             status if status.serves_like(before) => Ok(Check::Done(status)),
             status => Ok(Check::Again {

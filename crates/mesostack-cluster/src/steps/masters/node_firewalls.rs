@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures::{StreamExt, TryStreamExt, stream};
+use mesostack_config::lengthened;
 use mesostack_messages::events::Work;
 use mesostack_node as node;
 use tokio::time::Instant;
@@ -43,7 +44,10 @@ impl RunContext<'_> {
                 &wanted.node,
                 &self.facts(&wanted.host_name)?,
             );
-            Ok(self.nodes()?.set_firewall(&at, &configuration, Instant::now() + FIREWALL_TIMEOUT).await?)
+            Ok(self
+                .nodes()?
+                .set_firewall(&at, &configuration, Instant::now() + lengthened(FIREWALL_TIMEOUT))
+                .await?)
         };
         // The set-up of an agent follows. It tries again, and reports the failure.
         change.await.or_else(|error| if wanted.is_master() { Err(error) } else { Ok(()) })

@@ -7,23 +7,24 @@
 use std::time::Duration;
 
 use futures::{StreamExt, future::try_join_all, stream::FuturesUnordered};
-use mesostack_config::majority;
+use mesostack_config::{lengthened, majority};
 use mesostack_messages::{counted, events::Work};
 use serde::Serialize;
 use tokio::time::{Instant, timeout_at};
 
 use super::{Effect, Phase, RunContext, StepKind, StepResult};
+use crate::{
+    desired::WantedMachine,
+    engine::StepError,
+    record::{Entry, Tag, TagKind},
+};
+
 #[cfg(test)]
 use crate::state::MachineState;
 #[cfg(test)]
 use crate::state::ResourceRef;
 #[cfg(test)]
 use crate::test_model::TestCloud;
-use crate::{
-    desired::WantedMachine,
-    engine::StepError,
-    record::{Entry, Tag, TagKind},
-};
 
 /// The time that the other masters have to answer once a majority answers. Later ones copy the registry from the others.
 const LATE_MASTERS_TIMEOUT: Duration = Duration::from_secs(60);
@@ -68,7 +69,7 @@ impl StepKind for InitializeRegistry {
                 Some(Err(_)) | None => {}
             }
             if tags.len() == needed {
-                until = limit.min(Instant::now() + LATE_MASTERS_TIMEOUT);
+                until = limit.min(Instant::now() + lengthened(LATE_MASTERS_TIMEOUT));
             }
         }
         let there = tags.len();

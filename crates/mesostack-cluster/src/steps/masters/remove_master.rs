@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures::future::try_join_all;
-use mesostack_config::{Node, Role};
+use mesostack_config::{Node, Role, lengthened};
 use mesostack_messages::events::Work;
 use mesostack_node::{self as node, Configuration, Ensemble, NodeEndpoint, Status, Unit};
 use serde::Serialize;
@@ -13,13 +13,14 @@ use super::{
     Check, Effect, Line, RunContext, StepKind, StepResult,
     configure_masters::{MARATHON_TIMEOUT, STATUS_INTERVAL, quorum_at_risk},
 };
+use crate::{engine::StepError, record::Entry};
+
 #[cfg(test)]
 use crate::record::TagKind;
 #[cfg(test)]
 use crate::state::MachineState;
 #[cfg(test)]
 use crate::test_model::TestCloud;
-use crate::{engine::StepError, record::Entry};
 
 /// The time in which the leaving master's ZooKeeper server votes again after a restart, unless it is broken.
 const VOTE_TIMEOUT: Duration = Duration::from_secs(20);
@@ -283,7 +284,8 @@ impl Removal<'_, '_> {
             return Some("no Mesos master is leading".to_owned());
         }
         let alone = status.leaves_marathon_without_a_leader(&self.leaving.name());
-        (alone && started_at.elapsed() < MARATHON_TIMEOUT).then(|| "no other Marathon answers yet".to_owned())
+        (alone && started_at.elapsed() < lengthened(MARATHON_TIMEOUT))
+            .then(|| "no other Marathon answers yet".to_owned())
     }
 
     /// Returns the result of a check that has found that the quorum needs `node`. The wait has the time limit for health.
@@ -359,7 +361,7 @@ impl Removal<'_, '_> {
                 return Ok(self.again(started_at, &left[0], format!("{} do not serve", absent.join(", "))));
             };
             let lacks_vote = self.votes && !status.zookeeper_serves(&self.leaving.name());
-            if lacks_vote && absent.is_empty() && started_at.elapsed() < VOTE_TIMEOUT {
+            if lacks_vote && absent.is_empty() && started_at.elapsed() < lengthened(VOTE_TIMEOUT) {
                 return Ok(self.again(
                     started_at,
                     &left[at],
@@ -372,7 +374,7 @@ impl Removal<'_, '_> {
             let lacks_successor = !status.marathon.is_empty() && self.others.iter().any(is_starting);
             let needs_marathon = status.lacks_marathon()
                 || !leads.zookeeper && (leads.marathon || leads.mesos) && lacks_successor;
-            if needs_marathon && absent.is_empty() && started_at.elapsed() < MARATHON_TIMEOUT {
+            if needs_marathon && absent.is_empty() && started_at.elapsed() < lengthened(MARATHON_TIMEOUT) {
                 return Ok(self.again(started_at, &left[at], "no other Marathon answers yet".to_owned()));
             }
             let leads_mesos = status.leading_master.as_ref() == Some(&left[at].name());

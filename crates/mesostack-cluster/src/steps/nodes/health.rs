@@ -3,19 +3,21 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use futures::{StreamExt, stream::FuturesUnordered};
+use mesostack_config::lengthened;
 use mesostack_messages::events::{Event, Work};
 use mesostack_node::{Ensemble, Health, NodeEndpoint};
 use serde::Serialize;
 use tokio::time::Instant;
 
 use super::{Effect, Phase, RunContext, StepKind, StepResult, context::KnownResources};
-#[cfg(test)]
-use crate::test_model::TestCloud;
 use crate::{
     desired::WantedMachine,
     engine::StepError,
     record::{Entry, Tag, TagKind},
 };
+
+#[cfg(test)]
+use crate::test_model::TestCloud;
 
 /// The time that one health check may take. A master answers several requests, each within 5 s.
 const HEALTH_CHECK_TIMEOUT: Duration = Duration::from_secs(20);
@@ -164,7 +166,7 @@ impl RunContext<'_> {
         let lacks = async || {
             // The semaphore is never closed.
             let _slot = self.health_check_slots.acquire().await.ok();
-            match self.nodes()?.check(at, Instant::now() + HEALTH_CHECK_TIMEOUT).await? {
+            match self.nodes()?.check(at, Instant::now() + lengthened(HEALTH_CHECK_TIMEOUT)).await? {
                 Health::Healthy => Ok(None),
                 Health::WaitingFor(lacks) => Ok(Some(lacks)),
             }

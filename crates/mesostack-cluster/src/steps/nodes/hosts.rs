@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
+use mesostack_config::lengthened;
 use mesostack_messages::events::Work;
 use serde::Serialize;
 use tokio::time::Instant;
@@ -96,6 +97,6 @@ impl RunContext<'_> {
 
     async fn write_hosts_of(&self, wanted: &WantedMachine, lines: &str) -> Result<(), StepError> {
         let at = self.endpoint(&wanted.node)?;
-        Ok(self.nodes()?.set_substitutes(&at, lines, Instant::now() + HOSTS_TIMEOUT).await?)
+        Ok(self.nodes()?.set_substitutes(&at, lines, Instant::now() + lengthened(HOSTS_TIMEOUT)).await?)
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
-use mesostack_config::Operator;
+use mesostack_config::{Operator, lengthened};
 use mesostack_messages::{counted, events::Work};
 use mesostack_node::NodeEndpoint;
 use serde::Serialize;
@@ -110,6 +110,6 @@ impl RunContext<'_> {
 
     async fn admit(&self, wanted: &WantedMachine, lines: &[String]) -> Result<(), StepError> {
         let at = self.endpoint(&wanted.node)?;
-        Ok(self.nodes()?.admit_operators(&at, lines, Instant::now() + NODE_TIMEOUT).await?)
+        Ok(self.nodes()?.admit_operators(&at, lines, Instant::now() + lengthened(NODE_TIMEOUT)).await?)
     }
 }

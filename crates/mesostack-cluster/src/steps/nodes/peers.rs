@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use futures::{StreamExt, stream};
 use jiff::Timestamp;
+use mesostack_config::lengthened;
 use mesostack_messages::events::Work;
 use mesostack_node::{NodeEndpoint, PeerList};
 use serde::Serialize;
@@ -143,8 +144,8 @@ impl RunContext<'_> {
             let at = self.endpoint(&wanted.node)?;
             // The node's own set-up can hold its connection for much longer.
             let given = timeout(
-                2 * PEERS_TIMEOUT,
-                self.nodes()?.give_peers(&at, list, Instant::now() + PEERS_TIMEOUT),
+                2 * lengthened(PEERS_TIMEOUT),
+                self.nodes()?.give_peers(&at, list, Instant::now() + lengthened(PEERS_TIMEOUT)),
             )
             .await;
             Ok(given

@@ -8,7 +8,7 @@ use futures::{
     stream::{self, FuturesUnordered},
 };
 use jiff::Zoned;
-use mesostack_config::{Node, Role};
+use mesostack_config::{Node, Role, lengthened};
 use mesostack_messages::events::{Event, Work};
 use mesostack_node::{
     self as node, Configuration, Ensemble,
@@ -207,7 +207,7 @@ impl RunContext<'_> {
         let mut answers =
             stream::iter(reading.collect::<Vec<_>>()).buffer_unordered(self.engine.limits.nodes.max(1));
         let mut silent = None;
-        let mut until = deadline + SLOW_MASTER_TIMEOUT;
+        let mut until = deadline + lengthened(SLOW_MASTER_TIMEOUT);
         while let Ok(Some(answer)) = timeout_at(until, answers.next()).await {
             match answer {
                 Ok(copy) => newest = std::cmp::max_by_key(copy, newest, |secrets| secrets.changes),
@@ -215,7 +215,7 @@ impl RunContext<'_> {
             }
             // Another agent can have a later change, which was interrupted.
             if newest.changes >= recorded {
-                until = until.min(Instant::now() + SLOW_MASTER_TIMEOUT);
+                until = until.min(Instant::now() + lengthened(SLOW_MASTER_TIMEOUT));
             }
         }
         if newest.changes >= recorded {
@@ -259,7 +259,7 @@ impl RunContext<'_> {
                     copies.extend(text.map(|text| (node, text)));
                     awaited.retain(|master| master.node != *node);
                     if !copies.is_empty() || awaited.is_empty() {
-                        deadline = deadline.min(Instant::now() + SLOW_MASTER_TIMEOUT);
+                        deadline = deadline.min(Instant::now() + lengthened(SLOW_MASTER_TIMEOUT));
                     }
                 }
                 Err(error) => problem = Some(error),

@@ -2,7 +2,7 @@
 
 use std::{pin::pin, time::Duration};
 
-use mesostack_config::Node;
+use mesostack_config::{Node, lengthened};
 use mesostack_messages::events::Work;
 use mesostack_node::{self as node, Ensemble};
 use serde::Serialize;
@@ -10,6 +10,7 @@ use tokio::time::{Instant, timeout};
 
 use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 use crate::engine::{ConcurrencyGroup, StepError};
+
 #[cfg(test)]
 use crate::state::MachineState;
 #[cfg(test)]
@@ -85,7 +86,7 @@ impl RunContext<'_> {
         configuration: &node::Configuration,
     ) -> Result<node::SetUp, StepError> {
         if self.known().is_silent {
-            self.nodes()?.wait_until_reachable(at, Instant::now() + LAST_CHANCE).await?;
+            self.nodes()?.wait_until_reachable(at, Instant::now() + lengthened(LAST_CHANCE)).await?;
         }
         let began = Instant::now();
         let done = async {

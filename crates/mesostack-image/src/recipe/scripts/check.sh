@@ -3,7 +3,7 @@ answers() {
     local what=$1
     shift
     local said
-    said=$(timeout 120 "$@" 2>&1) || fail "$what does not answer: $* ended with: $(printf '%s' "$said" | tail -n 3 | tr '\n' ' ')"
+    said=$(timeout "$(lengthened 120)" "$@" 2>&1) || fail "$what does not answer: $* ended with: $(printf '%s' "$said" | tail -n 3 | tr '\n' ' ')"
     [ -n "$said" ] || fail "$what answers nothing: $*"
     printf '%s: %s\n' "$what" "$(printf '%s\n' "$said" | grep -v '^Picked up' | head -n 1)"
 }

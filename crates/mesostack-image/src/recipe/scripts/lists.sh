@@ -2,12 +2,12 @@
 # Where packets are dropped, apt would wait for many minutes. So the first answer of a server has 35 s, and only the second
 # attempt may begin after that time.
 refresh_lists() {
-    local log=$workshop/lists.log end=$((SECONDS + 35)) attempt job
+    local log=$workshop/lists.log end=$((SECONDS + $(lengthened 35))) attempt job
     : >"$log"
     set -m
     for attempt in $(seq "$1"); do
         sleep $((2 * attempt - 2))
-        apt-get -q -o Acquire::Retries=0 -o Acquire::http::Timeout=20 -o Acquire::https::Timeout=20 "${@:2}" update && break
+        apt-get -q -o Acquire::Retries=0 -o Acquire::http::Timeout="$(lengthened 20)" -o Acquire::https::Timeout="$(lengthened 20)" "${@:2}" update && break
         [ "$attempt" -lt "$1" ] && { [ "$attempt" = 1 ] || [ "$SECONDS" -lt "$end" ]; } || exit 1
     done >>"$log" 2>&1 </dev/null &
     job=$!
@@ -18,6 +18,6 @@ refresh_lists() {
     done 2>/dev/null
     if wait "$job"; then cat "$log" && return; fi
     reason=$(awk '/^[EW]:/ && count++ < 3' "$log" | paste -s -d ' ')
-    reason="${reason:-no server has answered within 35 s}. $no_connection"
+    reason="${reason:-no server has answered within $(lengthened 35) s}. $no_connection"
     return 1
 }

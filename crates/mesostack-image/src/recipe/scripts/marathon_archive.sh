@@ -2,7 +2,7 @@
 # until it leads and answers, so a ZooKeeper server runs meanwhile. Java ignores an archive that does not fit any more.
 marathon_answers() {
     # shellcheck disable=SC2016 # the inner shell expands it
-    timeout 10 bash -c 'exec 3<>/dev/tcp/127.0.0.1/18080 && printf "GET %s HTTP/1.0\r\n\r\n" "$0" >&3 && head -n 1 <&3' "$1" 2>/dev/null |
+    timeout "$(lengthened 10)" bash -c 'exec 3<>/dev/tcp/127.0.0.1/18080 && printf "GET %s HTTP/1.0\r\n\r\n" "$0" >&3 && head -n 1 <&3' "$1" 2>/dev/null |
         grep -q ' 200 '
 }
 
@@ -15,8 +15,8 @@ make_marathon_archive() (
     zookeeper=$!
     trap 'kill "$zookeeper"; wait; rm -rf "$data"' EXIT
     # Marathon reads every MARATHON_… variable as a flag, also those of this script.
-    timeout --kill-after 120 600 env -i PATH="$PATH" HOME=/root LC_ALL="$LC_ALL" LIBPROCESS_IP=127.0.0.1 \
-        MARATHON_MASTER=zk://127.0.0.1:12181/mesos MARATHON_ZK=zk://127.0.0.1:12181/marathon MARATHON_ZK_CONNECTION_TIMEOUT=60000 \
+    timeout --kill-after "$(lengthened 120)" "$(lengthened 600)" env -i PATH="$PATH" HOME=/root LC_ALL="$LC_ALL" LIBPROCESS_IP=127.0.0.1 \
+        MARATHON_MASTER=zk://127.0.0.1:12181/mesos MARATHON_ZK=zk://127.0.0.1:12181/marathon MARATHON_ZK_CONNECTION_TIMEOUT="$(lengthened 60)000" \
         MARATHON_HOSTNAME=127.0.0.1 MARATHON_HTTP_ADDRESS=127.0.0.1 MARATHON_HTTP_PORT=18080 \
         JAVA_OPTS="-Xmx384m -XX:TieredStopAtLevel=1 -XX:ArchiveClassesAtExit=$ARCHIVE" \
         JDK_JAVA_OPTIONS=--add-opens=java.base/java.lang=ALL-UNNAMED /usr/bin/marathon >/dev/null 2>&1 &

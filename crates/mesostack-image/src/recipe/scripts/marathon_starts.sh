@@ -15,10 +15,10 @@ marathon_starts() {
     )
     if [ -n "$MARATHON_IMAGE" ]; then
         # podman would store the proxy's variables, with the password, in its database.
-        said=$(timeout 600 podman run --rm --http-proxy=false --pull never --user 65534:65534 --network host "${settings[@]/#/--env=}" "$MARATHON_IMAGE" 2>&1) || state=$?
+        said=$(timeout "$(lengthened 600)" podman run --rm --http-proxy=false --pull never --user 65534:65534 --network host "${settings[@]/#/--env=}" "$MARATHON_IMAGE" 2>&1) || state=$?
     else
         # Marathon reads every MARATHON_… variable as a flag, also those of this script.
-        said=$(timeout 600 env -i PATH="$PATH" HOME=/root LC_ALL="$LC_ALL" "${settings[@]}" /usr/bin/marathon 2>&1) || state=$?
+        said=$(timeout "$(lengthened 600)" env -i PATH="$PATH" HOME=/root LC_ALL="$LC_ALL" "${settings[@]}" /usr/bin/marathon 2>&1) || state=$?
     fi
     if [ "$state" = 100 ] || [[ $said == *'Failed to connect to ZK'* ]]; then
         echo "marathon: starts, and asks for ZooKeeper"

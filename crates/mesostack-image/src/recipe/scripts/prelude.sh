@@ -10,6 +10,11 @@ else
     no_connection='If the cloud reaches this server only through a proxy, set network.proxy = "http://HOST:PORT"'
 fi
 
+# lengthened SECONDS: prints a time limit, multiplied by the user's factor for slow clouds.
+lengthened() {
+    echo $(($1 * ${DEADLINE_FACTOR:-1}))
+}
+
 # fail REASON: ends the step. Where the step has INSTEAD, its reader learns what to do.
 fail() {
     printf 'mesostack: %s\n' "$*${INSTEAD:+. $INSTEAD}" >&2

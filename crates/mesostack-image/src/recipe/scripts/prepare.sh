@@ -11,10 +11,10 @@ command -v cloud-init >/dev/null || fail "the base template has no cloud-init"
 
 # cloud-init may still be at work with apt. Its own errors (a missing locale, say) are told and are no reason to stop.
 state=0
-timeout 600 cloud-init status --wait >/dev/null || state=$?
+timeout "$(lengthened 600)" cloud-init status --wait >/dev/null || state=$?
 case $state in
     0) ;;
-    124) fail "cloud-init was still not done after 600 s" ;;
+    124) fail "cloud-init was still not done after $(lengthened 600) s" ;;
     *) echo "cloud-init ended with errors (exit code $state): $(cloud-init status --long 2>/dev/null | tr '\n' ' ' || true)" ;;
 esac
 

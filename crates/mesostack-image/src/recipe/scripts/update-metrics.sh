@@ -1,4 +1,3 @@
-#!/bin/bash
 # Written by mesostack. Prints metrics about waiting updates, and about a replaced kernel and libraries. Installs nothing.
 # With --refresh, the package lists are fetched first, unless that was done in the last 23 hours.
 collectors=/usr/share/prometheus-node-exporter-collectors
@@ -18,7 +17,9 @@ echo "mesostack_kernel_replaced $is_replaced"
 
 # The collector also lists deleted data below /var/lib, and fails if a process ends while it is read.
 { "$collectors/deleted_libraries.py" || "$collectors/deleted_libraries.py"; } | awk '/^#/ || /library_path="(\/usr)?\/lib/ && /\.so/'
-# Without lists, the collector reports that no update is waiting. Ubuntu 22.04 has only apt.sh.
+# The collector's count of waiting updates is wrong or missing on some distributions. Ubuntu 22.04 has only apt.sh.
+if [ -e "$collectors/apt_info.py" ]; then "$collectors/apt_info.py"; else "$collectors/apt.sh"; fi | grep -v apt_upgrades_pending
+# Without lists, apt knows of no update.
 fetched=$(stat -c %Y "$stamp" 2>/dev/null)
-if [ -e "$collectors/apt_info.py" ]; then "$collectors/apt_info.py"; else "$collectors/apt.sh"; fi || fetched=
+waiting_updates || fetched=
 echo "mesostack_package_lists_timestamp_seconds ${fetched:-0}"

@@ -77,3 +77,58 @@ fn a_kernel_counts_as_replaced_by_a_later_kernel_of_its_flavour_and_by_a_new_fil
         );
     }
 }
+
+/// Installs version 1 of three packages. `publish SUITE PACKAGE VERSION` adds a version to a local archive.
+const SUITES: &str = r#"
+entry() { printf 'Package: %s\nVersion: %s\nArchitecture: all\nMaintainer: t\nDescription: t\n%s\n\n' "$@"; }
+for name in hidden plain current; do entry $name 1 'Status: install ok installed'; done >/var/lib/dpkg/status
+publish() {
+    mkdir -p /archive/$1 && cd /archive/$1
+    entry $2 $3 "Filename: $2.deb" >>Packages
+    printf 'Origin: Test\nSuite: %s\nCodename: one\nSHA256:\n %.64s %s Packages\n' $1 "$(sha256sum Packages)" $(stat -c %s Packages) >Release
+    echo "deb [trusted=yes] file:/archive/$1 ./" >/etc/apt/sources.list.d/$1.list
+    apt-get -qq update >&2
+}
+"#;
+
+#[test]
+#[ignore = "needs root on Debian or Ubuntu"]
+fn waiting_updates_are_counted_without_the_collector_and_a_later_version_hides_no_security_update() {
+    let pending = |versions: &str| {
+        let script = format!(
+            "{SUITES}{versions}\nset +e; rm -rf /usr/share/prometheus-node-exporter-collectors\n{}{}",
+            mesostack_node::WAITING_UPDATES_SCRIPT,
+            include_str!("../scripts/update-metrics.sh")
+        );
+        let said = sandbox::run(&script, &[]).unwrap();
+        let lines = said.lines().filter_map(|line| line.strip_prefix("apt_upgrades_pending"));
+        let mut lines = lines.map(str::to_owned).collect::<Vec<_>>();
+        lines.sort();
+        lines
+    };
+    assert_eq!(pending("publish security current 1"), [r#"{origin="",arch=""} 0"#]);
+    assert_eq!(
+        pending(
+            "publish security hidden 2; publish updates hidden 3; publish security plain 1; publish updates plain 2"
+        ),
+        [
+            r#"{origin="Test:one/updates",arch="all"} 1"#,
+            r#"{origin="Test:one/updates,Test:one/security",arch="all"} 1"#
+        ]
+    );
+}
+
+#[test]
+#[ignore = "needs root on Debian or Ubuntu"]
+fn the_built_in_time_servers_end_with_an_address_and_a_list_of_the_base_stays() {
+    let settings = |of_base: &str| {
+        let script = format!(
+            "mkdir -p /etc/systemd; rm -rf {{/etc,/usr/lib}}/systemd/timesyncd.conf.d
+             echo '#FallbackNTP=a.test b.test\n{of_base}' >/etc/systemd/timesyncd.conf\n{}cat /etc/systemd/timesyncd.conf.d/*",
+            include_str!("../scripts/time_servers.sh")
+        );
+        sandbox::run(&script, &[]).unwrap()
+    };
+    assert!(settings("").ends_with("ConnectionRetrySec=5min\nFallbackNTP=a.test b.test 127.0.0.1\n"));
+    assert!(!settings("FallbackNTP=own.test").contains("FallbackNTP"));
+}

@@ -40,8 +40,9 @@ def serve(settings: Settings, store: Store) -> None:
     for thread in threads:
         thread.start()
     next_check = 0.0
+    watchdog = systemd.Watchdog()
     while all(thread.is_alive() for thread in threads):
-        systemd.notify()
+        watchdog.begin_round()
         time.sleep(0.25)
         newest = store.refresh()
         reason = None if newest is applied else f"the list of peers {newest.serial} has {len(newest.peers)} nodes"

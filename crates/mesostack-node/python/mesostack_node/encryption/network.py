@@ -9,7 +9,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from .. import files
+from .. import files, systemd
 from . import wanted
 from .peers import Peer
 from .wanted import FILTER, PRIORITIES, TABLE, Settings, device
@@ -23,6 +23,8 @@ FAILURES = (OSError, subprocess.SubprocessError)
 
 def run(command: str, text: str = "", *, check: bool = True, timeout: float = 10) -> str:
     """Runs a command with this input. No word of the command has a space."""
+    if systemd.is_overloaded():
+        timeout *= 10
     done = subprocess.run(command.split(), input=text, capture_output=True, text=True, timeout=timeout)
     if check and done.returncode:
         raise OSError(f"`{command}` failed: {done.stderr.strip()}")

@@ -107,8 +107,11 @@ class Follower:
 
     def run(self) -> None:
         status_server.start(self._settings, self._metrics, self._state)
+        # The unit has a longer time, which is for the start of Python.
+        systemd.notify("WATCHDOG_USEC=90000000")
+        watchdog = systemd.Watchdog()
         while True:
-            systemd.notify()
+            watchdog.begin_round()
             self._has_event.clear()
             start = time.process_time()
             self._round()

@@ -17,6 +17,7 @@ members = settings.address, settings.masters, settings.port
 node = Master(settings, settings.master, Exchange(*members)) if settings.master else Relay(*members)
 for check in settings.checks:
     hangs.watch(settings.address, check)
+watchdog = systemd.Watchdog()
 while True:
-    systemd.notify()
+    watchdog.begin_round()
     node.run_round()

@@ -18,6 +18,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from .. import systemd
+
 # Seconds without an answer after which a service is killed: if a process is stopped, and even if a thread works.
 _STOPPED_SECONDS, _BUSY_SECONDS = 2, 180
 
@@ -80,7 +82,9 @@ def hung_processes(address: str, check: Check, find: Callable[[], set[int]]) -> 
         connection.connect_ex((address, check.port))
         processes: set[int] = set()
         is_sent, idle, stopped = False, 0, 0
-        for _ in range(_BUSY_SECONDS):
+        for second in range(systemd.OVERLOAD_SECONDS):
+            if second >= _BUSY_SECONDS and not systemd.is_overloaded():
+                break
             try:
                 if not is_sent and select.select([], [connection], [], 1)[1]:
                     connection.sendall(check.request.encode())

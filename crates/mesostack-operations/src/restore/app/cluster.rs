@@ -11,7 +11,7 @@ use mesostack_cluster::{
     plan_policies_pause, plan_policies_return, plan_temporary_disk, plan_temporary_disk_attachment,
     plan_temporary_disks_release,
 };
-use mesostack_config::Role;
+use mesostack_config::{Role, lengthened};
 use mesostack_messages::{ErrorContext, UserError, events::Steps};
 use mesostack_node::{NodeEndpoint, VolumeChange, VolumeFiles, WorkDirectory};
 use miette::Result;
@@ -78,7 +78,7 @@ impl<'a> Cluster<'a> {
             UserError::new("these connections cannot change volumes", "implement `Services::volume_files`")
         })?;
         let asking = async {
-            self.nodes.wait_until_reachable(&at, Instant::now() + REACH_TIMEOUT).await?;
+            self.nodes.wait_until_reachable(&at, Instant::now() + lengthened(REACH_TIMEOUT)).await?;
             requests(files, &at, self.operation.time_budget.step_deadline(WORK_TIMEOUT)).await
         };
         let explained = async { asking.await.context(format!("could not work on the volumes of {agent}")) };

@@ -7,6 +7,7 @@ use std::time::Duration;
 use mesos::{ChangeReply, DefinitionKind, Marathon, RunSpec};
 use mesostack_backup::{Change, Definitions, merge};
 use mesostack_cluster::PersistentVolume;
+use mesostack_config::lengthened;
 use mesostack_messages::{ErrorContext, UserError};
 use miette::Result;
 use serde_json::Value;
@@ -89,14 +90,16 @@ impl Cluster<'_> {
     ) -> Result<T> {
         let asking = async {
             let marathon = self.marathon().await?;
-            requests(&marathon, Instant::now() + MARATHON_TIMEOUT).await.context(format!("could not {doing}"))
+            requests(&marathon, Instant::now() + lengthened(MARATHON_TIMEOUT))
+                .await
+                .context(format!("could not {doing}"))
         };
         self.operation.cancellable(OBSERVE_TIMEOUT, asking).await
     }
 
     async fn marathon(&self) -> Result<Marathon, UserError> {
         let masters = self.inventory().masters_in_service();
-        let marathon = self.nodes.marathon(&masters, Instant::now() + MARATHON_TIMEOUT).await;
+        let marathon = self.nodes.marathon(&masters, Instant::now() + lengthened(MARATHON_TIMEOUT)).await;
         marathon.ok_or_else(|| {
             UserError::new("Marathon does not answer", "`mesostack status` shows what is wrong")
         })

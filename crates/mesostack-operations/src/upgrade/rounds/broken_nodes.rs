@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use mesostack_cluster::{self as cluster, MachineState, Observed, Plan, RequestedChanges, VolumeLoss};
-use mesostack_config::{NodeName, Role};
+use mesostack_config::{NodeName, Role, lengthened};
 use mesostack_node::host_name_of;
 use tokio::time::Instant;
 
@@ -39,11 +39,13 @@ impl<C: Command> Rounds<'_, C> {
             broken.retain(|name| silent.contains(name.to_string().as_str()));
             let Some(first) = broken.first() else { break };
             let since = since.get_or_insert_with(|| {
-                self.command
-                    .note(&format!("{first} does not work: waiting {} s for it", BROKEN_AFTER.as_secs()));
+                self.command.note(&format!(
+                    "{first} does not work: waiting {} s for it",
+                    lengthened(BROKEN_AFTER).as_secs()
+                ));
                 Instant::now()
             });
-            if since.elapsed() >= BROKEN_AFTER {
+            if since.elapsed() >= lengthened(BROKEN_AFTER) {
                 break;
             }
             self.command.pause(HEALTH_INTERVAL).await?;

@@ -11,7 +11,7 @@ use mesostack_cluster::{
     self as cluster, Desired, Observed, Plan, RequestedChanges, ResourceRef, VolumeLoss,
     plan_agent_replacements, plan_upgrade_tags, resources_of_other_frameworks, upgrade_target_remark,
 };
-use mesostack_config::{Node, NodeName, Role, Spec};
+use mesostack_config::{Node, NodeName, Role, Spec, lengthened};
 use mesostack_image::{catalogue, manifest::Label};
 use mesostack_messages::counted;
 use mesostack_node::{self as node, NodeEndpoint, Status};
@@ -264,7 +264,8 @@ impl<C: Command> Rounds<'_, C> {
         }
         let Ok(nodes) = self.command.nodes() else { return Ok(()) };
         let masters = self.masters(&observed)?;
-        let asking = async { Ok(timeout(HEALTH_TIMEOUT, nodes.workloads(&masters)).await.ok().flatten()) };
+        let asking =
+            async { Ok(timeout(lengthened(HEALTH_TIMEOUT), nodes.workloads(&masters)).await.ok().flatten()) };
         let workloads = self.command.read(self.command.deadline(2 * HEALTH_TIMEOUT), asking).await?;
         // The step asks again if there was no answer, and warns.
         if workloads

@@ -4,11 +4,11 @@ use std::{borrow::Cow, time::Duration};
 
 use futures::future::join_all;
 use mesostack_cluster::Observed;
+use mesostack_config::lengthened;
 use mesostack_node::{
     self as node, ApplicationProblem, Cause, Condition, FailingService, NodeEndpoint, Problem, RefusedLogin,
     SshNodes, Status, Usage, condition_problems, transfer::NodeSelection,
 };
-pub(crate) use mesostack_operations::{HEALTH_INTERVAL as INTERVAL, HEALTH_TIMEOUT as TIMEOUT};
 use mesostack_operations::{
     Inventory, KnownCloud, NodeImage,
     heal::explain_refused_advice,
@@ -20,6 +20,8 @@ use tokio::time::{Instant, timeout_at};
 
 use super::Cluster;
 use crate::cli::{run::Run, terminal::report::Interrupted};
+
+pub(crate) use mesostack_operations::{HEALTH_INTERVAL as INTERVAL, HEALTH_TIMEOUT as TIMEOUT};
 
 /// Interval for reading disks and clocks.
 const CONDITION_INTERVAL: Duration = Duration::from_secs(60);
@@ -220,7 +222,7 @@ impl<'a> HealthReader<'a> {
         let images = cluster.inventory(observed).images(
             &self.nodes,
             &self.images,
-            deadline.min(Instant::now() + REMARK_TIMEOUT),
+            deadline.min(Instant::now() + lengthened(REMARK_TIMEOUT)),
         );
         let (conditions, failing, ingress, images) = tokio::join!(conditions, failing, ingress, images);
         self.images = images;
@@ -329,7 +331,10 @@ async fn read_conditions(
         node::conditions(nodes, endpoints, deadline),
         node::stopped_services(nodes, endpoints, deadline),
         inventory.outdated_secrets(nodes, deadline),
-        timeout_at(deadline.min(Instant::now() + REMARK_TIMEOUT), inventory.volumes_without_snapshots(nodes))
+        timeout_at(
+            deadline.min(Instant::now() + lengthened(REMARK_TIMEOUT)),
+            inventory.volumes_without_snapshots(nodes)
+        )
     );
     let is_silent = |at: &&NodeEndpoint| !all.iter().any(|one| one.node == at.node.name());
     let silent = endpoints.iter().filter(is_silent).map(|at| at.node.name()).collect();

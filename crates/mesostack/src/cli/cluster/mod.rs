@@ -30,6 +30,7 @@ use super::{arguments, cloud::connect, run::Run};
 use crate::cli::terminal::report::UserError;
 
 pub(super) use mesostack_operations::allowed_networks_hint;
+use mesostack_operations::connection_hint;
 
 /// Time that is left for an error message when a node does not answer.
 const ANSWER_TIME: Duration = Duration::from_secs(1);
@@ -202,12 +203,10 @@ impl Cluster {
             .map_err(|error| self.unreachable(format!("could not reach {}", endpoint.node.name()), error))?)
     }
 
-    /// Returns the error for a node that was not reached. Its advice names the networks that can reach the cluster, unless all can.
+    /// Returns the error for a node that was not reached. The advice names the likely cause.
     pub(crate) fn unreachable(&self, message: impl Into<String>, error: node::Error) -> UserError {
-        let hint = match allowed_networks_hint(&self.spec().access) {
-            Some(hint) if error.may_be_blocked() => hint,
-            _ => "`mesostack status` shows the health of the nodes".to_owned(),
-        };
+        let hint = connection_hint(&self.spec().access, &error)
+            .unwrap_or_else(|| "`mesostack status` shows the health of the nodes".to_owned());
         UserError::new(message, hint).caused_by(error)
     }
 

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, io::IsTerminal, net::Ipv4Addr, time::Duration};
 use cloudstack::Id;
 use futures::future::join_all;
 use mesostack_cluster::{AdoptedNode, NetworkChoice, Observed, plan_adoption};
-use mesostack_config::{Node, Role};
+use mesostack_config::{Node, Role, lengthened};
 use mesostack_import::adopt::{
     GivenHostKey, KnownHosts, Proposal, ProposedNode, TerraformState, fits_into_tag,
 };
@@ -143,8 +143,10 @@ impl HostKeys<'_> {
             return Ok(keys);
         }
         check_machines_are_real(self.observed)?;
-        let deadline =
-            self.time_budget.step_deadline(HOST_KEY_TIMEOUT).min(Instant::now() + HOST_KEY_TIMEOUT);
+        let deadline = self
+            .time_budget
+            .step_deadline(HOST_KEY_TIMEOUT)
+            .min(Instant::now() + lengthened(HOST_KEY_TIMEOUT));
         let shown = unknown.iter().map(|node| self.shown_by(node, jump, deadline));
         let shown = self.run.run_cancellable(deadline + Duration::from_secs(1), async {
             join_all(shown).await.into_iter().collect::<miette::Result<Vec<_>>>()
@@ -249,7 +251,7 @@ impl HostKeys<'_> {
                 "give all host keys: `--host-key 'agent-1=ssh-ed25519 AAAA…'`",
             )
         })?;
-        let deadline = Instant::now() + HOST_KEY_TIMEOUT;
+        let deadline = Instant::now() + lengthened(HOST_KEY_TIMEOUT);
         let reached = async {
             let nodes = self.cluster.nodes()?;
             nodes.reach(&master, deadline).await.context("could not connect to the cluster")

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mesostack_cluster::{Applied, Observed, interface_url};
-use mesostack_config::{MARATHON_PORT, MESOS_PORT};
+use mesostack_config::{MARATHON_PORT, MESOS_PORT, lengthened};
 use mesostack_messages::counted;
 use mesostack_operations::{
     Planned,
@@ -156,7 +156,7 @@ async fn health_problems(
     if cluster.spec().masters().is_empty() {
         return Ok(None);
     }
-    let deadline = time_budget.step_deadline(HEALTH_TIMEOUT).min(Instant::now() + HEALTH_TIMEOUT);
+    let deadline = time_budget.step_deadline(HEALTH_TIMEOUT).min(Instant::now() + lengthened(HEALTH_TIMEOUT));
     let asked = async { cluster.inventory(observed).status(&cluster.nodes()?, deadline).await };
     match run.run_cancellable(deadline + ANSWER_GRACE, asked).await {
         Ok(status) => Ok(Some(status.problems.iter().map(ToString::to_string).collect())),

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, fmt::Write, net::Ipv4Addr, time::Duration};
 
 use futures::{StreamExt, stream};
-use mesostack_config::{MARATHON_PORT, MESOS_PORT, Node, Role};
+use mesostack_config::{MARATHON_PORT, MESOS_PORT, Node, Role, lengthened};
 use mesostack_messages::{counted, first_few};
 use mesostack_node::{
     self as node, AuditFacts, IngressReport, NodeEndpoint, SshNodes, ZooKeeperData, protection::Protection,
@@ -155,13 +155,13 @@ async fn collect(
     masters: &[Node],
     deadline: Instant,
 ) -> Option<AuditFacts> {
-    let until = deadline.min(Instant::now() + TIMEOUT / 3);
+    let until = deadline.min(Instant::now() + lengthened(TIMEOUT) / 3);
     let session = nodes.reach(endpoint, until).await.ok()?;
     let command = Command::new(node::audit_script(&endpoint.node, masters)).as_root();
     let output = session.run_checked("collecting facts", &command, until, |_, _| ()).await.ok()?;
     let mut facts = output.stdout_text();
     if endpoint.node.role == Role::Master {
-        let soon = deadline.min(Instant::now() + ZOOKEEPER_TIMEOUT);
+        let soon = deadline.min(Instant::now() + lengthened(ZOOKEEPER_TIMEOUT));
         facts += &match nodes.zookeeper_data(endpoint, soon).await {
             Ok(data) => data.audit_facts(soon).await,
             Err(_) => ZooKeeperData::NO_AUDIT_FACTS.to_owned(),
@@ -174,7 +174,10 @@ async fn collect(
 async fn outside(address: Ipv4Addr, protection: Option<Protection>) -> Vec<Weakness> {
     let mut problems = Vec::new();
     for (name, port) in [("Mesos", MESOS_PORT), ("Marathon", MARATHON_PORT)] {
-        let Ok(Some(status)) = timeout(REQUEST_TIMEOUT, plain_request(address, port)).await else { continue };
+        let Ok(Some(status)) = timeout(lengthened(REQUEST_TIMEOUT), plain_request(address, port)).await
+        else {
+            continue;
+        };
         if status != "307" {
             let is_required = protection.is_some_and(|protection| protection.required.tls);
             let cure = if is_required {

@@ -6,13 +6,14 @@ use std::{
 };
 
 use futures::{FutureExt, StreamExt, stream};
+use mesostack_config::lengthened;
 use mesostack_messages::{
     counted,
     events::{Event, Steps, Work},
 };
 use mesostack_node::{
-    NodeEndpoint, SshNodes, transfer,
-    transfer::{Count, Download, NodeSelection, Place, Upload},
+    NodeEndpoint, SshNodes,
+    transfer::{self, Count, Download, NodeSelection, Place, Upload},
 };
 use miette::Report;
 use serde::Serialize;
@@ -194,10 +195,10 @@ async fn copy_one(
     let work = Work::new(name.clone());
     let count = Count::default();
     let copying = async {
-        let deadline = Instant::now() + CONNECT_TIMEOUT;
+        let deadline = Instant::now() + lengthened(CONNECT_TIMEOUT);
         let session = cluster.reach(nodes, endpoint, deadline).await?;
         let sudo = arguments.sudo;
-        let deadline = Instant::now() + CONNECT_TIMEOUT;
+        let deadline = Instant::now() + lengthened(CONNECT_TIMEOUT);
         match item {
             Item::Upload { upload, target } => {
                 let total = upload.bytes;

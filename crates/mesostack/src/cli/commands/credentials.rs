@@ -8,7 +8,7 @@ use std::{path::Path, time::Duration};
 use mesos::BasicCredentials;
 use mesostack_apps::GatewayLogin;
 use mesostack_cluster::{self as cluster, Output};
-use mesostack_config::{NodeName, write_whole};
+use mesostack_config::{NodeName, lengthened, write_whole};
 use mesostack_node::{
     GATEWAY_USER, Nodes as _,
     protection::{LoginKind, LoginName, Protection, Secrets},
@@ -261,7 +261,7 @@ async fn read_from_masters(
     });
     let mut problem = None;
     for master in &masters {
-        let deadline = tokio::time::Instant::now() + TIMEOUT / 4;
+        let deadline = tokio::time::Instant::now() + lengthened(TIMEOUT) / 4;
         match nodes.read_secrets(master, deadline).await {
             Ok(Some(text)) => {
                 let secrets = Secrets::parse(&text);

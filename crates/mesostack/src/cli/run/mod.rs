@@ -12,10 +12,9 @@ use std::{
     time::Duration,
 };
 
-use mesostack_config::{Document, LocalFiles};
+use mesostack_config::{Document, LocalFiles, lengthened};
 use mesostack_messages::events::{Event, SCHEMA};
 use mesostack_node::LoginResults;
-pub(crate) use mesostack_operations::TimeBudget;
 use mesostack_operations::cancellable;
 use miette::IntoDiagnostic;
 use serde::Serialize;
@@ -28,6 +27,8 @@ use crate::cli::{
     terminal::{progress::Progress, report::Interrupted},
     usage::exit::Exit,
 };
+
+pub(crate) use mesostack_operations::TimeBudget;
 
 /// A run of the program.
 #[derive(Clone, Debug)]
@@ -100,9 +101,9 @@ impl Run {
         if self.is_dry_run { Exit::Changes } else { Exit::Failed }
     }
 
-    /// Returns the deadline of the command. `usual` is its time limit without `--deadline`.
+    /// Returns the deadline of the command. Without `--deadline`, its time limit is `usual`, [`lengthened`].
     pub(crate) fn deadline(&self, usual: Duration) -> Instant {
-        Instant::now() + self.options.deadline.unwrap_or(usual)
+        Instant::now() + self.options.deadline.unwrap_or(lengthened(usual))
     }
 
     /// Returns the time for a command that changes a cluster. It starts now.

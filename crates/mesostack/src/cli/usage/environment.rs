@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use mesostack_config::{HIDDEN_SECRET, MISPLACED_SECRET_HELP, expand_path};
+use mesostack_config::{DeadlineFactor, HIDDEN_SECRET, MISPLACED_SECRET_HELP, expand_path};
 
 use crate::cli::terminal::report::UserError;
 
@@ -51,6 +51,12 @@ pub(crate) const LOG: Variable = Variable {
     purpose: "What to log to standard error, such as info or mesostack=debug,cloudstack=trace; it overrides --verbose",
 };
 
+/// Factor for all time limits.
+const DEADLINE_FACTOR: Variable = Variable {
+    name: "MESOSTACK_DEADLINE_FACTOR",
+    purpose: "For a slow cloud: a whole number up to 100 that multiplies the time limits, except for --deadline [default: 1]",
+};
+
 /// Address of the API.
 pub(crate) const API_URL: Variable = Variable {
     name: "CLOUDSTACK_API_URL",
@@ -96,6 +102,18 @@ pub(crate) fn path(Variable { name, .. }: Variable) -> Result<Option<PathBuf>, U
     }
 }
 
+/// Sets the factor for all time limits, if the environment has a factor.
+pub(crate) fn install_deadline_factor() -> Result<(), UserError> {
+    let name = DEADLINE_FACTOR.name;
+    let Some(text) = value(name) else { return Ok(()) };
+    DeadlineFactor::parse(&text).map(DeadlineFactor::install).ok_or_else(|| {
+        UserError::new(
+            format!("the variable {name} is not a whole number from 1 to {}", DeadlineFactor::MAX),
+            format!("{name}=10 makes the time limits ten times as long"),
+        )
+    })
+}
+
 /// Returns true if the environment has an API key or a secret key.
 pub(crate) fn has_api_key() -> bool {
     CONNECTION
@@ -119,6 +137,7 @@ pub(crate) const ALL: &[Variable] = &[
     PASSWORD,
     CERTIFICATE,
     LOG,
+    DEADLINE_FACTOR,
     API_URL,
     API_KEY,
     Variable {

@@ -5,6 +5,7 @@ use std::{fmt::Write, time::Duration};
 use mesostack_apps::{
     Action, Change, Client, Definition, DeploymentState, Line, LogReader, Observations, PlannedCalls, Stream,
 };
+use mesostack_config::lengthened;
 use mesostack_messages::counted;
 use mesostack_node::ApplicationProblem;
 use serde_json::json;
@@ -243,7 +244,7 @@ async fn report_failure(
         let last_lines = read_stderr(client, problem);
         text = format!("! {problem}\n");
         if let Ok(Some(TaskStderr { task, lines })) =
-            run.until_interrupted(timeout_at(Instant::now() + TIMEOUT, last_lines)).await?
+            run.until_interrupted(timeout_at(Instant::now() + lengthened(TIMEOUT), last_lines)).await?
         {
             stderr = lines
                 .into_iter()

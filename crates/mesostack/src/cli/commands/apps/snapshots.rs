@@ -7,6 +7,7 @@ use std::{
 };
 
 use mesostack_cluster::{PersistentVolume, Snapshot, VolumeSearch};
+use mesostack_config::lengthened;
 use serde::Serialize;
 use tokio::time::timeout;
 
@@ -45,7 +46,7 @@ impl SavedVolumes {
             let volumes = VolumeSearch::new(&cluster.desired, &observed, Some(&nodes)).of_marathon().await?;
             Some(Self { volumes, snapshots: observed.snapshots.by_agent })
         };
-        let read = run.until_interrupted(timeout(TIMEOUT, Box::pin(reading))).await?;
+        let read = run.until_interrupted(timeout(lengthened(TIMEOUT), Box::pin(reading))).await?;
         Ok(read.ok().flatten())
     }
 

@@ -3,6 +3,7 @@
 use std::{io, net::SocketAddr, time::Duration};
 
 use mesos::{DefinitionKind, Health, Marathon, RunSpec};
+use mesostack_config::lengthened;
 use serde_json::{Value, json};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -38,12 +39,13 @@ pub(super) async fn start(run: &Run) -> miette::Result<Result<String, String>> {
         let masters = cluster.inventory(&observed).masters()?;
         let nodes = cluster.nodes()?;
         loop {
-            let healthy = match nodes.leading_marathon(&masters, Instant::now() + ANSWER_TIMEOUT).await {
-                Some(marathon) => {
-                    ask(&marathon).await.map_err(|error| error.to_string()).and_then(check_health)
-                }
-                None => Err("no master's gateway finds the leading Marathon".to_owned()),
-            };
+            let healthy =
+                match nodes.leading_marathon(&masters, Instant::now() + lengthened(ANSWER_TIMEOUT)).await {
+                    Some(marathon) => {
+                        ask(&marathon).await.map_err(|error| error.to_string()).and_then(check_health)
+                    }
+                    None => Err("no master's gateway finds the leading Marathon".to_owned()),
+                };
             let url = match (healthy, masters.first()) {
                 (Ok(()), Some(master)) => request((master.public_address, PORT).into()).await,
                 (other, _) => Err(other.err().unwrap_or_default()),
@@ -54,12 +56,12 @@ pub(super) async fn start(run: &Run) -> miette::Result<Result<String, String>> {
             sleep(INTERVAL).await;
         }
     };
-    run.run_cancellable(deadline + 3 * ANSWER_TIMEOUT, starting).await
+    run.run_cancellable(deadline + 3 * lengthened(ANSWER_TIMEOUT), starting).await
 }
 
 /// Returns the application's state. If there is none, it creates the application.
 async fn ask(marathon: &Marathon) -> Result<Option<RunSpec>, mesos::Error> {
-    let deadline = Instant::now() + ANSWER_TIMEOUT;
+    let deadline = Instant::now() + lengthened(ANSWER_TIMEOUT);
     let state = marathon.run_spec(DefinitionKind::App, ID, deadline).await?;
     if state.is_none() {
         marathon.create(DefinitionKind::App, &definition(), deadline).await?;
@@ -76,7 +78,10 @@ async fn request(address: SocketAddr) -> Result<String, String> {
         stream.write_all(b"GET / HTTP/1.0\r\n\r\n").await?;
         stream.read_exact(&mut start).await.map(|_| start)
     };
-    match timeout(ANSWER_TIMEOUT, exchange).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
+    match timeout(lengthened(ANSWER_TIMEOUT), exchange)
+        .await
+        .unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
+    {
         Ok(start) if start.ends_with(b" 200") => Ok(url),
         Ok(start) => Err(format!("{url} answers with {}", start.escape_ascii())),
         Err(error) => Err(format!("{url}: {error}")),

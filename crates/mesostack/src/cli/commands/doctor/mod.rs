@@ -10,7 +10,7 @@ use cloudstack::{Client, Effect, Proxy, resource::ListZones};
 use futures::{StreamExt, stream};
 use jiff::Timestamp;
 use mesostack_cluster::{self as cluster, Desired, Observed, OperatorKey, Validation, find_key, in_project};
-use mesostack_config::Document;
+use mesostack_config::{Document, SLOW_MACHINE_HELP, lengthened};
 use mesostack_messages::counted;
 use remote::{Identity, KeyError};
 use tokio::{
@@ -21,8 +21,7 @@ use tokio::{
 use self::check::{Check, Rating, Seen, listed, own_address};
 use super::config::messages;
 use crate::cli::{
-    cloud,
-    cloud::{connection::ConnectionSettings, connection_errors::explain, key_errors::cause},
+    cloud::{self, connection::ConnectionSettings, connection_errors::explain, key_errors::cause},
     cluster::Cluster,
     run::Run,
     terminal::report::check_machines_are_real,
@@ -44,7 +43,7 @@ const CONCURRENT_NODES: usize = 64;
 const NEED_API: [&str; 5] = ["permissions", "names and limits", "packages", "nodes", "access.allow"];
 
 pub(super) async fn doctor(run: &Run) -> miette::Result<Exit> {
-    let longest = KEYS_TIMEOUT + SERVER_TIMEOUT + 2 * LIST_TIMEOUT + NODES_TIMEOUT.max(plan::TIMEOUT);
+    let longest = KEYS_TIMEOUT + SERVER_TIMEOUT + 3 * LIST_TIMEOUT + NODES_TIMEOUT.max(plan::TIMEOUT);
     let checks = run.within(longest, async { Ok(examine(run).await) }).await?;
     run.print_answer(&checks, || text(&checks))?;
     let has_failed = checks.iter().any(|check| check.outcome == Rating::Failed);
@@ -191,7 +190,7 @@ async fn connect(document: &Document, checks: &mut Vec<Check>) -> Result<Client,
         Check::failed("connection", messages(&error), "correct the setting that the message names")
     })?;
     let asked = Timestamp::now();
-    let time = timeout(SERVER_TIMEOUT, client.server_time()).await;
+    let time = timeout(lengthened(SERVER_TIMEOUT), client.server_time()).await;
     let received = Timestamp::now();
     let time = match time {
         Ok(Ok(time)) => Ok(error_of_other_server(&client).await.map_or(Ok(time), Err)),
@@ -221,7 +220,11 @@ async fn connect(document: &Document, checks: &mut Vec<Check>) -> Result<Client,
     });
     checks.push(match answered {
         Some(time) => check::clock(check::ahead_by(asked, received, time)),
-        None => Check::not_checked("clock", "the server does not tell its time"),
+        // CloudStack's own web server sends no date.
+        None => match timeout(lengthened(LIST_TIMEOUT), client.clock_ahead_by()).await {
+            Ok(Ok(Some(ahead))) => check::clock(ahead),
+            _ => Check::not_checked("clock", "the server does not tell its time"),
+        },
     });
     Ok(client)
 }
@@ -229,7 +232,7 @@ async fn connect(document: &Document, checks: &mut Vec<Check>) -> Result<Client,
 /// Returns the error of a call if another server than the API answers it. Any web server tells its time.
 async fn error_of_other_server(client: &Client) -> Option<cloudstack::Error> {
     let zones = ListZones::new();
-    let listed = timeout(LIST_TIMEOUT, client.list(&zones)).await.ok()?;
+    let listed = timeout(lengthened(LIST_TIMEOUT), client.list(&zones)).await.ok()?;
     listed.err().filter(|error| explain(error, client.endpoint()).is_some())
 }
 
@@ -237,8 +240,8 @@ async fn error_of_other_server(client: &Client) -> Option<cloudstack::Error> {
 async fn examine_cloud(run: &Run, cluster: &Cluster) -> Vec<Check> {
     let client = &cluster.client;
     let (allowed, validated) = tokio::join!(
-        timeout(LIST_TIMEOUT, client.raw("listApis", Effect::Read, &[])),
-        timeout(LIST_TIMEOUT, validate(cluster)),
+        timeout(lengthened(LIST_TIMEOUT), client.raw("listApis", Effect::Read, &[])),
+        timeout(lengthened(LIST_TIMEOUT), validate(cluster)),
     );
     let rejects_keys = matches!(&allowed, Ok(Err(error)) if error.is_unauthorized());
     let mut checks = vec![match allowed {
@@ -303,7 +306,7 @@ async fn examine_nodes(cluster: &Cluster, observed: &Observed) -> Vec<Check> {
         return [NAME, "access.allow"].map(|name| Check::not_checked(name, simulated.to_string())).into();
     }
     let allow = &cluster.spec().access.allow;
-    let deadline = Instant::now() + NODES_TIMEOUT;
+    let deadline = Instant::now() + lengthened(NODES_TIMEOUT);
     let nodes = [cluster.spec().masters(), cluster.desired.agents(observed)].concat();
     let existing =
         nodes.into_iter().filter_map(|node| cluster.endpoint(observed, node).ok()).collect::<Vec<_>>();
@@ -332,6 +335,7 @@ async fn examine_nodes(cluster: &Cluster, observed: &Observed) -> Vec<Check> {
                     let names = failed.iter().map(|(_, node)| node.clone()).collect::<Vec<_>>();
                     let message = format!("{} of {} do not answer: {}; {error}", names.len(), existing.len(), listed(&names));
                     let cure = match names.len() == existing.len() {
+                        _ if error.is_slow() => SLOW_MACHINE_HELP,
                         true => "check `access.allow`, and whether the cluster's machines run (`mesostack plan`)",
                         false => "`mesostack plan` shows stopped machines; `mesostack replace NODE` replaces a broken one",
                     };
@@ -359,7 +363,10 @@ async fn local_address(cluster: &Cluster, observed: &Observed) -> Option<std::ne
         None => endpoint.host_str()?.to_owned(),
     };
     let socket = UdpSocket::bind("0.0.0.0:0").await.ok()?;
-    timeout(SERVER_TIMEOUT, socket.connect((target, endpoint.port_or_known_default()?))).await.ok()?.ok()?;
+    timeout(lengthened(SERVER_TIMEOUT), socket.connect((target, endpoint.port_or_known_default()?)))
+        .await
+        .ok()?
+        .ok()?;
     match socket.local_addr().ok()?.ip() {
         IpAddr::V4(address) => Some(address),
         IpAddr::V6(_) => None,

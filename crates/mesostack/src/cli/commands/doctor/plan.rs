@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use mesostack_cluster::Obstacle;
+use mesostack_config::lengthened;
 use mesostack_operations::apply::{ApplyRequest, preview};
 use tokio::time::timeout;
 
@@ -23,7 +24,7 @@ pub(super) async fn examine(run: &Run, cluster: &Cluster) -> Check {
     if cluster.identity.get().is_none() && cluster.spec().access.private_key.exists() {
         return Check::not_checked(PLAN, "a plan needs the private key");
     }
-    match timeout(TIMEOUT, Box::pin(obstacles(run, cluster))).await {
+    match timeout(lengthened(TIMEOUT), Box::pin(obstacles(run, cluster))).await {
         Ok(Ok(obstacles)) => check::plan(&obstacles),
         Ok(Err(error)) => Check::failed(PLAN, messages(&error), help_of(&error).unwrap_or_default()),
         Err(_) => Check::not_checked(PLAN, "the plan takes too long; `mesostack plan` waits longer"),

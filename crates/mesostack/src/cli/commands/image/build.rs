@@ -3,7 +3,7 @@
 use std::{fmt::Write, sync::Arc};
 
 use async_trait::async_trait;
-use mesostack_config::{BuildAccess, Source, Spec};
+use mesostack_config::{BuildAccess, Source, Spec, lengthened};
 use mesostack_image::{
     Builder, Built, Error,
     build::{AskOperator, OnError, Options, Ssh},
@@ -62,7 +62,7 @@ pub(in crate::cli) async fn build(
     let builder =
         Builder { client, access: Arc::new(Ssh), listener: journal.listener(), stop: run.stop.clone() };
     let mut options = Options::new(holder());
-    options.lifetime = run.options.deadline.unwrap_or(options.lifetime);
+    options.lifetime = run.options.deadline.unwrap_or(lengthened(options.lifetime));
     options.key_directory = key_directory(&run.options);
     options.on_error = match on_error {
         arguments::OnError::Cleanup => OnError::Cleanup,

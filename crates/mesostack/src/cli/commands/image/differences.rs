@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use cloudstack::{Client, Id};
 use mesostack_cluster::Desired;
-use mesostack_config::Document;
+use mesostack_config::{Document, lengthened};
 use mesostack_image::manifest::{Manifest, PackageChange};
 use mesostack_messages::{counted, first_few};
 use mesostack_operations::observe_existing;
@@ -38,8 +38,10 @@ pub(super) async fn read(
             return Ok(Vec::new());
         }
         let cluster = Cluster::with_client(run, document.clone(), client.clone()).await?;
-        let images =
-            cluster.inventory(&observed).images(&cluster.nodes()?, &[], Instant::now() + TIMEOUT / 3).await;
+        let images = cluster
+            .inventory(&observed)
+            .images(&cluster.nodes()?, &[], Instant::now() + lengthened(TIMEOUT) / 3)
+            .await;
         let differences = images.into_iter().map(|image| Differences {
             packages: new.zip(image.manifest).map(|(new, earlier)| new.changes_since(&earlier)),
             template: image.template,
@@ -47,7 +49,7 @@ pub(super) async fn read(
         });
         Ok(differences.collect())
     };
-    run.run_cancellable(Instant::now() + TIMEOUT, Box::pin(reading)).await
+    run.run_cancellable(Instant::now() + lengthened(TIMEOUT), Box::pin(reading)).await
 }
 
 pub(super) fn text(differences: &miette::Result<Vec<Differences>>) -> String {

@@ -3,7 +3,7 @@
 use std::{path::Path, time::Duration};
 
 use cloudstack::{Credentials, credentials, resource::ListZones};
-use mesostack_config::{self as config, Cloud, without_passwords};
+use mesostack_config::{self as config, Cloud, lengthened, without_passwords};
 use tokio::time::timeout;
 use url::Url;
 
@@ -81,15 +81,16 @@ pub(super) async fn ask(
         let Ok(url) = Url::parse(&address) else { return Ok(ApiLogin { address, keys }) };
         let client = client(&ConnectionSettings::entered(cloud, url.clone(), keys.clone()), cloud).await?;
         let zones = ListZones::new();
-        let cause = match interview.run.until_interrupted(timeout(TIMEOUT, client.list(&zones))).await? {
-            Ok(Err(error)) if error.is_unauthorized() && asks_for_keys => {
-                keys = ask_keys(interview, "The cloud does not accept these keys.\n").await?;
-                continue;
-            }
-            Ok(Err(error)) => explain(&error, &url).map(|why| format!("{}; {}", why.message, why.help)),
-            Ok(Ok(_)) => None,
-            Err(_) => Some("the time limit has passed".to_owned()),
-        };
+        let cause =
+            match interview.run.until_interrupted(timeout(lengthened(TIMEOUT), client.list(&zones))).await? {
+                Ok(Err(error)) if error.is_unauthorized() && asks_for_keys => {
+                    keys = ask_keys(interview, "The cloud does not accept these keys.\n").await?;
+                    continue;
+                }
+                Ok(Err(error)) => explain(&error, &url).map(|why| format!("{}; {}", why.message, why.help)),
+                Ok(Ok(_)) => None,
+                Err(_) => Some("the time limit has passed".to_owned()),
+            };
         let Some(cause) = cause else { return Ok(ApiLogin { address, keys }) };
         let problem =
             format!("No CloudStack answers at {}: {}\n", without_passwords(&address), printable(&cause));
