@@ -63,6 +63,11 @@ impl Metrics {
         self.count("master/slaves_active")
     }
 
+    /// Returns the number of frameworks that are connected, as the leading master counts them.
+    pub fn connected_frameworks(&self) -> Option<u32> {
+        self.count("master/frameworks_connected")
+    }
+
     /// Returns true when this agent knows of a leading master. Despite the metric's name, that master may not have accepted
     /// the agent; [`Master::agent`](crate::Master::agent) shows whether it has.
     pub fn registered(&self) -> bool {

@@ -2,7 +2,7 @@
 
 use std::{net::Ipv4Addr, sync::Arc, time::Duration};
 
-use mesos::{Address, Agent, Connect, Marathon, Master, Ping, zookeeper};
+use mesos::{Address, Agent, Connect, Marathon, Master, Metrics, Ping, zookeeper};
 use mesostack_config::{Role, lengthened};
 use tokio::time::Instant;
 
@@ -66,15 +66,18 @@ async fn master(connect: Arc<dyn Connect>, own: Ipv4Addr) -> Result<(), Missing>
         return Err("the Mesos master to copy the other masters' state".to_owned());
     }
     let marathon = Marathon::new(Arc::clone(&connect), here(MARATHON_PORT));
-    match marathon.ping(soon()).await {
-        Ok(Ping::Leading | Ping::Proxied { .. }) => {}
+    let has_leading_marathon = match marathon.ping(soon()).await {
+        Ok(Ping::Leading) => true,
+        Ok(Ping::Proxied { .. }) => false,
         Ok(Ping::NoLeader) => return Err("Marathon to elect a leader".to_owned()),
         Err(_) => return Err("Marathon to answer".to_owned()),
-    }
+    };
     let gateway = |port| Address::new("127.0.0.1", port);
     let elected = Master::new(Arc::clone(&connect), gateway(GATEWAY_MESOS_PORT)).metrics(soon()).await;
-    if !elected.is_ok_and(|metrics| metrics.elected()) {
-        return Err("the gateway to find the elected master".to_owned());
+    let elected = elected.ok().filter(Metrics::elected).ok_or("the gateway to find the elected master")?;
+    // Marathon leads and answers before it has registered, but then refuses definitions that depend on the version of Mesos.
+    if has_leading_marathon && elected.connected_frameworks() == Some(0) {
+        return Err("Marathon to register with Mesos".to_owned());
     }
     let ping = Marathon::new(Arc::clone(&connect), gateway(GATEWAY_MARATHON_PORT)).ping(soon()).await;
     if !matches!(ping, Ok(Ping::Leading)) {

@@ -18,7 +18,7 @@ use tokio::time::Instant;
 use crate::{HEALTH_TIMEOUT, Inventory, OBSERVE_TIMEOUT, change::Confirmed};
 
 const STEP: &str = "wait for the applications with volumes";
-/// Time after which a task that is still unreachable needs a new leader of Marathon.
+/// Time after which a task whose end Marathon has not learnt needs a new leader of Marathon.
 const PATIENCE: Duration = Duration::from_secs(20);
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -59,9 +59,10 @@ pub(super) async fn await_applications(
                 if awaited.is_empty() {
                     return Ok(());
                 }
-                let has_unreachable =
-                    awaited.iter().any(|application| application.late_instance.is_unreachable);
-                if has_unreachable && !has_restarted && began.elapsed() > lengthened(PATIENCE) {
+                if awaited.iter().any(AwaitedApplication::needs_reconciliation)
+                    && !has_restarted
+                    && began.elapsed() > lengthened(PATIENCE)
+                {
                     has_restarted = restart_leading_marathon(&*nodes, &masters).await;
                 }
                 late = awaited.into_iter().map(|application| application.id).collect();
@@ -93,6 +94,15 @@ async fn restart_leading_marathon(nodes: &dyn Nodes, masters: &[NodeEndpoint]) -
 struct AwaitedApplication {
     id: String,
     late_instance: Instance,
+}
+
+impl AwaitedApplication {
+    /// Returns true if Marathon has not learnt the end of the last task.
+    ///
+    /// A late task that counts as running is on an agent that Mesos lacks. Marathon has then asked Mesos before it had registered.
+    fn needs_reconciliation(&self) -> bool {
+        self.late_instance.is_unreachable || self.late_instance.is_running
+    }
 }
 
 /// Lists each application that still lacks an instance, with such an instance. A restored Marathon lists tasks on agents that no longer exist.
