@@ -29,12 +29,6 @@ cluster.agent_data_disk = "1GB"
 tasks.docker = false
 tasks.users = ["db"]
 ingress.allow = $(texts "${networks[@]}")
-deadlines.record = "$(scaled 180)"
-deadlines.machine = "$(scaled 900)"
-deadlines.network = "$(scaled 900)"
-deadlines.set_up = "$(scaled 600)"
-deadlines.health = "$(scaled 300)"
-deadlines.drain = "$(scaled 300)"
 END
 }
 
@@ -46,16 +40,10 @@ part_settings() {
     esac
 }
 
-# Lengthens the time limits of systemd, Mesos and Marathon. ZooKeeper grants a session at most 40 s.
+# Lengthens the time limits of Mesos and Marathon. ZooKeeper grants a session at most 40 s.
 slow_node_settings() {
     [ "$slowness" != 1 ] || return 0
-    local units=/etc/systemd/system
-    printf '[Manager]\nDefaultTimeoutStartSec=%s\n' "$(scaled 90)" >start.conf
-    printf '[Service]\nWatchdogSec=%s\n' "$(scaled 90)" >watchdog.conf
     cat <<END
-image.files = [{ source = "start.conf", path = "/etc/systemd/system.conf.d/slow.conf" }, \
-{ source = "watchdog.conf", path = "$units/mesostack-watch.service.d/slow.conf" }, \
-{ source = "watchdog.conf", path = "$units/mesostack-follower.service.d/slow.conf" }]
 mesos.master.agent_ping_timeout = "$(scaled 15 60)"
 mesos.master.authentication_v0_timeout = "$(scaled 15)"
 mesos.master.registry_fetch_timeout = "$(scaled 15)"

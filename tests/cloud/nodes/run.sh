@@ -31,6 +31,7 @@ program=$(realpath -m "${MESOSTACK_PROGRAM:-$here/../../../target/debug/mesostac
 for tool in "$program" curl flock jq openssl python3; do command -v "$tool" >/dev/null || refuse "$tool is missing"; done
 slowness=${SLOWNESS:-1}
 [[ $slowness =~ ^[1-9][0-9]?$ ]] || refuse "SLOWNESS has to be a number from 1 to 99"
+export MESOSTACK_DEADLINE_FACTOR=$slowness
 patience=$((180 * slowness))
 poll_seconds=$((slowness > 1 ? 10 : 2))
 for variable in CLEAN KEEP_IMAGE; do [[ ${!variable:-1} = 1 ]] || refuse "$variable has to be 1 or empty"; done
