@@ -29,7 +29,8 @@ class Clients:
         # The starts of the requests that have no outcome yet.
         self._open: list[float] = []
         self._last_failure = dict.fromkeys(CLIENTS, 0.0)
-        self._kept = cluster.routed(WEB).connection()
+        # At the port 80, the router closes the connection after each request.
+        self._kept = cluster.routed_with_tls(WEB).connection()
         self._pool = ThreadPoolExecutor(200)
         # The start and the document of the last `status`.
         self.status: tuple[float, dict[str, Any]] = (0.0, {})
@@ -83,7 +84,7 @@ class Clients:
         if self._kept.sock and select.select([self._kept.sock], [], [], 0)[0]:
             self._kept.close()
         # An answer with an error leaves the connection open, as it does for a browser or a pool of connections.
-        if not self._ask(KEPT, self._cluster.routed(WEB), self._kept, "/").isdigit():
+        if not self._ask(KEPT, self._cluster.routed_with_tls(WEB), self._kept, "/").isdigit():
             self._kept.close()
 
     def _ask(

@@ -96,6 +96,9 @@ class Cluster:
     def routed(self, application: str) -> Endpoint:
         return Endpoint(f"http://{self.address}", {"Host": f"{application}.faults.example"})
 
+    def routed_with_tls(self, application: str) -> Endpoint:
+        return Endpoint(f"https://{self.address}", self.routed(application).headers, self.mesos.tls)
+
     def run(self, *arguments: str, seconds: float = 120, codes: tuple[int, ...] = (0,)) -> str:
         """Runs mesostack, which has to end with one of the exit `codes`. Returns the standard output."""
         command = f"mesostack {' '.join(arguments).splitlines()[0]}"

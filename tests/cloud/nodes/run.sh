@@ -44,6 +44,9 @@ if [ -z "${CLEAN:-}" ]; then
     for stage in ${STAGES:-}; do [[ $stage = [1-${#stages[@]}] ]] || refuse "the part $part has no stage $stage"; done
     packages=${PACKAGES:+$(realpath "$PACKAGES")}
     own_settings=$(realpath "${SETTINGS:-/dev/null}")
+    # With the name of an existing cluster, the test would change that cluster, and destroy it with its disks.
+    ! grep -E '^\s*(\[|((cluster|network|image)\.name|network\.vpc|access\.key_pair|cloud\.project)\s*=)' "$own_settings" >&2 ||
+        refuse "remove the lines above from SETTINGS"
 fi
 
 # The caller's own cluster, key and login stay out of the test.

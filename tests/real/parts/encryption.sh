@@ -3,7 +3,7 @@
 
 # with_encryption true|false [AGENTS]
 with_encryption() {
-    write_file 3 "${2:-3}" "${with_tasks[@]}" '[ingress]' "allow = [\"198.18.$number.1\"]" '[security]' "encryption = $1"
+    write_file 3 "${2:-3}" "${with_tasks[@]}" '[ingress]' "allow = [\"198.18.$number.1\"]" 'ports = [10009]' '[security]' "encryption = $1"
 }
 
 keys_known_to() { as_root_on "$1" wg show all peers | cut -f2 | sort; }
@@ -50,10 +50,11 @@ shows() {
 shows_nothing() { shows '^0 0 0$' && ! other_packets | grep -m 10 .; }
 
 # Notes the rate of requests through the ingress to HAProxy as a task, which answers faster than any other part.
+# At the port 80, the router would close the connection after each request.
 note_rate() {
     # shellcheck disable=SC2016 # the task's shell expands it
-    start_with_labels web '{HAPROXY_0_VHOST: "fast.example"}' '.id = "/fast" | .cpus = 0.1 | .mem = 128 | .cmd = "printf \"global\\nmaxconn 500\\nlisten web\\nmode http\\nbind :$PORT0\\nhttp-request return status 200 content-type text/plain string hello\\n\" >cfg && exec /usr/sbin/haproxy -f cfg"'
-    soon_says_hello routed fast.example && sleep 5 && wrk -t1 -c20 -d15s -H 'Host: fast.example' "http://$public/" >wrk.txt || return
+    start_with_labels web '{HAPROXY_0_VHOST: "fast.example", HAPROXY_0_PORT: "10009"}' '.id = "/fast" | .cpus = 0.1 | .mem = 128 | .cmd = "printf \"global\\nmaxconn 500\\nlisten web\\nmode http\\nbind :$PORT0\\nhttp-request return status 200 content-type text/plain string hello\\n\" >cfg && exec /usr/sbin/haproxy -f cfg"'
+    soon_says_hello routed fast.example && sleep 5 && wrk -t1 -c20 -d15s -H 'Host: fast.example' "http://$public:10009/" >wrk.txt || return
     note "$1: $(awk '/^Requests/ { print $2 }' wrk.txt) requests a second"
     remove fast && ! grep Non-2xx wrk.txt
 }
