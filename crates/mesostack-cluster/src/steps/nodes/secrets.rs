@@ -110,7 +110,7 @@ impl RunContext<'_> {
         let behind = behind.filter_map(|copy| self.desired.spec.node(Role::Master, copy.number));
         for master in behind.collect::<Vec<_>>() {
             let at = self.endpoint(&master)?;
-            let deadline = Instant::now() + SAVING_INTERVAL;
+            let deadline = Instant::now() + lengthened(SAVING_INTERVAL);
             self.nodes()?.save_secrets(&at, &secrets.to_text(), deadline).await?;
         }
         Ok(secrets)
@@ -133,7 +133,7 @@ impl RunContext<'_> {
                 return Err(StepError::Secrets(why.to_owned()));
             }
             let masters = self.reachable_masters();
-            let until = deadline.min(Instant::now() + SAVING_INTERVAL);
+            let until = deadline.min(Instant::now() + lengthened(SAVING_INTERVAL));
             let saving = masters.iter().map(|master| nodes.save_secrets(master, secrets, until).boxed());
             let saving = saving.collect::<Vec<_>>();
             let error = if saving.is_empty() {
