@@ -335,7 +335,7 @@ async fn examine_nodes(cluster: &Cluster, observed: &Observed) -> Vec<Check> {
                     let names = failed.iter().map(|(_, node)| node.clone()).collect::<Vec<_>>();
                     let message = format!("{} of {} do not answer: {}; {error}", names.len(), existing.len(), listed(&names));
                     let cure = match names.len() == existing.len() {
-                        _ if error.is_slow() => SLOW_MACHINE_HELP,
+                        true if error.is_slow() => SLOW_MACHINE_HELP,
                         true => "check `access.allow`, and whether the cluster's machines run (`mesostack plan`)",
                         false => "`mesostack plan` shows stopped machines; `mesostack replace NODE` replaces a broken one",
                     };
