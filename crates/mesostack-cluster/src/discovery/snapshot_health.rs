@@ -10,8 +10,8 @@ use crate::{
 };
 
 impl Snapshots {
-    /// Notes a listed snapshot that has failed or is stuck. Newer snapshots have to come first.
-    pub(super) fn note_problem(&mut self, listed: &resource::Snapshot, now: Timestamp) {
+    /// Notes a listed snapshot that runs, has failed or is stuck. Newer snapshots have to come first.
+    pub(super) fn note_progress(&mut self, listed: &resource::Snapshot, now: Timestamp) {
         let Some(created) = listed.created else { return };
         let disk = listed.volume_id.clone();
         match Progress::of(listed, now) {
@@ -19,7 +19,8 @@ impl Snapshots {
             Progress::Stuck => {
                 self.stuck.insert(disk, created);
             }
-            Progress::Running | Progress::Finished | Progress::Unusable => {}
+            Progress::Running => self.booked_gib += listed.virtual_size >> 30,
+            Progress::Finished | Progress::Unusable => {}
         }
     }
 

@@ -81,8 +81,10 @@ impl Observed {
         listed.sort_by_key(|snapshot| Reverse(snapshot.created));
         self.snapshots.by_agent.clear();
         self.snapshots.failed.clear();
+        self.snapshots.stuck.clear();
+        self.snapshots.booked_gib = 0;
         for row in &listed {
-            self.snapshots.note_problem(row, now);
+            self.snapshots.note_progress(row, now);
             if snapshots::is_of_unfinished_backup(row) {
                 self.snapshots.of_unfinished_backups.insert(row.id.clone());
             }

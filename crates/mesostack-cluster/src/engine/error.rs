@@ -258,6 +258,14 @@ pub enum StepError {
         /// The job's error.
         source: Box<cloudstack::Error>,
     },
+    /// The cloud takes no snapshot of a disk that has an unfinished snapshot.
+    #[error(
+        "the disk gets no snapshot, since its snapshot {id} has never ended. Ask the cloud's administrator to remove that snapshot"
+    )]
+    SnapshotStuck {
+        /// The id of the unfinished snapshot.
+        id: cloudstack::Id,
+    },
     /// The cluster's secrets cannot be read or made.
     #[error("the cluster's passwords cannot be used: {0}")]
     Secrets(String),

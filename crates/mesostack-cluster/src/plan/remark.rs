@@ -113,6 +113,9 @@ pub(crate) enum Remark<'a> {
         count: usize,
     },
     PoliciesOutlastStop,
+    DisksOfRestoresKept {
+        ids: Vec<&'a Id>,
+    },
     LocalDataDisks {
         offering: &'a str,
     },
@@ -268,6 +271,11 @@ impl fmt::Display for Remark<'_> {
                 "! the cloud deletes {} together with the data disk {id}, if snapshot.backup.to.secondary is off. CloudStack before 4.19 \
                  does not show that, so ask the cloud's administrator",
                 counted(*count, "snapshot")
+            ),
+            Self::DisksOfRestoresKept { ids } => write!(
+                f,
+                "the data disks that restores have left are kept too: {}. --delete-data-disks deletes them",
+                join_first_few(ids)
             ),
             Self::PoliciesOutlastStop => write!(
                 f,

@@ -7,7 +7,7 @@ use mesostack_config::{Node, NodeName, Role};
 use super::{data_disk_drift, insertions::Insertions};
 use crate::{
     desired::{Desired, WantedMachine},
-    plan::Plan,
+    plan::{Plan, Remark},
     state::{DataDisk, MachineState, Observed, Obstacle},
     steps::{Action, AttachDataDisk, CreateDataDisk, DeleteDataDisk, RemoveLostAgent},
     storage::lost_disks::LostDisk,
@@ -163,6 +163,11 @@ pub(super) fn insert_destruction(desired: &Desired, observed: &Observed, plan: &
     insertions.insert_into(plan);
     if !deletes {
         data_disk_drift::add_kept_remark(disks.by_agent.values().filter(|disk| disk.is_tagged), plan);
+        let of_restores = observed.snapshots.former_disks.iter().chain(&observed.snapshots.unused_copies);
+        let ids = of_restores.map(|(_, disk)| &disk.reference.id).collect::<Vec<_>>();
+        if !ids.is_empty() {
+            plan.add_remark(Remark::DisksOfRestoresKept { ids });
+        }
     }
     if !obstacles.is_empty() {
         plan.steps = Vec::new();

@@ -100,6 +100,7 @@ pub(super) fn shortages(observed: &Observed, more_snapshots: u64, more_gib: u64)
             && !observed.snapshots.stay_on_primary_storage()
             && let Some((limit, used)) = owner.secondary_storage_gib()
         {
+            let used = used.saturating_sub(observed.snapshots.booked_gib);
             shortages.push(Shortage {
                 allowance,
                 holder,

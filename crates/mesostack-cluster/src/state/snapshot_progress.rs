@@ -11,6 +11,8 @@ pub(crate) const FINISHED: &str = "BackedUp";
 pub(crate) const COPY_TIMEOUT: Duration = Duration::from_secs(6 * 60 * 60);
 /// The time in which a snapshot's job is expected to begin. A job that fails early leaves its snapshot `Allocated`.
 const JOB_BEGINS_WITHIN: Duration = Duration::from_secs(2 * 60);
+/// The time after which CloudStack has taken a job out of its machine's queue: the default of `job.cancel.threshold.minutes`, and a margin.
+const JOB_ENDS_WITHIN: Duration = Duration::from_secs(65 * 60);
 /// The time in which CloudStack starts a due snapshot: the default of `snapshot.poll.interval`, and a minute for the clocks.
 pub(crate) const POLICY_DELAY: SignedDuration = SignedDuration::from_mins(6);
 /// The time that a drain and the stop of a machine are expected to take.
@@ -41,6 +43,17 @@ impl Progress {
             _ => Self::Unusable,
         }
     }
+}
+
+pub(crate) fn is_running(listed: &resource::Snapshot, now: Timestamp) -> bool {
+    Progress::of(listed, now) == Progress::Running
+}
+
+/// Returns true if the jobs of the disk's machine would wait for the snapshot.
+///
+/// A snapshot can stay `BackingUp` without its job, since the copy is slow or stuck. The volume is `Ready` in that state.
+pub(crate) fn blocks_machine(listed: &resource::Snapshot, now: Timestamp) -> bool {
+    is_running(listed, now) && (listed.state != "BackingUp" || listed.created > Some(now - JOB_ENDS_WITHIN))
 }
 
 /// Returns a time of the policy whose snapshot can begin before an agent that leaves now has stopped.

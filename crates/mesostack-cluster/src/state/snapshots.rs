@@ -21,6 +21,8 @@ pub struct Snapshots {
     pub(crate) stuck: BTreeMap<Id, Timestamp>,
     /// The locations of the finished snapshots that are not known to be on secondary storage, by the ids of the snapshots.
     pub(crate) locations: BTreeMap<Id, SnapshotLocation>,
+    /// The storage that running snapshots have booked. At their end, the cloud frees the part that they do not need.
+    pub(crate) booked_gib: u64,
     /// The ids of the snapshots whose backups have not marked them as finished.
     pub(crate) of_unfinished_backups: BTreeSet<Id>,
     /// The time at which the snapshots were listed.

@@ -8,7 +8,9 @@ use std::{fmt, path::Path, time::Duration};
 
 use futures::{StreamExt, stream};
 use mesostack_backup::{BackupSource, ClusterPart, Recipient, SavedAgent, SavedSecrets, SecretsPart, Taken};
-use mesostack_cluster::{Action, AppRestore, BackupPlans, Observed, Plan, plan_backup_snapshots};
+use mesostack_cluster::{
+    Action, AppRestore, BackupPlans, ONLY_PRIMARY_STORAGE, Observed, Plan, plan_backup_snapshots,
+};
 use mesostack_config::lengthened;
 use mesostack_messages::{ErrorContext, UserError, events::Event};
 use mesostack_node::host_name;
@@ -184,8 +186,13 @@ async fn carry_out(
     let room_made = apply(observed, plans.room).await;
     flush_disks(operation, observed).await?;
     apply(observed, plans.snapshots.clone()).await?;
+    let was_known = observed.snapshots.stay_on_primary_storage();
     let mut observed = operation.observe_existing().await?;
     operation.read(observed.read_snapshots(&operation.client)).await?;
+    // Only a snapshot shows this setting. `status` repeats the warning, so that cron need not mail it each night.
+    if observed.snapshots.stay_on_primary_storage() && !was_known {
+        warn(operation, ONLY_PRIMARY_STORAGE.to_owned());
+    }
 
     parts.snapshots = plans.snapshots;
     parts.missing.extend(plans.skipped_agents.into_iter().map(|agent| MissingPart::Snapshot { agent }));

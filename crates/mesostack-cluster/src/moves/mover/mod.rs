@@ -136,6 +136,11 @@ impl Mover {
         self.awaits_room_until = until;
     }
 
+    /// Gives the expected agents more time, since the run was delayed.
+    pub(crate) fn expect_later(&mut self, delay: Duration) {
+        self.awaits_room_until += delay;
+    }
+
     /// Keeps new tasks from a marked agent whose step has not begun.
     pub(crate) fn plan(&mut self, agent: Ipv4Addr, departure: Departure) {
         self.departures.insert(agent, LeavingAgent { departure, stage: Stage::Planned });

@@ -50,7 +50,7 @@ impl StepKind for EndTasks {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let agents = self.running_agents(run, work).await?;
-        run.await_snapshots(work, &agents).await?;
+        run.await_snapshots(work, &Vec::from_iter(agents.iter().map(|node| run.host_name(node)))).await?;
         // Otherwise Marathon would start the first tasks again on agents that are not draining yet. A drain deactivates its agent too.
         run.deactivate(&agents).await?;
         let outcomes =

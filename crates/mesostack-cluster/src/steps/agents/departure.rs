@@ -80,10 +80,6 @@ impl RunContext<'_> {
     /// Waits until the cluster can do without an agent, checks its volumes, and moves Marathon's tasks. Then the agent may be
     /// drained. `agent` has the address that the masters know.
     pub(super) async fn let_leave(&self, work: &Work, agent: &Node, way: Way) -> Result<(), StepError> {
-        // An agent that only gets a new id keeps its machine.
-        if way != Way::NewId {
-            self.await_snapshots(work, &[agent]).await?;
-        }
         let departure = if way == Way::Marked {
             marked_departure(&self.desired, &self.host_name(agent))
         } else {

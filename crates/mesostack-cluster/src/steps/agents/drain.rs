@@ -6,6 +6,7 @@ use mesostack_config::Node;
 use mesostack_messages::events::Work;
 use mesostack_node::{DrainOutcome, DrainedAgent};
 use serde::Serialize;
+use tokio::time::Instant;
 
 use super::{Effect, Line, RunContext, StepKind, StepResult};
 use crate::{
@@ -34,6 +35,10 @@ impl StepKind for MarkPendingRemoval {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        // The new machines are created after all marked agents are gone, so each agent depends on the snapshots of all.
+        let began = Instant::now();
+        run.await_snapshots(work, &self.host_names).await?;
+        run.moves.mover().expect_later(began.elapsed());
         run.check_volumes(self.host_names.iter().map(String::as_str).collect()).await?;
         run.update_tags(work, &self.tags, &[]).await?;
         Ok(None)
@@ -75,7 +80,7 @@ impl StepKind for Drain {
         let drained = async {
             run.let_leave(work, &self.node, Way::Marked).await?;
             // A snapshot can have begun during the moves.
-            run.await_snapshots(work, &[&self.node]).await?;
+            run.await_snapshots(work, std::slice::from_ref(&self.host_name)).await?;
             match run.drain(work, &self.node).await? {
                 failed @ (DrainOutcome::NoLeader | DrainOutcome::Refused(_))
                     if run.protects_applications() =>

@@ -47,6 +47,7 @@ impl StepKind for Leave {
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let wanted = Vec::from_iter(run.desired.machine(&self.host_name));
         run.check_unread_limits_for(work, &wanted, NewDataDisks::Created).await?;
+        run.await_snapshots(work, std::slice::from_ref(&self.host_name)).await?;
         run.let_leave(work, &self.node, Way::Upgrade).await?;
         run.update_tags(work, std::slice::from_ref(&self.tag), &[]).await?;
         run.engine.departures.keep();

@@ -10,7 +10,6 @@ use cloudstack::{
 };
 use futures::future::try_join_all;
 use jiff::Timestamp;
-use mesostack_config::Node;
 use mesostack_messages::events::Work;
 use tokio::time::{Instant, sleep};
 
@@ -19,7 +18,7 @@ use crate::{
     engine::{OnDuplicate, StepError},
     state::{
         SnapshotPolicy,
-        snapshot_progress::{COPY_TIMEOUT, POLICY_DELAY, Progress, imminent_time},
+        snapshot_progress::{COPY_TIMEOUT, POLICY_DELAY, blocks_machine, imminent_time, is_running},
     },
 };
 
@@ -27,6 +26,13 @@ use crate::{
 const WATCH_INTERVAL: Duration = Duration::from_secs(60);
 /// The time after which a failed copy is not repeated. By default, CloudStack ends the job of a copy after an hour.
 const LATE_FAILURE: Duration = Duration::from_secs(55 * 60);
+
+/// Parts of CloudStack's refusals during a snapshot. With Ceph, the volume is `Ready` again after seconds.
+const BUSY_DISK_TEXTS: [&str; 3] =
+    ["but Snapshotting", "Volume state must be in", "other active snapshot tasks"];
+
+/// A function that returns true if a step has to wait for a snapshot at a time.
+type IsAwaited = fn(&resource::Snapshot, Timestamp) -> bool;
 
 /// An end of a copy's job after which the job is not repeated.
 enum CopyJob<T> {
@@ -46,16 +52,15 @@ impl RunContext<'_> {
     pub(in crate::steps) async fn await_snapshots(
         &self,
         work: &Work,
-        agents: &[&Node],
+        host_names: &[String],
     ) -> Result<(), StepError> {
-        let mounted =
-            agents.iter().filter_map(|agent| self.observed.mounted_data_disk(&self.host_name(agent)));
+        let mounted = host_names.iter().filter_map(|agent| self.observed.mounted_data_disk(agent));
         let disks = mounted.map(|disk| &disk.reference.id).collect::<Vec<_>>();
         let waiting = async {
-            self.await_idle_disks(work, &disks).await?;
+            self.await_idle_disks(work, &disks, blocks_machine).await?;
             let times = try_join_all(disks.iter().map(|disk| self.await_policy(work, disk))).await?;
             if times.iter().any(Option::is_some) {
-                self.await_idle_disks(work, &disks).await?;
+                self.await_idle_disks(work, &disks, blocks_machine).await?;
             }
             Ok(())
         };
@@ -66,11 +71,16 @@ impl RunContext<'_> {
         }
     }
 
-    /// Waits until none of the disks has a running snapshot.
-    pub(super) async fn await_idle_disks(&self, work: &Work, disks: &[&Id]) -> Result<(), StepError> {
+    /// Waits until none of the disks has an awaited snapshot.
+    pub(super) async fn await_idle_disks(
+        &self,
+        work: &Work,
+        disks: &[&Id],
+        is_awaited: IsAwaited,
+    ) -> Result<(), StepError> {
         let began = Instant::now();
         let check = async || {
-            Ok(match self.end_of_running_snapshot(disks).await? {
+            Ok(match self.end_of_running_snapshot(disks, is_awaited).await? {
                 Some(waits_for) => Check::during_copy(waits_for, began),
                 None => Check::Done(()),
             })
@@ -79,26 +89,23 @@ impl RunContext<'_> {
     }
 
     /// Describes the wait for a running snapshot of one of the disks, if there is such a snapshot.
-    async fn end_of_running_snapshot(&self, disks: &[&Id]) -> Result<Option<String>, StepError> {
+    async fn end_of_running_snapshot(
+        &self,
+        disks: &[&Id],
+        is_awaited: IsAwaited,
+    ) -> Result<Option<String>, StepError> {
         let command = match disks {
             [] => return Ok(None),
             [only] => ListSnapshots::new().volume_id(*only),
             _ => ListSnapshots::new(),
         };
-        let running = self.running_snapshots(&command).await?;
-        let snapshot = running.iter().find(|snapshot| disks.contains(&&snapshot.volume_id));
+        let client = &self.engine.client;
+        let listed = client.list(&command).await?;
+        let snapshot = listed
+            .iter()
+            .find(|snapshot| disks.contains(&&snapshot.volume_id) && is_awaited(snapshot, client.now()));
         Ok(snapshot
             .map(|snapshot| format!("the cloud to finish the snapshot {}", snapshot.name.escape_debug())))
-    }
-
-    pub(super) async fn running_snapshots(
-        &self,
-        command: &ListSnapshots,
-    ) -> Result<Vec<resource::Snapshot>, cloudstack::Error> {
-        let client = &self.engine.client;
-        let mut listed = client.list(command).await?;
-        listed.retain(|snapshot| Progress::of(snapshot, client.now()) == Progress::Running);
-        Ok(listed)
     }
 
     /// Waits until an imminent snapshot of the disk's policies has begun, or is no longer expected. Returns the time of that snapshot.
@@ -177,7 +184,7 @@ impl RunContext<'_> {
                 disk.name.escape_debug()
             )));
         }
-        self.end_of_running_snapshot(&Vec::from_iter(disks.iter().map(|disk| &disk.id))).await
+        self.end_of_running_snapshot(&Vec::from_iter(disks.iter().map(|disk| &disk.id)), is_running).await
     }
 
     /// Changes a disk. If the cloud refuses during a copy of the disk, repeats the change after that copy.
@@ -193,8 +200,12 @@ impl RunContext<'_> {
             )
         };
         let result = Box::pin(change()).await;
-        let is_refused = matches!(&result, Err(StepError::Cloud(error)) if error.code().is_some());
-        if !is_refused || !matches!(copied().await, Ok(Some(_))) {
+        let refusal = match &result {
+            Err(StepError::Cloud(error)) if error.code().is_some() => error.to_string(),
+            _ => return result,
+        };
+        let was_busy = BUSY_DISK_TEXTS.iter().any(|text| refusal.contains(text));
+        if !was_busy && !matches!(copied().await, Ok(Some(_))) {
             return result;
         }
         let began = Instant::now();

@@ -14,7 +14,10 @@ use super::{Check, Effect, Line, RunContext, StepKind, StepResult};
 use crate::{
     engine::{ConcurrencyGroup, StepError},
     record::snapshots,
-    state::{ResourceRef, SnapshotOrigin, snapshot_progress::Progress},
+    state::{
+        ResourceRef, SnapshotOrigin,
+        snapshot_progress::{Progress, is_running},
+    },
 };
 
 /// The time between the end of a snapshot and the correction of the account's used storage.
@@ -52,8 +55,6 @@ impl StepKind for TakeSnapshot {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        // CloudStack takes one snapshot of a volume at a time. A policy or a killed run can have begun another snapshot.
-        run.await_idle_disks(work, &[&self.disk.id]).await?;
         let find = async || self.adopt(run, work).await;
         // Only a restore uses the name of an earlier run.
         if self.origin == SnapshotOrigin::Restore
@@ -64,13 +65,30 @@ impl StepKind for TakeSnapshot {
         let tags = TagList::from_iter([(snapshots::first_tag_key(self.origin), self.agent.as_str())]);
         let command = CreateSnapshot::new(&self.disk.id).name(&self.snapshot).tags(tags);
         let start = async || run.start_when_it_fits(work, &command).await;
-        let take = async || run.copy_once::<CreateSnapshot>(work, &find, &start).await;
-        let taken = run.change_between_copies(work, &self.disk.id, take).await?;
-        Ok(Some(taken.id.to_string()))
+        let take = async || {
+            // CloudStack takes one snapshot of a volume at a time. A policy or a killed run can have begun another snapshot.
+            run.await_idle_disks(work, &[&self.disk.id], is_running).await?;
+            run.copy_once::<CreateSnapshot>(work, &find, &start).await
+        };
+        match run.change_between_copies(work, &self.disk.id, take).await {
+            // The state in the job's result can be outdated.
+            Ok(taken) => Ok(Some(taken.id.to_string())),
+            Err(error @ StepError::Cloud(_)) => Err(self.stuck_snapshot(run).await.unwrap_or(error)),
+            Err(error) => Err(error),
+        }
     }
 }
 
 impl TakeSnapshot {
+    /// Returns the error for a stuck snapshot of the disk. KVM and VMware then get no other snapshot, and CloudStack only asks to try later.
+    async fn stuck_snapshot(&self, run: &RunContext<'_>) -> Option<StepError> {
+        let client = &run.engine.client;
+        let listed = client.list(&ListSnapshots::new().volume_id(&self.disk.id)).await.ok()?;
+        let stuck =
+            listed.into_iter().find(|listed| Progress::of(listed, client.now()) == Progress::Stuck)?;
+        Some(StepError::SnapshotStuck { id: stuck.id })
+    }
+
     /// Waits for the snapshot of an earlier attempt, and returns that snapshot if it has succeeded.
     async fn adopt(
         &self,
@@ -78,11 +96,18 @@ impl TakeSnapshot {
         work: &Work,
     ) -> Result<Option<resource::Snapshot>, StepError> {
         let client = &run.engine.client;
-        run.await_idle_disks(work, &[&self.disk.id]).await?;
+        run.await_idle_disks(work, &[&self.disk.id], is_running).await?;
         let listed = client.list(&ListSnapshots::new().volume_id(&self.disk.id)).await?;
-        let taken = listed.into_iter().find(|listed| {
-            listed.name == self.snapshot && Progress::of(listed, client.now()) == Progress::Finished
-        });
+        let own = |progress| {
+            listed
+                .iter()
+                .find(|listed| listed.name == self.snapshot && Progress::of(listed, client.now()) == progress)
+        };
+        // Another attempt could hold the lease for another six hours.
+        if let Some(stuck) = own(Progress::Stuck) {
+            return Err(StepError::SnapshotStuck { id: stuck.id.clone() });
+        }
+        let taken = own(Progress::Finished).cloned();
         // CloudStack writes the tags only if the snapshot's job has succeeded.
         if let Some(untagged) = taken.as_ref().filter(|taken| taken.tags.is_empty()) {
             snapshots::add_tag(
@@ -117,18 +142,24 @@ impl RunContext<'_> {
                 Err(error) if error.is_limit() && !is_last_attempt => error,
                 result => return result,
             };
-            let running = self.running_snapshots(&ListSnapshots::new()).await?;
-            is_last_attempt = running.is_empty();
-            if self.await_room(work, running.len(), began).await.is_err() {
+            let running = self.count_running_snapshots().await?;
+            is_last_attempt = running == 0;
+            if self.await_room(work, running, began).await.is_err() {
                 return Err(refusal);
             }
         }
     }
 
+    async fn count_running_snapshots(&self) -> Result<usize, cloudstack::Error> {
+        let client = &self.engine.client;
+        let listed = client.list(&ListSnapshots::new()).await?;
+        Ok(listed.iter().filter(|snapshot| is_running(snapshot, client.now())).count())
+    }
+
     /// Waits until fewer snapshots than `running` run, and the cloud has counted the storage that is free again.
     async fn await_room(&self, work: &Work, running: usize, began: Instant) -> Result<(), StepError> {
         let check = async || {
-            if running == 0 || self.running_snapshots(&ListSnapshots::new()).await?.len() < running {
+            if running == 0 || self.count_running_snapshots().await? < running {
                 return Ok(Check::Done(()));
             }
             Ok(Check::during_copy(

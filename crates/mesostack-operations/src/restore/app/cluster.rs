@@ -8,8 +8,7 @@ use cloudstack::Id;
 use futures::{FutureExt, future::join_all};
 use mesostack_cluster::{
     AppRestore, Desired, Observed, PersistentVolume, Plan, Snapshot, plan_app_restore_record,
-    plan_policies_pause, plan_policies_return, plan_temporary_disk, plan_temporary_disk_attachment,
-    plan_temporary_disks_release,
+    plan_policies_return, plan_temporary_disk, plan_temporary_disk_attachment, plan_temporary_disks_release,
 };
 use mesostack_config::{Role, lengthened};
 use mesostack_messages::{ErrorContext, UserError, events::Steps};
@@ -97,7 +96,7 @@ impl<'a> Cluster<'a> {
     }
 
     /// Applies a plan, and reads the cloud again.
-    async fn apply(&mut self, confirmed: &Confirmed<'_>, plan: Plan) -> Result<()> {
+    pub(super) async fn apply(&mut self, confirmed: &Confirmed<'_>, plan: Plan) -> Result<()> {
         if !plan.is_empty() {
             confirmed.apply(Planned::new(&self.desired, self.observed.clone(), plan)).boxed_local().await?;
             self.observed = self.operation.observe_existing().await?;
@@ -120,34 +119,18 @@ impl<'a> Cluster<'a> {
         self.apply(confirmed, plan).await
     }
 
-    /// Deletes the policies that would delete these snapshots during their copies.
-    pub(super) async fn pause_policies(
-        &mut self,
-        confirmed: &Confirmed<'_>,
-        snapshots: &[&Snapshot],
-    ) -> Result<()> {
-        if snapshots.iter().all(|snapshot| snapshot.interval.is_none()) {
-            return Ok(());
-        }
-        let operation = self.operation;
-        operation.read(self.observed.read_snapshots(&operation.client)).await?;
-        operation.read(self.observed.read_policies(&operation.client, &self.desired)).await?;
-        let plan = plan_policies_pause(&self.desired, &self.observed, snapshots);
-        if !plan.is_empty() {
-            operation.command.note("a snapshot policy is paused until the data is copied, since the policy would soon delete the snapshot");
-        }
-        self.apply(confirmed, plan).await
-    }
-
     /// Sets the policies again that this restore or an interrupted restore has paused. A refusal does not end the restore.
     pub(super) async fn resume_policies(&mut self, confirmed: &Confirmed<'_>) -> Result<()> {
         let operation = self.operation;
-        operation.read(self.observed.read_policies(&operation.client, &self.desired)).await?;
-        let plan = plan_policies_return(&self.desired, &self.observed);
-        match self.apply(confirmed, plan).await {
+        let resuming = async {
+            operation.read(self.observed.read_policies(&operation.client, &self.desired)).await?;
+            let plan = plan_policies_return(&self.desired, &self.observed);
+            self.apply(confirmed, plan).await
+        };
+        match resuming.await {
             Err(error) if !operation.stop.is_cancelled() => {
                 operation.command.note(&format!(
-                    "a data disk lacks its snapshot policy: {error}. `mesostack apply` sets the policy"
+                    "a data disk can lack its snapshot policy: {error}. `mesostack apply` sets the policy"
                 ));
                 Ok(())
             }

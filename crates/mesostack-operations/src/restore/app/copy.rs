@@ -9,7 +9,7 @@ use cloudstack::Id;
 use futures::FutureExt;
 use jiff::Timestamp;
 use mesostack_backup::Change;
-use mesostack_cluster::{Obstacle, PersistentVolume, temporary_disk_obstacles};
+use mesostack_cluster::{Obstacle, PersistentVolume, Plan, plan_policies_pause, temporary_disk_obstacles};
 use mesostack_messages::{
     UserError,
     events::{Event, Steps, Work},
@@ -45,6 +45,8 @@ pub(super) struct CopyPlan<'a> {
     volumes: Vec<PersistentVolume>,
     /// The expected transfers. The list is empty if the snapshots have to be searched first.
     expected: Vec<Transfer>,
+    /// The deletion of the policies that would delete the snapshots during their copies.
+    pub(super) policies_pause: Box<Plan>,
 }
 
 /// The volumes that the snapshots really have.
@@ -91,7 +93,20 @@ impl<'a> CopyPlan<'a> {
             Some(instances) => choice::transfers(saved, &instances, &volumes)?,
             None => Vec::new(),
         };
-        Ok(Self { target, saved, snapshots: sources.snapshots, deployment, volumes, expected })
+        let copied = Vec::from_iter(sources.snapshots.iter().map(|source| &source.snapshot));
+        if copied.iter().any(|snapshot| snapshot.interval.is_some()) {
+            operation.read(cluster.observed.read_policies(&operation.client, &cluster.desired)).await?;
+        }
+        let policies_pause = Box::new(plan_policies_pause(&cluster.desired, &cluster.observed, &copied));
+        Ok(Self {
+            target,
+            saved,
+            snapshots: sources.snapshots,
+            deployment,
+            volumes,
+            expected,
+            policies_pause,
+        })
     }
 
     pub(super) fn snapshot_ids(&self) -> BTreeSet<Id> {
@@ -129,9 +144,7 @@ impl<'a> CopyPlan<'a> {
         confirmed: &Confirmed<'_>,
         run: &str,
     ) -> Result<Option<Vec<Transfer>>> {
-        cluster
-            .pause_policies(confirmed, &Vec::from_iter(self.snapshots.iter().map(|source| &source.snapshot)))
-            .await?;
+        cluster.apply(confirmed, Plan::clone(&self.policies_pause)).await?;
         let found = self.search(cluster, confirmed).boxed_local().await?;
         if found.instances.is_empty() {
             return Err(Refused::NotInSnapshots { application: self.saved.application.clone() }.into());

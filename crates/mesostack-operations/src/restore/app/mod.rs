@@ -100,7 +100,14 @@ pub async fn restore_app(operation: &Operation<'_>, request: &AppRequest<'_>) ->
         }
         overview.show(operation)?;
         let question = overview.question();
-        let planned = Planned::new(&cluster.desired, cluster.observed, Plan::default());
+        let policies_pause = match &task {
+Task::Begin(NextData::Snapshots(plan)) => Plan::clone(&plan.policies_pause),
+_ => Plan::default(),
+};
+if !policies_pause.is_empty() {
+operation.command.note("a snapshot policy would soon delete a needed snapshot, so that policy is paused until the data is copied");
+}
+let planned = Planned::new(&cluster.desired, cluster.observed, policies_pause);
         Ok(Proposal::ask(question, planned, async move |confirmed, _| task.run(confirmed, request).await))
     });
     Ok(restoring.await?.flatten())
