@@ -165,6 +165,18 @@ impl TestCommand {
             .collect()
     }
 
+    /// Returns what the steps of all runs have waited for.
+    pub(crate) fn waits(&self) -> String {
+        let events = self.journals.events.lock().expect("no panic");
+        events
+            .iter()
+            .filter_map(|event| match event {
+                Event::Waiting { waits_for, .. } => Some(waits_for.as_str()),
+                _ => None,
+            })
+            .collect()
+    }
+
     /// Lists the finished steps of each journal of a run that succeeded.
     pub(crate) fn journals(&self) -> Vec<Vec<String>> {
         let mut journals = Vec::new();

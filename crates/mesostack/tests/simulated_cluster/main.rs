@@ -82,6 +82,7 @@ mod spread;
 mod stock_accounts;
 mod stop;
 mod stopped_services;
+mod storage;
 mod strict_status;
 mod surge;
 mod task_secrets;

@@ -33,6 +33,7 @@ use crate::{
     passwords::Passwords,
     roles::Roles,
     scheduler::Scheduler,
+    storage::drain_log::DrainLog,
     upgrade_model::UpgradeModel,
     volumes::Volumes,
     voters::Voters,
@@ -59,6 +60,8 @@ pub(crate) struct FakeNodes {
     pub(crate) scheduler: Mutex<Scheduler>,
     /// The drained agents, in their order.
     pub(crate) drained: Mutex<Vec<String>>,
+    /// The times of the drains, if a test watches them.
+    pub(crate) drain_log: Mutex<DrainLog>,
     /// The agents that were marked as gone or removed as lost, in their order.
     pub(crate) removals: Mutex<Vec<String>>,
     /// The nodes whose configurations changed, in their order.
@@ -401,7 +404,8 @@ impl Nodes for FakeNodes {
 
     async fn agent_resources(&self, _: &[NodeEndpoint]) -> Option<Vec<AgentResources>> {
         sleep(Duration::from_millis(100)).await;
-        self.upgrade.lock().expect("no panic").as_ref().map(UpgradeModel::agent_resources)
+        let of_model = self.upgrade.lock().expect("no panic").as_ref().map(UpgradeModel::agent_resources);
+        of_model.or_else(|| self.scheduler.lock().expect("no panic").agent_resources())
     }
 
     async fn workloads(&self, _: &[NodeEndpoint]) -> Option<Workloads> {
@@ -476,6 +480,7 @@ impl Nodes for FakeNodes {
         _: &ReportWait<'_>,
     ) -> DrainOutcome {
         assert!(!masters.is_empty(), "no master to ask");
+        self.log_drain(agent).await;
         sleep(Duration::from_secs(4)).await;
         if self.leaderless.load(Ordering::Relaxed) {
             return DrainOutcome::NoLeader;

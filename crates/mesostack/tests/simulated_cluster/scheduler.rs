@@ -10,8 +10,8 @@ use std::{
 };
 
 use mesos::{
-    Address, AgentCapacity, Amounts, Capacity, Constraint, DefinitionKind, Instance, Needs, RegisteredAgent,
-    RunSpec,
+    Address, AgentCapacity, AgentResources, Amounts, Capacity, Constraint, DefinitionKind, Instance, Needs,
+    RegisteredAgent, RunSpec,
 };
 use mesostack_node::{ChangeOutcome, NodeEndpoint, WorkloadChange, Workloads};
 use tokio::time::Instant;
@@ -42,6 +42,8 @@ pub(crate) struct Scheduler {
     /// True if the first agent with room gets each instance, as the first offer does in Marathon.
     pub(crate) fills_agents: bool,
     pub(crate) is_silent: bool,
+    /// True if the masters report the resources of these agents. An upgrade of agents needs that, or the model of upgrades.
+    pub(crate) reports_resources: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -310,6 +312,18 @@ impl Scheduler {
         });
         let capacity = Capacity { agents: agents.collect(), expects_agents: false };
         Workloads { capacity, run_specs: (!self.is_silent).then(|| run_specs.collect()) }
+    }
+
+    pub(crate) fn agent_resources(&mut self) -> Option<Vec<AgentResources>> {
+        let cpus = |count: usize| BTreeMap::from([("cpus".to_owned(), count.to_string())]);
+        let agents = self.reports_resources.then(|| self.workloads())?.capacity.agents;
+        let resources = agents.into_iter().map(|listed| AgentResources {
+            used: cpus(self.tasks_on(&listed.agent.hostname)),
+            total: cpus(PROCESSORS),
+            attributes: BTreeMap::new(),
+            agent: listed.agent,
+        });
+        Some(resources.collect())
     }
 
     /// Returns true if a ready task has this address.

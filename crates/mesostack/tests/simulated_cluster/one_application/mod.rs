@@ -6,4 +6,5 @@ mod kills;
 pub(crate) mod marathon;
 mod refusals;
 mod restores;
+mod rotation;
 mod shop;

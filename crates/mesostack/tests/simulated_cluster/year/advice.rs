@@ -199,7 +199,7 @@ impl World {
         let file = self.team_file;
         let of_policy = if file.daily == 0 { 0 } else { file.daily + 1 };
         let needed =
-            u64::from(file.agents + file.db_agents) * (of_policy + 3) + self.snapshots_of_earlier_disks();
+            u64::from(file.agents + file.db_agents) * (of_policy + 3) + self.snapshots_without_rotation();
         let needed = i64::try_from(needed).expect("a small number");
         if messages.contains("limit volume") {
             self.log += "# the administrator raises the limit of volumes\n";
@@ -222,11 +222,16 @@ impl World {
         true
     }
 
-    fn snapshots_of_earlier_disks(&self) -> u64 {
+    /// Counts the snapshots of earlier disks, and the snapshots of others.
+    fn snapshots_without_rotation(&self) -> u64 {
         let present = self.cloud.serving_disks();
         let earlier =
             self.cloud.snapshots.iter().filter(|one| present.values().all(|disk| one["volumeid"] != *disk));
-        earlier.count() as u64
+        let of_others = self
+            .cloud
+            .snapshots_of_others()
+            .filter(|one| present.values().any(|disk| one["volumeid"] == *disk));
+        earlier.chain(of_others).count() as u64
     }
 
     /// Gives the team's file the agents that a backup has, as the guide asks before the restore of a lost cluster.

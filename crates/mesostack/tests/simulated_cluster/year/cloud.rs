@@ -97,6 +97,11 @@ impl Cloud {
         self.snapshots.iter().any(|snapshot| snapshot["id"] == id)
     }
 
+    /// Lists the snapshots without a tag, which mesostack never deletes.
+    pub(super) fn snapshots_of_others(&self) -> impl Iterator<Item = &Value> {
+        self.snapshots.iter().filter(|snapshot| snapshot["tags"][0].is_null())
+    }
+
     /// Returns the number of snapshots that the policies of a disk keep.
     pub(super) fn kept_by_policies(&self, disk: &str) -> u64 {
         let own = self.policies.iter().filter(|policy| policy["volumeid"] == disk);
@@ -114,10 +119,10 @@ impl Cloud {
             || self.disks.iter().any(|disk| field(disk, "name").contains("-temporary-"))
     }
 
-    /// Returns a text that changes with each change of the tags, the machines or the disks.
+    /// Returns a text that changes with each change of the tags, the machines, the disks or the number of policies.
     pub(super) fn state(&self) -> String {
         let resources = self.machines.iter().chain(&self.disks);
         let states = resources.map(|one| ["id", "state", "virtualmachineid"].map(|name| field(one, name)));
-        format!("{:?} {:?}", self.tags, Vec::from_iter(states))
+        format!("{:?} {:?} {}", self.tags, Vec::from_iter(states), self.policies.len())
     }
 }

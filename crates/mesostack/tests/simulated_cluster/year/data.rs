@@ -87,7 +87,14 @@ impl Data {
         self.check_snapshots_to_return_to(finished)?;
         self.check_restore(finished)?;
         self.add_backup(finished, new_backup)?;
+        self.give_up_backups(finished.after, |disk| finished.announces_end_of_snapshots(disk));
         self.check_kept_backups(finished)
+    }
+
+    /// Forgets the backups with a snapshot that has ended together with one of the chosen disks.
+    pub(super) fn give_up_backups(&mut self, cloud: &Cloud, is_chosen: impl Fn(&str) -> bool) {
+        let has_ended = |id: &String| !cloud.has_snapshot(id) && is_chosen(&self.copies[id].source);
+        self.backups.retain(|backup| !backup.snapshots.values().any(has_ended));
     }
 
     fn check_last_copies(&self, Finished { run, output, before, after, .. }: &Finished<'_>) -> Checked {
@@ -107,10 +114,13 @@ impl Data {
         }
     }
 
-    fn check_snapshots_to_return_to(&self, Finished { run, before, after, .. }: &Finished<'_>) -> Checked {
+    fn check_snapshots_to_return_to(&self, finished: &Finished<'_>) -> Checked {
+        let Finished { run, before, after, .. } = finished;
+        let has_to_stay =
+            |snapshot: &str| !finished.announces_end_of_snapshots(&self.copies[snapshot].source);
         for (agent, disk) in after.by_node("disk") {
-            let has_lost_all =
-                self.latest_snapshot(before, disk).is_some() && self.latest_snapshot(after, disk).is_none();
+            let has_lost_all = self.latest_snapshot(before, disk).is_some_and(has_to_stay)
+                && self.latest_snapshot(after, disk).is_none();
             if has_lost_all && run.word(0) != "destroy" {
                 return Rule::DiskKeepsSnapshotToReturnTo
                     .broken(format!("the disk of {agent} has lost its last snapshot"));

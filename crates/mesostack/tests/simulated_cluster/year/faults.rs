@@ -3,16 +3,18 @@
 use cloudstack::{
     Effect, Id, JobLength,
     resource::{
-        DeleteTags, DeleteVolume, DestroyVirtualMachine, DetachVolume, StartVirtualMachine,
+        CreateSnapshot, DeleteTags, DeleteVolume, DestroyVirtualMachine, DetachVolume, StartVirtualMachine,
         StopVirtualMachine,
     },
 };
+use devcloud::Storage;
+use tokio::time::{Instant, sleep};
 
 use super::{
     cloud::{field, list},
     world::World,
 };
-use crate::data_disks::soon;
+use crate::storage::zone::MINUTE;
 
 /// CloudStack's default.
 pub(super) const SNAPSHOT_LIMIT: i64 = 20;
@@ -28,6 +30,12 @@ pub(super) enum Fault {
     SnapshotLimitReached,
     VolumeLimitReached,
     TagsDeleted,
+    /// The zone's storage gets these settings.
+    Storage(Storage),
+    /// Somebody begins a snapshot of an agent's disk that takes longer than the time limit of a job.
+    SlowSnapshotBegun(&'static str),
+    /// The restart of the management server removes stuck snapshots.
+    ServerRestarted,
     /// The monthly `image build` has made a template.
     NewImage,
 }
@@ -39,6 +47,11 @@ pub(super) enum Limit {
     Snapshots = 3,
 }
 
+/// Returns the deadline of a job that can have to wait for a snapshot.
+fn after_copies() -> Instant {
+    Instant::now() + 90 * MINUTE
+}
+
 impl World {
     pub(super) async fn suffer(&mut self, fault: Fault) {
         let client = self.cluster.client();
@@ -47,7 +60,7 @@ impl World {
             Fault::MachineStopped(node) => {
                 if let Some(machine) = self.cloud.serving_machine(node) {
                     client
-                        .run(&StopVirtualMachine::new(Id::from(machine)), JobLength::Long, soon())
+                        .run(&StopVirtualMachine::new(Id::from(machine)), JobLength::Long, after_copies())
                         .await
                         .expect("stopped");
                 }
@@ -78,11 +91,24 @@ impl World {
                     self.cloud.network.as_deref().filter(|_| self.healthy_state == self.cloud.state())
                 {
                     let command = DeleteTags::new(vec![Id::from(network)], "Network");
-                    client.run(&command, JobLength::Short, soon()).await.expect("deleted");
+                    client.run(&command, JobLength::Short, after_copies()).await.expect("deleted");
                 }
             }
             Fault::NewImage => self.cluster.register_image().await,
+            Fault::Storage(storage) => self.cluster.zone.set_storage(storage),
+            Fault::SlowSnapshotBegun(agent) => self.begin_slow_snapshot(agent).await,
+            Fault::ServerRestarted => *self = self.fork().await,
         }
+    }
+
+    async fn begin_slow_snapshot(&self, agent: &str) {
+        let Some(disk) = self.cloud.serving_disks().remove(agent) else { return };
+        let usual = self.cluster.zone.storage();
+        self.cluster.set_copy_minutes(20);
+        // The cloud refuses at a limit, and during another snapshot.
+        drop(self.cluster.client().start(&CreateSnapshot::new(Id::from(disk))).await);
+        sleep(MINUTE).await;
+        self.cluster.zone.set_storage(usual);
     }
 
     pub(super) async fn set_limit(&self, limit: Limit, most: i64) {
@@ -107,7 +133,7 @@ impl World {
             .filter(|one| one["state"] == "Stopped" && field(one, "name").contains("-master-"))
         {
             let command = StartVirtualMachine::new(Id::from(field(master, "id")));
-            self.cluster.client().run(&command, JobLength::Long, soon()).await.expect("started");
+            self.cluster.client().run(&command, JobLength::Long, after_copies()).await.expect("started");
         }
     }
 
@@ -116,7 +142,7 @@ impl World {
         let command = DestroyVirtualMachine::new(Id::from(machine)).expunge(true);
         self.cluster
             .client_for_account("admin")
-            .run(&command, JobLength::Long, soon())
+            .run(&command, JobLength::Long, after_copies())
             .await
             .expect("destroyed");
     }
@@ -133,7 +159,7 @@ impl World {
         let disk = Id::from(field(disk, "id"));
         self.cluster
             .client()
-            .run(&DetachVolume::new(&disk), JobLength::Long, soon())
+            .run(&DetachVolume::new(&disk), JobLength::Long, after_copies())
             .await
             .expect("detached");
         Some(disk)

@@ -1,6 +1,6 @@
 //! A year of a cluster that cron looks after, while operators change the cluster, runs are killed, and machines and disks are lost.
 //!
-//! `calendar` draws the events, and `world` carries them out. After each command, `data`, `applications`, `access` and `advice`
+//! `calendar` draws the events, and `world` carries them out. After each command, `data`, `applications`, `access`, `storage` and `advice`
 //! check their rules.
 //! `MESOSTACK_YEARS` sets the number of years, and `MESOSTACK_SEED` the first seed. With `MESOSTACK_NO_SHRINKING`, a failure
 //! prints its whole sequence at once.
@@ -17,6 +17,7 @@ mod faults;
 mod file;
 mod program;
 mod sequences;
+mod storage;
 mod world;
 
 use std::panic::AssertUnwindSafe;
@@ -37,6 +38,8 @@ enum Rule {
     RestoreBringsChosenData,
     RestoreLeavesNothingBehind,
     BackupIsWhole,
+    NoTaskEndsDuringSnapshot,
+    KeptSnapshotsStay,
     NoMoreAccess,
     NoFewerPolicies,
     NoFewerAgents,

@@ -2,7 +2,7 @@
 
 use std::{future::pending, path::PathBuf, sync::atomic::Ordering, time::Duration};
 
-use devcloud::ZoneConfig;
+use devcloud::{Storage, ZoneConfig, simulator::Latency};
 use futures::FutureExt;
 use mesostack_operations::{Operation, TimeBudget};
 use tokio::time::sleep;
@@ -86,12 +86,23 @@ impl World {
         };
         world.run(&Run::by_operator("apply --yes")).await.expect("a cluster");
         world.deploy_applications().await;
+        world.cluster.watch_drains();
+        world.cluster.scheduler(|scheduler| scheduler.reports_resources = true);
         world.pass_nights(1).await;
         world
     }
 
-    async fn fork(&self) -> Self {
-        let cluster = self.cluster.fork().await;
+    /// Returns a copy whose snapshots are quick and succeed.
+    pub(super) async fn fork(&self) -> Self {
+        // With the same seed, the copy would give out the ids of earlier disks and snapshots again.
+        let seed = self.cluster.zone.config().seed.map(|seed| seed + 1);
+        let cluster = self.cluster.fork_with(ZoneConfig { seed, ..self.cluster.zone.config() }).await;
+        cluster.zone.set_storage(Storage {
+            copy: Latency::NONE,
+            snapshot_fault: None,
+            ..self.cluster.zone.storage()
+        });
+        cluster.watch_drains();
         cluster.nodes.disks.copy_from(&self.cluster.nodes.disks, &Vec::from_iter(self.master_keys()));
 
         let behind =
@@ -119,7 +130,9 @@ impl World {
             Event::CopyFile => self.cron_file = self.team_file,
             Event::Fault(fault) => {
                 self.suffer(*fault).boxed_local().await;
-                self.read_cloud().await;
+                let before = self.read_cloud().await;
+                let is_lost = |disk: &str| before.disk(disk).is_some() && self.cloud.disk(disk).is_none();
+                self.data.give_up_backups(&self.cloud, is_lost);
             }
             Event::Run(run) => {
                 let output = self.run(run).await?;
@@ -215,6 +228,8 @@ impl World {
         self.agreed.note(&finished, self.file_of(run));
         self.agreed.check(&self.cluster, &finished).await?;
         self.check_applications(&finished, &folders)?;
+        finished.check_drains(&self.cluster.take_drains())?;
+        finished.check_kept_snapshots()?;
         self.data.check(&finished, &self.new_backup())?;
         self.let_applications_write();
         Ok(output)
