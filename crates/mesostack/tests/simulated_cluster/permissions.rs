@@ -4,6 +4,7 @@ use mesostack_image::permissions;
 
 use crate::{
     data_disks::file_with_disks,
+    plan_calls,
     test_cluster::{Request, TestCluster, file},
 };
 
@@ -24,11 +25,13 @@ async fn a_cluster_needs_no_other_commands() {
     for command in client.counts().by_command.keys() {
         assert!(permissions::CLUSTER.contains(&command.as_str()), "{command}");
     }
+    // A drain asks for the policies, but has to do without them.
+    let client = plan_calls::client(&cluster, &["listSnapshotPolicies"]);
     let replacement = Request::replacing(file_with_disks(1), "agent-1");
     for request in [file_with_disks(1).into(), replacement] {
         cluster.apply_over(client.clone(), request).await.expect("a cluster with a data disk");
     }
-    for command in client.counts().by_command.keys() {
+    for command in client.counts().by_command.keys().filter(|command| *command != "listSnapshotPolicies") {
         assert!(
             [permissions::CLUSTER, permissions::DATA_DISKS].concat().contains(&command.as_str()),
             "{command}"

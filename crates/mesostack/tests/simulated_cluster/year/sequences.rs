@@ -326,3 +326,11 @@ async fn a_copy_that_a_killed_undo_has_returned_does_not_count_as_its_snapshot()
     let mut world = after(&[cron("backup"), operator(restore), operator(undo), killed(undo, "set up")]).await;
     world.expect(Run::by_operator(restore), Exit::Done, "").await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_unattended_upgrade_replaces_an_agent_after_its_slow_snapshot() {
+    let mut world = after(&[Fault::NewImage, Fault::SlowSnapshotBegun("agent-1")].map(Event::Fault)).await;
+    let before = world.cluster.root_disk("mesos-agent-1").await;
+    world.expect(Run::by_cron(&cron_line("upgrade")), Exit::Done, "").await;
+    assert_ne!(world.cluster.root_disk("mesos-agent-1").await, before);
+}
