@@ -25,16 +25,25 @@ def notify(message: str) -> None:
             connection.sendto(message.encode(), _ADDRESS)
 
 
+def process_age() -> float:
+    ticks = Path("/proc/self/stat").read_text().rsplit(")", 1)[1].split()[19]
+    return time.clock_gettime(time.CLOCK_BOOTTIME) - int(ticks) / os.sysconf("SC_CLK_TCK")
+
+
 class Watchdog:
     """Lets systemd restart a program whose rounds stop. On an overloaded machine, a restart would only add to the load."""
 
-    def __init__(self) -> None:
+    def __init__(self, seconds: float = 0) -> None:
+        self._limit = seconds or int(os.environ.get("WATCHDOG_USEC", "0")) / 1e6
+        # The load can hold up all threads. The duration of the program's start shows for how long.
+        self._limit_under_load = max(self._limit, min(3 * process_age(), OVERLOAD_SECONDS))
         self.begin_round()
         threading.Thread(target=self._extend_rounds, daemon=True).start()
 
     def begin_round(self) -> None:
         self._began = time.monotonic()
-        notify("READY=1\nWATCHDOG=1")
+        limit = self._limit_under_load if is_overloaded() else self._limit
+        notify(f"READY=1\nWATCHDOG=1\nWATCHDOG_USEC={limit * 1e6:.0f}")
 
     def _extend_rounds(self) -> None:
         while True:

@@ -42,6 +42,18 @@ class Overload(unittest.TestCase):
         self.assertEqual(last_message_of_endless_round(is_overloaded=False), 0)
         self.assertEqual(last_message_of_endless_round(is_overloaded=True), 599)
 
+    def test_a_program_that_has_started_slowly_asks_for_a_longer_limit_under_load(self) -> None:
+        for start, is_overloaded, seconds in (20, True, 60), (20, False, 5), (1, True, 5), (900, True, 600):
+            with (
+                mock.patch.dict("os.environ", WATCHDOG_USEC="5000000"),
+                mock.patch("threading.Thread"),
+                mock.patch.object(systemd, "process_age", return_value=start),
+                mock.patch.object(systemd, "is_overloaded", return_value=is_overloaded),
+                mock.patch.object(systemd, "notify") as notify,
+            ):
+                systemd.Watchdog()
+            self.assertIn(f"WATCHDOG_USEC={seconds}000000", notify.call_args.args[0].split())
+
     def test_a_busy_service_gets_ten_minutes_only_on_an_overloaded_machine(self) -> None:
         self.assertEqual(seconds_of_busy_service(is_overloaded=False), 180)
         self.assertEqual(seconds_of_busy_service(is_overloaded=True), 600)

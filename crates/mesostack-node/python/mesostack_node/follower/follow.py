@@ -108,8 +108,7 @@ class Follower:
     def run(self) -> None:
         status_server.start(self._settings, self._metrics, self._state)
         # The unit has a longer time, which is for the start of Python.
-        systemd.notify("WATCHDOG_USEC=90000000")
-        watchdog = systemd.Watchdog()
+        watchdog = systemd.Watchdog(seconds=90)
         while True:
             watchdog.begin_round()
             self._has_event.clear()
