@@ -97,7 +97,11 @@ pub(super) fn clock(ahead: SignedDuration) -> Check {
     if difference < DANGEROUS_DIFFERENCE {
         Check::warning(NAME, message, cure)
     } else {
-        Check::failed(NAME, format!("{message}: it refuses signed calls"), cure)
+        Check::failed(
+            NAME,
+            format!("{message}, so signed calls and the lease expire at the wrong time"),
+            cure,
+        )
     }
 }
 
