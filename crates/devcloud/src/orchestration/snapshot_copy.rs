@@ -52,6 +52,17 @@ impl Model {
         }
     }
 
+    /// Returns true if the volume's machine has an unfinished snapshot. Under KVM, CloudStack then takes no further snapshot.
+    fn has_busy_machine(&self, volume: Uuid) -> bool {
+        let machine_of = |volume| self.volumes.get(volume).and_then(|volume| volume.virtual_machine);
+        let Some(machine) = machine_of(volume) else { return false };
+        self.snapshots.iter().any(|other| {
+            !other.ready
+                && other.progress == SnapshotProgress::BackingUp
+                && machine_of(other.volume) == Some(machine)
+        })
+    }
+
     fn tag_snapshot(&mut self, id: Uuid, account: Uuid, mut tags: Vec<(String, String)>) {
         if let Some(set) = self.tags.edit(id) {
             tags.retain(|(key, _)| set.tags.iter().all(|(other, _)| other != key));
@@ -119,6 +130,10 @@ impl Core {
     /// Copies the written data of a volume into the snapshot's own layer.
     async fn store_snapshot(&self, id: Uuid) -> Result<RunningCopy, ApiError> {
         let begun = self.change(|model, _| {
+            let source = model.snapshots.get(id).ok_or_else(not_found)?.volume;
+            if model.has_busy_machine(source) {
+                return Err(failure(source));
+            }
             let snapshot = model.snapshots.edit(id).ok_or_else(not_found)?;
             let volume = model.volumes.get(snapshot.volume).filter(|volume| volume.activity.is_none());
             let volume = volume.cloned().ok_or_else(|| failure(snapshot.volume))?;

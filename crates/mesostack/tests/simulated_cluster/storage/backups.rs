@@ -155,7 +155,7 @@ async fn status_and_backup_name_a_stuck_snapshot_without_a_wait() {
     cluster.pass_days(1).await;
     assert_says(&cluster.snapshot_status(file).await, "has never ended");
     let began = Instant::now();
-    let said = cluster.back_up_disks_over(BusyMachine::client(&cluster, usize::MAX), file).await;
+    let said = cluster.back_up_disks(file).await;
     assert_says(&said.expect_err("a refusal"), "has never ended");
     assert!(began.elapsed() < 2 * MINUTE);
 }
