@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, ops::RangeInclusive};
 
 use cloudstack::{
-    Client,
+    Client, Id,
     resource::{DiskOffering, ListCapabilities, ListDiskOfferings, ListVolumes},
 };
 use mesostack_config::Role;
@@ -78,6 +78,14 @@ impl Observed {
             };
             let chosen = |gib| choose_within(&offerings, named, &key(gib), gib, &custom);
             self.data_disks.offerings = sizes.into_iter().map(|gib| (gib, chosen(gib))).collect();
+            let is_chosen = |id: &Id| {
+                self.data_disks.offerings.values().flatten().any(|choice| choice.reference.id == *id)
+            };
+            if let Some(local) =
+                offerings.iter().find(|offering| is_local(offering) && is_chosen(&offering.id))
+            {
+                self.surroundings.remarks.push(LocalStorageRemark { offering: &local.name }.to_string());
+            }
             self.snapshots.encrypted.extend(
                 offerings.iter().filter(|offering| offering.encrypt).map(|offering| offering.id.clone()),
             );
@@ -112,11 +120,10 @@ fn choose(offerings: &[DiskOffering], named: Option<&str>, gib: u64) -> Result<D
     let choice = |offering: &DiskOffering| DiskOfferingChoice {
         reference: reference(offering),
         is_custom: offering.is_customized,
-        is_local: offering.storage_type == "local",
     };
     let Some(named) = named else {
         // A disk on local storage is lost with its host.
-        let shared = fitting.filter(|offering| offering.storage_type != "local");
+        let shared = fitting.filter(|offering| !is_local(offering));
         let best = shared.min_by_key(|offering| {
             (offering.has_custom_iops, !offering.is_customized, &offering.name, &offering.id)
         });
@@ -128,6 +135,19 @@ fn choose(offerings: &[DiskOffering], named: Option<&str>, gib: u64) -> Result<D
         let why = format!("has another size than {gib}GB");
         unsuitable(OFFERING_KEY, "disk offering", named, &why, &fitting.map(reference).collect::<Vec<_>>())
     })
+}
+
+fn is_local(offering: &DiskOffering) -> bool {
+    offering.storage_type == "local"
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "! the disk offering {offering} has local storage. Such a disk is lost with its host, and a new machine on another host \
+     cannot get the disk, so `upgrade`, `replace`, `heal` and `restore` can fail. Prefer an offering with shared storage"
+)]
+struct LocalStorageRemark<'a> {
+    offering: &'a str,
 }
 
 /// The reason why no disk offering gives a data disk its size.

@@ -116,9 +116,7 @@ pub(crate) enum Remark<'a> {
     DisksOfRestoresKept {
         ids: Vec<&'a Id>,
     },
-    LocalDataDisks {
-        offering: &'a str,
-    },
+
     DiskIsLastCopy {
         id: &'a Id,
         agent: &'a str,
@@ -281,11 +279,7 @@ impl fmt::Display for Remark<'_> {
                 f,
                 "the snapshot policies continue during the stop, and replace earlier snapshots with snapshots of the stopped disks"
             ),
-            Self::LocalDataDisks { offering } => write!(
-                f,
-                "! the disk offering {offering} has local storage. Such a disk is lost with its host, and a new machine on another host \
-                 cannot get the disk, so `upgrade`, `replace`, `heal` and `restore` can fail. Prefer an offering with shared storage"
-            ),
+
             Self::DiskIsLastCopy { id, agent, newest_snapshot } => {
                 let data = match newest_snapshot {
                     Some(newest) => format!("the writes since {}", newest.time()),

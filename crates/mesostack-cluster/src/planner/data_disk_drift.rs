@@ -149,9 +149,7 @@ fn add_remarks(desired: &Desired, observed: &Observed, machines: &MachineChanges
             plan.add_remark(Remark::NewMachine { difference });
         }
     }
-    if let Some(local) = observed.data_disks.offerings.values().flatten().find(|offering| offering.is_local) {
-        plan.add_remark(Remark::LocalDataDisks { offering: &local.reference.name });
-    }
+
     let disks = &observed.data_disks.by_agent;
     if !desired.changes.delete_data_disks {
         add_kept_remark(

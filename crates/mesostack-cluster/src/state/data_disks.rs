@@ -46,8 +46,6 @@ pub struct DiskOfferingChoice {
     pub reference: ResourceRef,
     /// True if the creation of a volume sets its size.
     pub is_custom: bool,
-    /// True if the disks lie on the storage of one host.
-    pub is_local: bool,
 }
 
 impl DataDisk {
