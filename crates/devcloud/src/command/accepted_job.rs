@@ -47,7 +47,7 @@ pub(crate) struct AcceptedJob {
 
 /// The behaviour of a job that a fault rule fails without its work.
 pub(crate) enum OnFault {
-    /// Nothing, since the call has changed nothing.
+    /// No work, since the call has changed nothing.
     Nothing,
     /// The work runs and fails at its first step outside the records. It then undoes the changes of the call.
     FailInWork,

@@ -41,7 +41,7 @@ impl Default for Storage {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum SnapshotMethod {
-    /// One step, as under KVM with NFS or local storage. The copy fails after an hour.
+    /// A single step, as under KVM with NFS or local storage. The copy fails after an hour.
     Direct,
     /// A snapshot on primary storage and then a copy, as with Ceph. The copy outlasts its job's hour.
     Staged,

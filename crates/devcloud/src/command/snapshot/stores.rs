@@ -24,7 +24,7 @@ pub(super) struct Row<'a> {
 
 /// Rows that a call asks for.
 pub(super) enum StoreFilter {
-    /// One row for each snapshot, from a version that does not list stores.
+    /// A row for each snapshot, from a version that does not list stores.
     WithoutStores,
     /// The first row of each snapshot.
     Unique { needs_zone: bool },
