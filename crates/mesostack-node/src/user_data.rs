@@ -132,32 +132,30 @@ fn has_flag_with_file(spec: &Spec) -> bool {
 }
 
 fn compressed(text: &str) -> Option<Vec<u8>> {
-    // Text has no alignment, and the dictionary has room for all files of a node.
-    let options = LzmaOptions { dict_size: 1 << 18, pb: 0, ..LzmaOptions::with_preset(6) };
+    // Text has no alignment, the files share long passages, and the dictionary has room for all files of a node.
+    let options = LzmaOptions { dict_size: 1 << 18, pb: 0, nice_len: 128, ..LzmaOptions::with_preset(6) };
     let mut writer = LzmaWriter::new_use_header(Vec::new(), &options, None).ok()?;
     writer.write_all(text.as_bytes()).and_then(|()| writer.finish()).ok()
 }
 
 /// Adds one compressed script that writes the node's files and applies them. Files that are compressed one by one would not fit.
 fn with_script(mut config: Map<String, Value>, packed: Vec<u8>) -> String {
-    let path = format!("{}/set-up.lzma.z85", ports::CONFIG_DIRECTORY);
+    let path = format!("{}/set-up.z85", ports::CONFIG_DIRECTORY);
     write_files(&mut config, &[File { mode: 0o600, ..File::public(&path, z85(packed), &[]) }]);
-    // cloud-init brings Python to every image.
-    let expand = "import lzma,sys;sys.stdout.buffer.write(lzma.LZMADecompressor().decompress(sys.stdin.buffer.read()))";
-    let command = format!(
-        "set -o pipefail; script=$(basenc --z85 -d {path} | python3 -c '{expand}') && bash <(echo \"$script\")"
-    );
+    // cloud-init brings Python to every image. The decompression fails if the input is incomplete.
+    let expand = "import lzma,sys;sys.stdout.buffer.write(lzma.decompress(sys.stdin.buffer.read()))";
+    let command = format!("text=$(basenc --z85 -d {path} | python3 -c '{expand}') && bash <(echo \"$text\")");
     // A template can let cloud-init run the command at each boot, which would bring the first configuration back.
     let command = format!("[ ! -e {} ] || exit 0; {command}", script::node_digest_file());
     config.insert("runcmd".to_owned(), json!([["bash", "-c", command]]));
     Value::Object(config).to_string()
 }
 
-/// Encodes data in Z85, since a master's files would not fit in Base64. The decompressor ignores the zeros that fill the last four bytes.
+/// Encodes data in Z85, since a master's files would not fit in Base64. The decompressor ignores the filling at the end, since no stream begins with 0xFF.
 fn z85(mut data: Vec<u8>) -> String {
     const DIGITS: &[u8] =
         b"0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-:+=^!/*?&<>()[]{}@%$#";
-    data.resize(data.len().next_multiple_of(4), 0);
+    data.resize(data.len().next_multiple_of(4), 0xFF);
     let numbers = data.as_chunks().0.iter().map(|bytes| u32::from_be_bytes(*bytes));
     let digits = numbers.flat_map(|number| (0..5).rev().map(move |place| number / 85_u32.pow(place) % 85));
     digits.map(|digit| char::from(DIGITS[digit as usize])).collect()
@@ -167,8 +165,13 @@ fn z85(mut data: Vec<u8>) -> String {
 pub(super) fn install_script(files: &[File]) -> String {
     let scripts = files.iter().map(|File { path, mode, owner, contents, .. }| {
         let (user, group) = owner.split_once(':').unwrap_or((owner, owner));
-        let install =
-            ["install", "-D", "-m", &format!("{mode:o}"), "-o", user, "-g", group, "/dev/stdin", path];
+        let mode = format!("{mode:o}");
+        let mut install = vec!["install", "-D", "-m", &mode];
+        // The script runs as root, and a master's user-data has few bytes to spare.
+        if user != "root" || group != "root" {
+            install.extend(["-o", user, "-g", group]);
+        }
+        install.extend(["/dev/stdin", path]);
         Script::default().text(&format!("printf %s {} | ", quote(contents))).command(install)
     });
     scripts.fold(Script::default().text("set -e\n"), Script::then).into_text()

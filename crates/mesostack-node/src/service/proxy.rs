@@ -171,7 +171,7 @@ mod tests {
         for (proxy, is_in_user_data) in [("one:1", true), ("ada:sesame@one:1", false)] {
             let spec = spec(proxy, 1);
             let text = user_data(&spec, &spec.agents()[0], Some(&FACTS), &remote::HostKeyPair::generate());
-            assert_eq!(text.expose_secret().contains("set-up.lzma"), is_in_user_data);
+            assert_eq!(text.expose_secret().contains("set-up.z85"), is_in_user_data);
         }
     }
 

@@ -40,9 +40,8 @@ def serve(settings: Settings, store: Store) -> None:
     for thread in threads:
         thread.start()
     next_check = 0.0
-    watchdog = systemd.Watchdog()
     while all(thread.is_alive() for thread in threads):
-        watchdog.begin_round()
+        systemd.notify()
         time.sleep(0.25)
         newest = store.refresh()
         reason = None if newest is applied else f"the list of peers {newest.serial} has {len(newest.peers)} nodes"

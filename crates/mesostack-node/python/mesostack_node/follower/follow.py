@@ -107,10 +107,9 @@ class Follower:
 
     def run(self) -> None:
         status_server.start(self._settings, self._metrics, self._state)
-        # The unit has a longer time, which is for the start of Python.
-        watchdog = systemd.Watchdog(seconds=90)
         while True:
-            watchdog.begin_round()
+            # The unit has a longer time, which is for the start of Python.
+            systemd.notify(seconds=90)
             self._has_event.clear()
             start = time.process_time()
             self._round()

@@ -17,7 +17,6 @@ members = settings.address, settings.masters, settings.port
 node = Master(settings, settings.master, Exchange(*members)) if settings.master else Relay(*members)
 for check in settings.checks:
     hangs.watch(settings.address, check)
-watchdog = systemd.Watchdog()
 while True:
-    watchdog.begin_round()
+    systemd.notify()
     node.run_round()
