@@ -185,13 +185,14 @@ async fn a_staged_copy_outlasts_its_job_and_gets_no_tags() {
     let job = cloud.snapshot().await;
     assert_eq!(cloud.volume_state(&cloud.disk).await, "Ready");
     cloud.set("copy = '10m'");
-    cloud.begin("createSnapshot", &[("volumeid", &cloud.disk)]).await;
+    let second = cloud.begin("createSnapshot", &[("volumeid", &cloud.disk)]).await;
     assert_eq!(cloud.states(&[]).await, ["Allocated", "BackingUp"]);
     sleep(70 * MINUTE).await;
     assert_eq!(cloud.job(&job).await["jobstatus"], 2);
-    assert_eq!(cloud.states(&[]).await, ["BackedUp", "BackingUp"]);
+    assert_eq!(cloud.job(&second).await["jobstatus"], 2, "the queue is free, but the machine is busy");
+    assert_eq!(cloud.states(&[]).await, ["BackingUp"]);
     sleep(20 * MINUTE).await;
-    assert_eq!(cloud.states(&[]).await, ["BackedUp", "BackedUp"]);
+    assert_eq!(cloud.states(&[]).await, ["BackedUp"]);
     assert!(cloud.states(&TAG).await.is_empty());
 }
 

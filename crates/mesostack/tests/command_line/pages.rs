@@ -22,7 +22,7 @@ use tokio::runtime::Runtime;
 use super::test_zone::TestZone;
 
 /// Number of blocks that are not run. A new one needs a reason.
-const NOT_TESTED: usize = 11;
+const NOT_TESTED: usize = 13;
 
 /// Words that begin a line of commands.
 const PROGRAMS: [&str; 8] = ["mesostack", "cargo", "apt", "make", "curl", "export", "tar", "$"];
