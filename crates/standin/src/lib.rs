@@ -7,7 +7,7 @@
 //! endpoints that operators use.
 //!
 //! An agent runs a task's command as a process, with its ports and health checks. Marathon refuses containers, pods,
-//! volumes, fetched files and networks other than the host's.
+//! volumes, files from other hosts and networks other than the host's.
 //!
 //! Limits: a stand-in enforces no resource limits, makes no offers and has no TLS.
 //! Access control lists apply to registrations, changes of agents and metrics, and hide nothing in other replies. Among

@@ -31,6 +31,8 @@ pub(crate) struct Task {
     pub(crate) checks: Vec<Check>,
     /// The seconds from SIGTERM to SIGKILL.
     pub(crate) kill_grace: u32,
+    /// The URLs of the files that are fetched into the sandbox before the command starts.
+    pub(crate) downloads: Vec<String>,
 }
 
 /// A health check. Times are in seconds.

@@ -47,6 +47,13 @@ async fn run(checkpoint: &Checkpoint, status: &RefCell<Status>) -> io::Result<(S
     let mut terminated = signal(SignalKind::terminate())?;
     let launch = checkpoint.launch()?;
     let task = &launch.assignment.task;
+    for url in &task.downloads {
+        let arguments = ["-fsSO", "--noproxy", "*", "--max-time", "60", url].map(str::to_owned);
+        let (succeeded, _) = Group::start(&launch, "curl", &arguments)?.ended().await;
+        if !succeeded {
+            return Ok((State::Failed, format!("Failed to launch container: Failed to fetch {url}")));
+        }
+    }
     let mut group = match task.arguments.split_first() {
         Some((program, arguments)) => Group::start(&launch, program, arguments)?,
         None => Group::shell(&launch, &task.command)?,

@@ -312,6 +312,7 @@ impl Apps {
                 ports: task.ports.clone(),
                 checks: definition.checks(&task.ports).unwrap_or_default(),
                 kill_grace: definition.kill_grace,
+                downloads: definition.downloads.clone(),
             }));
         }
         tasks

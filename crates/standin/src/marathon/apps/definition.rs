@@ -10,9 +10,8 @@ use super::Refused;
 use crate::task::{Check, Probe};
 
 /// The fields that a stand-in cannot run, each with its name in the message.
-const UNSUPPORTED: [(&str, &str); 9] = [
+const UNSUPPORTED: [(&str, &str); 8] = [
     ("container", "containers, images or volumes"),
-    ("fetch", "tasks that fetch files"),
     ("uris", "tasks that fetch files"),
     ("ipAddress", "networks other than the host's"),
     ("executor", "custom executors"),
@@ -38,6 +37,7 @@ pub(super) struct Definition {
     pub(super) require_ports: bool,
     checks: Vec<HealthCheck>,
     pub(super) kill_grace: u32,
+    pub(super) downloads: Vec<String>,
     /// The first delay after a task's end in seconds, its factor, and the longest delay.
     pub(super) backoff: (f64, f64, f64),
     /// The share of the instances that stay ready while tasks are replaced.
@@ -136,6 +136,7 @@ impl Definition {
             command: field(fields, "cmd")?,
             arguments: field(fields, "args")?,
             user: field(fields, "user")?,
+            downloads: downloads(fields)?,
             role: field(fields, "role")?,
             environment: field(fields, "env")?,
             ports: field(fields, "portDefinitions")?,
@@ -229,4 +230,13 @@ fn refuse_unsupported(fields: &Map<String, Value>) -> Result<(), Refused> {
         return Err(Refused::unsupported("/networks", "networks other than the host's"));
     }
     Ok(())
+}
+
+/// Lists the URLs of `fetch`. A stand-in fetches only plain files from the task's own agent, such as the ticket of a job.
+fn downloads(fields: &Map<String, Value>) -> Result<Vec<String>, Refused> {
+    let url = |entry: &Value| match entry["uri"].as_str() {
+        Some(url) if url.starts_with("http://127.0.0.1:") && entry["extract"] == false => Ok(url.to_owned()),
+        _ => Err(Refused::unsupported("/fetch", "tasks that fetch files")),
+    };
+    field::<Vec<Value>>(fields, "fetch")?.iter().map(url).collect()
 }
