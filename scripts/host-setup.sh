@@ -22,7 +22,7 @@ zone-packages) printf '%s\n' "${zone_packages[@]}" && exit ;;
 # age makes encrypted backups and their keys. Only the long tests start a guest under QEMU.
 test | test-long)
     packages+=(git openssh-server libzookeeper-java default-jre-headless python3-venv shellcheck lua-check jq
-        gnupg podman procps zsh fish nodejs nsd bind9-dnsutils lego pebble age)
+        gnupg podman procps zsh fish nodejs nsd bind9-dnsutils lego pebble age tzdata)
     [ "$purpose" != test-long ] || packages+=(qemu-system-x86)
     ;;
 # For tests with real Mesos: registries, images, an archive of packages and an ACME authority. QEMU gives an agent its own kernel.
@@ -148,7 +148,7 @@ set_up_nextest() {
         --features default-no-update --version "$version" cargo-nextest)
 }
 
-# Installs the pinned linters for Python. Debian 12 has no package of ruff.
+# Installs the pinned linters for Python, and cronsim for a test. Debian 12 has no package of ruff or cronsim.
 set_up_linters() {
     local venv=target/linters wanted=crates/mesostack-node/python/requirements.txt
     is_for_tests && ! cmp -s "$wanted" "$venv/installed" || return 0

@@ -98,15 +98,19 @@ clients() {
 
 # The tests of the programs that run on nodes. Those with HAProxy, NSD, dnsmasq, ZooKeeper and an ACME authority need these programs.
 node_programs() {
-    local only=()
+    local only=() python=target/linters/bin/python3
     has python3 || { record_skips python "no Python" <<<"the tests of the programs on nodes" && return; }
     if ! has haproxy nsd dnsmasq dig openssl lego pebble || ! has_zookeeper; then
         record_skips ingress "no HAProxy, NSD, dnsmasq, dig, lego, pebble or ZooKeeper; scripts/host-setup.sh test installs them" \
             <<<"mesostack_node test_certificates, test_clients, test_host_names, test_programs and test_with_zookeeper"
-        only=(test_decisions test_encryption test_enter_task test_group_filter test_jobs test_labels test_overload test_releases test_rotation test_watch)
+        only=(test_cron test_decisions test_encryption test_enter_task test_group_filter test_jobs test_labels test_overload test_releases test_rotation test_schedules test_watch)
     fi
     git cat-file -e 94ed5e00 2>/dev/null || left_out "the programs on nodes beside those of 94ed5e00, which this clone lacks"
-    recorded timeout 600 "${only_loopback[@]}" python3 crates/mesostack-node/python/tests/run.py "${only[@]}"
+    if ! "$python" -c 'import cronsim' 2>/dev/null; then
+        python=python3
+        left_out "the comparison of schedules with cronsim; scripts/host-setup.sh test installs it"
+    fi
+    recorded timeout 600 "${only_loopback[@]}" "$python" crates/mesostack-node/python/tests/run.py "${only[@]}"
 }
 
 last_release() {

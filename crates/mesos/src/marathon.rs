@@ -98,6 +98,19 @@ impl Marathon {
         self.daemon.get(path, deadline).await?.json()
     }
 
+    /// Sends JSON to a path that a proxy before Marathon serves, and returns the JSON of the answer.
+    ///
+    /// # Errors
+    /// See [`Marathon::page`].
+    pub async fn post_to_page<T: serde::de::DeserializeOwned>(
+        &self,
+        path: &str,
+        body: &serde_json::Value,
+        deadline: Instant,
+    ) -> Result<T, Error> {
+        self.daemon.post(path, body, "", deadline).await?.json()
+    }
+
     /// Returns version, leader and framework id from the leader.
     ///
     /// # Errors

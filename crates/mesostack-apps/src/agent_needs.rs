@@ -48,7 +48,8 @@ impl Client {
         let forms = launching.filter_map(|change| {
             let form = |kind| planned.after.get(kind, &change.id);
             let form = form(DefinitionKind::App).or(form(DefinitionKind::Pod))?;
-            (form["instances"] != 0 && form["scaling"]["instances"] != 0).then_some((&change.id, form))
+            let has_instances = form["instances"] != 0 && form["scaling"]["instances"] != 0;
+            (has_instances || planned.schedules.contains_key(&change.id)).then_some((&change.id, form))
         });
         let users = forms.clone().flat_map(|(id, form)| users(form).map(move |user| (user, id)));
         let users = users.collect::<BTreeMap<_, _>>();

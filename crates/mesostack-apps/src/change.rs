@@ -17,6 +17,7 @@ use super::{
     client::{absolute, soon, unknown},
     difference::differences,
     requests::MarathonCall,
+    schedules::{has_schedule, keep_pause, refuse_schedule},
 };
 
 /// Label that restarts a pod when it changes. Marathon has a request for a restart only for applications.
@@ -49,10 +50,12 @@ impl Client {
         for pod in definitions.iter_mut().filter(|one| one.kind == DefinitionKind::Pod) {
             keep_restart_label(&mut pod.json, stored.get(pod.kind, &pod.id).unwrap_or(&Value::Null));
         }
+        let schedules = self.prepare_schedules(&mut definitions, &stored).await?;
         let members = definitions.iter().flat_map(Definition::members).collect::<Vec<_>>();
         let mut of_labels =
             if has_ingress { self.remarks_of_ingress(&members).await } else { BTreeMap::new() };
         let mut planned = PlannedCalls::of(&stored, definitions.into_iter().map(MarathonCall::Put).collect());
+        planned.schedules = schedules;
         for (member, Change { remarks, .. }) in members.iter().zip(&mut planned.changes) {
             remarks.extend(member.remarks());
             remarks.extend(
@@ -107,6 +110,7 @@ impl Client {
     /// # Errors
     /// Marathon does not answer.
     pub async fn plan_scaling(&self, of: &RunSpec, instances: u32) -> Result<PlannedCalls> {
+        refuse_schedule(of)?;
         let mut scaling = self.plan_scale(of, instances);
         if of.wanted == instances {
             return Ok(scaling);
@@ -152,6 +156,7 @@ impl Client {
     /// # Errors
     /// Marathon does not answer.
     pub async fn plan_restart(&self, of: &RunSpec) -> Result<PlannedCalls> {
+        refuse_schedule(of)?;
         let mut request = MarathonCall::Restart(of.id.clone());
         if of.kind == DefinitionKind::Pod {
             let mut json = self.definition(of).await?;
@@ -242,10 +247,14 @@ impl Client {
                 marathon.definition((of.kind, &of.id), Some(&version), soon()).await.context(failed())?,
             );
             let number = if of.kind == DefinitionKind::Pod { "scaling" } else { "instances" };
-            if let Some(fields) = json.as_object_mut() {
+            // A schedule has no instances, which an earlier version without a schedule needs.
+            if !has_schedule(&present)
+                && let Some(fields) = json.as_object_mut()
+            {
                 fields.insert(number.to_owned(), present[number].clone());
             }
             keep_restart_label(&mut json, &present);
+            keep_pause(&mut json, &present);
             versions.push(Version { version, differences: differences(&form(&present), &form(&json)), json });
             if is_last(&versions[versions.len() - 1], &versions[0]) {
                 break;

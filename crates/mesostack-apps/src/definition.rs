@@ -12,6 +12,8 @@ use mesostack_node::{
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::schedules::check_labels;
+
 /// Largest definition in bytes. Marathon exits if ZooKeeper refuses a definition for its size.
 const MAX_SIZE: usize = 1_000_000;
 
@@ -67,7 +69,7 @@ pub fn read_definitions(paths: &[PathBuf]) -> Result<Vec<Definition>, UserError>
 #[derive(Debug)]
 pub(super) struct Defect {
     pub(super) problem: String,
-    help: &'static str,
+    pub(super) help: &'static str,
 }
 
 fn parse(text: &str) -> Result<Vec<Definition>, Defect> {
@@ -130,6 +132,7 @@ impl Definition {
         let id = if is_root { "/".to_owned() } else { id };
         json["id"] = id.clone().into();
         let definition = Self { kind, id, json };
+        check_labels(&definition)?;
         definition.check().map(|()| definition)
     }
 

@@ -16,7 +16,7 @@ use jiff::Timestamp;
 use mesos::{AgentTask, ChangeReply, DefinitionKind, Error, RunSpec};
 use mesostack_config::lengthened;
 use mesostack_messages::UserError;
-use mesostack_node::{ApplicationCause, JOB_LABEL, LAUNCHES_PORT, Script, one_line};
+use mesostack_node::{ApplicationCause, JOB_FIELDS, JOB_LABEL, LAUNCHES_PORT, Script, one_line};
 use miette::Result;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
@@ -29,12 +29,6 @@ use super::{
     tasks::AGENT_TIMEOUT,
 };
 
-/// The fields that a job takes from its application. With `disk`, Mesos would end the job for the size of its output.
-#[rustfmt::skip]
-const FIELDS: [&str; 15] = [
-    "acceptedResourceRoles", "constraints", "container", "cpus", "env", "fetch", "gpus", "mem", "networks",
-    "resourceLimits", "role", "secrets", "taskKillGracePeriodSeconds", "uris", "user",
-];
 /// Time in seconds in which a ticket has to be used. It allows for a wrong clock of this computer.
 const TICKET_SECONDS: i64 = 3600;
 /// Time in which the removal of a job is tried again.
@@ -127,7 +121,7 @@ impl Job {
             "maxLaunchDelaySeconds": 3600,
             "unreachableStrategy": { "inactiveAfterSeconds": 300, "expungeAfterSeconds": 600 },
         });
-        for (name, value) in FIELDS.iter().filter_map(|name| Some((name, of.json.get(name)?))) {
+        for (name, value) in JOB_FIELDS.iter().filter_map(|name| Some((name, of.json.get(name)?))) {
             json[name] = value.clone();
         }
         without_ports_and_volumes(&mut json);

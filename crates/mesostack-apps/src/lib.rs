@@ -18,6 +18,7 @@ mod logs;
 mod planned;
 mod requests;
 mod rotated_output;
+mod schedules;
 #[cfg(test)]
 #[path = "../../mesostack-node/src/scripted_http.rs"]
 mod scripted_http;
@@ -42,6 +43,7 @@ pub use self::{
     job::{Job, JobOutput, JobState},
     logs::{FollowedReaders, Line, LogReader, Stream},
     planned::{Action, Change, PlannedCalls},
+    schedules::{Activity, refuse_schedule},
     tasks::Task,
     usage::TaskUsage,
 };

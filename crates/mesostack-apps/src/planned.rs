@@ -1,13 +1,19 @@
 //! The effects of a command's requests on applications, pods and groups.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use mesos::{Conflict, DefinitionKind, StoredDefinitions};
 use mesostack_messages::UserError;
+use mesostack_node::schedules::Schedule;
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 
-use super::{Definition, Difference, difference::differences, requests::MarathonCall};
+use super::{
+    Definition, Difference,
+    difference::differences,
+    requests::MarathonCall,
+    schedules::{has_schedule, removed_runs},
+};
 
 /// Beginnings of the fields, other than the number of instances, that Marathon changes without a restart.
 const FIELDS_WITHOUT_RESTART: [&str; 4] = [
@@ -22,6 +28,12 @@ const FIELDS_WITHOUT_RESTART: [&str; 4] = [
 pub struct PlannedCalls {
     #[serde(serialize_with = "with_restarts")]
     pub changes: Vec<Change>,
+    /// The schedules of a deployment with their next times, by their ids.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub schedules: BTreeMap<String, Schedule>,
+    /// The ids of the running runs that the requests would end, although their schedules stay.
+    #[serde(skip)]
+    pub removed_runs: Vec<String>,
     #[serde(skip)]
     pub(super) requests: Vec<MarathonCall>,
     /// The definitions that Marathon has to accept.
@@ -155,7 +167,13 @@ impl PlannedCalls {
                 changes.push(change);
             }
         }
-        Self { changes, requests, definitions, conflicts, after }
+        let removed_runs = removed_runs(before, &after);
+        Self { changes, schedules: BTreeMap::new(), removed_runs, requests, definitions, conflicts, after }
+    }
+
+    /// Returns true if the application with this id is a schedule after the requests.
+    pub fn is_schedule(&self, id: &str) -> bool {
+        self.after.get(DefinitionKind::App, id).is_some_and(has_schedule)
     }
 
     /// Checks that this plan removes only what an earlier plan has shown to the user.

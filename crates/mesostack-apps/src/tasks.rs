@@ -6,6 +6,7 @@ use futures::{StreamExt, stream};
 use mesos::{AgentTask, RegisteredAgent, RunSpec};
 use mesostack_config::lengthened;
 use mesostack_messages::{ErrorContext, UserError};
+use mesostack_node::schedules::is_schedule;
 use miette::Result;
 use tokio::time::{Duration, Instant};
 
@@ -41,6 +42,10 @@ impl Client {
     /// # Errors
     /// No master leads.
     pub async fn tasks(&self, of: &RunSpec) -> Result<(Vec<Task>, Vec<String>)> {
+        if is_schedule(of) && of.wanted == 0 {
+            let runs = self.runs(of).await?.unwrap_or_default();
+            return Ok((runs.iter().rev().filter_map(Task::of_run).collect(), Vec::new()));
+        }
         let mut agents = self.agents().await?;
         if agents.len() > MAX_AGENTS {
             let now = self

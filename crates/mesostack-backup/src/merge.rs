@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use mesos::{ChangeReply, DefinitionKind, Marathon};
 use mesostack_config::lengthened;
-use mesostack_node::{JOB_LABEL, set_role};
+use mesostack_node::{JOB_LABEL, schedules::RUNS_IN_LABEL, set_role};
 use serde::Serialize;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
@@ -104,6 +104,7 @@ fn is_job(definition: &Value) -> bool {
 
 impl Definitions {
     /// Returns the definitions with roles that a Marathon accepts, which has this role and the `present` definitions.
+    /// A schedule that Marathon has stays paused, or stays active.
     #[must_use]
     pub fn accepted_by(&self, role: &str, present: &Self) -> Self {
         let mut accepted = self.clone();
@@ -111,6 +112,12 @@ impl Definitions {
         let apps = accepted.apps.iter_mut().map(|app| (DefinitionKind::App, app));
         let pods = accepted.pods.iter_mut().map(|pod| (DefinitionKind::Pod, pod));
         for (kind, definition) in apps.chain(pods) {
+            if let Some(runs_in) =
+                own.get(&(kind, id(definition))).and_then(|own| own["labels"].get(RUNS_IN_LABEL))
+                && definition["labels"].get(RUNS_IN_LABEL).is_some()
+            {
+                definition["labels"][RUNS_IN_LABEL] = runs_in.clone();
+            }
             let Some(stored) = definition["role"].as_str() else { continue };
             let group =
                 id(definition).trim_start_matches('/').split_once('/').map(|(group, _)| group.to_owned());

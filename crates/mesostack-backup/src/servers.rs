@@ -5,7 +5,7 @@ use std::{io, path::Path, time::Duration};
 use flate2::read::GzDecoder;
 use futures::future::try_join_all;
 use mesostack_config::{NodeName, Role, lengthened};
-use mesostack_node::{NodeEndpoint, daemon_variables, quote_all, transfer};
+use mesostack_node::{NodeEndpoint, daemon_variables, quote_all, schedule_variables, transfer};
 use tokio::time::Instant;
 
 use super::{
@@ -20,7 +20,11 @@ pub(super) const SCRIPT_TIMEOUT: Duration = Duration::from_secs(240);
 
 /// Returns a script after the names of units and the paths that all scripts use.
 fn with_prelude(text: &str) -> String {
-    daemon_variables().text(include_str!("scripts/prelude.sh")).text(text).into_text()
+    daemon_variables()
+        .then(schedule_variables())
+        .text(include_str!("scripts/prelude.sh"))
+        .text(text)
+        .into_text()
 }
 
 /// A part of the work on a master.

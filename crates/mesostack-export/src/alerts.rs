@@ -111,6 +111,19 @@ fn rules(masters: u16, agents: u16) -> Vec<Rule> {
             "max by (application) (marathon_missing_instances{CLUSTER})",
             "{{ $labels.application }} lacks {{ $value }} healthy instances",
         ),
+        // Each master reports all schedules, and a master that reaches no leader keeps its last values.
+        warning(
+            "ScheduledRunFailed",
+            "0m",
+            "max by (schedule) (mesostack_schedule_failing{CLUSTER} and on (node) time() - mesostack_schedules_checked_timestamp_seconds{CLUSTER} < 300) == 1",
+            "a run of {{ $labels.schedule }} has failed, was missed, or is overdue",
+        ),
+        warning(
+            "SchedulesUnchecked",
+            "5m",
+            "time() - max(mesostack_schedules_checked_timestamp_seconds{CLUSTER}) > 300",
+            "no master starts the runs of schedules",
+        ),
         warning(
             "MarathonApplicationsUnknown",
             "5m",

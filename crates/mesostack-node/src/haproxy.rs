@@ -121,6 +121,7 @@ fn configuration(spec: &Spec, masters: &[Node], facts: &Facts, guard: &PortGuard
         marathon_defaults(),
         marathon::frontend(guard),
         marathon::backend(masters, guard),
+        marathon::schedules_backend(),
     ];
     if facts.protection.is_some() {
         sections.push(ingress::routes_backend(spec, masters) + &guard.with_logins(group_filter::backend));

@@ -52,6 +52,7 @@ mod render;
 mod replaced_flags;
 mod roles;
 mod rotation;
+pub mod schedules;
 mod script;
 #[cfg(test)]
 mod scripted_http;
@@ -92,7 +93,7 @@ pub use haproxy::{LoggedChange, ROUTES_PATH, metrics::path as metrics_path};
 pub use health::Health;
 pub use hosts::substitute_line;
 pub use ingress::{ApplicationRoutes, IngressReport, certificate_problems, ingress_remarks};
-pub use jobs::JOB_LABEL;
+pub use jobs::{JOB_FIELDS, JOB_LABEL, schedule_variables};
 pub use lost_agent::LostAgent;
 pub use new_id::NEW_ID_PENDING;
 pub use nodes::{Error, Nodes, ReportWait};

@@ -68,7 +68,8 @@ pub fn user_data_with_disk(
     let whole = match facts {
         Some(facts) if spec.access.bootstrap == Bootstrap::UserData && !has_secrets(spec) => {
             let configuration = render_with_ensemble(spec, Ensemble::of(spec.cluster.masters), node, facts);
-            with_configuration(config.clone(), &configuration)
+            // A master's files would not fit with the program for jobs.
+            with_configuration(config.clone(), &configuration.without_cleaner())
         }
         _ => None,
     };

@@ -100,3 +100,8 @@ fn configuration(masters: &[Node], own: &Node) -> String {
     }
     text
 }
+
+/// Returns the path of a file that exists from the start of a restore to its end.
+pub(super) fn restoring_file() -> String {
+    format!("/etc/systemd/system/{}.d/mesostack-restore.conf", Unit::ZooKeeper.name())
+}

@@ -17,6 +17,8 @@ print_state() {
 
 # Puts the copied data in place.
 fill() {
+    touch -- "$RESTORED_FILE"
+    sync -f "$RESTORED_FILE"
     chown -R zookeeper:zookeeper -- "$DATA/restored"
     rm -rf -- "$DATA/version-2"
     mv -T -- "$DATA/restored" "$DATA/version-2"

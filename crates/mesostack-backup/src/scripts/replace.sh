@@ -1,5 +1,7 @@
 # Puts the new data in place. The data from before this restore is kept, also if the restore is repeated.
 [ -d "$new" ] || { echo "there is no $new" >&2; exit 1; }
+touch -- "$RESTORED_FILE"
+sync -f "$RESTORED_FILE"
 if [ -d "$live" ]; then
     if cmp -s -- "$mark" "$old/restore"; then
         # The cluster may have worked for a long time since the unfinished restore.

@@ -1,1 +1,5 @@
+# A run that waited during the backup can have run since then. Its ticket is revoked before Marathon can launch the run again.
+if [ -e "$CLEANER_FOLDER/mesostack_node/job_cleaner/rounds.py" ]; then
+    (cd "$CLEANER_FOLDER" && python3 -B -m job_cleaner settings.json restored)
+fi
 systemctl start "$MASTER" "$MARATHON"

@@ -13,7 +13,7 @@ system. The package is compiled into mesostack, and its tests are in `../tests`.
 | `rotation` | on agents | rotates `stdout` and `stderr` of tasks |
 | `secret_files` | on agents, with each set-up | gives users the files of their secrets |
 | `launches` | on agents | lets a job run only once, and tells the gateway which users the agent has |
-| `job_cleaner` | on masters, each minute | removes the jobs that their clients have left behind |
+| `job_cleaner` | on masters, each minute and for requests | runs the schedules, and removes the jobs that are left behind |
 | `acme` | on masters whose ingress has an ACME authority | orders certificates with lego, and shares them through ZooKeeper |
 | `enter_task` | on an agent, sent with each `apps exec` | runs a command in a task's container |
 

@@ -43,11 +43,19 @@ class Paths(unittest.TestCase):
             "POST /v2/apps{}/restart",
             "GET /v2/pods{}::status",
             "DELETE /v2/queue{}/delay",
+            "POST /mesostack/schedules{}",
         ):
             inside = [
                 name for name in ("/shop/web", "/shop/a/b.c", "/shop", "/shopping/web", "/web") if is_allowed(route.format(name))
             ]
             self.assertEqual(inside, ["/shop/web", "/shop/a/b.c"], route)
+
+    def test_a_login_sees_and_checks_only_its_own_schedules(self) -> None:
+        both = [{"id": "/shop/dump"}, {"id": "/bank/dump"}]
+        self.assertEqual(shown("GET /mesostack/schedules", {"cluster": "a", "schedules": both})["schedules"], both[:1])
+        self.assertTrue(is_allowed("POST /mesostack/schedules", both[:1]))
+        self.assertFalse(is_allowed("POST /mesostack/schedules", both))
+        self.assertFalse(is_allowed("GET /mesostack/schedules/shop/dump"))
 
     def test_a_word_of_a_route_is_no_name_of_an_application(self) -> None:
         for request in (

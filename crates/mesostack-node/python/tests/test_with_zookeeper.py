@@ -18,6 +18,8 @@ from mesostack_node import certificates, znodes, zookeeper
 from mesostack_node.acme import keeper, lego
 from mesostack_node.acme.settings import Settings
 from mesostack_node.follower.marathon import get
+from mesostack_node.job_cleaner.records import WAITING, Record, Run, Ticket
+from mesostack_node.job_cleaner.store import Store
 from mesostack_node.launches import tickets
 from servers import Marathon, Master, free_ports, process, until
 from test_certificates import self_signed
@@ -50,6 +52,21 @@ class WithZooKeeper(unittest.TestCase):
             with ThreadPoolExecutor(8) as agents:
                 self.assertEqual(sum(agents.map(lambda _: tickets.use(ticket, servers, 60), range(8))), 1)
             self.assertEqual({old, recent} & set(znodes.children(session, "/mesostack-jobs")), {recent})
+
+    def test_a_run_is_revoked_or_started_and_only_one_master_writes_its_record(self) -> None:
+        now = int(time.time())
+        started, revoked = (Run(WAITING, now, ticket=self.ticket(60, number), requested_at=now) for number in (4, 5))
+        with zookeeper.connect(self.server, LOGIN, 30) as session:
+            znodes.create(session, "/marathon", b"", znodes.EVERYONE)
+            store = Store(session, znodes.OWN_LOGIN)
+            self.assertTrue(tickets.use(started.ticket, [self.server], 60))
+            self.assertEqual([store.revoke(run, now) for run in (started, revoked)], [Ticket.USED, Ticket.REVOKED])
+            self.assertFalse(tickets.use(revoked.ticket, [self.server], 60))
+            for run in (started, revoked):
+                before = store.read("/a/b")
+                self.assertEqual(store.save("/a/b", before, Record(runs=[run])), store.read("/a/b"))
+                self.assertIsNone(store.save("/a/b", before, Record(handled_until=1)))
+            self.assertEqual(store.ids(), ["/a/b"])
 
     def test_the_record_of_a_name_outlasts_a_short_time_without_its_route(self) -> None:
         report = self.folder / "report.json"

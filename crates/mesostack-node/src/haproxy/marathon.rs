@@ -6,7 +6,11 @@
 use mesostack_config::Node;
 
 use super::{ROUTES_PATH, group_filter, guard::PortGuard, leader_backend};
-use crate::ports::{GATEWAY_MARATHON_PORT, MARATHON_PORT};
+use crate::{
+    jobs::SCHEDULES_SOCKET,
+    ports::{GATEWAY_MARATHON_PORT, MARATHON_PORT},
+    schedules::SCHEDULES_PATH,
+};
 
 /// Largest request body for Marathon. It stores each definition in a ZooKeeper node, which is limited to 1
 /// MiB. Beyond that, Marathon loses its connection and exits.
@@ -28,6 +32,7 @@ pub(super) fn frontend(guard: &PortGuard) -> String {
          \x20   http-request use-service lua.too_large if {{ req.body_len ge {LARGEST_UNMEASURED_BODY} }} \
          !{{ req.hdr(Content-Length) -m found }}\n\
          {}{}\
+         \x20   use_backend schedules if {{ path_beg {SCHEDULES_PATH} }}\n\
          \x20   default_backend leading-marathon\n",
         guard.bind("marathon", GATEWAY_MARATHON_PORT),
         guard.with_logins(group_filter::rule),
@@ -72,4 +77,11 @@ pub(super) fn backend(masters: &[Node], guard: &PortGuard) -> String {
     );
     let rules = format!("{rules}{waits}{}", guard.authorization(None));
     leader_backend("leading-marathon", &rules, masters.iter().map(|master| (server(master), server(master))))
+}
+
+/// Backend for the requests about schedules. Each request starts a process, so only a few are passed on at a time.
+pub(super) fn schedules_backend() -> String {
+    format!(
+        "backend schedules\n    http-request del-header Authorization\n    server own unix@{SCHEDULES_SOCKET} maxconn 4\n"
+    )
 }

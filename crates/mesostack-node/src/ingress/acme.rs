@@ -7,11 +7,12 @@ use serde::Serialize;
 
 use super::{CERTIFICATES_FOLDER, USER};
 use crate::{
-    File, Unit,
+    File,
     ports::ZOOKEEPER_PORT,
     programs::Program,
     secret_part::ZOOKEEPER_URL_FILE,
     service::{Inputs, Service, Start, proxy},
+    zookeeper::restoring_file,
 };
 
 const UNIT: &str = "mesostack-acme.service";
@@ -59,7 +60,7 @@ fn files(node: Inputs<'_>) -> Vec<File> {
         masters: node.master_addresses(),
         zookeeper_port: ZOOKEEPER_PORT,
         login_file: ZOOKEEPER_URL_FILE,
-        restore_file: format!("/etc/systemd/system/{}.d/mesostack-restore.conf", Unit::ZooKeeper.name()),
+        restore_file: restoring_file(),
         report_file: format!("/var/lib/{USER}/report.json"),
         other_certificates: CERTIFICATES_FOLDER,
         state_directory: STATE_DIRECTORY,

@@ -3,6 +3,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt,
+    sync::Arc,
 };
 
 use jiff::{SignedDuration, Timestamp};
@@ -11,7 +12,12 @@ use mesostack_messages::counted;
 use serde::{Serialize, Serializer, ser::SerializeStruct};
 use tokio::time::Instant;
 
-use crate::{NodeEndpoint, SshNodes, ports::MARATHON_PORT};
+use super::schedules::with_schedules;
+use crate::{
+    Gateway, NodeEndpoint, SshNodes,
+    ports::MARATHON_PORT,
+    schedules::{self, ScheduleProblem, is_schedule},
+};
 
 /// Longest wait for an offer in an ordinary deployment. Marathon asks for new offers every five seconds.
 const OFFER_TIME: SignedDuration = SignedDuration::from_secs(20);
@@ -64,9 +70,11 @@ pub enum ApplicationCause {
     Unreachable(String),
     /// Instances are not healthy yet, and nothing has failed.
     Starting,
+    /// The application is a schedule, and a run has failed or has not started.
+    Schedule(ScheduleProblem),
 }
 
-/// Asks the leading Marathon which applications and pods lack healthy instances. Makes four requests.
+/// Asks the leading Marathon which applications and pods lack healthy instances. Makes four requests, and a fifth for schedules.
 ///
 /// # Errors
 /// Returns the reason if the master or its Marathon does not answer by `deadline`.
@@ -77,8 +85,14 @@ pub async fn application_problems(
 ) -> Result<Vec<ApplicationProblem>, String> {
     let session = nodes.reach(leader, deadline).await.map_err(|error| error.to_string())?;
     let address = Address::new(leader.node.address.to_string(), MARATHON_PORT);
-    let marathon = Marathon::new(nodes.through(session).await, address);
-    read_problems(&marathon, deadline).await.map_err(|error| error.to_string())
+    let gateway = Gateway::new(nodes.through(session).await);
+    let marathon = Marathon::new(Arc::clone(&gateway.connect), address);
+    let reading =
+        read_applications(&marathon, &BTreeSet::new(), deadline).await.map_err(|error| error.to_string())?;
+    if !reading.run_specs.iter().any(is_schedule) {
+        return Ok(reading.problems);
+    }
+    Ok(with_schedules(reading, &schedules::read(&gateway.marathon, None, deadline).await))
 }
 
 pub async fn read_problems(
@@ -265,6 +279,7 @@ impl ApplicationCause {
             Self::WaitsForVolume(_) => "waits_for_volume",
             Self::Unreachable(_) => "unreachable",
             Self::Starting => "starting",
+            Self::Schedule(_) => "schedule",
         }
     }
 
@@ -312,6 +327,7 @@ impl ApplicationCause {
                 "`mesostack heal` repairs the agent; the `unreachableStrategy` of the definition says when Marathon uses another one"
                     .to_owned()
             }
+            Self::Schedule(problem) => problem.next_step(id),
             Self::Starting => "wait a moment; `mesostack apps` shows the healthy instances".to_owned(),
         }
     }
@@ -340,6 +356,7 @@ impl fmt::Display for ApplicationCause {
                 });
                 write!(f, "no offer fits: {}", reasons.collect::<Vec<_>>().join(", "))
             }
+            Self::Schedule(problem) => problem.fmt(f),
             Self::NoOffer => f.write_str("Marathon has no offer for it"),
             Self::WaitsForVolume(host) => write!(f, "an instance waits for its persistent volume on {host}"),
             Self::Unreachable(host) => write!(f, "an instance is on {host}, which Mesos cannot reach"),
@@ -369,6 +386,9 @@ fn reason_text(reason: &str) -> &str {
 impl fmt::Display for ApplicationProblem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { kind, id, running, healthy, wanted, cause } = self;
+        if let ApplicationCause::Schedule(problem) = cause {
+            return write!(f, "schedule {id}: {problem}");
+        }
         let healthy = if healthy == running { String::new() } else { format!(", {healthy} healthy") };
         write!(f, "{} {id} ({running} of {wanted} running{healthy}): {cause}", kind.name())
     }

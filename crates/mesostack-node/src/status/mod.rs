@@ -13,6 +13,7 @@ mod condition;
 mod evaluate;
 mod problem;
 mod remedy;
+mod schedules;
 mod summary;
 mod usage;
 mod wait;

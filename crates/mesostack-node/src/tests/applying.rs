@@ -118,7 +118,7 @@ impl Machine {
     /// Returns the recorded changes since the last call, without those that start the programs which every master or agent has.
     fn take_calls(&self) -> Vec<String> {
         let mut calls = self.take_all_calls();
-        let programs = ["watch.service", "launches.service", "job-cleaner.timer"];
+        let programs = ["watch.service", "launches.service", "job-cleaner.socket"];
         calls.retain(|call| call.starts_with("disable") || !programs.iter().any(|unit| call.ends_with(unit)));
         calls
     }

@@ -21,6 +21,8 @@ fn every_unit_of_a_node_or_an_image_belongs_to_one_service() {
     let files = of_nodes.chain(of_image.concat()).collect::<Vec<_>>();
     let names = files.iter().filter_map(|file| file.path.strip_prefix("/etc/systemd/system/"));
     for name in names.filter(|name| !name.contains('/')) {
+        // The instances of a template belong to the socket that starts them.
+        let name = &*name.replace("@.service", ".socket");
         assert_eq!(Service::all().filter(|service| service.units.contains(&name)).count(), 1, "{name}");
     }
 }

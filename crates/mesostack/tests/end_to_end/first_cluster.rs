@@ -11,10 +11,11 @@ use crate::{
 pub(crate) const PAGE: &str = include_str!("../../../../docs/start/first-cluster.md");
 
 /// Other pages with commands for a running cluster.
-const OTHER_PAGES: [&str; 5] = [
+const OTHER_PAGES: [&str; 6] = [
     include_str!("../../../../docs/guides/deploying.md"),
     include_str!("../../../../docs/guides/security.md"),
     include_str!("../../../../docs/guides/secrets.md"),
+    include_str!("../../../../docs/guides/schedules.md"),
     include_str!("../../../../docs/guides/heal.md"),
     include_str!("../../../../docs/guides/backup.md"),
 ];

@@ -8,6 +8,8 @@ from .groups import ID, UUID, Group, Id, ReadMarathon, RefusedError, ReplyFilter
 _PARAMETERS = {"cmd", "dryRun", "embed", "force", "host", "id", "label", "partialUpdate", "scale", "status", "wipe"}
 _VERSION = r"[0-9][0-9TZ:.+-]*"
 _TASK = r"(?P<task>[\w.-]+)"
+# The path at which `job_cleaner` answers.
+_SCHEDULES = "/mesostack/schedules"
 # Methods and paths that name an application or a pod.
 _OF_MEMBERS = [
     ("GET", rf"/v2/apps/(?P<id>{ID})(/tasks|/versions(/{_VERSION})?)?"),
@@ -18,6 +20,7 @@ _OF_MEMBERS = [
     ("DELETE", rf"/v2/apps/(?P<id>{ID})(/tasks(/{_TASK})?)?"),
     ("DELETE", rf"/v2/pods/(?P<id>{ID})(::instances(/{_TASK})?)?"),
     ("DELETE", rf"/v2/queue/(?P<id>{ID})/delay"),
+    ("POST", rf"{_SCHEDULES}/(?P<id>{ID})"),
 ]
 
 
@@ -40,7 +43,7 @@ def judge(group: Group, request: Request, routes_path: str, read: ReadMarathon) 
         _judge_group(group, request, resolve(found[1] or "/"), names_version=found[2] is not None)
     elif method == "POST" and path in ("/v2/apps", "/v2/pods"):
         _require_members(group, [body], ())
-    elif method in ("PUT", "PATCH") and path == "/v2/apps":
+    elif (method in ("PUT", "PATCH") and path == "/v2/apps") or (method == "POST" and path == _SCHEDULES):
         _require_members(group, body, ())
     elif method == "POST" and path == "/v2/tasks/delete":
         _require_tasks(group, _typed(body, dict).get("ids"))
@@ -78,6 +81,7 @@ def _lists(group: Group, routes_path: str) -> dict[str, ReplyFilter | None]:
         # A deployment that also changes other groups locks the group's applications too. It has only ids of the others.
         "/v2/deployments": lambda reply: [one for one in reply if any(map(group.shows, _affected(one)))],
         routes_path: under("applications"),
+        _SCHEDULES: lambda reply: {"cluster": reply["cluster"], **under("schedules")(reply)},
     }
 
 

@@ -1,28 +1,28 @@
-"""The command line: python3 -m job_cleaner SETTINGS"""
+"""The command line: python3 -m job_cleaner SETTINGS [answer | restored]"""
 
 import json
+import os
+import pwd
+import socket
 import sys
-import time
-from contextlib import suppress
-from http.client import HTTPConnection, HTTPException
 from pathlib import Path
-from typing import Any
 
 from .. import typed_json
-from .decision import is_left_behind
+from . import rounds, server
 from .settings import Settings
 
-settings = typed_json.read(Settings, json.loads(Path(sys.argv[1]).read_text()))
+master = rounds.Master(typed_json.read(Settings, json.loads(Path(sys.argv[1]).read_text())))
 
-
-def ask(method: str, path: str) -> Any:
-    connection = HTTPConnection(settings.marathon, timeout=20)
-    connection.request(method, f"/v2/apps{path}")
-    return json.load(connection.getresponse())
-
-
-# Without a leader, the next run tries again.
-with suppress(OSError, HTTPException, ValueError, KeyError):
-    for application in ask("GET", f"?label={settings.label}&embed=apps.tasks")["apps"]:
-        if is_left_behind(application, settings.label, time.time()):
-            print(application["id"], ask("DELETE", application["id"] + "?force=true"))
+match sys.argv[2:]:
+    case ["answer"]:
+        # The passwords are read, and a user's request needs no root.
+        nobody = pwd.getpwnam("nobody")
+        os.setgroups([])
+        os.setgid(nobody.pw_gid)
+        os.setuid(nobody.pw_uid)
+        if started := server.answer(master, socket.socket(fileno=sys.stdin.fileno())):
+            rounds.until_next_minute(master, started)
+    case ["restored"]:
+        rounds.revoke_restored(master)
+    case _:
+        rounds.until_next_minute(master, None)

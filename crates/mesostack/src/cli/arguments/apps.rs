@@ -73,6 +73,28 @@ pub(crate) enum Apps {
         #[arg(last = true, required = true, value_name = "COMMAND")]
         command: Vec<String>,
     },
+    /// Start a run of a schedule now, and wait for its end
+    ///
+    /// A schedule is a deployed application with the label `MESOSTACK_SCHEDULE`. The run also starts during a pause, and continues
+    /// after Ctrl-C. Prints the last lines of the run's output, and exits with the command's exit code.
+    Start {
+        /// The id, such as dump or /shop/dump
+        id: String,
+    },
+    /// Start no more runs of a schedule; a running run continues
+    Pause {
+        /// The id, such as dump or /shop/dump
+        id: String,
+        #[command(flatten)]
+        options: ChangeOptions,
+    },
+    /// End the pause of a schedule; the times of the pause get no run
+    Resume {
+        /// The id, such as dump or /shop/dump
+        id: String,
+        #[command(flatten)]
+        options: ChangeOptions,
+    },
     /// Change the number of instances
     Scale {
         /// The id, such as web or /shop/web
@@ -157,6 +179,8 @@ impl Apps {
         match self {
             Self::Deploy { options, .. }
             | Self::Scale { options, .. }
+            | Self::Pause { options, .. }
+            | Self::Resume { options, .. }
             | Self::Restart { options, .. }
             | Self::Rollback { options, .. }
             | Self::Remove { options, .. } => Some(*options),
@@ -165,6 +189,7 @@ impl Apps {
             | Self::Logs(_)
             | Self::Top { .. }
             | Self::Exec { .. }
+            | Self::Start { .. }
             | Self::Run { .. } => None,
         }
     }

@@ -11,7 +11,7 @@ use mesostack_node::ApplicationProblem;
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::{Opened, TIMEOUT, list, logs::printable, snapshots::SavedVolumes};
+use super::{Opened, TIMEOUT, list, logs::printable, schedules, snapshots::SavedVolumes};
 use crate::cli::{
     arguments::ChangeOptions,
     run::Run,
@@ -52,9 +52,9 @@ pub(super) async fn carry_out(
     options: ChangeOptions,
     Allowed { destroy_volumes, rolls_back }: Allowed,
 ) -> miette::Result<Exit> {
-    let mut planned = run.within(TIMEOUT, plan(opened)).await?;
+    let mut planned = plan_between_runs(run, opened, &plan, options).await?;
     let changes = &planned.changes;
-    run.print_event("changes", &planned, || overview(changes))?;
+    run.print_event("changes", &planned, || overview(&planned))?;
     if destroy_volumes {
         note_newest_snapshots(run, opened, changes).await?;
     }
@@ -76,10 +76,11 @@ pub(super) async fn carry_out(
             return Ok(run.unconfirmed());
         }
         // Others can have deployed something during the question.
-        let confirmed = std::mem::replace(&mut planned, run.within(TIMEOUT, plan(opened)).await?);
+        let confirmed =
+            std::mem::replace(&mut planned, plan_between_runs(run, opened, &plan, options).await?);
         planned.check_removals(&confirmed)?;
         if planned.changes != confirmed.changes {
-            run.print_event("changes", &planned, || overview(&planned.changes))?;
+            run.print_event("changes", &planned, || overview(&planned))?;
         }
     }
     let changes = &planned.changes;
@@ -109,6 +110,41 @@ pub(super) async fn carry_out(
     Ok(Exit::Done)
 }
 
+/// Plans until the plan ends no run of a schedule. Marathon removes a run with the definition of the run's group.
+async fn plan_between_runs(
+    run: &Run,
+    opened: &Opened,
+    plan: &impl AsyncFn(&Opened) -> miette::Result<PlannedCalls>,
+    options: ChangeOptions,
+) -> miette::Result<PlannedCalls> {
+    let deadline = run.deadline(DEPLOYMENT_TIMEOUT);
+    let mut shown = String::new();
+    loop {
+        let mut planned = run.within(TIMEOUT, plan(opened)).await?;
+        if planned.removed_runs.is_empty() || options.force {
+            return Ok(planned);
+        }
+        planned.changes.retain(|one| !planned.removed_runs.contains(&one.id));
+        // A request without an effect is not sent.
+        if run.is_dry_run || !planned.changes.iter().any(Change::has_effect) {
+            return Ok(planned);
+        }
+        let runs = planned.removed_runs.join(", ");
+        if Instant::now() + 2 * schedules::INTERVAL >= deadline {
+            let help = "nothing has been changed; deploy the applications as a list without their group, wait longer with \
+                        --deadline 1h, pause the schedule with `mesostack apps pause`, or end the run with --force";
+            return Err(UserError::new(format!("the group's definition would end {runs}"), help).into());
+        }
+        if runs != shown {
+            run.print_note(&format!(
+                "waiting for the end of {runs}, which the group's definition would remove"
+            ));
+            shown = runs;
+        }
+        run.until_interrupted(sleep(schedules::INTERVAL)).await?;
+    }
+}
+
 /// Names the newest snapshots of the volumes that the changes destroy, if the cloud tells them.
 async fn note_newest_snapshots(run: &Run, opened: &Opened, changes: &[Change]) -> miette::Result<()> {
     let destroying = Vec::from_iter(changes.iter().filter(|change| change.destroys_volumes));
@@ -122,9 +158,9 @@ async fn note_newest_snapshots(run: &Run, opened: &Opened, changes: &[Change]) -
     Ok(())
 }
 
-fn overview(changes: &[Change]) -> String {
+fn overview(planned: &PlannedCalls) -> String {
     let mut text = String::new();
-    for change @ Change { id, kind, action, differences, remarks, destroys_volumes } in changes {
+    for change @ Change { id, kind, action, differences, remarks, destroys_volumes } in &planned.changes {
         let sign = match action {
             Action::Create => '+',
             Action::Remove => '-',
@@ -135,11 +171,13 @@ fn overview(changes: &[Change]) -> String {
             Action::Remove if *destroys_volumes => ", with its persistent volumes",
             Action::Create | Action::Remove => "",
             Action::None => ": no changes",
+            Action::Change if planned.is_schedule(id) => ": applies to the next runs",
             Action::Change | Action::Restart if change.restarts_tasks() => ": new tasks replace all tasks",
             Action::Change | Action::Restart => ": no task restarts",
         };
         let _ = writeln!(text, "{sign} {kind} {id}{rest}");
         text.extend(differences.iter().map(|difference| format!("    {difference}\n")));
+        text.extend(planned.schedules.get(id).map(schedules::plan_text));
         text.extend(remarks.iter().map(|remark| format!("  ! {remark}\n")));
     }
     text
@@ -201,7 +239,7 @@ async fn roll_back(
         let planned = run.within(TIMEOUT, client.plan_return(failed, working)).await?;
         if !planned.changes.is_empty() {
             run.print_event("changes", &planned, || {
-                format!("the deployment is rolled back:\n{}", overview(&planned.changes))
+                format!("the deployment is rolled back:\n{}", overview(&planned))
             })?;
             run.run_to_completion(client.send(&planned, true)).await??;
             wait(run, client, &planned.changes)

@@ -1,13 +1,16 @@
 //! `mesostack apps`: lists Marathon's applications and pods, with their healthy instances and addresses.
 
-use std::{fmt::Write, net::Ipv4Addr};
+use std::{collections::BTreeMap, fmt::Write, net::Ipv4Addr};
 
 use mesos::RunSpec;
 use mesostack_messages::first_few;
-use mesostack_node::ApplicationRoutes;
+use mesostack_node::{
+    ApplicationRoutes,
+    schedules::{Schedule, is_schedule},
+};
 use serde::Serialize;
 
-use super::{Opened, TIMEOUT};
+use super::{Opened, TIMEOUT, schedules};
 use crate::cli::{run::Run, terminal::table::table, usage::exit::Exit};
 
 /// Largest number of addresses in a row of the table.
@@ -27,6 +30,8 @@ pub(super) struct Application {
     name: Option<String>,
     urls: Vec<String>,
     remarks: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) schedule: Option<Schedule>,
 }
 
 impl Application {
@@ -41,6 +46,7 @@ impl Application {
             urls: routes.map(|routes| routes.urls(public_address)).unwrap_or_default(),
             remarks: routes.map(|routes| routes.remarks.clone()).unwrap_or_default(),
             id: spec.id,
+            schedule: None,
         }
     }
 }
@@ -77,28 +83,47 @@ pub(super) async fn read(
                 run.print_note("no master's ingress has named its routes: `mesostack status` shows why");
             }
         }
+        let mut reported = BTreeMap::new();
+        if specs.iter().any(is_schedule) {
+            match client.schedules(only.map(|one| one.id.as_str())).await {
+                Ok(report) => reported.extend(report.schedules.into_iter().map(|one| (one.id.clone(), one))),
+                Err(error) => run.warn(format!("the schedules are listed without their runs: {error}")),
+            }
+        }
         let of = |spec: RunSpec| {
             let routes = routes.iter().flatten().find(|routes| routes.id == spec.id);
-            Application::of(spec, routes, *public_address)
+            let schedule = reported.remove(&spec.id);
+            Application { schedule, ..Application::of(spec, routes, *public_address) }
         };
         Ok(specs.into_iter().map(of).collect())
     };
     run.run_cancellable(deadline, read).await
 }
 
-/// Formats a table, and the remarks below it. An application without a route has its tasks' addresses.
+/// Formats a table of the applications and pods, and a table of the schedules.
 pub(super) fn text(applications: &[Application]) -> String {
-    if applications.is_empty() {
-        return "Marathon has no applications".to_owned();
+    let scheduled = Vec::from_iter(applications.iter().filter_map(|one| one.schedule.as_ref()));
+    let others = Vec::from_iter(applications.iter().filter(|one| one.schedule.is_none()));
+    match (&others[..], &scheduled[..]) {
+        ([], []) => "Marathon has no applications".to_owned(),
+        (_, []) => instances_text(&others),
+        ([], _) => schedules::list_text(&scheduled),
+        _ => format!("{}\n\n{}", instances_text(&others), schedules::list_text(&scheduled)),
     }
+}
+
+/// Formats a table, and the remarks below it. An application without a route has its tasks' addresses.
+fn instances_text(applications: &[&Application]) -> String {
     let row = |one: &Application| {
         let all = if one.urls.is_empty() { &one.tasks } else { &one.urls };
         let addresses = first_few(all, MAX_ADDRESSES);
         let name = one.name.clone().unwrap_or_else(|| "-".to_owned());
         [one.id.clone(), format!("{} of {}", one.healthy, one.wanted), name, addresses]
     };
-    let mut text =
-        table(["ID", "HEALTHY", "NAME", "ADDRESSES"], &applications.iter().map(row).collect::<Vec<_>>());
+    let mut text = table(
+        ["ID", "HEALTHY", "NAME", "ADDRESSES"],
+        &applications.iter().copied().map(row).collect::<Vec<_>>(),
+    );
     for one in applications {
         for remark in &one.remarks {
             let _ = write!(text, "\n! {}: {remark}", one.id);

@@ -40,7 +40,7 @@ pub(super) async fn logs(
     if chosen.is_empty() && !arguments.follow {
         return Err(no_task(of, if arguments.ended { "ended task" } else { "task" }, name).into());
     }
-    let mut readers = chosen
+    let readers = chosen
         .into_iter()
         .flat_map(|task| readers_of(run, task, of, arguments, Some(arguments.lines)))
         .collect::<Vec<_>>();
@@ -56,6 +56,15 @@ pub(super) async fn logs(
             .await;
         return Ok(Exit::Done);
     }
+    print_last_lines(run, client, readers).await?;
+    Ok(Exit::Done)
+}
+
+pub(super) async fn print_last_lines(
+    run: &Run,
+    client: &Client,
+    mut readers: Vec<LogReader>,
+) -> miette::Result<()> {
     for reader in &mut readers {
         let failed =
             format!("could not read the output of task {} on {}", reader.task.name, reader.task.host);
@@ -68,7 +77,7 @@ pub(super) async fn logs(
             break;
         }
     }
-    Ok(Exit::Done)
+    Ok(())
 }
 
 fn readers_of(

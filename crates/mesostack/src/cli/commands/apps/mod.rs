@@ -5,6 +5,7 @@ mod job;
 mod list;
 mod login;
 mod logs;
+mod schedules;
 mod show;
 mod snapshots;
 mod top;
@@ -17,7 +18,9 @@ use std::{
 };
 
 use mesos::RunSpec;
-use mesostack_apps::{Client, GatewayLogin, Job, PlannedCalls, Task, exec_command, read_definitions};
+use mesostack_apps::{
+    Activity, Client, GatewayLogin, Job, PlannedCalls, Task, exec_command, read_definitions, refuse_schedule,
+};
 use mesostack_cluster::Observed;
 
 use self::change::Allowed;
@@ -82,6 +85,10 @@ pub(super) async fn apps(
             let job = Job::new(&definitions, id.as_deref(), &command, job::time_limit(run))?;
             return job::run_job(run, &mut opened.client, job).await;
         }
+        Apps::Start { id } => {
+            let of = find(&id).await?;
+            return schedules::start(run, &mut opened.client, &of).await;
+        }
         Apps::Top { id } => return top::top(run, client, id.as_deref()).await,
         Apps::Exec { id, task, command } => {
             return exec(run, &opened, &find(&id).await?, task.as_deref(), command).await;
@@ -92,6 +99,8 @@ pub(super) async fn apps(
         Apps::Remove { options, .. }
         | Apps::Deploy { options, .. }
         | Apps::Scale { options, .. }
+        | Apps::Pause { options, .. }
+        | Apps::Resume { options, .. }
         | Apps::Restart { options, .. }
         | Apps::Rollback { options, .. } => options,
     };
@@ -101,6 +110,8 @@ pub(super) async fn apps(
             Apps::Scale { id, instances, .. } => {
                 client.plan_scaling(&client.find(id).await?, *instances).await
             }
+            Apps::Pause { id, .. } => client.plan_activity(&client.find(id).await?, Activity::Paused).await,
+            Apps::Resume { id, .. } => client.plan_activity(&client.find(id).await?, Activity::Active).await,
             Apps::Restart { id, .. } => client.plan_restart(&client.find(id).await?).await,
             Apps::Rollback { id, to, .. } => {
                 client.plan_rollback(&client.find(id).await?, to.as_deref()).await
@@ -180,6 +191,7 @@ async fn exec(
     command: Vec<String>,
 ) -> miette::Result<Exit> {
     let ObservedCluster { cluster, observed } = of_operator.as_ref().ok_or_else(needs_operator)?;
+    refuse_schedule(of)?;
     if command.is_empty() && run.options.json {
         return Err(UserError::new("a shell has no JSON", "add a command, or leave out --json").into());
     }

@@ -8,7 +8,7 @@ use mesostack_messages::first_few;
 use serde_json::json;
 
 use super::{
-    Opened, TIMEOUT, list,
+    Opened, TIMEOUT, list, schedules,
     snapshots::{self, SavedVolumes},
     tasks,
 };
@@ -43,7 +43,12 @@ pub(super) async fn show(run: &Run, opened: &Opened, of: &RunSpec) -> miette::Re
         if let Some(problem) = &problem {
             let _ = write!(text, "\n! {problem}\n  next: {}", problem.next_step());
         }
-        let mut parts = vec![text, tasks_text(&tasks), versions_text(&versions)];
+        let schedule = listed.first().and_then(|one| one.schedule.as_ref());
+        let mut parts = vec![
+            text,
+            schedule.map_or_else(|| tasks_text(&tasks), schedules::runs_text),
+            versions_text(&versions),
+        ];
         parts.extend(points.as_ref().map(|points| snapshots::text(&of.id, points)));
         parts.join("\n\n")
     })?;

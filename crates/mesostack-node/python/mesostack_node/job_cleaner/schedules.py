@@ -1,0 +1,102 @@
+"""A schedule as Marathon has it, and the definition of a run."""
+
+import json
+import re
+import shlex
+from copy import deepcopy
+from dataclasses import dataclass
+from datetime import datetime, tzinfo
+from typing import Any
+
+from . import cron
+from .cron import Cron, InvalidError
+from .decision import START_SECONDS, unix_time
+from .records import Run
+from .settings import Settings
+
+_DEFAULT_LIMIT = "6h"
+_UNITS = {"d": 86_400, "h": 3600, "m": 60, "s": 1}
+_MAX_LIMIT_DAYS = 30
+# The quotes of a run's script can make a command seven times as long, and Marathon exits for a definition of a megabyte.
+_MAX_BYTES = 100_000
+# The seconds between SIGTERM and SIGKILL, unless the definition has `taskKillGracePeriodSeconds`.
+_DEFAULT_GRACE = 5
+
+
+@dataclass(frozen=True)
+class Schedule:
+    definition: Any
+    text: str
+    cron: Cron
+    limit_seconds: int
+    grace_seconds: int
+    is_paused: bool
+    # The time of the definition's last change.
+    changed_at: int
+
+
+def parse(definition: Any, settings: Settings, now: int) -> Schedule:
+    """Raises `InvalidError` for a definition that cannot run."""
+    labels = definition["labels"]
+    text = labels[settings.labels.schedule]
+    if not all(isinstance(value, str) for value in labels.values()):
+        raise InvalidError("the value of each label needs double quotes")
+    if len(json.dumps(definition)) > _MAX_BYTES:
+        raise InvalidError(f"the definition has more than {_MAX_BYTES} bytes; let the run fetch large files")
+    times = cron.parse(text)
+    if next(times.times_after(now), None) is None:
+        raise InvalidError(f"the schedule {text!a:.60} is never due, since the calendar has no such time")
+    if definition.get("instances") != 0 or settings.labels.runs_in not in labels:
+        raise InvalidError("the definition has been sent or scaled without `mesostack apps deploy`")
+    container = definition.get("container") or {}
+    if not definition.get("cmd") and ("docker" in container or not definition.get("args")):
+        raise InvalidError("the definition needs `cmd`, since a run does not use the entry point of an image")
+    if any("persistent" in volume or "external" in volume for volume in container.get("volumes") or []):
+        raise InvalidError("a run cannot have a persistent or an external volume")
+    return Schedule(
+        definition=definition,
+        text=text,
+        cron=times,
+        limit_seconds=_seconds(labels.get(settings.labels.time_limit, _DEFAULT_LIMIT)),
+        grace_seconds=int(definition.get("taskKillGracePeriodSeconds") or _DEFAULT_GRACE),
+        is_paused=labels[settings.labels.runs_in] != settings.cluster,
+        changed_at=unix_time(definition["version"]) if "version" in definition else now,
+    )
+
+
+def _seconds(text: str) -> int:
+    part = r"([0-9]{1,9})(d(?:ays?)?|h(?:ours?)?|m(?:in(?:ute)?s?)?|s(?:ec(?:ond)?s?)?)"
+    plain = "".join(text.lower().split())
+    is_duration = re.fullmatch(f"(?:{part}){{1,4}}", plain)
+    seconds = sum(int(number) * _UNITS[unit[0]] for number, unit in re.findall(part, plain)) if is_duration else 0
+    if not 0 < seconds <= _MAX_LIMIT_DAYS * _UNITS["d"]:
+        raise InvalidError(f"the time limit {text!a:.40} is no duration from 1s to {_MAX_LIMIT_DAYS}d, such as 90s, 20m or 1h30m")
+    return seconds
+
+
+def time_text(time: int, zone: tzinfo) -> str:
+    return datetime.fromtimestamp(time, zone).isoformat()
+
+
+def definition_of_run(schedule: Schedule, run: Run, settings: Settings) -> Any:
+    """Returns the job. Its id begins with the schedule's id, so the job stays in the group of the schedule's author."""
+    own = schedule.definition
+    job = {name: deepcopy(own[name]) for name in settings.fields if own.get(name) is not None}
+    job.get("container", {}).pop("portMappings", None)
+    if all(network["mode"] == "host" for network in job.get("networks", [])):
+        job["portDefinitions"] = []
+    older_downloads = [{"uri": uri} for uri in job.pop("uris", [])]
+    ticket = {"uri": f"http://127.0.0.1:{settings.launches_port}/once/{run.ticket}", "extract": False}
+    command = ["sh", "-c", own["cmd"]] if own.get("cmd") else own["args"]
+    return job | {
+        "id": run.id,
+        "cmd": shlex.join(["set", "--", run.id, str(run.longest_seconds), *command]) + "\n" + settings.script,
+        "env": job.get("env", {}) | {"MESOSTACK_DUE_AT": time_text(run.due_at, schedule.cron.zone)},
+        # The ticket is the last download, so that it is used only if the others have succeeded.
+        "fetch": [*(job.get("fetch") or older_downloads), ticket],
+        "labels": {settings.labels.job: str(2 * START_SECONDS + run.longest_seconds), settings.labels.run_of: own["id"]},
+        "backoffSeconds": 3600,
+        "maxLaunchDelaySeconds": 3600,
+        # The command can still run on an agent that the masters do not reach, so the next run has to wait.
+        "unreachableStrategy": "disabled",
+    }

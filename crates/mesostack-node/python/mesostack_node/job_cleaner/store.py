@@ -1,0 +1,92 @@
+"""The records of schedules and the tickets of runs in ZooKeeper."""
+
+import json
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import asdict, dataclass
+
+from .. import typed_json, znodes, zookeeper
+from .records import FORMAT, WAITING, Record, Run, Ticket
+from .settings import Settings
+
+# Below Marathon's node, the access rights follow a change of ZooKeeper's password.
+_RECORDS = "/marathon/mesostack-schedules"
+# The node below which the agents' service `launches` records each used ticket for a day.
+_TICKETS = "/mesostack-jobs"
+_TICKET_KEPT_SECONDS = 86_400
+_REVOKED = b"revoked"
+# A master that was frozen for longer has lost its session, and writes nothing that it has decided before.
+_SESSION_SECONDS = 30
+
+
+@dataclass(frozen=True)
+class Stored:
+    record: Record
+    # ZooKeeper's version of the node, if the node exists.
+    version: int | None = None
+
+
+class Store:
+    def __init__(self, session: zookeeper.Session, access: tuple[bytes, bytes]) -> None:
+        self._session = session
+        self._access = access
+
+    def ids(self) -> list[str]:
+        return [name.replace("_", "/") for name in znodes.children(self._session, _RECORDS)]
+
+    def read(self, id: str) -> Stored:
+        found = znodes.read(self._session, _path(id))
+        if found is None:
+            return Stored(Record())
+        data, version = found
+        fields = json.loads(data)
+        if fields["format"] != FORMAT:
+            raise ValueError(f"a newer mesostack has written the record of {id}")
+        return Stored(typed_json.read(Record, fields), version)
+
+    def save(self, id: str, before: Stored, record: Record) -> Stored | None:
+        """Returns None if another master has changed the record since it was read."""
+        if record == before.record:
+            return before
+        data = json.dumps(asdict(record)).encode()
+        if before.version is None:
+            znodes.create(self._session, _RECORDS, b"", self._access)
+            return Stored(record, 0) if znodes.create(self._session, _path(id), data, self._access) else None
+        return Stored(record, before.version + 1) if znodes.write(self._session, _path(id), data, before.version) else None
+
+    def delete(self, id: str, stored: Stored) -> None:
+        if stored.version is not None:
+            znodes.delete(self._session, _path(id), stored.version)
+
+    def ticket(self, run: Run, now: int) -> Ticket:
+        if run.state != WAITING:
+            return Ticket.USED
+        if found := znodes.read(self._session, f"{_TICKETS}/{run.ticket}"):
+            return Ticket.REVOKED if found[0] == _REVOKED else Ticket.USED
+        return Ticket.USED if now > run.requested_at + _TICKET_KEPT_SECONDS else Ticket.UNUSED
+
+    def revoke(self, run: Run, now: int) -> Ticket:
+        """Uses a ticket up, unless an agent is faster. Returns the ticket's state afterwards."""
+        if self.ticket(run, now) is Ticket.UNUSED:
+            znodes.create(self._session, _TICKETS, b"", znodes.EVERYONE)
+            znodes.create(self._session, f"{_TICKETS}/{run.ticket}", _REVOKED, znodes.EVERYONE)
+        return self.ticket(run, now)
+
+
+def _path(id: str) -> str:
+    """Returns the node of a schedule. No id of Marathon has an underscore."""
+    return f"{_RECORDS}/{id.replace('/', '_')}"
+
+
+@contextmanager
+def opened(settings: Settings, login: bytes) -> Iterator[Store]:
+    with ExitStack() as stack:
+        for master in settings.masters:
+            try:
+                session = stack.enter_context(zookeeper.connect((master, settings.zookeeper_port), login, _SESSION_SECONDS))
+            except zookeeper.ERRORS:
+                continue
+            stack.callback(znodes.close, session)
+            yield Store(session, znodes.OWN_LOGIN if login else znodes.EVERYONE)
+            return
+    raise ConnectionError("no ZooKeeper server answers")
