@@ -16,7 +16,12 @@ part_released() {
     log_in
     need "a web server" runs web
     task=$(addresses web)
+    write_schedule nightly @daily true
+    "$RELEASED" apps start --help >/dev/null 2>&1 ||
+        check "a schedule needs the apply" ends_with 1 "mesostack apply" mesostack apps deploy nightly.json
     check "apply" mesostack apply --yes
+    check "a schedule is deployed" mesostack apps deploy nightly.json
+    check "the schedule runs" mesostack apps start /shop/nightly
     check "the task has kept running" within 60 has_task "$task"
     check "plan has no changes" ends_with 0 "no changes" mesostack plan
     check "status" mesostack status --wait-healthy 2m

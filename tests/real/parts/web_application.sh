@@ -102,13 +102,6 @@ has_certificate_metrics() {
         grep 'certificate_warning_timestamp_seconds{file="shop.example.org"' metrics.txt && grep 'order_failing{name="broken.example.org"} 1' metrics.txt
 }
 
-# The next night is a day without a dump.
-dumps_again() {
-    # shellcheck disable=SC2016 # the task's shell expands it
-    mesostack apps exec /shop/dump -- sh -c 'mv dumps/*.dump dumps/earlier.dump' &&
-        within 90 mesostack apps exec /shop/dump -- sh -c 'pg_restore -f - dumps/2*.dump | grep -c "^tea$" | grep -x 3'
-}
-
 deploys_the_shop() {
     need "the database" shop_block 2
     need "the code" shop_block 3
@@ -141,8 +134,6 @@ part_web_application() {
     send_requests >requests.txt &
     requests=$!
     check "the next version" with_requests deployment 0 shop_block 5
-    check "the first dump" shop_block 6
-    check "the copied dump is whole" grep -qa '^PGDMP' newest.dump
     check "a migration runs once through a change of each leader" with_requests "new leaders" 0 migrates_once_through_new_leaders
     check "a second task of a job does not run its command" refuses_a_second_task
     check "Ctrl-C ends a job" ends_job INT 130 10
@@ -152,7 +143,6 @@ part_web_application() {
     check "heal brings the database's agent back, with its users and its secret" with_requests "lost agent" 9999 is_healed
     kill "$healer"
     wait "$healer" || true
-    check "the next night's dump" dumps_again
     check "the certificate is renewed" with_requests renewal 0 renews master-{1,2,3}
     check "the certificate is renewed while the leading master is down" with_requests "lost master" 10 renews_without_a_master
     check "the shop's output is rotated" has_rotated_output

@@ -10,7 +10,7 @@ write_shop_file() {
     shop_block 1
 }
 
-shop_block() { run_block "$(guide_block "$1" web-application | sed "s|https://files.example.org|http://$servers|")"; }
+shop_block() { run_block "$(guide_block "$1" web-application | sed "s|https://files.example.org|http://$servers|; s|backup.example.org|$servers|g")"; }
 at_servers() { ip netns exec "$namespace" "$@"; }
 
 # Starts the ACME authority pebble, with a name server for which broken.example.org is not the cluster.

@@ -1,0 +1,57 @@
+# The guide's nightly dump with restic, and its way back into a new cluster. Needs a zone without a cluster.
+# shellcheck shell=bash disable=SC2154,SC2034 # the other files set and read the variables
+
+# Starts an SFTP server at which Debian's user `backup` has a folder. The folder ends with the server's mount namespace.
+start_sftp_server() {
+    ssh-keygen -q -t ed25519 -N '' -f sftp-server-key
+    echo "$servers $(cut -d ' ' -f 1,2 sftp-server-key.pub)" >sftp-host
+    printf '%s\n' "ListenAddress $servers" "HostKey $work/sftp-server-key" 'PidFile none' 'AllowUsers backup' \
+        'AuthenticationMethods publickey' 'AuthorizedKeysFile /run/key' 'StrictModes no' 'DisableForwarding yes' \
+        'ChrootDirectory /run/root' 'Subsystem sftp internal-sftp' 'ForceCommand internal-sftp -d /dumps' >sftp-server.conf
+    serve unshare --mount sh -c "mount -t tmpfs -o mode=755 none /run && install -d /run/sshd /run/root &&
+        install -d -o backup /run/root/dumps && install -m 644 sftp-key.pub /run/key && exec /usr/sbin/sshd -De -f '$work/sftp-server.conf'"
+}
+
+task_of_shop_has() {
+    local task
+    task=$(mesostack apps --json | jq -r '.[] | select(.id == "/shop/web") | .tasks[0]')
+    prints "$1 products" in_machine master-1 wget -q -T 10 -t 1 -O - "http://$task/"
+}
+
+dumps_by_itself() {
+    jq '.labels.MESOSTACK_SCHEDULE = "* * * * *"' dump.json | mesostack apps deploy - &&
+        within 240 schedule_is dump 'any(.runs[]; .state == "succeeded" and (.manual | not))' &&
+        mesostack apps deploy dump.json && within 120 schedule_is dump '.runs[0].ended_at'
+}
+
+dumps_the_shop() {
+    need "the database" shop_block 2
+    need "the code" shop_block 3
+    cp shop-1.tar.gz served/
+    need "the migration and the deployment" shop_block 4
+    rm -f sftp-*
+    need "the key and the password" shop_block 6
+    start_sftp_server
+    need "the secrets and the definition" shop_block 7
+    need "the first dump" ends_with 0 "snapshot" shop_block 8
+    need "a second product" mesostack apps run web.json -- python3 shop.py migrate
+    check "a dump at a due time" dumps_by_itself
+    need "the database stops" mesostack apps scale /shop/db 0 --yes
+    check "a dump without the database fails" ends_with 1 "failed with 1" mesostack apps start /shop/dump
+    check "the strict check names the failure" ends_with 3 "schedule /shop/dump: the run of" mesostack status --strict
+}
+
+part_nightly_dump() {
+    write_small_shop_file 1 2
+    need "image build" build_image "$program"
+    need "apply" mesostack apply --yes
+    dumps_the_shop
+    need "the cluster and its disks are lost" mesostack destroy --yes --delete-data-disks --destroy-volumes --delete-snapshots
+    need "a new cluster" mesostack apply --yes
+    need "an empty database" shop_block 2
+    need "the secrets and the definition" shop_block 7
+    need "the way back" shop_block 9
+    check "the shop has both products" within 60 task_of_shop_has 2
+    check "the new cluster dumps too" mesostack apps start /shop/dump
+    [ -n "${KEEP:-}" ] || check "destroy" mesostack destroy --yes --delete-data-disks --destroy-volumes
+}
