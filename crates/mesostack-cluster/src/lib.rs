@@ -49,7 +49,7 @@ pub use self::{
     },
     engine::{DetachedJob, Limits, StepError, accept_not_found, refusal_advice},
     inspection::{
-        inspect_account, inspect_nodes,
+        inspect_account, inspect_nodes, inspect_stop,
         released_names::inspect,
         validation::{Validation, validate},
     },

@@ -1,8 +1,10 @@
 //! The commands that stop a whole cluster and start it again. Both work on the nodes that the cluster has, whatever the file says.
 
-use futures::future::select_ok;
+use futures::{FutureExt, future::select_ok};
 use jiff::Timestamp;
-use mesostack_cluster::{ClusterState, Desired, Observed, Plan, StopMode, plan_start, plan_stop};
+use mesostack_cluster::{
+    ClusterState, Desired, Observed, Plan, StopMode, inspect_stop, plan_start, plan_stop,
+};
 use mesostack_config::lengthened;
 use mesostack_messages::UserError;
 use mesostack_node::host_name;
@@ -24,13 +26,16 @@ pub async fn stop(operation: &Operation<'_>, is_forced: bool) -> Result<Option<A
     let mode = if is_forced { StopMode::Forced } else { StopMode::AfterTasks };
     let question = "Stop the cluster? No application answers until `mesostack start`.";
     let make_plan = async |operation: &Operation<'_>| {
-        let planned =
+        let mut planned =
             plan(operation, |desired, observed| plan_stop(desired, observed, Timestamp::now(), mode)).await?;
         if !is_forced
             && planned.plan.has_steps_on_nodes()
             && planned.observed.state() == ClusterState::InService
         {
             check_login(operation, &planned).await?;
+            let nodes = operation.nodes()?;
+            let inspecting = inspect_stop(&mut planned.plan, &planned.desired, &planned.observed, &*nodes);
+            operation.cancellable(OBSERVE_TIMEOUT, inspecting.map(Ok)).await?;
         }
         Ok(planned)
     };

@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use mesostack_config::{Node, Role};
 use mesostack_node::{Nodes, Workloads};
 
+use super::jobs::add_running_jobs;
 use crate::{
     desired::Desired,
-    moves::{LossCause, address_of, empty_copy, forecast, full_groups, take_back},
+    moves::{Jobs, LossCause, address_of, empty_copy, forecast, full_groups, settled_workloads, take_back},
     plan::{Plan, Remark},
     planner::new_id_reason,
     state::{Observed, Obstacle, join_first_few},
@@ -47,9 +48,11 @@ pub(super) async fn inspect_service(
         plan.add_remark(Remark::OutageAllowed);
         return;
     }
-    let Some(Workloads { mut capacity, run_specs: Some(mut run_specs) }) =
-        nodes.workloads(&desired.running_masters(observed)).await
-    else {
+    let mut workloads = settled_workloads(nodes, &desired.running_masters(observed)).await;
+    if let Some(workloads) = &mut workloads {
+        add_running_jobs(plan, &Jobs::take_from(workloads), &[&removed[..], &replaced].concat());
+    }
+    let Some(Workloads { mut capacity, run_specs: Some(mut run_specs) }) = workloads else {
         plan.add_remark(Remark::UnknownWorkloads);
         return;
     };

@@ -3,6 +3,7 @@
 
 mod account;
 mod instances;
+mod jobs;
 mod marathon;
 pub(crate) mod released_names;
 pub(crate) mod validation;
@@ -19,7 +20,7 @@ use crate::{
     storage::{lost_disks::LostDisk, volumes::VolumeSearch},
 };
 
-pub use self::account::inspect_account;
+pub use self::{account::inspect_account, jobs::inspect_stop};
 
 /// Asks the nodes about the effects of a plan, and adds them to it. Nothing can be checked without `nodes`.
 ///

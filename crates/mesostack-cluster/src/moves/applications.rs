@@ -36,6 +36,8 @@ impl Launch {
 pub(super) struct Application {
     /// The time of the last progress.
     pub(super) since: Instant,
+    /// The time that was added to `since` because jobs took room.
+    pub(super) waited_for_jobs: Duration,
     /// True once it was complete, or has counted as broken.
     pub(super) is_judged: bool,
     /// The number of ready instances that a broken application has to keep.
@@ -60,6 +62,7 @@ impl Application {
     pub(super) fn new(now: Instant) -> Self {
         Self {
             since: now,
+            waited_for_jobs: Duration::ZERO,
             is_judged: false,
             fewer: None,
             ended: BTreeSet::new(),
@@ -123,6 +126,7 @@ impl Application {
             self.fewer = None;
             self.old_failure = spec.last_failure.clone();
             self.has_warned = false;
+            self.waited_for_jobs = Duration::ZERO;
             return true;
         }
         let is_starting =

@@ -2,10 +2,13 @@
 
 use std::{collections::BTreeSet, net::Ipv4Addr};
 
-use mesos::AgentResources;
+use mesos::{AgentCapacity, AgentResources, Amounts};
 use mesostack_node::{NodeEndpoint, Nodes, TaskUse, agent_address};
 
-use super::room::without_marathon;
+use super::{
+    jobs::{Jobs, settled_workloads},
+    room::{by_id, without_marathon},
+};
 
 /// The way in which an agent leaves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -83,10 +86,24 @@ pub async fn resources_of_other_frameworks(
 ) -> Option<Vec<AgentResources>> {
     let mut agents = nodes.agent_resources(masters).await?;
     if agents.iter().flat_map(|agent| agent.used.values()).any(|amount| amount != "0") {
-        let run_specs = nodes.workloads(masters).await.and_then(|workloads| workloads.run_specs);
-        without_marathon(&mut agents, &run_specs.unwrap_or_default());
+        let Some(mut workloads) = settled_workloads(nodes, masters).await else { return Some(agents) };
+        if Jobs::take_from(&mut workloads).are_expected {
+            copy_use(&mut agents, &workloads.capacity.agents);
+        }
+        without_marathon(&mut agents, &workloads.run_specs.unwrap_or_default());
     }
     Some(agents)
+}
+
+/// Replaces the used amounts of the agents with the amounts of a later answer, from which the jobs were taken.
+fn copy_use(agents: &mut [AgentResources], without_jobs: &[AgentCapacity]) {
+    let without_jobs = by_id(without_jobs);
+    for agent in agents {
+        let Some(later) = without_jobs.get(agent.agent.id.as_str()) else { continue };
+        for name in Amounts::NAMES {
+            agent.used.insert(name.to_owned(), later.used.get(name).to_string());
+        }
+    }
 }
 
 #[cfg(test)]

@@ -266,7 +266,7 @@ pub(crate) fn take_back(records: &[MoveRecord], agents: &mut [AgentCapacity], ru
 }
 
 /// Adds the resources of some instances to an agent's unused ones.
-fn give_back(agent: &mut AgentCapacity, spec: &RunSpec, instances: usize) {
+pub(super) fn give_back(agent: &mut AgentCapacity, spec: &RunSpec, instances: usize) {
     let role = spec.needs.roles.iter().find(|role| agent.unused.contains_key(*role));
     if let Some(unused) = role.and_then(|role| agent.unused.get_mut(role)) {
         *unused = *unused + std::iter::repeat_n(spec.needs.amounts, instances).sum();

@@ -6,6 +6,7 @@ mod applications;
 mod constraints;
 mod departure;
 mod forecast;
+mod jobs;
 mod mover;
 mod room;
 mod routed_ports;
@@ -21,6 +22,7 @@ pub use self::{
 };
 pub(super) use self::{
     forecast::{empty_copy, forecast, full_groups, take_back},
+    jobs::{JobProgress, JobWait, Jobs, RunningJob, job_timeout_text, settled_workloads},
     mover::{Departure, MoveFailure, Mover},
     room::address_of,
     routed_ports::PortAnswer,

@@ -8,7 +8,7 @@ use mesostack_messages::counted;
 use mesostack_node::quote;
 
 use crate::{
-    moves::InstanceLoss,
+    moves::{InstanceLoss, RunningJob, job_timeout_text},
     plan::MachineDifference,
     state::{Obstacle, OpenPortRange, ResourceRef, Snapshot, join_first_few},
     steps::smaller_disk_remark,
@@ -17,6 +17,9 @@ use crate::{
 /// The warning of plans and of `status` in a cloud that copies no snapshot to secondary storage.
 pub const ONLY_PRIMARY_STORAGE: &str = "this cloud keeps snapshots only on primary storage, so a deleted or lost disk loses its \
     snapshots too. Keep dumps outside of the cloud, or ask the cloud's administrator to turn on snapshot.backup.to.secondary";
+
+/// The start of the remark on running jobs.
+pub(super) const RUNNING_JOBS: &str = "running jobs: ";
 
 /// A finding that does not prevent a plan.
 #[derive(Debug)]
@@ -71,6 +74,9 @@ pub(crate) enum Remark<'a> {
     },
     OutageAllowed,
     UnknownWorkloads,
+    RunningJobs {
+        jobs: Vec<&'a RunningJob>,
+    },
     FewerInstances {
         loss: InstanceLoss,
     },
@@ -218,6 +224,12 @@ impl fmt::Display for Remark<'_> {
             Self::UnknownWorkloads => write!(
                 f,
                 "Mesos or Marathon does not answer: it is not known whether applications lose instances"
+            ),
+            Self::RunningJobs { jobs } => write!(
+                f,
+                "{RUNNING_JOBS}{}. Before an agent's tasks end, the command waits up to {} for jobs",
+                join_first_few(jobs),
+                job_timeout_text()
             ),
             Self::FewerInstances { loss } => write!(f, "! {loss}"),
             Self::DataDisksKept { names } => write!(

@@ -20,6 +20,7 @@ mod agents {
     pub(super) mod all_tasks;
     pub(super) mod departure;
     pub(super) mod drain;
+    mod jobs;
     pub(super) mod lost_agent;
     pub(super) mod move_tasks;
     mod new_id;

@@ -81,7 +81,7 @@ impl<T> Check<T> {
 pub(super) enum Deadline<T> {
     /// No check is repeated from this time on, and the wait has this result.
     At { time: Instant, result: Result<T, StepError> },
-    /// The step waits for other steps or for moves of tasks. Those have deadlines of their own.
+    /// The step waits for other steps, for jobs or for moves of tasks. Those have deadlines of their own.
     OfOthers,
 }
 

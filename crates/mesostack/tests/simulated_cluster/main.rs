@@ -70,6 +70,7 @@ mod rewritten_replies;
 mod roles;
 mod root_disks;
 mod routed_ports;
+mod running_jobs;
 mod sample;
 mod scheduler;
 #[cfg(test)]

@@ -61,7 +61,7 @@ impl TestCluster {
     }
 
     /// Returns the plan for a request, with its effects on applications.
-    async fn plan_with_effects(&self, request: impl Into<Request>) -> Plan {
+    pub(crate) async fn plan_with_effects(&self, request: impl Into<Request>) -> Plan {
         let (mut plan, desired, observed) = self.plan(&self.client(), request).await;
         inspect(&mut plan, (&desired, &observed), Some(&*self.nodes), &[]).await;
         plan

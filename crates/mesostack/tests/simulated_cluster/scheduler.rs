@@ -42,6 +42,8 @@ pub(crate) struct Scheduler {
     /// True if the first agent with room gets each instance, as the first offer does in Marathon.
     pub(crate) fills_agents: bool,
     pub(crate) is_silent: bool,
+    /// The applications that Marathon no longer lists, while Mesos still counts their tasks.
+    pub(crate) unlisted: BTreeSet<String>,
     /// True if the masters report the resources of these agents. An upgrade of agents needs that, or the model of upgrades.
     pub(crate) reports_resources: bool,
 }
@@ -123,6 +125,16 @@ impl Application {
     pub(crate) fn unchecked_in_group(self, group: &str) -> Self {
         let labels = [("HAPROXY_GROUP", group), ("HAPROXY_0_VHOST", "web.example")];
         Self { unchecked: Some(labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into()), ..self }
+    }
+
+    /// Removes the health check, and sets one label.
+    pub(crate) fn labelled(self, key: &str, value: &str) -> Self {
+        Self { unchecked: Some([(key.to_owned(), value.to_owned())].into()), ..self }
+    }
+
+    /// Returns the agent of its first task.
+    pub(crate) fn first_agent(&self) -> Option<String> {
+        self.tasks.first()?.agent.clone()
     }
 
     /// Counts the agents that have its tasks.
@@ -311,7 +323,11 @@ impl Scheduler {
             },
         });
         let capacity = Capacity { agents: agents.collect(), expects_agents: false };
-        Workloads { capacity, run_specs: (!self.is_silent).then(|| run_specs.collect()) }
+        Workloads {
+            capacity,
+            run_specs: (!self.is_silent)
+                .then(|| run_specs.filter(|spec| !self.unlisted.contains(&spec.id)).collect()),
+        }
     }
 
     pub(crate) fn agent_resources(&mut self) -> Option<Vec<AgentResources>> {

@@ -23,10 +23,10 @@ impl Mover {
                 .extend(connected().filter(|agent| agent.used != Amounts::default()).filter_map(address_of));
         }
         let connected = connected().filter_map(address_of).collect::<BTreeSet<_>>();
-        let is_busy = self.is_busy();
+        let tasks_can_start = self.is_busy() || self.job_waits.jobs.are_expected;
         for agent in self.departures_in(Stage::Waiting).keys() {
             // While tasks start, an idle agent could get one before it is deactivated.
-            if !connected.contains(agent) || !in_use.contains(agent) && !is_busy {
+            if !connected.contains(agent) || !in_use.contains(agent) && !tasks_can_start {
                 self.set_stage(*agent, Stage::Free);
             }
         }
@@ -92,7 +92,9 @@ impl Mover {
         for (agent, departure) in self.departures_in(Stage::Moving) {
             let on_agent =
                 unplaced.iter().filter_map(|leaving| leaving.on_agent(view, agent)).collect::<Vec<_>>();
-            if on_agent.iter().any(|leaving| reduced.contains(&leaving.spec.id)) {
+            if self.awaited_jobs(agent).is_some()
+                || on_agent.iter().any(|leaving| reduced.contains(&leaving.spec.id))
+            {
                 continue;
             }
             for Leaving { spec, instances } in on_agent {

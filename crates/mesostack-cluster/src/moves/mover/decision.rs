@@ -72,6 +72,7 @@ impl Mover {
             return if self.failure.is_some() { self.switch_agents(&view) } else { Vec::new() };
         }
         self.admit_agents(&view);
+        self.follow_jobs(now);
         let progress = self.follow_applications(&view);
         let starts = self.plan_starts(&view, &progress);
         if starts.requests.is_empty() && !progress.is_placing
@@ -108,7 +109,7 @@ impl Mover {
             .records
             .iter()
             .any(|record| matches!(record, MoveRecord::Deactivated(agent) if !listed.contains(agent)));
-        misses_used || misses_leaving || misses_deactivated
+        misses_used || misses_leaving || misses_deactivated || self.job_waits.jobs.await_registration
     }
 
     /// Returns true if no step needs an answer.

@@ -2,6 +2,7 @@
 
 mod admission;
 mod decision;
+mod job_waits;
 mod progress;
 mod starts;
 mod switches;
@@ -17,6 +18,7 @@ use mesostack_config::Ingress;
 use mesostack_node::{ChangeOutcome, WorkloadChange, Workloads};
 use tokio::time::Instant;
 
+use self::job_waits::JobWaits;
 use super::{
     Crowded, PortAnswer,
     applications::{Application, Launch},
@@ -50,7 +52,7 @@ enum Stage {
     Planned,
     /// The agent waits for room.
     Waiting,
-    /// The agent's tasks move.
+    /// The agent's tasks move, after any wait for jobs.
     Moving,
     /// The agent may be drained.
     Free,
@@ -73,6 +75,7 @@ pub(crate) struct Mover {
     departures: BTreeMap<Ipv4Addr, LeavingAgent>,
     applications: BTreeMap<String, Application>,
     ports: RoutedPorts,
+    job_waits: JobWaits,
     /// The tags that have to exist before the requests are sent.
     records: BTreeSet<MoveRecord>,
     /// Agents that leave later. Tasks go there only if the others have no room.
@@ -105,6 +108,7 @@ impl Mover {
             departures: BTreeMap::new(),
             applications: BTreeMap::new(),
             ports: RoutedPorts::default(),
+            job_waits: JobWaits::default(),
             records,
             outdated: BTreeSet::new(),
             spreading: BTreeSet::new(),

@@ -67,7 +67,9 @@ impl Mover {
             let mut application =
                 self.applications.remove(&spec.id).unwrap_or_else(|| Application::new(view.now));
             let is_moving = |instance: &&Instance| {
-                view.address(instance).and_then(|agent| self.stage(agent)) == Some(Stage::Moving)
+                view.address(instance).is_some_and(|agent| {
+                    self.stage(agent) == Some(Stage::Moving) && self.awaited_jobs(agent).is_none()
+                })
             };
             let spreads = self.spreading.contains(&spec.id);
             application.was_spread |= spreads && own < spec.wanted;
@@ -133,6 +135,9 @@ impl Mover {
         if is_away && !holds_up || has_instances && !is_raised && application.error.is_none() {
             application.since = now;
         }
+        if let Some(waits_for) = self.await_room_of_jobs(spec, application, now) {
+            progress.waits_for.get_or_insert(waits_for);
+        }
         if application.is_judged && now >= application.since + self.time_limit && self.failure.is_none() {
             self.fail(MoveFailure::Other(self.describe_timeout(spec, application)), now);
             application.since = now;
@@ -164,8 +169,10 @@ impl Mover {
         let is_deactivated = |instance: &Instance| {
             view.by_id.get(instance.agent_id.as_str()).is_some_and(|agent| agent.agent.deactivated)
         };
-        let is_closed =
-            |instance: &Instance| view.address(instance).is_some_and(|agent| self.is_closed(agent));
+        let is_closed = |instance: &Instance| {
+            view.address(instance)
+                .is_some_and(|agent| self.is_closed(agent) && self.awaited_jobs(agent).is_none())
+        };
         let is_spread_pod = spec.kind == DefinitionKind::Pod
             && self.spreading.contains(&spec.id)
             && stays_spread(&application.active(spec).collect::<Vec<_>>(), is_closed);

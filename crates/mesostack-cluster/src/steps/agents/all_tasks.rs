@@ -29,7 +29,7 @@ const TIME_FOR_OTHERS: Duration = Duration::from_secs(120);
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct EndTasks {
     pub agents: Vec<Node>,
-    /// True if tasks that could not be ended are only a warning.
+    /// True if tasks that could not be ended are only a warning, and if jobs are not awaited.
     pub is_forced: bool,
 }
 
@@ -53,6 +53,9 @@ impl StepKind for EndTasks {
         run.await_snapshots(work, &Vec::from_iter(agents.iter().map(|node| run.host_name(node)))).await?;
         // Otherwise Marathon would start the first tasks again on agents that are not draining yet. A drain deactivates its agent too.
         run.deactivate(&agents).await?;
+        if !self.is_forced {
+            run.await_jobs(work, &agents).await?;
+        }
         let outcomes =
             try_join_all(agents.iter().map(|node| run.request_drain(work, node, Volumes::Kept))).await?;
         let failures = agents.iter().zip(outcomes).filter(|(_, outcome)| *outcome != DrainOutcome::Completed);

@@ -17,7 +17,7 @@ use super::{Action, Check, Deadline, Effect, Line, Phase, RunContext, StepKind, 
 use crate::{
     desired::Desired,
     engine::{Limits, StepError},
-    moves::{Departure, MoveFailure, Mover, PortAnswer, address_of},
+    moves::{Departure, Jobs, MoveFailure, Mover, PortAnswer, address_of, settled_workloads},
     record::{MoveRecord, TagKind},
     state::Observed,
 };
@@ -270,7 +270,10 @@ impl RunContext<'_> {
                 mover if has_ended(&mover) => Check::Done(()),
                 mover => Check::Again {
                     pause,
-                    waits_for: mover.waits_for().to_owned(),
+                    waits_for: agent
+                        .and_then(|agent| mover.awaited_jobs(agent.address))
+                        .unwrap_or(mover.waits_for())
+                        .to_owned(),
                     deadline: Deadline::OfOthers,
                 },
             })
@@ -286,9 +289,10 @@ impl RunContext<'_> {
         }
         let nodes = self.nodes()?;
         let masters = self.reachable_masters();
-        let mut workloads = nodes.workloads(&masters).await;
+        let mut workloads = settled_workloads(nodes, &masters).await;
         if let Some(workloads) = &mut workloads {
             self.try_routed_ports(nodes, &masters, workloads).await;
+            self.moves.mover().note_jobs(Jobs::take_from(workloads));
         }
         if self.engine.departures.is_closed() {
             // After a failure, new agents may never come.

@@ -48,7 +48,7 @@ impl UpgradeOverview<'_> {
         }
         if self.plan.is_empty() {
             let remarks = if self.plan.volume_loss.unchecked_agents.is_empty() {
-                self.plan.machine_differences()
+                self.plan.machine_differences().into_iter().chain(self.plan.remark_on_jobs()).collect()
             } else {
                 self.plan.remarks.clone()
             };

@@ -1,0 +1,35 @@
+//! The remark on the running jobs that a command waits for.
+
+use mesostack_config::Node;
+use mesostack_node::Nodes;
+
+use crate::{
+    desired::Desired,
+    moves::Jobs,
+    plan::{Plan, Remark},
+    state::Observed,
+    steps::Action,
+};
+
+/// Adds the remark on running jobs to the plan of a stop that waits for jobs.
+pub async fn inspect_stop(plan: &mut Plan, desired: &Desired, observed: &Observed, nodes: &dyn Nodes) {
+    let agents = plan.steps.iter().find_map(|step| match &step.action {
+        Action::EndTasks(step) if !step.is_forced => Some(step.agents.clone()),
+        _ => None,
+    });
+    if let Some(agents) = agents
+        && let Some(mut workloads) = nodes.workloads(&desired.running_masters(observed)).await
+    {
+        add_running_jobs(plan, &Jobs::take_from(&mut workloads), &agents);
+    }
+}
+
+/// Adds a remark if jobs depend on the agents that the command drains.
+pub(super) fn add_running_jobs(plan: &mut Plan, jobs: &Jobs, agents: &[Node]) {
+    let awaited =
+        jobs.running.iter().filter(|job| agents.iter().any(|agent| jobs.depends_on(job, agent.address)));
+    let jobs = awaited.collect::<Vec<_>>();
+    if !jobs.is_empty() {
+        plan.add_remark(Remark::RunningJobs { jobs });
+    }
+}
