@@ -5,14 +5,12 @@ use std::{collections::BTreeSet, fmt, net::Ipv4Addr, time::Duration};
 use mesos::{Amounts, Instance, RunSpec};
 use mesostack_config::lengthened;
 use mesostack_messages::counted;
-use mesostack_node::{JOB_LABEL, NodeEndpoint, Nodes, Workloads};
+use mesostack_node::{JOB_LABEL, NodeEndpoint, Nodes, Workloads, schedules::is_schedule};
 use tokio::time::{Instant, sleep};
 
 use super::{forecast::give_back, room::address_of};
 use crate::state::join_first_few;
 
-/// The label of an application whose jobs the masters start.
-const SCHEDULE_LABEL: &str = "MESOSTACK_SCHEDULE";
 /// The longest wait for jobs.
 pub(super) const JOB_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 /// The time in which Mesos ends the task of a job that Marathon no longer lists.
@@ -95,9 +93,7 @@ fn active(spec: &RunSpec) -> impl Iterator<Item = &Instance> {
 }
 
 fn expects_jobs(run_specs: &[RunSpec]) -> bool {
-    run_specs
-        .iter()
-        .any(|spec| spec.labels.contains_key(JOB_LABEL) || spec.labels.contains_key(SCHEDULE_LABEL))
+    run_specs.iter().any(|spec| spec.labels.contains_key(JOB_LABEL) || is_schedule(spec))
 }
 
 /// Asks Mesos and Marathon. Asks a second time if a job may be starting or ending, since Mesos then counts a task that Marathon

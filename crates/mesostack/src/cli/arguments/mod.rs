@@ -138,7 +138,7 @@ pub(crate) enum Command {
     /// The agents are drained and stopped first, and then the masters. Applications, data and addresses are kept for `mesostack
     /// start`. If a stop is interrupted, run it again, or undo it with `mesostack start`.
     Stop {
-        /// Stop the machines even if Mesos cannot end all tasks
+        /// Stop the machines even if Mesos cannot end all tasks, and do not wait for running jobs
         #[arg(long)]
         force: bool,
         #[command(flatten)]
