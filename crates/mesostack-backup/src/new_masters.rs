@@ -36,7 +36,7 @@ impl RestoreTarget<'_> {
         let soon = || Instant::now() + lengthened(SCRIPT_TIMEOUT);
         let run = async |at: &NodeEndpoint, function: &str| {
             let script = daemon_variables()
-                .then(schedule_variables())
+                .text(&schedule_variables().into_text())
                 .variable("DATA", ZOOKEEPER_DATA)
                 .text(include_str!("scripts/new-master.sh"));
             self.nodes

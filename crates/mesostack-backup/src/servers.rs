@@ -21,7 +21,7 @@ pub(super) const SCRIPT_TIMEOUT: Duration = Duration::from_secs(240);
 /// Returns a script after the names of units and the paths that all scripts use.
 fn with_prelude(text: &str) -> String {
     daemon_variables()
-        .then(schedule_variables())
+        .text(&schedule_variables().into_text())
         .text(include_str!("scripts/prelude.sh"))
         .text(text)
         .into_text()

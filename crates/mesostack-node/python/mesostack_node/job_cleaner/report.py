@@ -17,6 +17,11 @@ _OVERDUE_SECONDS = 120
 
 
 def of_schedule(definition: Any, record: Record, settings: Settings, now: int) -> Any:
+    report, zone = _summary(definition, record, settings, now)
+    return report | {"runs": [_of_run(run, zone) for run in reversed(record.runs)]}
+
+
+def _summary(definition: Any, record: Record, settings: Settings, now: int) -> tuple[Any, tzinfo]:
     labels = definition["labels"]
     report = {"id": definition["id"], "schedule": str(labels[settings.labels.schedule]), "paused": False, "next": []}
     zone: tzinfo = timezone.utc
@@ -31,7 +36,7 @@ def of_schedule(definition: Any, record: Record, settings: Settings, now: int) -
         report["next"] = [time_text(time, zone) for time in islice(schedule.cron.times_after(now), 3)]
         if not schedule.is_paused:
             report["problem"] = _overdue(runs.aligned(record, schedule), schedule, now) or _last_failure(record, zone)
-    return report | {"runs": [_of_run(run, zone) for run in reversed(record.runs)]}
+    return report, zone
 
 
 def _of_run(run: Run, zone: tzinfo) -> Any:
@@ -89,7 +94,8 @@ def log_line(id: str, run: Run) -> str:
     return f"{id} {json.dumps(_of_run(run, timezone.utc) | {'task': run.task and run.task.id})}"
 
 
-def metrics(report: Any, record: Record) -> str:
+def metrics(definition: Any, record: Record, settings: Settings, now: int) -> str:
+    report, _ = _summary(definition, record, settings, now)
     is_active = report["next"] and not report["paused"]
     values = {
         "failing": int(bool(report.get("problem"))),

@@ -107,7 +107,7 @@ def one_round(master: Master, only: set[str] | None) -> set[str]:
 
 
 def _write_metrics(settings: Settings, definitions: dict[str, Any], records: dict[str, Record], now: int) -> None:
-    lines = [report.metrics(report.of_schedule(definitions[id], one, settings, now), one) for id, one in records.items()]
+    lines = [report.metrics(definitions[id], one, settings, now) for id, one in records.items()]
     if lines:
         lines.append(f"mesostack_schedules_checked_timestamp_seconds {now}\n")
     # An image of an early release has no node exporter.
@@ -158,7 +158,7 @@ class _Round:
 
     def _save(self, id: str, before: Stored, record: Record) -> Stored | None:
         saved = self._store.save(id, before, record)
-        if saved:
+        if saved and saved is not before:
             for run in [run for run in record.runs if run.ended_at and run not in before.record.runs]:
                 print(report.log_line(id, run), flush=True)
         return saved

@@ -5,8 +5,8 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import asdict, dataclass
 
-from .. import typed_json, znodes, zookeeper
-from .records import FORMAT, WAITING, Record, Run, Ticket
+from .. import znodes, zookeeper
+from .records import FORMAT, WAITING, Record, Run, Task, Ticket
 from .settings import Settings
 
 # Below Marathon's node, the access rights follow a change of ZooKeeper's password.
@@ -42,7 +42,9 @@ class Store:
         fields = json.loads(data)
         if fields["format"] != FORMAT:
             raise ValueError(f"a newer mesostack has written the record of {id}")
-        return Stored(typed_json.read(Record, fields), version)
+        # `typed_json` checks each field slowly, and only this module writes the records.
+        runs = [Run(**run | {"task": run["task"] and Task(**run["task"])}) for run in fields["runs"]]
+        return Stored(Record(**fields | {"runs": runs}), version)
 
     def save(self, id: str, before: Stored, record: Record) -> Stored | None:
         """Returns None if another master has changed the record since it was read."""
