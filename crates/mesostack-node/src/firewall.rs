@@ -25,7 +25,7 @@ pub(super) const SERVICE: Service = Service {
     units: &[UNIT],
     role: None,
     files,
-    start: Start::AfterDaemons(|files| {
+    start: Start::BeforeDaemons(|files| {
         if files.iter().any(|file| file.path == RULES_PATH) { script() } else { Script::default() }
     }),
     hang_checks: |_| Vec::new(),

@@ -8,12 +8,13 @@ use std::{
     process::Command,
 };
 
-use mesostack_config::{Spec, SyslogServer};
+use mesostack_config::{Measures, Spec, SyslogServer};
 
 use super::{
     super::{Configuration, Ensemble, Facts, File, Unit, render, render_with_ensemble, script},
     facts, spec,
 };
+use crate::protection::Protection;
 
 /// Fake `systemctl`. It knows the enabled and active units, and records every change.
 const SYSTEMCTL: &str = r#"#!/bin/bash
@@ -101,8 +102,9 @@ impl Machine {
 
     /// Writes the files that the script reads on every node.
     fn deliver(&self, configuration: &Configuration) {
-        let has_program =
-            |path: &str| ["watch", "launches", "job-cleaner"].iter().any(|name| path.contains(name));
+        let has_program = |path: &str| {
+            ["watch", "launches", "job-cleaner", "firewall"].iter().any(|name| path.contains(name))
+        };
         let is_read = |file: &&File| file.path == "/etc/mesostack/hosts" || has_program(&file.path);
         for file in configuration.files.iter().filter(is_read) {
             let path = PathBuf::from(self.with_own_paths(&file.path));
@@ -163,6 +165,21 @@ fn a_first_set_up_repeats_nothing_between_its_two_reloads() {
     let is_repeated = |call: &&String| calls.iter().filter(|other| other == call).count() > 1;
     assert_eq!(calls.iter().filter(is_repeated).collect::<Vec<_>>(), [RELOAD, RELOAD]);
     assert_eq!(calls.first(), calls.last());
+}
+
+#[test]
+fn a_new_node_has_its_firewall_before_any_other_service_starts() {
+    let spec = spec(3, 3);
+    let protected = Facts { protection: Protection::of_new_cluster(Measures::ALL), ..facts() };
+    for node in [&spec.masters()[0], &spec.agents()[0]] {
+        let machine = Machine::new();
+        // The script only checks that the program exists.
+        std::os::unix::fs::symlink("/bin/false", machine.at("bin/nft")).unwrap();
+        machine.apply(&render(&spec, node, &protected)).unwrap();
+        let calls = machine.take_all_calls();
+        let first_start = calls.iter().find(|call| call.contains("start ")).unwrap();
+        assert_eq!(first_start, "restart mesostack-firewall.service", "{calls:?}");
+    }
 }
 
 #[test]
