@@ -109,3 +109,55 @@ async fn agent(nodes: &SshNodes, connect: Arc<dyn Connect>, at: &NodeEndpoint) -
         _ => Err(NOT_ACCEPTED.to_owned()),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::io::{self, Cursor};
+
+    use async_trait::async_trait;
+    use hyper::Response;
+    use mesos::Stream;
+    use serde_json::json;
+
+    use super::*;
+    use crate::scripted_http::scripted;
+
+    /// A master whose ZooKeeper, Mesos and Marathon all lead.
+    struct LeadingMaster {
+        connected_frameworks: u32,
+    }
+
+    #[async_trait]
+    impl Connect for LeadingMaster {
+        async fn connect(&self, host: &str, port: u16) -> io::Result<Box<dyn Stream>> {
+            if port == ZOOKEEPER_PORT {
+                let reply = Cursor::new("Zookeeper version: 3.8.0-x, built on y\nMode: leader\n");
+                return Ok(Box::new(tokio::io::join(reply, tokio::io::sink())));
+            }
+            let metrics = json!({
+                "master/elected": 1,
+                "registrar/log/recovered": 1,
+                "master/frameworks_connected": self.connected_frameworks,
+            });
+            let daemons = scripted(move |_, request| match request.uri().path() {
+                "/redirect" => Response::builder()
+                    .status(307)
+                    .header("Location", "//master-1:5050")
+                    .body(String::new())
+                    .unwrap(),
+                "/metrics/snapshot" => Response::new(metrics.to_string()),
+                _ => Response::default(),
+            });
+            daemons.connect(host, port).await
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_master_is_healthy_only_when_its_leading_marathon_has_registered() {
+        let check = |connected_frameworks| {
+            master(Arc::new(LeadingMaster { connected_frameworks }), Ipv4Addr::LOCALHOST)
+        };
+        assert_eq!(check(0).await, Err("Marathon to register with Mesos".to_owned()));
+        assert_eq!(check(1).await, Ok(()));
+    }
+}

@@ -4,6 +4,7 @@ use std::{fs, path::PathBuf, time::Duration};
 
 use cloudstack::{Client, JobLength, resource::DeleteSnapshot};
 use devcloud::Limits;
+use mesos::{DefinitionKind, Instance};
 use mesostack_backup::{Backup, Keys, Recipient};
 use mesostack_cluster::{SnapshotOrigin, name_of_copy};
 use mesostack_operations::{
@@ -24,6 +25,7 @@ use crate::{
     limits::{changes, scenario::all_text},
     recovered_secrets::{kept, with_login_and_secret},
     restore::read_backup,
+    scheduler::Application,
     snapshots::file_with_snapshots,
     test_cluster::{Request, TestCluster},
 };
@@ -139,6 +141,41 @@ async fn a_lost_cluster_returns_with_its_agents_disks_and_secrets_also_after_a_k
         assert_eq!(cluster.data_volumes().await.len(), 1, "{at}");
     };
     kill_operation("a restored cluster", &prepared, 6, &run, finish).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_restore_restarts_marathon_only_if_marathon_has_missed_the_end_of_a_task_with_a_volume() {
+    let file = &file_with_snapshots(1);
+    let (prepared, mut saved) = saved_cluster().await;
+    lose(&prepared, Request::deleting_disks(file.clone())).await;
+    saved.backup.definitions.apps.push(json!({ "id": "/database" }));
+    let ended = Instance { agent_id: "of-the-lost-cluster".to_owned(), ..Instance::default() };
+    let running = Instance { is_running: true, is_active: true, ..ended.clone() };
+    let unreachable = Instance { is_unreachable: true, ..ended.clone() };
+    for (instance, restarts) in [(running, 1), (unreachable, 1), (ended, 0)] {
+        let cluster = prepared.fork().await;
+        cluster.nodes.applications.lock().expect("no panic").all.clone_from(&saved.backup.definitions.apps);
+        let database = Application::new(DefinitionKind::App, 1).restored(instance.clone());
+        cluster
+            .nodes
+            .scheduler
+            .lock()
+            .expect("no panic")
+            .applications
+            .insert("/database".to_owned(), database);
+        let result = saved.restore(&cluster, cluster.client(), file, &DiskChoice::default()).await;
+        assert_eq!(
+            cluster.nodes.restarted.lock().expect("no panic").len(),
+            restarts,
+            "{instance:?}: {result:?}"
+        );
+        if restarts == 0 {
+            let error = result.expect_err("a missing task");
+            assert!(error.contains("do not run with their volumes yet: /database"), "{error}");
+        } else {
+            result.expect("a restore");
+        }
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -318,6 +318,9 @@ impl Nodes for FakeNodes {
         for unit in units {
             self.leaders.lock().expect("no panic").end(at.node.number, *unit, true);
         }
+        if units.contains(&Unit::Marathon) {
+            self.scheduler.lock().expect("no panic").reconcile();
+        }
         self.restarted.lock().expect("no panic").push((at.node.name(), units.clone()));
         Ok(())
     }
@@ -394,6 +397,10 @@ impl Nodes for FakeNodes {
             ..Status::default()
         };
         self.leaders.lock().expect("no panic").correct(&mut status, masters);
+        // The models above elect no leader of Marathon in a cluster that a restore has created.
+        if self.scheduler.lock().expect("no panic").has_restored_instances() {
+            status.leading_marathon = masters.first().map(|at| at.node.name());
+        }
         let stopped = status.marathon.iter().filter(|instance| !instance.answers);
         let stopped =
             stopped.map(|one| Problem::of(&one.node, Cause::MarathonSilent("it does not run".to_owned())));

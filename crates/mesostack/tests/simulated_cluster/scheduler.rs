@@ -67,6 +67,8 @@ pub(crate) struct Application {
     forbids_extra_instances: bool,
     /// The labels of an application without a health check. Marathon calls its tasks ready at once.
     unchecked: Option<BTreeMap<String, String>>,
+    /// The instance with a volume that a restored Marathon lists instead of the tasks, until Marathon restarts.
+    restored_instance: Option<Instance>,
     /// The fewest ready instances after a kill or a drain.
     pub(crate) fewest: u32,
     /// The number of launches.
@@ -106,6 +108,7 @@ impl Application {
             is_unique,
             forbids_extra_instances,
             unchecked: None,
+            restored_instance: None,
             fewest: u32::MAX,
             launches: 0,
             tasks,
@@ -115,6 +118,10 @@ impl Application {
 
     pub(crate) fn unique(self) -> Self {
         Self { is_unique: true, ..self }
+    }
+
+    pub(crate) fn restored(self, instance: Instance) -> Self {
+        Self { restored_instance: Some(instance), ..self }
     }
 
     pub(crate) fn without_extra_instances(self) -> Self {
@@ -175,6 +182,17 @@ impl Scheduler {
             self.agents.insert(name, agent);
         }
         self.place();
+    }
+
+    pub(crate) fn has_restored_instances(&self) -> bool {
+        self.applications.values().any(|application| application.restored_instance.is_some())
+    }
+
+    /// Lets Marathon ask Mesos for its tasks, as a new leader does.
+    pub(crate) fn reconcile(&mut self) {
+        for application in self.applications.values_mut() {
+            application.restored_instance = None;
+        }
     }
 
     pub(crate) fn drain(&mut self, name: &str) {
@@ -307,10 +325,13 @@ impl Scheduler {
             id: id.clone(),
             labels: application.unchecked.clone().unwrap_or_default(),
             wanted: application.wanted,
-            instances: youngest_first(application)
-                .iter()
-                .filter_map(|task| instance(application, task))
-                .collect(),
+            instances: match &application.restored_instance {
+                Some(restored) => vec![restored.clone()],
+                None => youngest_first(application)
+                    .iter()
+                    .filter_map(|task| instance(application, task))
+                    .collect(),
+            },
             is_deploying: application.is_deploying && application.kind == DefinitionKind::App,
             changed_at: None,
             last_failure: self.failures.get(id).cloned(),
@@ -319,6 +340,7 @@ impl Scheduler {
                 constraints: application.is_unique.then(unique).into_iter().collect(),
                 roles: vec!["*".to_owned()],
                 forbids_extra_instances: application.forbids_extra_instances,
+                is_resident: application.restored_instance.is_some(),
                 ..Needs::default()
             },
         });
