@@ -328,6 +328,12 @@ impl Error {
             || (self.code() == Some(431) && self.text_contains(&["instances using it", "are using it"]))
     }
 
+    /// Returns true for the refusals that a volume gets during its snapshot. An attachment gets the same refusal in other states too.
+    #[must_use]
+    pub fn is_volume_busy(&self) -> bool {
+        self.text_contains(&["but snapshotting", "volume state must be in", "other active snapshot tasks"])
+    }
+
     /// Returns true when a read may succeed later: the connection failed or broke, there were too many calls (429),
     /// or the server was not ready (503) or had an internal error (530).
     #[must_use]

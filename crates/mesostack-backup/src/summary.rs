@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use jiff::Timestamp;
-use mesostack_messages::counted;
+use mesostack_messages::{counted, time_text};
 use serde::Serialize;
 
 use super::{ClusterPart, Manifest, MarathonPart, ZooKeeperPart};
@@ -29,11 +29,7 @@ impl<'a> Summary<'a> {
 
     /// Returns lines for people.
     pub fn text(&self) -> String {
-        let mut text = format!(
-            "cluster    {}, {}\n",
-            self.cluster.escape_debug(),
-            self.created.strftime("%Y-%m-%d %H:%M:%S UTC")
-        );
+        let mut text = format!("cluster    {}, {}\n", self.cluster.escape_debug(), time_text(self.created));
         let ZooKeeperPart { version, nodes, .. } = self.zookeeper;
         let _ = writeln!(
             text,

@@ -1,10 +1,9 @@
 //! The findings of `status` about snapshots. None of them makes a cluster unhealthy.
 
 use cloudstack::Client;
-use jiff::Timestamp;
 use mesostack_cluster::{DataDisk, Desired, ONLY_PRIMARY_STORAGE, Observed};
 use mesostack_config::NodeName;
-use mesostack_messages::{counted, first_few};
+use mesostack_messages::{counted, first_few, time_text};
 use mesostack_node::{Cause, Problem};
 
 use crate::{Inventory, Services, strict::Strictness};
@@ -27,10 +26,6 @@ pub async fn read_snapshot_health(
         return;
     }
     observed.read_snapshots(client).await.ok();
-}
-
-fn time_text(time: Timestamp) -> String {
-    time.strftime("%Y-%m-%d %H:%M:%S UTC").to_string()
 }
 
 impl Inventory<'_> {

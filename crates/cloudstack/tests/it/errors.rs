@@ -81,6 +81,14 @@ async fn refusals_are_classified_by_code_and_text() {
     ] {
         assert!(refused(431, text).await.is_in_use(), "{text}");
     }
+    for text in [
+        "Volume: v is not in Ready state but Snapshotting. Cannot take snapshot.",
+        "Volume state must be in Allocated, Ready or in Uploaded state",
+        "There is other active snapshot tasks",
+    ] {
+        assert!(refused(431, text).await.is_volume_busy(), "{text}");
+    }
+    assert!(!refused(431, "Volume: v is not in Ready state but Allocated.").await.is_volume_busy());
     assert!(!refused(530, "Failed to assign load balancer rule").await.is_conflict());
     assert!(!refused(431, "Not all specified keypairs exist").await.is_conflict());
     for code in [401, 431, 530, 537] {

@@ -9,9 +9,8 @@ use cloudstack::{
 use mesostack_config::HostName;
 
 use crate::{
-    networks::tier,
     record::{data_disks::tagged_agent, snapshots::agent_of},
-    state::{Observed, SnapshotLocation},
+    state::{Observed, SnapshotLocation, cloud_version},
 };
 
 /// Returns the snapshots that belong to a zone. `volumes` has the data disks of all zones.
@@ -82,7 +81,7 @@ impl Observed {
             return Ok(());
         }
         let version = client.call(&ListCapabilities::new()).await?.cloudstack_version;
-        if tier::numbers(&version).is_some_and(|version| version < [4, 19, 0]) {
+        if cloud_version::is_before(&version, [4, 19, 0]) {
             let all = self.snapshots.by_agent.values().flatten();
             self.snapshots.locations =
                 all.map(|snapshot| (snapshot.id.clone(), SnapshotLocation::Unknown)).collect();

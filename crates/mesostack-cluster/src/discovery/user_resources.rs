@@ -11,7 +11,7 @@ use crate::{
     convert,
     desired::Desired,
     networks::{existing, suitable::lacks_tcp_proxy, tier},
-    state::{Observed, Obstacle, identity},
+    state::{Observed, Obstacle, cloud_version, identity},
 };
 
 /// The default of CloudStack's setting `vpc.max.networks`, which users may not read.
@@ -65,7 +65,7 @@ impl Observed {
     pub(super) async fn check_redundant_routers(&mut self, client: &Client) -> Result<(), Error> {
         if self.surroundings.has_redundant_routers {
             let version = client.call(&ListCapabilities::new()).await?.cloudstack_version;
-            if tier::is_before_4_19_2_or_4_20_1(&version) {
+            if cloud_version::is_before_4_19_2_or_4_20_1(&version) {
                 let remark = SurroundingsRemark::RoutersKeepLeases { version: &version };
                 self.surroundings.remarks.push(remark.to_string());
             }

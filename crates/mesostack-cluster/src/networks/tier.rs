@@ -25,7 +25,7 @@ use crate::{
     desired::Desired,
     engine::Engine,
     state::{
-        EgressRule, Observed, Obstacle, OpenPortRange, ResourceRef, UserResources,
+        EgressRule, Observed, Obstacle, OpenPortRange, ResourceRef, UserResources, cloud_version,
         names::{find_only, resource_ref},
     },
 };
@@ -161,27 +161,16 @@ impl NetworkKind for VpcTier {
 
 /// Returns false if port forwarding rules need a list of sources, and the server has no such lists.
 pub(super) fn can_restrict_forwards(version: &str, spec: &Spec) -> bool {
-    !is_before_4_19_2_or_4_20_1(version) || cidr_list(&spec.access.allow).is_empty()
+    !cloud_version::is_before_4_19_2_or_4_20_1(version) || cidr_list(&spec.access.allow).is_empty()
 }
 
 /// Returns an obstacle if load balancer rules need the sources of the key `path`, and the server has no lists of sources.
 fn balancer_obstacle(version: &str, path: &str, allow: &[Ipv4Net]) -> Option<Obstacle> {
-    let lacks_lists = numbers(version).is_some_and(|version| version < [4, 18, 0]);
+    let lacks_lists = cloud_version::is_before(version, [4, 18, 0]);
     if lacks_lists && !cidr_list(allow).is_empty() {
         return Some(AccessObstacle::BalancerWithoutSources { version, path }.into());
     }
     None
-}
-
-/// Returns true for a CloudStack that lacks the changes that these two releases share.
-pub(crate) fn is_before_4_19_2_or_4_20_1(version: &str) -> bool {
-    numbers(version).is_some_and(|version| version < [4, 19, 2] || version == [4, 20, 0])
-}
-
-/// Parses the first three numbers of a version such as `4.22.0.0-SNAPSHOT`.
-pub(crate) fn numbers(version: &str) -> Option<[u32; 3]> {
-    let mut numbers = version.split(['.', '-']).map(|number| number.parse().ok());
-    Some([numbers.next()??, numbers.next()??, numbers.next().flatten().unwrap_or_default()])
 }
 
 /// Finds the VPC with this name or id in the file's zone.

@@ -2,6 +2,7 @@
 
 mod allowance;
 mod changes_of_others;
+pub(crate) mod cloud_version;
 mod cluster_state;
 mod data_disks;
 mod first_few;

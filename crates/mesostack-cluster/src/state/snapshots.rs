@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use cloudstack::Id;
 use jiff::{SignedDuration, Timestamp};
 use mesostack_config::SnapshotInterval;
-use mesostack_messages::counted;
+use mesostack_messages::{counted, time_text};
 use serde::Serialize;
 
 use super::{AccountLimits, DataDisk, snapshot_progress::COPY_TIMEOUT};
@@ -175,6 +175,6 @@ impl Snapshot {
 
     /// Describes the time of the snapshot.
     pub fn time(&self) -> String {
-        self.created.strftime("%Y-%m-%d %H:%M:%S UTC").to_string()
+        time_text(self.created)
     }
 }

@@ -27,10 +27,6 @@ const WATCH_INTERVAL: Duration = Duration::from_secs(60);
 /// The time after which a failed copy is not repeated. By default, CloudStack ends the job of a copy after an hour.
 const LATE_FAILURE: Duration = Duration::from_secs(55 * 60);
 
-/// Parts of CloudStack's refusals during a snapshot. With Ceph, the volume is `Ready` again after seconds.
-const BUSY_DISK_TEXTS: [&str; 3] =
-    ["but Snapshotting", "Volume state must be in", "other active snapshot tasks"];
-
 /// A function that returns true if a step has to wait for a snapshot at a time.
 type IsAwaited = fn(&resource::Snapshot, Timestamp) -> bool;
 
@@ -201,11 +197,11 @@ impl RunContext<'_> {
         };
         let result = Box::pin(change()).await;
         let refusal = match &result {
-            Err(StepError::Cloud(error)) if error.code().is_some() => error.to_string(),
+            Err(StepError::Cloud(error)) if error.code().is_some() => error,
             _ => return result,
         };
-        let was_busy = BUSY_DISK_TEXTS.iter().any(|text| refusal.contains(text));
-        if !was_busy && !matches!(copied().await, Ok(Some(_))) {
+        // With Ceph, the volume is `Ready` again after seconds.
+        if !refusal.is_volume_busy() && !matches!(copied().await, Ok(Some(_))) {
             return result;
         }
         let began = Instant::now();

@@ -4,7 +4,7 @@ use std::{fmt::Write, path::Path, time::Duration};
 
 use console::Term;
 use mesostack_config::{Cloud, Credentials};
-use mesostack_messages::{counted, drawing::shortened, events::Outcome, first_few};
+use mesostack_messages::{counted, drawing::shortened, events::Outcome, first_few, time_text};
 use mesostack_timeline::{Journals, PathReason, RecordedRun, Summary, html, svg};
 use serde_json::json;
 use url::Url;
@@ -128,8 +128,7 @@ fn list(rows: &[Row]) -> String {
 }
 
 fn start_time(summary: &Summary) -> String {
-    let start = summary.started_at.map(|start| start.strftime("%Y-%m-%d %H:%M:%S UTC").to_string());
-    start.unwrap_or_else(|| "-".to_owned())
+    summary.started_at.map_or_else(|| "-".to_owned(), time_text)
 }
 
 fn ended(row: &Row) -> &'static str {
