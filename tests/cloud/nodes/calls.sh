@@ -8,18 +8,7 @@ scaled() {
 }
 
 # A build writes USER into the descriptions of its resources, which tells the run's builds from those of others.
-without_deadline() { USER=$cluster "$program" "$@" </dev/null; }
-
-mesostack() {
-    local seconds
-    case "$1 ${2:-}" in
-    'image build') seconds=3600 ;;
-    status* | ssh* | output*) seconds=60 ;;
-    verify* | apps* | plan*) seconds=300 ;;
-    *) seconds=1800 ;;
-    esac
-    without_deadline --deadline "$(scaled "$seconds")" "$@"
-}
+mesostack() { USER=$cluster "$program" "$@" </dev/null; }
 
 # change COMMAND…: changes the cluster. Waits for the lease of an attempt that was killed.
 change() { mesostack "$@" --yes --wait; }

@@ -47,16 +47,13 @@ destroy_agent() {
     [[ $left != *"$(<lost.machine)"* ]] || cloud destroyVirtualMachine "id=$(<lost.machine)" "expunge=$expunge" >/dev/null
 }
 
-# With --deadline, a single reading of the nodes could take the whole time. The steps have the limits of the file.
-heal() { without_deadline heal --yes --wait; }
-
 # `heal` leaves a node whose set-up was interrupted to `apply`.
 heal_agent() {
     if of_machine agent-1 .id >/dev/null; then
         remark "apply continues the work of an earlier heal"
         change apply || return
     fi
-    heal
+    change heal
 }
 
 destroy_with_disks() { change destroy --delete-data-disks --destroy-volumes "$@"; }

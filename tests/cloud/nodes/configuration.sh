@@ -60,7 +60,7 @@ marathon.task_launch_timeout = "$(scaled 300)"
 marathon.task_reservation_timeout = "$(scaled 20)"
 marathon.zk_connection_timeout = "$(scaled 60)"
 marathon.zk_session_timeout = "$(scaled 10 40)"
-marathon.zk_timeout = "$(scaled 10)"
+marathon.zk_timeout = "$(scaled 30)"
 END
 }
 

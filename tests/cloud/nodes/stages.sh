@@ -103,7 +103,7 @@ stage_lost_leader() {
     step "the database's task has kept running" within "$patience" equals_file database.task database_task
     step "apps restart with two masters" mesostack apps restart /database --yes --force
     step "the database has a new task" differs_from database.task database_task
-    step "heal" heal
+    step "heal" change heal
     step "all machines run" has_machines Running
     step "the database has its rows" has_rows
 }
