@@ -143,6 +143,9 @@ impl LogReader {
             self.unfinished.clear();
         }
         let mut texts = split(&mut self.unfinished, &bytes[start..], is_last && !has_more);
+        if hides_mesos {
+            remove_process_trees(&mut texts);
+        }
         texts.retain(|text| shows(text));
         self.has_gap |= bytes.len() >= MAX_BYTES && Some(texts.len()) <= last;
         texts.drain(..last.map_or(0, |last| texts.len().saturating_sub(last)));
@@ -266,6 +269,20 @@ fn level_of_mesos(text: &str) -> Option<char> {
     if has_date && SOURCES_OF_MESOS.contains(&file) { head.chars().next() } else { None }
 }
 
+/// Removes the lists of processes that Mesos' executor logs when it ends a task. Each run of a schedule ends in that way.
+fn remove_process_trees(lines: &mut Vec<String>) {
+    let mut is_in_tree = false;
+    lines.retain(|line| {
+        if level_of_mesos(line).is_some() {
+            is_in_tree = line.ends_with("process trees:");
+            return true;
+        }
+        let is_kept = !is_in_tree;
+        is_in_tree &= line != "]";
+        is_kept
+    });
+}
+
 /// Adds bytes to an unfinished line, and takes the lines that have ended.
 fn split(unfinished: &mut Vec<u8>, bytes: &[u8], takes_rest: bool) -> Vec<String> {
     String::from_utf8_lossy(&ended_lines(unfinished, bytes, takes_rest)).lines().map(str::to_owned).collect()
@@ -345,5 +362,14 @@ mod tests {
             lines.extend(split(&mut unfinished, &[], true));
             prop_assert_eq!(lines, text.lines().collect::<Vec<_>>());
         }
+    }
+
+    #[test]
+    fn the_executors_list_of_processes_is_no_output_of_the_task() {
+        let of_mesos = "I0101 11:41:14.1 1203 executor.cpp:935] Sent SIGTERM to the following process trees:";
+        let mut lines =
+            ["[ ", of_mesos, "[ ", "--- 1212 sleep 300 ", "]", "goodbye"].map(str::to_owned).to_vec();
+        remove_process_trees(&mut lines);
+        assert_eq!(lines, ["[ ", of_mesos, "goodbye"]);
     }
 }

@@ -8,14 +8,15 @@ shift 2
 if timeout -s KILL 60 true 2>/dev/null; then set -- timeout -s KILL "$mesostack_seconds" "$@"; fi
 
 # The first process of a container gets only the signals that it handles.
-trap 'kill $!; wait; exit 143' TERM
+trap 'exec 2>/dev/null; kill $!; wait; exit 143' TERM
 (exec "$@") &
 wait $!
 mesostack_line="mesostack: the run $mesostack_run has exited with $?"
 
 # A rotation can take the line out of stdout, and the user of a Docker image may not write to the sandbox. So both get the line.
 echo "$mesostack_line"
-echo "$mesostack_line" 2>/dev/null >"$MESOS_SANDBOX/mesostack-exit"
+exec 2>/dev/null
+echo "$mesostack_line" >"$MESOS_SANDBOX/mesostack-exit"
 # The masters remove the job when they have the exit code. Until then, a drain of the agent waits.
 sleep 300 &
 wait $!
