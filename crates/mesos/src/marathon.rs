@@ -22,7 +22,7 @@ use crate::{Address, BasicCredentials, Connect, Error, Service};
 
 pub use self::definitions::{ChangeReply, DefinitionKind};
 pub use self::needs::Needs;
-pub use self::queue::{Constraint, Queue, QueueEntry};
+pub use self::queue::{Constraint, CountedQueue, Queue, QueueEntry};
 pub use self::run_specs::{Health, Instance, RunSpec, TaskFailure};
 pub use self::stored::{Conflict, IgnoredField, StoredDefinitions};
 pub use self::volumes::LocalVolume;

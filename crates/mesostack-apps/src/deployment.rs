@@ -73,6 +73,11 @@ impl Observations {
         Ok(self.judge(changes, &reading.run_specs, &reading.problems, &locked, Instant::now()))
     }
 
+    /// Gives the problem of an application or a pod its whole time again, since its cause is about to end.
+    pub fn wait_longer_for(&mut self, id: &str) {
+        self.problems.remove(id);
+    }
+
     fn judge(
         &mut self,
         changes: &[Change],

@@ -7,6 +7,7 @@ use toml::{Spanned, de::DeValue};
 
 use super::{
     Node, Spec,
+    agent_range::RangeKeys,
     base_path::BasePath,
     cluster::Cluster,
     custom_size::{CustomSize, SizeKeys},
@@ -178,12 +179,16 @@ impl Spec {
 }
 
 /// Reads all groups.
-pub(super) fn read(cluster: &mut Section<'_, '_>, base_path: &BasePath) -> Vec<AgentGroup> {
+pub(super) fn read(
+    cluster: &mut Section<'_, '_>,
+    base_path: &BasePath,
+    range_keys: &mut RangeKeys,
+) -> Vec<AgentGroup> {
     const EXPECTED: &str = "a list of groups: write [[cluster.group]] above each";
     let Some(list) = cluster.list("group", EXPECTED) else { return Vec::new() };
     let mut groups: Vec<AgentGroup> = Vec::new();
     for entry in list.value {
-        let Some(group) = read_group(entry, cluster.found, base_path, EXPECTED) else { continue };
+        let Some(group) = read_group(entry, cluster.found, base_path, EXPECTED, range_keys) else { continue };
         if groups.iter().any(|other| other.name == group.name) {
             let message = format!("two groups have the name `{}`", group.name);
             let span = cluster.found.spans.of(&AgentGroup::path_of(&group.name, "name"));
@@ -202,6 +207,7 @@ fn read_group(
     found: &mut Findings,
     base_path: &BasePath,
     expected: &str,
+    range_keys: &mut RangeKeys,
 ) -> Option<AgentGroup> {
     let DeValue::Table(table) = entry.get_ref() else {
         found.add_problem(wrong_type(GROUPS, entry.span(), expected, entry.get_ref()));
@@ -226,6 +232,7 @@ fn read_group(
         }
     });
     let agents = keys.optional_number("agents", 0..=u16::MAX);
+    range_keys.read_maximum(&mut keys, Some(name.clone().unwrap_or_default()));
     let offering = keys.optional_text("offering").map(|offering| offering.value);
     let size = CustomSize::read(&mut keys, SizeKeys::WITHOUT_ROLE);
     let root_disk = DiskSize::read(&mut keys, "root_disk");

@@ -9,6 +9,7 @@ use super::{
     access::{Access, AgentAccess},
     addresses::{AddressBlock, InvalidAddressBlock, check_block, first_shared_offset},
     agent_group::{self, AgentGroup, GROUPS},
+    agent_range::RangeKeys,
     base_path::BasePath,
     custom_size::{CustomSize, SizeKeys},
     disk_size::DiskSize,
@@ -92,13 +93,13 @@ impl Cluster {
         self.agent_data_disk.is_some() || self.groups.iter().any(|group| group.data_disk.is_some())
     }
 
-    pub(super) fn read(mut keys: Section<'_, '_>, base_path: &BasePath) -> Self {
+    pub(super) fn read(mut keys: Section<'_, '_>, base_path: &BasePath, range_keys: &mut RangeKeys) -> Self {
         let placements = [AntiAffinity::Strict, AntiAffinity::NonStrict, AntiAffinity::None];
         let cluster = Self {
             name: keys.text("name", "mesos"),
             masters: keys.number("masters", 0..=MAX_MASTERS, 3),
             agents: keys.number("agents", 0..=u16::MAX, 3),
-            groups: agent_group::read(&mut keys, base_path),
+            groups: agent_group::read(&mut keys, base_path, range_keys),
             master_offering: keys.text("master_offering", DEFAULT_OFFERING),
             agent_offering: keys.text("agent_offering", DEFAULT_OFFERING),
             master_size: CustomSize::read(&mut keys, SizeKeys::MASTER),
@@ -217,7 +218,8 @@ impl Cluster {
                     let (span, label) = match found.spans.first_written(&["network.range"]) {
                         Some(range) => (range, "too small"),
                         None => {
-                            let written = found.spans.first_written(&[&nodes, &key, GROUPS]);
+                            let maximum = format!("cluster.max_{role}s");
+                            let written = found.spans.first_written(&[&maximum, &nodes, &key, GROUPS]);
                             (written.unwrap_or_else(|| found.spans.of(&nodes)), "too many")
                         }
                     };
@@ -284,7 +286,8 @@ impl Cluster {
             let keys =
                 [role, other].map(|role| (format!("access.first_{role}_port"), format!("cluster.{role}s")));
             let [(port, nodes), (other_port, other_nodes)] = &keys;
-            let span = found.spans.first_written(&[port, nodes, other_port, other_nodes, GROUPS]);
+            let maximum = format!("cluster.max_{role}s");
+            let span = found.spans.first_written(&[port, &maximum, nodes, other_port, other_nodes, GROUPS]);
             let span = span.unwrap_or_else(|| found.spans.of(port));
             let mut help = format!("change `{port}` or use fewer {role}s");
             if role == "agent" {
@@ -323,6 +326,8 @@ fn read_addresses(keys: &mut Section<'_, '_>) -> Vec<Ipv4Addr> {
 
 impl Default for Cluster {
     fn default() -> Self {
-        defaults(|keys| Self::read(keys, &BasePath { folder: "/".into(), home: None }))
+        defaults(|keys| {
+            Self::read(keys, &BasePath { folder: "/".into(), home: None }, &mut RangeKeys::default())
+        })
     }
 }

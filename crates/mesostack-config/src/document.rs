@@ -7,6 +7,7 @@ use toml::de::DeTable;
 use super::{
     Access, Cloud, Cluster, Daemons, Deadlines, GivenCertificate, Image, Ingress, Logs, Network, Parallel,
     ProgramFlags, Proxy, RegistryLogins, Security, Spec, Tasks,
+    agent_range::RangeKeys,
     base_path::BasePath,
     file_checks, flag_checks, ingress, isolation_checks,
     misplaced_secrets::hide_secrets,
@@ -235,7 +236,8 @@ pub fn check_keys(keys: &toml::Table) -> Vec<Mistake> {
 /// Reads all sections. The result can be used only if no problem was found.
 pub(super) fn read_spec(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath) -> Spec {
     let spec = read_sections(table, found, base_path);
-    spec.cluster.check(&spec.network, &spec.access, found);
+    spec.largest_cluster().check(&spec.network, &spec.access, found);
+    super::agent_range::check(&spec, found);
     task_checks::check(&spec, found);
     super::task_users::check(&spec, found);
     ingress::check(&spec, found);
@@ -268,7 +270,9 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
     let mut keys = root.section("cluster");
     keys.set_default("prevent_destroy", false);
     let prevents_destroy = keys.optional_boolean("prevent_destroy");
-    let cluster = Cluster::read(keys, base_path);
+    let mut range_keys = RangeKeys::read(&mut keys);
+    let cluster = Cluster::read(keys, base_path, &mut range_keys);
+    let agent_ranges = range_keys.ranges(&cluster);
     let deadlines = Deadlines::read(root.section("deadlines"));
     let parallel = Parallel::read(root.section("parallel"));
     let logs = Logs::read(root.section("logs"));
@@ -297,6 +301,7 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
         proxy,
         installs_updates,
         prevents_destroy,
+        agent_ranges,
     }
 }
 

@@ -140,8 +140,11 @@ impl Ingress {
 /// Reports ports that nodes have for SSH, groups that are both public and internal, and names without an authority.
 pub(super) fn check(spec: &Spec, found: &mut Findings) {
     let Some(ingress) = &spec.ingress else { return };
-    let agents =
-        if spec.access.agents == AgentAccess::PortForwarding { spec.cluster.all_agents() } else { 0 };
+    let agents = if spec.access.agents == AgentAccess::PortForwarding {
+        spec.largest_cluster().all_agents()
+    } else {
+        0
+    };
     let ranges = [
         (Role::Master, spec.access.first_master_port, spec.cluster.masters),
         (Role::Agent, spec.access.first_agent_port, agents),

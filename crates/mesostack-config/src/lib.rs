@@ -14,6 +14,7 @@ mod acme;
 mod additions;
 mod addresses;
 mod agent_group;
+mod agent_range;
 mod base_path;
 mod certificate;
 mod cloud;
@@ -69,6 +70,7 @@ pub use self::{
     acme::Acme,
     additions::{AddedFile, AddedPackage, Additions},
     agent_group::AgentGroup,
+    agent_range::{AgentRange, AgentRanges},
     base_path::expand_path,
     certificate::{CertificateCopies, GivenCertificate},
     cloud::{Cloud, Credentials},
@@ -147,6 +149,8 @@ pub struct Spec {
     pub installs_updates: bool,
     /// `cluster.prevent_destroy`: true if `destroy` is refused. `None` if the file lacks the key.
     pub prevents_destroy: Option<bool>,
+    /// The groups with `max_agents`.
+    pub agent_ranges: AgentRanges,
 }
 
 /// Returns how many of `members` are a majority: half of them, rounded down, plus one.

@@ -302,7 +302,7 @@ impl<'a, 'f> Section<'a, 'f> {
 }
 
 /// Writes a duration as the file has it: `90s`, `15m`, `1h30m`.
-fn readable(duration: Duration) -> String {
+pub(super) fn readable(duration: Duration) -> String {
     jiff::SignedDuration::try_from(duration).map_or_else(
         |_| format!("{}s", duration.as_secs()),
         |duration| format!("{duration:#}").replace(' ', ""),

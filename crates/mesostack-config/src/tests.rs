@@ -2,6 +2,7 @@
 
 mod additions;
 mod agent_groups;
+mod agent_ranges;
 mod any_file;
 mod disk_sizes;
 mod documents;

@@ -31,7 +31,7 @@ pub(super) fn file(spec: &Spec, masters: &[Node], own: &Node) -> File {
         text.push_str(&format!("{} {} {}\n", node.address, ports::host_name(spec, node), node.name()));
     }
     if let Some(first) = spec.node(Role::Agent, 1) {
-        let wanted = (2 * u32::from(spec.cluster.all_agents())).next_power_of_two().max(MIN_AGENTS);
+        let wanted = (2 * u32::from(spec.largest_cluster().all_agents())).next_power_of_two().max(MIN_AGENTS);
         let room = u32::from(spec.network.range.broadcast()) - u32::from(first.address);
         let prefix = HostName::prefix(&spec.cluster.name, Role::Agent);
         text += &format!("# agents {prefix} {} {}\n", first.address, wanted.min(room));

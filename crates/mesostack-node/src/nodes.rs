@@ -10,7 +10,7 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::{
-    ChangeOutcome, Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health, LostAgent,
+    ChangeOutcome, Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health, Load, LostAgent,
     NodeEndpoint, PeerList, RefusedLogin, RoleConflict, SetUp, Status, StoredRoles, Unit, WorkloadChange,
     Workloads,
 };
@@ -308,6 +308,11 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
 
     /// Returns the agents' unused resources, and Marathon's applications. Returns `None` if no master is leading.
     async fn workloads(&self, _: &[NodeEndpoint]) -> Option<Workloads> {
+        None
+    }
+
+    /// Returns the workloads with Marathon's queue. Returns `None` unless both the leading master and Marathon answer.
+    async fn load(&self, _: &[NodeEndpoint]) -> Option<Load> {
         None
     }
 

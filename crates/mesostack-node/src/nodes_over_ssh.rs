@@ -16,9 +16,9 @@ use serde_json::Value;
 use tokio::time::{Instant, timeout_at};
 
 use super::{
-    ChangeOutcome, Configuration, DrainOutcome, DrainedAgent, Error, FrameworkVolumes, Health, LostAgent,
-    Members, NodeEndpoint, Nodes, PeerList, RefusedLogin, ReportWait, Script, SetUp, SshNodes, Status,
-    StoredRoles, Unit, WorkloadChange, Workloads,
+    ChangeOutcome, Configuration, DrainOutcome, DrainedAgent, Error, FrameworkVolumes, Health, Load,
+    LostAgent, Members, NodeEndpoint, Nodes, PeerList, RefusedLogin, ReportWait, Script, SetUp, SshNodes,
+    Status, StoredRoles, Unit, WorkloadChange, Workloads,
     clients::MARATHON_TIMEOUT,
     connect::read_file_command,
     firewall,
@@ -309,6 +309,10 @@ impl Nodes for SshNodes {
         let capacity =
             self.ask_leading_master(masters, |master, by| async move { master.capacity(by).await });
         Some(Workloads { capacity: capacity.await?, run_specs })
+    }
+
+    async fn load(&self, masters: &[NodeEndpoint]) -> Option<Load> {
+        self.read_load(masters).await
     }
 
     async fn accept_connections(

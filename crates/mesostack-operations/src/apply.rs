@@ -123,9 +123,11 @@ async fn plan_to_destroy(operation: &Operation<'_>) -> Result<Planned> {
 }
 
 async fn plan_to_match_file(operation: &Operation<'_>) -> Result<Planned> {
-    let mut planned = operation.plan(&operation.desired, None).await?;
+    let is_apply = operation.desired.changes.replace.is_empty();
+    let desired = if is_apply { &operation.desired.with_ranges_of_file() } else { &operation.desired };
+    let mut planned = operation.plan(desired, None).await?;
     spread_after_replacement(&planned.desired, &planned.observed, &mut planned.plan);
-    if planned.desired.changes.replace.is_empty() {
+    if is_apply {
         planned.plan.apply_prevent_destroy(&planned.desired, &planned.observed);
     }
     Ok(planned)

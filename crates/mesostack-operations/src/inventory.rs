@@ -1,13 +1,18 @@
 //! The nodes of an existing cluster: their endpoints and their health.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
+use jiff::Timestamp;
 use mesostack_cluster::{
-    Desired, LostDisk, MachineState, Observed, VirtualMachine, has_lost_masters, stop_obstacle,
+    Desired, LostDisk, MachineState, Observed, VirtualMachine, has_lost_masters,
+    scaling::{Decision, Situation, decide},
+    stop_obstacle,
 };
-use mesostack_config::{Node, Role};
+use mesostack_config::{Node, NodeName, Role};
 use mesostack_messages::{ErrorContext, UserError};
-use mesostack_node::{self as node, Absence, Cause, Members, NodeEndpoint, Problem, RefusedLogin, Status};
+use mesostack_node::{
+    self as node, Absence, Cause, Members, NodeEndpoint, Nodes, Problem, RefusedLogin, Status,
+};
 use miette::Result;
 use tokio::time::Instant;
 
@@ -117,9 +122,34 @@ impl<'a> Inventory<'a> {
         self.observed.has_detached_disk(host_name) && self.observed.is_in_service(host_name)
     }
 
+    /// Lists the agents without those that scaling is adding. The cluster is healthy without these.
+    fn joined_agents(self) -> Vec<Node> {
+        let mut agents = self.desired.agents(self.observed);
+        agents.retain(|agent| !self.observed.is_joining(&node::host_name(&self.desired.spec, agent)));
+        agents
+    }
+
+    /// Decides whether the groups with a range grow, shrink or stay. Asks no node in a cluster without ranges.
+    ///
+    /// `unneeded_for` is what a watcher knows from its earlier decisions. `now` is the cloud's time.
+    pub async fn scaling(
+        self,
+        nodes: &dyn Nodes,
+        unneeded_for: &BTreeMap<NodeName, Duration>,
+        now: Timestamp,
+    ) -> Decision {
+        let Self { desired, observed } = self;
+        if observed.record().agent_ranges().is_empty() {
+            return Decision::default();
+        }
+        let masters = self.masters_in_service();
+        let load = if masters.is_empty() { None } else { nodes.load(&masters).await };
+        decide(&Situation { desired, observed, load: load.as_ref(), unneeded_for, now })
+    }
+
     /// Returns the nodes whose machines do not run.
     pub fn absent_nodes(self) -> BTreeMap<String, Absence> {
-        let all = [self.desired.spec.masters(), self.desired.agents(self.observed)].concat();
+        let all = [self.desired.spec.masters(), self.joined_agents()].concat();
         let absent = all.iter().filter_map(|node| {
             let absence = match self.machine(node).map(|machine| machine.state) {
                 Some(MachineState::Running | MachineState::Changing) => return None,
@@ -179,14 +209,13 @@ impl<'a> Inventory<'a> {
         let spec = &self.desired.spec;
         let observed = self.observed;
         if let Some(since) = observed.stopped_since().map(node::one_line) {
-            let running =
-                spec.masters().len() + self.desired.agents(observed).len() - self.absent_nodes().len();
+            let running = spec.masters().len() + self.joined_agents().len() - self.absent_nodes().len();
             let problems = vec![Problem { node: None, cause: Cause::ClusterStopped { since, running } }];
             return Ok(Status { problems, ..Status::default() });
         }
         let masters = spec.masters().into_iter().filter(|master| !missing.contains(master));
         let masters = masters.map(|node| self.endpoint(node)).collect::<Result<Vec<_>>>()?;
-        let agents = self.desired.agents(observed);
+        let agents = self.joined_agents();
         let mut machines = masters.iter().filter_map(|master| self.machine(&master.node));
         let gateways = !machines.any(|machine| observed.is_adopted(machine));
         let absent = self.absent_nodes();
@@ -199,6 +228,9 @@ impl<'a> Inventory<'a> {
         if let Some(refused) = nodes.refused_login().filter(is_of_asked_master) {
             return Err(refused.into());
         }
+        status
+            .unexpected_agents
+            .retain(|name| !observed.is_joining(name) && !observed.is_leaving_range(name));
         for master in missing {
             status = status.with_missing_master(master.name());
         }
@@ -234,7 +266,7 @@ impl<'a> Inventory<'a> {
     /// Selects the nodes whose conditions are read: the masters, and all agents if there are few or `deep` is set. Otherwise
     /// only broken agents are selected.
     pub fn condition_endpoints(self, status: &Status, deep: bool) -> Vec<NodeEndpoint> {
-        let mut agents = self.desired.agents(self.observed);
+        let mut agents = self.joined_agents();
         if !deep && agents.len() > FEW_AGENTS {
             let is_broken =
                 |name: &str| status.agents.iter().any(|agent| agent.node == name && agent.state.is_broken());

@@ -9,12 +9,13 @@ secure() { curl --noproxy '*' -fsS --max-time 20 --cacert "$2" --resolve "$1:443
 
 # start_with_labels NAME LABELS [CHANGE]
 start_with_labels() { change=".labels = {HAPROXY_GROUP: \"external\"} + $2 | ${3:-.}" start "$1"; }
-has_three() { mesostack apps --json | jq -e '.[] | select(.id == "/web") | .healthy == 3' >/dev/null && has_no_deployment; }
+has_healthy() { mesostack apps --json | jq -e ".[] | select(.id == \"/web\") | .healthy == $1" >/dev/null && has_no_deployment; }
+has_three() { has_healthy 3; }
 
 # counts_failures NAME COMMAND…: sends requests during a command, and sets `failures`.
 counts_failures() {
     local load summary status=0
-    within 300 has_three || return
+    within 300 has_healthy "${web_instances:-3}" || return
     python3 "$here/shared/load.py" "$public" web.example >load.txt &
     load=$!
     "${@:2}" || status=1

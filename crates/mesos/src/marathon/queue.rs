@@ -1,6 +1,6 @@
 //! Marathon's launch queue: applications and pods that wait for an offer, or for the end of a delay.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -19,6 +19,15 @@ pub struct Queue {
     pub read_at: Timestamp,
     /// Applications and pods with instances to launch.
     pub entries: Vec<QueueEntry>,
+}
+
+/// The launch queue with its numbers of instances.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CountedQueue {
+    /// The queue.
+    pub queue: Queue,
+    /// The instances to launch, by id. An instance counts until its task's first status, so also when it has just got an agent.
+    pub counts: BTreeMap<String, u32>,
 }
 
 /// An application or a pod with instances to launch.
@@ -63,14 +72,30 @@ impl Marathon {
     /// # Errors
     /// See [`Marathon::apps`].
     pub async fn queue(&self, deadline: Instant) -> Result<Option<Queue>, Error> {
+        Ok(self.counted_queue(deadline).await?.map(|counted| counted.queue))
+    }
+
+    /// Returns the launch queue with its numbers of instances, or `None` if this Marathon has no queue.
+    ///
+    /// # Errors
+    /// See [`Marathon::apps`].
+    pub async fn counted_queue(&self, deadline: Instant) -> Result<Option<CountedQueue>, Error> {
         let answer = self.daemon.get("/v2/queue", deadline).await?;
         if is_unknown_path(&answer) {
             return Ok(None);
         }
         let date = answer.header("date").and_then(|date| DateTimeParser::new().parse_timestamp(date).ok());
         let read_at = date.unwrap_or_else(Timestamp::now);
-        let entries = answer.json::<QueueReply>()?.queue.into_iter().filter_map(|entry| entry.entry(read_at));
-        Ok(Some(Queue { read_at, entries: entries.collect() }))
+        let mut entries = Vec::new();
+        let mut counts = BTreeMap::new();
+        for reply in answer.json::<QueueReply>()?.queue {
+            let count = reply.count;
+            let Some(entry) = reply.entry(read_at) else { continue };
+            // An application has an entry for each role of its instances.
+            *counts.entry(entry.id.clone()).or_default() += count;
+            entries.push(entry);
+        }
+        Ok(Some(CountedQueue { queue: Queue { read_at, entries }, counts }))
     }
 
     /// Returns the ids of the applications and pods that a deployment scales in its current step.
@@ -106,6 +131,7 @@ struct QueueReply {
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 struct EntryReply {
+    count: u32,
     since: Option<Timestamp>,
     delay: DelayReply,
     processed_offers_summary: OffersReply,

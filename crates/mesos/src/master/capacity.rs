@@ -51,6 +51,21 @@ impl Master {
         self.ask_leader("/slaves", deadline, |body| Ok(from_json::<CapacityReply>(body)?.into())).await
     }
 
+    /// Returns the agents as they were when they first registered: without tasks, and without dynamic reservations.
+    ///
+    /// # Errors
+    /// The same as [`Master::metrics`].
+    pub async fn empty_agents(&self, deadline: Instant) -> Result<Reply<Vec<AgentCapacity>>, Error> {
+        self.ask_leader("/slaves", deadline, |body| {
+            Ok(from_json::<CapacityReply>(body)?
+                .slaves
+                .into_iter()
+                .map(CapacityOfAgent::into_empty)
+                .collect())
+        })
+        .await
+    }
+
     /// Stops the offers of an agent's resources. Its tasks go on.
     ///
     /// # Errors
@@ -124,6 +139,17 @@ struct ReservationReply {
     #[serde(rename = "type")]
     kind: String,
     role: String,
+}
+
+impl CapacityOfAgent {
+    fn into_empty(mut self) -> AgentCapacity {
+        self.used_resources = SumReply::default();
+        self.used_resources_full.clear();
+        for reserved in self.reserved_resources_full.values_mut() {
+            reserved.retain(|resource| resource.static_role().is_some());
+        }
+        self.into()
+    }
 }
 
 impl ResourceReply {

@@ -29,7 +29,7 @@ impl Failure {
     }
 
     /// Returns the cause of a refusal by the cloud, with the next step.
-    fn advice(&self) -> Option<String> {
+    pub fn advice(&self) -> Option<String> {
         match &self.error {
             StepError::Cloud(error) => refusal_advice(error),
             StepError::NotReinstalled { source, .. } => refusal_advice(source),

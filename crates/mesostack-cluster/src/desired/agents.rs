@@ -1,19 +1,22 @@
 //! Choice of the agents' names.
 //!
-//! The file gives a number of agents for each group. Existing agents stay in their group while they are needed. The ones with
+//! The file gives a number or a range for each group. Existing agents stay in their group while they are needed. The ones with
 //! the highest numbers are removed first, unless the command names others. A lost agent returns under its own number. Other new agents get the
 //! lowest free numbers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mesostack_config::{Node, NodeName, Role};
+use mesostack_config::{AgentRanges, Node, NodeName, Role};
 use mesostack_node::protection::Protection;
 
 use super::{
     Desired,
     numbers::{Groups, KnownNumbers, choose_numbers},
 };
-use crate::record::{NodeState, RecordedNode};
+use crate::{
+    record::{NodeState, RecordedNode},
+    state::Observed,
+};
 
 /// Changes that a command requests in addition to the file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -57,6 +60,7 @@ impl RequestedChanges {
 #[derive(Clone, Debug)]
 pub(crate) struct AgentChoice<'a> {
     pub(super) desired: &'a Desired,
+    pub(super) observed: &'a Observed,
     /// The agents of the roster, by their numbers.
     pub(crate) agents: Vec<RecordedNode<'a>>,
 }
@@ -74,6 +78,11 @@ impl<'a> AgentChoice<'a> {
         // Where a group has fewer places than missing agents, data counts first, and then having served.
         missing.sort_by_key(|agent| (agent.data_disk.is_none(), agent.state != NodeState::Lost));
         let mut kept = self.kept();
+        let ranges = self.ranges();
+        // In a range, an extra agent of an interrupted run need not have the highest number.
+        kept.retain(|number, group| {
+            !(ranges.contains_key(&group.map(str::to_owned)) && self.was_extra(*number))
+        });
         // A later agent without a data disk can be an extra agent of an interrupted run. It must not take the place of a missing
         // agent with a disk, whose volumes would stay unused.
         let without_disk = self.staying().filter(|agent| !agent.is_missing() && agent.data_disk.is_none());
@@ -84,10 +93,48 @@ impl<'a> AgentChoice<'a> {
         })));
         let missing = missing.into_iter().filter(|agent| !kept.contains_key(&agent.name.number));
         let missing = missing.map(|agent| (agent.name.number, agent.group)).collect();
-        let counts = self.desired.spec.cluster.agent_counts().collect::<Vec<_>>();
-        let mut chosen = choose_numbers(&counts, &KnownNumbers { kept, missing, taken: self.taken() });
+        let mut chosen = choose_numbers(&self.counts(), &KnownNumbers { kept, missing, taken: self.taken() });
         chosen.extend(self.desired.moves.extra_agents());
+        if let Some(resize) = self.desired.resize() {
+            chosen.extend(resize.added.iter().map(|(agent, group)| (agent.number, group.as_deref())));
+            chosen.retain(|number, _| !resize.removed.contains(&NodeName::agent(*number)));
+        }
         chosen
+    }
+
+    /// Lists the number of agents that each group is to have. A group with a range keeps its size, as far as the range allows.
+    pub(crate) fn counts(&self) -> Vec<(Option<&'a str>, u16)> {
+        let ranges = self.ranges();
+        let count = |group: Option<&str>, of_file| match ranges.get(&group.map(str::to_owned)) {
+            Some(range) => self.size_of(group).clamp(range.min, range.max),
+            None => of_file,
+        };
+        self.desired
+            .spec
+            .cluster
+            .agent_counts()
+            .map(|(group, of_file)| (group, count(group, of_file)))
+            .collect()
+    }
+
+    /// Returns the ranges that take the place of the groups' numbers. There are none if the numbers are those of the record.
+    fn ranges(&self) -> AgentRanges {
+        match self.desired.resize() {
+            Some(_) => AgentRanges::new(),
+            None => self.desired.agent_ranges(self.observed),
+        }
+    }
+
+    /// Counts the agents of a group that exist, are lost, or return from a backup.
+    fn size_of(&self, group: Option<&str>) -> u16 {
+        let is_restore = self.desired.restore().cluster.is_some();
+        let own = self.staying().filter(|agent| agent.group == group && !self.was_extra(agent.name.number));
+        own.filter(|agent| !agent.is_missing() || agent.has_served() || is_restore).map(|_| 1).sum()
+    }
+
+    /// Returns true for an extra agent of an earlier run.
+    fn was_extra(&self, number: u16) -> bool {
+        self.observed.record().is_extra_agent(&NodeName::agent(number).host_name(self.desired.cluster()))
     }
 
     /// Returns the agents that exist or are being replaced, without extra ones and those that are removed.

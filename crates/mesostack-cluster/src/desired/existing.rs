@@ -3,7 +3,10 @@
 use mesostack_config::{AgentGroup, Spec};
 use mesostack_node::host_name_of;
 
-use super::Desired;
+use super::{
+    Desired,
+    ranges::{Resize, Sizes},
+};
 use crate::{
     record::{NodeState, RecordedNode},
     state::Observed,
@@ -20,7 +23,7 @@ impl Desired {
         if let (Some(only), None) = (masters.next(), masters.next()) {
             spec.cluster.masters = only;
         }
-        let mut desired = self.with_spec(&spec).with_existing_agents(observed);
+        let mut desired = self.with_recorded_spec(&spec).with_existing_agents(observed);
         // `observed` can lack the rules. So the choice of `ingress.client_addresses` is left to the plan.
         desired.spec.ingress = spec.ingress;
         desired
@@ -45,8 +48,10 @@ impl Desired {
                 spec.cluster.groups.push(AgentGroup::with_defaults(name));
             }
         }
+        let ranges = observed.record().agent_ranges();
         // An agent that a run has only begun to create counts if the file has a place for that agent.
         let count = |group: Option<&str>, wanted: u16| {
+            let wanted = ranges.get(&group.map(str::to_owned)).map_or(wanted, |range| range.min);
             let served = groups.iter().filter(|other| **other == group).count();
             let known = choice
                 .agents
@@ -62,10 +67,12 @@ impl Desired {
         if let Some(policies) = observed.applied_policies() {
             spec.snapshots = policies;
         }
-        self.with_spec(&spec)
+        self.with_recorded_spec(&spec)
     }
 
-    fn with_spec(&self, spec: &Spec) -> Self {
-        Self::of(spec, self.key.clone()).with_changes(self.changes.clone()).with_moves(self.moves.clone())
+    fn with_recorded_spec(&self, spec: &Spec) -> Self {
+        let mut moves = self.moves.clone();
+        moves.sizes = Sizes::Recorded(Resize::default());
+        Self::of(spec, self.key.clone()).with_changes(self.changes.clone()).with_moves(moves)
     }
 }

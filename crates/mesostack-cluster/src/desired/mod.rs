@@ -12,6 +12,7 @@ mod needs;
 mod numbers;
 pub(crate) mod operator_key;
 mod operators;
+mod ranges;
 mod reinstall;
 mod restore;
 mod rotation;
@@ -35,6 +36,7 @@ pub use self::{
     agents::RequestedChanges,
     moves::MoveOptions,
     needs::Needs,
+    ranges::Resize,
     restore::{ClusterRestore, DiskSource, Restore},
 };
 
@@ -206,6 +208,7 @@ impl Desired {
     #[must_use]
     pub fn with_existing_agents(&self, observed: &Observed) -> Self {
         let mut desired = self.clone().with_agents(self.agents(observed));
+        desired.open_ports_of_ranges(observed);
         desired.add_leaving_masters(observed);
         desired.choose_client_addresses(observed);
         desired.choose_rotation(observed);
@@ -277,7 +280,7 @@ impl Desired {
     }
 
     pub(super) fn agent_choice<'a>(&'a self, observed: &'a Observed) -> AgentChoice<'a> {
-        AgentChoice { desired: self, agents: self.known_agents(observed) }
+        AgentChoice { desired: self, observed, agents: self.known_agents(observed) }
     }
 
     fn with_agents(self, agents: Vec<Node>) -> Self {
@@ -351,11 +354,11 @@ impl Desired {
             || wanted.node.role == Role::Agent && observed.pending_removal(machine).is_some()
     }
 
-    /// Returns the ports for SSH to agents; none if no agent has one.
-    pub(crate) fn agent_ports(&self) -> Option<RangeInclusive<u16>> {
-        let agents = self.machines.iter().filter(|machine| machine.node.role == Role::Agent);
-        let last = agents.filter_map(|agent| agent.node.ssh_port).max()?;
-        Some(self.spec.access.first_agent_port..=last)
+    /// Returns the ports for SSH to the agents, also to those that scaling can add; none if no agent has a port.
+    pub fn agent_ports(&self) -> Option<RangeInclusive<u16>> {
+        self.machines.iter().find(|machine| !machine.is_master())?.node.ssh_port?;
+        let open = self.open_ports.iter().find(|open| open.first == self.spec.access.first_agent_port)?;
+        Some(open.first..=open.last)
     }
 
     pub fn machine(&self, host_name: &str) -> Option<&WantedMachine> {

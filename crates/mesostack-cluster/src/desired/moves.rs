@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mesostack_config::{Node, NodeName, Role};
 
-use super::{Desired, Restore};
+use super::{Desired, Restore, ranges::Sizes};
 use crate::state::{Observed, OpenPortRange};
 
 /// The ways in which a command keeps applications in service while agents leave.
@@ -20,6 +20,8 @@ pub struct MoveOptions {
     lacks_surge_option: bool,
     /// The value of [`Desired::restore`]. Released code names all fields of `Desired`, so that struct can get no field for it.
     pub(super) restore: Restore,
+    /// The source of the groups' sizes, which is here for the same reason.
+    pub(super) sizes: Sizes,
 }
 
 impl MoveOptions {

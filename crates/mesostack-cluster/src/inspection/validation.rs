@@ -5,6 +5,7 @@ use cloudstack::Client;
 use crate::{
     desired::Desired,
     discovery::{Error, ValidationReading, read_for_validation},
+    plan::Remark,
     planner::{self, limits},
     state::{Observed, Obstacle},
 };
@@ -25,11 +26,16 @@ pub struct Validation {
 /// # Errors
 /// The API keys are rejected, or a list call fails.
 pub async fn validate(client: &Client, desired: &Desired) -> Result<Validation, Error> {
-    let ValidationReading { observed, catalogue, remarks_on_names } =
+    let desired = &desired.with_ranges_of_file();
+    let ValidationReading { mut observed, catalogue, remarks_on_names } =
         read_for_validation(client, desired).await?;
     let plan = planner::plan(desired, &observed);
     let remains = plan.unresolved_drift().map(ToString::to_string);
-    let remarks = plan.remarks.iter().cloned().chain(remains).chain(remarks_on_names).collect();
+    let mut remarks = plan.remarks.iter().cloned().chain(remains).chain(remarks_on_names).collect::<Vec<_>>();
+    if !desired.spec.agent_ranges.is_empty() {
+        observed.read_limits(client).await?;
+        remarks.extend(limits_below_maximum(desired, &observed));
+    }
     let needs = limits::Needs::for_image_build(&catalogue);
     let mut problems = catalogue.problems;
     limits::check(&needs, &observed.allowance, &mut problems);
@@ -41,4 +47,14 @@ pub async fn validate(client: &Client, desired: &Desired) -> Result<Validation, 
         }
     }
     Ok(Validation { problems, remarks, observed })
+}
+
+/// Describes the limits that the cluster would exceed with the most agents that the file allows.
+fn limits_below_maximum(desired: &Desired, observed: &Observed) -> Vec<String> {
+    let mut largest = desired.clone();
+    for range in largest.spec.agent_ranges.values_mut() {
+        range.min = range.max;
+    }
+    let exceeded = limits::of_command(&largest, observed, &[], &[], true);
+    exceeded.iter().map(|limit| Remark::LimitBelowMaxAgents { limit }.to_string()).collect()
 }

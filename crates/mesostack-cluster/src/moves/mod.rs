@@ -24,6 +24,6 @@ pub(super) use self::{
     forecast::{empty_copy, forecast, full_groups, take_back},
     jobs::{JobProgress, JobWait, Jobs, RunningJob, job_timeout_text, settled_workloads},
     mover::{Departure, MoveFailure, Mover},
-    room::address_of,
+    room::{Room, address_of, by_id, largest_first},
     routed_ports::PortAnswer,
 };

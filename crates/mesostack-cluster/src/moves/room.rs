@@ -12,7 +12,7 @@ use super::{applications::is_complete, constraints::Check};
 
 /// The agents, with the resources that planned instances leave.
 #[derive(Clone)]
-pub(super) struct Room<'a> {
+pub(crate) struct Room<'a> {
     agents: &'a [AgentCapacity],
     by_id: &'a HashMap<&'a str, &'a AgentCapacity>,
     /// For each agent: true if it takes tasks.
@@ -54,7 +54,7 @@ pub(super) struct Move {
 }
 
 impl<'a> Room<'a> {
-    pub(super) fn new(
+    pub(crate) fn new(
         agents: &'a [AgentCapacity],
         by_id: &'a HashMap<&'a str, &'a AgentCapacity>,
         is_open: impl Fn(&AgentCapacity) -> bool,
@@ -124,7 +124,7 @@ impl<'a> Room<'a> {
     }
 
     /// Takes room for one instance beside those on `hosts`. Returns false if there is none.
-    fn place(&mut self, spec: &'a RunSpec, hosts: &mut Vec<&'a AgentCapacity>) -> bool {
+    pub(crate) fn place(&mut self, spec: &'a RunSpec, hosts: &mut Vec<&'a AgentCapacity>) -> bool {
         let needs = &spec.needs;
         let checks = needs
             .constraints
@@ -149,6 +149,19 @@ impl<'a> Room<'a> {
         true
     }
 
+    /// Takes room for an instance that fits on no open agent, and opens the agent with this index for that.
+    /// Returns false, and leaves the agent closed, if the instance does not fit there either.
+    pub(crate) fn open_for(
+        &mut self,
+        at: usize,
+        spec: &'a RunSpec,
+        hosts: &mut Vec<&'a AgentCapacity>,
+    ) -> bool {
+        self.is_open[at] = true;
+        self.is_open[at] = self.place(spec, hosts);
+        self.is_open[at]
+    }
+
     fn unused(&self, at: usize, role: &str) -> Amounts {
         let taken = self.taken.get(&at).and_then(|taken| taken.by_role.get(role));
         self.agents[at].unused.get(role).copied().unwrap_or_default() - taken.copied().unwrap_or_default()
@@ -171,7 +184,7 @@ fn remove(old: &Instance, hosts: &mut Vec<&AgentCapacity>) {
 }
 
 /// Returns the agents by their ids.
-pub(super) fn by_id(agents: &[AgentCapacity]) -> HashMap<&str, &AgentCapacity> {
+pub(crate) fn by_id(agents: &[AgentCapacity]) -> HashMap<&str, &AgentCapacity> {
     agents.iter().map(|agent| (agent.agent.id.as_str(), agent)).collect()
 }
 
@@ -181,7 +194,7 @@ pub(crate) fn address_of(agent: &AgentCapacity) -> Option<Ipv4Addr> {
 }
 
 /// Returns the applications and pods with the largest instances first, since those are the hardest to place.
-pub(super) fn largest_first(run_specs: &[RunSpec]) -> Vec<&RunSpec> {
+pub(crate) fn largest_first(run_specs: &[RunSpec]) -> Vec<&RunSpec> {
     let mut sorted = run_specs.iter().collect::<Vec<_>>();
     sorted.sort_by_key(|spec| (spec.needs.constraints.is_empty(), std::cmp::Reverse(spec.needs.amounts)));
     sorted

@@ -33,6 +33,9 @@ pub(crate) enum Remark<'a> {
         surplus: Measures,
     },
     NoRulesToReplace,
+    LimitBelowMaxAgents {
+        limit: &'a Obstacle,
+    },
     PortsClosedBriefly {
         ranges: Vec<OpenPortRange>,
     },
@@ -144,6 +147,9 @@ pub(crate) enum Remark<'a> {
 impl fmt::Display for Remark<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::LimitBelowMaxAgents { limit } => {
+                write!(f, "the cluster cannot grow to max_agents: {}", limit.with_its_help())
+            }
             Self::SameClusterInOtherZone { zone, cluster } => write!(
                 f,
                 "zone {zone} has a cluster {cluster} too. If the cloud requires unique host names beyond \

@@ -23,6 +23,10 @@ pub(super) fn obsolete_tags(to_create: &[&WantedMachine]) -> impl Iterator<Item 
 
 /// Returns why an agent of this group is removed.
 pub(super) fn removal_reason(desired: &Desired, group: Option<&str>) -> String {
+    if let Some(range) = desired.spec.agent_ranges.get(&group.map(str::to_owned)) {
+        let place = group.map(|name| format!(" in group {name}")).unwrap_or_default();
+        return format!("the file asks for {} to {} agents{place}", range.min, range.max);
+    }
     let cluster = &desired.spec.cluster;
     let agents = |count: u16| counted(count, "agent");
     match group.map(|name| (name, cluster.group(name))) {

@@ -5,7 +5,7 @@
 
 use mesostack_config::{Node, NodeName};
 
-use super::machines::{can_launch, creation};
+use super::machines::creation;
 use crate::{
     RequestedChanges,
     desired::{Desired, Needs, WantedMachine},
@@ -76,7 +76,7 @@ fn add_replacement(
     last = plan.add(RenewHostKey { host_name: host_name.clone() }, [last], []);
     last = plan.add(create, [last], []);
     let mut reachable = Vec::new();
-    if can_launch(wanted) {
+    if matches!(plan.steps[last].action, Action::Launch(_)) {
         reachable.push(last);
     } else {
         if let Some(public_port) = node.ssh_port {

@@ -27,7 +27,7 @@ pub(crate) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<
             }
             Role::Agent => {
                 let group = desired.agent_choice(observed).group(node.number);
-                let wanted = wanted_count(desired, group).unwrap_or_default();
+                let wanted = wanted_count(desired, observed, group).unwrap_or_default();
                 AgentObstacle::UnknownNode { node: *node, wanted, group }
             }
         };
@@ -93,7 +93,7 @@ fn check_removals_of_group(
     obstacles: &mut Vec<Obstacle>,
 ) {
     // All agents of a group that the file no longer has are removed anyway.
-    let Some(wanted) = wanted_count(desired, group).map(usize::from) else { return };
+    let Some(wanted) = wanted_count(desired, observed, group).map(usize::from) else { return };
     let agents = desired.agent_choice(observed);
     let kept = agents.kept().into_values().filter(|other| *other == group).count();
     // Lost agents return where the file has places for them.
@@ -111,8 +111,8 @@ fn check_removals_of_group(
 }
 
 /// Returns the number of agents that the file wants in a group. Returns `None` if it does not have the group.
-fn wanted_count(desired: &Desired, group: Option<&str>) -> Option<u16> {
-    let mut counts = desired.spec.cluster.agent_counts();
+fn wanted_count(desired: &Desired, observed: &Observed, group: Option<&str>) -> Option<u16> {
+    let mut counts = desired.agent_choice(observed).counts().into_iter();
     counts.find(|(other, _)| *other == group).map(|(_, count)| count)
 }
 

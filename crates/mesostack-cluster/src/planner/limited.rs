@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::machines::MachineChanges;
 use crate::{
-    desired::{Desired, RequestedChanges},
+    desired::Desired,
     state::{Observed, Obstacle},
 };
 
@@ -18,7 +18,8 @@ pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<
 
 impl MachineChanges<'_> {
     /// Drops the changes of other nodes if the command is limited.
-    pub(super) fn limited_to(mut self, changes: &RequestedChanges) -> Self {
+    pub(super) fn limited_to(mut self, desired: &Desired) -> Self {
+        let changes = &desired.changes;
         if changes.only.is_none() {
             return self;
         }
@@ -27,7 +28,7 @@ impl MachineChanges<'_> {
         let created = self.to_create.iter().map(|wanted| wanted.host_name.as_str()).collect::<BTreeSet<_>>();
         self.failed.retain(|name, _| created.contains(name));
         self.replaced.retain(|name, _| created.contains(name));
-        self.to_remove.clear();
+        self.to_remove.retain(|machine| desired.may_remove(&machine.reference.name));
         self
     }
 }

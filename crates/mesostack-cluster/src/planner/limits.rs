@@ -59,8 +59,7 @@ pub(crate) fn of_command(
         desired = desired.with_extra_agents(extra_agents);
     }
     let desired = desired.with_existing_agents(observed);
-    let first =
-        machines::classify(&desired, observed, &mut Vec::new()).limited_to(&desired.changes).to_create;
+    let first = machines::classify(&desired, observed, &mut Vec::new()).limited_to(&desired).to_create;
     let names = first.iter().map(|wanted| &wanted.host_name).chain(later).collect::<BTreeSet<_>>();
     let machines = names.into_iter().filter_map(|name| desired.machine(name)).collect::<Vec<_>>();
     let needs = Needs::of_account(&desired, observed, &machines, may_expunge);

@@ -130,8 +130,11 @@ pub(super) fn classify<'a>(
 
 /// Returns true if one job can create and start the machine. That works if no rule leads to it, since nothing
 /// has to be done in between.
-pub(super) fn can_launch(wanted: &WantedMachine) -> bool {
-    !wanted.is_master() && wanted.node.ssh_port.is_none()
+///
+/// In a full zone, such a job leaves a machine in the state `Error`, which can keep its name and address for days. So scaling,
+/// which tries again and again, starts its machines separately.
+fn can_launch(desired: &Desired, wanted: &WantedMachine) -> bool {
+    !wanted.is_master() && wanted.node.ssh_port.is_none() && !desired.grows_by(&wanted.host_name)
 }
 
 /// Adds steps that create machines without starting them; returns them by machine name. Machines that are
@@ -145,7 +148,7 @@ pub(super) fn deploy(
     plan: &mut Plan,
 ) -> BTreeMap<String, usize> {
     let mut deployed = BTreeMap::new();
-    for wanted in machines.to_create.iter().filter(|wanted| !can_launch(wanted)) {
+    for wanted in machines.to_create.iter().filter(|wanted| !can_launch(desired, wanted)) {
         let Some(action) = creation(desired, wanted, observed) else { continue };
         let after = steps_before_creation(desired, wanted, before);
         let step = plan.add(action, after, []);
@@ -167,7 +170,7 @@ pub(super) fn start(
     let Comparison { desired, observed, machines, .. } = comparison;
     let mut started = BTreeMap::new();
     let (launched, started_separately): (Vec<_>, Vec<_>) =
-        machines.to_create.iter().copied().partition(|wanted| can_launch(wanted));
+        machines.to_create.iter().copied().partition(|wanted| can_launch(desired, wanted));
     let fresh = started_separately.into_iter().map(|wanted| (wanted, true));
     let old = machines.stopped.iter().map(|wanted| (*wanted, false));
     for (wanted, fresh) in fresh.chain(old) {
@@ -199,7 +202,7 @@ pub(super) fn creation(desired: &Desired, wanted: &WantedMachine, observed: &Obs
     let template = catalogue.template.clone()?;
     let host_name = wanted.host_name.clone();
     let node = wanted.node.clone();
-    Some(if can_launch(wanted) {
+    Some(if can_launch(desired, wanted) {
         Action::Launch(Launch { host_name, node, offering, size, template })
     } else {
         let apart = desired.is_in_affinity_group(&node);

@@ -48,6 +48,7 @@ mod moves;
 mod network;
 mod obsolete_agent_rules;
 mod operators;
+mod ranges;
 mod reasons;
 mod record_repair;
 mod recovery;
@@ -99,6 +100,7 @@ pub use self::{
     kept_disk_snapshot::KeptDiskSnapshot,
     marathon::{plan_keeping_marathon, plan_marathon},
     moves::{plan_spreading, spread_after_replacement},
+    ranges::{plan_growth_results, plan_keeping_agents},
     record_repair::plan_record_repair,
     recovery::{
         after_masters_removal, has_lost_masters, plan_masters_removal, plan_recovery_end, plan_restored_mark,
@@ -122,7 +124,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     affinity_group::check(desired, observed, &mut obstacles);
     given_address::check(desired, observed, &mut obstacles);
     agents::check(desired, observed, &mut obstacles);
-    let mut machines = machines::classify(desired, observed, &mut obstacles).limited_to(&desired.changes);
+    let mut machines = machines::classify(desired, observed, &mut obstacles).limited_to(desired);
     let ensemble_state = EnsembleState::of(desired, observed);
     ensemble::check(desired, observed, &machines.blocked, &ensemble_state, &mut obstacles);
     limited::check(desired, observed, &mut obstacles);
@@ -159,6 +161,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
         hosts::add_step(desired, observed, &mut plan);
         encryption::add_step(desired, observed, &mut plan);
         if desired.changes.only.is_none() {
+            ranges::add_steps(desired, observed, &mut plan);
             record_repair::add_step(desired, observed, &mut plan);
         }
         operators::add_step(desired, observed, &machines, &mut plan);
@@ -177,7 +180,7 @@ pub fn planned_machine_differences(desired: &Desired, observed: &Observed) -> Ve
     if !check_state(observed, &mut obstacles) {
         return Vec::new();
     }
-    let new = machines::classify(desired, observed, &mut obstacles).limited_to(&desired.changes).to_create;
+    let new = machines::classify(desired, observed, &mut obstacles).limited_to(desired).to_create;
     let mut differences = machine_sizes::unlike_other_nodes(desired, observed, &new);
     differences
         .extend(new.iter().filter_map(|wanted| data_disk_drift::empty_disk(desired, observed, wanted)));

@@ -13,7 +13,8 @@ use crate::{
 /// Adds the last step, which takes back raised numbers of instances and deactivations. A recovery has no applications yet.
 pub(super) fn restore_instances(desired: &Desired, observed: &Observed, plan: &mut Plan) {
     let is_whole_plan = desired.changes.only.is_none() && !desired.changes.recovers;
-    if is_whole_plan && observed.record().has(TagKind::Move) {
+    let shrinks = desired.resize().is_some_and(|resize| !resize.removed.is_empty());
+    if (is_whole_plan || shrinks) && observed.record().has(TagKind::Move) {
         plan.add(RestoreInstances {}, [], 0..plan.steps.len());
     }
 }

@@ -163,6 +163,7 @@ fn ssh_target(
 /// Returns the range of ports of all existing, former and wanted agents.
 fn ports(desired: &Desired, observed: &Observed) -> Option<RangeInclusive<u16>> {
     let agents = desired.known_agents(observed).into_iter().map(|agent| agent.name.number);
+    let agents = agents.chain(desired.most_recorded_agents(observed));
     let count = agents.chain([desired.spec.cluster.all_agents()]).max().filter(|count| *count > 0)?;
     let first = desired.spec.access.first_agent_port;
     Some(first..=first.saturating_add(count - 1))

@@ -46,12 +46,14 @@ pub(super) fn discard_steps(
         let discard = Discard { host_name: host_name.clone(), machine: machine.reference.id.clone(), why };
         steps.insert(host_name, plan.add(discard, after, []));
     }
-    if desired.changes.only.is_some() {
-        return steps;
-    }
+
     // A retired machine of a wanted node is reinstalled or removed by the step that creates the node's machine.
     for (host_name, machine) in &observed.removed.retired {
-        if desired.machine(host_name).is_none() && observed.machine(host_name).is_none() {
+        // A finished removal leaves no host key.
+        let is_kept =
+            observed.record().host_key(host_name).is_none() && desired.keeps_for_growth(observed, host_name);
+        let is_unused = desired.machine(host_name).is_none() && observed.machine(host_name).is_none();
+        if is_unused && !is_kept && desired.may_remove(host_name) {
             let why = "an earlier run began to remove it".to_owned();
             let discard =
                 Discard { host_name: host_name.clone(), machine: machine.reference.id.clone(), why };
@@ -77,6 +79,7 @@ fn with_reasons<'a>(
     for machine in &machines.to_remove {
         let reason = match desired.role_of(machine) {
             Some(Role::Master) => reasons::for_fewer_masters(desired),
+            _ if desired.shrinks_by(&machine.reference.name) => "its group shrinks".to_owned(),
             _ => agent_groups::removal_reason(desired, observed.record().group(&machine.reference.name)),
         };
         removed.push((*machine, reason));
@@ -136,9 +139,6 @@ pub(super) fn forget_step(
     over: Vec<usize>,
     plan: &mut Plan,
 ) {
-    if desired.changes.only.is_some() {
-        return;
-    }
     let host_name = |node| node::host_name_of(&desired.spec, node);
     let unwanted =
         observed.record().keys_of_nodes(desired.cluster()).map(|(node, key)| (host_name(node), key));
@@ -153,7 +153,8 @@ pub(super) fn forget_step(
         .map(|machine| key(TagKind::Removal, machine));
     // An interrupted run can have deleted the mark, and this one writes it again.
     let marks = machines.leaving_masters.iter().map(|machine| key(TagKind::SetUp, machine));
-    let (host_names, tags): (BTreeSet<_>, BTreeSet<_>) = unwanted.chain(leaving).chain(marks).unzip();
+    let (host_names, tags): (BTreeSet<_>, BTreeSet<_>) =
+        unwanted.chain(leaving).chain(marks).filter(|(name, _)| desired.may_remove(name)).unzip();
     if !tags.is_empty() {
         plan.add(
             RemoveNodeTags { host_names: Vec::from_iter(host_names), tags: Vec::from_iter(tags) },

@@ -94,6 +94,8 @@ pub(crate) enum Entry<'a> {
     DiskSource(&'a str, &'a Id),
     /// An agent exists only for the time of a run with `--surge`. It is written before the machine is created.
     ExtraAgent(&'a str),
+    /// `heal --watch` has added an agent with its present machine. It is written with the host key.
+    ScaledAgent(&'a str),
     /// `cluster.prevent_destroy` is applied.
     PreventsDestroy,
 }
@@ -128,6 +130,7 @@ impl Entry<'_> {
             Self::DataRestored => (TagKind::DataRestored.key(), flag()),
             Self::DiskSource(node, id) => (TagKind::DiskSource.key_for(node), id.to_string()),
             Self::ExtraAgent(node) => (TagKind::ExtraAgent.key_for(node), flag()),
+            Self::ScaledAgent(node) => (TagKind::ScaledAgent.key_for(node), flag()),
             Self::PreventsDestroy => (TagKind::PreventsDestroy.key(), flag()),
             Self::Restoring(backup) => (TagKind::Restoring.key(), backup.to_owned()),
             Self::Stopped(time) => (TagKind::Stopped.key(), time.strftime("%F %R UTC").to_string()),

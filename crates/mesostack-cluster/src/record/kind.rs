@@ -48,11 +48,14 @@ pub(crate) enum TagKind {
     PreventsDestroy,
     AppRestore,
     VolumeSwitch,
+    Range,
+    GrowthPause,
+    ScaledAgent,
 }
 
 /// The key of each kind after [`PREFIX`], in the order of the variants. A key that ends with a dot continues with the tag's
 /// subject, such as a host name or a number.
-const KEYS: [(TagKind, &str); 38] = [
+const KEYS: [(TagKind, &str); 41] = [
     (TagKind::Cluster, "cluster"),
     (TagKind::AdoptedCluster, "adopted"),
     (TagKind::AdoptedAddress, "adopted.address"),
@@ -91,11 +94,14 @@ const KEYS: [(TagKind, &str); 38] = [
     (TagKind::PreventsDestroy, "prevent-destroy"),
     (TagKind::AppRestore, "app-restore"),
     (TagKind::VolumeSwitch, "app-switch."),
+    (TagKind::Range, "range."),
+    (TagKind::GrowthPause, "growth."),
+    (TagKind::ScaledAgent, "scaled."),
 ];
 
 impl TagKind {
     /// The kinds that are about one node, and that are removed with the node.
-    pub(super) const OF_NODES: [Self; 12] = [
+    pub(super) const OF_NODES: [Self; 13] = [
         Self::HostKey,
         Self::Group,
         Self::DataDisk,
@@ -108,6 +114,7 @@ impl TagKind {
         Self::AdmittedOperators,
         Self::DiskSource,
         Self::ExtraAgent,
+        Self::ScaledAgent,
     ];
 
     /// The kinds that only a cluster with encryption has.

@@ -23,6 +23,7 @@ mod obstacles;
 mod operators;
 mod peers;
 mod queue;
+pub(crate) mod ranges;
 mod recorder;
 mod roster;
 mod set_up_mark;

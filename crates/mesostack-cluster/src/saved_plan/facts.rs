@@ -179,8 +179,9 @@ fn digest(spec: &Spec) -> String {
         snapshots: _,
         proxy,
         installs_updates: _,
-        // A change of this setting is a step of its own.
+        // A change of these settings is a step of its own.
         prevents_destroy: _,
+        agent_ranges: _,
     } = spec;
     let bootstrap = match access.bootstrap {
         Bootstrap::Ssh => "Ssh",

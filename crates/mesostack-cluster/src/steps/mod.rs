@@ -10,6 +10,7 @@ mod context;
 mod destroy_protection;
 mod effect;
 mod network_tags;
+mod record_range;
 mod repair_record;
 #[cfg(test)]
 mod tests;
@@ -26,6 +27,7 @@ mod agents {
     mod new_id;
     pub(super) mod replace_agent;
     pub(super) mod spread;
+    mod unmovable_tasks;
     mod volumes;
 
     use super::{Action, Check, Deadline, Effect, Line, Phase, RunContext, StepKind, StepResult, wait::Wait};
@@ -273,6 +275,7 @@ steps! {
     network_tags => MarkRestore,
     destroy_protection => PreventDestruction,
     destroy_protection => AllowDestruction,
+    record_range => RecordRange,
     repair_record => RepairRecord,
     cloud::key_pair => RegisterKeyPair,
     cloud::key_pair => DeleteKeyPair,

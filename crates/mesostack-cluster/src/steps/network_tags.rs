@@ -179,7 +179,11 @@ impl RunContext<'_> {
             if !operators.is_empty() {
                 tags.push(operators.node_tag(name));
             }
-            let of_old_machine = [TagKind::DataDisk, TagKind::DiskSource, TagKind::AdmittedOperators];
+            if self.desired.grows_by(name) {
+                tags.push(Entry::ScaledAgent(name).tag());
+            }
+            let of_old_machine =
+                [TagKind::DataDisk, TagKind::DiskSource, TagKind::AdmittedOperators, TagKind::ScaledAgent];
             obsolete.extend(of_old_machine.map(|kind| kind.key_for(name)));
         }
         self.update_tags(work, &tags, &obsolete).await?;

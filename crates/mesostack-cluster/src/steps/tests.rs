@@ -242,11 +242,18 @@ fn plans_and_events_of_each_kind_of_step_are_pinned() {
         ResumeTasks { agents: Vec::new() }.into(),
         AwaitService { nodes: Vec::new() }.into(),
     ];
+    let range = RecordRange {
+        group: Some("web".to_owned()),
+        from: None,
+        to: Some("2 to 5 agents, shrinks after 10m".to_owned()),
+        set: Some(("key".to_owned(), "value".to_owned())),
+        drop: Vec::new(),
+    };
     let lines = one_of_each()
         .into_iter()
         .chain(of_data_disks())
         .chain(of_stops)
-        .chain([PreventDestruction.into(), AllowDestruction.into()])
+        .chain([PreventDestruction.into(), AllowDestruction.into(), range.into()])
         .map(|action| {
             let mut plan = Plan::default();
             plan.add(action.clone(), [], []);

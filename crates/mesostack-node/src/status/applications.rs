@@ -283,6 +283,11 @@ impl ApplicationCause {
         }
     }
 
+    /// Returns true if an instance waits for an agent with room.
+    pub fn lacks_room(&self) -> bool {
+        matches!(self, Self::NoFittingOffer(_) | Self::NoOffer)
+    }
+
     /// Returns true if a task has ended, whose output can show the reason.
     pub fn has_ended_task(&self) -> bool {
         matches!(self, Self::Failed(_) | Self::Ends)

@@ -65,6 +65,10 @@ pub(crate) const SECRETS: Permit =
 pub(crate) const HEAL: Permit =
     Permit { also_runs_in: |_| false, effects: &[NODES], harms: &[], harms_if_read: &[] };
 
+/// The scaling of `heal --watch`. The consent names the agents that may be removed.
+pub(crate) const SCALE: Permit =
+    Permit { also_runs_in: |_| false, effects: &[NODES], harms: &[&[Harm::FewerNodes]], harms_if_read: &[] };
+
 pub(crate) const DESTROY: Permit = Permit {
     also_runs_in: |_| true,
     effects: &[

@@ -149,10 +149,10 @@ impl<'a> StepRisks<'a> {
     }
 
     fn is_for_ssh(&self, ports: &OpenPortRange) -> bool {
-        // The agents have one range of ports, which includes the ports of removed agents.
-        let next_role = self.ssh_ports.range(ports.last..).next().map(|(_, role)| *role);
-        let is_among_agents = ports.first >= self.planned.desired.spec.access.first_agent_port
-            && next_role == Some(Role::Agent);
+        // The agents have one range of ports, which includes the ports of removed agents and of those that scaling can add.
+        let of_agents = self.planned.desired.with_existing_agents(&self.planned.observed).agent_ports();
+        let is_among_agents =
+            of_agents.is_some_and(|all| all.contains(&ports.first) && all.contains(&ports.last));
         self.ssh_ports.contains_key(&ports.last) || is_among_agents
     }
 

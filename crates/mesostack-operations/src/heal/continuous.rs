@@ -1,4 +1,4 @@
-//! Watches the cluster, and repairs it whenever a node breaks.
+//! Watches the cluster, repairs it whenever a node breaks, and otherwise scales its agents.
 
 use std::time::Duration;
 
@@ -12,6 +12,8 @@ use crate::SimulatedMachines;
 
 /// Interval between two readings.
 const INTERVAL: Duration = Duration::from_secs(15);
+/// Interval before a reading that can lead to a change of size.
+const SHORT_INTERVAL: Duration = Duration::from_secs(5);
 /// Longest pause after repeated failures.
 const MAX_PAUSE: Duration = Duration::from_secs(10 * 60);
 
@@ -23,7 +25,7 @@ fn pause(failures: u32) -> Duration {
 impl Healer<'_> {
     /// Runs until an interruption or the deadline. Errors of the cloud and lost connections only delay it.
     ///
-    /// `read_file` is called before each repair, since the file may have changed.
+    /// `read_file` is called before each repair and each change of size, since the file may have changed.
     ///
     /// # Errors
     /// The virtual machines are simulated, or the output cannot be written.
@@ -33,17 +35,22 @@ impl Healer<'_> {
         let mut failures = 0;
         let mut shown = String::new();
         while !stop.is_cancelled() && until.is_none_or(|until| Instant::now() < until) {
-            match self.round(&mut shown, read_file).await {
-                Ok(()) => failures = 0,
+            let interval = match self.round(&mut shown, read_file).await {
+                Ok(interval) => {
+                    failures = 0;
+                    interval
+                }
                 Err(_) if stop.is_cancelled() => break,
                 Err(error) if error.is::<SimulatedMachines>() => return Err(error),
                 Err(error) => {
                     failures += 1;
                     HealEvent::Failed { error: &error.to_string() }.show(&self.operation)?;
                     shown.clear();
+                    self.scaling.forget_unneeded_agents();
+                    pause(failures)
                 }
-            }
-            if self.operation.pause(pause(failures)).await.is_err() {
+            };
+            if self.operation.pause(interval).await.is_err() {
                 break;
             }
         }
@@ -56,14 +63,22 @@ impl Healer<'_> {
     }
 
     /// Reads the health of the cluster, and makes the next repair. Shows a state only if it differs from the one before.
-    async fn round(&mut self, shown: &mut String, read_file: &dyn Fn() -> Result<Document>) -> Result<()> {
+    ///
+    /// Returns the time until the next reading.
+    async fn round(
+        &mut self,
+        shown: &mut String,
+        read_file: &dyn Fn() -> Result<Document>,
+    ) -> Result<Duration> {
         let Examination { finding, next } = self.examine().await?;
+
         let event = match &next {
             Next::Repair(repair) => {
                 shown.clear();
                 self.use_file(read_file()?);
                 self.operation.fetch_missing_certificates().await?;
-                return self.repair(repair).await.map_err(|failed| failed.error);
+                self.repair(repair).await.map_err(|failed| failed.error)?;
+                return Ok(INTERVAL);
             }
             Next::Wait(reason) => HealEvent::Waiting { reason },
             Next::GivenUp(nodes) => {
@@ -84,7 +99,17 @@ impl Healer<'_> {
             event.show(&self.operation)?;
             *shown = state;
         }
-        Ok(())
+        // A repair can bring room back. A node that is given up must not end the scaling, although its repair is tried again and again.
+        if let Next::Wait(_) = next {
+            self.scaling.forget_unneeded_agents();
+            return Ok(INTERVAL);
+        }
+        let decision = self.watch_size().await?;
+        if decision.change.is_some() {
+            self.use_file(read_file()?);
+            Box::pin(self.change_size()).await?;
+        }
+        Ok(if decision.change.is_some() || decision.is_early { SHORT_INTERVAL } else { INTERVAL })
     }
 }
 

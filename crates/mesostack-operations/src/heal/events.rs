@@ -1,7 +1,8 @@
 //! Events of a healing run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use mesostack_cluster::scaling::Verdict;
 use mesostack_config::NodeName;
 use serde::Serialize;
 
@@ -56,4 +57,53 @@ impl HealEvent<'_> {
 pub fn given_up_text(nodes: &BTreeMap<NodeName, String>) -> String {
     let lines = nodes.iter().map(|(node, reason)| format!("{node} is not repaired: {reason}"));
     lines.collect::<Vec<_>>().join("\n")
+}
+
+/// Event of the scaling in a watching run.
+#[derive(Debug, Serialize)]
+#[serde(tag = "state", rename_all = "snake_case")]
+pub(super) enum ScalingEvent<'a> {
+    /// The decision about a range has changed.
+    Decided {
+        range: &'a Verdict,
+    },
+    Adding {
+        agents: &'a BTreeSet<NodeName>,
+    },
+    Added {
+        agents: &'a BTreeSet<NodeName>,
+    },
+    /// Agents were refused, or have failed. Their group pauses its growth.
+    NotAdded {
+        agents: &'a BTreeSet<NodeName>,
+        reason: &'a str,
+    },
+    Removing {
+        agents: &'a BTreeSet<NodeName>,
+    },
+    Removed {
+        agents: &'a BTreeSet<NodeName>,
+    },
+    /// An interrupted removal was taken back.
+    Kept {
+        agents: &'a BTreeSet<NodeName>,
+    },
+}
+
+impl ScalingEvent<'_> {
+    pub(super) fn show(&self, operation: &Operation<'_>) -> miette::Result<()> {
+        let list = |agents: &BTreeSet<NodeName>| {
+            agents.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
+        };
+        let text = match self {
+            Self::Decided { range } => range.to_string(),
+            Self::Adding { agents } => format!("adding {}", list(agents)),
+            Self::Added { agents } => format!("added {}", list(agents)),
+            Self::NotAdded { agents, reason } => format!("could not add {}: {reason}", list(agents)),
+            Self::Removing { agents } => format!("removing {}", list(agents)),
+            Self::Removed { agents } => format!("removed {}", list(agents)),
+            Self::Kept { agents } => format!("kept {}, whose removal was interrupted", list(agents)),
+        };
+        operation.show("scaling", self, &format!("scaling: {text}"))
+    }
 }

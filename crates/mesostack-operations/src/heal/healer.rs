@@ -7,7 +7,7 @@ use mesostack_node::{Cause, Problem, Status, host_name_of, stopped_services};
 use miette::Result;
 use tokio::time::Instant;
 
-use super::{Case, History, Next, NodeFault, next, node_faults};
+use super::{Case, History, Next, NodeFault, next, node_faults, scaling::ScalingHistory};
 use crate::{HEALTH_TIMEOUT, Inventory, KnownCloud, Operation, Services, cancellable};
 
 /// Time that a service has to be broken before it is restarted. A change of leader takes some seconds.
@@ -21,6 +21,7 @@ pub struct Healer<'a> {
     pub(super) nodes: Arc<dyn Services>,
     pub(super) cloud: KnownCloud,
     pub(super) history: History,
+    pub(super) scaling: ScalingHistory,
 }
 
 /// Result of a reading of the cluster.
@@ -47,7 +48,7 @@ impl<'a> Healer<'a> {
     pub fn new(operation: Operation<'a>) -> Result<Self> {
         let cloud = KnownCloud::default();
         let history = History::with_patience(lengthened(PATIENCE));
-        Ok(Self { nodes: operation.nodes()?, operation, cloud, history })
+        Ok(Self { nodes: operation.nodes()?, operation, cloud, history, scaling: ScalingHistory::default() })
     }
 
     /// Reads the health of the cluster, and chooses what to do next.

@@ -4,11 +4,13 @@
 //! pure functions. [`History`] remembers what was tried: a service that fails is restarted, a node that stays broken
 //! gets a new machine, and after that it is given up. A [`Healer`] reads the cluster and makes the repairs.
 //!
-//! Differences from the file are no faults: only `apply` changes them.
+//! Differences from the file are no faults: only `apply` changes them. While no repair is due, a watching run also adds and removes
+//! agents within the applied ranges.
 
 mod choice;
 mod continuous;
 mod events;
+mod growth;
 mod healer;
 mod history;
 mod image;
@@ -16,6 +18,7 @@ mod node_faults;
 mod once;
 mod refused_advice;
 mod repair;
+mod scaling;
 #[cfg(test)]
 mod tests;
 

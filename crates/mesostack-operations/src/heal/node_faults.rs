@@ -36,7 +36,8 @@ pub enum NodeFault {
 pub fn node_faults(desired: &Desired, observed: &Observed, status: &Status) -> BTreeMap<NodeName, NodeFault> {
     let mut faults = BTreeMap::new();
     let mut of_daemons = of_daemons(status, observed.is_marathon_stopped());
-    for wanted in &desired.machines {
+    // Scaling finishes or removes the agents that it has begun to add.
+    for wanted in desired.machines.iter().filter(|wanted| !observed.is_joining(&wanted.host_name)) {
         let name = NodeName::from(&wanted.node);
         let machine = observed.machine(&wanted.host_name);
         let fault = match machine.map(|machine| machine.state) {

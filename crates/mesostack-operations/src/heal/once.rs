@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mesostack_cluster::{Observed, inspect_account};
+use mesostack_cluster::{Observed, inspect_account, scaling::Verdict};
 use mesostack_config::{NodeName, lengthened};
 use mesostack_node::{Cause, Problem, Status, host_name_of};
 use miette::Result;
@@ -43,6 +43,8 @@ pub struct HealPreview {
     /// The problems of lost disks, which the reasons in `given_up` describe too.
     #[serde(skip)]
     pub disks_to_restore: Vec<Problem>,
+    /// The decision for each range, which only a watching run carries out.
+    pub scaling: Vec<Verdict>,
 }
 
 /// The end of a run.
@@ -76,7 +78,7 @@ impl Healer<'_> {
         let finding = self.examine().await?.finding;
         let (repairs, mut given_up) = steps(&Case { ailing: &finding.faults, status: &finding.status });
         given_up.extend(finding.awaiting_person);
-        let whole = self.operation.plan(&self.operation.desired, None).await?;
+        let whole = self.operation.plan(&self.operation.desired.with_ranges_of_file(), None).await?;
         let mut differences = Vec::new();
         for repair in &repairs {
             differences.push(self.note_machine_differences(repair, &whole.observed, &finding.status).await?);
@@ -85,7 +87,8 @@ impl Healer<'_> {
         let differs_from_file = Self::differs_from_file(whole, &finding.faults);
         let Status { problems, healthy, .. } = finding.status;
         let overview = HealOverview { repairs, given_up, problems, differs_from_file, healthy };
-        Ok(HealPreview { overview, differences, disks_to_restore: finding.disks_to_restore })
+        let scaling = self.decide_size().await?.verdicts;
+        Ok(HealPreview { overview, differences, disks_to_restore: finding.disks_to_restore, scaling })
     }
 
     /// Makes repairs until the cluster is healthy or nothing more can be done.

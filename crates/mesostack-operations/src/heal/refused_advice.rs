@@ -68,7 +68,9 @@ pub async fn explain_refused_advice(
             AdvisedChange::CreateAgents | AdvisedChange::CreateMaster(_) => {
                 repair_refusal(Repair::Create(nodes))
             }
-            AdvisedChange::Apply => refusal_of(Planned::with_image(desired, observed.clone(), None)),
+            AdvisedChange::Apply => {
+                refusal_of(Planned::with_image(&desired.with_ranges_of_file(), observed.clone(), None))
+            }
             AdvisedChange::Replace(node) => {
                 let wanted = existing.machine(&host_name_of(&desired.spec, node));
                 wanted.and_then(|wanted| replacement_refusal(&existing, &observed, &[wanted]))

@@ -4,6 +4,7 @@ mod absent_masters;
 mod access_at_random;
 mod access_lists;
 mod account;
+mod account_limits;
 mod address_lock;
 mod adopted_rules;
 mod adoption;
@@ -72,6 +73,7 @@ mod root_disks;
 mod routed_ports;
 mod running_jobs;
 mod sample;
+mod scaling;
 mod scheduler;
 #[cfg(test)]
 #[path = "../../../mesostack-node/src/scripted_http.rs"]

@@ -421,6 +421,12 @@ impl Nodes for FakeNodes {
             .then(|| self.scheduler.lock().expect("no panic").workloads())
     }
 
+    async fn load(&self, masters: &[NodeEndpoint]) -> Option<node::Load> {
+        self.workloads(masters).await?;
+        let volumes = self.registered_volumes(masters).await?;
+        self.scheduler.lock().expect("no panic").load(volumes)
+    }
+
     async fn accept_connections(&self, _: &[NodeEndpoint], addresses: &[SocketAddrV4]) -> Option<Vec<bool>> {
         let scheduler = self.scheduler.lock().expect("no panic");
         Some(addresses.iter().map(|address| scheduler.accepts(*address)).collect())

@@ -20,7 +20,7 @@ use crate::{
     upgrade::OPTIONS,
 };
 
-const JOB: &str = "/shop/dump-run-1f0c93ab";
+pub(crate) const JOB: &str = "/shop/dump-run-1f0c93ab";
 const SECOND: Duration = Duration::from_secs(1);
 const MINUTE: Duration = Duration::from_secs(60);
 
@@ -34,11 +34,11 @@ enum Draining {
 
 const COMMANDS: [Draining; 3] = [Draining::Upgrade, Draining::Replace, Draining::Stop];
 
-fn job() -> Application {
+pub(crate) fn job() -> Application {
     Application::new(App, 1).labelled(JOB_LABEL, "86400")
 }
 
-fn schedule() -> Application {
+pub(crate) fn schedule() -> Application {
     Application::new(App, 0).labelled("MESOSTACK_SCHEDULE", "* * * * *")
 }
 
@@ -57,7 +57,7 @@ impl TestCluster {
     }
 
     /// Removes a job as the masters do, and asserts that its only task has run until now.
-    fn finish_job(&self, id: &str) {
+    pub(crate) fn finish_job(&self, id: &str) {
         let job = self.scheduler(|scheduler| scheduler.applications.remove(id)).expect("a job");
         assert_eq!((job.wanted, job.launches, job.agents()), (1, 1, 1), "{id}: {job:?}");
     }

@@ -9,11 +9,12 @@ use std::{
     time::Duration,
 };
 
+use jiff::Timestamp;
 use mesos::{
-    Address, AgentCapacity, AgentResources, Amounts, Capacity, Constraint, DefinitionKind, Instance, Needs,
-    RegisteredAgent, RunSpec,
+    Address, AgentCapacity, AgentResources, AgentVolumes, Amounts, Capacity, Constraint, CountedQueue,
+    DefinitionKind, Instance, Needs, Queue, QueueEntry, RegisteredAgent, RunSpec,
 };
-use mesostack_node::{ChangeOutcome, NodeEndpoint, WorkloadChange, Workloads};
+use mesostack_node::{ChangeOutcome, Load, NodeEndpoint, WorkloadChange, Workloads};
 use tokio::time::Instant;
 
 /// The processors of each agent. Each instance takes one.
@@ -46,6 +47,10 @@ pub(crate) struct Scheduler {
     pub(crate) unlisted: BTreeSet<String>,
     /// True if the masters report the resources of these agents. An upgrade of agents needs that, or the model of upgrades.
     pub(crate) reports_resources: bool,
+    /// Agents on which another framework has a task.
+    pub(crate) other_tasks: BTreeSet<String>,
+    /// Agents whose new machines do not register.
+    pub(crate) unregistered: BTreeSet<String>,
 }
 
 #[derive(Clone, Debug)]
@@ -75,6 +80,8 @@ pub(crate) struct Application {
     pub(crate) launches: u32,
     tasks: Vec<Task>,
     is_deploying: bool,
+    /// The later of the last launch, and the time at which the first waiting instance entered the queue.
+    waits_since: Option<Instant>,
 }
 
 #[derive(Clone, Debug)]
@@ -113,6 +120,7 @@ impl Application {
             launches: 0,
             tasks,
             is_deploying: true,
+            waits_since: None,
         }
     }
 
@@ -153,6 +161,10 @@ impl Application {
         self.tasks.iter().filter(|task| task.is_ready()).map(|_| 1).sum()
     }
 
+    fn waiting(&self) -> u32 {
+        self.tasks.iter().filter(|task| task.agent.is_none()).map(|_| 1).sum()
+    }
+
     fn note_loss(&mut self) {
         self.fewest = self.fewest.min(self.ready());
     }
@@ -174,7 +186,9 @@ impl Scheduler {
     pub(crate) fn set_up(&mut self, at: &NodeEndpoint) {
         let name = at.node.name();
         let machine = at.host_key.to_string();
-        if self.agents.get(&name).is_none_or(|agent| agent.machine != machine) {
+        if self.agents.get(&name).is_none_or(|agent| agent.machine != machine)
+            && !self.unregistered.contains(&name)
+        {
             self.end_tasks(&name, |_| ());
             self.ids += 1;
             let agent =
@@ -228,6 +242,7 @@ impl Scheduler {
     fn tasks_on(&self, agent: &str) -> usize {
         let tasks = self.applications.values().flat_map(|application| &application.tasks);
         tasks.filter(|task| task.agent.as_deref() == Some(agent)).count()
+            + usize::from(self.other_tasks.contains(agent))
     }
 
     /// Launches the instances that have room, each on one of the agents with the fewest tasks. Ends finished deployments.
@@ -265,9 +280,12 @@ impl Scheduler {
                     task.agent = Some(agent);
                     task.launches += 1;
                     application.launches += 1;
+                    application.waits_since = None;
                 }
             }
             let application = self.applications.get_mut(&id).expect("it is listed");
+            application.waits_since =
+                (application.waiting() > 0).then(|| application.waits_since.unwrap_or_else(Instant::now));
             application.is_deploying &=
                 application.unchecked.is_none() && application.ready() < application.wanted;
         }
@@ -349,6 +367,39 @@ impl Scheduler {
             capacity,
             run_specs: (!self.is_silent)
                 .then(|| run_specs.filter(|spec| !self.unlisted.contains(&spec.id)).collect()),
+        }
+    }
+
+    /// Returns the workloads with the queue. Mesos makes no offer for a full agent, so the queue has no declined offers.
+    pub(crate) fn load(&mut self, volumes: Vec<AgentVolumes>) -> Option<Load> {
+        let Workloads { capacity, run_specs } = self.workloads();
+        let empty = |agent: &AgentCapacity| AgentCapacity {
+            unused: [("*".to_owned(), agent.unused["*"] + agent.used)].into(),
+            used: Amounts::default(),
+            ..agent.clone()
+        };
+        let read_at = Timestamp::UNIX_EPOCH;
+        let mut launches =
+            CountedQueue { queue: Queue { read_at, entries: Vec::new() }, counts: BTreeMap::new() };
+        for (id, application) in &self.applications {
+            let Some(since) = application.waits_since else { continue };
+            launches.counts.insert(id.clone(), application.waiting());
+            launches.queue.entries.push(QueueEntry {
+                id: id.clone(),
+                constraints: Vec::new(),
+                waits_since: read_at - since.elapsed(),
+                delay: Duration::ZERO,
+                declined: Vec::new(),
+            });
+        }
+        let empty_agents = capacity.agents.iter().map(empty).collect();
+        Some(Load { capacity, empty_agents, volumes, run_specs: run_specs?, launches })
+    }
+
+    /// Removes the agents whose machines are gone, as the leading master does after a while.
+    pub(crate) fn keep_agents(&mut self, exists: impl Fn(&str) -> bool) {
+        for name in Vec::from_iter(self.agents.keys().filter(|name| !exists(name)).cloned()) {
+            self.drain(&name);
         }
     }
 

@@ -5,7 +5,7 @@ use std::{fs, path::Path};
 use regex_lite::Regex;
 
 /// The modules of `mesostack-cluster`. Each may import only earlier ones.
-const ORDER: &str = "state engine record convert desired networks storage moves discovery steps plan planner inspection apply \
+const ORDER: &str = "state engine record convert desired networks storage moves scaling discovery steps plan planner inspection apply \
                      saved_plan output lease inventory";
 
 /// Lists the product's source files below `folder`: each with its path, and its text without comments and tests.

@@ -81,6 +81,7 @@ impl StepKind for Drain {
             run.let_leave(work, &self.node, Way::Marked).await?;
             // A snapshot can have begun during the moves.
             run.await_snapshots(work, std::slice::from_ref(&self.host_name)).await?;
+            run.check_tasks_or_keep(work, &self.node).await?;
             match run.drain(work, &self.node).await? {
                 failed @ (DrainOutcome::NoLeader | DrainOutcome::Refused(_))
                     if run.protects_applications() =>

@@ -120,6 +120,8 @@ enum IfNotExpunged {
     Destroy,
     /// The machine is only retired.
     KeepForReinstall,
+    /// The machine is only retired, and loses its rules. Destroyed machines would use up addresses and limits in a group that shrinks daily.
+    KeepForGrowth,
 }
 
 /// The time at which a destroyed machine is expunged.
@@ -145,6 +147,10 @@ impl RunContext<'_> {
     fn fallback_for_replacement(&self, host_name: &str) -> IfNotExpunged {
         if self.is_kept_for_reinstall(host_name) {
             IfNotExpunged::KeepForReinstall
+        } else if self.desired.shrinks_by(host_name)
+            && self.desired.keeps_for_growth(self.observed, host_name)
+        {
+            IfNotExpunged::KeepForGrowth
         } else {
             IfNotExpunged::Destroy
         }
@@ -179,6 +185,10 @@ impl RunContext<'_> {
         if is_retired && fallback == IfNotExpunged::KeepForReinstall {
             self.known().retired.insert(host_name.to_owned(), id.clone());
             return Ok(Some("stopped, to be reinstalled".to_owned()));
+        }
+        if is_retired && fallback == IfNotExpunged::KeepForGrowth {
+            self.remove_rules_of(work, id).await?;
+            return Ok(Some("stopped, to be reinstalled when the cluster grows".to_owned()));
         }
         self.free_and_destroy(work, id).await?;
         Ok(Some("its root disk counts against the account's limits until the cloud expunges it".to_owned()))

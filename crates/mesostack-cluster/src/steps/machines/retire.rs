@@ -79,7 +79,7 @@ impl RunContext<'_> {
     }
 
     /// Deletes a machine's port forwarding rules, and removes it from the cluster's load balancer rules.
-    async fn remove_rules_of(&self, work: &Work, id: &Id) -> Result<(), StepError> {
+    pub(super) async fn remove_rules_of(&self, work: &Work, id: &Id) -> Result<(), StepError> {
         let command = ListPortForwardingRules::new().network_id(&self.network_id()?);
         let mut forwards = self.engine.client.list(&command).await?;
         forwards.retain(|rule| rule.virtual_machine_id == *id);

@@ -144,6 +144,9 @@ pub(crate) struct ChangeOptions {
     /// Cancel a deployment that locks the application
     #[arg(long)]
     pub(crate) force: bool,
+    /// Wait until the deadline for instances that no agent has room for
+    #[arg(long)]
+    pub(crate) wait_for_room: bool,
     #[command(flatten)]
     pub(crate) confirmation: Confirmation,
 }

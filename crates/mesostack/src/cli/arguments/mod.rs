@@ -132,6 +132,8 @@ pub(crate) enum Command {
     ///
     /// Starts stopped machines, creates missing ones, attaches detached data disks, restarts services that failed, and replaces a node that stays broken.
     /// Changes of the file need `mesostack apply` instead. If most masters are lost, use `mesostack recover`.
+    ///
+    /// With --watch, also adds and removes agents where the applied file has max_agents.
     Heal(Heal),
     /// End all tasks cleanly, and stop all machines
     ///

@@ -1,9 +1,12 @@
 //! Reads the health of the cluster, once or again and again. The cloud is asked seldom, and the nodes often.
 
-use std::{borrow::Cow, time::Duration};
+use std::{borrow::Cow, collections::BTreeMap, time::Duration};
 
 use futures::future::join_all;
-use mesostack_cluster::Observed;
+use mesostack_cluster::{
+    Observed,
+    scaling::{Decision, Situation, Verdict, decide},
+};
 use mesostack_config::lengthened;
 use mesostack_node::{
     self as node, ApplicationProblem, Cause, Condition, FailingService, NodeEndpoint, Problem, RefusedLogin,
@@ -186,6 +189,27 @@ impl<'a> HealthReader<'a> {
         self.run.until_interrupted(read).await.ok()?
     }
 
+    /// Reads why each range grows, shrinks or stays, after [`read`](Self::read).
+    pub(crate) async fn read_scaling(&self, cluster: &Cluster) -> Vec<Verdict> {
+        let Some(observed) = self.cloud.observed() else { return Vec::new() };
+        let read =
+            timeout_at(self.run.deadline(APPLICATIONS_TIMEOUT), cluster.scaling(&self.nodes, observed));
+        match self.run.until_interrupted(read).await {
+            Ok(Ok(decision)) => decision.verdicts,
+            _ => {
+                let unneeded_for = &BTreeMap::new();
+                decide(&Situation {
+                    desired: &cluster.desired,
+                    observed,
+                    load: None,
+                    unneeded_for,
+                    now: cluster.client.now(),
+                })
+                .verdicts
+            }
+        }
+    }
+
     async fn ask_nodes(
         &mut self,
         cluster: &Cluster,
@@ -295,6 +319,13 @@ impl<'a> HealthReader<'a> {
             warnings.push(Problem { node: None, cause: Cause::UnexpectedAgent(host_name.clone()) });
         }
         warnings
+    }
+}
+
+impl Cluster {
+    /// Returns the decision that a watcher would make at its first reading.
+    pub(crate) async fn scaling(&self, nodes: &SshNodes, observed: &Observed) -> Decision {
+        self.inventory(observed).scaling(nodes, &BTreeMap::new(), self.client.now()).await
     }
 }
 

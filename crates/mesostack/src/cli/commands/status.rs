@@ -6,6 +6,7 @@ mod usage;
 use std::time::Duration;
 
 use jiff::Zoned;
+use mesostack_cluster::scaling;
 use mesostack_node::{ApplicationProblem, Usage};
 use mesostack_operations::strict::{Readings, Strictness, Verdict};
 use miette::IntoDiagnostic;
@@ -39,6 +40,8 @@ struct Report {
     applications: Option<Vec<ApplicationProblem>>,
     #[serde(flatten)]
     usage: Usage,
+    /// The reasons why each range grows, shrinks or stays.
+    scaling: Vec<scaling::Verdict>,
     /// `None` without `--strict`.
     strict: Option<Verdict>,
 }
@@ -54,6 +57,7 @@ impl Report {
             health,
             applications: applications.and_then(Result::ok),
             usage: Usage::default(),
+            scaling: Vec::new(),
             strict: None,
         }
     }
@@ -112,11 +116,14 @@ async fn complete(
     asked_at: Instant,
 ) -> miette::Result<Report> {
     let status = &health.status;
-    let (applications, usage) =
-        tokio::join!(reader.read_applications(cluster, status), reader.read_usage(cluster, status));
+    let (applications, usage, scaling) = tokio::join!(
+        reader.read_applications(cluster, status),
+        reader.read_usage(cluster, status),
+        reader.read_scaling(cluster)
+    );
     let applications = applications?;
     let health = recent(health, asked_at, reader.read(cluster)).await?;
-    Ok(Report { usage: usage.unwrap_or_default(), ..Report::new(health, applications) })
+    Ok(Report { usage: usage.unwrap_or_default(), scaling, ..Report::new(health, applications) })
 }
 
 /// Replaces a healthy result that has become old. Questions wait while a leader changes, so a slow run can have missed a fault.
@@ -139,6 +146,7 @@ async fn watch(run: &Run, cluster: &Cluster, mut reader: HealthReader<'_>) -> mi
     let mut last = String::new();
     let mut applications = None;
     let mut usage = Usage::default();
+    let mut scaling = Vec::new();
     let mut due = Instant::now();
     loop {
         let reading = match reader.read(cluster).await {
@@ -146,9 +154,14 @@ async fn watch(run: &Run, cluster: &Cluster, mut reader: HealthReader<'_>) -> mi
                 if due <= Instant::now() || !matches!(applications, Some(Ok(_))) {
                     applications = reader.read_applications(cluster, &health.status).await?;
                     usage = reader.read_usage(cluster, &health.status).await.unwrap_or_default();
+                    scaling = reader.read_scaling(cluster).await;
                     due = Instant::now() + APPLICATIONS_INTERVAL;
                 }
-                let report = Report { usage: usage.clone(), ..Report::new(health, applications.clone()) };
+                let report = Report {
+                    usage: usage.clone(),
+                    scaling: scaling.clone(),
+                    ..Report::new(health, applications.clone())
+                };
                 WatchedStatus { text: text(&report), json: serde_json::to_string(&report).into_diagnostic()? }
             }
             Err(error) if run.stop.is_cancelled() || error.is::<SimulatedMachines>() => return Err(error),

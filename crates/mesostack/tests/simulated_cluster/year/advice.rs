@@ -9,11 +9,11 @@ use super::{
     Checked, Rule,
     calendar::{WORK, cron_line},
     event::Run,
-    faults::{Limit, SNAPSHOT_LIMIT},
+    faults::SNAPSHOT_LIMIT,
     program::{Exit, read_backup},
     world::World,
 };
-use crate::{data_disks::soon, limits::scenario::all_text};
+use crate::{account_limits::Limit, data_disks::soon, limits::scenario::all_text};
 
 const MAX_COMMANDS: usize = 16;
 
@@ -203,11 +203,11 @@ impl World {
         let needed = i64::try_from(needed).expect("a small number");
         if messages.contains("limit volume") {
             self.log += "# the administrator raises the limit of volumes\n";
-            self.set_limit(Limit::Volumes, -1).await;
+            self.cluster.set_account_limit(Limit::Volumes, -1).await;
         } else if messages.contains("limit snapshot") && self.snapshot_limit < needed {
             self.log += "# the administrator raises the limit of snapshots\n";
             self.snapshot_limit = needed.max(SNAPSHOT_LIMIT);
-            self.set_limit(Limit::Snapshots, self.snapshot_limit).await;
+            self.cluster.set_account_limit(Limit::Snapshots, self.snapshot_limit).await;
         } else if messages.contains("start the machine in CloudStack")
             || messages.contains("start this machine in the cloud")
         {

@@ -11,7 +11,7 @@ use super::{
     event::{Computer, Disturbance, Event, Run},
     faults::{Fault, SNAPSHOT_LIMIT},
     file::Edit,
-    storage,
+    scaling, storage,
 };
 use crate::test_cluster::stock_settings;
 
@@ -79,7 +79,7 @@ pub(super) fn year(seed: u64) -> Vec<Event> {
     for days in DAYS_OF_MONTHS {
         calendar.add_month(days);
     }
-    storage::add_incidents(seed, calendar.events)
+    scaling::add_days(seed, storage::add_incidents(seed, calendar.events))
 }
 
 struct Calendar {

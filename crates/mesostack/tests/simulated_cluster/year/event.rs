@@ -12,6 +12,11 @@ pub(super) enum Event {
     Edit(Edit),
     /// The computer with cron gets the team's file.
     CopyFile,
+    /// The load of the group `web` follows the day. At each change of the load, the first watcher can be killed.
+    Day {
+        needed_agents: [usize; 4],
+        kill: Option<Disturbance>,
+    },
     Fault(Fault),
     Run(Run),
     /// An operator does what the messages advise, until the cluster is healthy.

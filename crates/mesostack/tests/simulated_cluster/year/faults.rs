@@ -1,7 +1,7 @@
 //! The changes that the cloud and other people make. A fault of something that does not exist has no effect.
 
 use cloudstack::{
-    Effect, Id, JobLength,
+    Id, JobLength,
     resource::{
         CreateSnapshot, DeleteTags, DeleteVolume, DestroyVirtualMachine, DetachVolume, StartVirtualMachine,
         StopVirtualMachine,
@@ -14,7 +14,7 @@ use super::{
     cloud::{field, list},
     world::World,
 };
-use crate::storage::zone::MINUTE;
+use crate::{account_limits::Limit, storage::zone::MINUTE};
 
 /// CloudStack's default.
 pub(super) const SNAPSHOT_LIMIT: i64 = 20;
@@ -38,13 +38,6 @@ pub(super) enum Fault {
     ServerRestarted,
     /// The monthly `image build` has made a template.
     NewImage,
-}
-
-/// A limit of the account, with CloudStack's number.
-#[derive(Clone, Copy)]
-pub(super) enum Limit {
-    Volumes = 2,
-    Snapshots = 3,
 }
 
 /// Returns the deadline of a job that can have to wait for a snapshot.
@@ -79,11 +72,13 @@ impl World {
                 let used = i64::try_from(self.cloud.snapshots.len()).expect("a small number");
                 // CloudStack refuses a policy that alone exceeds the limit.
                 self.snapshot_limit = used.max(2);
-                self.set_limit(Limit::Snapshots, self.snapshot_limit).await;
+                self.cluster.set_account_limit(Limit::Snapshots, self.snapshot_limit).await;
             }
             Fault::VolumeLimitReached => {
                 let used = list(&self.cluster, "listVolumes", &[]).await.len();
-                self.set_limit(Limit::Volumes, used.try_into().expect("a small number")).await;
+                self.cluster
+                    .set_account_limit(Limit::Volumes, used.try_into().expect("a small number"))
+                    .await;
             }
             Fault::TagsDeleted => {
                 // Only a cluster that a run has finished has a complete copy of its tags.
@@ -109,20 +104,6 @@ impl World {
         drop(self.cluster.client().start(&CreateSnapshot::new(Id::from(disk))).await);
         sleep(MINUTE).await;
         self.cluster.zone.set_storage(usual);
-    }
-
-    pub(super) async fn set_limit(&self, limit: Limit, most: i64) {
-        let account = list(&self.cluster, "listAccounts", &[]).await.remove(0);
-        let kind = (limit as u8).to_string();
-        let most = most.to_string();
-        let parameters = [
-            ("account", "mesostack"),
-            ("domainid", field(&account, "domainid")),
-            ("resourcetype", &kind),
-            ("max", &most),
-        ];
-        let admin = self.cluster.client_for_account("admin");
-        admin.raw("updateResourceLimit", Effect::Write, &parameters).await.expect("a limit");
     }
 
     pub(super) async fn start_masters(&self) {

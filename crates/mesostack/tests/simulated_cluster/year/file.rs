@@ -16,6 +16,8 @@ pub(super) struct File {
     pub(super) agents: u16,
     /// The agents of the group `db`. With 0, the file has no such group.
     pub(super) db_agents: u16,
+    /// The maximum of the group `web`. With 0, the file has no such group.
+    pub(super) max_web_agents: u16,
     pub(super) daily: u64,
     pub(super) allows_office: bool,
     pub(super) lists_eve: bool,
@@ -26,6 +28,7 @@ pub(super) struct File {
 pub(super) enum Edit {
     Agents(u16),
     DbAgents(u16),
+    MaxWebAgents(u16),
     Daily(u64),
     AllowOffice(bool),
     ListEve(bool),
@@ -36,6 +39,7 @@ impl File {
     pub(super) const FIRST: Self = Self {
         agents: 1,
         db_agents: 0,
+        max_web_agents: 0,
         daily: 0,
         allows_office: true,
         lists_eve: true,
@@ -46,6 +50,7 @@ impl File {
         match edit {
             Edit::Agents(count) => self.agents = count,
             Edit::DbAgents(count) => self.db_agents = count,
+            Edit::MaxWebAgents(count) => self.max_web_agents = count,
             Edit::Daily(count) => self.daily = count,
             Edit::AllowOffice(value) => self.allows_office = value,
             Edit::ListEve(value) => self.lists_eve = value,
@@ -58,6 +63,7 @@ impl File {
         Self {
             agents: self.agents.min(other.agents),
             db_agents: self.db_agents.min(other.db_agents),
+            max_web_agents: self.max_web_agents.min(other.max_web_agents),
             daily: self.daily.min(other.daily),
             allows_office: self.allows_office || other.allows_office,
             lists_eve: self.lists_eve || other.lists_eve,
@@ -76,6 +82,11 @@ impl File {
         }
         if self.prevents_destroy {
             text += "prevent_destroy = true\n";
+        }
+        if self.max_web_agents > 0 {
+            // A run of the watcher lasts several times as long.
+            text += "shrink_after = '30s'\n[[cluster.group]]\nname = 'web'\ndata_disk = 'none'\nagents = 1\n";
+            text += &format!("max_agents = {}\n", self.max_web_agents);
         }
         if self.db_agents > 0 {
             text += &format!("[[cluster.group]]\nname = 'db'\nagents = {}\n", self.db_agents);

@@ -1,6 +1,6 @@
 //! A year of a cluster that cron looks after, while operators change the cluster, runs are killed, and machines and disks are lost.
 //!
-//! `calendar` draws the events, and `world` carries them out. After each command, `data`, `applications`, `access`, `storage` and `advice`
+//! `calendar` draws the events, and `world` carries them out. After each command, `data`, `applications`, `access`, `storage`, `scaling` and `advice`
 //! check their rules.
 //! `MESOSTACK_YEARS` sets the number of years, and `MESOSTACK_SEED` the first seed. With `MESOSTACK_NO_SHRINKING`, a failure
 //! prints its whole sequence at once.
@@ -16,6 +16,7 @@ mod event;
 mod faults;
 mod file;
 mod program;
+mod scaling;
 mod sequences;
 mod storage;
 mod world;
@@ -43,6 +44,8 @@ enum Rule {
     NoMoreAccess,
     NoFewerPolicies,
     NoFewerAgents,
+    SizeFollowsLoad,
+    SteadyLoadKeepsSize,
     ProtectedClusterStays,
     AdviceLeadsToHealth,
     NothingPanics,

@@ -127,6 +127,7 @@ impl World {
         match event {
             Event::Nights(count) => self.pass_nights(*count).await,
             Event::Edit(edit) => self.team_file.edit(*edit),
+            Event::Day { needed_agents, kill } => self.pass_day(*needed_agents, *kill).boxed_local().await?,
             Event::CopyFile => self.cron_file = self.team_file,
             Event::Fault(fault) => {
                 self.suffer(*fault).boxed_local().await;
@@ -230,6 +231,7 @@ impl World {
         self.check_applications(&finished, &folders)?;
         finished.check_drains(&self.cluster.take_drains())?;
         finished.check_kept_snapshots()?;
+        finished.check_size(self.file_of(run))?;
         self.data.check(&finished, &self.new_backup())?;
         self.let_applications_write();
         Ok(output)

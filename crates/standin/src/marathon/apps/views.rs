@@ -107,6 +107,10 @@ impl Apps {
             if !declined.is_empty() {
                 summary["lastUnusedOfferAt"] = time(now).into();
             }
+            let last_launch = app.tasks.iter().map(|task| task.since).fold(0.0, f64::max);
+            if last_launch >= since {
+                summary["lastUsedOfferAt"] = time(last_launch).into();
+            }
             let (delay, definition) = (app.delay_left(now), app.shown_definition(id));
             json!({
                 "count": app.missing(), "role": definition["role"], "since": time(since),

@@ -11,7 +11,9 @@ use mesostack_node::ApplicationProblem;
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::{Opened, TIMEOUT, list, logs::printable, schedules, snapshots::SavedVolumes};
+use super::{
+    Opened, TIMEOUT, list, logs::printable, new_agents::NewAgents, schedules, snapshots::SavedVolumes,
+};
 use crate::cli::{
     arguments::ChangeOptions,
     run::Run,
@@ -96,7 +98,12 @@ pub(super) async fn carry_out(
         }
         return Err(error);
     }
-    if let Err(failure) = wait(run, client, changes).await? {
+    let new_agents = match &opened.of_operator {
+        _ if options.wait_for_room => NewAgents::Expected,
+        Some(cluster) => NewAgents::OfScaling(cluster),
+        None => NewAgents::Unknown,
+    };
+    if let Err(failure) = wait(run, client, changes, new_agents).await? {
         return report_failure(run, client, failure, &planned, working).await;
     }
     let mut applications = list::read(run, opened, None).await?;
@@ -184,13 +191,23 @@ fn overview(planned: &PlannedCalls) -> String {
 }
 
 /// Waits for the deployments, or for Ctrl-C.
-async fn wait(run: &Run, client: &mut Client, changes: &[Change]) -> miette::Result<Result<(), Failure>> {
-    let followed = run.stop.run_until_cancelled(follow(run, client, changes)).await;
+async fn wait(
+    run: &Run,
+    client: &mut Client,
+    changes: &[Change],
+    new_agents: NewAgents<'_>,
+) -> miette::Result<Result<(), Failure>> {
+    let followed = run.stop.run_until_cancelled(follow(run, client, changes, new_agents)).await;
     let advice = "Marathon continues the deployment; `mesostack apps` shows the healthy instances";
     followed.ok_or_else(|| Interrupted::with_advice(advice))?
 }
 
-async fn follow(run: &Run, client: &mut Client, changes: &[Change]) -> miette::Result<Result<(), Failure>> {
+async fn follow(
+    run: &Run,
+    client: &mut Client,
+    changes: &[Change],
+    new_agents: NewAgents<'_>,
+) -> miette::Result<Result<(), Failure>> {
     let own = |problem, reason: &str| Ok(Err(Failure { problem, reason: reason.to_owned(), is_own: true }));
     let deadline = run.deadline(DEPLOYMENT_TIMEOUT);
     let mut progress = Observations::default();
@@ -200,7 +217,13 @@ async fn follow(run: &Run, client: &mut Client, changes: &[Change]) -> miette::R
             let began = Instant::now();
             match progress.observe(client, changes).await {
                 Ok(DeploymentState::Done) => return Ok(Ok(())),
-                Ok(DeploymentState::Failed(problem)) => return own(Some(problem), FAILED),
+                Ok(DeploymentState::Failed(problem)) => {
+                    let Some(line) = Box::pin(new_agents.reason_to_wait(client, &problem)).await else {
+                        return own(Some(problem), FAILED);
+                    };
+                    progress.wait_longer_for(&problem.id);
+                    run.print_event("deploying", &json!({ "message": line }), || line.clone())?;
+                }
                 Ok(DeploymentState::Replaced(id)) => {
                     let reason = format!("somebody else has changed or removed {id} during this deployment");
                     return Ok(Err(Failure { problem: None, reason, is_own: false }));
@@ -242,7 +265,7 @@ async fn roll_back(
                 format!("the deployment is rolled back:\n{}", overview(&planned))
             })?;
             run.run_to_completion(client.send(&planned, true)).await??;
-            wait(run, client, &planned.changes)
+            wait(run, client, &planned.changes, NewAgents::Unknown)
                 .await?
                 .map_err(|failure| miette::miette!("{}", failure.reason))?;
         }

@@ -147,6 +147,7 @@ mod tests {
             name: urls.first().map(|_| "web.marathon.mesos".to_owned()),
             urls: urls.iter().map(ToString::to_string).collect(),
             remarks: remarks.iter().map(ToString::to_string).collect(),
+            schedule: None,
         };
         assert_eq!(
             text(&[application("/db", &[], &["a remark"]), application("/web", &["http://a.example/"], &[])]),

@@ -5,6 +5,7 @@ mod job;
 mod list;
 mod login;
 mod logs;
+mod new_agents;
 mod schedules;
 mod show;
 mod snapshots;

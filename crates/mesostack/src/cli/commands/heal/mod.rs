@@ -32,7 +32,9 @@ pub(super) async fn heal(run: &Run, arguments: Heal) -> miette::Result<Exit> {
     let preview = healer.preview().await?;
     let overview = &preview.overview;
     if run.is_dry_run {
-        run.print_answer(&preview, || text(overview, &preview.disks_to_restore))?;
+        let scaling =
+            preview.scaling.iter().map(|verdict| format!("\nscaling: {verdict}")).collect::<String>();
+        run.print_answer(&preview, || text(overview, &preview.disks_to_restore) + &scaling)?;
         return Ok(if overview.repairs.is_empty() { exit(overview.healthy) } else { Exit::Changes });
     }
     run.print_event("repairs", &preview, || text(overview, &preview.disks_to_restore))?;

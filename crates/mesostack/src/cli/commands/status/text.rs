@@ -26,6 +26,9 @@ pub(super) fn text(report: &Report) -> String {
     }
     let applications = report.applications.as_deref().unwrap_or_default();
     let mut text = services_text(status, applications);
+    for verdict in &report.scaling {
+        let _ = writeln!(text, "scaling    {verdict}");
+    }
     text.push_str(&usage::resources_text(&report.usage));
     text.push_str(&advice_text(&status.causes(advice)));
     for note in notes {

@@ -1,0 +1,85 @@
+//! The instances in Marathon's queue for which another agent could be of use.
+//!
+//! Declined offers do not count: Mesos makes no offer for a full agent, and Marathon keeps the reasons against removed agents.
+
+use std::collections::BTreeSet;
+
+use jiff::{SignedDuration, Timestamp};
+use mesos::{CountedQueue, Health, Instance, QueueEntry, RunSpec};
+use mesostack_node::{JOB_LABEL, Load};
+
+use crate::moves::largest_first;
+
+/// The time without a launch after which instances count as waiting. Marathon asks for new offers every five seconds.
+const LAUNCH_TIME: SignedDuration = SignedDuration::from_secs(5);
+/// The time for which a failed task counts. Marathon's longest delay between launches is five minutes by default.
+const FAILURE_TIME: SignedDuration = SignedDuration::from_mins(10);
+/// The number of launches of an instance that has ended more than once.
+const REPEATED_LAUNCHES: u32 = 3;
+
+#[derive(Default)]
+pub(super) struct Demand<'a> {
+    /// The applications and pods with waiting instances, the largest first.
+    pub(super) waiting: Vec<Waiting<'a>>,
+    /// The ids in the queue whose tasks keep failing.
+    pub(super) failing: BTreeSet<String>,
+}
+
+pub(super) struct Waiting<'a> {
+    pub(super) spec: &'a RunSpec,
+    pub(super) instances: usize,
+    /// True if Marathon has not had the time to launch these instances.
+    pub(super) is_early: bool,
+}
+
+impl<'a> Demand<'a> {
+    pub(super) fn of(load: &'a Load) -> Self {
+        let CountedQueue { queue, counts } = &load.launches;
+        let mut demand = Self::default();
+        for spec in largest_first(&load.run_specs) {
+            let Some(queued) = counts.get(&spec.id) else { continue };
+            let Some(entry) = queue.entries.iter().find(|entry| entry.id == spec.id) else { continue };
+            // A job that has run stays in the queue until its removal, and does not run again.
+            if spec.labels.contains_key(JOB_LABEL) && !(spec.instances.is_empty() && entry.delay.is_zero()) {
+                continue;
+            }
+            let instances = without_agent(spec, *queued as usize);
+            if keeps_failing(spec, entry, queue.read_at) {
+                demand.failing.insert(spec.id.clone());
+            } else if instances > 0 {
+                let is_early = queue.read_at.duration_since(entry.waits_since) < LAUNCH_TIME;
+                demand.waiting.push(Waiting { spec, instances, is_early });
+            }
+        }
+        demand
+    }
+}
+
+/// Counts those of the `queued` instances that need an agent, and could use a new agent.
+fn without_agent(spec: &RunSpec, queued: usize) -> usize {
+    let wanted = spec.wanted as usize;
+    if spec.needs.is_resident {
+        // An instance with a volume stays listed, and waits for its own agent.
+        return queued.min(wanted.saturating_sub(spec.instances.len()));
+    }
+    let active = || spec.instances.iter().filter(|instance| instance.is_active);
+    if active().all(|instance| instance.is_ready) {
+        return queued;
+    }
+    // A starting instance can be in the queue too. In a restart, that instance will also free the room of an old instance.
+    queued.min(wanted.saturating_sub(active().count()))
+}
+
+/// Returns true if Marathon delays the launches, or if tasks fail while no instance works reliably.
+fn keeps_failing(spec: &RunSpec, entry: &QueueEntry, now: Timestamp) -> bool {
+    let is_repeated = |instance: &Instance| instance.launches >= REPEATED_LAUNCHES;
+    let has_reliable_instance =
+        spec.instances.iter().any(|instance| instance.is_ready && !is_repeated(instance));
+    let has_failed =
+        spec.last_failure.as_ref().is_some_and(|failure| now.duration_since(failure.at) < FAILURE_TIME);
+    // Marathon records no failure when Mesos ends a task for its health check.
+    let mut unready = spec.instances.iter().filter(|instance| instance.is_active && !instance.is_ready);
+    let is_unhealthy =
+        unready.any(|instance| is_repeated(instance) || instance.health == Some(Health::Failing));
+    !entry.delay.is_zero() || !has_reliable_instance && (has_failed || is_unhealthy)
+}

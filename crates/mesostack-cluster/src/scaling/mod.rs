@@ -1,0 +1,176 @@
+//! The decision whether groups with a range grow, shrink or stay. [`decide`] is a pure function.
+//!
+//! `heal --watch` carries the decision out. `status`, `heal --dry-run` and `apps deploy` only read the decision.
+
+mod demand;
+mod groups;
+mod growth;
+mod shrinking;
+#[cfg(test)]
+mod tests;
+mod verdict;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use jiff::Timestamp;
+use mesostack_config::NodeName;
+use mesostack_node::Load;
+
+pub(crate) use self::shrinking::unmovable_task;
+pub use self::verdict::Verdict;
+use self::{
+    demand::Demand,
+    groups::{Group, Stage},
+    growth::{GroupGrowth, Growth},
+    shrinking::Shrinking,
+    verdict::{Hold, Reason},
+};
+use crate::{
+    desired::Desired,
+    state::{ClusterState, Observed},
+};
+pub use crate::{desired::Resize, record::ranges::GrowthFailure};
+
+/// Input of the decision.
+#[derive(Clone, Copy, Debug)]
+pub struct Situation<'a> {
+    /// The file, which gives only the names and addresses of agents.
+    pub desired: &'a Desired,
+    pub observed: &'a Observed,
+    /// `None` if the leading master or Marathon has not answered.
+    pub load: Option<&'a Load>,
+    /// The time for which each agent has been [unneeded](Decision::unneeded) in all decisions.
+    pub unneeded_for: &'a BTreeMap<NodeName, Duration>,
+    pub now: Timestamp,
+}
+
+/// The next change of the cluster's size.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SizeChange {
+    /// Adds these agents to their groups, or finishes their set-up.
+    Add(BTreeMap<NodeName, Option<String>>),
+    Remove(BTreeSet<NodeName>),
+    /// Takes the interrupted removal of these agents back, since the load can have changed.
+    Keep(BTreeSet<NodeName>),
+}
+
+/// Result of the decision. The default is that of a cluster without ranges.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Decision {
+    /// The verdict for each range.
+    pub verdicts: Vec<Verdict>,
+    pub change: Option<SizeChange>,
+    /// The agents whose tasks all fit on the other agents together.
+    pub unneeded: BTreeSet<NodeName>,
+    /// The applications and pods with waiting instances that have room now, or will have room on new agents.
+    pub getting_room: BTreeSet<String>,
+    /// True if instances have only just begun to wait, so that a decision in some seconds can differ.
+    pub is_early: bool,
+}
+
+/// Decides which agents the cluster gets or loses next.
+pub fn decide(situation: &Situation<'_>) -> Decision {
+    let groups = Group::all(situation);
+    let load = match usable_load(situation) {
+        Ok(load) => load,
+        Err(hold) => {
+            let verdicts = groups.iter().map(|group| group.verdict(vec![Reason::Held(hold)])).collect();
+            return Decision { verdicts, ..Decision::default() };
+        }
+    };
+    let demand = Demand::of(load);
+    let growth = Growth::of(situation, load, &groups, &demand);
+    let may_shrink = groups.iter().zip(&growth.by_group).filter(|(_, growth)| growth.awaited_by.is_empty());
+    let shrinking = Shrinking::of(situation, load, may_shrink.map(|(group, _)| group));
+    let verdicts = groups.iter().zip(&growth.by_group).map(|(group, own)| {
+        let mut reasons = vec![main_reason(group, own, &shrinking)];
+        if !growth.fitting_nowhere.is_empty() {
+            reasons.push(Reason::FitsNoAgent { applications: growth.fitting_nowhere.clone() });
+        }
+        if !demand.failing.is_empty() {
+            reasons.push(Reason::KeepsFailing { applications: demand.failing.clone() });
+        }
+        group.verdict(reasons)
+    });
+    Decision {
+        verdicts: verdicts.collect(),
+        change: next_change(&groups, &growth, &shrinking),
+        unneeded: shrinking.unneeded,
+        getting_room: growth.getting_room,
+        is_early: demand.waiting.iter().any(|waiting| waiting.is_early),
+    }
+}
+
+/// Returns the load, unless the cluster is in a state in which the load says nothing about the needed agents.
+fn usable_load<'a>(situation: &Situation<'a>) -> Result<&'a Load, Hold> {
+    match situation.observed.state() {
+        ClusterState::Stopped { .. } => Err(Hold::Stopped),
+        ClusterState::Restoring { .. } | ClusterState::Recovering { .. } => Err(Hold::UnfinishedCommand),
+        ClusterState::InService if situation.observed.is_marathon_stopped() => Err(Hold::UnfinishedCommand),
+        ClusterState::InService => match situation.load {
+            None => Err(Hold::NoLeader),
+            Some(load) if load.capacity.expects_agents => Err(Hold::AgentsReturning),
+            Some(load) => Ok(load),
+        },
+    }
+}
+
+/// Chooses one change for all groups. Growth precedes removals, so that a removal which keeps failing holds no task back.
+fn next_change(groups: &[Group<'_>], growth: &Growth, shrinking: &Shrinking) -> Option<SizeChange> {
+    let in_stage = |stage| groups.iter().flat_map(|group| group.names_in(stage)).collect::<BTreeSet<_>>();
+    let undrained = in_stage(Stage::Leaving);
+    if !undrained.is_empty() {
+        return Some(SizeChange::Keep(undrained));
+    }
+    let mut added = BTreeMap::new();
+    for (group, own) in groups.iter().zip(&growth.by_group) {
+        added.extend(own.added.iter().map(|agent| (*agent, group.name.clone())));
+    }
+    if !added.is_empty() {
+        return Some(SizeChange::Add(added));
+    }
+    let mut removed = in_stage(Stage::Drained);
+    removed.extend(in_stage(Stage::Failed));
+    removed.extend(&shrinking.due);
+    (!removed.is_empty()).then_some(SizeChange::Remove(removed))
+}
+
+fn main_reason(group: &Group<'_>, growth: &GroupGrowth, shrinking: &Shrinking) -> Reason {
+    let joining = group.names_in(Stage::Joining);
+    let leaving = &group.names_in(Stage::Leaving) | &group.names_in(Stage::Drained);
+    let members = group.names_in(Stage::Member);
+    let unneeded = &members & &shrinking.unneeded;
+    let has_failed_agents = !joining.is_empty() || !group.names_in(Stage::Failed).is_empty();
+    if let Some(pause) = &group.pause
+        && (has_failed_agents
+            || !growth.left_waiting.is_empty()
+            || pause.needs_apply() && unneeded.is_empty())
+    {
+        Reason::Paused(pause.clone())
+    } else if !joining.is_empty() {
+        Reason::Joining { agents: joining }
+    } else if !growth.added.is_empty() && growth.added_for.is_empty() {
+        Reason::BelowMinimum
+    } else if !growth.added.is_empty() {
+        Reason::LacksRoom { agents: growth.added.len(), applications: growth.added_for.clone() }
+    } else if !leaving.is_empty() {
+        Reason::Leaving { agents: leaving }
+    } else if !growth.left_waiting.is_empty() {
+        Reason::AtMaximum { applications: growth.left_waiting.clone() }
+    } else if group.models.is_empty() {
+        Reason::NoRegisteredAgent
+    } else if !growth.awaited_by.is_empty() {
+        Reason::Launching { applications: growth.awaited_by.clone() }
+    } else if !unneeded.is_empty() {
+        Reason::Unneeded { agents: unneeded, after: group.range.shrink_after_text() }
+    } else if members.len() <= group.range.min.into() {
+        Reason::AtMinimum
+    } else {
+        let mut needs = shrinking.needs.clone();
+        needs.retain(|agent, _| members.contains(agent));
+        Reason::Needed(needs)
+    }
+}

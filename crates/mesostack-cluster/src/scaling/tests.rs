@@ -1,0 +1,290 @@
+//! Single decisions. Whole runs are in `tests/simulated_cluster/scaling/`.
+
+use jiff::SignedDuration;
+use mesos::{
+    Address, AgentCapacity, AgentVolumes, Amounts, Capacity, Constraint, CountedQueue, DefinitionKind,
+    Health, Instance, Needs, Queue, QueueEntry, RegisteredAgent, RunSpec, TaskFailure,
+};
+use mesostack_config::AgentRange;
+use mesostack_node::JOB_LABEL;
+
+use super::*;
+use crate::{
+    record::{Entry, Tag, ranges::range_tag},
+    test_model::{complete_cluster, desired_from_toml},
+};
+
+const NOW: Timestamp = Timestamp::constant(1_800_000_000, 0);
+const TEN_MINUTES: Duration = Duration::from_secs(600);
+const LARGE_GROUP: &str = "[[cluster.group]]\nname = 'large'\nagents = 1";
+
+/// A cluster whose groups all have the range 1 to 5. Agents without a group have 4 processors, and the others 16.
+struct Case {
+    desired: Desired,
+    observed: Observed,
+    load: Load,
+}
+
+fn cpus(amount: f64) -> Amounts {
+    Amounts::of("cpus", amount)
+}
+
+fn constraint(field: &str, operator: &str, value: &str) -> Vec<Constraint> {
+    vec![Constraint { field: field.to_owned(), operator: operator.to_owned(), value: value.to_owned() }]
+}
+
+impl Case {
+    fn new(agents: u16, groups: &str) -> Self {
+        let desired = desired_from_toml(&format!("agents = {agents}\n{groups}"), "'10.0.0.0/8'");
+        let agents = Vec::from_iter(desired.spec.agents().into_iter().map(|node| AgentCapacity {
+            agent: RegisteredAgent {
+                id: node.name(),
+                hostname: format!("mesos-{}", node.name()),
+                address: Some(Address::new(node.address.to_string(), 5051)),
+                active: true,
+                deactivated: false,
+                version: "1.11.0".to_owned(),
+            },
+            unused: [("*".to_owned(), cpus(if node.group.is_some() { 16.0 } else { 4.0 }))].into(),
+            attributes: node.group.map(|name| ("group".to_owned(), name)).into_iter().collect(),
+            used: Amounts::default(),
+            ports: vec![31000..=32000],
+            used_ports: Vec::new(),
+        }));
+        let load = Load {
+            capacity: Capacity { agents: agents.clone(), expects_agents: false },
+            empty_agents: agents,
+            volumes: Vec::new(),
+            run_specs: Vec::new(),
+            launches: CountedQueue {
+                queue: Queue { read_at: NOW, entries: Vec::new() },
+                counts: BTreeMap::new(),
+            },
+        };
+        let mut case = Self { observed: complete_cluster(&desired), desired: desired.clone(), load };
+        for (group, _) in desired.spec.cluster.agent_counts() {
+            case.write(range_tag(group, AgentRange { min: 1, max: 5, shrink_after: TEN_MINUTES }));
+        }
+        case
+    }
+
+    fn write(&mut self, tag: Tag) {
+        self.observed.network.as_mut().unwrap().change_record(&[tag], &[]);
+    }
+
+    fn use_processors(&mut self, agent: usize, processors: f64) {
+        let agent = &mut self.load.capacity.agents[agent - 1];
+        agent.used = agent.used + cpus(processors);
+        agent.unused.insert("*".to_owned(), agent.unused["*"] - cpus(processors));
+    }
+
+    /// Adds an application with a ready instance on each of these agents, and with instances that have waited for a minute.
+    fn with(mut self, id: &str, processors: f64, agents: &[usize], waiting: u32) -> Self {
+        let mut instances = Vec::new();
+        for agent in agents {
+            self.use_processors(*agent, processors);
+            let agent_id = format!("agent-{agent}");
+            instances.push(Instance {
+                agent_id,
+                is_active: true,
+                is_running: true,
+                is_ready: true,
+                launches: 1,
+                ..Instance::default()
+            });
+        }
+        if waiting > 0 {
+            self.load.launches.counts.insert(id.to_owned(), waiting);
+            self.load.launches.queue.entries.push(QueueEntry {
+                id: id.to_owned(),
+                constraints: Vec::new(),
+                waits_since: NOW - SignedDuration::from_mins(1),
+                delay: Duration::ZERO,
+                declined: Vec::new(),
+            });
+        }
+        self.load.run_specs.push(RunSpec {
+            kind: DefinitionKind::App,
+            id: id.to_owned(),
+            labels: BTreeMap::new(),
+            wanted: u32::try_from(agents.len()).unwrap() + waiting,
+            instances,
+            is_deploying: waiting > 0,
+            changed_at: None,
+            last_failure: None,
+            needs: Needs { amounts: cpus(processors), roles: vec!["*".to_owned()], ..Needs::default() },
+        });
+        self
+    }
+
+    fn changed(mut self, change: impl FnOnce(&mut Self)) -> Self {
+        change(&mut self);
+        self
+    }
+
+    /// Returns the application that was added last.
+    fn spec(&mut self) -> &mut RunSpec {
+        self.load.run_specs.last_mut().unwrap()
+    }
+
+    fn entry(&mut self) -> &mut QueueEntry {
+        self.load.launches.queue.entries.last_mut().unwrap()
+    }
+
+    fn make_job(&mut self) {
+        self.spec().labels.insert(JOB_LABEL.to_owned(), "60".to_owned());
+    }
+
+    /// Returns the decision after this load has lasted for some time.
+    fn decide_after(&self, time: Duration) -> Decision {
+        let Self { desired, observed, load } = self;
+        let first =
+            Situation { desired, observed, load: Some(load), unneeded_for: &BTreeMap::new(), now: NOW };
+        let unneeded_for = &decide(&first).unneeded.into_iter().map(|agent| (agent, time)).collect();
+        decide(&Situation { unneeded_for, ..first })
+    }
+
+    /// Asserts the change after ten minutes, such as `+3 +4large` or `-2`, and a part of the verdicts.
+    #[track_caller]
+    fn expect(&self, change: &str, words: &str) {
+        let decision = self.decide_after(TEN_MINUTES);
+        let changes = match &decision.change {
+            None => Vec::new(),
+            Some(SizeChange::Add(agents)) => agents
+                .iter()
+                .map(|(agent, group)| format!("+{}{}", agent.number, group.as_deref().unwrap_or_default()))
+                .collect(),
+            Some(SizeChange::Remove(agents)) => {
+                agents.iter().map(|agent| format!("-{}", agent.number)).collect()
+            }
+            Some(SizeChange::Keep(agents)) => {
+                agents.iter().map(|agent| format!("={}", agent.number)).collect()
+            }
+        };
+        let text = decision.verdicts.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n");
+        assert_eq!(changes.join(" "), change, "{text}");
+        assert!(text.contains(words), "{text}");
+    }
+}
+
+/// Returns a cluster with one full agent.
+fn full(waiting: u32) -> Case {
+    Case::new(1, "").with("/web", 2.0, &[1, 1], waiting)
+}
+
+#[test]
+fn all_needed_agents_come_in_one_step_up_to_the_maximum() {
+    full(0).expect("", "1 agent (1 to 5), stays: that is the minimum");
+    full(2).expect("+2", "grows: instances of /web wait for room, so `heal --watch` adds 1 agent");
+    full(5).expect("+2 +3 +4", "adds 3 agents");
+    full(1_000_000).expect("+2 +3 +4 +5", "adds 4 agents");
+    full(1).with("/small", 1.0, &[], 2).expect("+2", "");
+    full(0).with("/job", 1.0, &[], 1).changed(Case::make_job).expect("+2", "/job");
+    Case::new(5, "").with("/web", 4.0, &[1, 2, 3, 4, 5], 1).expect("", "max_agents allows no further agent");
+}
+
+#[test]
+fn the_group_with_the_smallest_agents_that_fit_grows() {
+    let both_full = || Case::new(1, LARGE_GROUP).with("/base", 4.0, &[1, 2, 2, 2, 2], 0);
+    both_full().with("/web", 1.0, &[], 1).expect("+3", "");
+    both_full().with("/web", 8.0, &[], 1).with("/small", 1.0, &[], 8).expect("+3large", "");
+    both_full().with("/web", 4.0, &[], 5).expect("+3 +4 +5 +6 +7large", "");
+    let bound = |case: &mut Case| case.spec().needs.constraints = constraint("group", "IS", "large");
+    both_full().with("/web", 1.0, &[], 1).changed(bound).expect("+3large", "");
+}
+
+#[test]
+fn a_constraint_for_one_instance_on_each_agent_adds_an_agent_for_each_instance() {
+    let unique = |case: &mut Case| case.spec().needs.constraints = constraint("hostname", "UNIQUE", "");
+    Case::new(1, "").with("/web", 0.1, &[1], 2).changed(unique).expect("+2 +3", "");
+}
+
+#[test]
+fn a_task_that_no_new_agent_could_take_adds_no_agent_and_keeps_no_agent() {
+    let changes: [fn(&mut Needs); 5] = [
+        |needs| needs.amounts = cpus(1000.0),
+        |needs| needs.host_ports = vec![80],
+        |needs| needs.roles = vec!["other".to_owned()],
+        |needs| needs.constraints = constraint("rack", "IS", "r9"),
+        |needs| needs.constraints = constraint("hostname", "IS", "mesos-agent-1"),
+    ];
+    for change in changes {
+        full(1).changed(|case| change(&mut case.spec().needs)).expect("", "no new agent would have");
+    }
+    Case::new(2, "").with("/huge", 1000.0, &[], 1).expect("-2", "constraints of /huge");
+}
+
+#[test]
+fn a_task_that_keeps_failing_adds_no_agent() {
+    let failure = || Some(TaskFailure { at: NOW, host: None, message: "exit 1".to_owned() });
+    let mut case = full(1);
+    case.spec().last_failure = failure();
+    case.expect("+2", "");
+    case.spec().instances.iter_mut().for_each(|instance| instance.launches = 3);
+    case.expect("", "/web, whose tasks keep failing");
+    full(1).changed(|case| case.entry().delay = TEN_MINUTES).expect("", "keep failing");
+    let mut unhealthy = full(1);
+    for instance in &mut unhealthy.spec().instances {
+        instance.is_ready = false;
+        instance.health = Some(Health::Failing);
+    }
+    unhealthy.expect("", "keep failing");
+}
+
+#[test]
+fn an_instance_that_waits_for_something_else_than_room_adds_no_agent() {
+    Case::new(2, "").with("/web", 4.0, &[1], 1).expect("", "has yet to launch instances of /web");
+    full(1).changed(|case| case.entry().waits_since = NOW).expect("", "has yet to launch");
+    let ended = |case: &mut Case| case.spec().instances.push(Instance::default());
+    full(1).changed(ended).changed(|case| case.spec().needs.is_resident = true).expect("", "");
+    full(0).with("/job", 1.0, &[], 1).changed(Case::make_job).changed(ended).expect("", "");
+}
+
+#[test]
+fn a_restart_gets_agents_only_while_it_makes_no_progress() {
+    let restart = full(2).changed(|case| case.spec().wanted = 2);
+    restart.expect("+2", "");
+    restart.changed(|case| case.spec().instances[0].is_ready = false).expect("", "");
+}
+
+#[test]
+fn the_emptiest_agents_leave_after_their_time_if_their_tasks_fit_together() {
+    let case = Case::new(4, "").with("/web", 1.0, &[1, 2, 2, 3, 4, 4], 0);
+    case.expect("-1 -3", "shrinks: `heal --watch` removes agent-1, agent-3 once all tasks have fitted on the other agents for 10m");
+    assert_eq!(case.decide_after(Duration::from_secs(599)).change, None);
+    Case::new(2, "").with("/web", 3.0, &[1, 2], 0).expect("", "agent-2 runs /web (no room elsewhere)");
+}
+
+#[test]
+fn an_agent_stays_for_whatever_cannot_move_without_a_loss() {
+    let case =
+        || Case::new(2, "").with("/bound", 2.0, &[1], 0).changed(Case::make_job).with("/web", 1.0, &[2], 0);
+    case().expect("-2", "");
+    case().changed(Case::make_job).expect("", "agent-2 runs the job /web");
+    case().changed(|case| case.use_processors(2, 0.1)).expect("", "agent-2 runs a task of another framework");
+    case().changed(|case| case.spec().is_deploying = true).expect("", "agent-2 runs /web (being deployed)");
+    case()
+        .changed(|case| case.spec().needs.forbids_extra_instances = true)
+        .expect("", "allows no extra instance");
+    case().changed(|case| case.spec().instances[0].is_ready = false).expect("", "lacks healthy instances");
+    let mut with_volume = case();
+    let agent = with_volume.load.capacity.agents[1].agent.clone();
+    with_volume.load.volumes.push(AgentVolumes { agent, volumes: vec!["data".to_owned()] });
+    with_volume.expect("", "agent-2 has a persistent volume");
+}
+
+#[test]
+fn an_agent_out_of_service_does_not_count_for_the_minimum() {
+    Case::new(2, "")
+        .changed(|case| case.load.capacity.agents[0].agent.deactivated = true)
+        .expect("", "agent-1 is out of service");
+}
+
+#[test]
+fn no_size_changes_after_an_election_or_during_a_stop() {
+    let cases: [fn() -> Case; 2] = [|| full(2), || Case::new(3, "")];
+    for case in cases {
+        case().changed(|case| case.load.capacity.expects_agents = true).expect("", "have yet to register");
+        case().changed(|case| case.write(Entry::Stopped(NOW).tag())).expect("", "the cluster is stopped");
+    }
+}
