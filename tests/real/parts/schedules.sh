@@ -79,9 +79,10 @@ part_schedule_restores() {
     need "a schedule" deploy_rows
     need "a row" writes_another_row
     rm -f schedules.tar.gz
-    need "backup" mesostack backup schedules.tar.gz
+    need "backup" mesostack backup schedules.tar.gz --snapshots
     need "a row after the backup" writes_another_row
     check "restore" mesostack restore schedules.tar.gz --yes
+    check "the output has only the command's lines" says_not mesostack_line mesostack apps logs /shop/rows --ended
     check "a row after the restore" writes_another_row
     check "stop waits for the run" ends_with 0 /shop/rows-run- mesostack stop --yes
     sleep 100

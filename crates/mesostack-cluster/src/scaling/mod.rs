@@ -71,6 +71,14 @@ pub struct Decision {
     pub is_early: bool,
 }
 
+impl Decision {
+    /// Returns true if the load is not known until an election has ended.
+    pub fn awaits_election(&self) -> bool {
+        let mut reasons = self.verdicts.iter().flat_map(|verdict| &verdict.reasons);
+        reasons.any(|reason| matches!(reason, Reason::Held(Hold::NoLeader | Hold::AgentsReturning)))
+    }
+}
+
 /// Decides which agents the cluster gets or loses next.
 pub fn decide(situation: &Situation<'_>) -> Decision {
     let groups = Group::all(situation);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mesostack_cluster::Desired;
+use mesostack_cluster::{Desired, scaling::SizeChange};
 use mesostack_config::Document;
 use miette::Result;
 use tokio::time::Instant;
@@ -107,7 +107,11 @@ impl Healer<'_> {
         let decision = self.watch_size().await?;
         if decision.change.is_some() {
             self.use_file(read_file()?);
-            Box::pin(self.change_size()).await?;
+            let changed = Box::pin(self.change_size()).await;
+            if let Some(SizeChange::Remove(_)) = decision.change {
+                self.scaling.note_removal(&changed);
+            }
+            changed?;
         }
         Ok(if decision.change.is_some() || decision.is_early { SHORT_INTERVAL } else { INTERVAL })
     }

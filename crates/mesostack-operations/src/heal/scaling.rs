@@ -19,17 +19,27 @@ use crate::{
     change::{Confirmed, Proposal, permit},
 };
 
+/// Largest number of failed removals that lengthen the time before the next removal.
+const MAX_DOUBLINGS: u32 = 6;
+
 /// The results of a watching run's earlier decisions.
 #[derive(Debug, Default)]
 pub(super) struct ScalingHistory {
     unneeded_since: BTreeMap<NodeName, Instant>,
     shown: Vec<Verdict>,
+    /// The number of removals that have failed in a row. Each doubles the time for which an agent has to be unneeded.
+    failed_removals: u32,
 }
 
 impl ScalingHistory {
     /// Lets the time of all unneeded agents begin again, after a period in which the load was not known.
     pub(super) fn forget_unneeded_agents(&mut self) {
         self.unneeded_since.clear();
+    }
+
+    /// Takes note of the result of a removal. A move that fails holds the lease, and starts instances for nothing.
+    pub(super) fn note_removal(&mut self, result: &Result<()>) {
+        self.failed_removals = if result.is_ok() { 0 } else { MAX_DOUBLINGS.min(self.failed_removals + 1) };
     }
 
     fn note_unneeded_agents(&mut self, unneeded: &BTreeSet<NodeName>) {
@@ -42,7 +52,8 @@ impl ScalingHistory {
 
     fn unneeded_for(&self) -> BTreeMap<NodeName, Duration> {
         let now = Instant::now();
-        self.unneeded_since.iter().map(|(agent, since)| (*agent, now - *since)).collect()
+        let factor = 2_u32.pow(self.failed_removals);
+        self.unneeded_since.iter().map(|(agent, since)| (*agent, (now - *since) / factor)).collect()
     }
 }
 
@@ -134,4 +145,23 @@ async fn keep_agents(
     planned.plan = plan_keeping_agents(&planned.desired, &planned.observed, agents);
     confirmed.apply(planned).await?;
     ScalingEvent::Kept { agents }.show(confirmed.operation)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn each_failed_removal_doubles_the_time_until_the_next_removal() {
+        let agent = NodeName::agent(3);
+        let mut history = ScalingHistory::default();
+        history.note_unneeded_agents(&[agent].into());
+        tokio::time::advance(Duration::from_secs(600)).await;
+        let failed = || Err(miette::miette!("the move has failed"));
+        let counted = [failed(), failed(), Ok(())].map(|result| {
+            history.note_removal(&result);
+            history.unneeded_for()[&agent].as_secs()
+        });
+        assert_eq!(counted, [300, 150, 600]);
+    }
 }

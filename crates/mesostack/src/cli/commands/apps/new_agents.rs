@@ -36,6 +36,11 @@ impl NewAgents<'_> {
             Self::OfScaling(ObservedCluster { cluster, observed }) => {
                 let present = cluster.observe_existing().await;
                 let decision = cluster.scaling(client.nodes(), present.as_ref().unwrap_or(observed)).await;
+                if decision.awaits_election() {
+                    return Some(format!(
+                        "{id}: waiting for the leaders, to learn whether an agent is added"
+                    ));
+                }
                 decision
                     .getting_room
                     .contains(id)
