@@ -122,6 +122,11 @@ class Programs(WithServers):
         self.assertIn('mesostack_ingress_tasks{application="/web",port="0"} 0\n', metrics)
         self.assertIn('mesostack_ingress_tasks{application="/other",port="0"} 1\n', metrics)
 
+    def test_no_request_fails_when_most_tasks_end_before_marathon_says_so(self) -> None:
+        with ExitStack() as ending:
+            master = self.serve(self.a, *(ending.enter_context(Task()).port for _ in range(7)))
+        self.assertEqual(master.answering(HOST), {self.a})
+
     def test_an_agent_gets_no_requests_while_the_watch_names_it(self) -> None:
         master, other = self.serve(self.a), self.stack.enter_context(Task("127.0.0.2")).port
         self.marathon.put(application("/web", WEB, [task(self.a), task(other, host="127.0.0.2")]))

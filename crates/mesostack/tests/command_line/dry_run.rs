@@ -98,6 +98,8 @@ fn no_dry_run_makes_a_writing_call() {
         (&simulated, "apps deploy", &[DEFINITION, "--dry-run"], 1, "are simulated"),
         (&simulated, "apps scale", &["web", "2", "--dry-run"], 1, "are simulated"),
         (&simulated, "apps restart", &["web", "--dry-run"], 1, "are simulated"),
+        (&simulated, "apps pause", &["web", "--dry-run"], 1, "are simulated"),
+        (&simulated, "apps resume", &["web", "--dry-run"], 1, "are simulated"),
         (&simulated, "apps rollback", &["web", "--dry-run"], 1, "are simulated"),
         (&simulated, "apps remove", &["web", "--dry-run"], 1, "are simulated"),
         (&simulated, "image gc", &["--dry-run"], 0, "image gc --dry-run"),

@@ -15,6 +15,9 @@ from .table import Entry
 
 # Largest number of instances that get servers before their tasks run.
 _MAX_RESERVED = 16
+# The range of the number of retries. A lower `instances` ends many tasks at once, so a request may try each server.
+_MIN_RETRIES = 4
+_MAX_RETRIES = 20
 
 # A task is checked after failed connections, and otherwise only every five minutes: Marathon has the health checks.
 # Without `timeout check`, a check of a task that cannot be reached would wait for those five minutes too.
@@ -37,7 +40,6 @@ defaults
     option redispatch 1
     option clitcpka
     option srvtcpka
-    retries 4
     timeout connect 2s
     timeout check 2s
     timeout client 1m
@@ -156,13 +158,14 @@ def configuration(all_backends: list[Backend], settings: Settings) -> str:
     for backend in all_backends:
         route = backend.route
         parts.append(f"\nbackend {route.name}\n    balance {route.algorithm}\n")
+        parts.append(f"    retries {min(max(len(backend.servers) - 1, _MIN_RETRIES), _MAX_RETRIES)}\n")
         options = [(_HTTP, route.is_http), ("    mode tcp\n", not route.is_http), (_REDIRECT, route.redirects)]
         options += [(_HSTS, route.uses_hsts), (_STICKY, route.is_sticky)]
         parts += [f"    {rule}\n" for rule in _restrictions(route, settings)]
         parts += [text for text, is_on in options if is_on]
         parts += [f"    {rule}\n" for rule in _rewrites(route)]
         parts += [f"    server s{at} {server or closed + ' disabled'}\n" for at, server in enumerate(backend.servers)]
-        # Without a task, a request is retried for four seconds, in which the next task can become healthy.
+        # Without a task, a request is retried for at least four seconds, in which the next task can become healthy.
         parts.append(f"    server wait {closed} backup no-check observe none\n")
     return "".join(parts)
 
