@@ -15,7 +15,7 @@ watcher_says() { poll_seconds=0.1 within 400 grep -qE "$1" watcher.json; }
 # kill_watcher_when COMMAND…: kills the watcher after a command, and starts the next watcher when the lease has expired.
 kill_watcher_when() { "$@" && kill -KILL "$watcher" && sleep 21 && start_watcher; }
 
-has_agents() {
+has_settled_at() {
     mesostack status --json | jq -e ".healthy and (.agents | length) == $1 and .scaling[0].direction == \"stays\"" >/dev/null &&
         cloud listVirtualMachines | jq -e "[.[].virtualmachine[] | select(.name | contains(\"agent\"))] | length == $1" >/dev/null
 }
@@ -42,10 +42,10 @@ grows_during() {
     "$program" apps scale web 10 &
     scaling=$!
     "$@" || status=1
-    wait "$scaling" && within 120 has_agents 5 && return "$status"
+    wait "$scaling" && within 120 has_settled_at 5 && return "$status"
 }
 
-shrinks_during() { mesostack apps scale web 3 && "$@" && poll_seconds=5 within 400 has_agents 2 && within 60 has_three; }
+shrinks_during() { mesostack apps scale web 3 && "$@" && poll_seconds=5 within 400 has_settled_at 2 && within 60 has_three; }
 
 # Restarts a task on each of three agents. Marathon keeps these youngest tasks, so that one task has to move before two agents are enough.
 renew_three_tasks() {
@@ -57,7 +57,7 @@ limit_machines() {
     as_admin cloud updateResourceLimit account=mesostack "domainid=$(cloud listAccounts | jq -r '.[].account[0].domainid')" resourcetype=0 "max=$1" >/dev/null
 }
 
-grows_to_limit() { ends_with 3 "6 of 10 running" mesostack apps scale web 10 && within 60 has_agents 3; }
+grows_to_limit() { ends_with 3 "6 of 10 running" mesostack apps scale web 10 && within 60 has_settled_at 3; }
 
 # With a lower number, Marathon kills running instances before those that wait. So each step leaves enough of the running instances.
 shrinks_from_limit() {
@@ -84,7 +84,7 @@ part_scaling() {
     check "a task with 1,000 processors is not waited for" ends_with 3 "too few cpus" mesostack apps deploy huge.json
     check "status says why no agent comes" ends_with 0 "no new agent would have the resources or meet the constraints of /huge" mesostack status
     check "heal --dry-run shows the decision" ends_with 0 "scaling: 2 agents (2 to 5), stays" mesostack heal --dry-run
-    check "no agent was added" has_agents 2
+    check "no agent was added" has_settled_at 2
     remove huge
 
     check "from 2 agents to 5" fails_no_request "growth" grows_during note_time_to_request

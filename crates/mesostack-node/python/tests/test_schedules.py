@@ -210,7 +210,10 @@ class Rounds(unittest.TestCase):
         self.cluster.exit_code = 3
         self.cluster.live(120)
         self.assertIn("its exit code is 3", self.cluster.problem())
-        self.assertIn('_failing{schedule="/a/b"} 1\n', report.metrics(definition("* * * * *"), self.cluster.record(), SETTINGS, self.cluster.now))
+        self.assertIn(
+            '_failing{schedule="/a/b"} 1\n',
+            report.metrics(definition("* * * * *"), self.cluster.record(), SETTINGS, self.cluster.now),
+        )
         self.cluster.exit_code = 0
         self.cluster.live(40)
         self.assertEqual(self.cluster.problem(), "")
