@@ -116,10 +116,12 @@ impl Stage {
             let is_idle = registered.is_none_or(|listed| listed.used == Amounts::default());
             Some(if pause.is_some() && is_idle { Self::Failed } else { Self::Joining })
         } else if observed.is_leaving_range(host_name) {
-            // A drain removes the record of the deactivation. An agent that Mesos does not reach can still have its tasks.
-            let deactivation = agent.machine.and_then(|machine| machine.address).map(MoveRecord::Deactivated);
-            let is_undrained = registered.is_some_and(|listed| listed.agent.takes_tasks())
-                || observed.record().moves().any(|record| Some(record) == deactivation);
+            // A drain removes the record of the deactivation.
+            let is_undrained = registered.is_some_and(|listed| {
+                let deactivation = address_of(listed).map(MoveRecord::Deactivated);
+                listed.agent.takes_tasks()
+                    || observed.record().moves().any(|record| Some(record) == deactivation)
+            });
             Some(if is_undrained && observed.is_in_service(host_name) {
                 Self::Leaving
             } else {
