@@ -2,6 +2,7 @@
 //! paths](crate::dashboard).
 
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::Arc;
 
 use axum::Router;
@@ -9,7 +10,14 @@ use axum::body::Body;
 use axum::extract::{ConnectInfo, DefaultBodyLimit, State};
 use axum::http::{HeaderMap, Method as HttpMethod, Response, StatusCode, Uri, header};
 use axum::routing::any;
-use tokio::net::TcpListener;
+use axum::serve::Listener;
+use hyper::body::Incoming;
+use hyper::server::conn::http1;
+use hyper::service::{Service, service_fn};
+use hyper_util::rt::TokioIo;
+use hyper_util::service::TowerToHyperService;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use crate::http_api::{Method, Reply, Request};
@@ -22,10 +30,10 @@ const BODY_LIMIT: usize = 4 << 20;
 /// Answers requests on `listener` until `shutdown` is cancelled, and finishes the running ones.
 ///
 /// # Errors
-/// Returns an error if the listener fails.
+/// None at present: after a failure of the listener, the next connection is awaited.
 pub async fn serve(
     zone: Arc<Zone>,
-    listener: TcpListener,
+    mut listener: TcpListener,
     shutdown: CancellationToken,
 ) -> std::io::Result<()> {
     let state = Arc::new(ApiState { zone: Arc::clone(&zone), shutdown: shutdown.clone() });
@@ -35,8 +43,31 @@ pub async fn serve(
         .layer(DefaultBodyLimit::max(BODY_LIMIT))
         .with_state(state)
         .merge(crate::dashboard::routes(zone));
-    let app = app.into_make_service_with_connect_info::<SocketAddr>();
-    axum::serve(listener, app).with_graceful_shutdown(shutdown.cancelled_owned()).await
+    let mut connections = JoinSet::new();
+    while let Some((stream, from)) = shutdown.run_until_cancelled(Listener::accept(&mut listener)).await {
+        connections.spawn(serve_connection(stream, from, app.clone(), shutdown.clone()));
+        while connections.try_join_next().is_some() {}
+    }
+    drop(listener);
+    while connections.join_next().await.is_some() {}
+    Ok(())
+}
+
+/// Answers the requests of one connection. The answers have no `Date` header, like those of CloudStack's own server.
+async fn serve_connection(stream: TcpStream, from: SocketAddr, app: Router, shutdown: CancellationToken) {
+    let app = TowerToHyperService::new(app);
+    let service = service_fn(move |mut request: hyper::Request<Incoming>| {
+        request.extensions_mut().insert(ConnectInfo(from));
+        app.call(request)
+    });
+    let connection =
+        http1::Builder::new().auto_date_header(false).serve_connection(TokioIo::new(stream), service);
+    let mut connection = pin!(connection);
+    // An error means that the client has gone, or that an injected fault has closed the connection.
+    if shutdown.run_until_cancelled(connection.as_mut()).await.is_none() {
+        connection.as_mut().graceful_shutdown();
+        let _ = connection.await;
+    }
 }
 
 /// State of the handlers: the zone, and a signal for its shutdown.

@@ -41,7 +41,7 @@ impl Configuration {
         let offered =
             if servers.only_outside { upstream.to_string() } else { format!("{gateway},{upstream}") };
         let fixed = format!(
-            "interface={GUESTS}\nexcept-interface=lo\nbind-interfaces\nno-resolv\nno-hosts\nno-ping\n\
+            "interface={GUESTS}\nexcept-interface=lo\nbind-interfaces\nno-resolv\nno-hosts\nno-ping\ndomain-needed\n\
              user=root\ngroup=root\nserver={upstream}\nlocal=/{domain}/\ndomain={domain}\n\
              host-record=data-server,data-server.{domain},{gateway}\n\
              addn-hosts={directory}/hosts\n\

@@ -12,6 +12,7 @@ use std::net::Ipv4Addr;
 
 use ipnet::Ipv4Net;
 
+use super::haproxy::statistics_address;
 use crate::driver::{
     AclRule, EgressDefault, EgressRule, IngressRule, Network, PortForwardingRule, Ports, Protocol,
 };
@@ -79,6 +80,9 @@ fn write_script(out: &mut String, network: &Network) -> fmt::Result {
         writeln!(out, "icmp type echo-request accept")?;
         for balancer in &network.balancers {
             writeln!(out, "ip daddr {} tcp dport {} accept", balancer.address, balancer.public_port)?;
+        }
+        if let Some(statistics) = statistics_address(network) {
+            writeln!(out, "ip daddr {} tcp dport {} accept", statistics.ip(), statistics.port())?;
         }
         Ok(())
     })?;

@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 use std::fs;
+use std::net::SocketAddrV4;
 use std::path::Path;
 
 use rustix::process::Signal;
@@ -11,10 +12,12 @@ use super::error::{HostError, Result};
 use super::files;
 use super::process::Detached;
 use super::program::Program;
-use crate::driver::{Algorithm, LoadBalancerRule, Stickiness};
+use crate::driver::{Algorithm, LoadBalancerRule, Network, Stickiness};
 
 /// Public port that a CloudStack router handles as HTTP, whatever the protocol of the rule.
 const HTTP_PORT: u16 = 80;
+/// Public port of HAProxy's statistics on a CloudStack router.
+const STATISTICS_PORT: u16 = 8081;
 
 /// Returns HAProxy's configuration. Time limits and retries are those of a CloudStack router.
 ///
@@ -22,7 +25,6 @@ const HTTP_PORT: u16 = 80;
 fn configuration(balancers: &[LoadBalancerRule], directory: &Path) -> String {
     let mut text = format!(
         "global\n    maxconn 4096\n    stats socket {}/haproxy.sock mode 600 level admin expose-fd listeners\n\
-         \x20   hard-stop-after 10m\n\
          defaults\n    mode tcp\n    retries 3\n    option redispatch\n    timeout connect 5s\n\
          \x20   timeout client 50s\n    timeout server 50s\n",
         directory.display()
@@ -78,19 +80,29 @@ fn configuration(balancers: &[LoadBalancerRule], directory: &Path) -> String {
     text
 }
 
-/// Makes the router's HAProxy serve exactly these rules. Connections of the other rules stay open.
-pub(crate) fn serve(
-    balancers: &[LoadBalancerRule],
-    directory: &Path,
-    namespace: &str,
-    group: &Group,
-) -> Result<()> {
+/// Returns the address of the statistics. There is none without load balancer rules, or if a rule has the port.
+pub(crate) fn statistics_address(network: &Network) -> Option<SocketAddrV4> {
+    let source_nat = network.addresses.iter().find(|held| held.source_nat)?;
+    let is_free = network.balancers.iter().all(|balancer| balancer.public_port != STATISTICS_PORT);
+    (is_free && !network.balancers.is_empty()).then(|| SocketAddrV4::new(source_nat.address, STATISTICS_PORT))
+}
+
+/// Returns the section for the statistics, with CloudStack's stock path and login.
+fn statistics(address: SocketAddrV4) -> String {
+    format!(
+        "listen statistics\n    bind {address}\n    mode http\n    stats uri /admin?stats\n    stats auth admin1:AdMiN123\n"
+    )
+}
+
+/// Makes the router's HAProxy serve exactly the network's rules. Connections of the other rules stay open.
+pub(crate) fn serve(network: &Network, directory: &Path, namespace: &str, group: &Group) -> Result<()> {
     let applied_file = directory.join("haproxy.told");
-    if balancers.is_empty() {
+    if network.balancers.is_empty() {
         files::remove(&applied_file)?;
         return group.kill();
     }
-    let wanted = configuration(balancers, directory);
+    let mut wanted = configuration(&network.balancers, directory);
+    wanted.extend(statistics_address(network).map(statistics));
     let runs = group.populated();
     if runs && fs::read_to_string(&applied_file).is_ok_and(|applied| applied == wanted) {
         return Ok(());

@@ -91,7 +91,7 @@ impl Router<'_> {
         self.assign_addresses(network, uplink)?;
         let servers = NameServers { outside: uplink.host_address(), only_outside: self.external_dns };
         dnsmasq::serve(network, &directory, router, &self.daemons("dnsmasq"), servers, mtu)?;
-        haproxy::serve(&network.balancers, &directory, router, &self.daemons("haproxy"))
+        haproxy::serve(network, &directory, router, &self.daemons("haproxy"))
     }
 
     fn assign_addresses(&self, network: &Network, uplink: &Uplink) -> Result<()> {

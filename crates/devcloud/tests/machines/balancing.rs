@@ -66,6 +66,12 @@ async fn load_balancer_alternates_and_drops_a_dead_member() {
     wait_for("the dead member is dropped", || (0..6).all(|_| page(public, 5050).as_deref() == Some("one")));
     println!("a dead member was dropped after {:?}", died.elapsed());
 
+    let statistics = || ask(public, 8081, "GET /admin?stats HTTP/1.0\r\n\r\n");
+    assert_eq!(statistics(), None, "only the firewall keeps the statistics closed");
+    net.ingress.push(open(public, 8081, 8081, "0.0.0.0/0"));
+    zone.driver.program_network(&net).await.expect("programmed");
+    assert!(statistics().is_some_and(|answer| answer.contains(" 401 ")), "the statistics ask for a login");
+
     // A second rule must not affect the first one.
     net.balancers.push(LoadBalancerRule {
         id: Uuid::from_u128(10),

@@ -73,6 +73,7 @@ async fn the_typed_client_works_over_a_socket() {
     let endpoint = format!("http://{address}/client/api").parse().expect("a URL");
     let client = Client::builder(endpoint, credentials(&world.user().keys)).build().expect("a client");
     deploy_one(&client).await;
+    assert_eq!(client.server_time().await.expect("an answer"), None, "CloudStack sends no date");
     drop(client);
     shutdown.cancel();
     served.await.expect("no panic").expect("served to the end");
