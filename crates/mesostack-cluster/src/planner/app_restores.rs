@@ -4,7 +4,7 @@ use super::{empty_plan, limits, snapshot_policies::deletion_before_copy};
 use crate::{
     desired::{Desired, Needs},
     plan::Plan,
-    record::{TagKind, app_restore::AppRestore},
+    record::{Entry, TagKind, app_restore::AppRestore},
     state::{LimitedResource, Observed, Obstacle, Snapshot, TemporaryDisk},
     steps::{
         AttachTemporaryDisk, CreateTemporaryDisk, DeleteTemporaryDisk, DetachTemporaryDisk,
@@ -43,11 +43,15 @@ pub fn temporary_disk_obstacles(observed: &Observed, snapshots: &[&Snapshot]) ->
 /// Plans to delete the policies that would delete these snapshots during their copies. [`plan_policies_return`] undoes that.
 pub fn plan_policies_pause(desired: &Desired, observed: &Observed, snapshots: &[&Snapshot]) -> Plan {
     let mut plan = empty_plan(desired, observed);
-    let recorded = observed.record().policies().unwrap_or_default();
-    for deletion in snapshots.iter().filter_map(|snapshot| deletion_before_copy(observed, snapshot)) {
-        if recorded.contains_key(&deletion.interval) {
-            plan.add(deletion, [], []);
-        }
+    let applied = observed.applied_policies().unwrap_or_default();
+    let deletions = snapshots.iter().filter_map(|snapshot| deletion_before_copy(observed, snapshot));
+    let deletions = deletions.filter(|deletion| applied.contains_key(&deletion.interval)).collect::<Vec<_>>();
+    // The tag of 0.1.5 lacks the numbers from which the policies return.
+    let lacks_numbers = !deletions.is_empty() && observed.record().policies().is_none();
+    let recorded = lacks_numbers
+        .then(|| plan.add(WriteTags::setting(vec![Entry::SnapshotPolicies(&applied).tag()]), [], []));
+    for deletion in deletions {
+        plan.add(deletion, recorded, []);
     }
     plan
 }

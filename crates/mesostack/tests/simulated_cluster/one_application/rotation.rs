@@ -2,11 +2,15 @@
 
 use std::sync::Arc;
 
+use cloudstack::{
+    JobLength, TagList,
+    resource::{CreateTags, DeleteTags},
+};
 use devcloud::faults::{CallFault, EffectTiming, Faults, FaultyTransport, When};
 use mesostack_operations::restore::{AppAction, AppRequest, SavedData};
 
 use super::shop::*;
-use crate::{command::TestCommand, storage::zone::hourly_file, test_cluster::TestCluster};
+use crate::{command::TestCommand, data_disks::soon, storage::zone::hourly_file, test_cluster::TestCluster};
 
 /// Sets the policies. Returns the request for a snapshot with the text "oldest", which a policy is about to delete.
 async fn request_for_oldest(cluster: &TestCluster) -> AppRequest<'static> {
@@ -70,4 +74,19 @@ async fn cancel_cleans_up_although_the_policies_cannot_be_listed() {
     run_as(&command, &cluster, client, &for_db(AppAction::Cancel)).await.expect("a clean-up");
     assert!(command.notes.take().contains("`mesostack apply` sets the policy"));
     assert_no_leftovers(&cluster).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_policy_is_paused_and_returns_although_the_record_of_0_1_5_lacks_its_number() {
+    let cluster = shop().await;
+    let request = request_for_oldest(&cluster).await;
+    let client = cluster.client();
+    let ids = vec![cluster.network().await.expect("a network").id];
+    let tag = |value| TagList::from_iter([("mesostack.snapshots", value)]);
+    let deletion = DeleteTags::new(ids.clone(), "Network").tags(tag("hourly=2 daily=0 weekly=0"));
+    client.run(&deletion, JobLength::Short, soon()).await.expect("no tag");
+    client.run(&CreateTags::new(ids, "Network", tag("told")), JobLength::Short, soon()).await.expect("a tag");
+    kill_during_copy(&cluster, &request).await;
+    run(&cluster, &request).await;
+    assert_ends_with(&cluster, "oldest").await;
 }
