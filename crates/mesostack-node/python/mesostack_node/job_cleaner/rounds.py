@@ -64,22 +64,25 @@ def revoke_restored(master: Master) -> None:
     """Keeps the waiting runs of a backup from starting, since these runs can have started after the backup."""
     for _ in range(_RESTORE_ATTEMPTS):
         with suppress(*zookeeper.ERRORS), store.opened(master.settings, master.zookeeper_login) as opened:
-            _read_records(opened, opened.ids(), master.times())
+            _revoke_restored_runs(opened, _read_records(opened, opened.ids()), master.times())
             return
         time.sleep(_PAUSE_SECONDS)
     raise SystemExit("the runs of schedules could not be checked, since ZooKeeper does not answer; run the restore again")
 
 
-def _read_records(opened: Store, ids: list[str], times: Times) -> dict[str, Stored]:
+def _read_records(opened: Store, ids: list[str]) -> dict[str, Stored]:
     """Leaves out the records that cannot be read. `mesostack status` gets that error with its own request."""
     found = {}
     for id in ids:
         with suppress(KeyError, *typed_json.ERRORS):
             found[id] = opened.read(id)
+    return found
+
+
+def _revoke_restored_runs(opened: Store, found: dict[str, Stored], times: Times) -> None:
     for stored in found.values():
         if (run := stored.record.unfinished()) and run.requested_at <= times.restored_at:
             opened.revoke(run, times.now)
-    return found
 
 
 def one_round(master: Master, only: set[str] | None) -> set[str]:
@@ -90,7 +93,8 @@ def one_round(master: Master, only: set[str] | None) -> set[str]:
         times = master.times()
         # The records are read first, so Marathon's lists are never older than the records.
         ids = opened.ids() if only is None else sorted(only)
-        found = _read_records(opened, ids, times)
+        found = _read_records(opened, ids)
+        _revoke_restored_runs(opened, found, times)
         filters = [None] if only is None or len(only) > _FEW else [*only]
         definitions = {id: one for text in filters for id, one in master.marathon.schedules(text).items()}
         if only is None:
