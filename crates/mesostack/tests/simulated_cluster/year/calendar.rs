@@ -70,7 +70,11 @@ pub(super) fn cron_line(command: &str) -> String {
 }
 
 pub(super) fn zone(seed: u64) -> ZoneConfig {
-    let limits = Limits { snapshots: SNAPSHOT_LIMIT, ..Limits::NONE };
+    let limits = Limits {
+        snapshots: SNAPSHOT_LIMIT,
+        secondary_storage_gib: storage::secondary_storage_gib(seed),
+        ..Limits::NONE
+    };
     ZoneConfig { users_may_expunge: seed.is_multiple_of(2), limits, ..stock_settings() }
 }
 

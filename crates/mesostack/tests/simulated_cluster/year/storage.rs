@@ -13,12 +13,22 @@ use super::{
 };
 use crate::storage::{drain_log::Drain, zone::MINUTE};
 
+fn has_little_room(seed: u64) -> bool {
+    seed % 3 == 1
+}
+
+/// Returns the account's limit. With little room, the snapshots of all disks cannot book their sizes at the same time.
+pub(super) fn secondary_storage_gib(seed: u64) -> i64 {
+    if has_little_room(seed) { 25 } else { -1 }
+}
+
 fn of_seed(seed: u64) -> Storage {
     Storage {
         copy: Latency::Uniform { from: MINUTE, to: 4 * MINUTE },
         snapshot_method: if seed.is_multiple_of(3) { SnapshotMethod::Staged } else { SnapshotMethod::Direct },
         image_store: if seed % 5 == 3 { ImageStore::Region } else { ImageStore::Zone },
         backup_to_secondary: seed % 5 != 2,
+        snapshot_percent: has_little_room(seed).then_some(1),
         migrates_disks: seed.is_multiple_of(4),
         ..Storage::default()
     }
