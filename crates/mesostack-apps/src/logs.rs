@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use mesos::{Agent, Error, RunSpec};
-use mesostack_node::JOB_LABEL;
+use mesostack_node::is_job;
 use serde::Serialize;
 
 use super::{
@@ -89,7 +89,7 @@ impl LogReader {
     pub fn for_command_of_job(&self, of: &RunSpec) -> Option<Self> {
         let mut task = self.task.clone();
         task.on_agent.directory += &format!("/{JOB_FOLDER}");
-        of.labels.contains_key(JOB_LABEL).then(|| Self::new(task, self.stream, self.last, true))
+        is_job(of).then(|| Self::new(task, self.stream, self.last, true))
     }
 
     /// Returns the output that is read.

@@ -150,8 +150,13 @@ impl Cluster {
 impl Spec {
     /// Returns the flags of an agent: those of all agents, with those of its group.
     pub fn agent_flags(&self, agent: &Node) -> Cow<'_, FlagValues> {
+        self.flags_of_group(agent.group.as_deref())
+    }
+
+    /// Returns the flags of a group's agents, or of the agents without a group.
+    pub fn flags_of_group(&self, group: Option<&str>) -> Cow<'_, FlagValues> {
         let of_all_agents = &self.program_flags.agent;
-        match agent.group.as_deref().and_then(|name| self.cluster.group(name)) {
+        match group.and_then(|name| self.cluster.group(name)) {
             Some(group) => Cow::Owned(group.all_flags(of_all_agents)),
             None => Cow::Borrowed(of_all_agents),
         }

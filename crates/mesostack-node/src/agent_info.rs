@@ -12,6 +12,8 @@ use super::{Configuration, Unit};
 
 /// Flags that an agent compares with its last run, and the directory where it stores them.
 const COMPARED_FLAGS: [&str; 5] = ["attributes", "resources", "work_dir", "domain", "default_role"];
+/// The attribute with the id of the template, which mesostack gives each agent.
+pub(super) const IMAGE_ATTRIBUTE: &str = "image";
 /// Longest text that fits into a node's tag. CloudStack allows 255 characters, and the rest of the tag needs
 /// 102.
 const MAX_ENCODED_LENGTH: usize = 140;
@@ -206,6 +208,23 @@ pub fn keeps_id(known: &mesos::AgentResources, after: &AgentInfo) -> bool {
     let was = was.collect::<Vec<_>>().join(";");
     let less = |(name, is): (&str, &str)| known.total.get(name).is_some_and(|was| !is_at_least(is, was));
     changed_attribute(&was, after.get("attributes")).is_none() && !entries(after.get("resources")).any(less)
+}
+
+/// Returns the attributes of a new agent that gets these flags of the file, and the image of an agent with the `known` attributes.
+pub fn attributes_of_new_agent(
+    flags: &FlagValues,
+    known: &BTreeMap<String, String>,
+) -> BTreeMap<String, String> {
+    let of_file = flags.text("attributes").unwrap_or_default();
+    let mut attributes = known.clone();
+    // An unchanged number keeps the spelling that Mesos gives it.
+    attributes.retain(|name, value| {
+        name == IMAGE_ATTRIBUTE || changed_attribute(&format!("{name}:{value}"), of_file).is_none()
+    });
+    for (name, value) in entries(of_file) {
+        attributes.entry(name.to_owned()).or_insert_with(|| value.to_owned());
+    }
+    attributes
 }
 
 #[cfg(test)]

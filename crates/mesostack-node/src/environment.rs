@@ -10,7 +10,9 @@
 use mesostack_config::{self as config, Spec};
 
 use super::{
-    File, SecretPart, Unit, authentication, containers, journal, marathon_user,
+    File, SecretPart, Unit,
+    agent_info::IMAGE_ATTRIBUTE,
+    authentication, containers, journal, marathon_user,
     ports::{self, AGENT_PORT, MARATHON_LIBPROCESS_PORT, MARATHON_PORT, MASTER_PORT},
     secret_part::{self, MastersPasswords},
     service::{Inputs, proxy},
@@ -78,7 +80,7 @@ pub(super) fn agent(Inputs { spec, masters, own, facts, .. }: Inputs<'_>) -> Fil
         ("MESOS_RECONFIGURATION_POLICY", "additive".to_owned()),
     ];
     if let Some(template) = &facts.template {
-        variables.push(("MESOS_ATTRIBUTES", format!("image:{}", legal_attribute(template))));
+        variables.push(("MESOS_ATTRIBUTES", format!("{IMAGE_ATTRIBUTE}:{}", legal_attribute(template))));
     }
     variables.extend(facts.protection.map(authentication::of_agent).unwrap_or_default());
     variables.extend(spec.tasks.as_ref().and_then(containers::logins_variable));

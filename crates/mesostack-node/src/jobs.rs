@@ -2,6 +2,7 @@
 
 use std::net::Ipv4Addr;
 
+use mesos::RunSpec;
 use mesostack_config::Role;
 use serde::Serialize;
 
@@ -44,6 +45,11 @@ const CLEANER_PROGRAM: Program = Program {
 pub(super) const SCHEDULES_SOCKET: &str = "/run/mesostack-schedules.sock";
 /// The file whose time of modification is the time of the last restore. No due time before that time gets a run.
 const RESTORED_FILE: &str = "/var/lib/mesostack-restored";
+
+/// Returns true if an application is a job: that of `apps run`, or a run of a schedule.
+pub fn is_job(spec: &RunSpec) -> bool {
+    spec.labels.contains_key(JOB_LABEL)
+}
 
 pub(super) const LAUNCHES: Service = Service {
     name: "launches",

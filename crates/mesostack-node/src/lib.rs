@@ -78,7 +78,7 @@ mod workloads;
 mod zookeeper;
 mod zookeeper_data;
 
-pub use agent_info::{AgentInfo, RestartEffect, keeps_id, restart_effect};
+pub use agent_info::{AgentInfo, RestartEffect, attributes_of_new_agent, keeps_id, restart_effect};
 pub use audit::{AuditFacts, AuditProblem, audit_script, judge};
 pub use capacity::{TaskUse, agent_address};
 pub use clients::Gateway;
@@ -94,7 +94,7 @@ pub use haproxy::{LoggedChange, ROUTES_PATH, metrics::path as metrics_path};
 pub use health::Health;
 pub use hosts::substitute_line;
 pub use ingress::{ApplicationRoutes, IngressReport, certificate_problems, ingress_remarks};
-pub use jobs::{JOB_FIELDS, JOB_LABEL, schedule_variables};
+pub use jobs::{JOB_FIELDS, JOB_LABEL, is_job, schedule_variables};
 pub use load::Load;
 pub use lost_agent::LostAgent;
 pub use new_id::NEW_ID_PENDING;

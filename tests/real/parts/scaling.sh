@@ -53,6 +53,14 @@ renew_three_tasks() {
         sleep 5 && within "$patience" has_healthy 10
 }
 
+has_crashed_twice() { marathon /v2/apps/crashing | jq -e 'any(.app.tasks[]; (.id | split(".")[-1] | tonumber) > 2)' >/dev/null; }
+
+# Asks for more instances than there is room for. Marathon delays no launch, and the new instances run at first.
+crashes_slowly() {
+    write_small crashing 'sleep 12; exit 1' '{cpus: 0.1, backoffSeconds: 0}' && mesostack apps deploy crashing.json &&
+        within "$patience" has_crashed_twice && marathon /v2/apps/crashing -X PATCH -d '{"instances": 30}' >/dev/null && sleep 60
+}
+
 limit_machines() {
     as_admin cloud updateResourceLimit account=mesostack "domainid=$(cloud listAccounts | jq -r '.[].account[0].domainid')" resourcetype=0 "max=$1" >/dev/null
 }
@@ -75,7 +83,7 @@ part_scaling() {
     need "apply" mesostack apply --yes
     log_in
     public=$(mesostack output --json | jq -r .public_ip)
-    remove web huge
+    remove web huge crashing
     start_with_labels web '{HAPROXY_0_VHOST: "web.example"}' '.instances = 3 | .cpus = 0.4 | .killSelection = "OLDEST_FIRST"'
     need "a web server" soon_says_hello routed web.example
     start_watcher
@@ -86,6 +94,11 @@ part_scaling() {
     check "heal --dry-run shows the decision" ends_with 0 "scaling: 2 agents (2 to 5), stays" mesostack heal --dry-run
     check "no agent was added" has_settled_at 2
     remove huge
+
+    check "an application whose tasks run for a while and then crash" crashes_slowly
+    check "status says that this application gets no agent" ends_with 0 "no agent is added for /crashing" mesostack status
+    check "no agent was added for this application" has_settled_at 2
+    remove crashing
 
     check "from 2 agents to 5" fails_no_request "growth" grows_during note_time_to_request
     check "plan shows no change" has_empty_plan

@@ -3,14 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hyper::StatusCode;
-use jiff::Timestamp;
-use serde::Deserialize;
-use serde::de::IgnoredAny;
+use jiff::{SignedDuration, Timestamp};
+use serde::{Deserialize, de::IgnoredAny};
 use tokio::time::Instant;
 
-use super::definitions::is_unknown_path;
-use super::needs::{AppNeedsReply, PodNeedsReply};
-use super::{DefinitionKind, Marathon, Needs};
+use super::{
+    DefinitionKind, Marathon, Needs,
+    definitions::is_unknown_path,
+    needs::{AppNeedsReply, PodNeedsReply},
+};
 use crate::Error;
 
 /// State of an application or a pod.
@@ -63,6 +64,13 @@ pub struct Instance {
     pub launches: u32,
 }
 
+impl Instance {
+    /// Returns true if the instance's task has ended more than once.
+    pub fn has_ended_repeatedly(&self) -> bool {
+        self.launches > 2
+    }
+}
+
 /// Result of health checks, from the best to the worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Health {
@@ -83,6 +91,13 @@ pub struct TaskFailure {
     pub host: Option<String>,
     /// Message of Mesos, or else the task's state.
     pub message: String,
+}
+
+impl TaskFailure {
+    /// Returns true if the failure is less than ten minutes old. That is twice Marathon's default for the longest delay of a launch.
+    pub fn is_recent(&self, now: Timestamp) -> bool {
+        now.duration_since(self.at) < SignedDuration::from_mins(10)
+    }
 }
 
 impl Marathon {
@@ -124,12 +139,7 @@ impl Marathon {
         ids: &BTreeSet<String>,
         deadline: Instant,
     ) -> Result<Vec<RunSpec>, Error> {
-        let (apps, pods) = tokio::try_join!(
-            self.daemon.get("/v2/apps?embed=apps.tasks&embed=apps.lastTaskFailure", deadline),
-            self.daemon.get("/v2/pods/::status", deadline),
-        )?;
-        let apps = apps.json::<AppsReply>()?.apps;
-        let pods: Vec<PodReply> = if is_unknown_path(&pods) { Vec::new() } else { pods.json()? };
+        let (apps, pods) = self.apps_and_pods(deadline).await?;
         let apps = apps.into_iter().map(|app| (app.earlier_instances(), RunSpec::from(app)));
         let all = apps.chain(pods.into_iter().map(|pod| (pod.earlier_instances(), RunSpec::from(pod))));
         let without_earlier_health = |(earlier, mut spec): (BTreeSet<String>, RunSpec)| {
@@ -142,6 +152,32 @@ impl Marathon {
             spec
         };
         Ok(all.map(without_earlier_health).collect())
+    }
+
+    /// Returns the same as [`Marathon::run_specs`], with the time at which each instance has started, by the instance's id.
+    ///
+    /// # Errors
+    /// See [`Marathon::apps`].
+    pub async fn run_specs_and_starts(
+        &self,
+        deadline: Instant,
+    ) -> Result<(Vec<RunSpec>, BTreeMap<String, Timestamp>), Error> {
+        let (apps, pods) = self.apps_and_pods(deadline).await?;
+        let of_apps = apps.iter().flat_map(|app| &app.tasks).map(|task| (&task.id, task.started_at));
+        let of_pods = pods.iter().flat_map(|pod| &pod.instances).map(|one| (&one.id, one.status_since));
+        let starts = of_apps.chain(of_pods).filter_map(|(id, start)| Some((id.clone(), start?))).collect();
+        let run_specs = apps.into_iter().map(RunSpec::from).chain(pods.into_iter().map(RunSpec::from));
+        Ok((run_specs.collect(), starts))
+    }
+
+    async fn apps_and_pods(&self, deadline: Instant) -> Result<(Vec<AppReply>, Vec<PodReply>), Error> {
+        let (apps, pods) = tokio::try_join!(
+            self.daemon.get("/v2/apps?embed=apps.tasks&embed=apps.lastTaskFailure", deadline),
+            self.daemon.get("/v2/pods/::status", deadline),
+        )?;
+        let apps = apps.json::<AppsReply>()?.apps;
+        let pods: Vec<PodReply> = if is_unknown_path(&pods) { Vec::new() } else { pods.json()? };
+        Ok((apps, pods))
     }
 
     /// Returns the state of an application or a pod, or `None` if it does not exist.

@@ -107,6 +107,18 @@ impl Unfinished {
         self.failures.iter().find(is_limit)?.advice()
     }
 
+    /// Returns the first error because of which a node is missing.
+    pub fn error_of(&self, host_name: &str) -> Option<&StepError> {
+        let missing = self.missing.iter().find(|missing| missing.node == host_name)?;
+        let is_cause = |failure: &&Failure| match &failure.error {
+            StepError::Unhealthy { lacking, .. } => {
+                lacking.iter().any(|(node, why)| *node == missing.node && *why == missing.why)
+            }
+            _ => failure.to_string() == missing.why,
+        };
+        self.failures.iter().find(is_cause).map(|failure| &failure.error)
+    }
+
     /// Adds the nodes that are missing because of a failure.
     pub(super) fn add_missing_nodes(&mut self, host_name: Option<&str>, failure: &Failure) {
         let lacking = match (&failure.error, host_name) {

@@ -119,10 +119,13 @@ impl<'a> AgentChoice<'a> {
 
     /// Returns the ranges that take the place of the groups' numbers. There are none if the numbers are those of the record.
     fn ranges(&self) -> AgentRanges {
-        match self.desired.resize() {
-            Some(_) => AgentRanges::new(),
-            None => self.desired.agent_ranges(self.observed),
+        if self.desired.resize().is_some() {
+            return AgentRanges::new();
         }
+        // The minimum of a range that has yet to be applied is no fixed size either.
+        let mut ranges = self.desired.spec.agent_ranges.clone();
+        ranges.extend(self.desired.agent_ranges(self.observed));
+        ranges
     }
 
     /// Counts the agents of a group that exist, are lost, or return from a backup.

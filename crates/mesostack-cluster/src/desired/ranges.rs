@@ -10,7 +10,7 @@ use crate::state::Observed;
 /// The source of the groups' sizes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) enum Sizes {
-    /// The applied ranges, and the file's numbers for the other groups.
+    /// The applied ranges, and the file's numbers or ranges for the other groups.
     #[default]
     AppliedRanges,
     /// The file, whose ranges become the applied ranges.

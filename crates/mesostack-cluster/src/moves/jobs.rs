@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, fmt, net::Ipv4Addr, time::Duration};
 use mesos::{Amounts, Instance, RunSpec};
 use mesostack_config::lengthened;
 use mesostack_messages::counted;
-use mesostack_node::{JOB_LABEL, NodeEndpoint, Nodes, Workloads, schedules::is_schedule};
+use mesostack_node::{NodeEndpoint, Nodes, Workloads, is_job, schedules::is_schedule};
 use tokio::time::{Instant, sleep};
 
 use super::{forecast::give_back, room::address_of};
@@ -56,7 +56,7 @@ impl Jobs {
         };
         let mut running = Vec::new();
         let mut await_registration = false;
-        for job in run_specs.extract_if(.., |spec| spec.labels.contains_key(JOB_LABEL)) {
+        for job in run_specs.extract_if(.., |spec| is_job(spec)) {
             for instance in active(&job) {
                 let agent = agents.iter_mut().find(|agent| agent.agent.id == instance.agent_id);
                 await_registration |= agent.is_none() && workloads.capacity.expects_agents;
@@ -93,7 +93,7 @@ fn active(spec: &RunSpec) -> impl Iterator<Item = &Instance> {
 }
 
 fn expects_jobs(run_specs: &[RunSpec]) -> bool {
-    run_specs.iter().any(|spec| spec.labels.contains_key(JOB_LABEL) || is_schedule(spec))
+    run_specs.iter().any(|spec| is_job(spec) || is_schedule(spec))
 }
 
 /// Asks Mesos and Marathon. Asks a second time if a job may be starting or ending, since Mesos then counts a task that Marathon

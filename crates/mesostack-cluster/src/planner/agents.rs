@@ -19,6 +19,7 @@ const OTHER_VALUES_HELP: &str =
 pub(crate) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Obstacle>) {
     check_addresses_and_ports(desired, observed, obstacles);
     check_removals(desired, observed, obstacles);
+    check_groups_of_ranges(desired, observed, obstacles);
     let missing = |node: &&NodeName| desired.machine(&node::host_name_of(&desired.spec, **node)).is_none();
     for node in desired.changes.replace.iter().filter(missing) {
         let obstacle = match node.role {
@@ -32,6 +33,18 @@ pub(crate) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<
             }
         };
         obstacles.push(obstacle.into());
+    }
+}
+
+/// Reports the groups whose agents the command would remove although their ranges stay.
+fn check_groups_of_ranges(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Obstacle>) {
+    if desired.changes.only.is_some() || desired.resize().is_some() {
+        return;
+    }
+    for group in desired.agent_ranges(observed).keys().flatten() {
+        if desired.spec.cluster.group(group).is_none() {
+            obstacles.push(AgentObstacle::LacksScaledGroup { group }.into());
+        }
     }
 }
 
@@ -136,6 +149,8 @@ enum AgentObstacle<'a> {
     SameAsInterface { name: NodeName },
     #[error("{master} is a master, and only agents can be removed by name")]
     RemovesMaster { master: NodeName },
+    #[error("the file lacks the group {}, which the cluster scales", .group.escape_debug())]
+    LacksScaledGroup { group: &'a str },
     #[error(
         "without {} {}{}, but the file says {wanted}",
         removed_agents(.remove, .leaving), there_are(*.left), in_group(*.group)
@@ -169,6 +184,9 @@ impl From<AgentObstacle<'_>> for Obstacle {
             AgentObstacle::RemovesMaster { .. } => Self::new("cluster.masters", message).with_help(
                 "to remove masters, lower `masters` in the file; the masters with the highest numbers are \
                  removed",
+            ),
+            AgentObstacle::LacksScaledGroup { .. } => Self::new("cluster", message).with_help(
+                "get the team's present mesostack.toml, or remove the group with `mesostack apply` first",
             ),
             AgentObstacle::OtherCountLeft { group, left, wanted, .. } => {
                 Self::new(&key_of_count(group), message).with_help(count_help(group, left, wanted))

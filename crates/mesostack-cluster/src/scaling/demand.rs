@@ -4,18 +4,16 @@
 
 use std::collections::BTreeSet;
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::SignedDuration;
 use mesos::{CountedQueue, Health, Instance, QueueEntry, RunSpec};
-use mesostack_node::{JOB_LABEL, Load};
+use mesostack_node::{Load, is_job};
 
 use crate::moves::largest_first;
 
 /// The time without a launch after which instances count as waiting. Marathon asks for new offers every five seconds.
 const LAUNCH_TIME: SignedDuration = SignedDuration::from_secs(5);
-/// The time for which a failed task counts. Marathon's longest delay between launches is five minutes by default.
-const FAILURE_TIME: SignedDuration = SignedDuration::from_mins(10);
-/// The number of launches of an instance that has ended more than once.
-const REPEATED_LAUNCHES: u32 = 3;
+/// The time for which one instance has to run to show that its application can work.
+const STEADY_TIME: SignedDuration = SignedDuration::from_mins(10);
 
 #[derive(Default)]
 pub(super) struct Demand<'a> {
@@ -40,11 +38,11 @@ impl<'a> Demand<'a> {
             let Some(queued) = counts.get(&spec.id) else { continue };
             let Some(entry) = queue.entries.iter().find(|entry| entry.id == spec.id) else { continue };
             // A job that has run stays in the queue until its removal, and does not run again.
-            if spec.labels.contains_key(JOB_LABEL) && !(spec.instances.is_empty() && entry.delay.is_zero()) {
+            if is_job(spec) && !(spec.instances.is_empty() && entry.delay.is_zero()) {
                 continue;
             }
             let instances = without_agent(spec, *queued as usize);
-            if keeps_failing(spec, entry, queue.read_at) {
+            if keeps_failing(spec, entry, load) {
                 demand.failing.insert(spec.id.clone());
             } else if instances > 0 {
                 let is_early = queue.read_at.duration_since(entry.waits_since) < LAUNCH_TIME;
@@ -70,16 +68,19 @@ fn without_agent(spec: &RunSpec, queued: usize) -> usize {
     queued.min(wanted.saturating_sub(active().count()))
 }
 
-/// Returns true if Marathon delays the launches, or if tasks fail while no instance works reliably.
-fn keeps_failing(spec: &RunSpec, entry: &QueueEntry, now: Timestamp) -> bool {
-    let is_repeated = |instance: &Instance| instance.launches >= REPEATED_LAUNCHES;
-    let has_reliable_instance =
-        spec.instances.iter().any(|instance| instance.is_ready && !is_repeated(instance));
-    let has_failed =
-        spec.last_failure.as_ref().is_some_and(|failure| now.duration_since(failure.at) < FAILURE_TIME);
-    // Marathon records no failure when Mesos ends a task for its health check.
-    let mut unready = spec.instances.iter().filter(|instance| instance.is_active && !instance.is_ready);
-    let is_unhealthy =
-        unready.any(|instance| is_repeated(instance) || instance.health == Some(Health::Failing));
-    !entry.delay.is_zero() || !has_reliable_instance && (has_failed || is_unhealthy)
+/// Returns true if Marathon delays the launches, or if tasks end while no instance runs steadily.
+fn keeps_failing(spec: &RunSpec, entry: &QueueEntry, load: &Load) -> bool {
+    let now = load.launches.queue.read_at;
+    let has_instance = |is_wanted: &dyn Fn(&Instance) -> bool| spec.instances.iter().any(is_wanted);
+    let is_old = |one: &Instance| {
+        load.starts.get(&one.id).is_some_and(|start| now.duration_since(*start) >= STEADY_TIME)
+    };
+    let is_steady = has_instance(&|one| one.is_ready && is_old(one));
+    let has_failed = spec.last_failure.as_ref().is_some_and(|failure| failure.is_recent(now));
+    // A stop of the cluster leads to a launch too. Marathon records no failure when Mesos ends a task for its health check.
+    let ends_again =
+        has_instance(&|one| one.has_ended_repeatedly() && (has_failed || one.is_active && !one.is_ready));
+    let is_unhealthy = has_instance(&|one| one.is_active && one.health == Some(Health::Failing));
+    let does_not_start = !has_instance(&|one| one.is_ready) && (has_failed || is_unhealthy);
+    !entry.delay.is_zero() || does_not_start || ends_again && !is_steady
 }

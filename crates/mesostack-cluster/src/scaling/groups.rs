@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use mesos::{AgentCapacity, Amounts};
 use mesostack_config::{AgentRange, NodeName, Role};
 
-use super::{Situation, Verdict, verdict::Reason};
+use super::{Situation, Verdict, unmovable_task_on_host, verdict::Reason};
 use crate::{
     moves::address_of,
     record::{MoveRecord, RecordedNode, ranges::GrowthPause},
@@ -42,6 +42,8 @@ pub(super) enum Stage {
     Member,
     /// The agent's removal has begun, and can be taken back.
     Leaving,
+    /// The agent's removal cannot be taken back, as when Mesos does not reach the agent, and waits for a task that cannot move.
+    Occupied,
     /// The agent's removal has to be finished.
     Drained,
 }
@@ -95,7 +97,8 @@ impl<'a> Group<'a> {
     }
 
     pub(super) fn verdict(&self, reasons: Vec<Reason>) -> Verdict {
-        let agents = self.in_stage(Stage::Member).count() + self.in_stage(Stage::Leaving).count();
+        let undrained = [Stage::Member, Stage::Leaving, Stage::Occupied];
+        let agents = self.agents.iter().filter(|agent| undrained.contains(&agent.stage)).count();
         Verdict { group: self.name.clone(), range: self.range, agents, reasons }
     }
 }
@@ -122,8 +125,15 @@ impl Stage {
                 listed.agent.takes_tasks()
                     || observed.record().moves().any(|record| Some(record) == deactivation)
             });
-            Some(if is_undrained && observed.is_in_service(host_name) {
+            let is_occupied = situation
+                .load
+                .is_some_and(|load| unmovable_task_on_host(host_name, registered, &load.run_specs).is_some());
+            Some(if !observed.is_in_service(host_name) {
+                Self::Drained
+            } else if is_undrained {
                 Self::Leaving
+            } else if is_occupied {
+                Self::Occupied
             } else {
                 Self::Drained
             })

@@ -6,8 +6,8 @@ use std::{
 };
 
 use mesos::{AgentCapacity, RunSpec};
-use mesostack_config::{NodeName, Role};
-use mesostack_node::Load;
+use mesostack_config::{NodeName, Role, Spec};
+use mesostack_node::{Load, attributes_of_new_agent};
 
 use super::{
     Situation,
@@ -141,6 +141,17 @@ fn unregistered(group: &Group<'_>) -> usize {
     group.in_stage(Stage::Joining).filter(|agent| agent.registered.is_none()).count()
 }
 
+/// Returns the group's smallest agent with the file's attributes, since a new agent gets its flags from the file.
+fn model_of(group: &Group<'_>, file: &Spec) -> Option<AgentCapacity> {
+    let mut model = (*group.models.first()?).clone();
+    // If the file lacks the whole group, the growth is refused with that reason.
+    if group.name.as_ref().is_none_or(|name| file.cluster.group(name).is_some()) {
+        let flags = file.flags_of_group(group.name.as_deref());
+        model.attributes = attributes_of_new_agent(&flags, &model.attributes);
+    }
+    Some(model)
+}
+
 /// Adds a model for each agent that a group may get. Returns the groups with the smallest agents first.
 fn add_models(
     situation: &Situation<'_>,
@@ -153,7 +164,7 @@ fn add_models(
     let mut unused_numbers = (1..=u16::MAX).rev().cycle();
     let mut all = Vec::new();
     for (index, group) in groups.iter().enumerate() {
-        let Some(&model) = group.models.first() else { continue };
+        let Some(model) = model_of(group, &situation.desired.spec) else { continue };
         let allowed = match group.pause {
             Some(_) => 0,
             None => usize::from(group.range.max).saturating_sub(group.agents.len()) + unregistered(group),

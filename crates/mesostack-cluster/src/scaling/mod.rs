@@ -19,7 +19,7 @@ use jiff::Timestamp;
 use mesostack_config::NodeName;
 use mesostack_node::Load;
 
-pub(crate) use self::shrinking::unmovable_task;
+pub(crate) use self::shrinking::unmovable_task_on_host;
 pub use self::verdict::Verdict;
 use self::{
     demand::Demand,
@@ -37,7 +37,7 @@ pub use crate::{desired::Resize, record::ranges::GrowthFailure};
 /// Input of the decision.
 #[derive(Clone, Copy, Debug)]
 pub struct Situation<'a> {
-    /// The file, which gives only the names and addresses of agents.
+    /// The file, which gives only the names and addresses of agents, and the attributes of new agents.
     pub desired: &'a Desired,
     pub observed: &'a Observed,
     /// `None` if the leading master or Marathon has not answered.
@@ -74,8 +74,16 @@ pub struct Decision {
 impl Decision {
     /// Returns true if the load is not known until an election has ended.
     pub fn awaits_election(&self) -> bool {
-        let mut reasons = self.verdicts.iter().flat_map(|verdict| &verdict.reasons);
-        reasons.any(|reason| matches!(reason, Reason::Held(Hold::NoLeader | Hold::AgentsReturning)))
+        self.reasons().any(|reason| matches!(reason, Reason::Held(Hold::NoLeader | Hold::AgentsReturning)))
+    }
+
+    /// Returns true if a file with other attributes could lead to new agents.
+    pub fn depends_on_file(&self) -> bool {
+        self.reasons().any(|reason| matches!(reason, Reason::FitsNoAgent { .. }))
+    }
+
+    fn reasons(&self) -> impl Iterator<Item = &Reason> {
+        self.verdicts.iter().flat_map(|verdict| &verdict.reasons)
     }
 }
 
@@ -149,6 +157,7 @@ fn next_change(groups: &[Group<'_>], growth: &Growth, shrinking: &Shrinking) -> 
 fn main_reason(group: &Group<'_>, growth: &GroupGrowth, shrinking: &Shrinking) -> Reason {
     let joining = group.names_in(Stage::Joining);
     let leaving = &group.names_in(Stage::Leaving) | &group.names_in(Stage::Drained);
+    let occupied = group.names_in(Stage::Occupied);
     let members = group.names_in(Stage::Member);
     let unneeded = &members & &shrinking.unneeded;
     let has_failed_agents = !joining.is_empty() || !group.names_in(Stage::Failed).is_empty();
@@ -168,6 +177,8 @@ fn main_reason(group: &Group<'_>, growth: &GroupGrowth, shrinking: &Shrinking) -
         Reason::Leaving { agents: leaving }
     } else if !growth.left_waiting.is_empty() {
         Reason::AtMaximum { applications: growth.left_waiting.clone() }
+    } else if !occupied.is_empty() {
+        Reason::Occupied { agents: occupied }
     } else if group.models.is_empty() {
         Reason::NoRegisteredAgent
     } else if !growth.awaited_by.is_empty() {

@@ -5,9 +5,9 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use mesos::{AgentCapacity, Amounts, RunSpec};
+use mesos::{AgentCapacity, Amounts, Instance, RunSpec};
 use mesostack_config::{Node, NodeName};
-use mesostack_node::{JOB_LABEL, Load};
+use mesostack_node::{Load, is_job};
 
 use super::{
     Situation,
@@ -129,12 +129,26 @@ fn tasks_on<'a>(agent: &AgentCapacity, run_specs: &'a [RunSpec]) -> impl Iterato
 }
 
 /// Looks for a job or another framework's task on an agent. All used resources beyond Marathon's tasks count as such a task.
-pub(crate) fn unmovable_task(agent: &AgentCapacity, run_specs: &[RunSpec]) -> Option<Need> {
-    if let Some(job) = tasks_on(agent, run_specs).find(|spec| spec.labels.contains_key(JOB_LABEL)) {
+fn unmovable_task(agent: &AgentCapacity, run_specs: &[RunSpec]) -> Option<Need> {
+    if let Some(job) = tasks_on(agent, run_specs).find(|spec| is_job(spec)) {
         return Some(Need::Job(job.id.clone()));
     }
     let of_marathon = tasks_on(agent, run_specs).map(|spec| spec.needs.amounts).sum::<Amounts>();
     (!of_marathon.covers(agent.used)).then_some(Need::OtherFramework)
+}
+
+/// Looks for an [`unmovable_task`] on the agents that Mesos has `listed` at a machine's address, and for a job by the machine's host name.
+/// Mesos does not list an unreachable agent, but Marathon still lists that agent's job.
+pub(crate) fn unmovable_task_on_host<'a>(
+    host_name: &str,
+    listed: impl IntoIterator<Item = &'a AgentCapacity>,
+    run_specs: &[RunSpec],
+) -> Option<Need> {
+    let may_run = |one: &Instance| one.host == host_name && (one.is_active || one.is_unreachable);
+    match run_specs.iter().find(|spec| is_job(spec) && spec.instances.iter().any(may_run)) {
+        Some(job) => Some(Need::Job(job.id.clone())),
+        None => listed.into_iter().find_map(|agent| unmovable_task(agent, run_specs)),
+    }
 }
 
 /// Returns the first application that would lose an instance, if only for a moment, when these agents leave together.

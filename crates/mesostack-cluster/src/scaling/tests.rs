@@ -56,6 +56,7 @@ impl Case {
             empty_agents: agents,
             volumes: Vec::new(),
             run_specs: Vec::new(),
+            starts: BTreeMap::new(),
             launches: CountedQueue {
                 queue: Queue { read_at: NOW, entries: Vec::new() },
                 counts: BTreeMap::new(),
@@ -84,7 +85,10 @@ impl Case {
         for agent in agents {
             self.use_processors(*agent, processors);
             let agent_id = format!("agent-{agent}");
+            let task = format!("{id}.{}", instances.len());
+            self.load.starts.insert(task.clone(), NOW - SignedDuration::from_mins(1));
             instances.push(Instance {
+                id: task,
                 agent_id,
                 is_active: true,
                 is_running: true,
@@ -215,13 +219,51 @@ fn a_task_that_no_new_agent_could_take_adds_no_agent_and_keeps_no_agent() {
 }
 
 #[test]
+fn a_new_agent_has_only_the_attributes_that_the_file_gives() {
+    let needing = |name: &str, value: &str, of_file: &str| {
+        let mut case =
+            Case::new(1, &format!("[mesos.agent]\nattributes = '{of_file}'")).with("/web", 4.0, &[1], 1);
+        for agent in case.load.capacity.agents.iter_mut().chain(&mut case.load.empty_agents) {
+            agent.attributes.insert(name.to_owned(), value.to_owned());
+        }
+        case.spec().needs.constraints = constraint(name, "IS", value);
+        case
+    };
+    needing("rack", "r1", "rack:r1").expect("+2", "");
+    needing("row", "7", "row:7.0").expect("+2", "");
+    needing("image", "first", "rack:r1").expect("+2", "");
+    let unlike = |case: &mut Case| case.spec().needs.constraints = constraint("rack", "UNLIKE", "r.*");
+    needing("rack", "r1", "rack:r2").changed(unlike).expect("", "no new agent would have");
+    for outdated in ["rack:r2", "row:7"] {
+        let case = needing("rack", "r1", outdated);
+        case.expect("", "no new agent would have");
+        assert!(case.decide_after(TEN_MINUTES).depends_on_file());
+    }
+}
+
+#[test]
+fn only_an_election_makes_a_decision_worth_waiting_for() {
+    let awaits = |case: Case| case.decide_after(TEN_MINUTES).awaits_election();
+    assert!(awaits(full(2).changed(|case| case.load.capacity.expects_agents = true)));
+    assert!(!awaits(full(2)));
+    assert!(!awaits(full(2).changed(|case| case.write(Entry::Stopped(NOW).tag()))));
+    let Case { desired, observed, .. } = &full(2);
+    let leaderless = Situation { desired, observed, load: None, unneeded_for: &BTreeMap::new(), now: NOW };
+    assert!(decide(&leaderless).awaits_election());
+}
+
+#[test]
 fn a_task_that_keeps_failing_adds_no_agent() {
     let failure = || Some(TaskFailure { at: NOW, host: None, message: "exit 1".to_owned() });
     let mut case = full(1);
     case.spec().last_failure = failure();
     case.expect("+2", "");
-    case.spec().instances.iter_mut().for_each(|instance| instance.launches = 3);
+    case.spec().instances[0].launches = 3;
     case.expect("", "/web, whose tasks keep failing");
+    case.spec().last_failure = None;
+    case.expect("+2", "");
+    case.spec().instances[0].is_ready = false;
+    case.expect("", "keep failing");
     full(1).changed(|case| case.entry().delay = TEN_MINUTES).expect("", "keep failing");
     let mut unhealthy = full(1);
     for instance in &mut unhealthy.spec().instances {
@@ -229,6 +271,15 @@ fn a_task_that_keeps_failing_adds_no_agent() {
         instance.health = Some(Health::Failing);
     }
     unhealthy.expect("", "keep failing");
+}
+
+#[test]
+fn a_failure_holds_no_agent_back_while_another_instance_runs_steadily() {
+    let mut case = full(1);
+    case.spec().last_failure = Some(TaskFailure { at: NOW, host: None, message: "exit 1".to_owned() });
+    case.spec().instances.iter_mut().for_each(|instance| instance.launches = 3);
+    case.load.starts.insert("/web.1".to_owned(), NOW - TEN_MINUTES);
+    case.expect("+2", "");
 }
 
 #[test]

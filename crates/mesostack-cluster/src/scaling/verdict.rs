@@ -29,6 +29,7 @@ pub(super) enum Reason {
     Joining { agents: BTreeSet<NodeName> },
     Unneeded { agents: BTreeSet<NodeName>, after: String },
     Leaving { agents: BTreeSet<NodeName> },
+    Occupied { agents: BTreeSet<NodeName> },
     Held(Hold),
     Paused(GrowthPause),
     AtMaximum { applications: BTreeSet<String> },
@@ -100,6 +101,7 @@ impl Reason {
             Self::Joining { .. } => "joining",
             Self::Unneeded { .. } => "unneeded",
             Self::Leaving { .. } => "leaving",
+            Self::Occupied { .. } => "occupied",
             Self::Held(_) => "held",
             Self::Paused(pause) if pause.needs_apply() => "given_up",
             Self::Paused(_) => "paused",
@@ -133,6 +135,11 @@ impl fmt::Display for Reason {
                 join_first_few(agents)
             ),
             Self::Leaving { agents } => write!(f, "the removal of {} has begun", join_first_few(agents)),
+            Self::Occupied { agents } => write!(
+                f,
+                "the removal of {} waits for the end of a job, or of another framework's task",
+                join_first_few(agents)
+            ),
             Self::Held(hold) => hold.fmt(f),
             Self::Paused(pause) if pause.needs_apply() => write!(
                 f,

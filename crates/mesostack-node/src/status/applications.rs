@@ -21,12 +21,8 @@ use crate::{
 
 /// Longest wait for an offer in an ordinary deployment. Marathon asks for new offers every five seconds.
 const OFFER_TIME: SignedDuration = SignedDuration::from_secs(20);
-/// Time for which a failure explains missing instances.
-const FAILURE_TIME: SignedDuration = SignedDuration::from_mins(10);
 /// Time for which a failure counts although the instance runs again, if it has failed before.
 const REPEATED_FAILURE_TIME: SignedDuration = SignedDuration::from_mins(1);
-/// Number of launches of an instance that has failed more than once.
-const REPEATED_LAUNCHES: u32 = 3;
 /// Beginning of the message for a task that Marathon has asked for and that Mesos no longer has, as after a restore.
 const RECONCILIATION: &str = "Reconciliation:";
 /// Largest number of characters of a message from Mesos.
@@ -222,10 +218,10 @@ fn task_cause(spec: &RunSpec, entry: Option<&QueueEntry>, now: Timestamp) -> Opt
     let is_delayed = entry.is_some_and(|entry| !entry.delay.is_zero());
     let running = spec.instances.iter().filter(|instance| instance.is_running).count();
     let is_incomplete = spec.is_deploying || entry.is_some() || running < spec.wanted as usize;
-    let is_repeated = spec.instances.iter().any(|instance| instance.launches >= REPEATED_LAUNCHES);
+    let is_repeated = spec.instances.iter().any(Instance::has_ended_repeatedly);
     let failure = spec.last_failure.as_ref().filter(|failure| {
         let age = now.duration_since(failure.at);
-        let is_current = Some(failure.at) >= spec.changed_at && age < FAILURE_TIME;
+        let is_current = Some(failure.at) >= spec.changed_at && failure.is_recent(now);
         let is_replaced = failure.message.starts_with(RECONCILIATION) && running >= spec.wanted as usize;
         !is_replaced
             && (is_delayed || is_incomplete && is_current || is_repeated && age < REPEATED_FAILURE_TIME)

@@ -112,6 +112,10 @@ impl Healer<'_> {
                 self.scaling.note_removal(&changed);
             }
             changed?;
+        } else if decision.depends_on_file()
+            && let Ok(document) = read_file()
+        {
+            self.use_file(document);
         }
         Ok(if decision.change.is_some() || decision.is_early { SHORT_INTERVAL } else { INTERVAL })
     }

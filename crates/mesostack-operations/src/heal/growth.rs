@@ -115,8 +115,13 @@ fn failure_of(host_name: &str, observed: &Observed, error: Option<&Report>) -> G
     let own = run.missing.iter().find(|missing| missing.node == host_name).map(|missing| missing.why.clone());
     let cause =
         own.or_else(|| run.failures.first().map(ToString::to_string)).unwrap_or_else(|| run.to_string());
-    let has_run = observed.machine(host_name).is_some_and(|machine| machine.state == MachineState::Running);
-    if has_run && run.failures.iter().any(|failure| !matches!(failure.error, StepError::Cloud(_))) {
+    let is_running =
+        observed.machine(host_name).is_some_and(|machine| machine.state == MachineState::Running);
+    let is_only_refused = run.failures.iter().all(|failure| matches!(failure.error, StepError::Cloud(_)));
+    // A machine can stop by itself after its start.
+    let has_started =
+        matches!(run.error_of(host_name), Some(StepError::Node(_) | StepError::Unhealthy { .. }));
+    if has_started || is_running && !is_only_refused {
         GrowthFailure::NotRegistered(cause)
     } else {
         GrowthFailure::Refused(run.failures.iter().find_map(Failure::advice).unwrap_or(cause))

@@ -51,6 +51,8 @@ pub(crate) struct Scheduler {
     pub(crate) other_tasks: BTreeSet<String>,
     /// Agents whose new machines do not register.
     pub(crate) unregistered: BTreeSet<String>,
+    /// Agents that Mesos has marked as unreachable, and whose tasks keep running.
+    pub(crate) unreachable: BTreeSet<String>,
 }
 
 #[derive(Clone, Debug)]
@@ -69,6 +71,8 @@ pub(crate) struct Application {
     pub(crate) wanted: u32,
     /// True for the constraint `hostname:UNIQUE`.
     is_unique: bool,
+    /// Further constraints, which Marathon lists, and which the placement ignores.
+    pub(crate) constraints: Vec<Constraint>,
     forbids_extra_instances: bool,
     /// The labels of an application without a health check. Marathon calls its tasks ready at once.
     unchecked: Option<BTreeMap<String, String>>,
@@ -113,6 +117,7 @@ impl Application {
             kind,
             wanted,
             is_unique,
+            constraints: Vec::new(),
             forbids_extra_instances,
             unchecked: None,
             restored_instance: None,
@@ -145,6 +150,18 @@ impl Application {
     /// Removes the health check, and sets one label.
     pub(crate) fn labelled(self, key: &str, value: &str) -> Self {
         Self { unchecked: Some([(key.to_owned(), value.to_owned())].into()), ..self }
+    }
+
+    /// Adds a task that runs on this agent.
+    pub(crate) fn running_on(mut self, agent: &str) -> Self {
+        self.launches += 1;
+        self.tasks.push(Task {
+            id: "task-0".to_owned(),
+            launches: 1,
+            agent: Some(agent.to_owned()),
+            ready_at: Some(Instant::now()),
+        });
+        self
     }
 
     /// Returns the agent of its first task.
@@ -294,7 +311,8 @@ impl Scheduler {
     pub(crate) fn workloads(&mut self) -> Workloads {
         self.place();
         let processors = |count: usize| Amounts::of("cpus", count as f64);
-        let agents = self.agents.iter().map(|(name, agent)| AgentCapacity {
+        let reachable = self.agents.iter().filter(|(name, _)| !self.unreachable.contains(*name));
+        let agents = reachable.map(|(name, agent)| AgentCapacity {
             agent: RegisteredAgent {
                 id: agent.id.clone(),
                 hostname: name.clone(),
@@ -310,18 +328,22 @@ impl Scheduler {
             used_ports: Vec::new(),
         });
         let instance = |application: &Application, task: &Task| {
-            let agent_id = self.agents[task.agent.as_ref()?].id.clone();
+            let agent = task.agent.as_ref()?;
+            let agent_id = self.agents[agent].id.clone();
+            let is_unreachable = self.unreachable.contains(agent);
             let id = task.id.clone();
             let launches = task.launches;
-            let is_ready = task.is_ready() || application.unchecked.is_some();
+            let is_ready = !is_unreachable && (task.is_ready() || application.unchecked.is_some());
             Some(Instance {
                 id,
                 agent_id,
                 launches,
                 is_ready,
                 defined_ports: vec![Some(task.port())],
-                is_running: true,
-                is_active: true,
+                host: format!("mesos-{agent}"),
+                is_running: !is_unreachable,
+                is_active: !is_unreachable,
+                is_unreachable,
                 ..Instance::default()
             })
         };
@@ -355,7 +377,12 @@ impl Scheduler {
             last_failure: self.failures.get(id).cloned(),
             needs: Needs {
                 amounts: processors(1),
-                constraints: application.is_unique.then(unique).into_iter().collect(),
+                constraints: application
+                    .is_unique
+                    .then(unique)
+                    .into_iter()
+                    .chain(application.constraints.clone())
+                    .collect(),
                 roles: vec!["*".to_owned()],
                 forbids_extra_instances: application.forbids_extra_instances,
                 is_resident: application.restored_instance.is_some(),
@@ -393,7 +420,10 @@ impl Scheduler {
             });
         }
         let empty_agents = capacity.agents.iter().map(empty).collect();
-        Some(Load { capacity, empty_agents, volumes, run_specs: run_specs?, launches })
+        let tasks = self.applications.values().flat_map(|application| &application.tasks);
+        let starts =
+            tasks.filter_map(|task| Some((task.id.clone(), read_at - task.ready_at?.elapsed()))).collect();
+        Some(Load { capacity, empty_agents, volumes, run_specs: run_specs?, starts, launches })
     }
 
     /// Removes the agents whose machines are gone, as the leading master does after a while.

@@ -42,6 +42,7 @@ impl Mover {
         let will_drain = self.is_busy() && self.spreading.is_empty();
         let mut closed = self.departures.clone();
         closed.retain(|agent, leaving| will_drain && leaving.stage < Stage::Free && self.is_closed(*agent));
+        closed.retain(|_, leaving| !leaving.departure.stays_for_jobs);
         let waits = &mut self.job_waits;
         waits.interval = now - waits.checked_at.replace(now).unwrap_or(now);
         if !waits.waiting_agents.is_empty() {

@@ -43,6 +43,8 @@ pub(crate) struct Departure {
     pub(crate) returns: bool,
     /// True if it has its tag already, and so leaves together with the others that have one.
     pub(crate) is_marked: bool,
+    /// True if a job keeps the agent in the cluster, so that the moves need not wait for the job.
+    pub(crate) stays_for_jobs: bool,
 }
 
 /// The progress of an agent that leaves.
@@ -165,7 +167,7 @@ impl Mover {
     pub(crate) fn spread(&mut self, crowded: &[Crowded], now: Instant) {
         self.resume(now);
         self.spreading = crowded.iter().map(|application| application.id.clone()).collect();
-        let departure = Departure { returns: true, is_marked: false };
+        let departure = Departure { returns: true, is_marked: false, stays_for_jobs: false };
         let moving = LeavingAgent { departure, stage: Stage::Moving };
         self.departures.extend(crowded.iter().map(|application| (application.agent, moving)));
     }

@@ -9,7 +9,7 @@ use mesostack_messages::{
     counted,
     events::{Event, Work},
 };
-use mesostack_node::{ChangeOutcome, DrainOutcome, JOB_LABEL, WorkloadChange};
+use mesostack_node::{ChangeOutcome, DrainOutcome, WorkloadChange, is_job};
 use serde::Serialize;
 use tokio::time::Instant;
 
@@ -273,7 +273,7 @@ impl RunContext<'_> {
 /// Returns true if an application or a pod has fewer ready instances than wanted. A job does not run a second time.
 fn lacks_instances(spec: &RunSpec) -> bool {
     let ready = spec.instances.iter().filter(|instance| instance.is_ready).count();
-    ready < spec.wanted as usize && !spec.labels.contains_key(JOB_LABEL)
+    ready < spec.wanted as usize && !is_job(spec)
 }
 
 /// Returns true if the text of Mesos' refusal says that the agent is draining.

@@ -84,7 +84,7 @@ impl RunContext<'_> {
             marked_departure(&self.desired, &self.host_name(agent))
         } else {
             self.wait_for_turn(work, agent, way).await?;
-            Departure { returns: true, is_marked: false }
+            Departure { returns: true, is_marked: false, stays_for_jobs: false }
         };
         self.check_volumes_or_keep(work, agent).await?;
         self.move_tasks(work, agent, departure).await

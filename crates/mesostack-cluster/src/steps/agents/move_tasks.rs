@@ -115,7 +115,11 @@ impl Moves {
 
 /// Returns the departure of an agent that has its tag already.
 pub(super) fn marked_departure(desired: &Desired, host_name: &str) -> Departure {
-    Departure { returns: desired.machine(host_name).is_some(), is_marked: true }
+    Departure {
+        returns: desired.machine(host_name).is_some(),
+        is_marked: true,
+        stays_for_jobs: desired.shrinks_by(host_name),
+    }
 }
 
 /// Returns the addresses of the agents whose machines do not have the image of new machines.

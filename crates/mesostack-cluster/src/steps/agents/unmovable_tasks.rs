@@ -8,7 +8,7 @@ use mesostack_node::Workloads;
 use tokio::time::Instant;
 
 use super::{Check, Deadline, RunContext};
-use crate::{engine::StepError, moves::address_of, scaling::unmovable_task};
+use crate::{engine::StepError, moves::address_of, scaling::unmovable_task_on_host};
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The time in which the agent has to become free. A killed task of Marathon looks like another framework's task until it has ended.
@@ -17,16 +17,20 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 impl RunContext<'_> {
     /// Checks that an agent which scaling removes has only tasks that can move. If the check fails, the agent takes tasks again.
     pub(super) async fn check_tasks_or_keep(&self, work: &Work, agent: &Node) -> Result<(), StepError> {
-        if !self.desired.shrinks_by(&self.host_name(agent)) {
+        let host_name = self.host_name(agent);
+        if !self.desired.shrinks_by(&host_name) {
             return Ok(());
         }
         let time = Instant::now() + lengthened(TIMEOUT);
         let check = async || {
             let why = match self.nodes()?.workloads(&self.reachable_masters()).await {
+                Some(Workloads { capacity, .. }) if capacity.expects_agents => {
+                    "agents have yet to register with the new leading master".to_owned()
+                }
                 Some(Workloads { capacity, run_specs: Some(run_specs) }) => {
-                    let mut listed =
+                    let listed =
                         capacity.agents.iter().filter(|listed| address_of(listed) == Some(agent.address));
-                    let Some(need) = listed.find_map(|listed| unmovable_task(listed, &run_specs)) else {
+                    let Some(need) = unmovable_task_on_host(&host_name, listed, &run_specs) else {
                         return Ok(Check::Done(()));
                     };
                     format!("the agent {need}")

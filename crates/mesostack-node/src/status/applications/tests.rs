@@ -9,7 +9,7 @@ use super::*;
 use crate::scripted_http::scripted;
 
 /// Returns the problems of a Marathon that has these replies.
-async fn problems(replies: &Value) -> Vec<ApplicationProblem> {
+fn marathon(replies: &Value) -> Marathon {
     let replies = replies.clone();
     let connect = scripted(move |_, request| {
         let body = match request.uri().path() {
@@ -21,8 +21,11 @@ async fn problems(replies: &Value) -> Vec<ApplicationProblem> {
         };
         Response::builder().header("date", replies["date"].as_str().unwrap()).body(body.to_string()).unwrap()
     });
-    let marathon = Marathon::new(connect, Address::new("10.0.0.11", 8080));
-    read_problems(&marathon, Instant::now() + Duration::from_secs(5)).await.unwrap()
+    Marathon::new(connect, Address::new("10.0.0.11", 8080))
+}
+
+async fn problems(replies: &Value) -> Vec<ApplicationProblem> {
+    read_problems(&marathon(replies), Instant::now() + Duration::from_secs(5)).await.unwrap()
 }
 
 async fn causes(replies: &Value) -> Vec<ApplicationCause> {
@@ -183,4 +186,12 @@ async fn a_task_whose_agent_fetches_its_image_for_a_minute_lacks_no_offer() {
     assert_eq!(causes(&declined).await, [ApplicationCause::Starting]);
     staging["apps"][0]["tasks"] = json!([]);
     assert_eq!(causes(&staging).await, [ApplicationCause::NoOffer]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_start_of_a_task_is_found_by_the_id_of_its_instance() {
+    let replies = crash(|app| app["tasks"][0]["startedAt"] = json!("2026-12-25T18:31:23.589Z"));
+    let deadline = Instant::now() + Duration::from_secs(5);
+    let (run_specs, starts) = marathon(&replies).run_specs_and_starts(deadline).await.unwrap();
+    assert_eq!(starts[&run_specs[0].instances[0].id].to_string(), "2026-12-25T18:31:23.589Z");
 }

@@ -1,5 +1,6 @@
 //! Only `apply` changes a range, and no command undoes the scaling.
 
+use mesos::Constraint;
 use mesostack_cluster::{MoveOptions, validate};
 use mesostack_operations::upgrade::{UpgradeRequest, upgrade};
 
@@ -117,4 +118,40 @@ async fn validate_remarks_on_a_limit_below_the_maximum() {
         }
         cluster.run_apply(range(2, 5)).await;
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn replace_keeps_the_size_of_a_group_whose_range_has_yet_to_be_applied() {
+    let cluster = TestCluster::scaling(&file(1, 4)).await;
+    cluster.run_apply(Request::replacing(range(2, 6), "agent-1")).await;
+    cluster.assert_settled(&file(1, 4), 4).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_apply_removes_a_group_with_a_range() {
+    let applied = &(file(1, 2) + "[[cluster.group]]\nname = 'web'\nagents = 1\nmax_agents = 3\n");
+    let cluster = TestCluster::scaling(applied).await;
+    let request = Request::replacing(file(1, 2), "agent-1");
+    let refused = cluster.try_run(cluster.client(), Some(&request), &request).await.map(drop);
+    assert!(format!("{refused:?}").contains("lacks the group web"), "{refused:?}");
+    cluster.assert_settled(applied, 3).await;
+    cluster.run_apply(file(1, 2)).await;
+    cluster.assert_settled(&file(1, 2), 2).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_running_watcher_notices_that_its_file_has_got_a_needed_attribute() {
+    let outdated = &range(2, 5);
+    let applied = &format!("{outdated}[mesos.agent]\nattributes = 'rack:r1'\n");
+    let cluster = TestCluster::scaling(applied).await;
+    let rack = Constraint { field: "rack".to_owned(), operator: "IS".to_owned(), value: "r1".to_owned() };
+    cluster.scheduler(|scheduler| scheduler.application("/web").constraints.push(rack));
+    cluster.scale_web(12);
+    cluster.watch_for(outdated, 3).await.expect(&[], "meet the constraints of /web");
+    let command = TestCommand::of(&cluster);
+    let time_budget = TimeBudget::start(Some(3 * MINUTE));
+    let operation = Operation { time_budget, ..command.operation(&cluster, cluster.client(), outdated) };
+    let mut healer = Healer::new(operation).expect("a key");
+    Box::pin(healer.watch(&|| Ok(document(applied)))).await.expect("a run until its deadline");
+    cluster.assert_settled(applied, 3).await;
 }

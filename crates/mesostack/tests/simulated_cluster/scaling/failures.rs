@@ -1,9 +1,10 @@
 //! A failed growth leaves a healthy cluster, which grows and shrinks again.
 
 use devcloud::simulator::{Capacity, Latencies};
+use tokio::time::sleep;
 
 use super::*;
-use crate::{account_limits::Limit, test_cluster::file_with_bastion};
+use crate::{absent_masters::cut_off, account_limits::Limit, test_cluster::file_with_bastion};
 
 #[tokio::test(start_paused = true)]
 async fn a_limit_leaves_the_agents_that_fit_and_the_others_follow_later() {
@@ -82,4 +83,28 @@ async fn a_move_that_fails_keeps_its_agents_and_all_instances() {
     cluster.watch_for(file, 22).await.expect(&[], "failed");
     cluster.assert_instances("/web", 4, 4);
     cluster.assert_settled(file, 4).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn machines_that_stop_by_themselves_cause_no_endless_series_of_machines() {
+    let file = &range(2, 5);
+    let cluster = TestCluster::for_operations(ZoneConfig::simulated_time()).await.with_web(file).await;
+    cut_off(&cluster, &["agent-3"]);
+    cluster.scale_web(12);
+    let stop_new_machines = async {
+        loop {
+            sleep(Duration::from_secs(20)).await;
+            if cluster.running_agents().await > 2 {
+                cluster.stop_machine("mesos-agent-3").await;
+            }
+        }
+    };
+    let client = cluster.client();
+    tokio::select! {
+        _ = cluster.watch_over(client.clone(), file, 180) => {}
+        () = stop_new_machines => {}
+    }
+    assert_eq!(client.counts().of("deployVirtualMachine"), 3);
+    cut_off(&cluster, &[]);
+    assert!(cluster.verdicts(file).await.contains("did not register in 3 attempts"));
 }

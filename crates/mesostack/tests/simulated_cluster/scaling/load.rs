@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use mesostack_operations::stop::{start, stop};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use super::*;
 use crate::{
@@ -100,24 +100,6 @@ async fn agents_with_a_volume_or_a_task_of_another_framework_stay() {
     let reasons = "agent-4 runs a task of another framework, agent-2 has a persistent volume";
     cluster.watch_for(file, 25).await.expect(&["removed agent-1 agent-3"], reasons);
     cluster.assert_settled(file, 2).await;
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_task_of_another_framework_that_starts_after_the_decision_keeps_its_agent() {
-    let file = &range(2, 5);
-    let cluster = TestCluster::grown(file).await;
-    cluster.spread_web(4).await;
-    let start_task = async {
-        while !cluster.scheduler(|scheduler| scheduler.deactivated_agents().contains(&"agent-4")) {
-            sleep(Duration::from_millis(100)).await;
-        }
-        cluster.scheduler(|scheduler| scheduler.other_tasks.insert("agent-4".to_owned()));
-    };
-    let (watched, started) = tokio::join!(cluster.watch_for(file, 18), timeout(15 * MINUTE, start_task));
-    started.expect("the tasks of agent-4 move");
-    assert_eq!(*cluster.nodes.drained.lock().expect("no panic"), ["agent-3"], "{}", watched.shown.borrow());
-    cluster.assert_instances("/web", 4, 4);
-    cluster.assert_settled(file, 3).await;
 }
 
 #[tokio::test(start_paused = true)]

@@ -3,6 +3,7 @@
 mod commands;
 mod failures;
 mod kills;
+mod late_tasks;
 mod load;
 mod speed;
 
