@@ -2,7 +2,7 @@
 //!
 //! Each resource has a single tag, since `listSnapshots` of CloudStack 4.22 shows only one tag of a snapshot.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::{
     Id, JobLength, TagList,
@@ -155,8 +155,9 @@ impl Observed {
             let own = disks
                 .flat_map(|disk| self.snapshots.policies_of(disk))
                 .filter(|policy| policy.own_since.is_some());
-            Some(own.map(|policy| (policy.interval, policy.keep)).collect::<Policies>())
-                .filter(|all| !all.is_empty())
+            // After an interrupted `apply`, the disks can differ. The highest number is last, and so counts.
+            let sorted = own.map(|policy| (policy.interval, policy.keep)).collect::<BTreeSet<_>>();
+            Some(Policies::from_iter(sorted)).filter(|all| !all.is_empty())
         })
     }
 

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::scripted_http::scripted;
 
-/// Returns the problems of a Marathon that has these replies.
+/// Returns a Marathon that has these replies.
 fn marathon(replies: &Value) -> Marathon {
     let replies = replies.clone();
     let connect = scripted(move |_, request| {
