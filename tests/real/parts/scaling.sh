@@ -75,6 +75,14 @@ shrinks_from_limit() {
 
 grows_to_limit_and_shrinks() { grows_to_limit && ends_with 0 user_vm mesostack status && shrinks_from_limit; }
 
+# With a lower number of instances, Marathon sends SIGTERM at once. A server that exits then cuts the answer that it is sending.
+start_finishing_servers() {
+    # shellcheck disable=SC2016 # the task expands the variable
+    SERVER=$(<"$here/shared/finishing_server.py") start_with_labels web '{HAPROXY_0_VHOST: "web.example"}' \
+        '.instances = 3 | .cpus = 0.4 | .killSelection = "OLDEST_FIRST" | .env.SERVER = env.SERVER
+        | .cmd = "echo hello >index.html && exec python3 -c \"$SERVER\""'
+}
+
 part_scaling() {
     local public failures watcher
     write_file 1 2 'max_agents = 5' 'shrink_after = "20s"' '[mesos.agent]' 'resources = { cpus = 1, mem = "1GB", disk = "2GB" }' \
@@ -84,7 +92,7 @@ part_scaling() {
     log_in
     public=$(mesostack output --json | jq -r .public_ip)
     remove web huge crashing
-    start_with_labels web '{HAPROXY_0_VHOST: "web.example"}' '.instances = 3 | .cpus = 0.4 | .killSelection = "OLDEST_FIRST"'
+    start_finishing_servers
     need "a web server" soon_says_hello routed web.example
     start_watcher
 
