@@ -120,7 +120,8 @@ fn restarted(root: &Path, files: &[File]) -> Vec<String> {
     write(root, files);
     let services = Service::all().filter(|it| ["ingress", "encryption", "watch"].contains(&it.name));
     let parts = services.flat_map(|it| [it.script_before_daemons(files), it.script_after_daemons(files)]);
-    let prelude = "set -eu\nAPPLIED=/etc/\nbash() { :; }\nreload_once() { :; }\nsystemctl() { [ $1 != restart ] || echo $2; }\n";
+    let prelude = "set -eu\nAPPLIED=/etc/\nbash() { :; }\nreload_once() { :; }\nsystemctl() { :; }\n\
+                   control() { [ $1 != restart ] || echo $2; }\n";
     let script = parts.fold(Script::default().text(prelude), Script::then).into_text();
     let printed =
         output(Command::new("bash").args(["-c", &script.replace("/etc/", "etc/")]).current_dir(root));

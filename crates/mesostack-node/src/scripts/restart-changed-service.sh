@@ -4,8 +4,8 @@ if ! cat "${FILES[@]}" | cmp -s - "$APPLIED/$NAME"; then
   reload_once
   [ -e "$APPLIED/$NAME" ] || : > "$APPLIED/new-units"
   systemctl enable --quiet --no-reload "${UNITS[@]}"
-  systemctl restart "${UNITS[@]}" || failed "${UNITS[@]}"
+  control restart "${UNITS[@]}"
   cat "${FILES[@]}" > "$APPLIED/$NAME"
 elif ! systemctl is-active --quiet "${UNITS[0]}"; then
-  systemctl start "${UNITS[@]}" || failed "${UNITS[@]}"
+  control start "${UNITS[@]}"
 fi

@@ -24,10 +24,10 @@ if [ ${#off[@]} -gt 0 ]; then
 fi
 if [ ${#restart[@]} -gt 0 ]; then
   systemctl reset-failed "${restart[@]}" 2>/dev/null || true
-  systemctl restart "${restart[@]}" || failed "${restart[@]}"
+  control restart "${restart[@]}"
   echo "restarted ${restart[*]}"
 fi
-if [ ${#start[@]} -gt 0 ]; then systemctl start "${start[@]}" || failed "${start[@]}"; fi
+if [ ${#start[@]} -gt 0 ]; then control start "${start[@]}"; fi
 for at in "${!ENABLE[@]}"; do echo "${WANTED[at]}" > "$APPLIED/${ENABLE[at]}"; done
 if [ -e "$JOURNALD_FILE" ] && ! cmp -s "$JOURNALD_FILE" "$APPLIED/journal"; then
   systemctl restart systemd-journald.service

@@ -35,6 +35,7 @@ case $verb in
     echo "$verb ${units[*]}" >> "$state/calls"
     for u in "${units[@]}"; do
       [ ! -e "$state/broken/$u" ] || { echo "Job for $u failed" >&2; exit 1; }
+      [[ $verb != restart || $u != "$(cat "$state/broken-start" 2>/dev/null)" ]] || { echo "Job for $u failed" >&2; exit 1; }
       case $verb in
         enable) touch "$state/enabled/$u";;
         disable) rm -f "$state/enabled/$u"; [ -z "$now" ] || rm -f "$state/active/$u";;
@@ -62,7 +63,11 @@ impl Machine {
         let systemctl = machine.at("bin/systemctl");
         fs::write(&systemctl, SYSTEMCTL.replace("STATE", &machine.at("state").display().to_string()))
             .unwrap();
-        fs::set_permissions(&systemctl, fs::Permissions::from_mode(0o755)).unwrap();
+        let journalctl = machine.at("bin/journalctl");
+        fs::write(&journalctl, "#!/bin/bash\necho \"log of ${*: -1}\"\n").unwrap();
+        for program in [systemctl, journalctl] {
+            fs::set_permissions(program, fs::Permissions::from_mode(0o755)).unwrap();
+        }
         machine
     }
 
@@ -287,6 +292,23 @@ fn a_service_that_does_not_start_is_an_error_and_tried_again() {
     machine.take_calls();
     machine.apply(&bad).unwrap();
     assert_eq!(machine.take_calls(), ["restart mesos-gateway.service"]);
+}
+
+#[test]
+fn the_end_of_an_error_has_the_log_of_the_failed_unit_and_the_command() {
+    let machine = Machine::new();
+    fs::write(machine.at("state/broken-start"), "marathon.service").unwrap();
+    assert_eq!(
+        machine.apply(&master()).unwrap_err(),
+        format!(
+            "log of _SYSTEMD_UNIT=marathon.service\nJob for marathon.service failed\n\
+             failed command: systemctl restart {ALL_OF_A_MASTER}\n"
+        )
+    );
+    fs::remove_file(machine.at("state/broken-start")).unwrap();
+    fs::create_dir(machine.at("etc/node.digest.new")).unwrap();
+    let error = machine.apply(&master()).unwrap_err();
+    assert!(error.ends_with("failed command: echo \"$DIGEST\" > \"$DIGEST_FILE.new\"\n"), "{error}");
 }
 
 #[test]
