@@ -5,8 +5,9 @@ import tempfile
 import threading
 import unittest
 from pathlib import Path
+from unittest import mock
 
-from mesostack_node.encryption import exchange, wanted
+from mesostack_node.encryption import exchange, network, wanted
 from mesostack_node.encryption.peers import Peer, PeerList, Store
 from mesostack_node.encryption.wanted import Settings
 
@@ -17,6 +18,17 @@ def key(letter: str) -> str:
 
 LINES = f"agent-1 10.0.0.101 1:{key('a')} 2:{key('b')}\nagent-2 10.0.0.102 1:{key('c')}\nmaster-1 10.0.0.11 2:{key('d')}\n"
 PEERS = PeerList.parse(f"7\n{LINES}")
+
+
+class Devices(unittest.TestCase):
+    def test_wg_does_not_run_before_the_socket_of_wireguard_go_listens(self) -> None:
+        with tempfile.TemporaryDirectory() as folder, socket.socket(socket.AF_UNIX) as server:
+            server.bind(f"{folder}/test-device.sock")
+            threading.Timer(0.2, server.listen).start()
+            with mock.patch.object(network, "run") as run, mock.patch.object(network, "SOCKETS", Path(folder)):
+                network.create_device("test-device")
+            self.assertNotIn("wg", [call.args[0].split()[0] for call in run.call_args_list])
+            self.assertTrue(server.getsockopt(socket.SOL_SOCKET, socket.SO_ACCEPTCONN))
 
 
 class Lists(unittest.TestCase):

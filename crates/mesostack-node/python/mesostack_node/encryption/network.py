@@ -4,6 +4,7 @@ import json
 import logging
 import re
 import shutil
+import socket
 import subprocess
 import time
 from collections.abc import Iterator
@@ -17,15 +18,18 @@ from .wanted import FILTER, PRIORITIES, TABLE, Settings, device
 # Bytes that WireGuard adds to a packet, at most.
 OVERHEAD = 80
 DEVICES = Path("/sys/class/net")
+SOCKETS = Path("/var/run/wireguard")
 # The errors of a command.
 FAILURES = (OSError, subprocess.SubprocessError)
 
 
+def seconds(usual: float) -> float:
+    return usual * (10 if systemd.is_overloaded() else 1)
+
+
 def run(command: str, text: str = "", *, check: bool = True, timeout: float = 10) -> str:
     """Runs a command with this input. No word of the command has a space."""
-    if systemd.is_overloaded():
-        timeout *= 10
-    done = subprocess.run(command.split(), input=text, capture_output=True, text=True, timeout=timeout)
+    done = subprocess.run(command.split(), input=text, capture_output=True, text=True, timeout=seconds(timeout))
     if check and done.returncode:
         raise OSError(f"`{command}` failed: {done.stderr.strip()}")
     return done.stdout
@@ -72,6 +76,13 @@ def remove_device(name: str) -> None:
     run(f"ip link delete {name}", check=False)
 
 
+def listens(name: str) -> bool:
+    """Asks without `wg`, which deletes a socket that does not listen yet. wireguard-go exits when its socket is deleted."""
+    with socket.socket(socket.AF_UNIX) as connection:
+        connection.settimeout(1)
+        return connection.connect_ex(str(SOCKETS / f"{name}.sock")) == 0
+
+
 def create_device(name: str) -> None:
     """Creates a device of the kernel's module, or else of wireguard-go."""
     remove_device(name)
@@ -83,9 +94,9 @@ def create_device(name: str) -> None:
     logging.info("the kernel has no WireGuard, so wireguard-go runs %s", name)
     run(f"systemctl reset-failed {name}.service", check=False)
     run(f"systemd-run --unit {name} --collect -p Before=network.target -p OOMScoreAdjust=-900 {program} --foreground {name}")
-    end = time.monotonic() + 10
-    while public_keys(name) is None:
-        if time.monotonic() > end:
+    start = time.monotonic()
+    while not listens(name):
+        if time.monotonic() > start + seconds(10):
             raise OSError(f"wireguard-go has not created {name}; `journalctl -u {name}` shows why")
         time.sleep(0.05)
 
