@@ -1,0 +1,48 @@
+"""Shows the bounds at work that take a day or more to act. The flags of Mesos for that are in ../aging.sh."""
+
+import shutil
+import time
+
+from cluster import Cluster
+
+from .bounds import CLIENT_JOURNALS, EXPIRED_TICKET, JOURNAL_BYTES
+from .survey import journals_folder, probe_znodes
+
+_DAY = 86_400
+_JOURNALD_FILE = "/etc/systemd/journald.conf.d/mesostack.conf"
+# The script lowers mesostack's own setting, so it shows nothing on a node without that setting.
+_LOWER_JOURNAL = f"""
+cp -p {_JOURNALD_FILE} /run/aging-journald.conf
+sed -i 's/^SystemMaxUse=.*/SystemMaxUse={JOURNAL_BYTES}/' {_JOURNALD_FILE}
+systemctl restart systemd-journald
+journalctl --rotate
+mv /run/aging-journald.conf {_JOURNALD_FILE}
+"""
+_GC_DELAY_SECONDS = 20
+# Mesos 1.11 never deletes a sandbox that is older than gc_delay when the agent starts. So the sandboxes get the present time.
+_RENEW_SANDBOXES = """
+systemctl stop mesos-agent
+find /var/lib/mesos/agent/slaves /var/lib/mesos/agent/meta/slaves -type d -exec touch {} +
+systemctl start mesos-agent
+"""
+
+
+def add_old_entries(cluster: Cluster) -> None:
+    """Adds tickets that have expired over a day ago, and more journals of runs than the client keeps."""
+    ended = int(time.time()) - _DAY - 60
+    probe_znodes(cluster, *(f"/mesostack-jobs/{ended - earlier}-{EXPIRED_TICKET}" for earlier in range(20)))
+    newest = max(journals_folder().rglob("*.jsonl"), key=lambda path: int(path.stem))
+    for later in range(1, CLIENT_JOURNALS + 1):
+        shutil.copy(newest, newest.with_stem(f"{int(newest.stem) + later:0{len(newest.stem)}}"))
+
+
+def let_bounds_act(cluster: Cluster) -> None:
+    """Lets gc_delay pass, lowers the size of systemd's journals, and restarts ZooKeeper, whose daily purge runs at its start."""
+    for agent in cluster.agents:
+        cluster.on_machine("exec", agent, "--", "sh", "-ec", _RENEW_SANDBOXES)
+    time.sleep(_GC_DELAY_SECONDS)
+    for master in cluster.masters:
+        cluster.on_machine("exec", master, "--", "systemctl", "restart", "zookeeper")
+        cluster.run("status", "--wait-healthy", "8m", seconds=600)
+    for node in cluster.masters + cluster.agents:
+        cluster.on_machine("exec", node, "--", "sh", "-ec", _LOWER_JOURNAL)
