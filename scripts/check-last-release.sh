@@ -8,7 +8,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-last_release=353bda0b
+last_release=b7d20c18
 
 command=${1:-check}
 commit=${2:-$last_release}

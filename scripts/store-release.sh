@@ -10,6 +10,7 @@
 #   journals/              the journals of all runs
 #   key.pub, created       the operator's public key, and the time after the last run
 #   secrets.json, backup.tar.gz, ci.login   the master's secrets, a backup and a login file, if the release has them
+#   schedule.json          the record of a schedule after one run, if the release has schedules
 #   whole.tar.gz.age, key   a wholly encrypted backup that names snapshots, and its private key, if the release has them.
 #                          The states `stopped` and `lost` are from after that backup
 set -euo pipefail
@@ -107,6 +108,28 @@ save_plan running fewer-agents 's/^agents = 1/agents = 0/'
 # 10b1a07 cannot add masters to a single master.
 [ "$1" = 10b1a07 ] || save_plan running more-masters 's/^masters = 1/masters = 3/'
 save_plan running other-allow 's|^allow = .*|allow = ["198.18.0.0/16"]|'
+
+# Schedules, ranges and `prevent_destroy` have come with the same release.
+if help_has schedule apps start; then
+    echo '{"id": "/nightly", "cmd": "true", "labels": {"MESOSTACK_SCHEDULE": "@yearly"}}' | "$program" apps deploy -
+    "$program" apps start /nightly
+    "$program" ssh master-1 -- sudo python3 -B - >stored/schedule.json <<'END'
+import glob, socket, sys
+sys.path.insert(0, glob.glob("/etc/mesostack/*/mesostack_node/znodes.py")[0].removesuffix("/mesostack_node/znodes.py"))
+from mesostack_node import znodes, zookeeper
+login = zookeeper.read_login("/etc/mesostack/mesos-zookeeper")
+with zookeeper.connect((socket.gethostname(), 2181), login, 10) as session:
+    print(znodes.read(session, "/marathon/mesostack-schedules/_nightly")[0].decode())
+END
+    "$program" apps remove /nightly --yes
+    # shellcheck disable=SC2016 # sed's name for the last line
+    with_range='s/^agents = 1/&\nprevent_destroy = true/
+        $a [[cluster.group]]\nname = "web"\nagents = 1\nmax_agents = 2\ndata_disk = "none"'
+    sed "$with_range" mesostack.toml >edited.toml
+    "$program" apply --file edited.toml --yes
+    save_plan running-with-range unchanged "$with_range"
+    "$program" apply --yes
+fi
 
 if help_has --snapshots backup; then
     "$program" backup --encrypt --snapshots stored/whole.tar.gz.age
