@@ -2,7 +2,7 @@
 
 Run it on the leading master of a test cluster. It creates the group /bench-schedules, and removes that group afterwards:
 
-    mesostack ssh master-1 -- 'cd /etc/mesostack/job-cleaner && sudo python3 -B -' < bench/schedules.py
+    mesostack ssh master-1 -- 'cd /etc/mesostack/scheduler && sudo python3 -B -' < bench/schedules.py
 """
 
 import json
@@ -15,9 +15,9 @@ from pathlib import Path
 from statistics import median
 
 from mesostack_node import typed_json
-from mesostack_node.job_cleaner import rounds, store
-from mesostack_node.job_cleaner.records import SUCCEEDED, Record, Run, Task
-from mesostack_node.job_cleaner.settings import Settings
+from mesostack_node.scheduler import rounds, store
+from mesostack_node.scheduler.records import SUCCEEDED, Record, Run, Task
+from mesostack_node.scheduler.settings import Settings
 
 GROUP = "/bench-schedules"
 ROUNDS = 9
@@ -40,7 +40,7 @@ def seconds_of_java() -> float:
 
 def seconds_of_round() -> float:
     before = os.times()
-    subprocess.run([sys.executable, "-B", "-m", "job_cleaner", "settings.json"], check=True)
+    subprocess.run([sys.executable, "-B", "-m", "scheduler", "settings.json"], check=True)
     after = os.times()
     return after.children_user + after.children_system - before.children_user - before.children_system
 

@@ -45,9 +45,9 @@ pub use connect::{Connect, Stream, TcpConnect};
 pub use credentials::BasicCredentials;
 pub use error::{Error, Peer, Service};
 pub use marathon::{
-    ChangeReply, Conflict, Constraint, CountedQueue, DefinitionKind, Health, IgnoredField, Instance,
-    LocalVolume, Marathon, MarathonInfo, Needs, Ping, Queue, QueueEntry, RunSpec, StoredDefinitions,
-    TaskFailure,
+    ChangeReply, Conflict, Constraint, CountedQueue, DefinitionKind, FailedTask, Health, IgnoredField,
+    Instance, LocalVolume, Marathon, MarathonInfo, Needs, Ping, Queue, QueueEntry, RunSpec,
+    StoredDefinitions, TaskFailure,
 };
 pub use master::{
     AgentCapacity, AgentList, AgentResources, AgentSummary, AgentVolumes, Capacity, Drain, Framework,

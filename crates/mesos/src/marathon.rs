@@ -3,6 +3,7 @@
 
 mod definitions;
 mod deployments;
+mod failed_task;
 mod needs;
 mod queue;
 mod run_specs;
@@ -21,6 +22,7 @@ use crate::http::{Answer, Daemon};
 use crate::{Address, BasicCredentials, Connect, Error, Service};
 
 pub use self::definitions::{ChangeReply, DefinitionKind};
+pub use self::failed_task::FailedTask;
 pub use self::needs::Needs;
 pub use self::queue::{Constraint, CountedQueue, Queue, QueueEntry};
 pub use self::run_specs::{Health, Instance, RunSpec, TaskFailure};

@@ -243,9 +243,9 @@ impl Client {
         let marathon = &self.gateway.marathon;
         let names = marathon.versions((of.kind, &of.id), soon()).await.context(failed())?;
         for version in names.into_iter().take(MAX_VERSIONS) {
-            let mut json = cleaned(
-                marathon.definition((of.kind, &of.id), Some(&version), soon()).await.context(failed())?,
-            );
+            let stored =
+                marathon.listed_version((of.kind, &of.id), &version, soon()).await.context(failed())?;
+            let Some(mut json) = stored.map(cleaned) else { continue };
             let number = if of.kind == DefinitionKind::Pod { "scaling" } else { "instances" };
             // A schedule has no instances, which an earlier version without a schedule needs.
             if !has_schedule(&present)

@@ -1,13 +1,14 @@
 //! A command that runs once, as an application of Marathon that exists for this one task.
 //!
 //! Marathon launches a task again when it ends, and sometimes after a change of leader. So the task lets Mesos fetch a ticket from
-//! its agent's service `launches`, which succeeds only once. The task's script `task.sh` keeps the command's output and exit code
+//! its agent's service `launches`, which succeeds only once. The task's script `job.sh` keeps the command's output and exit code
 //! on the agent, and waits for its removal.
 //!
 //! ZooKeeper grants the ticket. No setting keeps Marathon from launching a second task, and a framework for jobs would
 //! need its own scheduler. The output stays in files on the agent, since the command has to continue without its
 //! client.
 
+mod definition;
 mod output;
 
 use std::time::Duration;
@@ -16,9 +17,9 @@ use jiff::Timestamp;
 use mesos::{AgentTask, ChangeReply, DefinitionKind, Error, RunSpec};
 use mesostack_config::lengthened;
 use mesostack_messages::UserError;
-use mesostack_node::{ApplicationCause, JOB_FIELDS, JOB_LABEL, LAUNCHES_PORT, Script, one_line};
+use mesostack_node::{ApplicationCause, JOB_LABEL, LAUNCHES_PORT, Script, job_script, one_line};
 use miette::Result;
-use serde_json::{Value, json};
+use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use self::output::OutputReader;
@@ -111,27 +112,19 @@ impl Job {
         let id = format!("{}-job-{}", of.id, &random[..8]);
         let script = Script::default()
             .command(["set", "--"].into_iter().chain(command.iter().map(String::as_str)))
-            .variables(&[("mesostack_id", random.as_str()), ("mesostack_folder", JOB_FOLDER)])
-            .text(&Script::default().text(include_str!("job/task.sh")).into_code());
-        let mut json = json!({
-            "id": id,
-            "cmd": script.into_text(),
-            "labels": { JOB_LABEL: limit.as_secs().to_string() },
-            "backoffSeconds": 3600,
-            "maxLaunchDelaySeconds": 3600,
-            "unreachableStrategy": { "inactiveAfterSeconds": 300, "expungeAfterSeconds": 600 },
-        });
-        for (name, value) in JOB_FIELDS.iter().filter_map(|name| Some((name, of.json.get(name)?))) {
-            json[name] = value.clone();
-        }
-        without_ports_and_volumes(&mut json);
-        // The ticket is the last download, so that it is used only if the others have succeeded.
+            .variables(&[
+                ("mesostack_id", &random),
+                ("mesostack_seconds", ""),
+                ("mesostack_folder", JOB_FOLDER),
+            ])
+            .text(&job_script());
         let until = Timestamp::now().as_second() + TICKET_SECONDS;
-        let ticket = format!("http://127.0.0.1:{LAUNCHES_PORT}/once/{until}-{random}");
-        let has_uris = json["uris"].is_array();
-        let key = if has_uris { "uris" } else { "fetch" };
-        let entry = if has_uris { json!(ticket) } else { json!({ "uri": ticket, "extract": false }) };
-        json[key] = json[key].as_array().into_iter().flatten().cloned().chain([entry]).collect();
+        let ticket_url = format!("http://127.0.0.1:{LAUNCHES_PORT}/once/{until}-{random}");
+        let mut json = definition::of_application(&of.json, &ticket_url);
+        json["id"] = json!(id);
+        json["cmd"] = json!(script.into_text());
+        json["labels"] = json!({ JOB_LABEL: limit.as_secs().to_string() });
+        json["unreachableStrategy"] = json!({ "inactiveAfterSeconds": 300, "expungeAfterSeconds": 600 });
         let definition = Definition { kind: DefinitionKind::App, id, json };
         let readers = [Stream::Stdout, Stream::Stderr].map(|stream| OutputReader::new(stream, &random));
         Ok(Self { definition, task: None, readers, unfinished: Default::default(), failing_since: None })
@@ -271,27 +264,6 @@ impl Job {
     }
 }
 
-/// Removes what only the application's own tasks can have: ports, persistent and external volumes, and their other paths.
-fn without_ports_and_volumes(json: &mut Value) {
-    let mut networks = json["networks"].as_array().into_iter().flatten();
-    let mut has_own_network = networks.any(|network| network["mode"] != "host");
-    if let Some(container) = json.get_mut("container").and_then(Value::as_object_mut) {
-        container.remove("portMappings");
-        if let Some(Value::Object(docker)) = container.get_mut("docker") {
-            docker.remove("portMappings");
-            has_own_network |= docker.get("network").is_some_and(|network| network != "HOST");
-        }
-        if let Some(Value::Array(volumes)) = container.get_mut("volumes") {
-            volumes.retain(|one| {
-                one.get("secret").is_some() || one["hostPath"].as_str().is_some_and(|it| it.starts_with('/'))
-            });
-        }
-    }
-    if !has_own_network {
-        json["portDefinitions"] = json!([]);
-    }
-}
-
 /// Chooses the task whose output is read. That is the first task that runs, or else one that has ended while no other starts.
 fn own_task(tasks: &[Task]) -> Option<&Task> {
     let ended = if tasks.iter().any(|task| task.on_agent.is_active) { None } else { tasks.first() };
@@ -327,6 +299,8 @@ fn end_of_task(
 
 #[cfg(test)]
 mod tests {
+    use serde_json::Value;
+
     use super::*;
 
     fn job(json: Value, command: &[&str]) -> Job {

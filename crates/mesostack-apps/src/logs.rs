@@ -146,6 +146,7 @@ impl LogReader {
         if hides_mesos {
             remove_process_trees(&mut texts);
         }
+        texts.retain_mut(remove_exit_marker);
         texts.retain(|text| shows(text));
         self.has_gap |= bytes.len() >= MAX_BYTES && Some(texts.len()) <= last;
         texts.drain(..last.map_or(0, |last| texts.len().saturating_sub(last)));
@@ -283,6 +284,16 @@ fn remove_process_trees(lines: &mut Vec<String>) {
     });
 }
 
+/// Removes the marker with which `job.sh` ends the output of a job. Returns false if the line has had nothing else.
+fn remove_exit_marker(line: &mut String) -> bool {
+    let Some((before, marker)) = line.rsplit_once("~mesostack-exit-") else { return true };
+    if !marker.split_once(' ').is_some_and(|(id, code)| id.len() == 32 && code.parse::<u8>().is_ok()) {
+        return true;
+    }
+    line.truncate(before.len());
+    !line.is_empty()
+}
+
 /// Adds bytes to an unfinished line, and takes the lines that have ended.
 fn split(unfinished: &mut Vec<u8>, bytes: &[u8], takes_rest: bool) -> Vec<String> {
     String::from_utf8_lossy(&ended_lines(unfinished, bytes, takes_rest)).lines().map(str::to_owned).collect()
@@ -362,6 +373,15 @@ mod tests {
             lines.extend(split(&mut unfinished, &[], true));
             prop_assert_eq!(lines, text.lines().collect::<Vec<_>>());
         }
+    }
+
+    #[test]
+    fn the_exit_marker_is_no_output_of_a_run() {
+        let marker = format!("~mesostack-exit-{} 7", "a".repeat(32));
+        let mut lines =
+            [String::new(), "~mesostack-exit- 7".to_owned(), format!("no end{marker}"), marker].to_vec();
+        lines.retain_mut(remove_exit_marker);
+        assert_eq!(lines, ["", "~mesostack-exit- 7", "no end"]);
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use std::net::Ipv4Addr;
 
 use futures::{StreamExt, stream};
-use mesos::{AgentTask, RegisteredAgent, RunSpec};
+use mesos::{AgentTask, DefinitionKind, RegisteredAgent, RunSpec};
 use mesostack_config::lengthened;
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::schedules::is_schedule;
@@ -16,6 +16,9 @@ use super::{Client, client::soon};
 pub(super) const MAX_AGENTS: usize = 20;
 /// Time limit for the state of an agent.
 pub(super) const AGENT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Largest difference between the times at which an agent and Marathon see the same failure.
+const SAME_FAILURE_SECONDS: f64 = 5.0;
 
 /// A task with its agent.
 #[derive(Clone, Debug, PartialEq)]
@@ -82,14 +85,55 @@ impl Client {
         };
         let mut tasks = Vec::new();
         let mut silent = Vec::new();
-        for answer in stream::iter(agents).map(ask).buffer_unordered(MAX_AGENTS).collect::<Vec<_>>().await {
+        for answer in stream::iter(agents.iter().cloned())
+            .map(ask)
+            .buffer_unordered(MAX_AGENTS)
+            .collect::<Vec<_>>()
+            .await
+        {
             match answer {
                 Ok(found) => tasks.extend(found),
                 Err(host) => silent.push(host),
             }
         }
+        if let Some(failed) = self.unlisted_failed_task(of, &tasks, &agents).await {
+            tasks.push(failed);
+        }
         tasks.sort_by(|one, other| one.on_agent.changed_at.total_cmp(&other.on_agent.changed_at));
         Ok((tasks, silent))
+    }
+
+    /// Finds the last failed task of an application, if its agent has the sandbox and does not list the task.
+    ///
+    /// An agent lists only its last 150 ended executors, and a schedule can end that many within hours.
+    async fn unlisted_failed_task(
+        &self,
+        of: &RunSpec,
+        listed: &[Task],
+        agents: &[RegisteredAgent],
+    ) -> Option<Task> {
+        let failed_at = of.last_failure.as_ref().filter(|_| of.kind == DefinitionKind::App)?.at;
+        let ended_with_failure = |task: &Task| {
+            let distance = task.on_agent.changed_at - failed_at.as_duration().as_secs_f64();
+            !task.on_agent.is_active && distance.abs() < SAME_FAILURE_SECONDS
+        };
+        if listed.iter().any(ended_with_failure) {
+            return None;
+        }
+        let failed = self.gateway.marathon.last_failed_task(&of.id, soon()).await.ok()??;
+        if listed.iter().any(|task| task.on_agent.id == failed.task.id) {
+            return None;
+        }
+        let agent = agents.iter().find(|agent| agent.id == failed.agent_id)?;
+        let address = connected_address(agent)?;
+        let output = format!("{}/stderr", failed.task.directory);
+        self.gateway
+            .agent(address)
+            .file_size(&output, Instant::now() + lengthened(AGENT_TIMEOUT))
+            .await
+            .ok()?;
+        let name = short_name(&of.id, &failed.task.id)?;
+        Some(Task { name, host: agent.hostname.clone(), address, on_agent: failed.task })
     }
 }
 

@@ -52,7 +52,9 @@ impl Client {
         let running = cleaned(marathon.definition(name, Some(&oldest), soon()).await?);
         let form = |json: &Value| StoredDefinitions::form_of(of.kind, json);
         for version in marathon.versions(name, soon()).await?.iter().skip(1).take(MAX_VERSIONS) {
-            let json = cleaned(marathon.definition(name, Some(version), soon()).await?);
+            let Some(json) = marathon.listed_version(name, version, soon()).await?.map(cleaned) else {
+                continue;
+            };
             if differences(&form(&running), &form(&json)).iter().all(Difference::is_of_instances) {
                 return Ok(Some(json));
             }

@@ -2,7 +2,7 @@
 
 use futures::{FutureExt, future::try_join_all};
 use mesostack_config::lengthened;
-use mesostack_node::{NodeEndpoint, ZOOKEEPER_DATA, daemon_variables, schedule_variables};
+use mesostack_node::{NodeEndpoint, ZOOKEEPER_DATA, daemon_variables, restore_variables};
 use tokio::time::Instant;
 
 use super::{
@@ -36,7 +36,7 @@ impl RestoreTarget<'_> {
         let soon = || Instant::now() + lengthened(SCRIPT_TIMEOUT);
         let run = async |at: &NodeEndpoint, function: &str| {
             let script = daemon_variables()
-                .text(&schedule_variables().into_text())
+                .text(&restore_variables().into_text())
                 .variable("DATA", ZOOKEEPER_DATA)
                 .text(include_str!("scripts/new-master.sh"));
             self.nodes

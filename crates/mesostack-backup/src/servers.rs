@@ -5,7 +5,7 @@ use std::{io, path::Path, time::Duration};
 use flate2::read::GzDecoder;
 use futures::future::try_join_all;
 use mesostack_config::{NodeName, Role, lengthened};
-use mesostack_node::{NodeEndpoint, daemon_variables, quote_all, schedule_variables, transfer};
+use mesostack_node::{NodeEndpoint, daemon_variables, quote_all, restore_variables, transfer};
 use tokio::time::Instant;
 
 use super::{
@@ -21,7 +21,7 @@ pub(super) const SCRIPT_TIMEOUT: Duration = Duration::from_secs(240);
 /// Returns a script after the names of units and the paths that all scripts use.
 fn with_prelude(text: &str) -> String {
     daemon_variables()
-        .text(&schedule_variables().into_text())
+        .text(&restore_variables().into_text())
         .text(include_str!("scripts/prelude.sh"))
         .text(text)
         .into_text()

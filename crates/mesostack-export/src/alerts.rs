@@ -3,7 +3,10 @@
 use std::fmt::Write;
 
 use mesostack_config::majority;
-use mesostack_node::{MAX_IMAGE_DAYS, MAX_LISTS_DAYS};
+use mesostack_node::{
+    MAX_IMAGE_DAYS, MAX_LISTS_DAYS, MAX_SURPLUS_VERSIONS, MAX_UPKEEP_AGE_SECONDS, MAX_ZOOKEEPER_HEAP_PERCENT,
+    MIN_FREE_DISK_PERCENT,
+};
 use serde_json::json;
 
 /// A rule. `CLUSTER` in its expression stands for a label matcher.
@@ -66,6 +69,15 @@ fn rules(masters: u16, agents: u16) -> Vec<Rule> {
     let fewer = |name, metric: &str, what: &str| {
         let summary = format!("only {{{{ $value }}}} of {masters} {what}");
         warning(name, "5m", &format!("count({metric} == 1) < {masters}"), &summary)
+    };
+    let little_left = |name, free: &str, all: &str, what: &str| {
+        let expression = format!(
+            "min by (node, mountpoint) (node_filesystem_{free}{{CLUSTER,fstype!~\"tmpfs|ramfs|squashfs|overlay|iso9660\"}} \
+             / node_filesystem_{all}) < {MIN_FREE_DISK_PERCENT} / 100"
+        );
+        let summary =
+            format!("{{{{ $labels.node }}}} has {{{{ $value | humanizePercentage }}}} of {what} left");
+        warning(name, "5m", &expression, &summary)
     };
     vec![
         critical(
@@ -142,12 +154,36 @@ fn rules(masters: u16, agents: u16) -> Vec<Rule> {
             "max(mesos_master_slaves_inactive{CLUSTER} - mesos_master_slaves_disconnected) > 0",
             "{{ $value }} agents are connected and get no tasks, as after a draining",
         ),
+        little_left("MesosDiskAlmostFull", "avail_bytes", "size_bytes", "{{ $labels.mountpoint }}"),
+        little_left(
+            "MesosInodesAlmostUsedUp",
+            "files_free",
+            "files",
+            "the inodes of {{ $labels.mountpoint }}",
+        ),
         warning(
-            "MesosDiskAlmostFull",
+            "ZooKeeperHeapFilling",
+            "15m",
+            &format!(
+                "max(mesostack_zookeeper_needed_heap_bytes{{CLUSTER}} / mesostack_zookeeper_max_heap_bytes) > {MAX_ZOOKEEPER_HEAP_PERCENT} / 100"
+            ),
+            "ZooKeeper's data needs {{ $value | humanizePercentage }} of its heap",
+        ),
+        warning(
+            "ZooKeeperUnmeasured",
             "5m",
-            "min by (node, mountpoint) (node_filesystem_avail_bytes{CLUSTER,fstype!~\"tmpfs|ramfs|squashfs|overlay|iso9660\"} \
-             / node_filesystem_size_bytes) < 0.1",
-            "{{ $labels.node }} has {{ $value | humanizePercentage }} of {{ $labels.mountpoint }} left",
+            &format!(
+                "time() - max(mesostack_zookeeper_measured_timestamp_seconds{{CLUSTER}}) > {MAX_UPKEEP_AGE_SECONDS}"
+            ),
+            "no master measures ZooKeeper's size and deletes old versions",
+        ),
+        warning(
+            "MarathonVersionsGrowing",
+            "15m",
+            &format!(
+                "max(mesostack_marathon_versions{{CLUSTER}} > 2 * mesostack_marathon_kept_versions + {MAX_SURPLUS_VERSIONS})"
+            ),
+            "Marathon has stored {{ $value }} versions, and the masters do not delete them",
         ),
         warning(
             "NodeImageOld",

@@ -11,6 +11,7 @@ use super::{
         SECRETS_FILE,
     },
     secret_part::ZOOKEEPER_URL_FILE,
+    zookeeper_data::OWN_NODES,
 };
 use crate::protection::Protection;
 
@@ -76,6 +77,18 @@ impl AuditFacts {
             cure: "run `mesostack apply`. If its plan has no changes, somebody has changed sshd's settings: replace the node",
         });
         unlisted.chain(unlimited).collect()
+    }
+
+    /// Lists the znodes of users' programs to which a client without a login can write.
+    pub fn open_znodes_of_users(&self) -> Vec<String> {
+        self.writable_znodes()
+            .filter(|path| !OWN_NODES.contains(&path.as_str()))
+            .map(|path| one_line(&path))
+            .collect()
+    }
+
+    fn writable_znodes(&self) -> impl Iterator<Item = String> {
+        serde_json::from_str::<Vec<String>>(self.get("writable-znodes")).unwrap_or_default().into_iter()
     }
 
     pub(super) fn get(&self, name: &str) -> &str {
@@ -204,6 +217,11 @@ fn open_data(facts: &AuditFacts, required: Measures) -> Vec<AuditProblem> {
         };
         add("the data in ZooKeeper is open to clients without a password".to_owned(), cure);
     }
+    let writable =
+        facts.writable_znodes().filter(|path| OWN_NODES.contains(&path.as_str())).collect::<Vec<_>>();
+    if !is_data_open && !writable.is_empty() {
+        add(format!("every task can write to ZooKeeper without a login, at {}", writable.join(", ")), SECURE);
+    }
     if facts.0.get("mesos-data").is_some_and(String::is_empty) {
         add(
             "ZooKeeper did not tell its access rights".to_owned(),
@@ -312,6 +330,10 @@ mod tests {
         assert_eq!(count("mesos-data \n"), 1, "no answer");
         assert_eq!(count("mesos-data cdrwa\n"), 1);
         assert_eq!(count("mesos-data r\nmarathon-data r\n"), 1);
+        assert_eq!(count("mesos-data r\nwritable-znodes [\"/\", \"/kafka\"]\n"), 1);
+        let of_users = "mesos-data r\nwritable-znodes [\"/kafka\"]\n";
+        assert_eq!(count(of_users), 0);
+        assert_eq!(AuditFacts::parse(of_users).open_znodes_of_users(), ["/kafka"]);
     }
 
     #[test]

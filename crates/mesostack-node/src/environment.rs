@@ -7,7 +7,7 @@
 //!
 //! Marathon uses only the ZooKeeper server of its own master, since Marathon exits when it loses its server.
 
-use mesostack_config::{self as config, Spec};
+use mesostack_config::{self as config, Node, Spec};
 
 use super::{
     File, SecretPart, Unit,
@@ -55,6 +55,11 @@ pub(super) fn master(Inputs { spec, ensemble, masters, own, facts }: Inputs<'_>)
 /// Folder of an agent's sandboxes, unless the file sets the flag `work_dir`.
 pub(super) const AGENT_WORK_DIRECTORY: &str = "/var/lib/mesos/agent";
 
+/// Returns the folder of an agent's sandboxes.
+pub(super) fn agent_work_directory(spec: &Spec, agent: &Node) -> String {
+    spec.agent_flags(agent).text("work_dir").unwrap_or(AGENT_WORK_DIRECTORY).to_owned()
+}
+
 /// Environment of the Mesos agent.
 ///
 /// The posix launcher and isolators measure resource use without limiting it, and work on every host. An image
@@ -75,6 +80,9 @@ pub(super) fn agent(Inputs { spec, masters, own, facts, .. }: Inputs<'_>) -> Fil
         // Ends a task whose sandbox exceeds its requested disk space. Tasks without such a request have no
         // limit.
         ("MESOS_ENFORCE_CONTAINER_DISK_QUOTA", "true".to_owned()),
+        // Mesos deletes ended sandboxes earlier as the disk fills. None is left when `status` reports the disk, which does not
+        // count the 5 % that ext4 keeps for root.
+        ("MESOS_GC_DISK_HEADROOM", "0.25".to_owned()),
         ("MESOS_SYSTEMD_ENABLE_SUPPORT", "false".to_owned()),
         // With this policy the agent keeps its tasks after a change to a larger offering or a new attribute.
         ("MESOS_RECONFIGURATION_POLICY", "additive".to_owned()),

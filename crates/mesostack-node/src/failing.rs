@@ -89,7 +89,7 @@ fn relevant_lines(journal: &str) -> Vec<String> {
 }
 
 /// Removes escape sequences, control characters and marks of text direction from a line.
-fn printable(line: &str) -> String {
+pub(super) fn printable(line: &str) -> String {
     let mut shown = String::new();
     let mut characters = line.chars().peekable();
     while let Some(character) = characters.next() {
@@ -111,7 +111,7 @@ fn printable(line: &str) -> String {
 }
 
 /// Returns true if a line looks like an error of a Java program or of Mesos (`E1218 …`, `F1218 …`).
-fn looks_like_an_error(line: &str) -> bool {
+pub(super) fn looks_like_an_error(line: &str) -> bool {
     let mut start = line.chars();
     let severe =
         matches!(start.next(), Some('E' | 'F')) && start.take(4).filter(char::is_ascii_digit).count() == 4;

@@ -6,7 +6,10 @@ use mesostack_config::{Node, Role, Spec};
 
 use super::{
     Configuration, File, Script, containers,
-    ports::{self, AGENT_PORT, MARATHON_LIBPROCESS_PORT, MARATHON_PORT, MASTER_PORT, ZOOKEEPER_PORT},
+    jobs::LAUNCHES_USER,
+    ports::{
+        self, AGENT_PORT, MARATHON_LIBPROCESS_PORT, MARATHON_PORT, MASTER_PORT, TICKETS_PORT, ZOOKEEPER_PORT,
+    },
     service::{Inputs, Service, Start, restart_when_changed},
 };
 
@@ -78,7 +81,7 @@ fn rules(spec: &Spec, masters: &[Node], role: Role) -> String {
         Role::Agent => vec![AGENT_PORT],
     };
     let from_network = match role {
-        Role::Master => vec![ZOOKEEPER_PORT, MASTER_PORT, MARATHON_LIBPROCESS_PORT],
+        Role::Master => vec![TICKETS_PORT, ZOOKEEPER_PORT, MASTER_PORT, MARATHON_LIBPROCESS_PORT],
         Role::Agent => Vec::new(),
     };
     let rule = |ports: Vec<u16>, from: &str| {
@@ -94,10 +97,24 @@ fn rules(spec: &Spec, masters: &[Node], role: Role) -> String {
         Role::Master => String::new(),
         Role::Agent => format!("        iifname \"{}\" meta nfproto ipv4 accept\n", containers::BRIDGE),
     };
+    // Tasks could take all connections at which the masters grant tickets. Tasks in bridge networks send forwarded packets.
+    let to_tickets = format!("ip daddr {{ {masters} }} tcp dport {TICKETS_PORT}");
+    let chain = |hook: &str, condition: &str| {
+        format!(
+            "    chain {hook} {{\n        type filter hook {hook} priority filter; policy accept;\n        {condition} drop\n    }}\n"
+        )
+    };
+    let of_tasks = match role {
+        Role::Master => String::new(),
+        Role::Agent => {
+            chain("output", &format!("{to_tickets} meta skuid != \"{LAUNCHES_USER}\""))
+                + &chain("forward", &to_tickets)
+        }
+    };
     format!(
         "table inet mesostack {{\n    chain input {{\n        type filter hook input priority filter; policy accept;\n\
          \x20       iif lo accept\n{bridge}{}{}\
-         \x20       meta nfproto ipv6 tcp dport {{ {} }} drop\n    }}\n}}\n",
+         \x20       meta nfproto ipv6 tcp dport {{ {} }} drop\n    }}\n{of_tasks}}}\n",
         rule(from_masters, &masters),
         rule(from_network, &network),
         ports::of_services().map(|port| port.to_string()).join(", "),

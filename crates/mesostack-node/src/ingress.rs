@@ -54,7 +54,7 @@ pub(super) const SERVICE: Service = Service {
 const PROGRAM: Program = Program {
     name: "follower",
     folder: DIRECTORY,
-    shared: &["certificates", "files", "ingress_state", "systemd", "typed_json"],
+    shared: &["certificates", "files", "http_client", "ingress_state", "systemd", "typed_json"],
 };
 
 /// Settings of the follower. `follower/settings.py` explains the fields.

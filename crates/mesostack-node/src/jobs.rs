@@ -1,4 +1,4 @@
-//! The services for `mesostack apps run` and for schedules. Their programs are `launches` and `job_cleaner` in the Python package.
+//! The services for `mesostack apps run` and for schedules. Their programs are `launches` and `scheduler` in the Python package.
 
 use std::net::Ipv4Addr;
 
@@ -7,12 +7,13 @@ use mesostack_config::Role;
 use serde::Serialize;
 
 use super::{
-    Configuration, File, Script,
-    ports::{GATEWAY_MESOS_PORT, LAUNCHES_PORT, MARATHON_PORT, OPERATOR_FILE, ZOOKEEPER_PORT},
+    File, Script,
+    ports::{GATEWAY_MESOS_PORT, LAUNCHES_PORT, MARATHON_PORT, OPERATOR_FILE, TICKETS_PORT, ZOOKEEPER_PORT},
     programs::{Program, unit_file},
     schedules::{RUN_OF_LABEL, RUNS_IN_LABEL, SCHEDULE_LABEL, SCHEDULES_PATH, TIME_LIMIT_LABEL},
     secret_part::ZOOKEEPER_URL_FILE,
     service::{Inputs, Service, Start},
+    upkeep,
     zookeeper::restoring_file,
 };
 
@@ -26,25 +27,34 @@ pub const JOB_FIELDS: [&str; 15] = [
 ];
 
 const LAUNCHES_UNIT: &str = "mesostack-launches.service";
+/// User of `launches`. Tasks of the user `nobody` could end a process of the same user.
+pub(super) const LAUNCHES_USER: &str = "daemon";
 const LAUNCHES_PROGRAM: Program = Program {
     name: "launches",
     folder: "/etc/mesostack/launches",
-    shared: &["typed_json", "znodes", "zookeeper"],
+    shared: &["http_client", "tickets", "typed_json", "znodes", "zookeeper"],
 };
-/// The two units that start the program, and the timer's service.
-const CLEANER_UNITS: [&str; 3] =
-    ["mesostack-job-cleaner.timer", "mesostack-job-cleaner.socket", "mesostack-job-cleaner.service"];
-/// The service that systemd starts for each connection to the socket.
-const ANSWER_UNIT: &str = "mesostack-job-cleaner@.service";
-const CLEANER_PROGRAM: Program = Program {
-    name: "job_cleaner",
-    folder: "/etc/mesostack/job-cleaner",
-    shared: &["files", "typed_json", "znodes", "zookeeper"],
+const TIMER: &str = "mesostack-scheduler.timer";
+const TIMER_SERVICE: &str = "mesostack-scheduler.service";
+/// The sockets for the gateway's requests about schedules and for the agents' requests for tickets.
+/// systemd starts a service of the same name for each connection.
+const REQUESTS_SOCKET_UNIT: &str = "mesostack-scheduler.socket";
+const TICKETS_SOCKET_UNIT: &str = "mesostack-tickets.socket";
+/// The name of the scheduler in 0.1.4 to 0.1.6, and its folder.
+pub(super) const EARLIER_NAME: &str = "job-cleaner";
+const EARLIER_FOLDER: &str = "/etc/mesostack/job-cleaner";
+/// The services of the connections, and the units of earlier releases.
+pub(super) const FURTHER_LOGGING_UNITS: [&str; 3] =
+    ["mesostack-scheduler@*", "mesostack-tickets@*", "mesostack-job-cleaner*"];
+const SCHEDULER_PROGRAM: Program = Program {
+    name: "scheduler",
+    folder: "/etc/mesostack/scheduler",
+    shared: &["files", "http_client", "tickets", "typed_json", "znodes", "zookeeper"],
 };
 /// The socket to which the gateway passes the requests about schedules.
 pub(super) const SCHEDULES_SOCKET: &str = "/run/mesostack-schedules.sock";
 /// The file whose time of modification is the time of the last restore. No due time before that time gets a run.
-const RESTORED_FILE: &str = "/var/lib/mesostack-restored";
+pub(super) const RESTORED_FILE: &str = "/var/lib/mesostack-restored";
 
 /// Returns true if an application is a job: that of `apps run`, or a run of a schedule.
 pub fn is_job(spec: &RunSpec) -> bool {
@@ -61,17 +71,20 @@ pub(super) const LAUNCHES: Service = Service {
     hang_checks: |_| Vec::new(),
 };
 
-pub(super) const CLEANER: Service = Service {
-    name: "job-cleaner",
+pub(super) const SCHEDULER: Service = Service {
+    name: "scheduler",
     about: Some("Starts scheduled runs, and removes the jobs that their clients have left behind"),
-    units: &CLEANER_UNITS,
+    units: &[TIMER, REQUESTS_SOCKET_UNIT, TICKETS_SOCKET_UNIT, TIMER_SERVICE],
     role: Some(Role::Master),
-    files: cleaner_files,
-    start: Start::AfterDaemons(|files| {
-        CLEANER_PROGRAM.script_if_present(files, CLEANER.name, &CLEANER_UNITS[..2])
-    }),
+    files: scheduler_files,
+    start: Start::AfterDaemons(scheduler_script),
     hang_checks: |_| Vec::new(),
 };
+
+/// Returns the end of a job's script. The start of `scripts/job.sh` describes its variables.
+pub fn job_script() -> String {
+    Script::default().text(include_str!("scripts/job.sh")).into_code()
+}
 
 /// Settings of `launches`, as in its `settings.py`.
 #[derive(Serialize)]
@@ -79,11 +92,12 @@ struct LaunchesSettings {
     port: u16,
     masters: Vec<Ipv4Addr>,
     zookeeper_port: u16,
+    tickets_port: u16,
 }
 
-/// Settings of `job_cleaner`, as in its `settings.py`.
+/// Settings of `scheduler`, as in its `settings.py`.
 #[derive(Serialize)]
-struct CleanerSettings<'a> {
+struct SchedulerSettings<'a> {
     cluster: &'a str,
     masters: Vec<Ipv4Addr>,
     marathon_port: u16,
@@ -115,17 +129,16 @@ fn launches_files(node: Inputs<'_>) -> Vec<File> {
         port: LAUNCHES_PORT,
         masters: node.master_addresses(),
         zookeeper_port: ZOOKEEPER_PORT,
+        tickets_port: TICKETS_PORT,
     };
-    // Tasks of the user `nobody` could end a process of the same user.
-    LAUNCHES_PROGRAM.with_unit(&settings, LAUNCHES_UNIT, &LAUNCHES, "User=daemon\nNoNewPrivileges=yes\n")
+    let lines = format!("User={LAUNCHES_USER}\nNoNewPrivileges=yes\n");
+    LAUNCHES_PROGRAM.with_unit(&settings, LAUNCHES_UNIT, &LAUNCHES, &lines)
 }
 
-fn cleaner_files(node: Inputs<'_>) -> Vec<File> {
-    let mut masters = node.master_addresses();
-    masters.sort_by_key(|address| *address != node.own.address);
-    let settings = CleanerSettings {
+fn scheduler_files(node: Inputs<'_>) -> Vec<File> {
+    let settings = SchedulerSettings {
         cluster: &node.spec.cluster.name,
-        masters,
+        masters: node.master_addresses_from_own(),
         marathon_port: MARATHON_PORT,
         zookeeper_port: ZOOKEEPER_PORT,
         gateway_port: GATEWAY_MESOS_PORT,
@@ -139,44 +152,64 @@ fn cleaner_files(node: Inputs<'_>) -> Vec<File> {
             run_of: RUN_OF_LABEL,
         },
         fields: &JOB_FIELDS,
-        script: Script::default().text(include_str!("scripts/scheduled-run.sh")).into_code(),
+        script: job_script(),
         zookeeper_login_file: ZOOKEEPER_URL_FILE,
         gateway_login_file: OPERATOR_FILE,
         restoring_file: restoring_file(),
         restored_file: RESTORED_FILE,
         metrics_file: "/var/lib/prometheus/node-exporter/mesostack-schedules.prom",
     };
-    // Only root can read the passwords.
-    let section = |arguments| {
-        let start = CLEANER_PROGRAM.unit_lines(arguments);
-        format!(
-            "[Service]\nNoNewPrivileges=yes\nRuntimeMaxSec=5min\nLogLevelMax=notice\nSyslogLevel=notice\n{start}"
-        )
-    };
-    let answer = section("settings.json answer") + "StandardInput=socket\nStandardOutput=journal\n";
-    let listen = format!(
-        "[Socket]\nListenStream={SCHEDULES_SOCKET}\nSocketGroup=haproxy\nSocketMode=0660\nAccept=yes\nTriggerLimitBurst=0\n"
+    let timer = "[Timer]\nOnActiveSec=1\nOnCalendar=minutely\nAccuracySec=100ms\n";
+    let requests = format!("ListenStream={SCHEDULES_SOCKET}\nSocketGroup=haproxy\nSocketMode=0660\n");
+    // Each connection takes a process with 13 MB, and one agent cannot take all connections. An agent repeats a refused request.
+    let tickets = format!(
+        "ListenStream={}:{TICKETS_PORT}\nFreeBind=yes\nMaxConnections=16\nMaxConnectionsPerSource=4\n",
+        node.own.address
     );
-    let [timer, socket, service] = CLEANER_UNITS;
-    let units = vec![
-        unit_file(service, &CLEANER, &section("settings.json")),
-        unit_file(timer, &CLEANER, "[Timer]\nOnActiveSec=1\nOnCalendar=minutely\nAccuracySec=100ms\n"),
-        unit_file(ANSWER_UNIT, &CLEANER, &format!("CollectMode=inactive-or-failed\n{answer}")),
-        unit_file(socket, &CLEANER, &listen),
-    ];
-    [CLEANER_PROGRAM.files(&settings), units].concat()
+    let mut files = SCHEDULER_PROGRAM.files(&settings);
+    files.push(unit_file(TIMER_SERVICE, &SCHEDULER, &service_section("settings.json")));
+    files.push(unit_file(TIMER, &SCHEDULER, timer));
+    files.extend(socket_units(REQUESTS_SOCKET_UNIT, &requests, "settings.json answer"));
+    files.extend(socket_units(TICKETS_SOCKET_UNIT, &tickets, "settings.json ticket"));
+    files
 }
 
-impl Configuration {
-    /// Returns the configuration without `job_cleaner`. The digest differs, so the next set-up adds that program.
-    pub(super) fn without_cleaner(self) -> Self {
-        let files = self.files.into_iter().filter(|file| !file.path.contains(CLEANER.name));
-        Self::new(files.collect(), self.enable, self.disable)
+/// Creates the section of a service that runs the scheduler. Only root can read the passwords.
+fn service_section(arguments: &str) -> String {
+    let start = SCHEDULER_PROGRAM.unit_lines(arguments);
+    format!(
+        "[Service]\nNoNewPrivileges=yes\nRuntimeMaxSec=5min\nLogLevelMax=notice\nSyslogLevel=notice\n{start}"
+    )
+}
+
+/// Creates a socket with these lines, and the service of its connections.
+fn socket_units(socket: &str, lines: &str, arguments: &str) -> [File; 2] {
+    let service = service_section(arguments);
+    let service =
+        format!("CollectMode=inactive-or-failed\n{service}StandardInput=socket\nStandardOutput=journal\n");
+    [
+        unit_file(&socket.replace(".socket", "@.service"), &SCHEDULER, &service),
+        unit_file(socket, &SCHEDULER, &format!("[Socket]\n{lines}Accept=yes\nTriggerLimitBurst=0\n")),
+    ]
+}
+
+/// Part of the set-up script that starts the scheduler in place of that of earlier releases. A master's user-data lacks the service.
+fn scheduler_script(files: &[File]) -> Script {
+    if !SCHEDULER_PROGRAM.is_in(files) {
+        return Script::default();
     }
+    Script::default()
+        .variables(&[("NAME", EARLIER_NAME), ("FOLDER", EARLIER_FOLDER)])
+        .text(include_str!("scripts/remove-earlier-scheduler.sh"))
+        .then(SCHEDULER_PROGRAM.script(SCHEDULER.name, &[TIMER, REQUESTS_SOCKET_UNIT, TICKETS_SOCKET_UNIT]))
 }
 
-/// Returns the start of a restore's script, with the variables that keep the runs of schedules from being repeated.
-pub fn schedule_variables() -> Script {
-    Script::default()
-        .variables(&[("RESTORED_FILE", RESTORED_FILE), ("CLEANER_FOLDER", CLEANER_PROGRAM.folder)])
+/// Returns the start of a restore's script, with the variables for the programs that have to see the restored data before Marathon.
+pub fn restore_variables() -> Script {
+    Script::default().variables(&[
+        ("RESTORED_FILE", RESTORED_FILE),
+        ("SCHEDULER_FOLDER", SCHEDULER_PROGRAM.folder),
+        ("EARLIER_SCHEDULER_FOLDER", EARLIER_FOLDER),
+        ("UPKEEP_FOLDER", upkeep::FOLDER),
+    ])
 }

@@ -42,6 +42,7 @@ mod nodes;
 mod nodes_over_ssh;
 mod operator_password;
 pub mod operators;
+mod own_znodes;
 mod ports;
 mod programs;
 pub mod protection;
@@ -70,6 +71,7 @@ pub mod transfer;
 mod tunnel;
 mod unit;
 mod updates;
+mod upkeep;
 mod user_data;
 mod volume_files;
 mod volumes;
@@ -94,11 +96,12 @@ pub use haproxy::{LoggedChange, ROUTES_PATH, metrics::path as metrics_path};
 pub use health::Health;
 pub use hosts::substitute_line;
 pub use ingress::{ApplicationRoutes, IngressReport, certificate_problems, ingress_remarks};
-pub use jobs::{JOB_FIELDS, JOB_LABEL, is_job, schedule_variables};
+pub use jobs::{JOB_FIELDS, JOB_LABEL, is_job, job_script, restore_variables};
 pub use load::Load;
 pub use lost_agent::LostAgent;
 pub use new_id::NEW_ID_PENDING;
 pub use nodes::{Error, Nodes, ReportWait};
+pub use own_znodes::ZNODE_COMMAND;
 pub use ports::{
     AGENT_PORT, GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, LAUNCHES_PORT, MARATHON_PORT, MASTER_PORT,
     SECRETS_FILE, ZOOKEEPER_DATA, ZOOKEEPER_PORT, host_name, host_name_of, public_url,
@@ -126,10 +129,12 @@ pub use shell::{Script, quote, quote_all};
 pub use simulated::SimulatedNodes;
 pub use status::{
     Absence, AdvisedCommand, AgentState, AgentStatus, AgentUse, ApplicationCause, ApplicationProblem,
-    ApplicationReading, Cause, Condition, DisconnectedFramework, GatewayStatus, LOST_MASTERS_HELP,
-    MarathonStatus, MasterStatus, Members, Problem, Remedy, ResourceUse, SecretsCommand, Status, Usage,
-    ZooKeeperRole, ZooKeeperStatus, application_problems, condition_problems, conditions, one_line,
-    read_applications, read_problems, registry, status, usage,
+    ApplicationReading, Cause, Condition, DisconnectedFramework, ExitReason, Exits, Findings, GatewayStatus,
+    LOST_MASTERS_HELP, MAX_SURPLUS_VERSIONS, MAX_UPKEEP_AGE_SECONDS, MAX_ZOOKEEPER_HEAP_PERCENT,
+    MIN_FREE_DISK_PERCENT, MarathonStatus, MasterStatus, Members, Problem, Remedy, ResourceUse,
+    SecretsCommand, Status, Usage, ZooKeeperRole, ZooKeeperStatus, application_problems, condition_problems,
+    conditions, exiting_services, one_line, read_applications, read_problems, registry, status, storage,
+    usage,
 };
 pub use task_secrets::TASK_SECRETS_FOLDER;
 pub use tunnel::Tunnel;

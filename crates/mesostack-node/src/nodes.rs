@@ -264,6 +264,15 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
         Err(Error::NotImplemented("protect_election"))
     }
 
+    /// Lets no client without a login write to ZooKeeper, through the server of a healthy master. The nodes of users' programs keep
+    /// their rights.
+    ///
+    /// # Errors
+    /// Fails if the node is not reached by the deadline, or ZooKeeper refuses.
+    async fn require_zookeeper_logins(&self, _: &NodeEndpoint, _: Instant) -> Result<(), Error> {
+        Err(Error::NotImplemented("require_zookeeper_logins"))
+    }
+
     /// Restarts services of a node.
     ///
     /// # Errors

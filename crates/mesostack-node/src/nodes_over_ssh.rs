@@ -259,6 +259,11 @@ impl Nodes for SshNodes {
         data.protect_election(deadline).await.map_err(|error| Error::zookeeper(at, error))
     }
 
+    async fn require_zookeeper_logins(&self, at: &NodeEndpoint, deadline: Instant) -> Result<(), Error> {
+        let data = self.zookeeper_data(at, deadline).await?;
+        data.require_logins(deadline).await.map_err(|error| Error::zookeeper(at, error))
+    }
+
     async fn restart(
         &self,
         at: &NodeEndpoint,

@@ -14,6 +14,8 @@ pub const MASTER_PORT: u16 = 5050;
 pub const AGENT_PORT: u16 = 5051;
 /// Port of the agents' service `launches`.
 pub const LAUNCHES_PORT: u16 = 5052;
+/// Port at which masters grant the tickets of jobs. No master runs an agent, and no `ingress.ports` can have this port.
+pub(super) const TICKETS_PORT: u16 = AGENT_PORT;
 /// Port of Marathon.
 pub const MARATHON_PORT: u16 = 8080;
 /// Port for Mesos' connections to Marathon. It is fixed, so that a firewall can allow it.

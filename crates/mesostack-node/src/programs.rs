@@ -21,7 +21,8 @@ macro_rules! modules {
 
 #[rustfmt::skip]
 const SOURCES: &[(&str, &str)] = modules![
-    "__init__", "certificates", "daemons", "enter_task", "files", "ingress_state", "systemd", "typed_json", "znodes", "zookeeper",
+    "__init__", "certificates", "daemons", "enter_task", "files", "http_client", "ingress_state", "systemd", "tickets",
+    "typed_json", "znodes", "zookeeper",
     "acme/__init__", "acme/__main__", "acme/keeper", "acme/lego", "acme/records", "acme/settings",
     "elections/__init__", "elections/__main__", "elections/candidates", "elections/settings", "elections/start_order",
     "encryption/__init__", "encryption/__main__", "encryption/exchange", "encryption/network", "encryption/peers",
@@ -32,13 +33,17 @@ const SOURCES: &[(&str, &str)] = modules![
     "follower/status_server", "follower/table", "follower/tls", "follower/workloads", "follower/zone",
     "group_filter/__init__", "group_filter/__main__", "group_filter/groups", "group_filter/marathon", "group_filter/mesos",
     "group_filter/server", "group_filter/settings",
-    "job_cleaner/__init__", "job_cleaner/__main__", "job_cleaner/cron", "job_cleaner/daemons", "job_cleaner/decision",
-    "job_cleaner/records", "job_cleaner/report", "job_cleaner/rounds", "job_cleaner/runs", "job_cleaner/schedules",
-    "job_cleaner/server", "job_cleaner/settings", "job_cleaner/store",
-    "launches/__init__", "launches/__main__", "launches/server", "launches/settings", "launches/tickets",
+    "launches/__init__", "launches/__main__", "launches/server", "launches/settings", "launches/ticket_requests",
+    "old_sandboxes/__init__", "old_sandboxes/__main__", "old_sandboxes/deletion", "old_sandboxes/settings",
+    "own_znodes/__init__", "own_znodes/__main__", "own_znodes/access", "own_znodes/settings",
     "rotation/__init__", "rotation/__main__", "rotation/job_output", "rotation/offsets", "rotation/output",
     "rotation/sandboxes", "rotation/settings",
+    "scheduler/__init__", "scheduler/__main__", "scheduler/cron", "scheduler/daemons", "scheduler/jobs", "scheduler/left_behind",
+    "scheduler/records", "scheduler/report", "scheduler/rounds", "scheduler/runs", "scheduler/schedules", "scheduler/server",
+    "scheduler/settings", "scheduler/single_request", "scheduler/store", "scheduler/ticket_server",
     "secret_files/__init__", "secret_files/__main__", "secret_files/settings",
+    "upkeep/__init__", "upkeep/__main__", "upkeep/marathon_formats", "upkeep/marathon_heap", "upkeep/old_versions",
+    "upkeep/renewal", "upkeep/retention", "upkeep/settings", "upkeep/size",
     "watch/__init__", "watch/__main__", "watch/decision", "watch/exchange", "watch/hangs", "watch/master", "watch/messages",
     "watch/settings",
 ];
@@ -100,14 +105,15 @@ impl Program {
         restart_when_changed(record, units, self.paths(units)).text(&earlier_modules)
     }
 
-    /// Returns [`Self::script`] for a node whose `files` have the first of the `units`, and else nothing.
-    pub(super) fn script_if_present(&self, files: &[File], record: &str, units: &[&str]) -> Script {
-        if has_unit(files, units) { self.script(record, units) } else { Script::default() }
+    /// Returns true if a node with these files has the program.
+    pub(super) fn is_in(&self, files: &[File]) -> bool {
+        let main_path = self.main_path();
+        files.iter().any(|file| file.path == main_path)
     }
 
-    /// Returns [`Self::script`] for a node whose `files` have the first of the `units`, and else [`Self::removal_script`].
+    /// Returns [`Self::script`] for a node whose `files` have the program, and else [`Self::removal_script`].
     pub(super) fn script_or_removal(&self, files: &[File], record: &str, units: &[&str]) -> Script {
-        if has_unit(files, units) { self.script(record, units) } else { self.removal_script(record, units) }
+        if self.is_in(files) { self.script(record, units) } else { self.removal_script(record, units) }
     }
 
     /// Part of the set-up script that stops the `units` and removes the program, if the node has them.
@@ -137,10 +143,6 @@ impl Program {
     fn settings_path(&self) -> String {
         format!("{}/settings.json", self.folder)
     }
-}
-
-fn has_unit(files: &[File], units: &[&str]) -> bool {
-    files.iter().any(|file| file.path.ends_with(units[0]))
 }
 
 /// Creates the file of a service's unit, which has this section beside `[Unit]` and `[Install]`.

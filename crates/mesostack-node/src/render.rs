@@ -6,7 +6,7 @@ use mesostack_config::{Node, Role, Spec, majority};
 use serde::Serialize;
 
 use super::{
-    Configuration, Service, Unit, host_key, hosts, journal, secret_part,
+    Configuration, Service, Unit, host_key, hosts, journal, own_znodes, secret_part,
     service::{self, Inputs},
     settings, unit,
 };
@@ -55,6 +55,9 @@ pub fn render_with_ensemble(spec: &Spec, ensemble: Ensemble, node: &Node, facts:
     files.extend(enable.iter().flat_map(|unit| settings::files(spec, *unit)));
     files.extend(facts.protection.iter().flat_map(|it| secret_part::files(&masters, node, *it)));
     files.extend(files_of(service::ADDED));
+    if node.role == Role::Master {
+        files.extend(own_znodes::files(inputs));
+    }
     files.push(host_key::cloud_init_config());
     let disable = Unit::ALL.into_iter().filter(|unit| !enable.contains(unit)).collect();
     Configuration::new(files, enable, disable)

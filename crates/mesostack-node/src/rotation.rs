@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use super::{
     File,
-    environment::AGENT_WORK_DIRECTORY,
+    environment::agent_work_directory,
     programs::Program,
     service::{Inputs, Service, Start},
 };
@@ -33,8 +33,7 @@ struct RotationSettings<'a> {
 
 fn files(Inputs { spec, own, .. }: Inputs<'_>) -> Vec<File> {
     let Some(megabytes @ 1..) = spec.logs.task_output_mb else { return Vec::new() };
-    let flags = spec.agent_flags(own);
-    let work_directory = flags.text("work_dir").unwrap_or(AGENT_WORK_DIRECTORY);
+    let work_directory = &agent_work_directory(spec, own);
     PROGRAM.with_unit(
         &RotationSettings { work_directory, limit: u64::from(megabytes) << 20 },
         UNIT,

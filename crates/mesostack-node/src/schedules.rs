@@ -1,4 +1,4 @@
-//! The labels of schedules, and the masters' reports about schedules. `job_cleaner` in the Python package writes the reports.
+//! The labels of schedules, and the masters' reports about schedules. `scheduler` in the Python package writes the reports.
 
 use std::{fmt, net::Ipv4Addr};
 
@@ -182,7 +182,7 @@ impl ScheduleProblem {
 
     /// Returns what to do about the problem of the schedule with this id.
     pub fn next_step(&self, id: &str) -> String {
-        let log = "`mesostack logs master-1 --service job-cleaner` shows the masters' errors";
+        let log = "`mesostack logs master-1 --service scheduler` shows the masters' errors";
         match self.kind {
             ProblemKind::Invalid => "correct the definition, and run `mesostack apps deploy`".to_owned(),
             ProblemKind::Failed => format!(

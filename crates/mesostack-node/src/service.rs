@@ -21,7 +21,7 @@ pub use self::{
 };
 use super::{
     Ensemble, Facts, File, Script, containers, encryption, firewall, haproxy::group_filter, ingress, jobs,
-    rotation, tasks, watch,
+    rotation, tasks, upkeep, watch,
 };
 
 /// The services whose files precede the files of flags and of secrets. A node's digest depends on the order of its files.
@@ -45,7 +45,8 @@ pub(super) const ADDED: &[Service] = &[
     group_filter::SERVICE,
     rotation::SERVICE,
     jobs::LAUNCHES,
-    jobs::CLEANER,
+    jobs::SCHEDULER,
+    upkeep::SERVICE,
     proxy::SERVICE,
     ingress::acme::SERVICE,
 ];
@@ -101,12 +102,31 @@ impl Inputs<'_> {
     pub(super) fn master_addresses(self) -> Vec<Ipv4Addr> {
         self.masters.iter().map(|master| master.address).collect()
     }
+
+    /// Lists the addresses of the masters, with the node's own address first.
+    pub(super) fn master_addresses_from_own(self) -> Vec<Ipv4Addr> {
+        let mut addresses = self.master_addresses();
+        addresses.sort_by_key(|address| *address != self.own.address);
+        addresses
+    }
 }
 
 impl Service {
     /// Lists all services.
     pub fn all() -> impl Iterator<Item = &'static Self> {
         BASIC.iter().chain(ADDED)
+    }
+
+    /// Returns the name that the service has had in earlier releases, if that name differs.
+    pub fn earlier_name(&self) -> Option<&'static str> {
+        (self.name == jobs::SCHEDULER.name).then_some(jobs::EARLIER_NAME)
+    }
+
+    /// Lists the units that write the service's log, as `journalctl --unit` takes them.
+    pub fn logging_units(&self) -> Vec<&'static str> {
+        let further: &[&str] =
+            if self.name == jobs::SCHEDULER.name { &jobs::FURTHER_LOGGING_UNITS } else { &[] };
+        [self.units, further].concat()
     }
 
     /// Returns true if nodes with this role can have the service.

@@ -26,6 +26,9 @@ const IGNORE_ACCESS_RIGHTS: &str = "-Dzookeeper.skipACL=yes";
 /// File with the settings of a server.
 pub(super) const SETTINGS_PATH: &str = "/etc/mesostack/zookeeper/zoo.cfg";
 
+/// File with the variables of a server.
+pub(super) const ENVIRONMENT_PATH: &str = "/etc/mesostack/zookeeper/environment";
+
 /// Returns the length of the servers' list while `masters` are in the ensemble, and the file asks for `wanted`.
 ///
 /// An even number on the way has the list of the next odd one, whose last server does not run. Both lists need the same
@@ -42,9 +45,6 @@ pub(super) fn files(spec: &Spec, masters: u16, own: &Node, protection: Option<Pr
     let servers = (1..=listed_servers(masters, spec.cluster.masters))
         .filter_map(|number| spec.node(Role::Master, number));
     let servers = servers.collect::<Vec<_>>();
-    let file = |name: &str, contents: String| {
-        File::public(format!("{}/zookeeper/{name}", ports::CONFIG_DIRECTORY), contents, &[Unit::ZooKeeper])
-    };
     let mut settings = File::public(SETTINGS_PATH, configuration(&servers, own), &[Unit::ZooKeeper]);
     let mut options =
         format!("{} {JAVA_OPTIONS}", settings::heap_option(spec.daemons.zookeeper_heap, HEAP_PERCENT));
@@ -59,11 +59,12 @@ pub(super) fn files(spec: &Spec, masters: u16, own: &Node, protection: Option<Pr
     }
     let variables =
         settings::environment_lines(spec, Unit::ZooKeeper, &[("ZOOKEEPER_JAVA_OPTIONS", options)]);
+    let own_number_path = format!("{}/zookeeper/myid", ports::CONFIG_DIRECTORY);
     vec![
         settings,
-        file("myid", format!("{}\n", own.number)),
+        File::public(own_number_path, format!("{}\n", own.number), &[Unit::ZooKeeper]),
         // The user's variables can be secrets.
-        File { mode: 0o600, ..file("environment", variables) },
+        File { mode: 0o600, ..File::public(ENVIRONMENT_PATH, variables, &[Unit::ZooKeeper]) },
     ]
 }
 

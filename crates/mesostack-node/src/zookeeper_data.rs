@@ -7,6 +7,7 @@ use mesos::{
     zookeeper::{Acl, Server, Session, SessionError},
 };
 use mesostack_config::lengthened;
+use serde_json::json;
 use tokio::time::{Instant, sleep};
 use zeroize::Zeroizing;
 
@@ -21,6 +22,16 @@ use crate::protection::DataAccess;
 
 pub(super) const MESOS_ROOT: &str = "/mesos";
 const MARATHON_ROOT: &str = "/marathon";
+const ROOT: &str = "/";
+/// The node with ZooKeeper's quotas and configuration.
+const SERVERS_ROOT: &str = "/zookeeper";
+/// The node with the tickets of jobs. `tickets.py` has the same path.
+const TICKETS_ROOT: &str = "/mesostack-jobs";
+/// The nodes that belong to the cluster itself. All other children of the root belong to users' programs.
+pub(super) const OWN_NODES: [&str; 5] = [ROOT, SERVERS_ROOT, MESOS_ROOT, MARATHON_ROOT, TICKETS_ROOT];
+
+/// Largest number of the root's children that an audit tries.
+const MAX_TRIED_NODES: usize = 200;
 
 /// Time for which a change is repeated while the server does not serve. It may have just restarted.
 const RETRY_PERIOD: Duration = Duration::from_secs(15);
@@ -122,6 +133,37 @@ impl ZooKeeperData {
         self.set_acl(MESOS_ROOT, &[Acl::anyone(Acl::READ), self.owner()?], Depth::Node, deadline).await
     }
 
+    /// Lets no client without a login write, except below the nodes of users' programs, whose rights stay.
+    ///
+    /// # Errors
+    /// The server refuses, or does not serve.
+    pub async fn require_logins(&self, deadline: Instant) -> Result<(), AccessError> {
+        let readable = [Acl::anyone(Acl::READ), self.owner()?];
+        self.set_acl(ROOT, &readable, Depth::Node, deadline).await?;
+        self.set_acl(SERVERS_ROOT, &readable, Depth::Tree, deadline).await?;
+        // The masters would create a missing node of tickets with all rights for everyone.
+        self.set_acl(TICKETS_ROOT, &[self.owner()?], Depth::CreatedTree, deadline).await?;
+        // The backup of a cluster without protection has such data.
+        if self.is_open(deadline).await? {
+            self.change_access(DataAccess::Owner, deadline).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns true if a client without a login can write to the root, or to one of the cluster's own children of the root.
+    ///
+    /// # Errors
+    /// The server does not serve.
+    pub async fn is_open(&self, deadline: Instant) -> Result<bool, SessionError> {
+        let mut session = self.server(&self.address).open(None, deadline).await?;
+        let mut is_open = false;
+        for path in OWN_NODES {
+            is_open |= is_writable(&mut session, path).await?;
+        }
+        session.close().await;
+        Ok(is_open)
+    }
+
     fn owner(&self) -> Result<Acl, AccessError> {
         let id = self.owner.clone().ok_or(AccessError::NoOwner)?;
         Ok(Acl { permissions: Acl::ALL, scheme: "digest".to_owned(), id })
@@ -137,8 +179,10 @@ impl ZooKeeperData {
         let last_attempt = deadline.min(Instant::now() + lengthened(RETRY_PERIOD));
         loop {
             let attempt = async {
-                let session = self.server(&self.address).open(self.login.as_ref(), deadline).await?;
-                set_acl(session, root, acl, depth).await
+                let mut session = self.server(&self.address).open(self.login.as_ref(), deadline).await?;
+                set_acl(&mut session, root, acl, depth).await?;
+                session.close().await;
+                Ok(())
             };
             match attempt.await {
                 Err(SessionError::Unanswered(_)) if Instant::now() + RETRY_PAUSE < last_attempt => {
@@ -164,9 +208,37 @@ impl ZooKeeperData {
         if session.children(&[format!("{MARATHON_ROOT}/state")]).await.is_ok_and(|all| !all.is_empty()) {
             facts += "marathon-data r\n";
         }
+        match writable_nodes(&mut session).await {
+            Ok(paths) => facts += &format!("writable-znodes {}\n", json!(paths)),
+            Err(_) => return Self::NO_AUDIT_FACTS.to_owned(),
+        }
         session.close().await;
         facts
     }
+}
+
+/// Tries to write to the root and to each of its children, with requests that change nothing. Returns the nodes that would allow it.
+async fn writable_nodes(session: &mut Session) -> Result<Vec<String>, SessionError> {
+    let mut paths = vec![ROOT.to_owned()];
+    paths.extend(session.children(&paths).await?);
+    paths.truncate(MAX_TRIED_NODES);
+    paths.extend(OWN_NODES.map(str::to_owned));
+    paths.sort_unstable();
+    paths.dedup();
+    let mut writable = Vec::new();
+    for path in paths {
+        if is_writable(session, &path).await? {
+            writable.push(path);
+        }
+    }
+    Ok(writable)
+}
+
+/// Returns true if a session without a login can write a node's data, or if the node's rights let everyone do more than read.
+async fn is_writable(session: &mut Session, path: &str) -> Result<bool, SessionError> {
+    let acl = session.acl(path).await.unwrap_or_default();
+    let allows_more = acl.iter().any(|entry| entry.scheme == "world" && entry.permissions & !Acl::READ != 0);
+    Ok(allows_more || session.may_write(path).await?)
 }
 
 /// The nodes that a change covers.
@@ -174,19 +246,24 @@ impl ZooKeeperData {
 enum Depth {
     Node,
     Tree,
+    /// A tree whose root is created if it is missing.
+    CreatedTree,
 }
 
-/// Sets the rights level by level, since ZooKeeper has no recursive requests.
-async fn set_acl(mut session: Session, root: &str, acl: &[Acl], depth: Depth) -> Result<(), SessionError> {
+/// Sets the rights level by level, since ZooKeeper has no recursive requests. The root is last, so its rights show a finished change.
+async fn set_acl(session: &mut Session, root: &str, acl: &[Acl], depth: Depth) -> Result<(), SessionError> {
+    if depth == Depth::CreatedTree {
+        session.create(root, acl).await?;
+    }
     // A missing root is an error: its creator would choose the rights.
     session.acl(root).await?;
-    let mut level = vec![root.to_owned()];
+    let root = [root.to_owned()];
+    let mut level = if depth == Depth::Node { Vec::new() } else { session.children(&root).await? };
     while !level.is_empty() {
         session.set_acl(&level, acl).await?;
-        level = if depth == Depth::Tree { session.children(&level).await? } else { Vec::new() };
+        level = session.children(&level).await?;
     }
-    session.close().await;
-    Ok(())
+    session.set_acl(&root, acl).await
 }
 
 impl SshNodes {

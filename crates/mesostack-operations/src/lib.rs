@@ -34,6 +34,7 @@ pub mod task_secrets;
 mod time;
 mod tunnels;
 pub mod upgrade;
+mod zookeeper_logins;
 
 use std::{fmt, net::Ipv4Addr, sync::Arc, time::Duration};
 

@@ -2,7 +2,9 @@
 
 use async_trait::async_trait;
 use mesostack_backup::{Error, Masters};
-use mesostack_node::{self as node, Condition, NodeEndpoint, SshNodes, VolumeFiles, protection::DataAccess};
+use mesostack_node::{
+    self as node, Condition, NodeEndpoint, Problem, SshNodes, VolumeFiles, protection::DataAccess,
+};
 use tokio::time::Instant;
 
 /// The services on the nodes of a running cluster. [`SshNodes`] implements it.
@@ -21,6 +23,16 @@ pub trait Services: Masters {
         access: DataAccess,
         deadline: Instant,
     ) -> Result<(), Error>;
+
+    /// Returns true if a client without a login can write to ZooKeeper's root or to the cluster's own znodes, if the master tells it.
+    async fn is_zookeeper_open(&self, _master: &NodeEndpoint, _deadline: Instant) -> Option<bool> {
+        None
+    }
+
+    /// Returns the problems of services that keep exiting, on the nodes that answer by `deadline`.
+    async fn exiting_services(&self, _: &[NodeEndpoint], _deadline: Instant) -> Vec<Problem> {
+        Vec::new()
+    }
 
     /// Returns the number of the last change of secrets whose files an agent has given to its users, if the agent tells it.
     async fn last_change_of_secrets(&self, _agent: &NodeEndpoint, _deadline: Instant) -> Option<u32> {
@@ -50,6 +62,14 @@ pub trait Services: Masters {
 impl Services for SshNodes {
     fn volume_files(&self) -> Option<&dyn VolumeFiles> {
         Some(self)
+    }
+
+    async fn is_zookeeper_open(&self, master: &NodeEndpoint, deadline: Instant) -> Option<bool> {
+        self.zookeeper_data(master, deadline).await.ok()?.is_open(deadline).await.ok()
+    }
+
+    async fn exiting_services(&self, endpoints: &[NodeEndpoint], deadline: Instant) -> Vec<Problem> {
+        node::exiting_services(self, endpoints, deadline).await.problems
     }
 
     async fn restored_volumes(&self, agent: &NodeEndpoint, deadline: Instant) -> Option<Vec<String>> {

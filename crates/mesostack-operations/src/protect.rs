@@ -1,23 +1,30 @@
 //! Changes the protection of a running cluster, state by state. Each state is a plan of its own, so an interrupted change
 //! continues.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use futures::FutureExt;
 use mesostack_cluster::{Action, Observed, Plan, RequestedChanges, encryption_obstacle};
 use mesostack_config::{NodeName, Spec};
-use mesostack_messages::{UserError, events::Steps};
-use mesostack_node::protection::{DataAccess, Goal, Protection, Transition};
+use mesostack_messages::{
+    UserError,
+    events::{Listener, Steps},
+};
+use mesostack_node::{
+    NodeEndpoint,
+    protection::{DataAccess, Goal, Protection, Transition},
+};
 use miette::{Result, miette};
 use serde_json::json;
+use tokio::time::Instant;
 
 use super::{
-    DeadlinePassed, Interrupted, OBSERVE_TIMEOUT, Operation, Planned, Repairs,
+    DeadlinePassed, Interrupted, OBSERVE_TIMEOUT, Operation, Planned, Repairs, Services,
     change::{
         Confirmed, Proposal,
         permit::{self, Permit},
     },
-    check_machines_are_real, check_obstacles, tunnels,
+    check_machines_are_real, check_obstacles, tunnels, zookeeper_logins,
 };
 
 /// Time limit for a master to change the access rights of the data in ZooKeeper.
@@ -118,26 +125,34 @@ pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option
             check_obstacles(obstacle.as_slice(), &operation.source)?;
         }
         operation.check(&mut planned, APPLY_FIRST).await?;
+        let closes_zookeeper = change == Change::ToFile
+            && goal.measures.authentication
+            && zookeeper_logins::are_missing(operation, &planned.observed).await?;
+        let overview = overview(current, goal, closes_zookeeper);
         if operation.command.is_dry_run() {
-            show_effects(operation, &planned.plan, current, goal)?;
+            show_effects(operation, &planned.plan, current, goal, overview.as_deref())?;
         }
-        let Some(question) = question(&planned.plan, current, goal) else {
+        let Some(question) = question(&planned.plan, overview) else {
             return Ok(Proposal::Done(Protected::Unchanged));
         };
         Ok(Proposal::ask(question, planned, async move |confirmed, planned| {
-            reach_goal(confirmed, planned, change, goal).await.map(|()| Protected::Changed(goal))
+            let reached = reach_goal(confirmed, planned, change, goal).await?;
+            if closes_zookeeper {
+                zookeeper_logins::require_and_record(confirmed, reached).await?;
+            }
+            Ok(Protected::Changed(goal))
         }))
     });
     protecting.await
 }
 
-/// Carries out the plan, and then brings the cluster from state to state.
+/// Carries out the plan, and then brings the cluster from state to state. Returns the last plan, which has no steps.
 pub(super) async fn reach_goal(
     confirmed: &Confirmed<'_>,
     mut planned: Planned,
     change: Change,
     goal: Goal,
-) -> Result<()> {
+) -> Result<Planned> {
     let mut repairs = Repairs::default();
     loop {
         let current = protection_of(&planned);
@@ -156,7 +171,7 @@ pub(super) async fn reach_goal(
             confirmed.operation.command.note(describe(transition));
             change_state(confirmed, plan_state(planned, next), current, next).await?;
         } else {
-            return Ok(());
+            return Ok(planned);
         }
         planned = plan(confirmed.operation, change).await?;
     }
@@ -238,19 +253,24 @@ pub(super) async fn change_state(
 }
 
 /// Shows the effects that the question names in other runs.
-fn show_effects(operation: &Operation<'_>, plan: &Plan, current: Protection, goal: Goal) -> Result<()> {
+fn show_effects(
+    operation: &Operation<'_>,
+    plan: &Plan,
+    current: Protection,
+    goal: Goal,
+    overview: Option<&str>,
+) -> Result<()> {
     let fields = json!({
         "cluster": plan.cluster, "measures": goal.measures.names(), "restarts": current.next(goal).is_some(),
         "new_passwords": goal.generation != current.generation, "plan": plan,
     });
-    let overview = overview(current, goal);
-    let overview = overview.as_deref().unwrap_or("The services are protected as the file says.");
+    let overview = overview.unwrap_or("The services are protected as the file says.");
     operation.show("protection", &fields, &after_plan(plan, overview))
 }
 
 /// Returns the question before the first change. Returns `None` without a change.
-fn question(plan: &Plan, current: Protection, goal: Goal) -> Option<String> {
-    let question = match overview(current, goal) {
+fn question(plan: &Plan, overview: Option<String>) -> Option<String> {
+    let question = match overview {
         Some(overview) => overview + "\nChange the protection of the services?",
         None if plan.is_empty() => return None,
         None => "Continue?".to_owned(),
@@ -270,7 +290,13 @@ pub(super) fn after_plan(plan: &Plan, text: &str) -> String {
 }
 
 /// Names what changes for users. Returns `None` without a change.
-fn overview(current: Protection, goal: Goal) -> Option<String> {
+fn overview(current: Protection, goal: Goal, closes_zookeeper: bool) -> Option<String> {
+    let of_zookeeper = closes_zookeeper.then(|| zookeeper_logins::EFFECTS.to_owned());
+    let texts = overview_of_states(current, goal).into_iter().chain(of_zookeeper);
+    texts.reduce(|first, second| format!("{first} {second}"))
+}
+
+fn overview_of_states(current: Protection, goal: Goal) -> Option<String> {
     current.next(goal)?;
     let added = goal.measures.without(current.required);
     let removed = current.required.without(goal.measures);
@@ -316,29 +342,46 @@ async fn change_data_access(
     observed: &Observed,
     access: DataAccess,
 ) -> Result<Result<()>> {
-    let operation = confirmed.operation;
+    let changed = confirmed.with_journal(async |listener| {
+        let request = async |nodes: &dyn Services, master: &NodeEndpoint, deadline| {
+            nodes.change_data_access(master, access, deadline).await?;
+            if access == DataAccess::Owner && observed.requires_zookeeper_logins() {
+                // The rights of ZooKeeper's root name the earlier password too.
+                zookeeper_logins::request(nodes, master, deadline).await?;
+            }
+            Ok(())
+        };
+        change_access_rights(confirmed.operation, observed, listener, request).await
+    });
+    match changed.await {
+        Err(stopped) if stopped.is::<Interrupted>() || stopped.is::<DeadlinePassed>() => Err(stopped),
+        changed => Ok(changed),
+    }
+}
+
+/// Sends a request that changes ZooKeeper's access rights to one master after another, until the request succeeds.
+pub(super) async fn change_access_rights(
+    operation: &Operation<'_>,
+    observed: &Observed,
+    listener: Arc<dyn Listener>,
+    request: impl AsyncFn(&dyn Services, &NodeEndpoint, Instant) -> Result<()>,
+) -> Result<()> {
     let masters = operation.inventory(observed).masters()?;
     let nodes = operation.nodes()?;
     let changing = async {
         let mut changed = Err(miette!("no master answers"));
         for master in &masters {
             let deadline = operation.time_budget.step_deadline(ACCESS_TIMEOUT);
-            let request = async { Ok(nodes.change_data_access(master, access, deadline).await) };
-            changed = operation.cancellable(OBSERVE_TIMEOUT, request).await?.map_err(Into::into);
+            let asking = async { Ok(request(&*nodes, master, deadline).await) };
+            changed = operation.cancellable(OBSERVE_TIMEOUT, asking).await?;
             if changed.is_ok() {
                 break;
             }
         }
         changed
     };
-    let changed = confirmed.with_journal(async |listener| {
-        let steps = Steps { phase: "nodes", listener };
-        steps.run("change ZooKeeper's access rights", changing.boxed_local(), |()| None).await
-    });
-    match changed.await {
-        Err(stopped) if stopped.is::<Interrupted>() || stopped.is::<DeadlinePassed>() => Err(stopped),
-        changed => Ok(changed),
-    }
+    let steps = Steps { phase: "nodes", listener };
+    steps.run("change ZooKeeper's access rights", changing.boxed_local(), |()| None).await
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use crate::Inventory;
 pub enum Strictness {
     /// Only the health of the file's nodes.
     HealthOnly,
-    /// The health of the cloud's nodes, and the applications, snapshots and certificates.
+    /// The health of the cloud's nodes, and the applications, snapshots, certificates and storage.
     Strict,
 }
 
@@ -26,6 +26,12 @@ pub enum Unchecked {
     },
     IngressCertificates {
         master: String,
+    },
+    Storage {
+        node: String,
+    },
+    Exits {
+        node: String,
     },
     /// The last reading of the cloud has failed, so an earlier reading was judged.
     Cloud,
@@ -68,6 +74,7 @@ pub enum ReasonKind {
     Unchecked,
     Application,
     Restore,
+    Storage,
 }
 
 impl Verdict {
@@ -112,6 +119,13 @@ fn kind_of(cause: &Cause) -> Option<ReasonKind> {
             Some(ReasonKind::Certificate)
         }
         Cause::AppCopyUnfinished { .. } | Cause::AppSwitchUnfinished { .. } => Some(ReasonKind::Restore),
+        Cause::DiskNearlyFull { .. }
+        | Cause::DataDiskNearlyFull { .. }
+        | Cause::FewInodes { .. }
+        | Cause::ZooKeeperHeapFilling { .. }
+        | Cause::ManyVersions { .. }
+        | Cause::UpkeepStopped { .. }
+        | Cause::NoUpkeep { .. } => Some(ReasonKind::Storage),
         _ => None,
     }
 }
@@ -158,6 +172,12 @@ impl fmt::Display for Unchecked {
                 f,
                 "the certificates of an ingress on {master} were not checked, since that master has not reported them; see `mesostack logs {master}`"
             ),
+            Self::Exits { node } => {
+                write!(f, "the exits of the services of {node} were not checked, since its journal was not read in time; try `mesostack logs {node}`")
+            }
+            Self::Storage { node } => {
+                write!(f, "the disks of {node} were not checked, since no answer came in time; try `mesostack ssh {node}`")
+            }
             Self::Cloud => f.write_str("machines and snapshots were not checked again, since the cloud has not answered; try `mesostack doctor`"),
         }
     }
@@ -202,6 +222,12 @@ mod tests {
             (Cause::AppCopyUnfinished { application: String::new() }, Some(ReasonKind::Restore)),
             (Cause::AppSwitchUnfinished { application: String::new() }, Some(ReasonKind::Restore)),
             (of_ingress, Some(ReasonKind::Certificate)),
+            (Cause::DiskNearlyFull { free_mb: 1, size_mb: 9 }, Some(ReasonKind::Storage)),
+            (Cause::DataDiskNearlyFull { free_mb: 1, size_mb: 9 }, Some(ReasonKind::Storage)),
+            (Cause::FewInodes { is_data_disk: true, free_inodes: 1, inodes: 9 }, Some(ReasonKind::Storage)),
+            (Cause::ZooKeeperHeapFilling { needed_mb: 8, heap_mb: 9 }, Some(ReasonKind::Storage)),
+            (Cause::ManyVersions { versions: 9000 }, Some(ReasonKind::Storage)),
+            (Cause::NoUpkeep { znodes: 20_000 }, Some(ReasonKind::Storage)),
             (Cause::OperatorsUnapplied("ada".to_owned()), None),
         ] {
             assert_eq!(kinds(Readings { warnings: &[Problem::of("node", cause)], ..good }), kind.as_slice());

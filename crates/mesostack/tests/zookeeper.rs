@@ -304,6 +304,38 @@ async fn an_election_that_an_agent_has_opened_is_closed_to_all_but_masters() {
     assert_eq!(ensemble.candidates().await, "01");
 }
 
+/// The facts of an audit while everyone has the data of Mesos and Marathon, and while only the masters have that data.
+const OPEN_DATA: &str =
+    "mesos-data rwcda\nmarathon-data r\nwritable-znodes [\"/\",\"/marathon\",\"/mesos\",\"/zookeeper\"]\n";
+const OWNED_DATA: &str = "mesos-data r\nwritable-znodes [\"/\",\"/zookeeper\"]\n";
+
+#[tokio::test]
+async fn only_the_znodes_of_users_stay_writable_without_a_login() {
+    let ensemble = Ensemble::standalone(Ipv4Addr::new(127, 91, 17, 0)).await;
+    let create = |password, paths: &[&str]| {
+        ensemble.shell(0, password, &paths.iter().map(|path| format!("create {path} x")).collect::<Vec<_>>())
+    };
+    create("guess", &["/mesos", "/marathon", "/marathon/state", "/kafka"]);
+    let data = ensemble.data(0, "secret");
+    assert!(data.is_open(soon()).await.unwrap());
+    for _ in 0..2 {
+        data.require_logins(soon()).await.unwrap();
+        assert!(!data.is_open(soon()).await.unwrap());
+    }
+    assert_eq!(data.audit_facts(soon()).await, "mesos-data r\nwritable-znodes [\"/kafka\"]\n");
+    create(
+        "guess",
+        &["/new", "/mesostack-jobs/new", "/zookeeper/new", "/zookeeper/quota/new", "/kafka/kept"],
+    );
+    ensemble.shell(0, "secret", &["setAcl /kafka world:anyone:cr".to_owned()]);
+    assert!(data.audit_facts(soon()).await.contains("/kafka"), "a right to create is a right to write");
+    let listed = ensemble.shell(0, "secret", &["ls -R /".to_owned()]);
+    assert!(
+        listed.contains("/kafka/kept") && listed.contains("/mesostack-jobs") && !listed.contains("/new"),
+        "{listed}"
+    );
+}
+
 #[tokio::test]
 async fn access_rights_change_at_every_depth() {
     let ensemble = Ensemble::standalone(Ipv4Addr::new(127, 91, 5, 0)).await;
@@ -317,15 +349,15 @@ async fn access_rights_change_at_every_depth() {
     };
     for_all("create PATH x");
     let data = ensemble.data(0, "secret");
-    assert_eq!(data.audit_facts(soon()).await, "mesos-data rwcda\nmarathon-data r\n");
+    assert_eq!(data.audit_facts(soon()).await, OPEN_DATA);
     data.change_access(DataAccess::Owner, soon()).await.unwrap();
     let rights = for_all("getAcl PATH");
     assert_eq!(rights.matches("'digest,'mesostack").count(), paths.len(), "{rights}");
     assert!(!rights.contains("'world"), "{rights}");
-    assert_eq!(data.audit_facts(soon()).await, "mesos-data r\n");
+    assert_eq!(data.audit_facts(soon()).await, OWNED_DATA);
     ensemble.data(0, "guess").change_access(DataAccess::Everyone, soon()).await.expect_err("no rights");
     data.change_access(DataAccess::Everyone, soon()).await.unwrap();
-    assert_eq!(data.audit_facts(soon()).await, "mesos-data rwcda\nmarathon-data r\n");
+    assert_eq!(data.audit_facts(soon()).await, OPEN_DATA);
 }
 
 #[tokio::test]
@@ -345,5 +377,5 @@ async fn the_released_script_sets_access_rights_or_fails() {
             .map(|path| format!("create {path} x")),
     );
     assert!(succeeds());
-    assert_eq!(ensemble.data(0, "secret").audit_facts(soon()).await, "mesos-data r\n");
+    assert_eq!(ensemble.data(0, "secret").audit_facts(soon()).await, OWNED_DATA);
 }

@@ -78,6 +78,11 @@ impl Request {
         Self::new(5, "setData", Writer::default().text(path).buffer(data).int(ANY_VERSION))
     }
 
+    /// Creates a request that always fails, since no node has its version.
+    pub fn set_data_of_no_version(path: &str) -> Self {
+        Self::new(5, "setData", Writer::default().text(path).buffer(&[]).int(ANY_VERSION - 1))
+    }
+
     pub fn get_acl(path: &str) -> Self {
         Self::new(6, "getACL", Writer::default().text(path))
     }

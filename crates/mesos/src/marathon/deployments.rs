@@ -90,6 +90,23 @@ impl Marathon {
         Ok(reply.get_mut("app").map(Value::take).unwrap_or(reply))
     }
 
+    /// Returns one of the [`versions`](Self::versions), or `None` if that version has been deleted. A leader lists a deleted version
+    /// from its cache.
+    ///
+    /// # Errors
+    /// See [`Marathon::apps`].
+    pub async fn listed_version(
+        &self,
+        name: (DefinitionKind, &str),
+        version: &str,
+        deadline: Instant,
+    ) -> Result<Option<Value>, Error> {
+        match self.definition(name, Some(version), deadline).await {
+            Err(Error::Status { status: 404, .. }) => Ok(None),
+            found => found.map(Some),
+        }
+    }
+
     /// Returns the versions that Marathon keeps of an application or a pod, the newest first.
     ///
     /// # Errors

@@ -1,4 +1,4 @@
-//! A short session with a server: the requests that read a tree, delete nodes and change access rights.
+//! A short session with a server: the requests that read a tree, create and delete nodes, and change access rights.
 //!
 //! The session has no watches and sends no pings, so it ends after a pause of some seconds.
 
@@ -6,7 +6,7 @@ use std::{fmt, io, time::Duration};
 
 use secrecy::ExposeSecret;
 use tokio::time::{Instant, timeout_at};
-use zookeeper_connection::{Acl, Connection, NO_NODE, Reply, Request, SessionInfo};
+use zookeeper_connection::{Acl, Connection, CreateMode, NO_NODE, Reply, Request, SessionInfo};
 
 use super::Server;
 use crate::{BasicCredentials, Error, Peer, Stream};
@@ -17,6 +17,9 @@ const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
 const LARGEST_RECORD: usize = 16 << 20;
 /// Number of requests that are sent before their replies are read.
 const MAX_PENDING: usize = 200;
+
+const BAD_VERSION: i32 = -103;
+const NODE_EXISTS: i32 = -110;
 
 /// Error of a request in a session.
 #[derive(Debug, thiserror::Error)]
@@ -134,6 +137,31 @@ impl Session {
     /// The server does not answer, or refuses.
     pub async fn set_acl(&mut self, paths: &[String], acl: &[Acl]) -> Result<(), SessionError> {
         self.for_each(paths, |path| Request::set_acl(path, acl), |_| Some(())).await.map(drop)
+    }
+
+    /// Creates an empty node, unless the node exists.
+    ///
+    /// # Errors
+    /// The server does not answer, or refuses.
+    pub async fn create(&mut self, path: &str, acl: &[Acl]) -> Result<(), SessionError> {
+        let request_for = |path: &str| Request::create(path, &[], acl, CreateMode::Persistent);
+        match self.for_each(&[path.to_owned()], request_for, |_| Some(())).await {
+            Ok(_) | Err(SessionError::Refused { code: NODE_EXISTS, .. }) => Ok(()),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Returns true if this session may write the data of a node that exists. Changes nothing: the request names a version that
+    /// no node has, and the server checks the access rights first.
+    ///
+    /// # Errors
+    /// The server does not answer.
+    pub async fn may_write(&mut self, path: &str) -> Result<bool, SessionError> {
+        match self.for_each(&[path.to_owned()], Request::set_data_of_no_version, |_| Some(())).await {
+            Err(SessionError::Refused { code, .. }) => Ok(code == BAD_VERSION),
+            Err(error) => Err(error),
+            Ok(_) => Ok(false),
+        }
     }
 
     /// Ends the session. If that fails, the server ends it after its timeout.

@@ -1,6 +1,6 @@
 //! The bytes that a job's command has written to one output.
 //!
-//! `task.sh` writes these bytes between a start marker and an exit marker, into a file that agents do not rotate. An agent whose
+//! `job.sh` writes these bytes between a start marker and an exit marker, into a file that agents do not rotate. An agent whose
 //! disk is nearly full deletes the oldest bytes, and first writes their end into the start marker. So the reader checks that
 //! marker after each reading.
 

@@ -262,6 +262,18 @@ impl Desired {
         }
     }
 
+    /// Lets the plan write the tag which says that ZooKeeper refuses the writes of clients without a login.
+    pub fn record_zookeeper_logins(&mut self) {
+        self.moves.records_zookeeper_logins = true;
+    }
+
+    /// Returns true if the plan records that ZooKeeper refuses the writes of clients without a login.
+    pub(crate) fn adds_zookeeper_logins(&self, observed: &Observed) -> bool {
+        let authenticates =
+            self.protection(observed).is_some_and(|protection| protection.required.authentication);
+        self.moves.records_zookeeper_logins || (observed.is_new_cluster() && authenticates)
+    }
+
     /// Returns true if nodes were set up and there are no masters any more. New masters make new passwords, so the agents have
     /// to be configured again.
     pub(super) fn has_lost_secrets(&self, observed: &Observed) -> bool {

@@ -22,6 +22,8 @@ pub struct MoveOptions {
     pub(super) restore: Restore,
     /// The source of the groups' sizes, which is here for the same reason.
     pub(super) sizes: Sizes,
+    /// The request of [`Desired::record_zookeeper_logins`], which is here for the same reason.
+    pub(super) records_zookeeper_logins: bool,
 }
 
 impl MoveOptions {

@@ -32,6 +32,7 @@ pub(crate) enum Remark<'a> {
         missing: Measures,
         surplus: Measures,
     },
+    OpenZooKeeper,
     NoRulesToReplace,
     LimitBelowMaxAgents {
         limit: &'a Obstacle,
@@ -161,6 +162,10 @@ impl fmt::Display for Remark<'_> {
                 "the services are {differences}. `mesostack apply --secure` changes the protection in \
                  steps, while the cluster stays in service",
                 differences = protection_differences(*missing, *surplus)
+            ),
+            Self::OpenZooKeeper => write!(
+                f,
+                "every task can write to ZooKeeper without a login. `mesostack apply --secure` ends that, and restarts nothing for it"
             ),
             Self::NoRulesToReplace => {
                 write!(f, "--replace-rules changes nothing: the cluster has its own rules")

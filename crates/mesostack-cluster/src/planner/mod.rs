@@ -271,6 +271,11 @@ fn add_protection_remark(desired: &Desired, observed: &Observed, plan: &mut Plan
     let surplus = current.accepted.without(wanted);
     if !missing.is_empty() || !surplus.is_empty() {
         plan.add_remark(Remark::OtherProtection { missing, surplus });
+    } else if wanted.authentication
+        && !observed.requires_zookeeper_logins()
+        && !desired.adds_zookeeper_logins(observed)
+    {
+        plan.add_remark(Remark::OpenZooKeeper);
     }
 }
 

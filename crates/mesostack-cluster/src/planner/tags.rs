@@ -65,6 +65,9 @@ fn wanted_tags(comparison: Comparison<'_>, marks: Vec<Tag>) -> Vec<Tag> {
     if observed.is_new_cluster() {
         entries.push(Entry::RotatesOutput);
     }
+    if desired.adds_zookeeper_logins(observed) {
+        entries.push(Entry::ZooKeeperLogins);
+    }
     entries.extend(snapshot_policies::entry(desired, observed, &machines.to_create));
     if let Some(restore) = &desired.restore().cluster {
         entries.push(Entry::Restoring(&restore.backup));

@@ -82,6 +82,9 @@ pub(crate) enum Entry<'a> {
     OutdatedLogins(&'a str),
     /// The agents rotate the tasks' output unless the file says otherwise. It is written before a cluster's first machine is created.
     RotatesOutput,
+    /// ZooKeeper refuses the writes of clients without a login, also after a restore. A new cluster gets the tag before its first
+    /// machine, and an older cluster after the change of the access rights.
+    ZooKeeperLogins,
     /// The applied `[snapshots]`, which repairs give to new disks. It is written before the first policy. Other clusters need no list of policies.
     SnapshotPolicies(&'a Policies),
     /// The backup from which the cluster is being created. It is written before the first machine, and stays until the data is back.
@@ -134,6 +137,7 @@ impl Entry<'_> {
             Self::PreventsDestroy => (TagKind::PreventsDestroy.key(), flag()),
             Self::Restoring(backup) => (TagKind::Restoring.key(), backup.to_owned()),
             Self::Stopped(time) => (TagKind::Stopped.key(), time.strftime("%F %R UTC").to_string()),
+            Self::ZooKeeperLogins => (TagKind::ZooKeeperLogins.key(), flag()),
             Self::RotatesOutput => (TagKind::RotatesOutput.key(), flag()),
             Self::OutdatedLogins(node) => (TagKind::OutdatedLogins.key_for(node), flag()),
         }

@@ -51,11 +51,12 @@ pub(crate) enum TagKind {
     Range,
     GrowthPause,
     ScaledAgent,
+    ZooKeeperLogins,
 }
 
 /// The key of each kind after [`PREFIX`], in the order of the variants. A key that ends with a dot continues with the tag's
 /// subject, such as a host name or a number.
-const KEYS: [(TagKind, &str); 41] = [
+const KEYS: [(TagKind, &str); 42] = [
     (TagKind::Cluster, "cluster"),
     (TagKind::AdoptedCluster, "adopted"),
     (TagKind::AdoptedAddress, "adopted.address"),
@@ -97,6 +98,7 @@ const KEYS: [(TagKind, &str); 41] = [
     (TagKind::Range, "range."),
     (TagKind::GrowthPause, "growth."),
     (TagKind::ScaledAgent, "scaled."),
+    (TagKind::ZooKeeperLogins, "zookeeper-logins"),
 ];
 
 impl TagKind {

@@ -224,6 +224,11 @@ impl Observed {
         self.record().protections().max_by_key(|protection| protection.revision)
     }
 
+    /// Returns true if the cluster's ZooKeeper is meant to refuse the writes of clients without a login.
+    pub fn requires_zookeeper_logins(&self) -> bool {
+        self.record().has(TagKind::ZooKeeperLogins)
+    }
+
     /// Returns the state that decides which commands may change the cluster.
     pub fn state(&self) -> ClusterState<'_> {
         if let Some(backup) = self.interrupted_restore() {

@@ -45,7 +45,9 @@ fn is_readable(cluster: &str, key: &str, value: &str) -> bool {
     match kind {
         Cluster | AdoptedCluster | GuestCluster | AdoptedAddress | KeyPair | FurtherKeyPair => true,
         OwnAddress => value.parse::<std::net::Ipv4Addr>().is_ok(),
-        ReconfiguringMasters | MarathonStopped | Recovering | Operator | RotatesOutput => true,
+        ReconfiguringMasters | MarathonStopped | Recovering | Operator | RotatesOutput | ZooKeeperLogins => {
+            true
+        }
         SnapshotPolicies | Restoring | Stopped | DataRestored | PreventsDestroy => true,
         DiskSource | ExtraAgent | ScaledAgent => node.is_some(),
         Range => super::ranges::read_range(value).is_some(),

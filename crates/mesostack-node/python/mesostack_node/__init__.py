@@ -12,8 +12,11 @@ system. The package is compiled into mesostack, and its tests are in `../tests`.
 | `group_filter` | on masters with named logins | limits the requests and replies of a login for deployments to its group |
 | `rotation` | on agents | rotates `stdout` and `stderr` of tasks |
 | `secret_files` | on agents, with each set-up | gives users the files of their secrets |
-| `launches` | on agents | lets a job run only once, and tells the gateway which users the agent has |
-| `job_cleaner` | on masters, each minute and for requests | runs the schedules, and removes the jobs that are left behind |
+| `launches` | on agents | gets the ticket that lets a job run only once, and tells the gateway the agent's users |
+| `scheduler` | on masters, each minute and for requests | runs the schedules, grants tickets, and removes forgotten jobs |
+| `upkeep` | on masters, each minute | deletes Marathon's old versions and expired tickets, and renews certificates |
+| `old_sandboxes` | on agents, each minute | deletes the sandboxes of old jobs |
+| `own_znodes` | on a master, as `mesostack-znode` | gives a user's program a znode and a login |
 | `acme` | on masters whose ingress has an ACME authority | orders certificates with lego, and shares them through ZooKeeper |
 | `enter_task` | on an agent, sent with each `apps exec` | runs a command in a task's container |
 

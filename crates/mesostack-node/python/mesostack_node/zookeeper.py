@@ -35,14 +35,26 @@ def read_login(path: str) -> bytes:
 
 class Session:
     def __init__(self, connection: socket.socket, replies: BufferedReader) -> None:
-        self._connection, self._replies = connection, replies
+        self.connection, self._replies = connection, replies
 
-    def exchange(self, message: bytes) -> bytes:
-        self._connection.sendall(buffer(message))
-        return self._replies.read(struct.unpack(">i", self._replies.read(4))[0])
+    def send(self, messages: list[bytes]) -> None:
+        self.connection.sendall(b"".join(map(buffer, messages)))
+
+    def receive(self) -> bytes:
+        length = struct.unpack(">i", self._replies.read(4))[0]
+        # A shorter list of children would look complete.
+        return bytes(struct.unpack(f"{length}s", self._replies.read(length))[0])
 
     def ask(self, kind: int, body: bytes = b"") -> Reply:
-        reply = self.exchange(struct.pack(">ii", {_AUTH: -4, PING: -2}.get(kind, 1), kind) + body)
+        return self.ask_all(kind, [body])[0]
+
+    def ask_all(self, kind: int, bodies: list[bytes]) -> list[Reply]:
+        """Sends all requests before it reads the replies."""
+        self.send([struct.pack(">ii", {_AUTH: -4, PING: -2}.get(kind, 1), kind) + body for body in bodies])
+        return [self._reply() for _ in bodies]
+
+    def _reply(self) -> Reply:
+        reply = self.receive()
         epoch, error = struct.unpack_from(">4xi4xi", reply)
         return Reply(epoch, error, reply[16:])
 
@@ -53,7 +65,8 @@ def connect(server: tuple[str, int], login: bytes, seconds: int) -> Iterator[Ses
     with socket.create_connection(server, 0.5) as connection, connection.makefile("rb") as replies:
         connection.settimeout(2)
         session = Session(connection, replies)
-        session.exchange(struct.pack(">iqiq", 0, 0, 1000 * seconds, 0) + buffer(bytes(16)))
+        session.send([struct.pack(">iqiq", 0, 0, 1000 * seconds, 0) + buffer(bytes(16))])
+        session.receive()
         if login:
             session.ask(_AUTH, bytes(4) + buffer(b"digest") + buffer(login))
         yield session

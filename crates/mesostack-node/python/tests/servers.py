@@ -20,8 +20,9 @@ from typing import Any
 
 import definitions
 from definitions import Json
+from mesostack_node import znodes
 from mesostack_node.follower.daemons import Haproxy
-from mesostack_node.follower.marathon import get
+from mesostack_node.http_client import get
 
 # Folder with the package.
 SOURCE = Path(__file__).resolve().parent.parent
@@ -64,6 +65,24 @@ def process(*command: object) -> Iterator["subprocess.Popen[bytes]"]:
         with suppress(ProcessLookupError):
             os.killpg(child.pid, signal.SIGKILL)
         child.wait()
+
+
+@contextmanager
+def zookeeper_server(folder: Path) -> Iterator[tuple[str, int]]:
+    """Runs a ZooKeeper server, and yields its address when it serves."""
+    address = "127.0.0.1", free_ports(1)[0]
+    lines = [f"dataDir={folder}", f"clientPort={address[1]}", "clientPortAddress=127.0.0.1", "admin.enableServer=false"]
+    (folder / "zoo.cfg").write_text("\n".join([*lines, "4lw.commands.whitelist=mntr", "forceSync=no"]))
+    jars = "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar"
+    java = ["java", "-Xmx128m", "-XX:TieredStopAtLevel=1", "-cp", jars, "org.apache.zookeeper.server.ZooKeeperServerMain"]
+
+    def serves() -> bool:
+        with znodes.session([address[0]], address[1], b"", 10):
+            return True
+
+    with process(*java, folder / "zoo.cfg"):
+        until("ZooKeeper serves", serves)
+        yield address
 
 
 def dig(server: str, port: int, name: str, kind: str = "A") -> list[str]:

@@ -8,8 +8,8 @@ from datetime import datetime
 from itertools import islice
 from zoneinfo import ZoneInfo
 
-from mesostack_node.job_cleaner import cron
-from mesostack_node.job_cleaner.schedules import time_text
+from mesostack_node.scheduler import cron
+from mesostack_node.scheduler.schedules import time_text
 
 # Zones with the days on which their clocks change: also at midnight, and with offsets that are no whole hours.
 CHANGES = {

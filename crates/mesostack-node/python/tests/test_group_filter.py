@@ -200,6 +200,8 @@ class Replies(unittest.TestCase):
             (f"{SANDBOXES}/{OTHER_TASK}/runs/r/stdout", False),
             (f"{SANDBOXES}/{OTHER_TASK}/runs/r{SANDBOXES}/{OWN_TASK}/runs/r/stdout", False),
             (f"{SANDBOXES.replace('F1', 'F2')}/{OWN_TASK}/runs/r/stdout", False),
+            (f"/frameworks/F1/executors/{OWN_TASK}/runs/latest/stderr", True),
+            (f"/frameworks/F1/executors/{OTHER_TASK}/runs/latest/stderr", False),
             ("/slave/log", False),
         ):
             self.assertEqual(is_allowed("GET /agent/10.0.0.1/files/read", path=path, offset="0"), wanted, path)

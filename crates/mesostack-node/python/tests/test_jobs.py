@@ -4,11 +4,13 @@ import json
 import threading
 import time
 import unittest
+from pathlib import Path
 
-from mesostack_node.follower.marathon import get
-from mesostack_node.job_cleaner.decision import is_left_behind
-from mesostack_node.launches import server, tickets
+from mesostack_node.http_client import get
+from mesostack_node.launches import server, ticket_requests
 from mesostack_node.launches.settings import Settings
+from mesostack_node.scheduler import jobs
+from mesostack_node.scheduler.left_behind import is_left_behind
 from servers import free_ports, until
 
 # Unix time of the version below.
@@ -34,14 +36,21 @@ class Jobs(unittest.TestCase):
             self.assertFalse(is_left_behind(job, "OTHER", DEPLOYED + age))
 
     def test_no_ticket_is_granted_without_zookeeper_or_after_its_time(self) -> None:
-        closed, now = [("127.0.0.1", free_ports(1)[0])], int(time.time())
-        self.assertRaises(TimeoutError, tickets.use, f"{now + 60}-{'0' * 32}", closed, 0)
+        closed = Settings(0, ["127.0.0.1"], *free_ports(2))
+        now = int(time.time())
+        self.assertRaises(TimeoutError, ticket_requests.use, f"{now + 60}-{'0' * 32}", closed, 0.1)
         for ticket in (f"{now - 60}-{'0' * 32}", f"{now + 60}-../marathon", ""):
-            self.assertFalse(tickets.use(ticket, closed, 0), ticket)
+            self.assertFalse(ticket_requests.use(ticket, closed, 0), ticket)
+
+    def test_each_example_gives_the_same_job_as_in_apps_run(self) -> None:
+        examples = json.loads(Path(__file__).with_name("job-examples.json").read_text())
+        for example in examples["examples"]:
+            wanted = example["job"] | {"backoffSeconds": 3600, "maxLaunchDelaySeconds": 3600}
+            self.assertEqual(jobs.of_application(example["application"], examples["fields"], "TICKET"), wanted, example["about"])
 
     def test_only_masters_learn_which_users_an_agent_has(self) -> None:
         def answers(master: str) -> list[object]:
-            settings = Settings(free_ports(1)[0], [master], 0)
+            settings = Settings(free_ports(1)[0], [master], 0, 0)
             threading.Thread(target=server.serve, args=(settings, "127.0.0.1"), daemon=True).start()
             address = f"127.0.0.1:{settings.port}"
             until("the server answers", lambda: get(address, "/") is None)

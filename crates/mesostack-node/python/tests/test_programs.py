@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from definitions import LATER, application, failing, labels, pod, task
-from mesostack_node.follower import marathon
+from mesostack_node import http_client
 from servers import SOURCE, TIMEOUT, Marathon, Master, Task, dig, free_ports, process, silent_port, until
 
 HOST = "web.example"
@@ -63,7 +63,7 @@ class Programs(WithServers):
         hosts = ["OTHER.example:80", f"{HOST}.org", "web", f"{HOST}/api"]
         self.assertEqual([master.answering(host) for host in hosts], [{self.a}, {404}, {404}, {400}])
         self.assertEqual(master.answering(f"{HOST.upper()}:80", "/api/orders"), {self.b})
-        until("the port answers", lambda: marathon.get(f"127.0.0.1:{port}", "/") == str(self.c))
+        until("the port answers", lambda: http_client.get(f"127.0.0.1:{port}", "/") == str(self.c))
         self.marathon.delete("/api")
         master.await_answers(HOST, self.a, path="/api")
 
@@ -118,7 +118,7 @@ class Programs(WithServers):
         self.marathon.put(application("/without-route", {}, [task(self.c)]))
         until("a change that needs no command arrives", lambda: "/without-route" in master.report())
         self.assertEqual(master.worker(), worker)
-        metrics = marathon.get(f"127.0.0.1:{master.settings.status_port}", "/metrics") or ""
+        metrics = http_client.get(f"127.0.0.1:{master.settings.status_port}", "/metrics") or ""
         self.assertIn('mesostack_ingress_tasks{application="/web",port="0"} 0\n', metrics)
         self.assertIn('mesostack_ingress_tasks{application="/other",port="0"} 1\n', metrics)
 

@@ -119,3 +119,17 @@ class Rotation(unittest.TestCase):
         self.assertIn(ended / "stdout", sandboxes.outputs())
         wanted = [folder / name for folder in (app, pod, pod / "containers/c2") for name in ("stdout", "stderr")]
         self.assertCountEqual(sandboxes.outputs(), wanted)
+
+    def test_a_new_run_of_an_ended_executor_is_found_and_a_search_checks_few_ended_executors(self) -> None:
+        for number in range(500):
+            (self.folder / RUNS.format(number) / "c1").mkdir(parents=True)
+            (self.folder / "meta" / RUNS.format(number) / "c1").mkdir(parents=True)
+            (self.folder / "meta" / RUNS.format(number) / "c1/executor.sentinel").touch()
+        sandboxes = Sandboxes(self.folder)
+        self.assertEqual(len(sandboxes.outputs()), 1000)
+        again = self.folder / RUNS.format(7) / "c2"
+        again.mkdir()
+        with mock.patch("os.scandir", wraps=os.scandir) as scandir:
+            found = [sandboxes.outputs() for _ in range(3)]
+        self.assertEqual(found[-1], [again / "stdout", again / "stderr"])
+        self.assertLess(scandir.call_count, 3 * 220)

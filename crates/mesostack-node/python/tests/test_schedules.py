@@ -1,6 +1,7 @@
 """The masters' rounds in simulated time. ZooKeeper, Marathon and the agents are models; tests/real has the real programs."""
 
 import io
+import json
 import random
 import subprocess
 import tempfile
@@ -16,10 +17,13 @@ from pathlib import Path
 from typing import Any
 from unittest import mock
 
-from mesostack_node.job_cleaner import report, rounds, runs, schedules, store
-from mesostack_node.job_cleaner.records import Record, Task
-from mesostack_node.job_cleaner.runs import Times
-from mesostack_node.job_cleaner.settings import Labels, Settings
+from mesostack_node import http_client, tickets
+from mesostack_node.http_client import Reply
+from mesostack_node.scheduler import report, rounds, runs, schedules, store
+from mesostack_node.scheduler.daemons import Agents
+from mesostack_node.scheduler.records import Record, Run, Task
+from mesostack_node.scheduler.runs import Times
+from mesostack_node.scheduler.settings import Labels, Settings
 
 # 2027-01-01T00:00:00Z
 MIDNIGHT = 1_798_761_600
@@ -33,7 +37,7 @@ SETTINGS = Settings(
     path="/schedules",
     labels=Labels(job="JOB", schedule="SCHEDULE", time_limit="LIMIT", runs_in="RUNS_IN", run_of="RUN_OF"),
     fields=["container", "env", "fetch", "networks", "user"],
-    script=(Path(__file__).parents[2] / "src/scripts/scheduled-run.sh").read_text(),
+    script=(Path(__file__).parents[2] / "src/scripts/job.sh").read_text(),
     zookeeper_login_file="/nonexistent/zookeeper",
     gateway_login_file="/nonexistent/operator",
     restoring_file="/nonexistent/restoring",
@@ -94,6 +98,7 @@ class Cluster:
         )
         stack.enter_context(mock.patch.multiple(self.master, marathon=marathon, times=lambda: Times(self.now, self.restored_at)))
         stack.enter_context(mock.patch.multiple(store, znodes=nodes, opened=lambda *_: nullcontext(self.store)))
+        stack.enter_context(mock.patch.object(tickets, "znodes", nodes))
         stack.enter_context(mock.patch.object(rounds, "Agents", lambda *_: agents))
         stack.enter_context(redirect_stdout(io.StringIO()))
 
@@ -123,7 +128,7 @@ class Cluster:
         if task in self.commands and self.commands[task].ends_at > self.now + 5:
             self.commands[task] = replace(self.commands[task], ends_at=self.now + 5, exit_code=None)
 
-    def _exit_code(self, id: str, task: Task) -> int | None:
+    def _exit_code(self, run: Run, task: Task) -> int | None:
         command = self.commands.get(task.id)
         return command.exit_code if command and command.ends_at <= self.now else None
 
@@ -359,10 +364,21 @@ class Definitions(unittest.TestCase):
         ):
             with tempfile.TemporaryDirectory() as sandbox:
                 script = self.job(**fields)["cmd"].replace("sleep 300", "true")
-                output = subprocess.check_output(["/bin/sh", "-c", script], env={"MESOS_SANDBOX": sandbox}, text=True)
-                line = f"mesostack: the run /a/b-run-00000000 has exited with {code}\n"
-                self.assertEqual(output, printed + line)
+                done = subprocess.run(["/bin/sh", "-c", script], env={"MESOS_SANDBOX": sandbox}, capture_output=True, text=True)
+                line = f"~mesostack-exit-{'0' * 32} {code}\n"
+                self.assertEqual((done.stdout, done.stderr), (printed + line, line))
                 self.assertEqual(Path(sandbox, "mesostack-exit").read_text(), line)
+
+    def test_the_exit_code_is_read_from_the_marker_of_this_run_also_in_the_form_of_0_1_6(self) -> None:
+        run = Run("running", MIDNIGHT, id="/a/b-run-1", ticket="9-1abc")
+        for text, code in (
+            ("~mesostack-exit-1abc 7\n", 7),
+            ("mesostack: the run /a/b-run-1 has exited with 0\n", 0),
+            ("~mesostack-exit-2abc 7\n", None),
+        ):
+            reply = Reply(200, json.dumps({"data": text, "offset": 0}).encode())
+            with mock.patch.object(http_client, "request", return_value=reply):
+                self.assertEqual(Agents(SETTINGS, b"").exit_code(run, Task("", "", "", "")), code, text)
 
     def test_a_definition_that_cannot_run_is_invalid(self) -> None:
         for wrong, cause in (

@@ -4,27 +4,34 @@ import json
 import os
 import socket
 import ssl
+import tarfile
 import tempfile
+import threading
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
+from dataclasses import asdict, replace
 from http.client import HTTPConnection
 from pathlib import Path
+from socketserver import BaseRequestHandler, ThreadingTCPServer
 from unittest import mock
 
 from definitions import application, labels
-from mesostack_node import certificates, znodes, zookeeper
+from mesostack_node import certificates, tickets, znodes, zookeeper
 from mesostack_node.acme import keeper, lego
 from mesostack_node.acme.settings import Settings
-from mesostack_node.follower.marathon import get
-from mesostack_node.job_cleaner.records import WAITING, Record, Run, Ticket
-from mesostack_node.job_cleaner.store import Store
-from mesostack_node.launches import tickets
-from servers import Marathon, Master, free_ports, process, until
+from mesostack_node.http_client import get
+from mesostack_node.launches import ticket_requests
+from mesostack_node.launches.settings import Settings as LaunchesSettings
+from mesostack_node.own_znodes import access
+from mesostack_node.scheduler import rounds, ticket_server
+from mesostack_node.scheduler.records import WAITING, Record, Run, Ticket
+from mesostack_node.scheduler.store import Store
+from servers import SOURCE, Marathon, Master, free_ports, process, until, zookeeper_server
 from test_certificates import self_signed
+from test_schedules import SETTINGS
 
-JARS = "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar"
 LOGIN = b"mesostack:password"
 
 
@@ -33,25 +40,59 @@ class WithZooKeeper(unittest.TestCase):
         self.stack = ExitStack()
         self.addCleanup(self.stack.close)
         self.folder = Path(self.stack.enter_context(tempfile.TemporaryDirectory()))
-        self.server = "127.0.0.1", free_ports(1)[0]
-        lines = [f"dataDir={self.folder}", f"clientPort={self.server[1]}", "clientPortAddress=127.0.0.1"]
-        (self.folder / "zoo.cfg").write_text("\n".join([*lines, "admin.enableServer=false"]))
-        java = ["java", "-Xmx128m", "-XX:TieredStopAtLevel=1", "-cp", JARS, "org.apache.zookeeper.server.ZooKeeperServerMain"]
-        self.stack.enter_context(process(*java, self.folder / "zoo.cfg"))
-        self.assertTrue(tickets.use(self.ticket(60, 0), [self.server], 60))
+        self.server = self.stack.enter_context(zookeeper_server(self.folder))
+        # The settings of an agent whose masters are of 0.1.6.
+        self.of_agent = LaunchesSettings(0, ["127.0.0.1"], self.server[1], free_ports(1)[0])
 
     def ticket(self, seconds: int, number: int) -> str:
         return f"{int(time.time()) + seconds}-{number:032x}"
 
-    def test_one_of_many_agents_gets_a_ticket_and_old_tickets_are_deleted(self) -> None:
-        ticket, servers = self.ticket(60, 1), [("127.0.0.1", free_ports(1)[0]), self.server]
-        with zookeeper.connect(self.server, b"", 30) as session:
-            old, recent = self.ticket(-90_000, 2), self.ticket(-80_000, 3)
-            for name in (old, recent):
-                znodes.create(session, f"/mesostack-jobs/{name}", b"", znodes.EVERYONE)
+    def start_master(self, jobs_tickets: list[str]) -> LaunchesSettings:
+        """Starts a master whose Marathon has a job for each of these tickets. Returns the settings of its agents."""
+        master = rounds.Master(replace(SETTINGS, masters=["127.0.0.1"], zookeeper_port=self.server[1]))
+        master.zookeeper_login = LOGIN
+        jobs = {one: {"fetch": [{"uri": f"http://127.0.0.1:5052/once/{one}"}]} for one in jobs_tickets}
+        self.stack.enter_context(mock.patch.object(master.marathon, "jobs", lambda: jobs))
+
+        class Handler(BaseRequestHandler):
+            def handle(self) -> None:
+                ticket_server.answer(master, self.request.dup())
+
+        server = self.stack.enter_context(ThreadingTCPServer(("127.0.0.1", 0), Handler))
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        self.stack.callback(server.shutdown)
+        return replace(self.of_agent, tickets_port=server.server_address[1])
+
+    def test_one_of_many_agents_gets_a_ticket_from_a_master_or_from_the_zookeeper_of_older_masters(self) -> None:
+        of_new, of_old = self.ticket(60, 1), self.ticket(60, 2)
+        for ticket, settings in (of_new, self.start_master([of_new])), (of_old, self.of_agent):
             with ThreadPoolExecutor(8) as agents:
-                self.assertEqual(sum(agents.map(lambda _: tickets.use(ticket, servers, 60), range(8))), 1)
-            self.assertEqual({old, recent} & set(znodes.children(session, "/mesostack-jobs")), {recent})
+                uses = [agents.submit(ticket_requests.use, ticket, settings, 60) for _ in range(8)]
+            self.assertEqual(sum(use.result() for use in uses), 1, ticket)
+
+    def test_a_task_cannot_make_a_master_write_a_ticket_of_no_job(self) -> None:
+        settings = self.start_master([self.ticket(60, 1)])
+        self.assertRaises(TimeoutError, ticket_requests.use, self.ticket(60, 2), settings, 0.5)
+        with zookeeper.connect(self.server, LOGIN, 30) as session:
+            self.assertEqual(znodes.children(session, tickets.ROOT), [])
+
+    def test_tickets_are_deleted_a_day_after_their_end(self) -> None:
+        recent = self.ticket(-80_000, 0)
+        with zookeeper.connect(self.server, LOGIN, 30) as session:
+            for name in (recent, "no-ticket", *(self.ticket(-90_000, number) for number in range(450))):
+                tickets.use(session, name, b"", znodes.OWN_LOGIN)
+            tickets.delete_expired(session, time.time())
+            self.assertEqual(znodes.children(session, tickets.ROOT), [recent])
+
+    def test_a_login_of_a_users_program_replaces_the_rights_of_all_its_znodes(self) -> None:
+        with zookeeper.connect(self.server, b"", 30) as task, zookeeper.connect(self.server, b"kafka:secret", 30) as program:
+            for path in ("/kafka", "/kafka/a", "/kafka/a/b"):
+                znodes.create(task, path, b"", znodes.EVERYONE)
+            access.give(program, "/kafka", access.of_login("kafka:secret"))
+            self.assertRaises(ConnectionError, znodes.create, task, "/kafka/a/b/c", b"", znodes.EVERYONE)
+            self.assertTrue(znodes.create(program, "/kafka/a/b/c", b"", znodes.OWN_LOGIN))
+        for path in ("/", "kafka", "/a/b", "/..", "/marathon", "/mesos", "/zookeeper", "/mesostack-jobs"):
+            self.assertRaises(ValueError, access.check_path, path)
 
     def test_a_run_is_revoked_or_started_and_only_one_master_writes_its_record(self) -> None:
         now = int(time.time())
@@ -59,14 +100,25 @@ class WithZooKeeper(unittest.TestCase):
         with zookeeper.connect(self.server, LOGIN, 30) as session:
             znodes.create(session, "/marathon", b"", znodes.EVERYONE)
             store = Store(session, znodes.OWN_LOGIN)
-            self.assertTrue(tickets.use(started.ticket, [self.server], 60))
+            self.assertTrue(ticket_requests.use(started.ticket, self.start_master([started.ticket]), 60))
             self.assertEqual([store.revoke(run, now) for run in (started, revoked)], [Ticket.USED, Ticket.REVOKED])
-            self.assertFalse(tickets.use(revoked.ticket, [self.server], 60))
+            self.assertFalse(ticket_requests.use(revoked.ticket, self.start_master([revoked.ticket]), 60))
             for run in (started, revoked):
                 before = store.read("/a/b")
                 self.assertEqual(store.save("/a/b", before, Record(runs=[run])), store.read("/a/b"))
                 self.assertIsNone(store.save("/a/b", before, Record(handled_until=1)))
             self.assertEqual(store.ids(), ["/a/b"])
+
+    def test_the_record_of_a_schedule_that_0_1_6_has_stored_is_read(self) -> None:
+        with tarfile.open(SOURCE.parents[1] / "mesostack/tests/releases/b7d20c18.tar.gz") as archive:
+            stored = archive.extractfile("./schedule.json")
+            assert stored
+            data = stored.read()
+        with zookeeper.connect(self.server, LOGIN, 30) as session:
+            for path in ("/marathon", "/marathon/mesostack-schedules", "/marathon/mesostack-schedules/_nightly"):
+                znodes.create(session, path, data, znodes.EVERYONE)
+            record = Store(session, znodes.OWN_LOGIN).read("/nightly").record
+        self.assertEqual(([run.exit_code for run in record.runs], asdict(record)), ([0], json.loads(data)))
 
     def test_the_record_of_a_name_outlasts_a_short_time_without_its_route(self) -> None:
         report = self.folder / "report.json"

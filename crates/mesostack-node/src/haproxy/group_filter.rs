@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use super::{ROUTES_PATH, logins::has_login};
 use crate::{
-    File, SecretPart,
+    File, Script, SecretPart,
     programs::Program,
     protection::LoginKind,
     service::{Inputs, Service, Start},
@@ -31,7 +31,9 @@ pub(crate) const SERVICE: Service = Service {
     units: &[UNIT],
     role: Some(Role::Master),
     files,
-    start: Start::BeforeDaemons(|files| PROGRAM.script_if_present(files, SERVICE.name, &[UNIT])),
+    start: Start::BeforeDaemons(|files| {
+        if PROGRAM.is_in(files) { PROGRAM.script(SERVICE.name, &[UNIT]) } else { Script::default() }
+    }),
     hang_checks: |_| Vec::new(),
 };
 

@@ -94,8 +94,21 @@ read = importlib.import_module("mesostack_node.typed_json").read(names["Settings
 assert dataclasses.asdict(read) == written, (read, written)
 "#;
     for (is_master, wanted) in [
-        (true, &["follower", "watch", "elections", "encryption", "group_filter", "job_cleaner", "acme"][..]),
-        (false, &["watch", "encryption", "rotation", "launches"]),
+        (
+            true,
+            &[
+                "follower",
+                "watch",
+                "elections",
+                "encryption",
+                "group_filter",
+                "scheduler",
+                "upkeep",
+                "acme",
+                "own_znodes",
+            ][..],
+        ),
+        (false, &["watch", "encryption", "rotation", "launches", "old_sandboxes"]),
     ] {
         let root = tempfile::tempdir().unwrap();
         let files = node_files(

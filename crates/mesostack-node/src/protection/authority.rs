@@ -10,10 +10,10 @@ use rcgen::{
 use secrecy::{ExposeSecret, SecretString};
 use serde::{Deserialize, Serialize};
 
-/// Validity of the authority in years.
-const AUTHORITY_YEARS: i32 = 20;
+/// End of an authority, which RFC 5280 reserves for certificates without an end. Clients keep the authority in their own files.
+const AUTHORITY_END: Date = Date::MAX;
 /// Validity of a certificate in days. Some browsers refuse certificates that are valid for longer.
-const CERTIFICATE_DAYS: i32 = 820;
+pub(crate) const CERTIFICATE_DAYS: i32 = 820;
 
 /// A certificate authority with its private key.
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -62,14 +62,14 @@ impl Authority {
     }
 }
 
-/// Parameters of the authority's certificate. The same name and date give the same parameters.
+/// Parameters of the authority's certificate. An issued certificate depends only on the name, and not on the validity.
 fn parameters(name: &str, since: Date) -> Result<CertificateParams, rcgen::Error> {
     let mut parameters = CertificateParams::new(Vec::new())?;
     parameters.distinguished_name = DistinguishedName::new();
     parameters.distinguished_name.push(DnType::CommonName, name);
     parameters.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     parameters.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-    set_validity(&mut parameters, since, since.saturating_add(AUTHORITY_YEARS.years()));
+    set_validity(&mut parameters, since, AUTHORITY_END);
     Ok(parameters)
 }
 

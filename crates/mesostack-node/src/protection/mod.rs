@@ -14,6 +14,7 @@ use std::{fmt, str::FromStr};
 use mesostack_config::Measures;
 use serde::Serialize;
 
+pub(crate) use self::authority::CERTIFICATE_DAYS;
 pub use self::{
     logins::{
         InvalidLoginGroup, InvalidLoginName, Login, LoginChanges, LoginGroup, LoginKind, LoginName, Logins,

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use crate::environment::AGENT_WORK_DIRECTORY;
+
 /// A command line of mesostack. `Display` writes the line with the program's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AdvisedCommand<'a> {
@@ -51,7 +53,13 @@ pub enum AdvisedCommand<'a> {
     ShowClock {
         node: &'a str,
     },
+    ShowDataDiskUse {
+        node: &'a str,
+    },
     ShowDiskUse {
+        node: &'a str,
+    },
+    ShowInodeUse {
         node: &'a str,
     },
     Start,
@@ -88,6 +96,12 @@ impl<'a> AdvisedCommand<'a> {
             Self::SameRestore => vec!["restore"],
             Self::ShowClock { node } => vec!["ssh", node, "--", "timedatectl"],
             Self::ShowDiskUse { node } => vec!["ssh", node, "--", "sudo", "du", "-xhd3", "/var"],
+            Self::ShowDataDiskUse { node } => {
+                vec!["ssh", node, "--", "sudo", "du", "-xhd3", AGENT_WORK_DIRECTORY]
+            }
+            Self::ShowInodeUse { node } => {
+                vec!["ssh", node, "--", "sudo", "du", "--inodes", "-d4", "-t10000", "/var"]
+            }
             Self::Start => vec!["start"],
             Self::Status => vec!["status"],
             Self::Stop => vec!["stop"],
@@ -109,7 +123,9 @@ impl<'a> AdvisedCommand<'a> {
                 | Self::RestartUnit { .. }
                 | Self::RestoreHostKey { .. }
                 | Self::ShowClock { .. }
+                | Self::ShowDataDiskUse { .. }
                 | Self::ShowDiskUse { .. }
+                | Self::ShowInodeUse { .. }
                 | Self::Status
                 | Self::SynchronizeClock { .. }
                 | Self::WaitUntilHealthy

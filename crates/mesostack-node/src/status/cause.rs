@@ -1,5 +1,7 @@
 //! The causes of problems.
 
+use super::Exits;
+
 /// Cause of a problem. A text is the error of the question.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -68,6 +70,8 @@ pub enum Cause {
     },
     /// With the unit of a service that is no daemon. The cluster can be healthy without it.
     ServiceStopped(String),
+    /// A service exits again and again, although it can answer in between.
+    KeepsExiting(Exits),
     /// The master was down when a login was removed.
     LoginsOutdated,
     /// The node has missed a change of `access.operators`.
@@ -110,6 +114,32 @@ pub enum Cause {
     DiskNearlyFull {
         free_mb: u64,
         size_mb: u64,
+    },
+    DataDiskNearlyFull {
+        free_mb: u64,
+        size_mb: u64,
+    },
+    FewInodes {
+        is_data_disk: bool,
+        free_inodes: u64,
+        inodes: u64,
+    },
+    /// With an estimate of the heap that ZooKeeper's data needs.
+    ZooKeeperHeapFilling {
+        needed_mb: u64,
+        heap_mb: u64,
+    },
+    /// The masters have not deleted the old versions of Marathon's root group.
+    ManyVersions {
+        versions: u64,
+    },
+    /// No master's service `upkeep` has finished for this time.
+    UpkeepStopped {
+        minutes: u64,
+    },
+    /// ZooKeeper has much data, and the masters are of a release that deletes no old versions.
+    NoUpkeep {
+        znodes: u64,
     },
     /// Difference to most other nodes, in milliseconds. It is negative if the clock is behind.
     ClockDiffers {
@@ -193,6 +223,10 @@ impl Cause {
             | ZooKeeperWithoutQuorum
             | ZooKeeperAlone
             | RestoreUnfinished
+            | ZooKeeperHeapFilling { .. }
+            | ManyVersions { .. }
+            | NoUpkeep { .. }
+            | UpkeepStopped { .. }
             | NoMajority { .. }
             | FollowersBehind { .. } => "zookeeper",
             MasterSilent(_) | NoLeadingMaster | SeveralLeadingMasters(_) => "mesos",
@@ -208,8 +242,12 @@ impl Cause {
             LosesPackets(_) | Refusing { .. } => "gateway",
             OperatorsOutdated | OperatorsUnapplied(_) | KeyRefused | HostKeyChanged => "access",
             ChangeMissed(_) | ChangeInterrupted(_) => "access",
-            ServiceStopped(_) => "service",
-            DiskNearlyFull { .. } | DataDiskDetached | DataDiskLost { .. } => "disk",
+            ServiceStopped(_) | KeepsExiting(_) => "service",
+            DiskNearlyFull { .. }
+            | DataDiskNearlyFull { .. }
+            | FewInodes { .. }
+            | DataDiskDetached
+            | DataDiskLost { .. } => "disk",
             SnapshotOverdue(_) | SnapshotFailed(_) | SnapshotStuck { .. } | SnapshotPolicyMissing => {
                 "snapshot"
             }

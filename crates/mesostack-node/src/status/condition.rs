@@ -11,18 +11,18 @@ use mesostack_config::lengthened;
 use remote::Command;
 use tokio::time::{Instant, timeout_at};
 
-use super::{Cause, Problem};
+use super::{
+    Cause, Problem,
+    node_outputs::{MAX_CONCURRENT, NODE_TIMEOUT},
+    storage::is_nearly_full,
+};
 use crate::{
     GATEWAY_MESOS_PORT, NodeEndpoint, SshNodes, daemon_variables, encryption, haproxy::CERTIFICATE_PATH,
 };
 
-/// Number of nodes that are asked at the same time.
-const MAX_CONCURRENT: usize = 32;
-/// Time limit for one node.
-const NODE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Difference of a clock that matters. The time for the question is added to it.
 const MAX_CLOCK_DIFFERENCE_MS: i64 = 2_000;
-/// Free space in MiB that is enough on every disk.
+/// Free space in MiB that is enough on every root disk.
 const ENOUGH_FREE_MB: u64 = 10 * 1024;
 /// Number of days before its end from which a certificate is reported.
 const CERTIFICATE_WARNING_DAYS: i64 = 30;
@@ -129,7 +129,7 @@ fn disk_problems(conditions: &[Condition]) -> Vec<Problem> {
     let mut problems = Vec::new();
     for condition in conditions {
         let Condition { free_mb, size_mb, .. } = *condition;
-        if free_mb < ENOUGH_FREE_MB.min(size_mb / 10) {
+        if free_mb < ENOUGH_FREE_MB && is_nearly_full(free_mb, size_mb) {
             problems.push(Problem::of(&condition.node, Cause::DiskNearlyFull { free_mb, size_mb }));
         }
     }
@@ -237,10 +237,10 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_is_nearly_full_with_less_than_a_tenth_free() {
+    fn a_disk_is_nearly_full_with_less_than_a_fifth_free() {
         assert_eq!(
-            texts(&[node("a", 0, 1_999), node("b", 0, 2_000)]),
-            ["the disk of a is nearly full: 1999 of 20000 MB are free"]
+            texts(&[node("a", 0, 3_999), node("b", 0, 4_000)]),
+            ["the disk of a is nearly full: 3999 of 20000 MB are free"]
         );
         let large = Condition { size_mb: 4_000_000, ..node("c", 0, ENOUGH_FREE_MB) };
         assert_eq!(texts(&[large]), Vec::<String>::new());

@@ -2,7 +2,7 @@
 //!
 //! `ask` asks the masters' daemons over SSH, and `condition` asks nodes about their disk, their clock and unfinished restores. Pure
 //! functions judge the answers (`evaluate`, `agents`). `problem` has the texts, `remedy` has the next steps, and `summary` tells each cause once.
-//! `applications` asks Marathon which applications do not start.
+//! `applications` asks Marathon which applications do not start. `restarts` finds services that keep exiting, and `storage` what fills up.
 
 mod advised_command;
 mod agents;
@@ -11,9 +11,12 @@ mod ask;
 mod cause;
 mod condition;
 mod evaluate;
+mod node_outputs;
 mod problem;
 mod remedy;
+mod restarts;
 mod schedules;
+mod storage;
 mod summary;
 mod usage;
 mod wait;
@@ -32,8 +35,14 @@ pub use self::{
     ask::{registry, status},
     cause::{Cause, SecretsCommand},
     condition::{Condition, condition_problems, conditions},
+    node_outputs::Findings,
     problem::Problem,
     remedy::{LOST_MASTERS_HELP, Remedy},
+    restarts::{ExitReason, Exits, exiting_services},
+    storage::{
+        MAX_SURPLUS_VERSIONS, MAX_UPKEEP_AGE_SECONDS, MAX_ZOOKEEPER_HEAP_PERCENT, MIN_FREE_DISK_PERCENT,
+        storage,
+    },
     usage::{AgentUse, DisconnectedFramework, ResourceUse, Usage, usage},
 };
 #[cfg(test)]
@@ -122,6 +131,20 @@ impl Status {
         let nodes = following.into_iter().filter_map(|problem| problem.node).collect::<BTreeSet<_>>();
         let named = nodes.iter().map(|node| Problem::of(node, cause.clone()));
         self.problems = named.chain(others).collect();
+    }
+
+    /// Adds problems that make the cluster unhealthy.
+    pub fn add_problems(&mut self, problems: Vec<Problem>) {
+        self.healthy &= problems.is_empty();
+        self.problems.extend(problems);
+    }
+
+    /// Lists the services that keep exiting.
+    pub fn exiting_services(&self) -> impl Iterator<Item = &Exits> {
+        self.problems.iter().filter_map(|problem| match &problem.cause {
+            Cause::KeepsExiting(exits) => Some(exits),
+            _ => None,
+        })
     }
 
     /// Returns true if `mesostack stop` has stopped the cluster, or has begun to.

@@ -3,10 +3,10 @@
 use std::fmt;
 
 use mesostack_config::NodeName;
-use mesostack_messages::first_few;
+use mesostack_messages::{counted, first_few};
 use serde::{Serialize, Serializer, ser::SerializeStruct};
 
-use super::{Cause, Remedy};
+use super::{Cause, Exits, Remedy};
 
 /// Largest number of nodes that a text names for an image.
 const MAX_NAMES: usize = 5;
@@ -176,6 +176,17 @@ impl fmt::Display for Problem {
                 write!(f, "the SSH host key of {node} has changed, so mesostack has not logged in")
             }
             Cause::ServiceStopped(unit) => write!(f, "{unit} does not run on {node}"),
+            Cause::KeepsExiting(Exits { unit, count, minutes, log_line, .. }) => {
+                match count {
+                    1 => write!(f, "{unit} of {node} has exited")?,
+                    _ => write!(
+                        f,
+                        "{unit} of {node} keeps exiting, {count} times within {}",
+                        counted(*minutes, "minute")
+                    )?,
+                }
+                log_line.as_ref().map_or(Ok(()), |line| write!(f, ": {line}"))
+            }
             Cause::DataDiskLost { loss, .. } => f.write_str(loss),
             Cause::DataDiskDetached => write!(f, "the data disk of {node} is detached"),
             Cause::SnapshotStuck { since } => {
@@ -209,6 +220,26 @@ impl fmt::Display for Problem {
             Cause::DiskNearlyFull { free_mb, size_mb } => {
                 write!(f, "the disk of {node} is nearly full: {free_mb} of {size_mb} MB are free")
             }
+            Cause::DataDiskNearlyFull { free_mb, size_mb } => {
+                write!(f, "the data disk of {node} is nearly full: {free_mb} of {size_mb} MB are free")
+            }
+            Cause::FewInodes { is_data_disk, free_inodes, inodes } => {
+                let disk = if *is_data_disk { "data disk" } else { "disk" };
+                write!(f, "the {disk} of {node} has room for only {free_inodes} more files, of {inodes}")
+            }
+            Cause::ZooKeeperHeapFilling { needed_mb, heap_mb } => {
+                write!(f, "ZooKeeper's data needs about {needed_mb} MB of its heap of {heap_mb} MB")
+            }
+            Cause::ManyVersions { versions } => {
+                write!(f, "Marathon has stored {versions} versions, and exits at about 150000")
+            }
+            Cause::UpkeepStopped { minutes } => {
+                write!(f, "no master has measured ZooKeeper's size for {minutes} minutes")
+            }
+            Cause::NoUpkeep { znodes } => write!(
+                f,
+                "ZooKeeper has {znodes} znodes, and the masters have the programs of an earlier release, which never delete Marathon's old versions"
+            ),
             Cause::ClockDiffers { ahead_ms } => {
                 let seconds = ahead_ms.unsigned_abs().div_ceil(1000);
                 let direction = if *ahead_ms < 0 { "behind" } else { "ahead of" };

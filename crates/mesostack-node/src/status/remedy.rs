@@ -2,7 +2,7 @@
 
 use mesostack_config::Role;
 
-use super::{AdvisedCommand, Cause, Problem};
+use super::{AdvisedCommand, Cause, ExitReason, Problem};
 use crate::updates::NEW_IMAGE;
 
 /// Next step after the loss of most masters with their data.
@@ -234,6 +234,31 @@ pub enum Remedy<'a> {
     ShowDiskUse { node: &'a str },
 
     #[error(
+        "`mesostack ssh {node} -- sudo du -xhd3 /var/lib/mesos/agent` shows what takes the space. A larger \
+         `agent_data_disk` and `mesostack apply` enlarge the disk"
+    )]
+    ShowDataDiskUse { node: &'a str },
+
+    #[error("`mesostack ssh {node} -- sudo du --inodes -d4 -t10000 /var` shows the folders with many files")]
+    ShowInodeUse { node: &'a str },
+
+    #[error("`mesostack apply` lets the masters delete Marathon's old versions; new masters would not help")]
+    DeleteOldVersions,
+
+    #[error(
+        "`mesostack logs master-1 --service upkeep` shows the errors of the service that measures ZooKeeper and deletes old versions"
+    )]
+    CheckUpkeep,
+
+    #[error(
+        "set a larger `heap.{daemon}` in mesostack.toml, and run `mesostack apply`; new masters of the same size would not help"
+    )]
+    EnlargeHeap { daemon: &'a str },
+
+    #[error("`mesostack logs {node}` shows more. The problem ends when the service has run for a while")]
+    ReadLogOfExits { node: &'a str },
+
+    #[error(
         "`mesostack ssh {node} -- timedatectl` shows whether its clock is synchronized, and \
          `mesostack ssh {node} -- sudo timedatectl set-ntp true` turns that on"
     )]
@@ -333,6 +358,16 @@ impl<'a> Remedy<'a> {
             Cause::SnapshotPolicyMissing => Self::SetSnapshotPolicy,
             Cause::SnapshotOverdue(_) => Self::CheckSnapshotPolicy,
             Cause::DiskNearlyFull { .. } => Self::ShowDiskUse { node },
+            Cause::DataDiskNearlyFull { .. } => Self::ShowDataDiskUse { node },
+            Cause::FewInodes { .. } => Self::ShowInodeUse { node },
+            Cause::ZooKeeperHeapFilling { .. } => Self::EnlargeHeap { daemon: "zookeeper" },
+            Cause::ManyVersions { .. } | Cause::UpkeepStopped { .. } => Self::CheckUpkeep,
+            Cause::NoUpkeep { .. } => Self::DeleteOldVersions,
+            Cause::KeepsExiting(exits) => match exits.reason {
+                ExitReason::TooManyVersions => Self::DeleteOldVersions,
+                ExitReason::FullHeap => Self::EnlargeHeap { daemon: exits.unit.trim_end_matches(".service") },
+                ExitReason::OnSeveralMasters | ExitReason::Unknown => Self::ReadLogOfExits { node },
+            },
             Cause::ClockDiffers { .. } => Self::SynchronizeClock { node },
             Cause::CertificateExpires { .. } => Self::RenewGatewayCertificate,
             Cause::IngressCertificateExpires { number: Some(0), .. } => Self::IssueIngressCertificate,
@@ -360,6 +395,8 @@ impl<'a> Remedy<'a> {
             | Self::UpdateFileOrApply
             | Self::ApplyWhenNodeAnswers
             | Self::SetSnapshotPolicy
+            | Self::DeleteOldVersions
+            | Self::EnlargeHeap { .. }
             | Self::RenewIngressCertificate { .. } => vec![Apply],
             Self::AdmitOperators { node } => vec![Apply, Replace { node }],
             Self::BuildNewImage => vec![BuildImage, Upgrade],
@@ -369,7 +406,9 @@ impl<'a> Remedy<'a> {
             Self::RestartService { node } => vec![Heal, Logs { node }],
             Self::StartTunnel { node } => vec![Heal, LogsOfService { node, service: "encryption" }],
             Self::StartIngress { node } => vec![Heal, LogsOfService { node, service: "ingress" }],
-            Self::WaitForRegistration { node } | Self::CheckRefusingMaster { node } => vec![Logs { node }],
+            Self::WaitForRegistration { node }
+            | Self::CheckRefusingMaster { node }
+            | Self::ReadLogOfExits { node } => vec![Logs { node }],
             Self::CheckSilentMaster { node } => vec![Logs { node }, Heal],
             Self::WaitForNextOrder => vec![LogsOfService { node: "master-1", service: "acme" }],
             Self::CheckUnexpectedAgent | Self::CheckSnapshotPolicy | Self::ShowOutdatedImages => vec![Plan],
@@ -391,6 +430,9 @@ impl<'a> Remedy<'a> {
             Self::FinishAppRestore { application } => vec![RestoreApp { application }],
             Self::SynchronizeClock { node } => vec![ShowClock { node }, SynchronizeClock { node }],
             Self::ShowDiskUse { node } => vec![ShowDiskUse { node }],
+            Self::ShowDataDiskUse { node } => vec![ShowDataDiskUse { node }, Apply],
+            Self::ShowInodeUse { node } => vec![ShowInodeUse { node }],
+            Self::CheckUpkeep => vec![LogsOfService { node: "master-1", service: "upkeep" }],
             Self::StartCluster => vec![Start],
             Self::ReactivateAgent { node, .. } => vec![Start, Replace { node }],
             Self::FinishStartOrStop => vec![Start, Stop],
@@ -458,6 +500,12 @@ mod tests {
             Remedy::SetSnapshotPolicy,
             Remedy::CheckSnapshotPolicy,
             Remedy::ShowDiskUse { node },
+            Remedy::ShowDataDiskUse { node },
+            Remedy::ShowInodeUse { node },
+            Remedy::DeleteOldVersions,
+            Remedy::CheckUpkeep,
+            Remedy::EnlargeHeap { daemon: "zookeeper" },
+            Remedy::ReadLogOfExits { node },
             Remedy::SynchronizeClock { node },
             Remedy::RenewGatewayCertificate,
             Remedy::IssueIngressCertificate,

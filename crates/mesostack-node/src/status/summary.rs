@@ -3,6 +3,7 @@
 //! [`Status::problems`] keeps a problem for each service, since `heal` and the readers of JSON act on single services.
 
 use super::{Cause, Problem, Status, ZooKeeperRole};
+use crate::Unit;
 
 impl Status {
     /// Lists the masters whose machines run according to the cloud, and of which no service answers.
@@ -37,6 +38,9 @@ impl Status {
         let lacking = self.without_zookeeper();
         let lacks_majority = self.lacks_majority();
         let has = |cause: Cause| all.iter().any(|one| *one.cause.original() == cause);
+        let exits_for_data = |unit: Unit| {
+            self.exiting_services().any(|exits| exits.unit == unit.name() && exits.reason.is_in_shared_data())
+        };
         let common = self.common_cause(&silent, &lacking);
         let mut causes = Vec::new();
         if let Some(cause) = &common {
@@ -53,6 +57,12 @@ impl Status {
                     continue;
                 }
                 ZooKeeperSilent(_) | GatewaySilent(_) => is_silent,
+                MarathonSilent(_) | MarathonLeaderless | NoLeadingMarathon
+                    if exits_for_data(Unit::Marathon) =>
+                {
+                    true
+                }
+                ZooKeeperDown(_) if exits_for_data(Unit::ZooKeeper) => true,
                 // Mesos and Marathon end when they lose ZooKeeper.
                 MasterSilent(_) | MarathonSilent(_) | GatewayWithout(_) => is_silent || lacks_majority,
                 FollowersBehind { synced, expected } => *synced as usize + lacking.len() >= *expected,

@@ -108,7 +108,9 @@ impl Machine {
     /// Writes the files that the script reads on every node.
     fn deliver(&self, configuration: &Configuration) {
         let has_program = |path: &str| {
-            ["watch", "launches", "job-cleaner", "firewall"].iter().any(|name| path.contains(name))
+            ["watch", "launches", "scheduler", "tickets", "upkeep", "old-sandboxes", "firewall"]
+                .iter()
+                .any(|name| path.contains(name))
         };
         let is_read = |file: &&File| file.path == "/etc/mesostack/hosts" || has_program(&file.path);
         for file in configuration.files.iter().filter(is_read) {
@@ -125,7 +127,14 @@ impl Machine {
     /// Returns the recorded changes since the last call, without those that start the programs which every master or agent has.
     fn take_calls(&self) -> Vec<String> {
         let mut calls = self.take_all_calls();
-        let programs = ["watch.service", "launches.service", "job-cleaner.socket"];
+        let programs = [
+            "watch.service",
+            "launches.service",
+            "scheduler.socket",
+            "tickets.socket",
+            "upkeep.timer",
+            "upkeep.service",
+        ];
         calls.retain(|call| call.starts_with("disable") || !programs.iter().any(|unit| call.ends_with(unit)));
         calls
     }
@@ -250,7 +259,7 @@ fn services_of_other_roles_are_stopped_and_disabled() {
         fs::write(machine.at(format!("state/{state}/{}", Unit::MesosAgent.name())), "").unwrap();
     }
     machine.apply(&master()).unwrap();
-    assert_eq!(machine.take_calls()[0], "disable mesos-agent.service");
+    assert_eq!(machine.take_calls()[..2], [RELOAD, "disable mesos-agent.service"]);
     assert!(!machine.at("state/active/mesos-agent.service").exists());
 }
 
@@ -364,7 +373,7 @@ fn an_initialized_replica_is_left_and_other_failures_are_reported() {
     let machine = Machine::new();
     let error = machine.apply(&initializing_registry(&machine, "echo 'disk full' >&2; exit 1")).unwrap_err();
     assert!(error.contains("mesos-log initialize: disk full"), "{error}");
-    assert!(machine.take_calls().is_empty(), "nothing was started");
+    assert_eq!(machine.take_calls(), [RELOAD], "nothing was started");
 }
 
 #[test]
@@ -474,6 +483,6 @@ fn a_node_without_the_watch_gets_it_and_all_agents_names_and_restarts_nothing_el
     fs::write(machine.at("hosts"), "").unwrap();
     machine.take_calls();
     machine.apply(&master()).unwrap();
-    assert_eq!(machine.take_all_calls(), WATCH_CALLS);
+    assert_eq!(machine.take_all_calls(), [&["start mesostack-upkeep.service"][..], &WATCH_CALLS].concat());
     assert!(fs::read_to_string(machine.at("hosts")).unwrap().contains(" mesos-agent-100\n"));
 }

@@ -59,6 +59,7 @@ async fn a_method_that_is_not_implemented_fails_with_its_name() {
         ("save_secrets", nodes.save_secrets(at, &"secret".into(), now).await.err()),
         ("set_firewall", nodes.set_firewall(at, &configuration, now).await.err()),
         ("set_substitutes", nodes.set_substitutes(at, "", now).await.err()),
+        ("require_zookeeper_logins", nodes.require_zookeeper_logins(at, now).await.err()),
         ("protect_election", nodes.protect_election(at, now).await.err()),
         ("restart", nodes.restart(at, &[Unit::Marathon].into(), now).await.err()),
         ("stored_roles", nodes.stored_roles(&masters).await.err()),

@@ -66,7 +66,7 @@ fn a_node_configured_over_ssh_gets_nothing_but_its_host_key() {
 }
 
 #[test]
-fn a_node_configured_at_boot_gets_the_files_that_ssh_would_deliver_except_the_job_cleaner() {
+fn a_node_configured_at_boot_gets_the_files_that_ssh_would_deliver_except_the_later_programs() {
     let mut spec = by_user_data(9);
     spec.logs.syslog = Some(SyslogServer { protocol: "tcp", host: "192.0.2.5".to_owned(), port: 514 });
     for node in [&spec.masters()[0], &spec.agents()[0]] {
@@ -87,7 +87,7 @@ fn a_node_configured_at_boot_gets_the_files_that_ssh_would_deliver_except_the_jo
             Command::new(program).args([option, &command.replace("bash <(", "cat <(")]).output().unwrap();
         assert_eq!(String::from_utf8_lossy(&output.stderr), "");
         let script = String::from_utf8(output.stdout).unwrap();
-        let configuration = render(&spec, node, &facts()).without_cleaner();
+        let configuration = render(&spec, node, &facts()).without_later_programs();
         let rest = script.strip_prefix(&install_script(&configuration.files)).unwrap();
         assert!(rest.contains(&configuration.digest));
         // A node that has a configuration keeps it, if its template runs the command at each boot.
@@ -103,7 +103,7 @@ fn the_script_of_the_user_data_writes_each_text_with_its_permissions() {
     let spec = by_user_data(3);
     let root = tempfile::tempdir().unwrap();
     let own = root.path().metadata().unwrap();
-    let mut files = render(&spec, &spec.masters()[0], &facts()).files;
+    let mut files = render(&spec, &spec.masters()[0], &facts()).without_later_programs().files;
     for file in &mut files {
         file.path = format!("{}{}", root.path().display(), file.path);
         file.owner = format!("{}:{}", own.uid(), own.gid());

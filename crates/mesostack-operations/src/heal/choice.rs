@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mesostack_config::{NodeName, Role};
-use mesostack_node::{Cause, Problem, Status, Unit, ZooKeeperRole};
+use mesostack_node::{Cause, ExitReason, Exits, Problem, Status, Unit, ZooKeeperRole};
 use tokio::time::Instant;
 
 use super::{History, NodeFault, Repair};
@@ -209,6 +209,34 @@ fn is_cut_off(Case { ailing: faults, status }: &Case<'_>) -> bool {
         })
 }
 
+/// Checks that the cause of a master's fault can lie on its machine. A new master would copy the data that all masters share.
+fn check_cause_is_not_shared(status: &Status, fault: &NodeFault) -> Result<(), String> {
+    let (NodeFault::Services(units) | NodeFault::Recovering(units)) = fault else { return Ok(()) };
+    let explains = |exits: &Exits, unit: &Unit| {
+        let needs_zookeeper = matches!(unit, Unit::MesosMaster | Unit::Marathon);
+        exits.unit == unit.name() || (needs_zookeeper && exits.unit == Unit::ZooKeeper.name())
+    };
+    let mut shared = status.exiting_services().filter(|exits| exits.reason.is_in_shared_data());
+    if let Some(exits) = shared.find(|exits| units.iter().any(|unit| explains(exits, unit))) {
+        return Err(format!(
+            "{} exits for the data that all masters share: `mesostack status` has the next step",
+            exits.unit
+        ));
+    }
+    let exits_elsewhere = |unit: &Unit| {
+        status
+            .exiting_services()
+            .any(|exits| exits.unit == unit.name() && exits.reason == ExitReason::OnSeveralMasters)
+    };
+    if units.iter().all(exits_elsewhere) {
+        return Err(
+            "the same service keeps exiting on several masters: `mesostack status` has its last error"
+                .to_owned(),
+        );
+    }
+    Ok(())
+}
+
 /// Checks whether a node that stays broken may get a new machine.
 ///
 /// # Errors
@@ -244,6 +272,7 @@ fn may_replace(
         return Err("new machines did not help other nodes either".to_owned());
     }
     if name.role == Role::Master {
+        check_cause_is_not_shared(status, fault)?;
         return status.survives_without(&name.to_string());
     }
     match status.leading_master {

@@ -92,6 +92,9 @@ impl Healer<'_> {
                 HealEvent::Waiting { reason: "the cluster was stopped on purpose" }
             }
             Next::Nothing if finding.status.healthy => HealEvent::Healthy,
+            Next::Nothing if finding.status.exiting_services().next().is_some() => HealEvent::Waiting {
+                reason: "a service keeps exiting; `mesostack status` has the cause and the next step",
+            },
             Next::Nothing => HealEvent::Waiting { reason: "the problems that are left need no repair" },
         };
         let state = format!("{event:?}");

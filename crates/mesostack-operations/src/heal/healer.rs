@@ -90,11 +90,13 @@ impl<'a> Healer<'a> {
                 disks_to_restore: Vec::new(),
             });
         }
+        let endpoints = inventory.condition_endpoints(&status, false);
         if status.leading_master.is_none() {
-            let endpoints = inventory.condition_endpoints(&status, false);
             let asked = async { Ok(self.nodes.conditions(&endpoints, deadline).await) };
             status.explain_unfinished_restore(&cancellable(stop, deadline, asked).await?);
         }
+        let asked = stop.run_until_cancelled(self.nodes.exiting_services(&endpoints, deadline));
+        status.add_problems(asked.await.unwrap_or_default());
         let mut faults = node_faults(&existing, &observed, &status);
         let mut awaiting_person = BTreeMap::new();
         let mut disks_to_restore = Vec::new();
@@ -119,7 +121,6 @@ impl<'a> Healer<'a> {
         }
         faults.retain(|name, _| !awaiting_person.contains_key(name));
         if faults.is_empty() {
-            let endpoints = inventory.condition_endpoints(&status, false);
             let asked = stop.run_until_cancelled(stopped_services(&*self.nodes, &endpoints, deadline));
             status.problems.extend(asked.await.into_iter().flatten());
         }

@@ -181,9 +181,12 @@ impl Healer<'_> {
     }
 }
 
-/// Returns true if waiting does not end the problem: an operator has caused it, or a service has not started again.
+/// Returns true if waiting does not end the problem: an operator or the masters' data has caused it, or a service has not started again.
 fn is_lasting(cause: &Cause) -> bool {
     use Cause::*;
+    if let KeepsExiting(exits) = cause {
+        return exits.reason.is_in_shared_data();
+    }
     matches!(
         cause,
         AgentDraining

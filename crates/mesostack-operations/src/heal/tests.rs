@@ -3,7 +3,9 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use mesostack_config::{Role, majority};
-use mesostack_node::{Cause, MasterStatus, Problem, Status, ZooKeeperRole, ZooKeeperStatus};
+use mesostack_node::{
+    Cause, ExitReason, Exits, MasterStatus, Problem, Status, ZooKeeperRole, ZooKeeperStatus,
+};
 use proptest::prelude::*;
 use tokio::time::Instant;
 
@@ -104,12 +106,18 @@ impl Model {
 
 /// Repairs the model until nothing more is chosen. Checks each repair.
 fn heal(model: &mut Model) -> Result<(Vec<Repair>, Next), TestCaseError> {
+    heal_with(model, &[])
+}
+
+/// Repairs a model whose status always has these further problems.
+fn heal_with(model: &mut Model, problems: &[Problem]) -> Result<(Vec<Repair>, Next), TestCaseError> {
     let mut history = History::default();
     let mut now = Instant::now();
     let mut repairs = Vec::new();
     for _ in 0..10_000 {
         let faults = model.faults();
-        let status = model.status();
+        let mut status = model.status();
+        status.add_problems(problems.to_vec());
         history.observe(&faults, now);
         match next(&Case { ailing: &faults, status: &status }, &history, now) {
             Next::Repair(repair) => {
@@ -199,6 +207,28 @@ fn a_node_that_stays_broken_is_replaced_once_and_then_given_up() {
     let Next::GivenUp(nodes) = ended else { panic!("{ended:?}") };
     let reasons = nodes.iter().map(|(name, reason)| format!("{name}: {reason}")).collect::<Vec<_>>();
     assert_eq!(reasons, ["agent-1: it is still broken with a new machine"]);
+}
+
+#[test]
+fn no_master_is_replaced_for_a_cause_that_a_new_master_would_copy() {
+    // The model's broken master lacks ZooKeeper.
+    for (unit, reason, is_replaced) in [
+        (Unit::ZooKeeper, ExitReason::Unknown, true),
+        (Unit::ZooKeeper, ExitReason::FullHeap, false),
+        (Unit::ZooKeeper, ExitReason::OnSeveralMasters, false),
+        (Unit::Marathon, ExitReason::FullHeap, true),
+    ] {
+        let exits = Exits { unit: unit.name().to_owned(), count: 3, minutes: 3, log_line: None, reason };
+        let problem = Problem { node: Some("master-1".to_owned()), cause: Cause::KeepsExiting(exits) };
+        let mut model = Model::new(&[Cure::Never, Cure::None, Cure::None], &[]);
+        let (repairs, ended) = heal_with(&mut model, &[problem]).unwrap();
+        assert_eq!(
+            repairs.iter().any(|repair| matches!(repair, Repair::Replace(_))),
+            is_replaced,
+            "{reason:?}"
+        );
+        assert!(matches!(ended, Next::GivenUp(_)), "{ended:?}");
+    }
 }
 
 #[test]

@@ -245,13 +245,14 @@ impl<'a> Prepared<'a> {
         } else {
             operation.cancellable(LONGEST, self.save(operation, listener.clone())).await?
         };
-        let target = RestoreTarget { nodes, masters, listener };
+        let target = RestoreTarget { nodes, masters, listener: listener.clone() };
         let file = self.request.backup.file(self.request.file)?;
         let sending = async { Ok(target.copy_to_masters(file, self.keys.clone(), &self.readiness).await?) };
         let backup = operation.cancellable(LONGEST, sending).await?;
         let replacing =
             async { target.replace(&backup).await.map_err(|error| interrupted(error, saved.as_deref())) };
         let restored = operation.cancellable(LONGEST, replacing).await?;
+        crate::zookeeper_logins::require_after_restore(operation, observed, listener).await?;
         let deadline = Instant::now() + lengthened(operation.desired.spec.deadlines.health);
         let moving = async {
             let moved = move_applications(nodes, masters, &self.role, deadline).await;

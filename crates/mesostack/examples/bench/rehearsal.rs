@@ -144,6 +144,10 @@ impl Nodes for FakeMachines {
         Ok(())
     }
 
+    async fn require_zookeeper_logins(&self, _: &NodeEndpoint, _: Instant) -> Result<(), node::Error> {
+        Ok(())
+    }
+
     async fn protect_election(&self, _: &NodeEndpoint, _: Instant) -> Result<(), node::Error> {
         Ok(())
     }

@@ -81,6 +81,10 @@ impl Nodes for SuccessfulNodes {
         Ok(node::StoredRoles::default())
     }
 
+    async fn require_zookeeper_logins(&self, _: &NodeEndpoint, _: Instant) -> Result<(), node::Error> {
+        Ok(())
+    }
+
     async fn protect_election(&self, _: &NodeEndpoint, _: Instant) -> Result<(), node::Error> {
         Ok(())
     }

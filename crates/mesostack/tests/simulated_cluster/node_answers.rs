@@ -42,6 +42,8 @@ pub(crate) struct Machines {
     pub(crate) has_no_leader: bool,
     /// The access rights that the data in ZooKeeper got last.
     pub(crate) data_access: Option<DataAccess>,
+    /// True if ZooKeeper refuses the writes of clients without a login.
+    pub(crate) zookeeper_requires_logins: bool,
     /// The time that agents need to register with a master that was set up.
     pub(crate) registration_delay: Duration,
     /// The moment from which the masters list the agents.

@@ -342,6 +342,11 @@ impl Nodes for FakeNodes {
         self.wait_until_reachable(at, deadline).await.map(|()| CertificateCopies::default())
     }
 
+    async fn require_zookeeper_logins(&self, _: &NodeEndpoint, _: Instant) -> Result<(), node::Error> {
+        self.machines.lock().expect("no panic").zookeeper_requires_logins = true;
+        Ok(())
+    }
+
     async fn protect_election(&self, _: &NodeEndpoint, _: Instant) -> Result<(), node::Error> {
         Ok(())
     }

@@ -49,6 +49,7 @@ async fn an_open_cluster_gets_the_protection_of_the_file() {
     let secure = async || cluster.protect(&command, cluster.client(), &file(3, 1), Change::ToFile).await;
     assert!(matches!(secure().await, Protected::Changed(goal) if goal.measures == Measures::ALL));
     cluster.assert_protected(&file(3, 1), "after one run").await;
+    assert!(cluster.nodes.machines.lock().expect("no panic").zookeeper_requires_logins);
     assert_eq!(secure().await, Protected::Unchanged);
     assert_eq!(command.questions.borrow().len(), 1);
     let journals = command.journals();
@@ -65,4 +66,32 @@ async fn the_question_names_lost_protection_also_if_other_changes_come_first() {
     let [question] = &questions[..] else { panic!("{questions:?}") };
     assert!(question.contains("mesos-agent-1"), "{question}");
     assert!(question.contains("Without protection afterwards: firewall."), "{question}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_rights_of_zookeepers_root_follow_a_new_password() {
+    let cluster = TestCluster::running(&file(1, 0)).await;
+    cluster.nodes.machines.lock().expect("no panic").zookeeper_requires_logins = false;
+    cluster
+        .protect(
+            &TestCommand::of(&cluster),
+            cluster.client(),
+            &file(1, 0),
+            Change::NewPasswords { all: true },
+        )
+        .await;
+    assert!(cluster.nodes.machines.lock().expect("no panic").zookeeper_requires_logins);
+}
+
+#[tokio::test(start_paused = true)]
+async fn zookeeper_needs_logins_in_a_new_cluster_and_again_after_a_restore() {
+    for (file, is_protected) in [(file(1, 0), true), (unprotected(&file(1, 0)), false)] {
+        let cluster = TestCluster::running(&file).await;
+        let take = || {
+            std::mem::take(&mut cluster.nodes.machines.lock().expect("no panic").zookeeper_requires_logins)
+        };
+        assert_eq!(take(), is_protected);
+        cluster.restore(&TestCommand::of(&cluster), cluster.client(), &file).await.unwrap();
+        assert_eq!(take(), is_protected);
+    }
 }

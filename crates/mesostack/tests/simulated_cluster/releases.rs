@@ -15,6 +15,7 @@ use mesostack_messages::events::Outcome;
 use mesostack_operations::{
     Inventory,
     apply::{ApplyRequest, Snapshots, apply_or_destroy},
+    protect::{Change, Protected},
     restore::{DiskChoice, RestoreRequest, restore_applications, restore_cluster},
 };
 use mesostack_timeline::RecordedRun;
@@ -30,7 +31,7 @@ use crate::{
 };
 
 /// The releases, from the oldest to the newest.
-const RELEASES: &[&str] = &["10b1a07", "8cac21e", "a88e1dd", "94ed5e00", "77f7ed69", "353bda0b"];
+const RELEASES: &[&str] = &["10b1a07", "8cac21e", "a88e1dd", "94ed5e00", "77f7ed69", "353bda0b", "b7d20c18"];
 /// The saved plans of each release, each with the state of the cluster in which it was saved.
 const PLANS: [(&str, &str); 7] = [
     ("empty", "create"),
@@ -80,7 +81,7 @@ impl Stored {
         cluster.api_url = saved["saved"]["cloud"].as_str().expect("an address").to_owned();
         cluster.key = OperatorKey::from_public(self.text("key.pub").trim().to_owned());
         self.set_clock(&cluster.zone).await;
-        if state == "running" {
+        if state.starts_with("running") {
             let (_, desired, observed) = cluster.plan(&cluster.client(), &file).await;
             let masters = Inventory { desired: &desired, observed: &observed }.masters().expect("a master");
             let nodes = &cluster.nodes;
@@ -262,6 +263,37 @@ async fn a_stopped_cluster_of_each_release_is_recognized() {
         let (_, _, observed) = cluster.plan(&cluster.client(), &stored.text("running/unchanged.toml")).await;
         assert!(observed.stopped_since().is_some(), "{release}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_cluster_of_each_release_with_a_range_and_prevent_destroy_is_updated() {
+    for release in releases_since("b7d20c18") {
+        let stored = Stored::of(release);
+        let cluster = stored.cluster("running-with-range").await;
+        let file = stored.text("running-with-range/unchanged.toml");
+        stored.apply(&cluster, "running-with-range/unchanged", &file).await.expect(release);
+        cluster.assert_complete(&file).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_zookeeper_of_an_earlier_cluster_needs_logins_only_after_apply_secure() {
+    let stored = Stored::of("b7d20c18");
+    let cluster = stored.cluster("running").await;
+    let file = stored.text("running/unchanged.toml");
+    let requires_logins = || cluster.nodes.machines.lock().unwrap().zookeeper_requires_logins;
+    let has_remark = async || {
+        let (plan, ..) = cluster.plan(&cluster.client(), &file).await;
+        plan.remarks.iter().any(|remark| remark.contains("every task can write to ZooKeeper"))
+    };
+    stored.apply(&cluster, "running/unchanged", &file).await.unwrap();
+    assert!(has_remark().await && !requires_logins());
+    let command = TestCommand::of(&cluster);
+    let secure = async || cluster.protect(&command, cluster.client(), &file, Change::ToFile).await;
+    assert!(matches!(secure().await, Protected::Changed(_)));
+    assert!(command.questions.borrow()[0].contains("ZooKeeper will refuse writes without a login"));
+    assert!(!has_remark().await && requires_logins());
+    assert_eq!(secure().await, Protected::Unchanged);
 }
 
 #[test]

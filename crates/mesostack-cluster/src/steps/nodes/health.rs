@@ -57,7 +57,7 @@ impl StepKind for AwaitHealth {
             let healthy = async {
                 let at = run.endpoint(&machine.node)?;
                 run.wait_until_healthy(work, &at).await?;
-                run.protect_election_if_new(machine, &at).await
+                run.protect_zookeeper_if_new(machine, &at).await
             };
             if let Err(error) = healthy.await {
                 return Some((machine.host_name.clone(), error.to_string()));
@@ -174,15 +174,19 @@ impl RunContext<'_> {
         self.wait_for_node(work, &at.node, HEALTH_CHECK_INTERVAL, lacks).await
     }
 
-    /// Protects the masters' election when a master begins to serve. An interrupted run leaves no mark, so it is repeated.
-    async fn protect_election_if_new(
+    /// Protects the masters' election and ZooKeeper's root when a master begins to serve. An interrupted run leaves no mark, so it is repeated.
+    async fn protect_zookeeper_if_new(
         &self,
         machine: &WantedMachine,
         at: &NodeEndpoint,
     ) -> Result<(), StepError> {
         let has_rights = self.protection.is_some_and(|protection| !protection.ignores_access_rights());
         if has_rights && machine.is_master() && !self.still_serves(&machine.host_name) {
-            self.nodes()?.protect_election(at, Instant::now() + self.engine.limits.set_up).await?;
+            let deadline = Instant::now() + self.engine.limits.set_up;
+            self.nodes()?.protect_election(at, deadline).await?;
+            if self.record.read(|record| record.has(TagKind::ZooKeeperLogins)) {
+                self.nodes()?.require_zookeeper_logins(at, deadline).await?;
+            }
         }
         Ok(())
     }

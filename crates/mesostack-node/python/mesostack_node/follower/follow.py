@@ -11,7 +11,7 @@ from contextlib import suppress
 from dataclasses import asdict, replace
 from pathlib import Path
 
-from .. import files, systemd
+from .. import files, http_client, systemd
 from ..ingress_state import IngressState
 from . import connections, drain, haproxy_config, marathon, memory, report, status_server, table, tls, zone
 from .agents import Agents
@@ -53,7 +53,7 @@ class Reader:
             if not self._events:
                 self._events, self._read_all_at = marathon.Events(server or "", self._has_event), 0
             self.workloads = self._read(self._events)
-        except marathon.ERRORS:
+        except http_client.ERRORS:
             self._disconnect()
             raise
         return self.workloads != before
@@ -119,7 +119,7 @@ class Follower:
 
     def _round(self) -> None:
         before, leaders = self._leaders, Leaders()
-        with suppress(*marathon.ERRORS):
+        with suppress(*http_client.ERRORS):
             leaders = marathon.leaders(self._settings.leaders_port)
         self._leaders = Leaders(leaders.mesos or self._leaders.mesos, leaders.marathon or self._leaders.marathon)
         avoided_before, self._avoided = self._avoided, _words_of_watch(self._settings.avoided_file)
@@ -129,7 +129,7 @@ class Follower:
             changes.append(self._reader.read(leaders.marathon))
             has_read = leaders.marathon is not None
             self._log("reading Marathon", None)
-        except marathon.ERRORS as error:
+        except http_client.ERRORS as error:
             self._log("reading Marathon", error)
         if self._reader.workloads is None:
             return

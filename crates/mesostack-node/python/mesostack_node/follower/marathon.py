@@ -9,12 +9,10 @@ import threading
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing, suppress
 
+from ..http_client import ERRORS, get
 from . import workloads
 from .workloads import Json, Workload
 from .zone import Leaders
-
-# Errors of a server that is away, or that answers something unexpected.
-ERRORS = (OSError, http.client.HTTPException, ValueError, LookupError, TypeError)
 
 _TIMEOUT = 10
 # Marathon sends an empty line every ten seconds.
@@ -29,16 +27,6 @@ _EVENT_TYPES = (
     "deployment_success",
     "deployment_failed",
 )
-
-
-def get(server: str, path: str, timeout: float = _TIMEOUT) -> str | None:
-    """Returns the body of a page, or None if the server has no such page."""
-    with closing(http.client.HTTPConnection(server, timeout=timeout)) as connection:
-        connection.request("GET", path, headers={"Accept": "application/json"})
-        reply = connection.getresponse()
-        if reply.status not in (200, 404):
-            raise http.client.HTTPException(f"{server} answers {path} with status {reply.status}")
-        return reply.read().decode() if reply.status == 200 else None
 
 
 def leaders(port: int) -> Leaders:

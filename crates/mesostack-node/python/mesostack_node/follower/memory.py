@@ -4,8 +4,7 @@ import json
 from contextlib import suppress
 from ipaddress import IPv4Address
 
-from .. import files
-from . import marathon
+from .. import files, http_client
 from .settings import Settings
 from .table import Memory
 
@@ -23,9 +22,9 @@ def load(settings: Settings) -> tuple[Memory, dict[str, str]]:
     """Merges this master's memory with those of the others, so that all decide alike. Omits what cannot be read."""
     memory, addresses = Memory(), dict[str, str]()
     for master in [None, *(master for master in settings.masters if master != settings.address)]:
-        with suppress(*marathon.ERRORS, AttributeError):
+        with suppress(*http_client.ERRORS, AttributeError):
             if master:
-                text = marathon.get(f"{master}:{settings.status_port}", "/memory", timeout=1) or ""
+                text = http_client.get(f"{master}:{settings.status_port}", "/memory", timeout=1) or ""
             else:
                 text = settings.state(FILE).read_text()
             document = json.loads(text)

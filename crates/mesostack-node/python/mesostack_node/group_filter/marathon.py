@@ -8,7 +8,7 @@ from .groups import ID, UUID, Group, Id, ReadMarathon, RefusedError, ReplyFilter
 _PARAMETERS = {"cmd", "dryRun", "embed", "force", "host", "id", "label", "partialUpdate", "scale", "status", "wipe"}
 _VERSION = r"[0-9][0-9TZ:.+-]*"
 _TASK = r"(?P<task>[\w.-]+)"
-# The path at which `job_cleaner` answers.
+# The path at which `scheduler` answers.
 _SCHEDULES = "/mesostack/schedules"
 # Methods and paths that name an application or a pod.
 _OF_MEMBERS = [

@@ -27,7 +27,7 @@ def judge(group: Group, request: Request, read: ReadMarathon) -> ReplyFilter | N
     if found[1] == "monitor/statistics":
         return lambda usage: [one for one in usage if one["framework_id"] == marathon and group.has_executor(one["executor_id"])]
     path = parameters.get("path", "")
-    output = re.fullmatch(rf"/.*/{_OUTPUT}", path, re.ASCII)
+    output = re.fullmatch(rf"(?:/.*)?/{_OUTPUT}", path, re.ASCII)
     is_plain = path.count("/executors/") == 1 and not {"", ".", ".."} & set(path.split("/")[1:])
     group.require(output is not None and is_plain and output[1] == marathon and group.has_executor(output[2]))
     return None

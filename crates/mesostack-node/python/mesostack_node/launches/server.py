@@ -5,11 +5,11 @@ from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler
 from socketserver import ThreadingTCPServer
 
-from . import tickets
+from . import ticket_requests
 from .settings import Settings
 
 # Mesos' fetcher gives up after a minute without data.
-_ZOOKEEPER_SECONDS = 50
+_TICKET_SECONDS = 50
 
 
 def serve(settings: Settings, address: str = "") -> None:
@@ -44,8 +44,9 @@ def _answer(settings: Settings, path: str, client: str) -> tuple[HTTPStatus, str
         return HTTPStatus.OK, "true"
     if page == "once" and client == "127.0.0.1":
         try:
-            is_first = tickets.use(name, [(master, settings.zookeeper_port) for master in settings.masters], _ZOOKEEPER_SECONDS)
-        except TimeoutError:
+            is_first = ticket_requests.use(name, settings, _TICKET_SECONDS)
+        except TimeoutError as error:
+            print(error, flush=True)
             return HTTPStatus.SERVICE_UNAVAILABLE, ""
         return HTTPStatus.OK if is_first else HTTPStatus.CONFLICT, ""
     return HTTPStatus.NOT_FOUND, ""

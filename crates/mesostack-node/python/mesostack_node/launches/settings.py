@@ -8,3 +8,5 @@ class Settings:
     port: int
     masters: list[str]
     zookeeper_port: int
+    # The port at which masters grant tickets.
+    tickets_port: int

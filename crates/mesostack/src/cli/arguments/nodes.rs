@@ -15,10 +15,10 @@ pub(crate) struct Status {
     /// Print the status again whenever it changes, until Ctrl-C
     #[arg(long)]
     pub(crate) watch: bool,
-    /// Check the disks and clocks of all agents; otherwise only in clusters of up to 20 agents
+    /// Check the disks and clocks of all agents, as --strict does; otherwise only in clusters of up to 20 agents
     #[arg(long)]
     pub(crate) deep: bool,
-    /// Exit with 3 also if an application lacks instances, a snapshot is overdue or has failed, a certificate ends soon, or one of these could not be checked
+    /// Exit with 3 also if an application lacks instances, a snapshot is overdue or has failed, a certificate ends soon, a disk or ZooKeeper fills up, or one of these could not be checked
     #[arg(long, conflicts_with = "watch")]
     pub(crate) strict: bool,
 }

@@ -9,8 +9,8 @@ use mesostack_cluster::{
 };
 use mesostack_config::lengthened;
 use mesostack_node::{
-    self as node, ApplicationProblem, Cause, Condition, FailingService, NodeEndpoint, Problem, RefusedLogin,
-    SshNodes, Status, Usage, condition_problems, transfer::NodeSelection,
+    self as node, ApplicationProblem, Cause, Condition, FailingService, Findings, NodeEndpoint, Problem,
+    RefusedLogin, SshNodes, Status, Usage, condition_problems, transfer::NodeSelection,
 };
 use mesostack_operations::{
     Inventory, KnownCloud, NodeImage,
@@ -95,6 +95,7 @@ struct KnownConditions {
     all: Vec<Condition>,
     /// Nodes that did not answer.
     silent: Vec<String>,
+    storage: Findings,
     /// Services that are no daemons, and do not run.
     stopped: Vec<Problem>,
     /// Nodes that lack a change of the logins or secrets.
@@ -222,17 +223,15 @@ impl<'a> HealthReader<'a> {
         }
         // The details get a second less, so that the status is printed before the deadline.
         let deadline = deadline - Duration::from_secs(1);
+        let endpoints =
+            cluster.inventory(observed).condition_endpoints(&status, self.depth == Depth::AllAgents);
         let conditions = async {
             match self.conditions.take().filter(|known| known.read_at.elapsed() < CONDITION_INTERVAL) {
                 Some(known) => known,
-                None => {
-                    let endpoints = cluster
-                        .inventory(observed)
-                        .condition_endpoints(&status, self.depth == Depth::AllAgents);
-                    read_conditions(&self.nodes, cluster.inventory(observed), &endpoints, deadline).await
-                }
+                None => read_conditions(&self.nodes, cluster.inventory(observed), &endpoints, deadline).await,
             }
         };
+        let exiting = node::exiting_services(&self.nodes, &endpoints, deadline);
         let failing = cluster.failing_services(&self.nodes, observed, &status, deadline);
         let is_strict = self.strictness == Strictness::Strict;
         let expects_ingress = cluster.spec().ingress.is_some();
@@ -248,7 +247,9 @@ impl<'a> HealthReader<'a> {
             &self.images,
             deadline.min(Instant::now() + lengthened(REMARK_TIMEOUT)),
         );
-        let (conditions, failing, ingress, images) = tokio::join!(conditions, failing, ingress, images);
+        let (conditions, exiting, failing, ingress, images) =
+            tokio::join!(conditions, exiting, failing, ingress, images);
+        status.add_problems(exiting.problems);
         self.images = images;
         status.explain_unfinished_restore(&conditions.all);
         if status.misses_agents()
@@ -276,6 +277,20 @@ impl<'a> HealthReader<'a> {
         }
         let mut unchecked =
             if is_strict { inventory.unchecked(&conditions.all, &ingress) } else { Vec::new() };
+        if is_strict {
+            unchecked.extend(
+                conditions.storage.silent.iter().map(|node| Unchecked::Storage { node: node.clone() }),
+            );
+            unchecked.extend(exiting.silent.iter().map(|node| Unchecked::Exits { node: node.clone() }));
+        }
+        let unread =
+            exiting.silent.into_iter().filter(|node| !conditions.silent.contains(node)).collect::<Vec<_>>();
+        if !unread.is_empty() {
+            notes.push(format!(
+                "exits of services are unknown for {}: the journal was not read in time",
+                unread.join(", ")
+            ));
+        }
         if !silent.is_empty() {
             let names = silent.join(", ");
             notes.push(format!("disk and clock are unknown for {names}: no answer came over SSH in time, as happens on a busy node too"));
@@ -284,9 +299,10 @@ impl<'a> HealthReader<'a> {
             notes.push(format!("the cloud could not be asked again, so machines may have changed: {error}"));
             unchecked.push(Unchecked::Cloud);
         }
-        // The next reading asks again for a certificate that is unknown.
-        let is_complete =
-            !unchecked.iter().any(|check| matches!(check, Unchecked::GatewayCertificate { .. }));
+        // The next reading asks again for a certificate or a disk that is unknown.
+        let is_complete = !unchecked
+            .iter()
+            .any(|check| matches!(check, Unchecked::GatewayCertificate { .. } | Unchecked::Storage { .. }));
         self.conditions = is_complete.then_some(conditions);
         let mut report = HealthReport { unchecked, ..HealthReport::new(status, failing, warnings, notes) };
         inventory.explain_refused_remedies(&mut report.advice);
@@ -304,6 +320,7 @@ impl<'a> HealthReader<'a> {
     ) -> Vec<Problem> {
         let now = jiff::Timestamp::now();
         let mut warnings = condition_problems(&conditions.all);
+        warnings.extend(conditions.storage.problems.clone());
         warnings.extend(conditions.stopped.clone());
         warnings.extend(inventory.outdated_logins());
         warnings.extend(inventory.outdated_operators());
@@ -358,8 +375,9 @@ async fn read_conditions(
     endpoints: &[NodeEndpoint],
     deadline: Instant,
 ) -> KnownConditions {
-    let (all, stopped, missed, unprotected) = tokio::join!(
+    let (all, storage, stopped, missed, unprotected) = tokio::join!(
         node::conditions(nodes, endpoints, deadline),
+        node::storage(nodes, endpoints, deadline),
         node::stopped_services(nodes, endpoints, deadline),
         inventory.outdated_secrets(nodes, deadline),
         timeout_at(
@@ -372,6 +390,7 @@ async fn read_conditions(
     KnownConditions {
         all,
         silent,
+        storage,
         stopped,
         missed,
         unprotected: unprotected.ok().flatten(),

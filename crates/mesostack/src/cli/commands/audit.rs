@@ -1,13 +1,18 @@
 //! `mesostack audit`: checks what a running cluster lets others do.
 
-use std::{collections::BTreeMap, fmt::Write, net::Ipv4Addr, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt::Write,
+    net::Ipv4Addr,
+    time::Duration,
+};
 
 use futures::{StreamExt, stream};
 use mesostack_config::{MARATHON_PORT, MESOS_PORT, Node, Role, lengthened};
 use mesostack_messages::{counted, first_few};
 use mesostack_node::{
-    self as node, AuditFacts, IngressReport, NodeEndpoint, SshNodes, ZooKeeperData, protection::Protection,
-    transfer::NodeSelection,
+    self as node, AuditFacts, IngressReport, NodeEndpoint, SshNodes, ZNODE_COMMAND, ZooKeeperData,
+    protection::Protection, transfer::NodeSelection,
 };
 use remote::Command;
 use serde::Serialize;
@@ -37,7 +42,7 @@ struct Audit {
     protected: bool,
     nodes: usize,
     problems: Vec<Weakness>,
-    /// Routes that serve more than their labels suggest. The user can have meant that, so they do not change the exit code.
+    /// Open znodes of users, and routes that serve more than their labels suggest. The user can have meant that, so they do not change the exit code.
     warnings: Vec<String>,
     /// Outdated software on nodes. The remarks do not change the exit code.
     remarks: Vec<Remark>,
@@ -105,12 +110,16 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
     }
     let peers = observed.peer_list();
     let mut not_checked = Vec::new();
+    let mut open_znodes = BTreeSet::new();
     let mut remarks = BTreeMap::<_, Vec<_>>::new();
     for (node, facts) in found {
         let Some(facts) = facts else {
             not_checked.push(node.name());
             continue;
         };
+        if protection.is_some_and(|protection| !protection.ignores_access_rights()) {
+            open_znodes.extend(facts.open_znodes_of_users());
+        }
         for remark in facts.remarks_on_updates() {
             remarks.entry((remark.next_step, remark.message)).or_default().push(node.name());
         }
@@ -125,6 +134,13 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
         }));
     }
     let mut warnings = Vec::new();
+    if !open_znodes.is_empty() {
+        warnings.push(format!(
+            "every task can write to these znodes of your own programs: {}. `mesostack ssh master-1 -- sudo {ZNODE_COMMAND} PATH` \
+             admits only a new login to a znode, which its program then needs",
+            first_few(&Vec::from_iter(open_znodes), MAX_NAMES)
+        ));
+    }
     if cluster.spec().ingress.is_some() {
         for master in endpoints.iter().take(masters.len()) {
             let report = nodes.ingress_report(master, deadline).await.ok();

@@ -1,7 +1,7 @@
 //! `mesostack logs`: the journal of a node's services.
 
 use clap::builder::{PossibleValue, PossibleValuesParser};
-use mesostack_node::Service;
+use mesostack_node::{Service, quote};
 
 use super::ssh::attach;
 use crate::cli::{arguments::Logs, run::Run, terminal::report::UserError, usage::exit::Exit};
@@ -15,7 +15,10 @@ enum Format {
 
 /// Returns the parser for the values of `--service`.
 pub(crate) fn service_names() -> PossibleValuesParser {
-    Service::all().map(|service| PossibleValue::new(service.name).help(service.about)).into()
+    let value = |service: &Service| {
+        PossibleValue::new(service.name).aliases(service.earlier_name()).help(service.about)
+    };
+    Service::all().map(value).into()
 }
 
 pub(super) async fn logs(run: &Run, arguments: Logs) -> miette::Result<Exit> {
@@ -39,10 +42,12 @@ pub(super) async fn logs(run: &Run, arguments: Logs) -> miette::Result<Exit> {
 /// As JSON, each entry of the journal is a line with these fields and the time.
 fn command(arguments: &Logs, format: Format) -> String {
     let names = &arguments.service;
-    let services =
-        Service::all().filter(|service| names.is_empty() || names.iter().any(|name| name == service.name));
-    let units =
-        services.flat_map(|service| service.units).map(|unit| format!(" --unit {unit}")).collect::<String>();
+    let is_named = |service: &Service| {
+        names.iter().any(|name| name == service.name || Some(name.as_str()) == service.earlier_name())
+    };
+    let services = Service::all().filter(|service| names.is_empty() || is_named(service));
+    let units = services.flat_map(Service::logging_units);
+    let units = units.map(|unit| format!(" --unit {}", quote(unit))).collect::<String>();
     let follow = if arguments.follow { " --follow" } else { "" };
     let form = match format {
         Format::Json => "json --output-fields MESSAGE,PRIORITY,_SYSTEMD_UNIT",
@@ -73,11 +78,20 @@ mod tests {
     }
 
     #[test]
+    fn the_scheduler_has_its_earlier_name_and_the_log_of_its_answers() {
+        let command = command_for(&["--service", "scheduler"]);
+        assert_eq!(command_for(&["--service", "job-cleaner"]), command);
+        for units in ["'mesostack-scheduler@*'", "'mesostack-job-cleaner*'"] {
+            assert!(command.contains(units), "{command}");
+        }
+    }
+
+    #[test]
     fn every_service_has_its_units_and_none_means_all() {
         let all = command_for(&[]);
         for service in Service::all() {
             let units = format!(" --unit {}", service.units.join(" --unit "));
-            assert!(command_for(&["--service", service.name]).ends_with(&format!("--lines 100{units}")));
+            assert!(command_for(&["--service", service.name]).contains(&format!("--lines 100{units}")));
             assert!(all.contains(&units), "{}", service.name);
         }
     }

@@ -77,7 +77,7 @@ impl Report {
 pub(super) async fn status(run: &Run, arguments: arguments::Status) -> miette::Result<Exit> {
     let cluster = run.within(TIMEOUT, Cluster::open(run)).await?;
     let strictness = if arguments.strict { Strictness::Strict } else { Strictness::HealthOnly };
-    let depth = if arguments.deep { Depth::AllAgents } else { Depth::Usual };
+    let depth = if arguments.deep || arguments.strict { Depth::AllAgents } else { Depth::Usual };
     let mut reader =
         cluster.explain_missing_key(run, HealthReader::new(run, &cluster, depth, strictness)).await?;
     if arguments.watch {
@@ -214,7 +214,9 @@ mod tests {
             | RestoreHostKey { .. }
             | Rotate
             | ShowClock { .. }
+            | ShowDataDiskUse { .. }
             | ShowDiskUse { .. }
+            | ShowInodeUse { .. }
             | Start
             | Status
             | Stop
@@ -251,7 +253,10 @@ mod tests {
             RestoreApp { application: "/db" },
             CancelAppRestore { application: "/db" },
             ShowClock { node },
+            ShowDataDiskUse { node },
             ShowDiskUse { node },
+            ShowInodeUse { node },
+            LogsOfService { node, service: "upkeep" },
             Start,
             Status,
             Stop,

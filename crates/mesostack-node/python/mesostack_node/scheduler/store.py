@@ -2,18 +2,15 @@
 
 import json
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from dataclasses import asdict, dataclass
 
-from .. import znodes, zookeeper
+from .. import tickets, znodes, zookeeper
 from .records import FORMAT, WAITING, Record, Run, Task, Ticket
 from .settings import Settings
 
 # Below Marathon's node, the access rights follow a change of ZooKeeper's password.
 _RECORDS = "/marathon/mesostack-schedules"
-# The node below which the agents' service `launches` records each used ticket for a day.
-_TICKETS = "/mesostack-jobs"
-_TICKET_KEPT_SECONDS = 86_400
 _REVOKED = b"revoked"
 # A master that was frozen for longer has lost its session, and writes nothing that it has decided before.
 _SESSION_SECONDS = 30
@@ -63,15 +60,17 @@ class Store:
     def ticket(self, run: Run, now: int) -> Ticket:
         if run.state != WAITING:
             return Ticket.USED
-        if found := znodes.read(self._session, f"{_TICKETS}/{run.ticket}"):
+        if found := znodes.read(self._session, f"{tickets.ROOT}/{run.ticket}"):
             return Ticket.REVOKED if found[0] == _REVOKED else Ticket.USED
-        return Ticket.USED if now > run.requested_at + _TICKET_KEPT_SECONDS else Ticket.UNUSED
+        return Ticket.USED if now > run.requested_at + tickets.KEPT_SECONDS else Ticket.UNUSED
+
+    def use(self, ticket: str, mark: bytes) -> bool:
+        return tickets.use(self._session, ticket, mark, self._access)
 
     def revoke(self, run: Run, now: int) -> Ticket:
         """Uses a ticket up, unless an agent is faster. Returns the ticket's state afterwards."""
         if self.ticket(run, now) is Ticket.UNUSED:
-            znodes.create(self._session, _TICKETS, b"", znodes.EVERYONE)
-            znodes.create(self._session, f"{_TICKETS}/{run.ticket}", _REVOKED, znodes.EVERYONE)
+            self.use(run.ticket, _REVOKED)
         return self.ticket(run, now)
 
 
@@ -82,13 +81,5 @@ def _path(id: str) -> str:
 
 @contextmanager
 def opened(settings: Settings, login: bytes) -> Iterator[Store]:
-    with ExitStack() as stack:
-        for master in settings.masters:
-            try:
-                session = stack.enter_context(zookeeper.connect((master, settings.zookeeper_port), login, _SESSION_SECONDS))
-            except zookeeper.ERRORS:
-                continue
-            stack.callback(znodes.close, session)
-            yield Store(session, znodes.OWN_LOGIN if login else znodes.EVERYONE)
-            return
-    raise ConnectionError("no ZooKeeper server answers")
+    with znodes.session(settings.masters, settings.zookeeper_port, login, _SESSION_SECONDS) as session:
+        yield Store(session, znodes.OWN_LOGIN if login else znodes.EVERYONE)

@@ -3,52 +3,34 @@
 import json
 import re
 from base64 import b64encode
-from contextlib import closing, suppress
-from dataclasses import dataclass
+from contextlib import suppress
 from http import HTTPStatus
-from http.client import HTTPConnection, HTTPException
 from typing import Any
 from urllib.parse import urlencode
 
-from .. import typed_json, zookeeper
-from .records import Task
+from .. import http_client, zookeeper
+from ..http_client import Reply
+from .records import Run, Task
 from .settings import Settings
 
 # Errors of a daemon that is away, or whose answer is not the usual JSON.
-ERRORS = (HTTPException, LookupError, *zookeeper.ERRORS, *typed_json.ERRORS)
+ERRORS = (*http_client.ERRORS, *zookeeper.ERRORS)
 _MARATHON_SECONDS = 10
 _MESOS_SECONDS = 4
 # The number of last bytes of stdout in which the exit code is looked for.
 _TAIL = 4096
 
 
-@dataclass(frozen=True)
-class _Reply:
-    status: int
-    body: bytes
-
-    def json(self) -> Any:
-        if self.status != HTTPStatus.OK:
-            raise ConnectionError(f"the answer has the status {self.status}: {self.body[:200]!a}")
-        return json.loads(self.body.decode(errors="replace"))
-
-
-def _reply(connection: HTTPConnection) -> _Reply:
-    response = connection.getresponse()
-    return _Reply(response.status, response.read())
-
-
 class Marathon:
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
 
-    def _ask(self, method: str, path: str, body: str | None = None) -> _Reply:
+    def _ask(self, method: str, path: str, body: str | None = None) -> Reply:
         """Asks the first Marathon that runs, which passes the request on to the leader."""
         for master in self._settings.masters:
-            connection = HTTPConnection(master, self._settings.marathon_port, _MARATHON_SECONDS)
-            with closing(connection), suppress(ConnectionRefusedError):
-                connection.request(method, f"/v2/apps{path}", body, {"Content-Type": "application/json"})
-                return _reply(connection)
+            server = f"{master}:{self._settings.marathon_port}"
+            with suppress(ConnectionRefusedError):
+                return http_client.request(server, f"/v2/apps{path}", _MARATHON_SECONDS, method, body)
         raise ConnectionError("no Marathon runs")
 
     def _with_label(self, label: str, query: str) -> dict[str, Any]:
@@ -77,18 +59,16 @@ class Agents:
     """The sandboxes of runs, for one round. An agent that does not answer is asked once."""
 
     def __init__(self, settings: Settings, login: bytes) -> None:
-        self._port = settings.gateway_port
-        self._headers = {"Authorization": f"Basic {b64encode(login).decode()}"} if login else {}
+        self._gateway = f"127.0.0.1:{settings.gateway_port}"
+        self._authorization = f"Basic {b64encode(login).decode()}" if login else ""
         self._pages: dict[str, Any] = {}
         self._silent: set[str] = set()
 
-    def _get(self, daemon: str, path: str) -> _Reply:
+    def _get(self, daemon: str, path: str) -> Reply:
         if daemon in self._silent:
             raise TimeoutError
         self._silent.add(daemon)
-        with closing(HTTPConnection("127.0.0.1", self._port, _MESOS_SECONDS)) as connection:
-            connection.request("GET", daemon + path, headers=self._headers)
-            reply = _reply(connection)
+        reply = http_client.request(self._gateway, daemon + path, _MESOS_SECONDS, authorization=self._authorization)
         if reply.status != HTTPStatus.SERVICE_UNAVAILABLE:
             self._silent.remove(daemon)
         return reply
@@ -110,14 +90,15 @@ class Agents:
                         return Task(task["id"], task["host"], address, executor["directory"])
         return None
 
-    def exit_code(self, id: str, task: Task) -> int | None:
-        """Reads the line with which `scheduled-run.sh` reports the end of the command."""
+    def exit_code(self, run: Run, task: Task) -> int | None:
+        """Reads the line with which `job.sh` reports the end of the command."""
 
-        def read(name: str, offset: int) -> _Reply:
+        def read(name: str, offset: int) -> Reply:
             query = urlencode({"path": f"{task.sandbox}/{name}", "offset": offset, "length": _TAIL})
             return self._get(f"/agent/{task.address}", f"/files/read?{query}")
 
-        line = re.compile(rf"mesostack: the run {re.escape(id)} has exited with ([0-9]{{1,3}})\n")
+        # The second form is that of a run which a master of 0.1.6 has started.
+        line = re.compile(rf"(?:~mesostack-exit-{run.random()}|the run {re.escape(run.id)} has exited with) ([0-9]{{1,3}})\n")
         with suppress(*ERRORS):
             in_file = read("mesostack-exit", 0)
             found = line.search(in_file.json()["data"]) if in_file.status == HTTPStatus.OK else None

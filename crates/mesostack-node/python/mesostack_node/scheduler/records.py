@@ -54,6 +54,10 @@ class Run:
     missed: int = 0
     missed_until: int | None = None
 
+    def random(self) -> str:
+        """Returns the random part of the ticket, which also marks the exit code in the output."""
+        return self.ticket.partition("-")[2]
+
 
 @dataclass(frozen=True)
 class Record:

@@ -10,7 +10,7 @@ from .. import files, typed_json, zookeeper
 from . import report, runs, schedules, store
 from .cron import InvalidError
 from .daemons import ERRORS, Agents, Marathon
-from .decision import is_left_behind
+from .left_behind import is_left_behind
 from .records import WAITING, Record, Run, Ticket
 from .runs import Observation, Times
 from .schedules import Schedule
@@ -176,7 +176,7 @@ class _Round:
         task = run.task
         if ticket is not Ticket.UNUSED and task is None and (listed := runs.task_with_command(job)):
             task = self._agents.locate(listed)
-        return Observation(job, ticket, task, self._agents.exit_code(run.id, task) if task else None)
+        return Observation(job, ticket, task, self._agents.exit_code(run, task) if task else None)
 
     def remove_left_behind(self) -> None:
         for id, job in self._jobs.items():

@@ -3,14 +3,13 @@
 import json
 import re
 import shlex
-from copy import deepcopy
 from dataclasses import dataclass
 from datetime import datetime, tzinfo
 from typing import Any
 
-from . import cron
+from . import cron, jobs
 from .cron import Cron, InvalidError
-from .decision import START_SECONDS, unix_time
+from .left_behind import START_SECONDS, unix_time
 from .records import Run
 from .settings import Settings
 
@@ -81,22 +80,14 @@ def time_text(time: int, zone: tzinfo) -> str:
 def definition_of_run(schedule: Schedule, run: Run, settings: Settings) -> Any:
     """Returns the job. Its id begins with the schedule's id, so the job stays in the group of the schedule's author."""
     own = schedule.definition
-    job = {name: deepcopy(own[name]) for name in settings.fields if own.get(name) is not None}
-    job.get("container", {}).pop("portMappings", None)
-    if all(network["mode"] == "host" for network in job.get("networks", [])):
-        job["portDefinitions"] = []
-    older_downloads = [{"uri": uri} for uri in job.pop("uris", [])]
-    ticket = {"uri": f"http://127.0.0.1:{settings.launches_port}/once/{run.ticket}", "extract": False}
     command = ["sh", "-c", own["cmd"]] if own.get("cmd") else own["args"]
+    variables = f"mesostack_id={run.random()}\nmesostack_seconds={run.longest_seconds}\nmesostack_folder=\n"
+    job = jobs.of_application(own, settings.fields, f"http://127.0.0.1:{settings.launches_port}/once/{run.ticket}")
     return job | {
         "id": run.id,
-        "cmd": shlex.join(["set", "--", run.id, str(run.longest_seconds), *command]) + "\n" + settings.script,
+        "cmd": f"{shlex.join(['set', '--', *command])}\n{variables}{settings.script}",
         "env": job.get("env", {}) | {"MESOSTACK_DUE_AT": time_text(run.due_at, schedule.cron.zone)},
-        # The ticket is the last download, so that it is used only if the others have succeeded.
-        "fetch": [*(job.get("fetch") or older_downloads), ticket],
         "labels": {settings.labels.job: str(2 * START_SECONDS + run.longest_seconds), settings.labels.run_of: own["id"]},
-        "backoffSeconds": 3600,
-        "maxLaunchDelaySeconds": 3600,
         # The command can still run on an agent that the masters do not reach, so the next run has to wait.
         "unreachableStrategy": "disabled",
     }

@@ -9,7 +9,7 @@ from itertools import takewhile
 from typing import Any
 
 from . import cron
-from .decision import NOT_ENDED, START_SECONDS
+from .left_behind import NOT_ENDED, START_SECONDS
 from .records import FAILED, MISSED, RUNNING, SUCCEEDED, WAITING, Record, Run, Task, Ticket
 from .schedules import Schedule
 
@@ -170,8 +170,8 @@ def _without_start(record: Record, job: Any, now: int) -> Record:
     run = record.runs[-1]
     failure = _failure(job)
     is_first_attempt = not run.is_manual and run.requested_at < run.due_at + _TICKET_SECONDS
-    may_have_lacked_quorum = is_first_attempt and now >= run.requested_at + _TICKET_SECONDS
-    if failure.get("state") in ("TASK_FAILED", "TASK_ERROR") and not may_have_lacked_quorum:
+    may_have_lacked_masters = is_first_attempt and now >= run.requested_at + _TICKET_SECONDS
+    if failure.get("state") in ("TASK_FAILED", "TASK_ERROR") and not may_have_lacked_masters:
         return not_started(record, failure.get("message", ""), now)
     if run.is_manual:
         return not_started(record, "no agent has taken the task", now)

@@ -10,56 +10,35 @@
 import json
 import os
 import socket
-from collections.abc import Callable
 from http import HTTPStatus
-from http.server import BaseHTTPRequestHandler
-from socketserver import BaseServer
 from typing import Any
 from urllib.parse import parse_qsl, urlsplit
 
-from . import report, runs, schedules, store
+from . import report, runs, schedules, single_request, store
 from .cron import InvalidError
-from .daemons import ERRORS
 from .records import Record
 from .rounds import Master
+from .single_request import Request
 
 
 def answer(master: Master, connection: socket.socket) -> set[str]:
     """Answers, and closes the connection. Returns the id of the schedule that has got a run, if there is one."""
     started = set()
 
-    class Handler(BaseHTTPRequestHandler):
-        timeout = 30
+    def compute(request: Request) -> tuple[HTTPStatus, Any]:
+        url = urlsplit(request.path)
+        body = request.read_body()
+        if request.method == "GET":
+            return HTTPStatus.OK, _list(master, dict(parse_qsl(url.query)).get("id"))
+        id = url.path.removeprefix(master.settings.path)
+        if not id:
+            return HTTPStatus.OK, _check(master, json.loads(body))
+        reply = _start(master, id)
+        if "started" in reply:
+            started.add(id)
+        return HTTPStatus.OK, reply
 
-        def do_GET(self) -> None:
-            only = dict(parse_qsl(urlsplit(self.path).query)).get("id")
-            self._send(lambda: _list(master, only))
-
-        def do_POST(self) -> None:
-            body = self.rfile.read(int(self.headers["Content-Length"] or 0))
-            if id := urlsplit(self.path).path.removeprefix(master.settings.path):
-                if "started" in self._send(lambda: _start(master, id)):
-                    started.add(id)
-            else:
-                self._send(lambda: _check(master, json.loads(body)))
-
-        def _send(self, compute: Callable[[], Any]) -> Any:
-            status = HTTPStatus.OK
-            try:
-                reply = compute()
-            except (AttributeError, *ERRORS) as error:
-                status = HTTPStatus.SERVICE_UNAVAILABLE
-                reply = {"message": str(error)}
-            body = json.dumps(reply).encode()
-            self.send_response_only(status)
-            self.send_header("Content-Type", "application/json")
-            self.send_header("Content-Length", str(len(body)))
-            self.end_headers()
-            self.wfile.write(body)
-            return reply
-
-    with connection:
-        Handler(connection, ("gateway", 0), BaseServer(("", 0), Handler))
+    single_request.answer(connection, compute)
     return started
 
 

@@ -1,0 +1,61 @@
+"""The command line: python3 -m upkeep SETTINGS [restored]"""
+
+import json
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+from .. import http_client, tickets, typed_json, znodes, zookeeper
+from . import marathon_heap, old_versions, renewal, size
+from .settings import Settings
+
+_ERRORS = (*zookeeper.ERRORS, *typed_json.ERRORS, *http_client.ERRORS, subprocess.SubprocessError)
+# Seconds after which another master continues the work of a killed master, and seconds for one answer of a busy server.
+_SESSION_SECONDS = 30
+
+settings = typed_json.read(Settings, json.loads(Path(sys.argv[1]).read_text()))
+
+
+def in_session(work: Callable[[zookeeper.Session, tuple[bytes, bytes]], None]) -> None:
+    """Passes a session and the rights of new nodes. A lost session is not opened again, so no decision outlasts a restore."""
+    login = zookeeper.read_login(settings.zookeeper_login_file)
+    with znodes.session(settings.masters, settings.zookeeper_port, login, _SESSION_SECONDS) as session:
+        session.connection.settimeout(_SESSION_SECONDS)
+        work(session, znodes.OWN_LOGIN if login else znodes.EVERYONE)
+
+
+def delete_versions() -> None:
+    in_session(lambda session, access: old_versions.delete(session, access, settings.kept_versions))
+
+
+def delete_tickets() -> None:
+    in_session(lambda session, _: tickets.delete_expired(session, time.time()))
+
+
+def write_metrics() -> None:
+    in_session(lambda session, _: size.write_metrics(session, settings))
+
+
+def restart_marathon() -> None:
+    marathon_heap.restart_if_due(settings.masters[0], settings.marathon_heap)
+
+
+def attempt(what: str, work: Callable[[], None]) -> bool:
+    try:
+        work()
+    except _ERRORS as error:
+        print(f"{what} has failed, and is tried again in a minute: {error!a}", flush=True)
+        return False
+    return True
+
+
+results = [attempt("the renewal of the certificates", lambda: renewal.renew(settings.renewal, time.time()))]
+# A restore counts the nodes that it has brought back, and then starts this program itself.
+if sys.argv[2:] == ["restored"] or not Path(settings.restoring_file).exists():
+    results.append(attempt("the deletion of Marathon's old versions", delete_versions))
+    results.append(attempt("the deletion of expired tickets", delete_tickets))
+    results.append(attempt("the measurement of ZooKeeper's size", write_metrics))
+    results.append(attempt("the check of Marathon's heap", restart_marathon))
+sys.exit(not all(results))
