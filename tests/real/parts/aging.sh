@@ -9,7 +9,8 @@ aging() { PYTHONPATH=$here/parts:$here/../faults python3 -B -m aging --program "
 # with 1 GB.
 write_aging_file() {
     # Java touches the whole heap at its start, so its memory shows what grows beside the heap. A full collection leaves no garbage.
-    local java='-XX:+AlwaysPreTouch -XX:MarkSweepDeadRatio=0'
+    # The second compiler would take megabytes at a time.
+    local java='-XX:+AlwaysPreTouch -XX:MarkSweepDeadRatio=0 -XX:TieredStopAtLevel=1'
     write_file "${MASTERS:-1}" 1 'max_agents = 2' 'shrink_after = "1s"' \
         '[mesos.agent]' 'resources = { cpus = 4, mem = "1GB", disk = "2GB" }' 'max_completed_executors_per_framework = 5' "$1" \
         '[mesos.master]' 'max_completed_tasks_per_framework = 5' "$2" \

@@ -2,6 +2,7 @@
 
 import argparse
 import sys
+from dataclasses import replace
 from pathlib import Path
 
 from cluster import Cluster, Failure
@@ -23,7 +24,7 @@ def arguments() -> argparse.Namespace:
     repeat = steps.add_parser("repeat", help="do a kind of work, and measure after N and 2N rounds")
     repeat.add_argument("kind", type=Kind)
     repeat.add_argument("runs", type=int, help="N of the fastest kinds")
-    steps.add_parser("before-lowering", help="add old entries, and measure")
+    steps.add_parser("before-lowering", help="let the limit of Marathon's heap act, add old entries, and measure")
     steps.add_parser("after-lowering", help="let the bounds act, and measure")
     steps.add_parser("verdict", help="print the slopes and the bounds; fails if a quantity grows without a bound")
     steps.add_parser("forecast", help="print when the load reaches each limit; fails for ten years or less")
@@ -34,13 +35,10 @@ def act(options: argparse.Namespace) -> None:
     cluster = Cluster(options.program, options.zone)
     work = Work(cluster)
 
-    def measure(kind: Kind | None = None, rounds: int = 0) -> None:
-        measurement.append(_MEASUREMENTS, survey.measure(cluster, options.watcher, kind, rounds))
-
     def settle_and_measure(kind: Kind | None = None, rounds: int = 0) -> None:
         work.settle()
         survey.run_upkeep(cluster)
-        measure(kind, rounds)
+        measurement.append(_MEASUREMENTS, survey.measure(cluster, options.watcher, kind, rounds))
 
     match options.step:
         case "prepare":
@@ -55,8 +53,11 @@ def act(options: argparse.Namespace) -> None:
                     settle_and_measure(options.kind, done)
                     print(f"measured after round {done}", flush=True)
         case "before-lowering":
+            work.round(Kind.JOBS)
+            settle_and_measure()
+            lowering.let_heap_limit_act(cluster)
             lowering.add_old_entries(cluster)
-            measure()
+            measurement.append(_MEASUREMENTS, replace(survey.measure(cluster, options.watcher), follows_heap_limit=True))
         case "after-lowering":
             lowering.let_bounds_act(cluster)
             # In 0.1.6, the next job deletes the expired tickets.

@@ -82,12 +82,13 @@ BOUNDS = (
         limits_appending=True,
         is_lowered_last=True,
     ),
-    # ZooKeeper's start can add a snapshot after the purge, and so can the restart of its clients.
+    # The purge keeps one log more than snapshots. ZooKeeper's start then adds one of each, the last job can add one, and the
+    # transactions of the measurement can add two.
     Bound(
         "ZooKeeper's snapshots and logs (autopurge)",
         Tree.FILES,
         rf"{_ZOOKEEPER_DATA}/(snapshot|log)\.[0-9a-f]+",
-        _SNAPSHOTS + 2,
+        _SNAPSHOTS + 5,
         limits_appending=True,
         is_lowered_last=True,
         days=1,

@@ -6,7 +6,7 @@ import time
 from cluster import Cluster
 
 from .bounds import CLIENT_JOURNALS, EXPIRED_TICKET, JOURNAL_BYTES
-from .survey import journals_folder, probe_znodes
+from .survey import journals_folder, probe_znodes, run_upkeep
 
 _DAY = 86_400
 _JOURNALD_FILE = "/etc/systemd/journald.conf.d/mesostack.conf"
@@ -25,6 +25,23 @@ systemctl stop mesos-agent
 find /var/lib/mesos/agent/slaves /var/lib/mesos/agent/meta/slaves -type d -exec touch {} +
 systemctl start mesos-agent
 """
+_UPKEEP_FILE = "/etc/mesostack/upkeep/settings.json"
+_LOWER_HEAP_LIMIT = rf"""
+[ ! -e {_UPKEEP_FILE} ] || sed -E -i.aging 's/("percent": *)[0-9]+/\10/; s/("deployments": *)[0-9]+/\11/' {_UPKEEP_FILE}
+"""
+_RAISE_HEAP_LIMIT = f"[ ! -e {_UPKEEP_FILE} ] || mv {_UPKEEP_FILE}.aging {_UPKEEP_FILE}"
+
+
+def let_heap_limit_act(cluster: Cluster) -> None:
+    """Lets `upkeep` restart a Marathon that has had one deployment, with any use of its heap."""
+    for master in cluster.masters:
+        cluster.on_machine("exec", master, "--", "sh", "-ec", _LOWER_HEAP_LIMIT)
+    run_upkeep(cluster)
+    for master in cluster.masters:
+        cluster.on_machine("exec", master, "--", "sh", "-ec", _RAISE_HEAP_LIMIT)
+    # `upkeep` does not wait for the restart.
+    time.sleep(5)
+    cluster.run("status", "--wait-healthy", "8m", seconds=600)
 
 
 def add_old_entries(cluster: Cluster) -> None:

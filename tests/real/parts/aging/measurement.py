@@ -51,6 +51,8 @@ class Measurement:
     processes: list[Process] = field(default_factory=list)
     # The heaps by the name of their process.
     heaps: dict[str, Heap] = field(default_factory=dict)
+    # Since the last measurement, `upkeep` has had a low limit for Marathon's heap, and the test has restarted nothing.
+    follows_heap_limit: bool = False
 
     def tree(self, tree: Tree) -> dict[str, int]:
         return self.trees.get(tree, {})
@@ -78,4 +80,5 @@ def _read(path: Path) -> Measurement:
         {Tree(tree): sizes for tree, sizes in fields["trees"].items()},
         [Process(*values) for values in fields["processes"]],
         {name: {kind: Instances(*values) for kind, values in heap.items()} for name, heap in fields["heaps"].items()},
+        fields.get("follows_heap_limit", False),
     )

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Sequence
 
 from . import forecast
+from .bounds import Sighting
 from .forecast import Outlook
 from .kinds import DAYS_BETWEEN_UPGRADES, DAYS_OF_A_YEAR, Kind, rounds_in_load
 from .quantities import Quantity, Unit
@@ -40,13 +41,15 @@ def slopes(judgement: Judgement) -> str:
 
 
 def bounds(judgement: Judgement) -> str:
-    return _table(
+    table = _table(
         ("bound", "limit", "highest", "deleted", "result"),
         (
             (it.bound.name, f"{it.bound.limit:,}", f"{it.highest:,}", f"{it.deleted:,}", it.sighting.value)
             for it in judgement.observations
         ),
     )
+    sighting = Sighting.SEEN if judgement.has_seen_heap_limit else Sighting.UNSEEN
+    return f"{table}\nThe restart of Marathon at upkeep's limit for its heap was {sighting.value}."
 
 
 def classes(judgement: Judgement) -> str:

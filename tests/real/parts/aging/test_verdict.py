@@ -93,6 +93,12 @@ class Growth(unittest.TestCase):
         self.assertEqual(failures(series(lambda rounds: process(memory=rounds * MB))), {(Unit.MEMORY, Verdict.GROWS)})
         self.assertEqual(failures(series(lambda rounds: process(memory=rounds * 1000, open_files=rounds // N))), set())
 
+    def test_open_files_that_the_same_process_closes_later_are_no_leak(self) -> None:
+        work = series(lambda rounds: process(open_files=rounds))
+        self.assertTrue(judge([*work, process(open_files=N)]).passes)
+        self.assertFalse(judge([*work, process(open_files=2 * N)]).passes)
+        self.assertFalse(judge([*work, process(open_files=N, pid=8)]).passes)
+
     def test_only_an_election_may_restart_a_service(self) -> None:
         self.assertEqual(failures(series(lambda rounds: process(pid=rounds))), {(Unit.PROCESSES, Verdict.RESTARTED)})
         self.assertEqual(failures(series(lambda rounds: process(pid=rounds), Kind.ELECTIONS)), set())
@@ -150,6 +156,14 @@ class Forecast(unittest.TestCase):
         self.assertIsNone(first_day([*leaking(1000), restart]))
         self.assertEqual(forecast.outlooks(judge([*leaking(1000), restart]).rows)[0].day_without_upgrades, 119)
         self.assertEqual(first_day([*leaking(10_000), restart]), 12)
+
+    def test_the_limit_of_a_heap_counts_when_it_has_restarted_marathon(self) -> None:
+        def meets_goal(pid: int) -> bool:
+            last = replace(heap(0, 0, pid), follows_heap_limit=True)
+            return forecast.meets_goal(forecast.outlooks(judge([*series(lambda n: heap(n, 10_000 * n)), last]).rows))
+
+        self.assertTrue(meets_goal(pid=8))
+        self.assertFalse(meets_goal(pid=7))
 
     def test_a_heap_is_flat_after_its_warm_up_unless_one_object_grows(self) -> None:
         self.assertTrue(judge(series(lambda rounds: heap(100 * min(rounds, N) + rounds // N, 1000 * rounds))).passes)

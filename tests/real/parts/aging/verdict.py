@@ -2,7 +2,7 @@
 
 from collections import Counter
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import Enum
 from itertools import pairwise
 from typing import NamedTuple
@@ -45,6 +45,7 @@ class Series(NamedTuple):
     start: Measurement
     at_n: Measurement
     at_2n: Measurement
+    later: list[Measurement]
 
 
 @dataclass(frozen=True)
@@ -58,6 +59,8 @@ class Row:
     slope: float
     verdict: Verdict
     classes: tuple[ClassGrowth, ...] = ()
+    # The quantity is a heap whose process `upkeep` restarts before the heap is full.
+    has_heap_limit: bool = False
 
     @property
     def passes(self) -> bool:
@@ -66,6 +69,8 @@ class Row:
     @property
     def days_of_growth(self) -> int | None:
         """Returns the days of the load in which the quantity grows, or None if it grows without an end."""
+        if self.has_heap_limit:
+            return 0
         if self.verdict is Verdict.BOUNDED:
             return self.quantity.bound.days if self.quantity.bound else DAYS_BETWEEN_UPGRADES
         return 0 if self.verdict is Verdict.FLAT else None
@@ -75,6 +80,7 @@ class Row:
 class Judgement:
     rows: list[Row]
     observations: list[Observation]
+    has_seen_heap_limit: bool
 
     @property
     def passes(self) -> bool:
@@ -86,10 +92,16 @@ def judge(measurements: list[Measurement]) -> Judgement:
     observations = [observe(bound, measurements) for bound in BOUNDS]
     sightings = {observation.bound: observation.sighting for observation in observations}
     freed = _heaps_freed_by_restarts(measurements)
+    has_seen_heap_limit = any(
+        _is_marathon(name)
+        for pair in pairwise(measurements)
+        if pair[1].follows_heap_limit
+        for name in _heaps_freed_by_restarts(list(pair))
+    )
     rows = []
     for series in _all_series(measurements):
-        rows += [*_tree_rows(series, sightings), *_process_rows(series), *_heap_rows(series, freed)]
-    return Judgement(rows, observations)
+        rows += [*_tree_rows(series, sightings), *_process_rows(series), *_heap_rows(series, freed, has_seen_heap_limit)]
+    return Judgement(rows, observations, has_seen_heap_limit)
 
 
 def tolerance(unit: Unit, value: int) -> float:
@@ -97,9 +109,10 @@ def tolerance(unit: Unit, value: int) -> float:
 
 
 def _all_series(measurements: list[Measurement]) -> Iterator[Series]:
-    for start, at_n, at_2n in zip(measurements, measurements[1:], measurements[2:], strict=False):
+    for first in range(len(measurements) - 2):
+        start, at_n, at_2n, *later = measurements[first:]
         if at_n.kind and at_2n.kind is at_n.kind and at_2n.rounds == 2 * at_n.rounds:
-            yield Series(at_n.kind, at_n.rounds, start, at_n, at_2n)
+            yield Series(at_n.kind, at_n.rounds, start, at_n, at_2n, later)
 
 
 def _compare(series: Series, at_n: Counter[Quantity], at_2n: Counter[Quantity], seen: dict[Bound, Sighting]) -> Iterator[Row]:
@@ -128,14 +141,25 @@ def _process_rows(series: Series) -> Iterator[Row]:
     restarted = {general(unit) for unit in _restarted_units(series.at_n, series.at_2n)}
     for row in _compare(series, quantities.of_processes(series.at_n), quantities.of_processes(series.at_2n), {}):
         if row.quantity.unit is Unit.PROCESSES or unit_of(row.quantity.place) not in restarted:
-            yield row
+            yield replace(row, verdict=Verdict.FLAT) if not row.passes and _is_given_back(row, series) else row
     if not series.kind.restarts_services:
         for unit in restarted:
             yield Row(Quantity(Unit.PROCESSES, unit), series.kind, series.rounds, 0, 0, 0, Verdict.RESTARTED)
 
 
-def _heap_rows(series: Series, freed: set[str]) -> Iterator[Row]:
-    """The bound of a heap that grows is the restart at each upgrade. The forecast shows whether that bound is low enough."""
+def _is_given_back(row: Row, series: Series) -> bool:
+    """Returns whether the same process later returns to its value at N, which it cannot do with what it has leaked."""
+    unit, highest = unit_of(row.quantity.place), row.at_n + tolerance(row.quantity.unit, row.at_n)
+    same = (later for later in series.later if later.pids(unit) & series.at_2n.pids(unit))
+    return any(quantities.of_processes(later)[row.quantity] <= highest for later in same)
+
+
+def _is_marathon(process: str) -> bool:
+    return unit_of(process).endswith(" marathon.service")
+
+
+def _heap_rows(series: Series, freed: set[str], has_seen_heap_limit: bool) -> Iterator[Row]:
+    """Judges heaps. Without upkeep's limit, a heap's bound is the restart at each upgrade, which can come too late."""
     restarted = _restarted_units(series.at_n, series.at_2n)
     for name in series.at_n.heaps.keys() & series.at_2n.heaps.keys():
         if unit_of(name) not in restarted:
@@ -146,7 +170,8 @@ def _heap_rows(series: Series, freed: set[str]) -> Iterator[Row]:
             if later - earlier > tolerance(Unit.HEAP, earlier):
                 slope = max(slope, (later - earlier) / series.rounds)
             verdict = Verdict.FLAT if slope == 0 else Verdict.BOUNDED if name in freed else Verdict.UNPROVEN
-            yield Row(Quantity(Unit.HEAP, name), series.kind, series.rounds, earlier, later, slope, verdict, classes)
+            has_limit = has_seen_heap_limit and _is_marathon(name)
+            yield Row(Quantity(Unit.HEAP, name), series.kind, series.rounds, earlier, later, slope, verdict, classes, has_limit)
 
 
 def _heaps_freed_by_restarts(measurements: list[Measurement]) -> set[str]:

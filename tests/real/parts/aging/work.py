@@ -29,7 +29,6 @@ class Work:
         yearly = {"MESOSTACK_SCHEDULE": "@yearly"}
         busy = [
             self._application("report", "cat index.html", labels=yearly, fetch=[{"uri": download}]),
-            self._application("tidy", "true", labels=yearly),
             self._application("crashing", f"read line <{_PIPE}; exit 1", backoffSeconds=0),
             self._application("workers", "exec sleep infinity"),
             self._application("spread", "exec sleep infinity", constraints=[["hostname", "UNIQUE"]]),
@@ -137,7 +136,6 @@ class Work:
         with ThreadPoolExecutor(len(fast) + 2) as pool:
             started = [pool.submit(one_after_another, kinds * _MIXED_ROUNDS) for kinds in fast]
             started += [pool.submit(self.round, kind) for kind in (Kind.BACKUPS, Kind.GROWTH)]
-            self._run("apps", "start", "/tidy")
         for future in started:
             future.result()
         self._elect()
