@@ -145,15 +145,20 @@ start_runs() { for _ in $(seq "$1"); do mesostack apps start /shop/yearly >/dev/
 count_sandboxes() { in_machine agent-1 sh -c 'ls -d /var/lib/mesos/agent/slaves/*-S*/frameworks/*/executors/*-run-* | wc -l'; }
 has_few_sandboxes() { [ "$(count_sandboxes)" -le 12 ]; }
 
-# Prints the median time in milliseconds of nine runs of a command.
-median_time() {
-    local started times=()
-    for _ in $(seq 9); do
-        started=${EPOCHREALTIME//[.,]/}
-        "$@" >/dev/null 2>&1 </dev/null || return
-        times+=($(((${EPOCHREALTIME//[.,]/} - started) / 1000)))
+# milliseconds COMMAND…: prints the time that a command takes.
+milliseconds() {
+    local started=${EPOCHREALTIME//[.,]/}
+    "$@" >/dev/null 2>&1 </dev/null && echo $(((${EPOCHREALTIME//[.,]/} - started) / 1000))
+}
+
+# compares_times ARGUMENT…: notes the medians of a command on both clusters. The clusters take turns, so both have the same load.
+compares_times() {
+    local file
+    rm -f {new,mesostack}.times
+    for _ in $(seq 11); do
+        for file in new mesostack; do milliseconds mesostack --file "$file.toml" "$@" >>"$file.times" || return; done
     done
-    printf '%s\n' "${times[@]}" | sort -n | sed -n 5p
+    note "$*: $(sort -n new.times | sed -n 6p) ms on a new cluster, $(sort -n mesostack.times | sed -n 6p) ms after 10,000 runs"
 }
 
 # Prints the processor time in seconds of mesostack's programs on the agent during two minutes, with that of ended programs.
@@ -163,12 +168,14 @@ agent_seconds() {
     in_machine agent-1 bash -c "ticks() { $ticks; }; before=\$(ticks); sleep 120; echo \$((\$(ticks) - before))" | awk '{ print $1 / 100 }'
 }
 
-# notes_times NAME: notes the figures of bench/README.md. They depend on the host's load, so they fail no check.
-notes_times() {
-    local status apps run agent
-    status=$(median_time mesostack status) && apps=$(median_time mesostack apps) &&
-        run=$(median_time mesostack apps start /shop/yearly) && agent=$(agent_seconds) &&
-        note "$1: status $status ms, apps $apps ms, a run $run ms; the agent's programs need $agent s in 120 s"
+# Notes the figures of bench/README.md. They depend on the host, so they fail no check.
+notes_costs() {
+    local seconds
+    sed 's/^\[cluster\]$/&\nname = "new"/' mesostack.toml >new.toml
+    mesostack --file new.toml apply --yes && mesostack --file new.toml apps deploy yearly.json once.json &&
+        compares_times status && compares_times apps && compares_times apps start /shop/yearly &&
+        mesostack --file new.toml destroy --yes &&
+        seconds=$(agent_seconds) && note "the agent's programs need $seconds s in 120 s"
 }
 
 # Lowers the limit of Marathon's heap, and waits for the restart.
@@ -183,7 +190,8 @@ restarts_marathon_for_its_heap() {
 
 part_many_runs() {
     local zookeeper_address
-    write_file 1 1 "${with_tasks[@]}" '[ingress]' "allow = [\"198.18.$number.1\"]"
+    write_file 1 1 "${in_containers[@]}" 'max_completed_executors_per_framework = 5' '[tasks]' 'limits = false' 'docker = false' \
+        '[ingress]' "allow = [\"198.18.$number.1\"]"
     need "image build" build_image "$program"
     need "apply" mesostack apply --yes
     log_in && cp cluster.pem first.pem
@@ -193,16 +201,14 @@ part_many_runs() {
     write_schedule yearly '0 0 29 2 *' true
     need "a schedule" mesostack apps deploy yearly.json
     need "an application crashes once" crash_once
-    need "the first runs" start_runs 10
-    check "the times of a new cluster" notes_times "a new cluster"
-    need "140 further runs" start_runs 140
+    need "more runs than the agent lists" start_runs 10
     check "the crashed task's output is found" ends_with 0 "last words" mesostack apps logs /once --ended
-    need "copies of a run in ZooKeeper" step_on master-1 add-runs 9850
-    need "copies of a run on the agent" step_on agent-1 add-sandboxes 9850
+    need "copies of a run in ZooKeeper" step_on master-1 add-runs 9990
+    need "copies of a run on the agent" step_on agent-1 add-sandboxes 9990
     need "a run after the copies" start_runs 1
     check "the old versions are deleted" within 300 has_fewer_versions_than 200
     check "the old sandboxes are deleted" within 300 has_few_sandboxes
-    check "the times after 10,000 runs" notes_times "after 10,000 runs"
+    check "the costs after 10,000 runs" notes_costs
     check "Marathon restarts when its heap passes a low limit" restarts_marathon_for_its_heap
     in_machine master-1 systemctl stop mesostack-upkeep.timer
     need "the certificates end in 20 days" step_on master-1 shorten-certificates 20

@@ -20,6 +20,7 @@ from mesostack_node.zookeeper import Session, buffer
 
 STATE = "/marathon/state"
 GET_ACL = 6
+STARTED = time.time()
 
 
 def data_of(session: Session, path: str) -> bytes:
@@ -44,7 +45,7 @@ def create_all(session: Session, nodes: Iterable[tuple[str, bytes]]) -> None:
 
 
 def earlier_version(seconds: int) -> str:
-    return time.strftime("%Y-%m-%dT%H:%M:%S.123Z", time.gmtime(time.time() // 86_400 * 86_400 - 86_400 - seconds))
+    return time.strftime(f"%Y-%m-%dT%H:%M:%S.{secrets.randbelow(1000):03}Z", time.gmtime(STARTED - 86_400 - seconds))
 
 
 def add_versions(session: Session, count: int) -> None:
