@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use mesostack_backup::{Error, Masters};
 use mesostack_node::{
-    self as node, Condition, NodeEndpoint, Problem, SshNodes, VolumeFiles, protection::DataAccess,
+    self as node, Condition, Findings, NodeEndpoint, SshNodes, VolumeFiles, protection::DataAccess,
 };
 use tokio::time::Instant;
 
@@ -29,9 +29,9 @@ pub trait Services: Masters {
         None
     }
 
-    /// Returns the problems of services that keep exiting, on the nodes that answer by `deadline`.
-    async fn exiting_services(&self, _: &[NodeEndpoint], _deadline: Instant) -> Vec<Problem> {
-        Vec::new()
+    /// Finds the services that keep exiting, by `deadline` at most.
+    async fn exiting_services(&self, _: &[NodeEndpoint], _deadline: Instant) -> Findings {
+        Findings::default()
     }
 
     /// Returns the number of the last change of secrets whose files an agent has given to its users, if the agent tells it.
@@ -68,8 +68,8 @@ impl Services for SshNodes {
         self.zookeeper_data(master, deadline).await.ok()?.is_open(deadline).await.ok()
     }
 
-    async fn exiting_services(&self, endpoints: &[NodeEndpoint], deadline: Instant) -> Vec<Problem> {
-        node::exiting_services(self, endpoints, deadline).await.problems
+    async fn exiting_services(&self, endpoints: &[NodeEndpoint], deadline: Instant) -> Findings {
+        node::exiting_services(self, endpoints, deadline).await
     }
 
     async fn restored_volumes(&self, agent: &NodeEndpoint, deadline: Instant) -> Option<Vec<String>> {

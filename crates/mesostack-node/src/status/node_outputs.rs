@@ -15,12 +15,15 @@ pub(super) const MAX_CONCURRENT: usize = 32;
 /// Time limit for one node.
 pub(super) const NODE_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// Time limit for the script of a node that is reached. A service that keeps exiting keeps its node busy.
+const SCRIPT_TIMEOUT: Duration = Duration::from_secs(15);
+
 /// The result of a question to several nodes.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Findings {
     pub problems: Vec<Problem>,
-    /// The nodes that have not answered in a few seconds, or whose script has failed.
+    /// The nodes that have not answered in time, or whose script has failed.
     pub silent: Vec<String>,
 }
 
@@ -33,15 +36,18 @@ pub(super) async fn findings(
     deadline: Instant,
 ) -> Findings {
     let asked = stream::iter(endpoints).map(async |at| {
-        let deadline = deadline.min(Instant::now() + lengthened(NODE_TIMEOUT));
+        let within = |limit| deadline.min(Instant::now() + lengthened(limit));
         let output = async {
-            let session = nodes.reach(at, deadline).await.ok()?;
-            session
-                .run_checked("asking a node", &Command::new(script(&at.node)), deadline, |_, _| ())
+            let reached_by = within(NODE_TIMEOUT);
+            let session = timeout_at(reached_by, nodes.reach(at, reached_by)).await.ok()?.ok()?;
+            let command = Command::new(script(&at.node));
+            let ended_by = within(SCRIPT_TIMEOUT);
+            timeout_at(ended_by, session.run_checked("asking a node", &command, ended_by, |_, _| ()))
                 .await
+                .ok()?
                 .ok()
         };
-        let output = timeout_at(deadline, output).await.ok().flatten();
+        let output = output.await;
         nodes.release(at).await;
         Some((at.node.name(), output?.stdout_text()))
     });

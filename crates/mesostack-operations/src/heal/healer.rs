@@ -96,7 +96,14 @@ impl<'a> Healer<'a> {
             status.explain_unfinished_restore(&cancellable(stop, deadline, asked).await?);
         }
         let asked = stop.run_until_cancelled(self.nodes.exiting_services(&endpoints, deadline));
-        status.add_problems(asked.await.unwrap_or_default());
+        let exiting = asked.await.unwrap_or_default();
+        if status.healthy && !exiting.silent.is_empty() {
+            let nodes = exiting.silent.join(", ");
+            operation.command.note(&format!(
+                "exits of services are unknown for {nodes}: the journal was not read in time"
+            ));
+        }
+        status.add_problems(exiting.problems);
         let mut faults = node_faults(&existing, &observed, &status);
         let mut awaiting_person = BTreeMap::new();
         let mut disks_to_restore = Vec::new();

@@ -4,7 +4,7 @@ mod unit;
 
 use mesostack_config::Document;
 use mesostack_messages::counted;
-use mesostack_node::Problem;
+use mesostack_node::{Cause, Problem};
 use mesostack_operations::heal::{HealOverview, Healer, given_up_text};
 
 use crate::cli::{
@@ -57,7 +57,8 @@ fn exit(is_healthy: bool) -> Exit {
 /// Formats the repairs. The `disks_to_restore` are shown only once, with the nodes that are not repaired.
 fn text(overview: &HealOverview, disks_to_restore: &[Problem]) -> String {
     let mut lines = overview.repairs.iter().map(|repair| format!("  {repair}")).collect::<Vec<_>>();
-    if !overview.repairs.is_empty() {
+    let is_in_shared_data = |problem: &Problem| matches!(&problem.cause, Cause::KeepsExiting(exits) if exits.reason.is_in_shared_data());
+    if !overview.repairs.is_empty() && !overview.problems.iter().any(is_in_shared_data) {
         lines.push("A node that stays broken gets a new virtual machine.".to_owned());
     }
     if !overview.given_up.is_empty() {
@@ -65,7 +66,9 @@ fn text(overview: &HealOverview, disks_to_restore: &[Problem]) -> String {
     }
     let mut problems = overview.problems.clone();
     problems.retain(|problem| !disks_to_restore.contains(problem));
-    if overview.repairs.is_empty() && !problems.is_empty() {
+    // The repairs take the place of the problems that they can end.
+    problems.retain(|problem| overview.repairs.is_empty() || is_in_shared_data(problem));
+    if !problems.is_empty() {
         lines.push(advice_text(&problems).trim_end().to_owned());
     }
     if lines.is_empty() {
@@ -83,9 +86,23 @@ fn text(overview: &HealOverview, disks_to_restore: &[Problem]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use mesostack_node::Cause;
+    use mesostack_node::{ExitReason, Exits, Unit};
+    use mesostack_operations::heal::Repair;
 
     use super::*;
+
+    #[test]
+    fn a_cause_in_the_masters_data_is_shown_beside_restarts() {
+        let unit = Unit::Marathon.name().to_owned();
+        let exits = Exits { unit, count: 1, minutes: 1, log_line: None, reason: ExitReason::TooManyVersions };
+        let overview = HealOverview {
+            repairs: vec![Repair::Restart([("master-1".parse().unwrap(), [Unit::Marathon].into())].into())],
+            problems: vec![Problem::of("master-2", Cause::KeepsExiting(exits))],
+            ..HealOverview::default()
+        };
+        let shown = text(&overview, &[]);
+        assert!(shown.contains("`mesostack apply`") && !shown.contains("new virtual machine"), "{shown}");
+    }
 
     #[test]
     fn a_next_step_is_shown_once() {
