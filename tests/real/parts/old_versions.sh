@@ -34,19 +34,22 @@ all_still_works() {
         mesostack apps rollback /word && within "$patience" says_word second
 }
 
-# Kills the leaders of ZooKeeper and Marathon, and the deletion itself, as soon as the first versions are deleted.
+# Kills the leaders of ZooKeeper and Marathon, and the deletion itself, as soon as Marathon can list the versions that are left.
 kill_leaders_in_deletion() {
     local status leader left
-    status=$(mesostack status --json) && in_masters systemctl start --no-block mesostack-upkeep.service &&
-        poll_seconds=0.2 within 600 has_fewer_versions_than 150000 || return
-    leader=$(jq -er '.masters[] | select(.zookeeper == "leader") | .name' <<<"$status") &&
+    in_masters systemctl start mesostack-upkeep.timer && within 900 has_fewer_versions_than 130000 &&
+        in_masters systemctl stop mesostack-upkeep.timer || return
+    # The cluster is not healthy if a Marathon has exited for the versions.
+    status=$(mesostack status --json) || true
+    leader=$(jq -er '.zookeeper[] | select(.role == "leader") | .node' <<<"$status") &&
         in_machine "$leader" systemctl kill --signal KILL zookeeper.service &&
         in_masters sh -c 'systemctl kill --signal KILL mesostack-upkeep.service; true' &&
-        leader=$(jq -er .leading_marathon <<<"$status") && in_machine "$leader" systemctl kill --signal KILL marathon.service || return
+        leader=$(jq -er .leading_marathon <<<"$status") && in_machine "$leader" systemctl kill --signal KILL marathon.service
+    status=$?
     within 120 has_fewer_versions_than 160000
     left=$(step_on master-1 count)
     note "$left versions were left after the kill"
-    in_masters systemctl start mesostack-upkeep.timer && [ "$left" -gt 1000 ]
+    in_masters systemctl start mesostack-upkeep.timer && [ "$status" = 0 ] && [ "$left" -gt 1000 ]
 }
 
 # Writes marathon-nodes.json for crates/mesostack-node/python/tests, during a deployment that waits for room.
