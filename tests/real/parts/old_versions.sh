@@ -125,7 +125,7 @@ part_old_versions() {
     cures_old_versions
     closes_zookeeper
     check "the backup with 160,000 versions is restored" mesostack restore old.tar.gz --yes
-    check "its old versions are deleted" has_fewer_versions_than 200
+    check "the timer finishes the deletion that the restore has begun" within 600 has_fewer_versions_than 200
     check "all works after the restore" all_still_works
     check "the restored root needs a login" is_refused_znode /new
     [ -n "${KEEP:-}" ] || check "destroy" mesostack destroy --yes --destroy-volumes
