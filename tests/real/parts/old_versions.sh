@@ -175,6 +175,7 @@ agent_seconds() {
 notes_costs() {
     local seconds
     sed 's/^\[cluster\]$/&\nname = "new"/' mesostack.toml >new.toml
+    printf '%s\n' '[network]' 'name = "new"' >>new.toml
     mesostack --file new.toml apply --yes && mesostack --file new.toml apps deploy yearly.json once.json &&
         compares_times status && compares_times apps && compares_times apps start /shop/yearly &&
         mesostack --file new.toml destroy --yes &&
@@ -185,7 +186,7 @@ notes_costs() {
 restarts_marathon_for_its_heap() {
     local task
     task=$(marathon /v2/apps/once | jq -er '.app.tasks[0].id') &&
-        in_machine master-1 sed -i -E 's/("percent": *)75/\11/; s/("deployments": *)1000/\1100/' /etc/mesostack/upkeep/settings.json &&
+        in_machine master-1 sed -i -E 's/("percent": *)75/\10/; s/("deployments": *)1000/\110/' /etc/mesostack/upkeep/settings.json &&
         within 180 ends_with 0 "Marathon restarts" mesostack logs master-1 --service upkeep &&
         sleep 5 && mesostack status --wait-healthy 5m && start_runs 1 &&
         prints "$task" jq -r '.app.tasks[0].id' <(marathon /v2/apps/once)
