@@ -145,8 +145,8 @@ crash_once() {
 }
 
 start_runs() { for _ in $(seq "$1"); do mesostack apps start /shop/yearly >/dev/null 2>&1 || return; done; }
-count_sandboxes() { in_machine agent-1 sh -c 'ls -d /var/lib/mesos/agent/slaves/*-S*/frameworks/*/executors/*-run-* | wc -l'; }
-has_few_sandboxes() { [ "$(count_sandboxes)" -le 12 ]; }
+count_sandboxes() { in_machine agent-1 find /var/lib/mesos/agent/slaves -mindepth 5 -maxdepth 5 -name '*-run-*' | wc -l; }
+has_few_sandboxes() { [ "$(count_sandboxes)" = 12 ]; }
 
 # milliseconds COMMAND…: prints the time that a command takes.
 milliseconds() {
@@ -208,7 +208,10 @@ part_many_runs() {
     need "more runs than the agent lists" start_runs 10
     check "the crashed task's output is found" ends_with 0 "last words" mesostack apps logs /once --ended
     need "copies of a run in ZooKeeper" step_on master-1 add-runs 9990
+    # The timer would delete the copies of the agent's records before their sandboxes exist.
+    in_machine agent-1 systemctl stop mesostack-upkeep.timer
     need "copies of a run on the agent" step_on agent-1 add-sandboxes 9990
+    in_machine agent-1 systemctl start mesostack-upkeep.timer
     need "a run after the copies" start_runs 1
     check "the old versions are deleted" within 300 has_fewer_versions_than 200
     check "the old sandboxes are deleted" within 300 has_few_sandboxes
