@@ -91,7 +91,14 @@ mod tests {
         let all = command_for(&[]);
         for service in Service::all() {
             let units = format!(" --unit {}", service.units.join(" --unit "));
-            assert!(command_for(&["--service", service.name]).contains(&format!("--lines 100{units}")));
+            let further = match service.name {
+                "scheduler" => {
+                    " --unit 'mesostack-scheduler@*' --unit 'mesostack-tickets@*' --unit 'mesostack-job-cleaner*'"
+                }
+                _ => "",
+            };
+            let command = command_for(&["--service", service.name]);
+            assert!(command.ends_with(&format!("--lines 100{units}{further}")), "{command}");
             assert!(all.contains(&units), "{}", service.name);
         }
     }
