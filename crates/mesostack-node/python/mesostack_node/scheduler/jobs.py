@@ -1,4 +1,4 @@
-"""The part of a job that follows from its application. `job.rs` makes the same part, and `job-examples.json` tests both."""
+"""The part of a job that follows from its application. `definition.rs` makes it too, and `job-examples.json` tests both."""
 
 from copy import deepcopy
 from typing import Any

@@ -1,4 +1,4 @@
-"""The references in what Marathon 1.4 to 1.11 stores. Each function raises `ValueError` or `LookupError` for another format."""
+"""The references in what Marathon 1.11 stores. Each function raises `ValueError` or `LookupError` for another format."""
 
 import json
 import re
