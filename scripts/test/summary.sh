@@ -42,6 +42,8 @@ print_summary() {
         ++shown <= 5 { print "    " $3 } shown == 6 { print "    and others" }' "$work/skips"
     unexpected=$(unexpected_skips | paste -sd ' ')
     [ -z "$unexpected" ] || echo "FAILED: in CI, tests were skipped for: $unexpected. Provide that, or name it in MESOSTACK_TEST_MAY_LACK."
+    # A part can fail without a failed test, and a log may show only its last lines.
+    sed -nE 's/^(.*[^ ]) +[0-9]+ s  FAILED$/FAILED: the part "\1"/p' "$work/parts"
     awk '$1 == "FAILED" { $1 = $2 = ""; print "FAILED:" $0 }' "$work/results"
     echo "$(grep -c ^passed "$work/results") passed, $(grep -c ^FAILED "$work/results") failed, $(grep -c . "$work/skips") skipped"
     [ -z "$unexpected" ] && ! grep -q FAILED "$work/parts" && ! grep -q ^FAILED "$work/results"
