@@ -1,4 +1,4 @@
-//! The public items of 353bda0b. scripts/released_items.py has generated this file, which only has to compile.
+//! The public items of b7d20c18. scripts/released_items.py has generated this file, which only has to compile.
 #![allow(warnings, clippy::all, reason = "the items are named and not used")]
 
 fn any<T>() -> T { loop {} }
@@ -858,7 +858,7 @@ fn mesostack_verify_Report() { use mesostack::verify::Report as X; _ = matches!(
 fn mesostack_verify_Request() { use mesostack::verify::Request as X; _ = matches!(any::<X>(), X { spec: _, agents: _, every_agent: _, image:
     _, deadline: _ }); }
 mod mesos_paths { use mesos::{Address, Agent, AgentCapacity, AgentList, AgentResources, AgentSummary, AgentTask, AgentVolumes, Amounts,
-    BasicCredentials, Capacity, ChangeReply, Conflict, Connect, Constraint, DefinitionKind, Drain, Error, Executor, ExecutorUsage,
+    BasicCredentials, Capacity, ChangeReply, Conflict, Connect, Constraint, CountedQueue, DefinitionKind, Drain, Error, Executor, ExecutorUsage,
     Framework, FrameworkInfo, FrameworkSummary, Health, IgnoredField, Info, Instance, KnownAgents, LeaderInfo, LocalVolume, Marathon,
     MarathonInfo, Master, MasterState, Metrics, Needs, Peer, Ping, Queue, QueueEntry, RecoveredAgent, RegisteredAgent, Registry, Reply,
     Reservation, RunSpec, Service, State, StoredDefinitions, Stream, Summary, TaskFailure, TcpConnect}; }
@@ -887,6 +887,7 @@ fn mesos_Conflict() { use mesos::Conflict as X; _ = matches!(any::<X>(), X { id:
 fn mesos_Connect<X: mesos::Connect>() { _ = X::connect; _ = X::credentials; _ = X::sender; _ = X::renew_credentials; }
 fn mesos_Constraint() { use mesos::Constraint as X; _ = matches!(any::<X>(), X { field: _, operator: _, value: _ }); _ = X::stops_marathon;
     }
+fn mesos_CountedQueue() { use mesos::CountedQueue as X; _ = matches!(any::<X>(), X { queue: _, counts: _ }); }
 fn mesos_DefinitionKind() { use mesos::DefinitionKind as X; _ = matches!(any::<X>(), X::Group { .. } | X::App { .. } | X::Pod { .. }); _ =
     X::name; }
 fn mesos_Drain() { use mesos::Drain as X; _ = matches!(any::<X>(), X::Draining { .. } | X::Drained { .. } | X::Unknown { .. }); }
@@ -903,7 +904,7 @@ fn mesos_Health() { use mesos::Health as X; _ = matches!(any::<X>(), X::Passing 
     }); }
 fn mesos_IgnoredField() { use mesos::IgnoredField as X; _ = matches!(any::<X>(), X { path: _, known: _, .. }); _ = X::all_of; }
 fn mesos_Instance() { use mesos::Instance as X; _ = matches!(any::<X>(), X { id: _, agent_id: _, host: _, ports: _, defined_ports: _,
-    is_running: _, is_active: _, is_unreachable: _, is_ready: _, health: _, launches: _ }); }
+    is_running: _, is_active: _, is_unreachable: _, is_ready: _, health: _, launches: _ }); _ = X::has_ended_repeatedly; }
 fn mesos_KnownAgents() { use mesos::KnownAgents as X; _ = matches!(any::<X>(), X { registered: _, recovered: _, drained: _ }); }
 fn mesos_LeaderInfo() { use mesos::LeaderInfo as X; _ = matches!(any::<X>(), X { id: _, pid: _, hostname: _, port: _ }); }
 fn mesos_LocalVolume() { use mesos::LocalVolume as X; _ = matches!(any::<X>(), X { id: _, host: _ }); }
@@ -912,18 +913,19 @@ fn mesos_Marathon() { use mesos::Marathon as X; _ = matches!(any::<X>(), X { .. 
     X::definition; _ = X::versions; _ = X::locked; _ = X::locked_by_deployment; _ = X::queue; _ = X::scaling; _ = X::oldest_running_version;
     _ = X::run_specs; _ = X::run_specs_while_deploying; _ = X::run_spec; _ = X::scale; _ = X::kill_and_scale; _ = X::kill; _ =
     X::reset_delay; _ = X::stored_definitions; _ = X::validate; _ = X::local_volumes; _ = X::new; _ = X::with_credentials; _ = X::ping; _ =
-    X::page::<u8>; _ = X::info; _ = X::leader; }
+    X::page::<u8>; _ = X::info; _ = X::leader; _ = X::post_to_page::<u8>; _ = X::counted_queue; _ = X::run_specs_and_starts; _ =
+    X::have_all_tasks_ended; }
 fn mesos_MarathonInfo() { use mesos::MarathonInfo as X; _ = matches!(any::<X>(), X { version: _, leader: _, framework_id: _, is_leader: _
     }); }
 fn mesos_Master() { use mesos::Master as X; _ = matches!(any::<X>(), X { .. }); _ = X::capacity; _ = X::deactivate; _ = X::reactivate; _ =
-    X::mark_gone; _ = X::remove_agent_on; _ = X::reservations; _ = X::summary; _ = X::teardown; _ = X::new; _ = X::with_credentials; _ =
+    X::empty_agents; _ = X::mark_gone; _ = X::remove_agent_on; _ = X::reservations; _ = X::summary; _ = X::teardown; _ = X::new; _ = X::with_credentials; _ =
     X::address; _ = X::health; _ = X::metrics; _ = X::version; _ = X::leader; _ = X::state; _ = X::agents; _ = X::agent; _ = X::agent_list;
     _ = X::registry; _ = X::known_agents; _ = X::agent_resources; _ = X::agent_volumes; _ = X::frameworks; _ = X::drain; _ =
     X::drain_keeping_volumes; }
 fn mesos_MasterState() { use mesos::MasterState as X; _ = matches!(any::<X>(), X { version: _, id: _, pid: _, hostname: _, cluster: _,
     leader: _, agents: _, frameworks: _ }); }
 fn mesos_Metrics() { use mesos::Metrics as X; _ = matches!(any::<X>(), X { .. }); _ = X::parse; _ = X::get; _ = X::elected; _ =
-    X::log_recovered; _ = X::log_ensemble_size; _ = X::active_agents; _ = X::registered; }
+    X::log_recovered; _ = X::log_ensemble_size; _ = X::active_agents; _ = X::connected_frameworks; _ = X::registered; }
 fn mesos_Needs() { use mesos::Needs as X; _ = matches!(any::<X>(), X { amounts: _, host_ports: _, constraints: _, roles: _, is_resident: _,
     forbids_extra_instances: _ }); }
 fn mesos_Peer() { use mesos::Peer as X; _ = matches!(any::<X>(), X { service: _, address: _ }); }
@@ -946,7 +948,7 @@ fn mesos_StoredDefinitions() { use mesos::StoredDefinitions as X; _ = matches!(a
     _ = X::has_persistent_volumes; _ = X::groups; _ = X::below; _ = X::put; _ = X::patch; }
 fn mesos_Stream<X: mesos::Stream>() {  }
 fn mesos_Summary() { use mesos::Summary as X; _ = matches!(any::<X>(), X { agents: _, frameworks: _ }); }
-fn mesos_TaskFailure() { use mesos::TaskFailure as X; _ = matches!(any::<X>(), X { at: _, host: _, message: _ }); }
+fn mesos_TaskFailure() { use mesos::TaskFailure as X; _ = matches!(any::<X>(), X { at: _, host: _, message: _ }); _ = X::is_recent; }
 fn mesos_TcpConnect() { use mesos::TcpConnect as X; _ = matches!(any::<X>(), X { .. }); }
 fn mesos_flags_Flag() { use mesos::flags::Flag as X; _ = matches!(any::<X>(), X { name: _, kind: _ }); _ = X::is_secret; }
 fn mesos_flags_Program() { use mesos::flags::Program as X; _ = matches!(any::<X>(), X::Master { .. } | X::Agent { .. } | X::Marathon { ..
