@@ -134,7 +134,7 @@ pub use status::{
     MIN_FREE_DISK_PERCENT, MarathonStatus, MasterStatus, Members, Problem, Remedy, ResourceUse,
     SecretsCommand, Status, Usage, ZooKeeperRole, ZooKeeperStatus, application_problems, condition_problems,
     conditions, exiting_services, one_line, read_applications, read_problems, registry, status, storage,
-    usage,
+    unknown_exits_note, usage, with_common_exits,
 };
 pub use task_secrets::TASK_SECRETS_FOLDER;
 pub use tunnel::Tunnel;

@@ -185,6 +185,11 @@ pub enum Cause {
 }
 
 impl Cause {
+    /// Returns true if a service keeps exiting for the data that all masters share.
+    pub fn is_in_shared_data(&self) -> bool {
+        matches!(self, Self::KeepsExiting(exits) if exits.reason.is_in_shared_data())
+    }
+
     /// Returns true if a service does not work that a restore stops until all masters have the same data.
     pub(super) fn is_stopped_by_restore(&self) -> bool {
         matches!(

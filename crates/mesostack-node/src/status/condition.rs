@@ -6,14 +6,11 @@ use std::{
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
-use futures::{StreamExt, stream};
-use mesostack_config::lengthened;
-use remote::Command;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::Instant;
 
 use super::{
     Cause, Problem,
-    node_outputs::{MAX_CONCURRENT, NODE_TIMEOUT},
+    node_outputs::{NODE_TIMEOUT, Output, outputs},
     storage::is_nearly_full,
 };
 use crate::{
@@ -53,20 +50,12 @@ pub async fn conditions(nodes: &SshNodes, endpoints: &[NodeEndpoint], deadline: 
     // A change of this host's clock in between must not look like a difference between nodes.
     let clock = SystemTime::now();
     let start = Instant::now();
-    let now_ms = move || milliseconds(clock.duration_since(UNIX_EPOCH).unwrap_or_default() + start.elapsed());
-    let asked = stream::iter(endpoints).map(async |at| {
-        let deadline = deadline.min(Instant::now() + lengthened(NODE_TIMEOUT));
-        let condition = async {
-            let session = nodes.reach(at, deadline).await.ok()?;
-            let before = now_ms();
-            let output = session.run(&Command::new(script()), deadline, |_, _| ()).await.ok()?;
-            parse(&at.node.name(), &output.stdout_text(), before..now_ms())
-        };
-        let condition = timeout_at(deadline, condition).await.ok().flatten();
-        nodes.release(at).await;
-        condition
-    });
-    asked.buffered(MAX_CONCURRENT).filter_map(std::future::ready).collect().await
+    let unix_ms =
+        |at: Instant| milliseconds(clock.duration_since(UNIX_EPOCH).unwrap_or_default() + (at - start));
+    let outputs = outputs(nodes, endpoints, |_| script(), NODE_TIMEOUT, deadline).await;
+    let condition =
+        |Output { node, text, asked }| parse(&node, &text, unix_ms(asked.start)..unix_ms(asked.end));
+    outputs.into_iter().filter_map(condition).collect()
 }
 
 fn milliseconds(time: Duration) -> i64 {

@@ -38,7 +38,7 @@ pub use self::{
     node_outputs::Findings,
     problem::Problem,
     remedy::{LOST_MASTERS_HELP, Remedy},
-    restarts::{ExitReason, Exits, exiting_services},
+    restarts::{ExitReason, Exits, exiting_services, unknown_exits_note, with_common_exits},
     storage::{
         MAX_SURPLUS_VERSIONS, MAX_UPKEEP_AGE_SECONDS, MAX_ZOOKEEPER_HEAP_PERCENT, MIN_FREE_DISK_PERCENT,
         storage,

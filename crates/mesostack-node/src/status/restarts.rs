@@ -99,6 +99,13 @@ pub async fn exiting_services(nodes: &SshNodes, endpoints: &[NodeEndpoint], dead
     findings(nodes, endpoints, |_| script(), problems, deadline).await
 }
 
+/// Returns the note about the nodes for which [`exiting_services`] has no answer, if there are any.
+pub fn unknown_exits_note(nodes: &[String]) -> Option<String> {
+    let names = nodes.join(", ");
+    (!nodes.is_empty())
+        .then(|| format!("exits of services are unknown for {names}: the journal was not read in time"))
+}
+
 fn script() -> String {
     Script::default()
         .array("UNITS", Service::all().flat_map(|service| service.units))
@@ -119,22 +126,29 @@ fn problems(outputs: &BTreeMap<String, String>) -> Vec<Problem> {
         for unit in history.exited.keys() {
             let elections = units_whose_start_ends(unit).iter().filter_map(|other| last_start(*other));
             let last_election = elections.min().map(|age| age - ELECTION_SECONDS);
-            found.extend(history.exits(unit, last_election).map(|exits| (*node, exits)));
+            found.extend(
+                history.exits(unit, last_election).map(|exits| Problem::of(node, Cause::KeepsExiting(exits))),
+            );
         }
     }
-    let is_on_several_masters = |unit: &str| {
-        let shares_data =
-            [Unit::ZooKeeper, Unit::MesosMaster, Unit::Marathon].map(Unit::name).contains(&unit);
-        shares_data && found.iter().filter(|(_, exits)| exits.unit == unit).count() > 1
-    };
-    let problem = |(node, exits): &(&String, Exits)| {
-        let mut exits = exits.clone();
-        if exits.reason == ExitReason::Unknown && is_on_several_masters(&exits.unit) {
-            exits.reason = ExitReason::OnSeveralMasters;
+    with_common_exits(found)
+}
+
+/// Gives the reason [`ExitReason::OnSeveralMasters`] to the unexplained exits of a daemon that is in several of these problems.
+pub fn with_common_exits(mut problems: Vec<Problem>) -> Vec<Problem> {
+    for unit in [Unit::ZooKeeper, Unit::MesosMaster, Unit::Marathon] {
+        let reasons = problems.iter_mut().filter_map(|problem| match &mut problem.cause {
+            Cause::KeepsExiting(exits) if exits.unit == unit.name() => Some(&mut exits.reason),
+            _ => None,
+        });
+        let reasons = reasons.collect::<Vec<_>>();
+        if reasons.len() > 1 {
+            for reason in reasons.into_iter().filter(|reason| **reason == ExitReason::Unknown) {
+                *reason = ExitReason::OnSeveralMasters;
+            }
         }
-        Problem::of(node, Cause::KeepsExiting(exits))
-    };
-    found.iter().map(problem).collect()
+    }
+    problems
 }
 
 /// Lists the daemons whose restart on any master makes a unit exit on purpose.

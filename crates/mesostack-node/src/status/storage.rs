@@ -2,17 +2,21 @@
 //!
 //! A node prints `root-disk` and `data-disk`, each with the free and all MiB and the free and all inodes. A master adds the metrics
 //! of its service `upkeep` and their `age` in seconds, or `zk_znode_count` if the master lacks that service. `condition` judges the bytes of the root disk.
+//!
+//! The script is no part of that of `condition`, whose time is the error of the measured clock.
 
 use std::collections::BTreeMap;
 
-use mesostack_config::{Node, Role};
+use mesostack_config::{Node, Spec};
 use tokio::time::Instant;
 
 use super::{
     Cause, Problem,
     node_outputs::{Findings, findings},
 };
-use crate::{NodeEndpoint, Script, SshNodes, ZOOKEEPER_PORT, environment::AGENT_WORK_DIRECTORY, upkeep};
+use crate::{
+    NodeEndpoint, Script, SshNodes, ZOOKEEPER_PORT, environment::agent_work_directory, upkeep, zookeeper,
+};
 
 /// Percentage of a disk's bytes or inodes that has to be free.
 pub const MIN_FREE_DISK_PERCENT: u64 = 20;
@@ -27,18 +31,23 @@ const MAX_ZNODES_WITHOUT_UPKEEP: u64 = 2 * MAX_SURPLUS_VERSIONS;
 pub const MAX_UPKEEP_AGE_SECONDS: u64 = 900;
 
 /// Asks nodes about their storage, by `deadline` at most.
-pub async fn storage(nodes: &SshNodes, endpoints: &[NodeEndpoint], deadline: Instant) -> Findings {
-    findings(nodes, endpoints, script, problems, deadline).await
+pub async fn storage(
+    nodes: &SshNodes,
+    spec: &Spec,
+    endpoints: &[NodeEndpoint],
+    deadline: Instant,
+) -> Findings {
+    findings(nodes, endpoints, |node| script(spec, node), problems, deadline).await
 }
 
-fn script(node: &Node) -> String {
-    let zookeeper = if node.role == Role::Master { node.address.to_string() } else { String::new() };
+fn script(spec: &Spec, node: &Node) -> String {
     Script::default()
         .deadline_factor()
-        .variable("WORK_DIRECTORY", AGENT_WORK_DIRECTORY)
+        .variable("WORK_DIRECTORY", agent_work_directory(spec, node))
         .variable("METRICS_FILE", upkeep::METRICS_FILE)
         .variable("UPKEEP_FOLDER", upkeep::FOLDER)
-        .variable("ZOOKEEPER_ADDRESS", zookeeper)
+        .variable("ZOOKEEPER_SETTINGS", zookeeper::SETTINGS_PATH)
+        .variable("ZOOKEEPER_ADDRESS", node.address)
         .variable("ZOOKEEPER_PORT", ZOOKEEPER_PORT)
         .text(include_str!("../scripts/read-storage.sh"))
         .into_text()
@@ -118,6 +127,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::environment::AGENT_WORK_DIRECTORY;
 
     /// Returns the texts of the problems if two nodes have this output.
     fn texts(output: &str) -> Vec<String> {
@@ -126,12 +136,20 @@ mod tests {
     }
 
     #[test]
-    fn the_script_describes_the_root_disk_of_this_host() {
-        let agent = &crate::tests::spec(1, 1).agents()[0];
-        let output = std::process::Command::new("bash").args(["-c", &script(agent)]).output().unwrap();
-        let output = String::from_utf8(output.stdout).unwrap();
-        let numbers = &Lines::parse(&output).0["root-disk"];
-        assert!(numbers.len() == 4 && numbers[0] <= numbers[1] && numbers[1] > 0, "{output}");
+    fn the_script_describes_the_root_disk_and_another_file_system_with_the_work_directory() {
+        let spec = crate::tests::spec(1, 1);
+        for (work_directory, disks) in
+            [("/var/lib", &["root-disk"][..]), ("/dev/shm", &["data-disk", "root-disk"])]
+        {
+            let script = script(&spec, &spec.agents()[0]).replace(AGENT_WORK_DIRECTORY, work_directory);
+            let output = std::process::Command::new("bash").args(["-c", &script]).output().unwrap();
+            let output = String::from_utf8(output.stdout).unwrap();
+            let Lines(lines) = Lines::parse(&output);
+            assert!(lines.keys().eq(disks), "{output}");
+            for numbers in lines.values() {
+                assert!(numbers.len() == 4 && numbers[0] <= numbers[1] && numbers[1] > 0, "{output}");
+            }
+        }
     }
 
     #[test]

@@ -210,7 +210,7 @@ fn is_cut_off(Case { ailing: faults, status }: &Case<'_>) -> bool {
 }
 
 /// Checks that the cause of a master's fault can lie on its machine. A new master would copy the data that all masters share.
-fn check_cause_is_not_shared(status: &Status, fault: &NodeFault) -> Result<(), String> {
+pub(super) fn check_cause_is_not_shared(status: &Status, fault: &NodeFault) -> Result<(), String> {
     let (NodeFault::Services(units) | NodeFault::Recovering(units)) = fault else { return Ok(()) };
     let explains = |exits: &Exits, unit: &Unit| {
         let needs_zookeeper = matches!(unit, Unit::MesosMaster | Unit::Marathon);
@@ -226,7 +226,7 @@ fn check_cause_is_not_shared(status: &Status, fault: &NodeFault) -> Result<(), S
     let exits_elsewhere = |unit: &Unit| {
         status
             .exiting_services()
-            .any(|exits| exits.unit == unit.name() && exits.reason == ExitReason::OnSeveralMasters)
+            .any(|exits| explains(exits, unit) && exits.reason == ExitReason::OnSeveralMasters)
     };
     if units.iter().all(exits_elsewhere) {
         return Err(

@@ -3,11 +3,13 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use mesostack_config::{NodeName, lengthened};
-use mesostack_node::{Cause, Problem, Status, host_name_of, stopped_services};
+use mesostack_node::{Cause, Problem, Status, host_name_of, stopped_services, unknown_exits_note};
 use miette::Result;
 use tokio::time::Instant;
 
-use super::{Case, History, Next, NodeFault, next, node_faults, scaling::ScalingHistory};
+use super::{
+    Case, History, Next, NodeFault, known_exits::KnownExits, next, node_faults, scaling::ScalingHistory,
+};
 use crate::{HEALTH_TIMEOUT, Inventory, KnownCloud, Operation, Services, cancellable};
 
 /// Time that a service has to be broken before it is restarted. A change of leader takes some seconds.
@@ -22,6 +24,7 @@ pub struct Healer<'a> {
     pub(super) cloud: KnownCloud,
     pub(super) history: History,
     pub(super) scaling: ScalingHistory,
+    exits: KnownExits,
 }
 
 /// Result of a reading of the cluster.
@@ -48,7 +51,14 @@ impl<'a> Healer<'a> {
     pub fn new(operation: Operation<'a>) -> Result<Self> {
         let cloud = KnownCloud::default();
         let history = History::with_patience(lengthened(PATIENCE));
-        Ok(Self { nodes: operation.nodes()?, operation, cloud, history, scaling: ScalingHistory::default() })
+        Ok(Self {
+            nodes: operation.nodes()?,
+            operation,
+            cloud,
+            history,
+            scaling: ScalingHistory::default(),
+            exits: KnownExits::default(),
+        })
     }
 
     /// Reads the health of the cluster, and chooses what to do next.
@@ -97,13 +107,12 @@ impl<'a> Healer<'a> {
         }
         let asked = stop.run_until_cancelled(self.nodes.exiting_services(&endpoints, deadline));
         let exiting = asked.await.unwrap_or_default();
-        if status.healthy && !exiting.silent.is_empty() {
-            let nodes = exiting.silent.join(", ");
-            operation.command.note(&format!(
-                "exits of services are unknown for {nodes}: the journal was not read in time"
-            ));
+        if status.healthy
+            && let Some(note) = unknown_exits_note(&exiting.silent)
+        {
+            operation.command.note(&note);
         }
-        status.add_problems(exiting.problems);
+        status.add_problems(self.exits.update(exiting, Instant::now()));
         let mut faults = node_faults(&existing, &observed, &status);
         let mut awaiting_person = BTreeMap::new();
         let mut disks_to_restore = Vec::new();

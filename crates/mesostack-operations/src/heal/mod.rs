@@ -14,6 +14,7 @@ mod growth;
 mod healer;
 mod history;
 mod image;
+mod known_exits;
 mod node_faults;
 mod once;
 mod refused_advice;

@@ -184,18 +184,16 @@ impl Healer<'_> {
 /// Returns true if waiting does not end the problem: an operator or the masters' data has caused it, or a service has not started again.
 fn is_lasting(cause: &Cause) -> bool {
     use Cause::*;
-    if let KeepsExiting(exits) = cause {
-        return exits.reason.is_in_shared_data();
-    }
-    matches!(
-        cause,
-        AgentDraining
-            | AgentDrained(_)
-            | AgentDeactivated(_)
-            | MachineStopped
-            | ClusterStopped { .. }
-            | ServiceStopped(_)
-            | LoginsOutdated
-            | DataDiskLost { .. }
-    )
+    cause.is_in_shared_data()
+        || matches!(
+            cause,
+            AgentDraining
+                | AgentDrained(_)
+                | AgentDeactivated(_)
+                | MachineStopped
+                | ClusterStopped { .. }
+                | ServiceStopped(_)
+                | LoginsOutdated
+                | DataDiskLost { .. }
+        )
 }

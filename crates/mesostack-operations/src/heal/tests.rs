@@ -232,6 +232,18 @@ fn no_master_is_replaced_for_a_cause_that_a_new_master_would_copy() {
 }
 
 #[test]
+fn a_zookeeper_that_exits_on_several_masters_explains_the_daemons_that_need_it() {
+    let unit = Unit::ZooKeeper.name().to_owned();
+    let exits = Exits { unit, count: 3, minutes: 3, log_line: None, reason: ExitReason::OnSeveralMasters };
+    let mut status = Status::default();
+    status.add_problems(vec![Problem::of("master-1", Cause::KeepsExiting(exits))]);
+    for (other, may_replace) in [(Unit::Marathon, false), (Unit::MesosMaster, false), (Unit::Gateway, true)] {
+        let fault = NodeFault::Services([Unit::ZooKeeper, other].into());
+        assert_eq!(choice::check_cause_is_not_shared(&status, &fault).is_ok(), may_replace, "{other:?}");
+    }
+}
+
+#[test]
 fn new_machines_that_do_not_help_are_not_made_for_all_agents() {
     let mut model = Model::new(&[Cure::None; 3], &[Cure::Never; 40]);
     let (repairs, _) = heal(&mut model).unwrap();

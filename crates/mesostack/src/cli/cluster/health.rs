@@ -285,12 +285,7 @@ impl<'a> HealthReader<'a> {
         }
         let unread =
             exiting.silent.into_iter().filter(|node| !conditions.silent.contains(node)).collect::<Vec<_>>();
-        if !unread.is_empty() {
-            notes.push(format!(
-                "exits of services are unknown for {}: the journal was not read in time",
-                unread.join(", ")
-            ));
-        }
+        notes.extend(node::unknown_exits_note(&unread));
         if !silent.is_empty() {
             let names = silent.join(", ");
             notes.push(format!("disk and clock are unknown for {names}: no answer came over SSH in time, as happens on a busy node too"));
@@ -377,7 +372,7 @@ async fn read_conditions(
 ) -> KnownConditions {
     let (all, storage, stopped, missed, unprotected) = tokio::join!(
         node::conditions(nodes, endpoints, deadline),
-        node::storage(nodes, endpoints, deadline),
+        node::storage(nodes, &inventory.desired.spec, endpoints, deadline),
         node::stopped_services(nodes, endpoints, deadline),
         inventory.outdated_secrets(nodes, deadline),
         timeout_at(

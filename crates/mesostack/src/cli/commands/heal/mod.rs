@@ -4,7 +4,7 @@ mod unit;
 
 use mesostack_config::Document;
 use mesostack_messages::counted;
-use mesostack_node::{Cause, Problem};
+use mesostack_node::Problem;
 use mesostack_operations::heal::{HealOverview, Healer, given_up_text};
 
 use crate::cli::{
@@ -57,9 +57,10 @@ fn exit(is_healthy: bool) -> Exit {
 /// Formats the repairs. The `disks_to_restore` are shown only once, with the nodes that are not repaired.
 fn text(overview: &HealOverview, disks_to_restore: &[Problem]) -> String {
     let mut lines = overview.repairs.iter().map(|repair| format!("  {repair}")).collect::<Vec<_>>();
-    let is_in_shared_data = |problem: &Problem| matches!(&problem.cause, Cause::KeepsExiting(exits) if exits.reason.is_in_shared_data());
-    if !overview.repairs.is_empty() && !overview.problems.iter().any(is_in_shared_data) {
-        lines.push("A node that stays broken gets a new virtual machine.".to_owned());
+    if !overview.repairs.is_empty() {
+        let is_shared = overview.problems.iter().any(|problem| problem.cause.is_in_shared_data());
+        let exception = if is_shared { ", unless the cause lies in the masters' data" } else { "" };
+        lines.push(format!("A node that stays broken gets a new virtual machine{exception}."));
     }
     if !overview.given_up.is_empty() {
         lines.push(given_up_text(&overview.given_up));
@@ -67,7 +68,7 @@ fn text(overview: &HealOverview, disks_to_restore: &[Problem]) -> String {
     let mut problems = overview.problems.clone();
     problems.retain(|problem| !disks_to_restore.contains(problem));
     // The repairs take the place of the problems that they can end.
-    problems.retain(|problem| overview.repairs.is_empty() || is_in_shared_data(problem));
+    problems.retain(|problem| overview.repairs.is_empty() || problem.cause.is_in_shared_data());
     if !problems.is_empty() {
         lines.push(advice_text(&problems).trim_end().to_owned());
     }
@@ -86,7 +87,7 @@ fn text(overview: &HealOverview, disks_to_restore: &[Problem]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use mesostack_node::{ExitReason, Exits, Unit};
+    use mesostack_node::{Cause, ExitReason, Exits, Unit};
     use mesostack_operations::heal::Repair;
 
     use super::*;
@@ -101,7 +102,10 @@ mod tests {
             ..HealOverview::default()
         };
         let shown = text(&overview, &[]);
-        assert!(shown.contains("`mesostack apply`") && !shown.contains("new virtual machine"), "{shown}");
+        assert!(
+            shown.contains("`mesostack apply`") && shown.contains("new virtual machine, unless"),
+            "{shown}"
+        );
     }
 
     #[test]
