@@ -32,7 +32,7 @@ pub(super) const SERVICE: Service = Service {
     role: Some(Role::Agent),
     files,
     start: Start::BeforeDaemons(script),
-    hang_checks: |_| Vec::new(),
+    ..Service::DEFAULTS
 };
 
 /// Settings of Docker. Since Docker 29, a container would get only 1,024 open files.

@@ -31,7 +31,7 @@ pub(super) const SERVICE: Service = Service {
     start: Start::BeforeDaemons(|files| {
         if files.iter().any(|file| file.path == RULES_PATH) { script() } else { Script::default() }
     }),
-    hang_checks: |_| Vec::new(),
+    ..Service::DEFAULTS
 };
 
 /// Part of a script that applies the rules, now and at each boot. Images of earlier releases have no `nft`: their nodes work

@@ -49,6 +49,7 @@ pub(super) const SERVICE: Service = Service {
     files,
     start: Start::BeforeDaemons(script),
     hang_checks,
+    ..Service::DEFAULTS
 };
 
 const PROGRAM: Program = Program {

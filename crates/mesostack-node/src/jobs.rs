@@ -41,11 +41,8 @@ const TIMER_SERVICE: &str = "mesostack-scheduler.service";
 const REQUESTS_SOCKET_UNIT: &str = "mesostack-scheduler.socket";
 const TICKETS_SOCKET_UNIT: &str = "mesostack-tickets.socket";
 /// The name of the scheduler in 0.1.4 to 0.1.6, and its folder.
-pub(super) const EARLIER_NAME: &str = "job-cleaner";
+const EARLIER_NAME: &str = "job-cleaner";
 const EARLIER_FOLDER: &str = "/etc/mesostack/job-cleaner";
-/// The services of the connections, and the units of earlier releases.
-pub(super) const FURTHER_LOGGING_UNITS: [&str; 3] =
-    ["mesostack-scheduler@*", "mesostack-tickets@*", "mesostack-job-cleaner*"];
 const SCHEDULER_PROGRAM: Program = Program {
     name: "scheduler",
     folder: "/etc/mesostack/scheduler",
@@ -68,17 +65,21 @@ pub(super) const LAUNCHES: Service = Service {
     role: Some(Role::Agent),
     files: launches_files,
     start: Start::BeforeDaemons(|_| LAUNCHES_PROGRAM.script(LAUNCHES.name, &[LAUNCHES_UNIT])),
-    hang_checks: |_| Vec::new(),
+    ..Service::DEFAULTS
 };
 
 pub(super) const SCHEDULER: Service = Service {
     name: "scheduler",
+    earlier_name: Some(EARLIER_NAME),
     about: Some("Starts scheduled runs, and removes the jobs that their clients have left behind"),
     units: &[TIMER, REQUESTS_SOCKET_UNIT, TICKETS_SOCKET_UNIT, TIMER_SERVICE],
+    // The services of the connections, and the units of earlier releases.
+    further_logging_units: &["mesostack-scheduler@*", "mesostack-tickets@*", "mesostack-job-cleaner*"],
     role: Some(Role::Master),
     files: scheduler_files,
+    fits_user_data: false,
     start: Start::AfterDaemons(scheduler_script),
-    hang_checks: |_| Vec::new(),
+    ..Service::DEFAULTS
 };
 
 /// Returns the end of a job's script. The start of `scripts/job.sh` describes its variables.

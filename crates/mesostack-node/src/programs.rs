@@ -111,6 +111,11 @@ impl Program {
         files.iter().any(|file| file.path == main_path)
     }
 
+    /// Returns [`Self::script`] for a node whose `files` have the program, and else nothing.
+    pub(super) fn script_if_present(&self, files: &[File], record: &str, units: &[&str]) -> Script {
+        if self.is_in(files) { self.script(record, units) } else { Script::default() }
+    }
+
     /// Returns [`Self::script`] for a node whose `files` have the program, and else [`Self::removal_script`].
     pub(super) fn script_or_removal(&self, files: &[File], record: &str, units: &[&str]) -> Script {
         if self.is_in(files) { self.script(record, units) } else { self.removal_script(record, units) }

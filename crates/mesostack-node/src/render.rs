@@ -41,11 +41,36 @@ impl Ensemble {
 
 /// Renders the complete configuration of a node. The ensemble differs from the file while the number of masters changes.
 pub fn render_with_ensemble(spec: &Spec, ensemble: Ensemble, node: &Node, facts: &Facts) -> Configuration {
+    render_extent(spec, ensemble, node, facts, Extent::Whole)
+}
+
+/// Renders what fits into a node's user-data. A master's digest differs from that of [`render`], so its next set-up adds the rest.
+pub(super) fn render_for_user_data(spec: &Spec, node: &Node, facts: &Facts) -> Configuration {
+    let extent = if node.role == Role::Master { Extent::UserDataOfMaster } else { Extent::Whole };
+    render_extent(spec, Ensemble::of(spec.cluster.masters), node, facts, extent)
+}
+
+/// The part of a node's files that is rendered.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Extent {
+    Whole,
+    UserDataOfMaster,
+}
+
+fn render_extent(
+    spec: &Spec,
+    ensemble: Ensemble,
+    node: &Node,
+    facts: &Facts,
+    extent: Extent,
+) -> Configuration {
     let spec = &*spec.for_node(node);
     let masters = (1..=ensemble.masters).filter_map(|number| spec.node(Role::Master, number));
     let masters = masters.collect::<Vec<_>>();
     let inputs = Inputs { spec, ensemble, masters: &masters, own: node, facts };
-    let of_node = |services: &'static [Service]| services.iter().filter(|service| service.is_for(node.role));
+    let is_whole = extent == Extent::Whole;
+    let is_included = |service: &&Service| service.is_for(node.role) && (is_whole || service.fits_user_data);
+    let of_node = |services: &'static [Service]| services.iter().filter(is_included);
     let files_of = |services| of_node(services).flat_map(|service| (service.files)(inputs));
     let daemons = of_node(service::BASIC).filter_map(Service::daemon);
     let enable = daemons.map(|daemon| daemon.unit).collect::<Vec<_>>();
@@ -55,7 +80,7 @@ pub fn render_with_ensemble(spec: &Spec, ensemble: Ensemble, node: &Node, facts:
     files.extend(enable.iter().flat_map(|unit| settings::files(spec, *unit)));
     files.extend(facts.protection.iter().flat_map(|it| secret_part::files(&masters, node, *it)));
     files.extend(files_of(service::ADDED));
-    if node.role == Role::Master {
+    if node.role == Role::Master && is_whole {
         files.extend(own_znodes::files(inputs));
     }
     files.push(host_key::cloud_init_config());

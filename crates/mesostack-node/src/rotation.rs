@@ -21,7 +21,7 @@ pub(super) const SERVICE: Service = Service {
     role: Some(Role::Agent),
     files,
     start: Start::AfterDaemons(|files| PROGRAM.script_or_removal(files, SERVICE.name, &[UNIT])),
-    hang_checks: |_| Vec::new(),
+    ..Service::DEFAULTS
 };
 
 /// Settings of the program. `rotation/settings.py` explains the fields.

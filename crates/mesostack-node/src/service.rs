@@ -56,14 +56,20 @@ pub(super) const ADDED: &[Service] = &[
 pub struct Service {
     /// Name for `mesostack logs --service`.
     pub name: &'static str,
+    /// Another name that the service has had in earlier releases.
+    pub earlier_name: Option<&'static str>,
     /// Explanation of the name, if it needs one.
     pub about: Option<&'static str>,
     /// Names of the systemd units. A daemon is checked by its answers, and any other service by whether these units run.
     pub units: &'static [&'static str],
+    /// Patterns for other units that write the service's log.
+    pub(super) further_logging_units: &'static [&'static str],
     /// Role of the nodes that have the service. `None` means all nodes.
     pub(super) role: Option<Role>,
     /// Creates the files of a node. There are none if the service is turned off.
     pub(super) files: fn(Inputs<'_>) -> Vec<File>,
+    /// False if a master gets the files only over SSH, since its user-data has no room for them.
+    pub(super) fits_user_data: bool,
     pub(super) start: Start,
     /// Creates the requests with which a node's watch notices that a unit of the service hangs.
     pub(super) hang_checks: fn(Inputs<'_>) -> Vec<HangCheck>,
@@ -112,21 +118,28 @@ impl Inputs<'_> {
 }
 
 impl Service {
+    /// The values of the fields that a service leaves out.
+    pub(super) const DEFAULTS: Self = Self {
+        name: "",
+        earlier_name: None,
+        about: None,
+        units: &[],
+        further_logging_units: &[],
+        role: None,
+        files: |_| Vec::new(),
+        fits_user_data: true,
+        start: Start::WithAgent,
+        hang_checks: |_| Vec::new(),
+    };
+
     /// Lists all services.
     pub fn all() -> impl Iterator<Item = &'static Self> {
         BASIC.iter().chain(ADDED)
     }
 
-    /// Returns the name that the service has had in earlier releases, if that name differs.
-    pub fn earlier_name(&self) -> Option<&'static str> {
-        (self.name == jobs::SCHEDULER.name).then_some(jobs::EARLIER_NAME)
-    }
-
     /// Lists the units that write the service's log, as `journalctl --unit` takes them.
     pub fn logging_units(&self) -> Vec<&'static str> {
-        let further: &[&str] =
-            if self.name == jobs::SCHEDULER.name { &jobs::FURTHER_LOGGING_UNITS } else { &[] };
-        [self.units, further].concat()
+        [self.units, self.further_logging_units].concat()
     }
 
     /// Returns true if nodes with this role can have the service.

@@ -16,7 +16,7 @@ pub(super) const SERVICE: Service = Service {
     role: Some(Role::Agent),
     files,
     start: Start::WithAgent,
-    hang_checks: |_| Vec::new(),
+    ..Service::DEFAULTS
 };
 
 fn files(_: Inputs<'_>) -> Vec<File> {

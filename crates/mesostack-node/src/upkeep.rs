@@ -47,8 +47,9 @@ pub(super) const SERVICE: Service = Service {
     units: &[TIMER, UNIT],
     role: None,
     files,
+    fits_user_data: false,
     start: Start::BeforeDaemons(script),
-    hang_checks: |_| Vec::new(),
+    ..Service::DEFAULTS
 };
 
 /// Settings of `upkeep`, as in its `settings.py`.
@@ -92,7 +93,7 @@ struct Gateway {
 #[derive(Serialize)]
 struct AgentSettings {
     work_directory: String,
-    gc_delay: String,
+    gc_seconds: Option<f64>,
 }
 
 fn files(node: Inputs<'_>) -> Vec<File> {
@@ -100,9 +101,8 @@ fn files(node: Inputs<'_>) -> Vec<File> {
         Role::Master => (ON_MASTERS, ON_MASTERS.files(&master_settings(node))),
         Role::Agent => {
             let work_directory = agent_work_directory(node.spec, node.own);
-            let gc_delay =
-                node.spec.agent_flags(node.own).text("gc_delay").unwrap_or(DEFAULT_GC_DELAY).to_owned();
-            (ON_AGENTS, ON_AGENTS.files(&AgentSettings { work_directory, gc_delay }))
+            let gc_seconds = node.spec.agent_flags(node.own).seconds("gc_delay", DEFAULT_GC_DELAY);
+            (ON_AGENTS, ON_AGENTS.files(&AgentSettings { work_directory, gc_seconds }))
         }
     };
     let service = format!(
@@ -146,12 +146,10 @@ fn master_settings(node: Inputs<'_>) -> MasterSettings {
 
 /// Part of the set-up script that starts the timer. A master's user-data lacks the service.
 fn script(files: &[File]) -> Script {
-    if ON_AGENTS.is_in(files) {
-        ON_AGENTS.script(SERVICE.name, &[TIMER])
-    } else if ON_MASTERS.is_in(files) {
+    if ON_MASTERS.is_in(files) {
         let timer = ON_MASTERS.script(SERVICE.name, &[TIMER]);
         timer.variable("UPKEEP", UNIT).text(include_str!("scripts/start-upkeep.sh"))
     } else {
-        Script::default()
+        ON_AGENTS.script_if_present(files, SERVICE.name, &[TIMER])
     }
 }

@@ -12,16 +12,11 @@ use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Map, Value, json};
 
 use super::{
-    Configuration, DataDiskMount, Ensemble, Facts, File, Script, Unit, ports, quote, render_with_ensemble,
-    script,
+    Configuration, DataDiskMount, Facts, File, Script, ports, quote, render::render_for_user_data, script,
 };
 
 /// Largest text for CloudStack's default limit of 32 KiB in base64, without its first line. A larger configuration goes over SSH.
 const MAX_LENGTH: usize = 24_550;
-
-/// Parts of the paths of the programs and units that a master gets only over SSH.
-const LATER_PROGRAMS: [&str; 5] =
-    ["scheduler", "mesostack-tickets", "upkeep", "own-znodes", "mesostack-znode"];
 
 /// Rule that lets a login use sudo without a password.
 pub const SUDO_RULE: &str = "ALL=(ALL) NOPASSWD:ALL";
@@ -72,25 +67,12 @@ pub fn user_data_with_disk(
     }
     let whole = match facts {
         Some(facts) if spec.access.bootstrap == Bootstrap::UserData && !has_secrets(spec) => {
-            let configuration = render_with_ensemble(spec, Ensemble::of(spec.cluster.masters), node, facts);
-            with_configuration(config.clone(), &configuration.without_later_programs())
+            with_configuration(config.clone(), &render_for_user_data(spec, node, facts))
         }
         _ => None,
     };
     let text = whole.unwrap_or_else(|| Value::Object(config).to_string());
     format!("#cloud-config\n{text}\n").into()
-}
-
-impl Configuration {
-    /// Leaves out the programs with which a master's files would not fit. The digest differs, so the next set-up adds them.
-    pub(super) fn without_later_programs(self) -> Self {
-        if self.enable.contains(&Unit::MesosAgent) {
-            return self;
-        }
-        let is_later = |file: &File| LATER_PROGRAMS.iter().any(|name| file.path.contains(name));
-        let files = self.files.into_iter().filter(|file| !is_later(file));
-        Self::new(files.collect(), self.enable, self.disable)
-    }
 }
 
 /// Creates the settings for the host key, the login and the operators' keys.

@@ -48,7 +48,7 @@ pub(super) const SERVICE: Service = Service {
     role: None,
     files: |node| [watch_files(node), elections_files(node)].concat(),
     start: Start::AfterDaemons(|_| WATCH.script(SERVICE.name, &[UNIT])),
-    hang_checks: |_| Vec::new(),
+    ..Service::DEFAULTS
 };
 
 /// Settings of the watch. `watch/settings.py` explains the fields.

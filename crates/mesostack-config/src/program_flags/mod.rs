@@ -91,6 +91,12 @@ impl FlagValues {
         }
     }
 
+    /// Returns the seconds of a flag of Mesos, or of its `default`. Returns `None` if Mesos reads the value from a file of the node.
+    pub fn seconds(&self, name: &str, default: &str) -> Option<f64> {
+        let text = if self.contains(name) { self.text(name).or(self.contents(name))? } else { default };
+        Some(amounts::nanoseconds(text)? / 1e9)
+    }
+
     /// Returns the text value of a flag, unless Mesos reads the value from a file of the node.
     pub(super) fn plain_text(&self, name: &str) -> Option<&str> {
         self.text(name).filter(|text| !text.starts_with("file://"))

@@ -7,7 +7,6 @@ from pathlib import Path
 from unittest import mock
 
 from mesostack_node.old_sandboxes import deletion
-from mesostack_node.old_sandboxes.settings import Settings
 
 EXECUTORS = "slaves/S0/frameworks/F1/executors"
 
@@ -72,4 +71,3 @@ class OldSandboxes(unittest.TestCase):
         _, *others = [self.add("web", ended_at, launch) for launch, ended_at in enumerate([99, 100, None])]
         deletion.delete_old(self.work, 100)
         self.assertCountEqual(self.left("."), others)
-        self.assertEqual([Settings("", text).gc_seconds() for text in ("1weeks", "1.5hrs", "90secs")], [604_800, 5400, 90])

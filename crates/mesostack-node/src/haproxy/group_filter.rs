@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use super::{ROUTES_PATH, logins::has_login};
 use crate::{
-    File, Script, SecretPart,
+    File, SecretPart,
     programs::Program,
     protection::LoginKind,
     service::{Inputs, Service, Start},
@@ -31,10 +31,8 @@ pub(crate) const SERVICE: Service = Service {
     units: &[UNIT],
     role: Some(Role::Master),
     files,
-    start: Start::BeforeDaemons(|files| {
-        if PROGRAM.is_in(files) { PROGRAM.script(SERVICE.name, &[UNIT]) } else { Script::default() }
-    }),
-    hang_checks: |_| Vec::new(),
+    start: Start::BeforeDaemons(|files| PROGRAM.script_if_present(files, SERVICE.name, &[UNIT])),
+    ..Service::DEFAULTS
 };
 
 /// Settings of the filter. `group_filter/settings.py` explains the fields.

@@ -33,7 +33,7 @@ pub(crate) const SERVICE: Service = Service {
         let without_keys = format!("[ -e /etc/systemd/system/{UNIT} ] || rm -rf {STATE_DIRECTORY}\n");
         PROGRAM.script_or_removal(files, SERVICE.name, &[UNIT]).text(&without_keys)
     }),
-    hang_checks: |_| Vec::new(),
+    ..Service::DEFAULTS
 };
 
 /// Settings of the program. `acme/settings.py` explains the fields.

@@ -59,6 +59,7 @@ pub(super) const ZOOKEEPER: Service = Service {
             status.zookeeper.iter().map(|server| (&server.node, fault(server.role))).collect()
         },
     }),
+    ..Service::DEFAULTS
 };
 
 pub(super) const MESOS_MASTER: Service = Service {
@@ -78,6 +79,7 @@ pub(super) const MESOS_MASTER: Service = Service {
             status.masters.iter().map(|master| (&master.node, fault(master))).collect()
         },
     }),
+    ..Service::DEFAULTS
 };
 
 pub(super) const MARATHON: Service = Service {
@@ -99,6 +101,7 @@ pub(super) const MARATHON: Service = Service {
             status.marathon.iter().map(|it| (&it.node, unless_silent(it.answers, None))).collect()
         },
     }),
+    ..Service::DEFAULTS
 };
 
 pub(super) const MESOS_AGENT: Service = Service {
@@ -121,6 +124,7 @@ pub(super) const MESOS_AGENT: Service = Service {
             status.agents.iter().map(|agent| (&agent.node, fault(agent.state))).collect()
         },
     }),
+    ..Service::DEFAULTS
 };
 
 pub(super) const GATEWAY: Service = Service {
@@ -145,6 +149,7 @@ pub(super) const GATEWAY: Service = Service {
             status.gateways.iter().map(|one| (&one.node, unless_silent(one.answers, lag(one)))).collect()
         },
     }),
+    ..Service::DEFAULTS
 };
 
 fn mesos_check(unit: Unit, port: u16) -> HangCheck {

@@ -32,7 +32,7 @@ pub(super) const SERVICE: Service = Service {
         paths: &[CONFIGURATION_PATH, UNIT_PATH, APPARMOR_RULES_PATH],
         setting: |spec| spec.logs.syslog.as_ref().map(|server| format!("logs.syslog={server}")),
     },
-    hang_checks: |_| Vec::new(),
+    ..Service::DEFAULTS
 };
 
 /// Creates the files of the service, if the journal is sent anywhere.

@@ -32,7 +32,7 @@ pub(super) const SERVICE: Service = Service {
     role: None,
     files,
     start: Start::BeforeDaemons(script),
-    hang_checks: |_| Vec::new(),
+    ..Service::DEFAULTS
 };
 
 /// Returns the variables with which a program on a node uses the proxy. There are none without a proxy.

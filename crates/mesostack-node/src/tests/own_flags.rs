@@ -25,6 +25,8 @@ fn flags_of_a_group_add_to_those_of_all_agents_or_replace_them() {
     assert_eq!(attributes(&spec, 2), "group:gpu;row:7;rack:r2;ssd:true");
     let flags = spec.agent_flags(&spec.agents()[1]).into_owned();
     assert_eq!((flags.text("gc_delay"), flags.text("default_role")), (Some("1days"), Some("web")));
+    assert_eq!(flags.seconds("gc_delay", "1weeks"), Some(86_400.0));
+    assert_eq!(flags.seconds("recovery_timeout", "1.5hrs"), Some(5400.0));
 }
 
 #[test]

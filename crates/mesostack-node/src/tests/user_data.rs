@@ -11,7 +11,7 @@ use super::{
     super::{render, user_data},
     facts, spec,
 };
-use crate::user_data::install_script;
+use crate::{render::render_for_user_data, user_data::install_script};
 
 fn by_user_data(masters: u16) -> Spec {
     let mut spec = spec(masters, 3);
@@ -87,7 +87,7 @@ fn a_node_configured_at_boot_gets_the_files_that_ssh_would_deliver_except_the_la
             Command::new(program).args([option, &command.replace("bash <(", "cat <(")]).output().unwrap();
         assert_eq!(String::from_utf8_lossy(&output.stderr), "");
         let script = String::from_utf8(output.stdout).unwrap();
-        let configuration = render(&spec, node, &facts()).without_later_programs();
+        let configuration = render_for_user_data(&spec, node, &facts());
         let rest = script.strip_prefix(&install_script(&configuration.files)).unwrap();
         assert!(rest.contains(&configuration.digest));
         // A node that has a configuration keeps it, if its template runs the command at each boot.
@@ -103,12 +103,14 @@ fn the_script_of_the_user_data_writes_each_text_with_its_permissions() {
     let spec = by_user_data(3);
     let root = tempfile::tempdir().unwrap();
     let own = root.path().metadata().unwrap();
-    let mut files = render(&spec, &spec.masters()[0], &facts()).without_later_programs().files;
+    let mut files = render(&spec, &spec.masters()[0], &facts()).files;
     for file in &mut files {
         file.path = format!("{}{}", root.path().display(), file.path);
         file.owner = format!("{}:{}", own.uid(), own.gid());
     }
-    assert!(Command::new("bash").args(["-c", &install_script(&files)]).status().unwrap().success());
+    let script = root.path().join("install.sh");
+    fs::write(&script, install_script(&files)).unwrap();
+    assert!(Command::new("bash").arg(script).status().unwrap().success());
     for file in files {
         assert_eq!(fs::read_to_string(&file.path).unwrap(), file.contents);
         assert_eq!(fs::metadata(&file.path).unwrap().mode() & 0o777, file.mode, "{}", file.path);

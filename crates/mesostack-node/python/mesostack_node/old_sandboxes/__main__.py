@@ -10,4 +10,5 @@ from . import deletion
 from .settings import Settings
 
 settings = typed_json.read(Settings, json.loads(Path(sys.argv[1]).read_text()))
-deletion.delete_old(Path(settings.work_directory), time.time() - settings.gc_seconds())
+kept_since = 0 if settings.gc_seconds is None else time.time() - settings.gc_seconds
+deletion.delete_old(Path(settings.work_directory), kept_since)

@@ -16,7 +16,7 @@ enum Format {
 /// Returns the parser for the values of `--service`.
 pub(crate) fn service_names() -> PossibleValuesParser {
     let value = |service: &Service| {
-        PossibleValue::new(service.name).aliases(service.earlier_name()).help(service.about)
+        PossibleValue::new(service.name).aliases(service.earlier_name).help(service.about)
     };
     Service::all().map(value).into()
 }
@@ -43,7 +43,7 @@ pub(super) async fn logs(run: &Run, arguments: Logs) -> miette::Result<Exit> {
 fn command(arguments: &Logs, format: Format) -> String {
     let names = &arguments.service;
     let is_named = |service: &Service| {
-        names.iter().any(|name| name == service.name || Some(name.as_str()) == service.earlier_name())
+        names.iter().any(|name| name == service.name || Some(name.as_str()) == service.earlier_name)
     };
     let services = Service::all().filter(|service| names.is_empty() || is_named(service));
     let units = services.flat_map(Service::logging_units);
