@@ -66,14 +66,26 @@ pub(super) fn boot_unit(description: &str, condition: &str, rules_path: &str) ->
 
 /// Returns the number of masters that the firewalls accept beyond those of the file.
 pub fn further_masters_accepted(spec: &Spec) -> u16 {
-    if spec.cluster.master_addresses.is_empty() { NEXT_MASTERS } else { 0 }
+    further_masters(spec, spec.cluster.masters)
+}
+
+/// Returns the number of addresses that count as masters' after this number of masters. No agent has one of them.
+fn further_masters(spec: &Spec, masters: u16) -> u16 {
+    let cluster = &spec.cluster;
+    if !cluster.master_addresses.is_empty() {
+        return 0;
+    }
+    let next_address = cluster.first_master + u32::from(masters);
+    (0..NEXT_MASTERS)
+        .find(|free| next_address + u32::from(*free) == cluster.first_agent)
+        .unwrap_or(NEXT_MASTERS)
 }
 
 fn rules(spec: &Spec, masters: &[Node], role: Role) -> String {
     let network = spec.network.range.to_string();
-    let most = masters.len().max(spec.cluster.masters.into()) + usize::from(further_masters_accepted(spec));
+    let known = masters.last().map_or(0, |last| last.number).max(spec.cluster.masters);
     let possible =
-        (1..=u16::try_from(most).unwrap_or(u16::MAX)).filter_map(|number| spec.node(Role::Master, number));
+        (1..=known + further_masters(spec, known)).filter_map(|number| spec.node(Role::Master, number));
     let masters = possible.map(|master| master.address.to_string()).collect::<Vec<_>>().join(", ");
     let [quorum, election] = ENSEMBLE_PORTS;
     let from_masters = match role {

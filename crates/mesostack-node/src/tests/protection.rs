@@ -184,6 +184,21 @@ fn the_firewall_lets_in_a_master_that_joins_before_the_others_know_it() {
 }
 
 #[test]
+fn no_firewall_takes_an_agent_for_a_further_master() {
+    for (first_agent, last_master) in [(23, 22), (24, 23), (25, 24), (100, 24), (10, 24)] {
+        let mut spec = spec(3, 2);
+        spec.cluster.first_agent = first_agent;
+        let masters =
+            (20..=last_master).map(|last| format!("172.16.0.{last}")).collect::<Vec<_>>().join(", ");
+        for node in [&spec.masters()[0], &spec.agents()[0]] {
+            let configuration = render(&spec, node, &protected(all()));
+            let rules = text(&configuration, "/etc/mesostack/firewall.nft");
+            assert!(rules.contains(&format!("ip saddr != {{ {masters} }} drop")), "{rules}");
+        }
+    }
+}
+
+#[test]
 fn a_fifth_master_restarts_no_protected_mesos_master() {
     let digest = |masters, quorum| {
         let spec = spec(7, 0);
