@@ -11,13 +11,15 @@ write_aging_file() {
     # Java touches the whole heap at its start, so its memory shows what grows beside the heap. A full collection leaves no garbage.
     # The second compiler would take megabytes at a time.
     local java='-XX:+AlwaysPreTouch -XX:MarkSweepDeadRatio=0 -XX:TieredStopAtLevel=1'
+    # Each of ZooKeeper's two caches of replies has 400 entries by default, which take more rounds to fill.
+    local zookeeper=(-Dzookeeper.{snapCount=500,preAllocSize=64,maxResponseCacheSize=5,maxGetChildrenResponseCacheSize=5})
     write_file "${MASTERS:-1}" 1 'max_agents = 2' 'shrink_after = "1s"' \
         '[mesos.agent]' 'resources = { cpus = 4, mem = "1GB", disk = "2GB" }' 'max_completed_executors_per_framework = 5' "$1" \
         '[mesos.master]' 'max_completed_tasks_per_framework = 5' "$2" \
         '[marathon]' 'zk_max_versions = 3' 'group_versions_cache_size = 17' 'max_running_deployments = 8' \
         '[heap]' 'zookeeper = "200MB"' 'marathon = "300MB"' \
         '[environment.marathon]' "JAVA_OPTS = '-Xms300m $java'" \
-        '[environment.zookeeper]' "ZOOKEEPER_JAVA_OPTIONS = '-Xms200m $java -Dzookeeper.snapCount=500 -Dzookeeper.preAllocSize=64'" \
+        '[environment.zookeeper]' "ZOOKEEPER_JAVA_OPTIONS = '-Xms200m $java ${zookeeper[*]}'" \
         '[tasks]' 'limits = false' 'docker = false' '[ingress]' "allow = [\"198.18.$number.1\"]"
 }
 
@@ -34,6 +36,7 @@ part_aging() {
     write_aging_file '' ''
     need "image build" build_image "$program"
     need "apply" mesostack apply --yes
+    need "the steps on nodes" send_steps master-1
     need "50 applications" aging prepare "http://$servers/site.tar.gz"
     setpriv --pdeathsig TERM "$program" heal --watch --yes --json >watcher.json 2>watcher.log &
     watcher=$!

@@ -3,12 +3,6 @@
 
 lose() { destroy_machine "$1" && sleep 30; }
 
-# on_masters COMMAND…
-on_masters() {
-    local master
-    for master in master-{1,2,3}; do mesostack ssh "$master" -- sudo "$@" </dev/null || return; done
-}
-
 serves_without_marathon() {
     local status=0
     on_masters systemctl stop marathon && on_masters systemctl restart mesostack-{follower,ingress,names} &&

@@ -7,6 +7,12 @@ in_machine() { mesostack zone exec --name "$zone" "mesos-$1" -- "${@:2}" </dev/n
 address_of() { mesostack output --json | jq -r --arg name "$1" '(.masters + .agents)[] | select(.name == $name) | .address'; }
 has_module() { on_agent ip -details link show mesostack-wg1 | grep -w wireguard && ! on_agent pgrep -x wireguard; }
 
+# on_masters COMMAND…: runs a command as root on each of three masters.
+on_masters() {
+    local master
+    for master in master-{1,2,3}; do in_machine "$master" "$@" || return; done
+}
+
 # Prints a line for each start of a service of the cluster, with its node and its unit.
 starts_of_services() {
     local node

@@ -12,6 +12,8 @@ from .measurement import Measurement, Tree
 # The values of mesostack.toml in the test.
 MAX_VERSIONS = 3
 MAX_COMPLETED = 5
+# The tasks that `work` keeps running.
+_RUNNING_TASKS = 4
 # The values that `lowering` uses.
 JOURNAL_BYTES = 4 << 20
 EXPIRED_TICKET = "e" * 32
@@ -71,8 +73,7 @@ BOUNDS = (
         limited=rf"/mesostack-jobs/\d+-{EXPIRED_TICKET}",
     ),
     Bound("sandboxes of runs and jobs (upkeep)", Tree.FILES, rf"{_EXECUTORS}/([^/]+){_JOB}\.[^/]+", _SANDBOXES),
-    # The sandbox of each application's running task stays.
-    Bound("other sandboxes (gc_delay)", Tree.FILES, rf"{_EXECUTORS}/([^/.]+)\.[^/]+", 1, is_lowered_last=True, days=7),
+    Bound("other sandboxes (gc_delay)", Tree.FILES, rf"{_EXECUTORS}/[^/]+", _RUNNING_TASKS, is_lowered_last=True, days=7),
     Bound(
         "systemd's journal (SystemMaxUse)",
         Tree.FILES,

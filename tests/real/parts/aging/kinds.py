@@ -31,8 +31,8 @@ _RUNS_FOR_A_ROUND = {
     Kind.ROLLBACKS: 2,
     Kind.SCALING: 3,
     Kind.BACKUPS: 3,
-    Kind.GROWTH: 12,
-    Kind.ELECTIONS: 12,
+    Kind.GROWTH: 6,
+    Kind.ELECTIONS: 6,
     Kind.MIXED: 12,
 }
 # The load has one schedule that is due each minute, and ten that are due each hour. Its 20 daily deployments count once for each

@@ -3,7 +3,7 @@
 import shutil
 import time
 
-from cluster import Cluster
+from cluster import Cluster, Failure
 
 from .bounds import CLIENT_JOURNALS, EXPIRED_TICKET, JOURNAL_BYTES
 from .survey import journals_folder, probe_znodes, run_upkeep
@@ -19,21 +19,20 @@ journalctl --rotate
 mv /run/aging-journald.conf {_JOURNALD_FILE}
 """
 _GC_DELAY_SECONDS = 20
-# Mesos 1.11 never deletes a sandbox that is older than gc_delay when the agent starts. So the sandboxes get the present time.
-_RENEW_SANDBOXES = """
-systemctl stop mesos-agent
-find /var/lib/mesos/agent/slaves /var/lib/mesos/agent/meta/slaves -type d -exec touch {} +
-systemctl start mesos-agent
-"""
 _UPKEEP_FILE = "/etc/mesostack/upkeep/settings.json"
 _LOWER_HEAP_LIMIT = rf"""
-[ ! -e {_UPKEEP_FILE} ] || sed -E -i.aging 's/("percent": *)[0-9]+/\10/; s/("deployments": *)[0-9]+/\11/' {_UPKEEP_FILE}
+[ ! -e {_UPKEEP_FILE} ] || sed -E -i.aging 's/("percent": *)[0-9]+/\11/; s/("deployments": *)[0-9]+/\11/' {_UPKEEP_FILE}
 """
 _RAISE_HEAP_LIMIT = f"[ ! -e {_UPKEEP_FILE} ] || mv {_UPKEEP_FILE}.aging {_UPKEEP_FILE}"
 
 
 def let_heap_limit_act(cluster: Cluster) -> None:
-    """Lets `upkeep` restart a Marathon that has had one deployment, with any use of its heap."""
+    """Lets `upkeep` restart a Marathon that has had one deployment, with 1 % of its heap in use after a collection."""
+
+    def tasks() -> set[str]:
+        return {task["id"] for task in cluster.marathon.ask("GET", "/v2/tasks")["tasks"]}
+
+    before = tasks()
     for master in cluster.masters:
         cluster.on_machine("exec", master, "--", "sh", "-ec", _LOWER_HEAP_LIMIT)
     run_upkeep(cluster)
@@ -42,6 +41,11 @@ def let_heap_limit_act(cluster: Cluster) -> None:
     # `upkeep` does not wait for the restart.
     time.sleep(5)
     cluster.run("status", "--wait-healthy", "8m", seconds=600)
+    if tasks() != before:
+        raise Failure("the restart of Marathon has changed the tasks")
+    if not any("Marathon restarts" in cluster.run("logs", master, "--service", "upkeep") for master in cluster.masters):
+        raise Failure("no master's upkeep has logged a restart of Marathon")
+    cluster.run("apps", "start", "/report", seconds=600)
 
 
 def add_old_entries(cluster: Cluster) -> None:
@@ -55,8 +59,6 @@ def add_old_entries(cluster: Cluster) -> None:
 
 def let_bounds_act(cluster: Cluster) -> None:
     """Lets gc_delay pass, lowers the size of systemd's journals, and restarts ZooKeeper, whose daily purge runs at its start."""
-    for agent in cluster.agents:
-        cluster.on_machine("exec", agent, "--", "sh", "-ec", _RENEW_SANDBOXES)
     time.sleep(_GC_DELAY_SECONDS)
     for master in cluster.masters:
         cluster.on_machine("exec", master, "--", "systemctl", "restart", "zookeeper")

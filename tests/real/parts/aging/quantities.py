@@ -3,6 +3,7 @@
 from collections import Counter
 from enum import Enum
 from functools import cache
+from itertools import pairwise
 from typing import NamedTuple
 
 from .bounds import Bound, bound_of
@@ -61,18 +62,14 @@ def of_processes(measurement: Measurement) -> Counter[Quantity]:
     return totals
 
 
-def of_appended_entries(start: Measurement, at_n: Measurement, at_2n: Measurement) -> tuple[Counter[Quantity], Counter[Quantity]]:
-    """Returns the bytes at N and 2N of the entries that grow in both halves, below a bound that limits only their number."""
-    earlier: Counter[Quantity] = Counter()
-    later: Counter[Quantity] = Counter()
+def of_appended_entries(measurements: list[Measurement]) -> list[Counter[Quantity]]:
+    """Returns the bytes of the entries that grow with each measurement, below a bound that limits only their number."""
+    totals = [Counter[Quantity]() for _ in measurements]
     for tree, unit in _BYTES.items():
-        first, second = start.tree(tree), at_n.tree(tree)
-        for path, size in at_2n.tree(tree).items():
-            if (
-                first.get(path, size) < second.get(path, 0) < size
-                and (bound := bound_of(tree, path))
-                and not bound.limits_appending
-            ):
-                earlier[Quantity(unit, general(path))] += second[path]
-                later[Quantity(unit, general(path))] += size
-    return earlier, later
+        for path in measurements[0].tree(tree):
+            sizes = [measurement.tree(tree).get(path, 0) for measurement in measurements]
+            grows = all(earlier < later for earlier, later in pairwise(sizes))
+            if grows and (bound := bound_of(tree, path)) and not bound.limits_appending:
+                for total, size in zip(totals, sizes, strict=True):
+                    total[Quantity(unit, general(path))] += size
+    return totals

@@ -16,6 +16,8 @@ from .places import CLIENT
 from .probes import files, processes
 
 _PROBES = Path(__file__).resolve().parent / "probes"
+# `send_steps` of ../../shared/steps.sh has put the package `mesostack_node` into this folder.
+_PYTHON = ("env", "PYTHONPATH=/var/tmp/steps", "python3", "-B")
 # These lists have no resources. CloudStack itself deletes old events and jobs.
 _NO_RESOURCES = ("listApis", "listEvents", "listAsyncJobs")
 _REQUIRED_VALUES = {"templatefilter": "self"}
@@ -31,7 +33,7 @@ class _OfNode:
 def probe(cluster: Cluster, node: str, name: str, *arguments: str) -> Any:
     """Runs a program of `probes` on a node. It needs no SSH, so it adds nothing to the node's logs."""
     program = (_PROBES / f"{name}.py").read_text()
-    return json.loads(cluster.on_machine("exec", node, "--", "python3", "-c", program, *arguments, seconds=300))
+    return json.loads(cluster.on_machine("exec", node, "--", *_PYTHON, "-c", program, *arguments, seconds=300))
 
 
 def probe_znodes(cluster: Cluster, *new: str) -> dict[str, int]:

@@ -72,6 +72,11 @@ class Growth(unittest.TestCase):
         measurements = paths(Tree.FILES, lambda rounds: {"agent-1:/var/log/new.log": 50 * rounds})
         self.assertEqual(failures(measurements), {(Unit.FILE_BYTES, Verdict.GROWS)})
 
+    def test_steady_growth_is_no_noise(self) -> None:
+        self.assertEqual(failures(paths(Tree.ZNODES, lambda rounds: {"/a": rounds})), {(Unit.ZNODE_BYTES, Verdict.GROWS)})
+        growths = [replace(process(open_files=rounds), kind=Kind.GROWTH, rounds=rounds) for rounds in (2, 4)]
+        self.assertEqual(failures([process(open_files=0), *growths, process(open_files=4)]), {(Unit.OPEN_FILES, Verdict.GROWS)})
+
     def test_a_bound_on_the_number_of_files_does_not_excuse_a_longer_file(self) -> None:
         measurements = paths(Tree.FILES, lambda rounds: {"client:/mesostack/mesos/1.jsonl": 50 * rounds})
         self.assertIn((Unit.FILE_BYTES, Verdict.GROWS), failures(measurements))
@@ -116,7 +121,8 @@ class Bounds(unittest.TestCase):
         self.assertFalse(judge(paths(Tree.ZNODES, lambda rounds: versions(rounds, rounds + 7))).passes)
 
     def test_a_bound_that_has_deleted_nothing_excuses_no_growth(self) -> None:
-        self.assertEqual(failures(paths(Tree.ZNODES, lambda rounds: versions(0, rounds // N))), {(Unit.ZNODES, Verdict.UNPROVEN)})
+        measurements = paths(Tree.ZNODES, lambda rounds: versions(0, rounds // N))
+        self.assertEqual(failures(measurements), {(Unit.ZNODES, Verdict.UNPROVEN), (Unit.ZNODE_BYTES, Verdict.UNPROVEN)})
 
     def test_a_bound_of_time_counts_when_old_entries_go(self) -> None:
         work = paths(Tree.ZNODES, tickets)
@@ -132,6 +138,10 @@ class Bounds(unittest.TestCase):
 
         self.assertTrue(passes("web.instance-{}"))
         self.assertFalse(passes("report-run-{:08x}.instance-1"))
+
+    def test_the_sandboxes_of_many_ended_applications_exceed_their_bound(self) -> None:
+        work = paths(Tree.FILES, lambda rounds: {f"{EXECUTORS}/new{number}.instance-1": 0 for number in range(rounds)})
+        self.assertFalse(judge([*work, replace(work[2], kind=None), replace(work[1], kind=None)]).passes)
 
 
 class Forecast(unittest.TestCase):
@@ -158,16 +168,17 @@ class Forecast(unittest.TestCase):
         self.assertEqual(first_day([*leaking(10_000), restart]), 12)
 
     def test_the_limit_of_a_heap_counts_when_it_has_restarted_marathon(self) -> None:
-        def meets_goal(pid: int) -> bool:
+        def meets_goal(pid: int, size: int = 10_000) -> bool:
             last = replace(heap(0, 0, pid), follows_heap_limit=True)
-            return forecast.meets_goal(forecast.outlooks(judge([*series(lambda n: heap(n, 10_000 * n)), last]).rows))
+            return forecast.meets_goal(forecast.outlooks(judge([*series(lambda n: heap(n, size * n)), last]).rows))
 
         self.assertTrue(meets_goal(pid=8))
         self.assertFalse(meets_goal(pid=7))
+        self.assertFalse(meets_goal(pid=8, size=200_000))
 
     def test_a_heap_is_flat_after_its_warm_up_unless_one_object_grows(self) -> None:
         self.assertTrue(judge(series(lambda rounds: heap(100 * min(rounds, N) + rounds // N, 1000 * rounds))).passes)
-        self.assertFalse(judge(series(lambda rounds: heap(1, MB * rounds))).passes)
+        self.assertFalse(judge(series(lambda rounds: heap(1, 2000 * rounds))).passes)
 
     def test_each_table_is_printed(self) -> None:
         judgement = judge(series(lambda rounds: heap(rounds, 1000 * rounds)))

@@ -15,7 +15,7 @@ from .measurement import Measurement, unit_of
 from .places import general
 from .quantities import Quantity, Unit
 
-# The growth from N to 2N rounds that counts as noise. The other units have none.
+# The growth from N to 2N rounds that counts as noise, unless the growth is steady. The other units have none.
 TOLERANCES = {
     # Numbers in a text can get more digits.
     Unit.ZNODE_BYTES: 128,
@@ -25,6 +25,8 @@ TOLERANCES = {
     Unit.HEAP: 1 << 20,
     Unit.MEMORY: 2 << 20,
 }
+# A restart of Marathon for its heap is a bound only if the heap lasts for these days.
+_DAYS_BETWEEN_RESTARTS = 1
 # Java's compiler and the allocators take more memory in larger processes.
 _MEMORY_SHARE = 0.03
 
@@ -46,6 +48,10 @@ class Series(NamedTuple):
     at_n: Measurement
     at_2n: Measurement
     later: list[Measurement]
+
+    @property
+    def compared(self) -> list[Measurement]:
+        return [self.start, self.at_n, self.at_2n]
 
 
 @dataclass(frozen=True)
@@ -70,7 +76,7 @@ class Row:
     def days_of_growth(self) -> int | None:
         """Returns the days of the load in which the quantity grows, or None if it grows without an end."""
         if self.has_heap_limit:
-            return 0
+            return _DAYS_BETWEEN_RESTARTS
         if self.verdict is Verdict.BOUNDED:
             return self.quantity.bound.days if self.quantity.bound else DAYS_BETWEEN_UPGRADES
         return 0 if self.verdict is Verdict.FLAT else None
@@ -115,10 +121,18 @@ def _all_series(measurements: list[Measurement]) -> Iterator[Series]:
             yield Series(at_n.kind, at_n.rounds, start, at_n, at_2n, later)
 
 
-def _compare(series: Series, at_n: Counter[Quantity], at_2n: Counter[Quantity], seen: dict[Bound, Sighting]) -> Iterator[Row]:
-    for quantity in at_n.keys() | at_2n.keys():
-        earlier, later = at_n[quantity], at_2n[quantity]
-        if later - earlier <= tolerance(quantity.unit, earlier):
+def _noise(unit: Unit, values: list[int], rounds: int) -> float:
+    """Returns the growth that counts as noise, given the values at the start, at N and at 2N. Memory grows by whole pages."""
+    is_steady = unit is not Unit.MEMORY and all(later - earlier >= max(rounds, 2) for earlier, later in pairwise(values))
+    return 0 if is_steady else tolerance(unit, values[1])
+
+
+def _compare(series: Series, totals: list[Counter[Quantity]], seen: dict[Bound, Sighting]) -> Iterator[Row]:
+    """Judges the totals at the start, at N and at 2N."""
+    for quantity in totals[1].keys() | totals[2].keys():
+        values = [total[quantity] for total in totals]
+        _, earlier, later = values
+        if later - earlier <= _noise(quantity.unit, values, series.rounds):
             verdict = Verdict.FLAT
         elif quantity.bound is None or seen[quantity.bound] is Sighting.EXCEEDED:
             verdict = Verdict.GROWS
@@ -128,8 +142,8 @@ def _compare(series: Series, at_n: Counter[Quantity], at_2n: Counter[Quantity], 
 
 
 def _tree_rows(series: Series, sightings: dict[Bound, Sighting]) -> Iterator[Row]:
-    yield from _compare(series, quantities.of_trees(series.at_n), quantities.of_trees(series.at_2n), sightings)
-    yield from _compare(series, *quantities.of_appended_entries(series.start, series.at_n, series.at_2n), sightings)
+    yield from _compare(series, [quantities.of_trees(one) for one in series.compared], sightings)
+    yield from _compare(series, quantities.of_appended_entries(series.compared), sightings)
 
 
 def _restarted_units(earlier: Measurement, later: Measurement) -> set[str]:
@@ -139,7 +153,7 @@ def _restarted_units(earlier: Measurement, later: Measurement) -> set[str]:
 
 def _process_rows(series: Series) -> Iterator[Row]:
     restarted = {general(unit) for unit in _restarted_units(series.at_n, series.at_2n)}
-    for row in _compare(series, quantities.of_processes(series.at_n), quantities.of_processes(series.at_2n), {}):
+    for row in _compare(series, [quantities.of_processes(one) for one in series.compared], {}):
         if row.quantity.unit is Unit.PROCESSES or unit_of(row.quantity.place) not in restarted:
             yield replace(row, verdict=Verdict.FLAT) if not row.passes and _is_given_back(row, series) else row
     if not series.kind.restarts_services:
@@ -149,7 +163,9 @@ def _process_rows(series: Series) -> Iterator[Row]:
 
 def _is_given_back(row: Row, series: Series) -> bool:
     """Returns whether the same process later returns to its value at N, which it cannot do with what it has leaked."""
-    unit, highest = unit_of(row.quantity.place), row.at_n + tolerance(row.quantity.unit, row.at_n)
+    unit = unit_of(row.quantity.place)
+    values = [quantities.of_processes(one)[row.quantity] for one in series.compared]
+    highest = row.at_n + _noise(row.quantity.unit, values, series.rounds)
     same = (later for later in series.later if later.pids(unit) & series.at_2n.pids(unit))
     return any(quantities.of_processes(later)[row.quantity] <= highest for later in same)
 

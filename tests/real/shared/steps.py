@@ -1,4 +1,4 @@
-"""The steps of the parts in old_versions.sh that run on a node: on_node.py ZOOKEEPER_ADDRESS STEP [ARGUMENT…]"""
+"""The steps of `old_versions` and `many_runs` that run on a node: steps.py ZOOKEEPER_ADDRESS STEP [ARGUMENT…]"""
 
 import json
 import os
