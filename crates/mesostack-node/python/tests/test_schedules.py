@@ -369,6 +369,13 @@ class Definitions(unittest.TestCase):
                 self.assertEqual((done.stdout, done.stderr), (printed + line, line))
                 self.assertEqual(Path(sandbox, "mesostack-exit").read_text(), line)
 
+    def test_the_removal_of_an_ended_run_adds_nothing_to_its_output(self) -> None:
+        with tempfile.TemporaryDirectory() as sandbox:
+            # Mesos signals each process of the task, so the waiting process can end before the shell.
+            script = self.job(cmd="true")["cmd"].replace("sleep 300", "sh -c 'sleep 0.2; kill $$'")
+            done = subprocess.run(["/bin/sh", "-c", script], env={"MESOS_SANDBOX": sandbox}, capture_output=True, text=True)
+        self.assertEqual(done.stderr, f"~mesostack-exit-{'0' * 32} 0\n")
+
     def test_the_exit_code_is_read_from_the_marker_of_this_run_also_in_the_form_of_0_1_6(self) -> None:
         run = Run("running", MIDNIGHT, id="/a/b-run-1", ticket="9-1abc")
         for text, code in (

@@ -37,7 +37,9 @@ set -- $?
 
 # The client removes the job when it has read everything. Only the end of the output then stays on the agent.
 keep_end() { [ -z "$mesostack_folder" ] || { tail -c 1000000 "$mesostack_folder/$1"; rm "$mesostack_folder/$1"; }; } 2>/dev/null
-trap 'keep_end stdout; keep_end stderr >&2; exit 143' TERM
+# The shell would print "Terminated" when the job is removed.
+exec 5>&2 2>/dev/null
+trap 'keep_end stdout; keep_end stderr >&5; exit 143' TERM
 # A rotation can take the marker out of an output, so the masters read this file first.
 { echo "~mesostack-exit-$mesostack_id $1" >"$MESOS_SANDBOX/mesostack-exit"; } 2>/dev/null
 # A client waits for the marker until the task ends.
