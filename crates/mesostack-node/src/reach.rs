@@ -31,6 +31,9 @@ const PREFERRED_MASTER_TIMEOUT: Duration = Duration::from_secs(2);
 const PAUSE_AFTER_REFUSED_KEY: Duration = Duration::from_secs(10);
 /// Number of sessions to keep. Beyond that, an agent's session is closed after its work or its health check.
 const MAX_KEPT_SESSIONS: usize = 100;
+/// Time after which new work gets a new session. russh 0.65 keeps some kB for each stream that the client has closed, until the
+/// session ends. With one session, `heal --watch` would gain that memory at each reading.
+const SESSION_LIFETIME: Duration = Duration::from_secs(3600);
 
 /// Address and host key of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -64,6 +67,8 @@ pub struct SshNodes {
     pub(super) ssh_port: u16,
     /// Waiting time for a node's preferred master before the other masters are tried too.
     pub(super) preferred_master_timeout: Duration,
+    /// Time after which new work gets a new session.
+    pub(super) session_lifetime: Duration,
     /// Slots for the nodes' sessions. Nodes are connected concurrently, but each of them only once at a time.
     slots: Mutex<HashMap<SocketAddrV4, Arc<SessionSlot>>>,
     /// Passwords of the operator on the nodes.
@@ -75,12 +80,25 @@ pub struct SshNodes {
 /// Session of one node. Locked while the connection is being made.
 #[derive(Debug, Default)]
 struct SessionSlot {
-    session: Mutex<Option<Session>>,
+    session: Mutex<Option<KeptSession>>,
     /// True if the last connection through this node was slow.
     slow: AtomicBool,
     /// End of the pause after a refused key. sshd locks out an address that fails too often, and with it the
     /// operator's own ssh.
     refused_until: std::sync::Mutex<Option<Instant>>,
+}
+
+/// A session for new work. Commands and streams that have begun keep the session open after its time.
+#[derive(Debug)]
+struct KeptSession {
+    session: Session,
+    until: Instant,
+}
+
+impl KeptSession {
+    fn if_usable(&self) -> Option<&Session> {
+        (!self.session.is_closed() && Instant::now() < self.until).then_some(&self.session)
+    }
 }
 
 impl SessionSlot {
@@ -94,10 +112,10 @@ impl SessionSlot {
         *self.refused_until.lock().unwrap_or_else(PoisonError::into_inner) = Some(until);
     }
 
-    /// Returns the session if it exists and is open.
+    /// Returns the session if it exists, is open, and takes new work.
     fn open_session(&self) -> Option<Session> {
         let slot = self.session.try_lock().ok()?;
-        slot.as_ref().filter(|session| !session.is_closed()).cloned()
+        slot.as_ref()?.if_usable().cloned()
     }
 }
 
@@ -114,6 +132,7 @@ impl SshNodes {
             logins: Arc::default(),
             ssh_port: SSH_PORT,
             preferred_master_timeout: PREFERRED_MASTER_TIMEOUT,
+            session_lifetime: SESSION_LIFETIME,
             slots,
             passwords,
             drain_state,
@@ -162,7 +181,7 @@ impl SshNodes {
         let slot = self.slot(at).await;
         let mut kept = slot.session.lock().await;
         if let Some(session) =
-            kept.as_ref().filter(|session| !session.is_closed() && session.target() == target)
+            kept.as_ref().and_then(KeptSession::if_usable).filter(|session| session.target() == target)
         {
             return Ok(session.clone());
         }
@@ -177,7 +196,7 @@ impl SshNodes {
             }
         })?;
         slot.slow.store(false, Ordering::Relaxed);
-        *kept = Some(session.clone());
+        *kept = Some(KeptSession { session: session.clone(), until: Instant::now() + self.session_lifetime });
         Ok(session)
     }
 

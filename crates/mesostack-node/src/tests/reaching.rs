@@ -81,6 +81,20 @@ async fn agents_share_one_connection_to_each_master_and_take_turns() {
 }
 
 #[tokio::test]
+async fn new_work_gets_a_new_session_after_the_lifetime_and_earlier_work_goes_on() {
+    for (seconds, logins) in [(3600, 1), (0, 2)] {
+        let mut lab = SshCluster::start(1);
+        lab.nodes.session_lifetime = Duration::from_secs(seconds);
+        lab.nodes.preferred_master_timeout = Duration::from_secs(3_600);
+        let first = lab.nodes.reach(&lab.agent(1), deadline()).await.expect("reached");
+        let second = lab.nodes.reach(&lab.agent(1), deadline()).await.expect("reached again");
+        assert!(answers(&first).await && answers(&second).await);
+        assert_eq!(lab.logins(0), logins);
+        assert_eq!(lab.agent_server.log().matches("Accepted publickey").count(), logins);
+    }
+}
+
+#[tokio::test]
 async fn an_unreachable_master_delays_only_the_first_connection() {
     let mut lab = SshCluster::start(2);
     // The second master is the preferred one of the first agent.
