@@ -18,6 +18,7 @@ from .probes import files, processes
 _PROBES = Path(__file__).resolve().parent / "probes"
 # `send_steps` of ../../shared/steps.sh has put the package `mesostack_node` into this folder.
 _PYTHON = ("env", "PYTHONPATH=/var/tmp/steps", "python3", "-B")
+_SYSTEMD = "/run/systemd/"
 # These lists have no resources. CloudStack itself deletes old events and jobs.
 _NO_RESOURCES = ("listApis", "listEvents", "listAsyncJobs")
 _REQUIRED_VALUES = {"templatefilter": "self"}
@@ -75,13 +76,17 @@ def _address(cluster: Cluster, node: str) -> str:
 
 
 def _of_node(cluster: Cluster, node: str) -> _OfNode:
+    sizes = probe(cluster, node, "files", "/")
     running = [Process(**fields | {"name": f"{node} {fields['name']}"}) for fields in probe(cluster, node, "processes")]
     heaps = {
         process.name: {name: Instances(*values) for name, values in probe(cluster, node, "heap", str(process.pid)).items()}
         for process in running
         if process.name.endswith(" java")
     }
-    return _OfNode(_on(node, probe(cluster, node, "files")), running, heaps)
+    # A service that a timer has started has files there for some seconds.
+    lasting = probe(cluster, node, "files", _SYSTEMD)
+    sizes = {path: size for path, size in sizes.items() if path in lasting or not path.startswith(_SYSTEMD)}
+    return _OfNode(_on(node, sizes), running, heaps)
 
 
 def _of_client(watcher: int) -> _OfNode:

@@ -1,7 +1,8 @@
-"""Prints the size of each file and folder on all disks of this node, and on its file systems in memory."""
+"""Prints the size of each file and folder below a folder, on all disks and file systems in memory: files.py FOLDER"""
 
 import json
 import os
+import sys
 from collections.abc import Collection
 from contextlib import suppress
 from pathlib import Path
@@ -30,4 +31,4 @@ def virtual_mounts() -> set[str]:
 
 
 if __name__ == "__main__":
-    print(json.dumps(walk("/", virtual_mounts())))
+    print(json.dumps(walk(sys.argv[1], virtual_mounts())))
