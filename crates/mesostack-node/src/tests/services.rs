@@ -43,6 +43,7 @@ fn needrestart_spares_every_service_and_no_other() {
 fn every_service_has_its_own_name() {
     let names = Service::all().map(|service| service.name).collect::<BTreeSet<_>>();
     assert_eq!(names.len(), Service::all().count());
+    assert!(!names.contains(Service::DEFAULTS.name));
 }
 
 #[test]
