@@ -19,6 +19,7 @@ _PROBES = Path(__file__).resolve().parent / "probes"
 # `send_steps` of ../../shared/steps.sh has put the package `mesostack_node` into this folder.
 _PYTHON = ("env", "PYTHONPATH=/var/tmp/steps", "python3", "-B")
 _SYSTEMD = "/run/systemd/"
+_WAIT_FOR_JOBS = "while systemctl list-jobs --no-legend | grep -q service; do sleep 1; done"
 # These lists have no resources. CloudStack itself deletes old events and jobs.
 _NO_RESOURCES = ("listApis", "listEvents", "listAsyncJobs")
 _REQUIRED_VALUES = {"templatefilter": "self"}
@@ -83,7 +84,8 @@ def _of_node(cluster: Cluster, node: str) -> _OfNode:
         for process in running
         if process.name.endswith(" java")
     }
-    # A service that a timer has started has files there for some seconds.
+    # A service that a timer has started has files there until its job ends.
+    cluster.on_machine("exec", node, "--", "sh", "-c", _WAIT_FOR_JOBS, seconds=300)
     lasting = probe(cluster, node, "files", _SYSTEMD)
     sizes = {path: size for path, size in sizes.items() if path in lasting or not path.startswith(_SYSTEMD)}
     return _OfNode(_on(node, sizes), running, heaps)
