@@ -65,4 +65,15 @@ impl RestoreTarget<'_> {
         self.steps().run("copy the data to the new masters", copying.boxed_local(), |_| None).await?;
         Ok(true)
     }
+
+    /// Deletes Marathon's old versions on masters that have started with the data, and waits until these masters are healthy.
+    ///
+    /// # Errors
+    /// The deletion fails, or the masters do not become healthy.
+    pub async fn finish_first_start(&self) -> Result<(), Error> {
+        const STEP: &str = "check the masters";
+        let steps = self.steps();
+        self.delete_old_versions(&steps).await?;
+        steps.run(STEP, self.wait_for_masters(&steps, STEP).boxed_local(), |()| None).await
+    }
 }

@@ -98,12 +98,14 @@ impl RestoreTarget<'_> {
         let described =
             |counts: &Option<NodeCounts>| counts.is_none().then(|| "all nodes are there".to_owned());
         let other_counts = steps.run(START_ZOOKEEPER, starting.boxed_local(), described).await?;
+        // After a failed deletion, the masters still start, and their timers try again.
+        let deletion = self.delete_old_versions(&steps).await;
         let starting = async {
             on_all(Script::StartOthers).await?;
-            self.wait_for_masters(&steps).await
+            self.wait_for_masters(&steps, START_OTHERS).await
         };
         steps.run(START_OTHERS, starting.boxed_local(), |()| None).await?;
-        let mut differences = Vec::new();
+        let mut differences = Vec::from_iter(deletion.err().map(|error| error.to_string()));
         if let Some(NodeCounts { nodes, ephemeral }) = other_counts {
             let found = nodes.saturating_sub(ephemeral + 2);
             let expected = backup.contents.nodes;
@@ -118,6 +120,13 @@ impl RestoreTarget<'_> {
         // This comes last: a restore that is repeated before it keeps the earlier data.
         on_all(Script::Finish).await?;
         Ok(Restored { differences })
+    }
+
+    /// Deletes the versions that Marathon does not need. A backup of 0.1.6 can have so many that Marathon keeps exiting.
+    pub(super) async fn delete_old_versions(&self, steps: &Steps) -> Result<(), Error> {
+        let deleting = servers::run_on_all(self.nodes, self.masters, Script::DeleteOldVersions);
+        steps.run("delete Marathon's old versions", deleting.boxed_local(), |_| None).await?;
+        Ok(())
     }
 
     /// Waits until all servers serve, and the nodes of earlier sessions are gone: masters and Marathons that no longer exist would
@@ -152,7 +161,7 @@ impl RestoreTarget<'_> {
         }
     }
 
-    async fn wait_for_masters(&self, steps: &Steps) -> Result<(), Error> {
+    pub(super) async fn wait_for_masters(&self, steps: &Steps, step: &str) -> Result<(), Error> {
         let started = Instant::now();
         let members =
             Members { masters: self.masters, agents: &[], absent: &BTreeMap::new(), gateways: true };
@@ -163,7 +172,7 @@ impl RestoreTarget<'_> {
         };
         let mut reported = false;
         let pause = async |interval| {
-            steps.waiting(START_OTHERS, "the masters and Marathon to elect their leaders", &mut reported);
+            steps.waiting(step, "the masters and Marathon to elect their leaders", &mut reported);
             sleep(interval).await;
             Ok(())
         };

@@ -17,6 +17,8 @@ use super::{
 
 /// Time limit for a script. Stopping a service takes up to 90 s.
 pub(super) const SCRIPT_TIMEOUT: Duration = Duration::from_secs(240);
+/// Time limit for the deletion of Marathon's old versions. 160,000 versions take up to 8 minutes on a busy host.
+const DELETION_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 
 /// Returns a script after the names of units and the paths that all scripts use.
 fn with_prelude(text: &str) -> String {
@@ -36,6 +38,7 @@ pub(super) enum Script {
     Stop,
     Replace,
     StartZooKeeper,
+    DeleteOldVersions,
     StartOthers,
     Finish,
 }
@@ -50,6 +53,7 @@ impl Script {
             Self::Stop => "stopping Marathon, Mesos and ZooKeeper",
             Self::Replace => "replacing ZooKeeper's data",
             Self::StartZooKeeper => "starting ZooKeeper",
+            Self::DeleteOldVersions => "deleting Marathon's old versions",
             Self::StartOthers => "starting Mesos and Marathon",
             Self::Finish => "finishing the restore",
         }
@@ -63,6 +67,7 @@ impl Script {
             Self::Stop => include_str!("scripts/stop.sh"),
             Self::Replace => include_str!("scripts/replace.sh"),
             Self::StartZooKeeper => include_str!("scripts/start-zookeeper.sh"),
+            Self::DeleteOldVersions => include_str!("scripts/delete-old-versions.sh"),
             Self::StartOthers => include_str!("scripts/start-others.sh"),
             Self::Finish => include_str!("scripts/finish.sh"),
         }
@@ -113,8 +118,8 @@ pub fn check_masters(wanted: &[NodeName], existing: &[NodeName]) -> Result<(), S
 
 /// Runs a script on one master. Returns its output.
 pub(super) async fn run(nodes: &dyn Masters, at: &NodeEndpoint, script: Script) -> Result<String, Error> {
-    let deadline = Instant::now() + lengthened(SCRIPT_TIMEOUT);
-
+    let timeout = if script == Script::DeleteOldVersions { DELETION_TIMEOUT } else { SCRIPT_TIMEOUT };
+    let deadline = Instant::now() + lengthened(timeout);
     nodes.run_script(at, script.doing(), &with_prelude(script.text()), deadline).await
 }
 

@@ -26,6 +26,8 @@ const UNIT: &str = "mesostack-upkeep.service";
 pub(super) const FOLDER: &str = "/etc/mesostack/upkeep";
 /// File with the metrics of ZooKeeper's size, on a master.
 pub(super) const METRICS_FILE: &str = "/var/lib/prometheus/node-exporter/mesostack-upkeep.prom";
+/// File that a master touches after it has deleted many of Marathon's versions.
+pub(super) const LARGE_DELETION_FILE: &str = "/run/mesostack-versions-deleted";
 /// Marathon's default for its flag `zk_max_versions`.
 const DEFAULT_KEPT_VERSIONS: u32 = 50;
 /// Mesos' default for the agent's flag `gc_delay`.
@@ -62,6 +64,7 @@ struct MasterSettings {
     kept_versions: u32,
     restoring_file: String,
     metrics_file: &'static str,
+    large_deletion_file: &'static str,
     renewal: Renewal,
     marathon_heap: MarathonHeap,
 }
@@ -129,6 +132,7 @@ fn master_settings(node: Inputs<'_>) -> MasterSettings {
         kept_versions: kept_versions.max(MIN_KEPT_VERSIONS),
         restoring_file: zookeeper::restoring_file(),
         metrics_file: METRICS_FILE,
+        large_deletion_file: LARGE_DELETION_FILE,
         renewal: Renewal {
             secrets_file: SECRETS_FILE,
             gateway: has_tls.then_some(gateway),

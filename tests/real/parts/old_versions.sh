@@ -105,7 +105,8 @@ restores_new_cluster() {
     need "the cluster is lost" mesostack destroy --yes --destroy-volumes
     need "the same backup makes a new cluster" mesostack restore old.tar.gz --yes
     need "the steps on the new nodes" send_steps master-1 agent-1
-    check "the new masters delete the old versions" within 600 has_fewer_versions_than 200
+    check "the new masters have deleted the old versions" has_fewer_versions_than 200
+    check "the new cluster is healthy at once" mesostack status
     check "all but the volume works in the new cluster" all_without_data_works
     check "the new root needs a login" is_refused_znode /new
 }
@@ -118,7 +119,7 @@ part_old_versions() {
     cures_old_versions
     closes_zookeeper
     check "the backup with 160,000 versions is restored" mesostack restore old.tar.gz --yes
-    check "the timer finishes the deletion that the restore has begun" within 600 has_fewer_versions_than 200
+    check "the restore has deleted the old versions" has_fewer_versions_than 200
     check "all works after the restore" all_still_works
     check "the restored root needs a login" is_refused_znode /new
     restores_new_cluster

@@ -4,7 +4,7 @@ now=$(date +%s)
 age() { local time && time=$(stat -c %Y "$1" 2>/dev/null) && echo $((now - time)); }
 journal() { if [ "$(id -u)" = 0 ]; then journalctl -q "$@"; else sudo -n journalctl -q "$@"; fi; }
 for file in "${CHANGE_FILES[@]}"; do if seconds=$(age "$file"); then echo "changed $seconds"; fi; done
-sed -n 's/^mesostack_marathon_versions /versions /p' "$METRICS_FILE" 2>/dev/null
+if seconds=$(age "$LARGE_DELETION_FILE"); then echo "deleted $seconds"; fi
 systemctl show --property Id,Restart,ActiveState "${UNITS[@]}" |
   awk -v RS= '/Restart=always/ && !/ActiveState=inactive/ { for (at = 1; at <= NF; at++) if ($at ~ /^Id=/) print substr($at, 4) }' |
   while read -r unit; do

@@ -5,7 +5,7 @@
 //! | line | meaning |
 //! | --- | --- |
 //! | `changed AGE` | the end of the node's last set-up, or the last restore |
-//! | `versions NUMBER` | the versions of the root group that a master has last counted |
+//! | `deleted AGE` | the end of a master's last large deletion of Marathon's versions |
 //! | `started UNIT AGE` | the last start of a unit |
 //! | `exited UNIT AGE` | an exit after which systemd has restarted the unit, the oldest first |
 //! | `log UNIT TEXT` | a line of the unit's log before its last exit |
@@ -33,8 +33,8 @@ const MIN_QUIET_SECONDS: i64 = 60;
 const MAX_QUIET_SECONDS: i64 = 900;
 /// Time in seconds after the start of ZooKeeper or a Mesos master, in which other daemons exit for the election.
 const ELECTION_SECONDS: i64 = 30;
-/// Number of versions of the root group that Marathon can certainly list.
-const READABLE_VERSIONS: u64 = 100_000;
+/// Time in seconds in which a Marathon that has failed to list its versions exits, also if they are deleted meanwhile.
+const LATE_EXIT_SECONDS: i64 = 60;
 /// Id of systemd's message "Scheduled restart job".
 const RESTART_MESSAGE: &str = "5eb03494b6584870a536b337290809b3";
 
@@ -88,7 +88,7 @@ impl ExitReason {
 #[derive(Debug, Default)]
 struct History<'a> {
     changed: Option<i64>,
-    versions: Option<u64>,
+    deleted: Option<i64>,
     started: BTreeMap<&'a str, i64>,
     exited: BTreeMap<&'a str, Vec<i64>>,
     log: BTreeMap<&'a str, Vec<&'a str>>,
@@ -110,7 +110,7 @@ fn script() -> String {
     Script::default()
         .array("UNITS", Service::all().flat_map(|service| service.units))
         .array("CHANGE_FILES", [&node_digest_file(), RESTORED_FILE])
-        .variable("METRICS_FILE", upkeep::METRICS_FILE)
+        .variable("LARGE_DELETION_FILE", upkeep::LARGE_DELETION_FILE)
         .variable("RECENT_SECONDS", MAX_QUIET_SECONDS)
         .variable("RESTART_MESSAGE", RESTART_MESSAGE)
         .text(include_str!("../scripts/read-restarts.sh"))
@@ -119,7 +119,12 @@ fn script() -> String {
 
 /// Judges the outputs of nodes, by their names.
 fn problems(outputs: &BTreeMap<String, String>) -> Vec<Problem> {
-    let histories = outputs.iter().map(|(node, output)| (node, History::parse(output))).collect::<Vec<_>>();
+    let mut histories = outputs.iter().map(|(node, output)| (node, History::parse(output))).collect::<Vec<_>>();
+    if let Some(deleted) = histories.iter().filter_map(|(_, one)| one.deleted).min() {
+        for ages in histories.iter_mut().filter_map(|(_, one)| one.exited.get_mut(Unit::Marathon.name())) {
+            ages.retain(|age| *age < deleted - LATE_EXIT_SECONDS);
+        }
+    }
     let last_start = |unit: Unit| histories.iter().filter_map(|(_, one)| one.started.get(unit.name())).min();
     let mut found = Vec::new();
     for (node, history) in &histories {
@@ -169,7 +174,7 @@ impl<'a> History<'a> {
             let age = |text: &str| text.parse::<i32>().ok().map(i64::from);
             match line.splitn(3, ' ').collect::<Vec<_>>()[..] {
                 ["changed", text] => history.changed = history.changed.into_iter().chain(age(text)).min(),
-                ["versions", text] => history.versions = text.parse().ok(),
+                ["deleted", text] => history.deleted = age(text),
                 ["started", unit, text] => history.started.extend(age(text).map(|age| (unit, age))),
                 ["exited", unit, text] => history.exited.entry(unit).or_default().extend(age(text)),
                 ["log", unit, text] => history.log.entry(unit).or_default().push(text),
@@ -183,9 +188,6 @@ impl<'a> History<'a> {
     fn exits(&self, unit: &str, last_election: Option<i64>) -> Option<Exits> {
         let log = self.log.get(unit).map_or(&[][..], Vec::as_slice);
         let known = log.iter().rev().find_map(|line| Some((ExitReason::in_line(unit, line)?, line)));
-        let are_versions_deleted = self.versions.is_some_and(|versions| versions <= READABLE_VERSIONS);
-        let known =
-            known.filter(|(reason, _)| !(*reason == ExitReason::TooManyVersions && are_versions_deleted));
         // A known cause returns with each start, so one exit is enough, whatever else has happened.
         let oldest = self.changed.into_iter().chain(last_election.filter(|_| known.is_none())).min();
         let ages = self.exited[unit].iter().copied().filter(|age| oldest.is_none_or(|oldest| *age < oldest));
@@ -278,13 +280,18 @@ mod tests {
         assert!(problem.to_string().ends_with(TOO_LONG), "{problem}");
         assert!(problem.next_step().contains("`mesostack apply`"), "{}", problem.next_step());
         assert_eq!(reasons(&[output(&format!("{log}\nchanged 10"), &[800])]), []);
-        assert_eq!(reasons(&[output(&format!("{log}\nversions 50"), &[800])]), []);
-        assert_eq!(
-            reasons(&[output(&format!("{log}\nversions 160000"), &[800])]),
-            [ExitReason::TooManyVersions]
-        );
         let full = "exited zookeeper.service 3\nlog zookeeper.service Terminating due to java.lang.OutOfMemoryError: Java heap space";
         assert_eq!(reasons(&[output(full, &[])]), [ExitReason::FullHeap]);
+    }
+
+    #[test]
+    fn marathons_exits_before_a_large_deletion_on_any_master_do_not_count() {
+        for line in [TOO_LONG, "ERROR something else"] {
+            let exiting = output(&format!("log marathon.service {line}"), &[400, 220, 40]);
+            let after_deletion = |age| reasons(&[exiting.clone(), output(&format!("deleted {age}"), &[])]);
+            assert_eq!(after_deletion(10), [], "{line}");
+            assert_eq!(after_deletion(500).len(), 1, "{line}");
+        }
     }
 
     #[test]

@@ -245,6 +245,11 @@ async fn check_applications(
     let operation = confirmed.operation;
     let observed = operation.observe_existing().await?;
     let masters = all_masters(operation, &observed)?;
+    let finish = async |listener| {
+        let target = RestoreTarget { nodes, masters: &masters, listener };
+        operation.cancellable(LONGEST, async { Ok(target.finish_first_start().await?) }).await
+    };
+    confirmed.with_journal(finish).await?;
     let present =
         operation.cancellable(LONGEST, async { Ok(present_definitions(nodes, &masters).await) }).await?;
     let present = present.ok_or_else(|| {

@@ -14,6 +14,8 @@ from .settings import Settings
 _ERRORS = (*zookeeper.ERRORS, *typed_json.ERRORS, *http_client.ERRORS, subprocess.SubprocessError)
 # Seconds after which another master continues the work of a killed master, and seconds for one answer of a busy server.
 _SESSION_SECONDS = 30
+# The number of versions from which a deletion can have ended Marathon's exits. It is low, since a killed run leaves any number.
+_LARGE_DELETION = 1000
 
 settings = typed_json.read(Settings, json.loads(Path(sys.argv[1]).read_text()))
 
@@ -27,7 +29,11 @@ def in_session(work: Callable[[zookeeper.Session, tuple[bytes, bytes]], None]) -
 
 
 def delete_versions() -> None:
-    in_session(lambda session, access: old_versions.delete(session, access, settings.kept_versions))
+    def delete(session: zookeeper.Session, access: tuple[bytes, bytes]) -> None:
+        if old_versions.delete(session, access, settings.kept_versions) >= _LARGE_DELETION:
+            Path(settings.large_deletion_file).touch()
+
+    in_session(delete)
 
 
 def delete_tickets() -> None:
@@ -51,11 +57,16 @@ def attempt(what: str, work: Callable[[], None]) -> bool:
     return True
 
 
-results = [attempt("the renewal of the certificates", lambda: renewal.renew(settings.renewal, time.time()))]
+results = []
 # A restore counts the nodes that it has brought back, and then starts this program itself.
-if sys.argv[2:] == ["restored"] or not Path(settings.restoring_file).exists():
+is_for_restore = sys.argv[2:] == ["restored"]
+is_restoring = Path(settings.restoring_file).exists()
+if not is_for_restore:
+    results.append(attempt("the renewal of the certificates", lambda: renewal.renew(settings.renewal, time.time())))
+if is_for_restore or not is_restoring:
     results.append(attempt("the deletion of Marathon's old versions", delete_versions))
-    results.append(attempt("the deletion of expired tickets", delete_tickets))
     results.append(attempt("the measurement of ZooKeeper's size", write_metrics))
+if not is_for_restore and not is_restoring:
+    results.append(attempt("the deletion of expired tickets", delete_tickets))
     results.append(attempt("the check of Marathon's heap", restart_marathon))
 sys.exit(not all(results))

@@ -44,5 +44,7 @@ class Settings:
     restoring_file: str
     # A file that `mesostack status` and Prometheus' node exporter read.
     metrics_file: str
+    # A file with the time of the last large deletion. `mesostack status` ignores Marathon's earlier exits.
+    large_deletion_file: str
     renewal: Renewal
     marathon_heap: MarathonHeap
