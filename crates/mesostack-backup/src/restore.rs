@@ -98,7 +98,7 @@ impl RestoreTarget<'_> {
         let described =
             |counts: &Option<NodeCounts>| counts.is_none().then(|| "all nodes are there".to_owned());
         let other_counts = steps.run(START_ZOOKEEPER, starting.boxed_local(), described).await?;
-        // After a failed deletion, the masters still start, and their timers try again.
+        // After a failed deletion, the masters still start, since most backups have few versions.
         let deletion = self.delete_old_versions(&steps).await;
         let starting = async {
             on_all(Script::StartOthers).await?;

@@ -81,7 +81,7 @@ pub struct Readiness {
     pub(super) data: String,
     /// Highest epoch that the server has been in.
     pub(super) epoch: u64,
-    /// True if an earlier restore was interrupted while ZooKeeper was stopped.
+    /// True if an earlier restore was interrupted while ZooKeeper or the Mesos master was stopped.
     pub is_interrupted: bool,
 }
 

@@ -26,8 +26,8 @@ const UNIT: &str = "mesostack-upkeep.service";
 pub(super) const FOLDER: &str = "/etc/mesostack/upkeep";
 /// File with the metrics of ZooKeeper's size, on a master.
 pub(super) const METRICS_FILE: &str = "/var/lib/prometheus/node-exporter/mesostack-upkeep.prom";
-/// File that a master touches after it has deleted many of Marathon's versions.
-pub(super) const LARGE_DELETION_FILE: &str = "/run/mesostack-versions-deleted";
+/// File that a master touches after a large deletion of Marathon's versions.
+pub(super) const LARGE_DELETION_FILE: &str = "/var/lib/mesostack-versions-deleted";
 /// Marathon's default for its flag `zk_max_versions`.
 const DEFAULT_KEPT_VERSIONS: u32 = 50;
 /// Mesos' default for the agent's flag `gc_delay`.

@@ -1,4 +1,4 @@
-# Prints the data folder, all epochs, and whether ZooKeeper is kept from starting. Changes nothing: a dry run has no lease.
+# Prints the data folder, all epochs, and whether a restore has left daemons stopped. Changes nothing: a dry run has no lease.
 printf '%s\n' "$data"
 for folder in "$live" "$old"; do
     for file in "$folder/acceptedEpoch" "$folder/currentEpoch"; do
@@ -6,4 +6,4 @@ for folder in "$live" "$old"; do
     done
 done
 printf '\n'
-if [ -e "$mark" ]; then echo yes; else echo no; fi
+if [ -e "$mark" ] || { [ -e "$id" ] && ! systemctl is-active --quiet "$MASTER"; }; then echo yes; else echo no; fi

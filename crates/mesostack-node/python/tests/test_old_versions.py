@@ -15,11 +15,25 @@ from unittest import mock
 
 from marathon_store import STATE, Store, application_path
 from mesostack_node import znodes, zookeeper
-from mesostack_node.upkeep import marathon_formats, old_versions, size
+from mesostack_node.upkeep import large_deletions, marathon_formats, old_versions, size
 from mesostack_node.upkeep.old_versions import ROOT_GROUP
 from servers import zookeeper_server
 
 KEPT = 3
+
+
+class LargeDeletions(unittest.TestCase):
+    def test_the_run_that_ends_a_large_deletion_records_it(self) -> None:
+        with tempfile.TemporaryDirectory() as folder:
+            file = Path(folder, "deleted")
+            with large_deletions.recorded_in(file, 100):
+                pass
+            with self.assertRaises(ConnectionError), large_deletions.recorded_in(file, 160_000):
+                raise ConnectionError
+            self.assertFalse(file.exists())
+            with large_deletions.recorded_in(file, 50):
+                pass
+            self.assertEqual(list(Path(folder).iterdir()), [file])
 
 
 class OldVersions(unittest.TestCase):

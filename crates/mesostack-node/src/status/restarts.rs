@@ -119,7 +119,8 @@ fn script() -> String {
 
 /// Judges the outputs of nodes, by their names.
 fn problems(outputs: &BTreeMap<String, String>) -> Vec<Problem> {
-    let mut histories = outputs.iter().map(|(node, output)| (node, History::parse(output))).collect::<Vec<_>>();
+    let mut histories =
+        outputs.iter().map(|(node, output)| (node, History::parse(output))).collect::<Vec<_>>();
     if let Some(deleted) = histories.iter().filter_map(|(_, one)| one.deleted).min() {
         for ages in histories.iter_mut().filter_map(|(_, one)| one.exited.get_mut(Unit::Marathon.name())) {
             ages.retain(|age| *age < deleted - LATE_EXIT_SECONDS);

@@ -214,7 +214,7 @@ async fn create(
     }
     confirmed.apply(planned).await?;
     if has_data {
-        Box::pin(check_applications(confirmed, &*nodes, request)).await
+        Box::pin(finish_first_start(confirmed, &*nodes, request)).await
     } else {
         Box::pin(replace_empty_data(confirmed, request, keys)).await
     }
@@ -236,8 +236,10 @@ async fn replace_empty_data(
     Ok(Created { restored, observed: operation.observe_existing().await? })
 }
 
-/// Checks that Marathon has the backup's applications. If some are missing, ends the restore, so that `--apps-only` can follow.
-async fn check_applications(
+/// Deletes Marathon's old versions, and checks that Marathon has the backup's applications.
+///
+/// If some are missing, ends the restore, so that `--apps-only` can follow.
+async fn finish_first_start(
     confirmed: &Confirmed<'_>,
     nodes: &dyn Services,
     request: RestoreRequest<'_>,

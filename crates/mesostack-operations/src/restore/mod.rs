@@ -264,7 +264,8 @@ impl<'a> Prepared<'a> {
         if !restored.differences.is_empty() {
             let message =
                 format!("the cluster runs with the restored data, but {}", restored.differences.join("; "));
-            let help = "another program may have written since; `mesostack restore` can be repeated";
+            let help =
+                "`mesostack restore` can be repeated. Data also differs if another program has written since";
             return Err(UserError::new(message, help).into());
         }
         Ok(Restored::of(operation, self.request, saved))

@@ -4,6 +4,7 @@ systemctl() {
     local unit
     for unit in "${@:2}"; do
         case $1 in
+            is-active) [ ! -e "$root/$unit.stopped" ] || return 1 ;;
             stop) : > "$root/$unit.stopped" ;;
             start)
                 [ "$unit" != zookeeper.service ] || [ ! -e "$mark" ] || return 1

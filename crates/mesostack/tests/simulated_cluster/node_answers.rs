@@ -38,6 +38,7 @@ pub(crate) struct Machines {
     broken: BTreeSet<String>,
     /// Set if masters are replaced after restores. A fake ZooKeeper does not copy the data of the others.
     pub(crate) may_have_different_data: bool,
+    pub(crate) fails_to_delete_versions: bool,
     /// Set if no ZooKeeper server says that it leads.
     pub(crate) has_no_leader: bool,
     /// The access rights that the data in ZooKeeper got last.
@@ -195,6 +196,9 @@ impl Masters for FakeNodes {
             let output =
                 self.disk(at).try_run(&script.replace("/zoo.cfg", "/missing")).map_err(Error::Incomplete)?;
             return Ok(String::from_utf8(output).expect("text"));
+        }
+        if script.contains("-m upkeep") && self.machines.lock().expect("no panic").fails_to_delete_versions {
+            return Err(Error::Incomplete("the deletion has failed".to_owned()));
         }
         let output = self.disk(at).run(script);
         if !self.disk(at).runs("mesos-master") {

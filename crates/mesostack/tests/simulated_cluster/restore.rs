@@ -84,6 +84,16 @@ async fn a_restore_saves_the_present_state_replaces_it_and_writes_a_journal() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn after_a_failed_deletion_of_old_versions_the_masters_run_and_the_restore_fails() {
+    let cluster = TestCluster::running(&file(3, 0)).await;
+    cluster.nodes.machines.lock().expect("no panic").fails_to_delete_versions = true;
+    let restored = cluster.restore(&TestCommand::of(&cluster), cluster.client(), &file(3, 0)).await;
+    let error = restored.expect_err("a failure").to_string();
+    assert!(error.contains("the deletion has failed"), "{error}");
+    cluster.assert_restored("after the failure");
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_agent_that_never_registers_is_named_and_does_not_stop_a_restore() {
     let cluster = TestCluster::running(&file(1, 2)).await;
     cluster.nodes.machines.lock().expect("no panic").break_agent("agent-2");

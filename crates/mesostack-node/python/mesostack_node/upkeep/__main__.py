@@ -8,14 +8,12 @@ from collections.abc import Callable
 from pathlib import Path
 
 from .. import http_client, tickets, typed_json, znodes, zookeeper
-from . import marathon_heap, old_versions, renewal, size
+from . import large_deletions, marathon_heap, old_versions, renewal, size
 from .settings import Settings
 
 _ERRORS = (*zookeeper.ERRORS, *typed_json.ERRORS, *http_client.ERRORS, subprocess.SubprocessError)
 # Seconds after which another master continues the work of a killed master, and seconds for one answer of a busy server.
 _SESSION_SECONDS = 30
-# The number of versions from which a deletion can have ended Marathon's exits. It is low, since a killed run leaves any number.
-_LARGE_DELETION = 1000
 
 settings = typed_json.read(Settings, json.loads(Path(sys.argv[1]).read_text()))
 
@@ -30,8 +28,8 @@ def in_session(work: Callable[[zookeeper.Session, tuple[bytes, bytes]], None]) -
 
 def delete_versions() -> None:
     def delete(session: zookeeper.Session, access: tuple[bytes, bytes]) -> None:
-        if old_versions.delete(session, access, settings.kept_versions) >= _LARGE_DELETION:
-            Path(settings.large_deletion_file).touch()
+        with large_deletions.recorded_in(Path(settings.large_deletion_file), size.count_versions(session)):
+            old_versions.delete(session, access, settings.kept_versions)
 
     in_session(delete)
 
@@ -52,7 +50,7 @@ def attempt(what: str, work: Callable[[], None]) -> bool:
     try:
         work()
     except _ERRORS as error:
-        print(f"{what} has failed, and is tried again in a minute: {error!a}", flush=True)
+        print(f"{what} has failed, and the next run tries again: {error!a}", flush=True)
         return False
     return True
 

@@ -23,22 +23,18 @@ _LOCK_SECONDS = 600
 _READING_ATTEMPTS = 20
 
 
-def delete(session: Session, access: tuple[bytes, bytes], count: int) -> int:
-    """Deletes what is not needed, if enough has changed. Waits for another master that does the same.
-
-    Returns the number of the root group's versions that this call has deleted.
-    """
+def delete(session: Session, access: tuple[bytes, bytes], count: int) -> None:
+    """Deletes what is not needed, if enough has changed. Waits for another master that does the same."""
     deadline = time.monotonic() + _LOCK_SECONDS
     while root := _root_if_due(session, count):
         if znodes.create(session, _LOCK, b"", access, is_ephemeral=True):
-            deleted = _delete_garbage(session, count)
+            _delete_garbage(session, count)
             znodes.delete(session, _LAST_DELETION)
             znodes.create(session, _LAST_DELETION, b"%d" % root.version, access)
-            return deleted
+            return
         if time.monotonic() > deadline:
             raise TimeoutError("another master has not finished its deletion")
         time.sleep(1)
-    return 0
 
 
 def _root_if_due(session: Session, count: int) -> Stat | None:
@@ -51,7 +47,7 @@ def _root_if_due(session: Session, count: int) -> Stat | None:
     return roots[0] if is_due else None
 
 
-def _delete_garbage(session: Session, count: int) -> int:
+def _delete_garbage(session: Session, count: int) -> None:
     present, paths = _root_group(session)
     roots = znodes.stats(session, paths)
     in_use = {marathon_formats.version_of_group(present)}
@@ -68,7 +64,6 @@ def _delete_garbage(session: Session, count: int) -> int:
     others = _delete_definitions(session, count, needed, max(root.created for root in roots))
     if garbage or others:
         print(f"deleted {len(garbage)} old versions of the root group, and {others} nodes of old definitions", flush=True)
-    return len(garbage)
 
 
 def _root_group(session: Session) -> tuple[bytes, list[str]]:

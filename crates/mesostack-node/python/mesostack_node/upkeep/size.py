@@ -23,13 +23,17 @@ def write_metrics(session: Session, settings: Settings) -> None:
         "zookeeper_needed_heap_bytes": needed_heap(monitoring_text(session)),
         "zookeeper_max_heap_bytes": max_heap(environment, Path("/proc/meminfo").read_text()),
         "zookeeper_measured_timestamp_seconds": int(time.time()),
-        "marathon_versions": sum(root.children for root in znodes.stats(session, [ROOT_GROUP])),
+        "marathon_versions": count_versions(session),
         "marathon_kept_versions": settings.kept_versions,
     }
     path = Path(settings.metrics_file)
     # An image of an early release has no node exporter.
     path.parent.mkdir(parents=True, exist_ok=True)
     files.write(path, "".join(f"mesostack_{name} {value}\n" for name, value in values.items()))
+
+
+def count_versions(session: Session) -> int:
+    return sum(root.children for root in znodes.stats(session, [ROOT_GROUP]))
 
 
 def monitoring_text(session: Session) -> str:
