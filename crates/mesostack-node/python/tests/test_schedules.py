@@ -159,7 +159,7 @@ class Cluster:
         for _ in range(seconds // 10):
             self.now += 10
             for job in self.data.jobs.values():
-                if self.has_room and not job["tasks"]:
+                if self.has_room and not job["tasks"] and "too-large" not in job["id"]:
                     self._launch(job)
             with suppress(ConnectionError):
                 rounds.one_round(self.master, None)
@@ -398,3 +398,16 @@ class Definitions(unittest.TestCase):
             (definition("@daily") | {"container": {"volumes": [{"persistent": {}}]}}, "persistent"),
         ):
             self.assertIn(cause, report.of_schedule(wrong, Record(), SETTINGS, MIDNIGHT)["problem"]["message"])
+
+
+class ManySchedules(unittest.TestCase):
+    def test_jobs_that_fit_no_agent_take_turns_with_the_other_runs(self) -> None:
+        with ExitStack() as stack:
+            cluster = Cluster(stack)
+            for id in (f"/a/a-too-large-{number}" for number in range(90)):
+                cluster.data.schedules[id] = definition("* * * * *") | {"id": id}
+            cluster.deploy("*/5 * * * *")
+            for _ in range(14):
+                cluster.live(60)
+                self.assertLessEqual(sum(not job["tasks"] for job in cluster.data.jobs.values()), 40)
+            self.assertEqual(cluster.started_minutes(), [5, 10])

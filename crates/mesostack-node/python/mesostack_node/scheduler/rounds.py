@@ -99,9 +99,9 @@ def one_round(master: Master, only: set[str] | None) -> set[str]:
         definitions = {id: one for text in filters for id, one in master.marathon.schedules(text).items()}
         if only is None:
             found |= dict.fromkeys(definitions.keys() - ids, Stored(Record()))
-        current = _Round(master, opened, times)
-        # An agent that does not answer delays no start of another schedule.
-        order = sorted(found, key=lambda id: (found[id].record.unfinished() is not None, id))
+        current = _Round(master, opened, times, found)
+        # An agent that does not answer delays no start of another schedule. The run that has waited longest gets the next job.
+        order = sorted(found, key=lambda id: (run.requested_at if (run := found[id].record.unfinished()) else 0, id))
         records = {id: current.advance(id, definitions.get(id), found[id]) for id in order}
         if only is None:
             current.remove_left_behind()
@@ -120,7 +120,7 @@ def _write_metrics(settings: Settings, definitions: dict[str, Any], records: dic
 
 
 class _Round:
-    def __init__(self, master: Master, opened: Store, times: Times) -> None:
+    def __init__(self, master: Master, opened: Store, times: Times, found: dict[str, Stored]) -> None:
         self._settings = master.settings
         self._marathon = master.marathon
         self._agents = Agents(master.settings, master.gateway_login)
@@ -128,6 +128,8 @@ class _Round:
         self._times = times
         self._jobs = master.marathon.jobs()
         self._starting = sum(all(task["state"] != "TASK_RUNNING" for task in job["tasks"]) for job in self._jobs.values())
+        held_back = (self._lacks_job(stored.record.unfinished()) for stored in found.values())
+        self._is_crowded = self._starting >= _MAX_STARTING and any(held_back)
 
     def advance(self, id: str, definition: Any, before: Stored) -> Record | None:
         """Decides, writes the record, and then acts. Returns None if another master has written the record first."""
@@ -145,7 +147,7 @@ class _Round:
             record = runs.with_due_run(record, schedule, self._times, os.urandom(16).hex())
         saved = self._save(id, before, record)
         run = record.unfinished()
-        lacks_job = run is not None and run.state == WAITING and run.id not in self._jobs
+        lacks_job = self._lacks_job(run)
         # The job counts also if another master creates it.
         self._starting += lacks_job
         if saved is None:
@@ -160,6 +162,9 @@ class _Round:
             self._store.delete(id, saved)
         return record
 
+    def _lacks_job(self, run: Run | None) -> bool:
+        return run is not None and run.state == WAITING and run.id not in self._jobs
+
     def _save(self, id: str, before: Stored, record: Record) -> Stored | None:
         saved = self._store.save(id, before, record)
         if saved and saved is not before:
@@ -171,7 +176,8 @@ class _Round:
         now = self._times.now
         job = self._jobs.get(run.id)
         ticket = self._store.ticket(run, now)
-        if ticket is Ticket.UNUSED and not runs.may_still_start(run, schedule, job, now):
+        gives_way = self._is_crowded and runs.has_had_its_turn(run, job, now)
+        if ticket is Ticket.UNUSED and (gives_way or not runs.may_still_start(run, schedule, job, now)):
             ticket = self._store.revoke(run, now)
         task = run.task
         if ticket is not Ticket.UNUSED and task is None and (listed := runs.task_with_command(job)):

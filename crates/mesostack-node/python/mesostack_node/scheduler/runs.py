@@ -9,7 +9,7 @@ from itertools import takewhile
 from typing import Any
 
 from . import cron
-from .left_behind import NOT_ENDED, START_SECONDS
+from .left_behind import NOT_ENDED, START_SECONDS, unix_time
 from .records import FAILED, MISSED, RUNNING, SUCCEEDED, WAITING, Record, Run, Task, Ticket
 from .schedules import Schedule
 
@@ -19,6 +19,8 @@ _MARGIN_SECONDS = 10
 _MAX_MESSAGE = 300
 # Seconds for which an agent tries to use a ticket while ZooKeeper has no quorum. The task then fails.
 _TICKET_SECONDS = 50
+# Seconds for which a job waits for an agent while other runs cannot get a job.
+_TURN_SECONDS = 60
 _NO_START = "the masters were away, no agent had room, or an earlier run had not ended"
 _RESTORED = "the cluster has been restored from an earlier backup, so a run cannot be known and is not repeated"
 
@@ -119,6 +121,11 @@ def may_still_start(run: Run, schedule: Schedule | None, job: Any, now: int) -> 
     is_wanted = schedule is not None and (run.is_manual or not schedule.is_paused)
     has_ended = job is not None and bool(job["tasks"] or job.get("lastTaskFailure")) and not _live_tasks(job)
     return is_wanted and not has_ended and now < run.requested_at + START_SECONDS
+
+
+def has_had_its_turn(run: Run, job: Any, now: int) -> bool:
+    """Returns true if no agent has taken a job for a while. With a revoked ticket, the run's time is due again."""
+    return not run.is_manual and job is not None and not job["tasks"] and now >= unix_time(job["version"]) + _TURN_SECONDS
 
 
 def task_with_command(job: Any) -> Any:
