@@ -16,7 +16,7 @@ use super::{
     ports::{self, AGENT_PORT, MARATHON_LIBPROCESS_PORT, MARATHON_PORT, MASTER_PORT},
     secret_part::{self, MastersPasswords},
     service::{Inputs, proxy},
-    settings,
+    settings, volume_placement,
 };
 
 /// Share of the master's memory that Marathon's heap can take, unless the file gives its size.
@@ -132,6 +132,7 @@ pub(super) fn marathon(Inputs { spec, own, facts, .. }: Inputs<'_>) -> File {
     if spec.ingress.is_some() {
         variables.push(("MARATHON_ENABLE_FEATURES", "task_killing".to_owned()));
     }
+    variables.extend(volume_placement::variables(spec));
     if authenticates {
         // The address with the password is part of the secret lines.
         variables.retain(|(name, _)| *name != "MARATHON_ZK");

@@ -74,6 +74,7 @@ mod updates;
 mod upkeep;
 mod user_data;
 mod volume_files;
+pub mod volume_placement;
 mod volumes;
 mod watch;
 mod workloads;

@@ -7,7 +7,7 @@ use super::{HangCheck, Service, Start};
 use crate::{
     AgentState, File, MasterStatus, Status, Unit, ZooKeeperRole, environment, haproxy, journal, ports,
     ports::{AGENT_PORT, GATEWAY_MESOS_PORT, MARATHON_PORT, MASTER_PORT, ZOOKEEPER_PORT},
-    zookeeper,
+    volume_placement, zookeeper,
 };
 
 /// The unit of a daemon, and its check.
@@ -87,7 +87,10 @@ pub(super) const MARATHON: Service = Service {
     about: None,
     units: &[Unit::Marathon.name()],
     role: Some(Role::Master),
-    files: |node| vec![environment::marathon(node), journal::marathon_logback()],
+    files: |node| {
+        [vec![environment::marathon(node), journal::marathon_logback()], volume_placement::files(node.spec)]
+            .concat()
+    },
     hang_checks: |node| {
         // With this header, an instance that does not lead refuses the request instead of forwarding it.
         let headers = format!("Host: marathon\r\nX-Marathon-Via: 1.1 {}:{MARATHON_PORT}", node.own.address);

@@ -1,0 +1,160 @@
+//! The rule that a new persistent volume lands on a data disk, and the plugin of Marathon that enforces the rule.
+//!
+//! A plugin works for every client of Marathon and for restored definitions, and changes no definition. A constraint that mesostack
+//! added would restart applications, and would keep an instance from the volume that it already has on a root disk.
+//! Only a cluster with both kinds of agents gets the plugin.
+
+use std::collections::BTreeMap;
+
+use mesos::{Constraint, RunSpec};
+use mesostack_config::Spec;
+use sha2::{Digest, Sha256};
+
+use super::{File, Script, Unit};
+
+/// Label of an application or a pod. With [`CACHE`] as its value, the volumes need no copy.
+pub const VOLUMES_LABEL: &str = "MESOSTACK_VOLUMES";
+pub const CACHE: &str = "cache";
+
+const SOURCE: &str = include_str!("volume_placement/VolumePlacement.java");
+const SOURCE_PATH: &str = "/etc/mesostack/volume-placement/VolumePlacement.java";
+const SCRIPT_PATH: &str = "/etc/mesostack/volume-placement/compile";
+const PLUGIN_FOLDER: &str = "/var/lib/mesostack-volume-placement";
+const PODMAN_MOUNTS_FILE: &str = "/etc/containers/mounts.conf";
+/// The plugin's name for the agents without a group.
+const NO_GROUP: &str = "-";
+
+/// Returns true if these labels mark a definition's volumes as a cache.
+pub fn has_cache_volumes(labels: &BTreeMap<String, String>) -> bool {
+    labels.get(VOLUMES_LABEL).is_some_and(|value| value == CACHE)
+}
+
+/// Returns true if a definition has persistent volumes, and has not asked for another place than a data disk.
+pub fn needs_data_disk(spec: &RunSpec) -> bool {
+    spec.needs.is_resident
+        && !has_cache_volumes(&spec.labels)
+        && !spec.needs.constraints.iter().any(chooses_agents)
+}
+
+fn chooses_agents(Constraint { operator, value, .. }: &Constraint) -> bool {
+    !value.is_empty() && ["IS", "LIKE", "UNLIKE", "CLUSTER"].contains(&operator.as_str())
+}
+
+/// Lists the groups on whose agents Marathon creates no volume that [`needs_data_disk`]. `None` is the agents without a group.
+///
+/// The list does not depend on the present size of a range, so scaling restarts no Marathon.
+pub fn groups_closed_to_volumes(spec: &Spec) -> Vec<Option<&str>> {
+    let largest = spec.largest_cluster();
+    let has_agents = |group: &Option<&str>| match group {
+        Some(name) => largest.group(name).is_some_and(|group| group.agents > 0),
+        None => largest.agents > 0,
+    };
+    let named = spec.cluster.groups.iter().map(|group| Some(group.name.as_str()));
+    let groups = named.chain([None]).filter(has_agents);
+    let (with_disks, mut without): (Vec<_>, Vec<_>) =
+        groups.partition(|group| spec.cluster.agent_data_disk_of(*group).1.is_some());
+    // Marathon takes only one folder of plugins.
+    if with_disks.is_empty() || spec.program_flags.marathon.text("plugin_dir").is_some() {
+        return Vec::new();
+    }
+    without.sort_unstable();
+    without
+}
+
+/// Returns Marathon's variables for the plugin.
+pub(super) fn variables(spec: &Spec) -> Vec<(&'static str, String)> {
+    let groups =
+        Vec::from_iter(groups_closed_to_volumes(spec).into_iter().map(|group| group.unwrap_or(NO_GROUP)));
+    if groups.is_empty() {
+        return Vec::new();
+    }
+    vec![
+        ("MARATHON_PLUGIN_DIR", PLUGIN_FOLDER.to_owned()),
+        ("MARATHON_PLUGIN_CONF", format!("{PLUGIN_FOLDER}/plugins.json")),
+        ("MESOSTACK_GROUPS_WITHOUT_DATA_DISKS", groups.join(",")),
+        // Only a change of the variables gives Marathon a new container, with a new copy of the plugin.
+        ("MESOSTACK_PLUGIN_DIGEST", hex::encode(&Sha256::digest(SOURCE)[..8])),
+    ]
+}
+
+/// Creates a master's files for the plugin.
+pub(super) fn files(spec: &Spec) -> Vec<File> {
+    if groups_closed_to_volumes(spec).is_empty() {
+        return Vec::new();
+    }
+    let read_by = &[Unit::Marathon];
+    let drop_in = format!("/etc/systemd/system/{}.d/mesostack-volume-placement.conf", Unit::Marathon.name());
+    // `env -i` keeps Marathon's options and passwords from the compiler.
+    let service = format!(
+        "# Written by mesostack\n[Service]\nExecStartPre=-+/usr/bin/env -i /bin/bash {SCRIPT_PATH}\n"
+    );
+    vec![
+        File::public(SOURCE_PATH, SOURCE.to_owned(), read_by),
+        File::public(SCRIPT_PATH, script(SOURCE_PATH, PLUGIN_FOLDER, PODMAN_MOUNTS_FILE), read_by),
+        File::public(drop_in, service, read_by),
+    ]
+}
+
+fn script(source: &str, folder: &str, mounts_file: &str) -> String {
+    Script::default()
+        .variable("SOURCE", source)
+        .variable("FOLDER", folder)
+        .variable("MOUNTS_FILE", mounts_file)
+        .text(include_str!("volume_placement/compile.sh"))
+        .into_text()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{fs, path::Path, process::Command};
+
+    use super::*;
+
+    const DISK: &str = "agent_data_disk = '10GB'";
+    const BURST: &str = "[[cluster.group]]\nname = 'burst'\ndata_disk = 'none'\nagents = 0\nmax_agents = 2";
+    const DB: &str = "[[cluster.group]]\nname = 'db'\ndata_disk = '10GB'\nagents = 1";
+
+    #[test]
+    fn only_a_cluster_with_both_kinds_of_agents_gets_the_plugin() {
+        let own_plugin = "[marathon]\nplugin_dir = '/plugins'\nplugin_conf = '/plugins.json'";
+        for (lines, closed) in [
+            (&["agents = 2", BURST][..], &[][..]),
+            (&["agents = 2", DISK, DB], &[]),
+            (&["agents = 0", DB], &[]),
+            (&["agents = 0", DISK, BURST], &[]),
+            (&["agents = 2", DISK, BURST], &[Some("burst")]),
+            (&["agents = 2", BURST, DB], &[None, Some("burst")]),
+            (&["agents = 2", DISK, BURST, own_plugin], &[]),
+        ] {
+            let text = format!(
+                "cloud.zone = 'z'\naccess.allow = ['198.18.0.1']\n[tasks]\n[cluster]\n{}",
+                lines.join("\n")
+            );
+            let (spec, _) = Spec::parse(&text, "mesostack.toml", Path::new("/")).unwrap();
+            assert_eq!(groups_closed_to_volumes(&spec), closed, "{text}");
+            assert_eq!(files(&spec).is_empty(), closed.is_empty());
+            assert_eq!(variables(&spec).is_empty(), closed.is_empty());
+        }
+    }
+
+    /// The part `volumes` of tests/real runs the plugin in Marathon.
+    #[test]
+    fn the_plugin_compiles_without_warnings_and_a_failure_leaves_a_valid_configuration() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = |name: &str| folder.path().join(name).display().to_string();
+        let compiles = |source: &str| {
+            fs::write(path("VolumePlacement.java"), source).unwrap();
+            let text = script(&path("VolumePlacement.java"), &path("plugin"), &path("mounts.conf"));
+            Command::new("bash").args(["-c", &text, "compile", "-Werror"]).status().unwrap().success()
+        };
+        let plugins = || {
+            let text = fs::read_to_string(path("plugin/plugins.json")).unwrap();
+            serde_json::from_str::<serde_json::Value>(&text).unwrap()["plugins"].as_object().unwrap().len()
+        };
+        assert!(!compiles("no Java"));
+        assert_eq!(plugins(), 0);
+        assert!(compiles(SOURCE));
+        assert_eq!(plugins(), 1);
+        assert_eq!(fs::read_to_string(path("mounts.conf")).unwrap().lines().count(), 1);
+    }
+}
