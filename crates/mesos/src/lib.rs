@@ -46,7 +46,7 @@ pub use credentials::BasicCredentials;
 pub use error::{Error, Peer, Service};
 pub use marathon::{
     ChangeReply, Conflict, Constraint, CountedQueue, DefinitionKind, FailedTask, Health, IgnoredField,
-    Instance, LocalVolume, Marathon, MarathonInfo, Needs, Ping, Queue, QueueEntry, RunSpec,
+    Instance, InstanceVolume, LocalVolume, Marathon, MarathonInfo, Needs, Ping, Queue, QueueEntry, RunSpec,
     StoredDefinitions, TaskFailure,
 };
 pub use master::{

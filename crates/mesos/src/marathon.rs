@@ -27,7 +27,7 @@ pub use self::needs::Needs;
 pub use self::queue::{Constraint, CountedQueue, Queue, QueueEntry};
 pub use self::run_specs::{Health, Instance, RunSpec, TaskFailure};
 pub use self::stored::{Conflict, IgnoredField, StoredDefinitions};
-pub use self::volumes::LocalVolume;
+pub use self::volumes::{InstanceVolume, LocalVolume};
 
 /// A client for one Marathon instance.
 #[derive(Debug, Clone)]

@@ -8,6 +8,7 @@ use mesostack_messages::UserError;
 use mesostack_node::{
     marathon_definition::{cleaned, is_id},
     one_line,
+    volume_placement::{CACHE, VOLUMES_LABEL},
 };
 use serde::Deserialize;
 use serde_json::Value;
@@ -133,7 +134,18 @@ impl Definition {
         json["id"] = id.clone().into();
         let definition = Self { kind, id, json };
         check_labels(&definition)?;
+        definition.check_volumes_label()?;
         definition.check().map(|()| definition)
+    }
+
+    fn check_volumes_label(&self) -> Result<(), Defect> {
+        match self.json["labels"].get(VOLUMES_LABEL) {
+            Some(value) if value != CACHE => Err(Defect {
+                problem: format!("the label {VOLUMES_LABEL} of {} has the unknown value {value}", self.id),
+                help: "write \"cache\" for volumes that need no copy, or remove the label",
+            }),
+            _ => Ok(()),
+        }
     }
 
     /// Reads the members in the definition of the group with this id. Moves its pods to `pods`.

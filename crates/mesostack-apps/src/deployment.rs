@@ -8,15 +8,11 @@ use std::{
 use jiff::Timestamp;
 use mesos::{Health, RunSpec};
 use mesostack_config::lengthened;
-use mesostack_node::{ApplicationCause, ApplicationProblem, read_applications};
+use mesostack_node::{ApplicationCause, ApplicationProblem, MAX_TASK_FAILURES, Stability, read_applications};
 use tokio::time::Instant;
 
 use super::{Change, Client, client::soon};
 
-/// Time for which the same tasks have to be healthy. A task without a health check counts as healthy until it ends.
-const STABLE_TIME: Duration = Duration::from_secs(3);
-/// Number of failed tasks after which a deployment has failed. Marathon replaces a task that fails by chance.
-const MAX_FAILURES: usize = 3;
 /// Time after which any other problem ends the wait.
 const PROBLEM_TIME: Duration = Duration::from_secs(30);
 
@@ -39,7 +35,7 @@ pub struct Observations {
     problems: BTreeMap<String, ProblemTimes>,
     /// The versions at the first observation.
     versions: BTreeMap<String, Option<Timestamp>>,
-    stable: Option<HealthyInstances>,
+    stability: Stability,
     /// The first problem of the last observation.
     pub last_problem: Option<ApplicationProblem>,
 }
@@ -48,14 +44,6 @@ pub struct Observations {
 struct ProblemTimes {
     first: Instant,
     last: Instant,
-}
-
-/// The instances of a deployment, while all of them are healthy.
-#[derive(Debug)]
-struct HealthyInstances {
-    /// The id of each instance, with its number of launches.
-    launches: Vec<(String, u32)>,
-    since: Instant,
 }
 
 impl Observations {
@@ -130,7 +118,7 @@ impl Observations {
             ApplicationCause::Failed(failure) if change.has_effect() => {
                 let failures = self.failures.entry(problem.id.clone()).or_default();
                 failures.insert(failure.at);
-                failures.len() >= MAX_FAILURES
+                failures.len() >= MAX_TASK_FAILURES
             }
             _ => self.lasts(problem, now),
         }
@@ -150,9 +138,7 @@ impl Observations {
             match all.get(id) {
                 Some(one) => {
                     let healthy = one.instances.iter().filter(|instance| instance.is_ready).count();
-                    instances.extend(
-                        one.instances.iter().map(|instance| (instance.id.clone(), instance.launches)),
-                    );
+                    instances.extend(&one.instances);
                     if locked.contains(id) || healthy < one.wanted as usize {
                         waiting.push(format!(
                             "{id}: waiting for the deployment; {healthy} healthy, {} wanted",
@@ -164,15 +150,7 @@ impl Observations {
                 None => {}
             }
         }
-        instances.sort();
-        let since = match self.stable.take() {
-            Some(before) if before.launches == instances => before.since,
-            _ => now,
-        };
-        let is_done = waiting.is_empty() && (instances.is_empty() || now - since >= STABLE_TIME);
-        if waiting.is_empty() {
-            self.stable = Some(HealthyInstances { launches: instances, since });
-        }
+        let is_done = self.stability.observe(instances, waiting.is_empty(), now);
         if is_done { DeploymentState::Done } else { DeploymentState::Waiting(waiting) }
     }
 

@@ -64,6 +64,7 @@ mod set_up;
 mod settings;
 mod shell;
 mod simulated;
+mod stability;
 mod status;
 mod task_secrets;
 mod tasks;
@@ -128,6 +129,7 @@ pub use service::{
 pub use set_up::SetUp;
 pub use shell::{Script, quote, quote_all};
 pub use simulated::SimulatedNodes;
+pub use stability::{MAX_TASK_FAILURES, Stability};
 pub use status::{
     Absence, AdvisedCommand, AgentState, AgentStatus, AgentUse, ApplicationCause, ApplicationProblem,
     ApplicationReading, Cause, Condition, DisconnectedFramework, ExitReason, Exits, Findings, GatewayStatus,

@@ -3,6 +3,8 @@
 //! The data never leaves the agent. It is copied from a temporary disk to a folder beside the volume, while the application runs.
 //! The copy then takes the place of the volume by two renames, and the volume's data stays as replaced data.
 
+use std::collections::BTreeMap;
+
 use async_trait::async_trait;
 use tokio::time::Instant;
 
@@ -15,6 +17,8 @@ pub struct SavedFolder {
     pub volume: String,
     /// The room that the files take. Holes of sparse files do not count.
     pub bytes: u64,
+    /// The user who owns the folder.
+    pub owner: String,
 }
 
 /// A folder that a restore has made for a persistent volume.
@@ -31,6 +35,8 @@ pub struct RestoreFolder {
 pub struct WorkDirectory {
     pub free_bytes: u64,
     pub total_bytes: u64,
+    /// The users who own the folders of the volumes, by the ids of the volumes.
+    pub owners: BTreeMap<String, String>,
     /// The data that is not in its volume yet. A copy can be incomplete.
     pub copies: Vec<RestoreFolder>,
     /// The data that restores have taken out of volumes.
@@ -52,6 +58,11 @@ pub enum VolumeChange<'a> {
         volume: &'a str,
         disk: &'a str,
         saved_volume: &'a str,
+    },
+    /// Gives the files of the copy's owner to the owner of `volume`.
+    ChangeOwner {
+        run: &'a str,
+        volume: &'a str,
     },
     /// Lets the data that an earlier restore has replaced count as the copy for `volume`.
     ChooseReplaced {
@@ -158,6 +169,7 @@ impl<'a> VolumeChange<'a> {
             Self::ChooseReplaced { run, volume, earlier_run } => {
                 vec!["choose_replaced", run, volume, earlier_run]
             }
+            Self::ChangeOwner { run, volume } => vec!["change_owner", run, volume],
             Self::Swap { run } => vec!["swap", run],
             Self::DiscardCopies => vec!["discard_copies"],
             Self::DeleteReplaced { run, volume } => vec!["delete_replaced", run, volume],
@@ -170,6 +182,7 @@ impl<'a> VolumeChange<'a> {
             Self::EndReading | Self::ForgetDisk => "releasing the temporary disk",
             Self::Copy { .. } => "copying the volume",
             Self::ChooseReplaced { .. } => "choosing the replaced data",
+            Self::ChangeOwner { .. } => "changing the owner of the copy",
             Self::Swap { .. } => "putting the copies into the volumes",
             Self::DiscardCopies => "deleting unused copies",
             Self::DeleteReplaced { .. } => "deleting replaced data",
@@ -201,8 +214,9 @@ impl Folders<'_> {
 
 impl SavedFolder {
     fn parse(line: &str) -> Option<Self> {
-        let (bytes, volume) = line.split_once(' ')?;
-        Some(Self { volume: volume.to_owned(), bytes: bytes.parse().ok()? })
+        let (bytes, rest) = line.split_once(' ')?;
+        let (owner, volume) = rest.split_once(' ')?;
+        Some(Self { volume: volume.to_owned(), bytes: bytes.parse().ok()?, owner: owner.to_owned() })
     }
 }
 
@@ -216,6 +230,9 @@ impl WorkDirectory {
                 ["room", free, total] => {
                     directory.free_bytes = free.parse().unwrap_or(0);
                     directory.total_bytes = total.parse().unwrap_or(0);
+                }
+                ["volume", owner, volume] => {
+                    directory.owners.insert(volume.to_owned(), owner.to_owned());
                 }
                 ["copy", run, volume] => directory.copies.push(folder(run, volume)),
                 ["replaced", run, volume] => directory.replaced.push(folder(run, volume)),

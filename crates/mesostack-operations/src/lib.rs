@@ -27,6 +27,7 @@ mod remark;
 pub mod renew;
 mod repairs;
 pub mod restore;
+mod saved_volumes;
 mod snapshot_health;
 pub mod stop;
 pub mod strict;
@@ -63,6 +64,7 @@ pub use self::{
     node_images::{NodeImage, image_problem},
     node_requests::Services,
     remark::Remark,
+    saved_volumes::no_snapshots_note,
     snapshot_health::read_snapshot_health,
     time::{CONFIRMATION_TIMEOUT, OBSERVE_TIMEOUT, TimeBudget, cancellable},
 };

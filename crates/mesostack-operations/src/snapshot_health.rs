@@ -3,10 +3,10 @@
 use cloudstack::Client;
 use mesostack_cluster::{DataDisk, Desired, ONLY_PRIMARY_STORAGE, Observed};
 use mesostack_config::NodeName;
-use mesostack_messages::{counted, first_few, time_text};
+use mesostack_messages::{counted, time_text};
 use mesostack_node::{Cause, Problem};
 
-use crate::{Inventory, Services, strict::Strictness};
+use crate::{Inventory, strict::Strictness};
 
 /// Reads the snapshots and the policies of the data disks. Both count as unknown after a failed call.
 pub async fn read_snapshot_health(
@@ -116,32 +116,5 @@ impl Inventory<'_> {
             }
         }
         notes.into_iter()
-    }
-
-    /// Names the agents whose persistent volumes have no snapshot, and will get none.
-    pub async fn volumes_without_snapshots(self, nodes: &dyn Services) -> Option<String> {
-        let is_covered = |name: &String| {
-            let snapshots = &self.observed.snapshots;
-            self.observed.mounted_data_disk(name).is_some_and(|disk| {
-                let gets_snapshots =
-                    !self.desired.spec.snapshots.is_empty() || snapshots.shortest_interval(disk).is_some();
-                gets_snapshots || snapshots.read_at.is_none() || snapshots.may_exist_for(name)
-            })
-        };
-        let agents = nodes.registered_volumes(&self.masters_in_service()).await?.into_iter();
-        let names = agents
-            .filter(|registered| !registered.volumes.is_empty())
-            .map(|registered| registered.agent.hostname);
-        let mut names = names
-            .filter(|name| !is_covered(name) && self.observed.lost_data_disk(name).is_none())
-            .collect::<Vec<_>>();
-        if names.is_empty() {
-            return None;
-        }
-        names.sort();
-        Some(format!(
-            "the persistent volumes on {} have no snapshots. With data disks and `daily = 3` in [snapshots], the cloud takes some",
-            first_few(&names, 5).escape_debug()
-        ))
     }
 }

@@ -21,6 +21,7 @@ pub enum Strictness {
 pub enum Unchecked {
     Applications,
     Snapshots,
+    Volumes,
     GatewayCertificate {
         master: String,
     },
@@ -114,7 +115,8 @@ fn kind_of(cause: &Cause) -> Option<ReasonKind> {
         Cause::SnapshotOverdue(_)
         | Cause::SnapshotFailed(_)
         | Cause::SnapshotStuck { .. }
-        | Cause::SnapshotPolicyMissing => Some(ReasonKind::Snapshot),
+        | Cause::SnapshotPolicyMissing
+        | Cause::VolumeLeftOut { .. } => Some(ReasonKind::Snapshot),
         Cause::CertificateExpires { .. } | Cause::IngressCertificateExpires { .. } => {
             Some(ReasonKind::Certificate)
         }
@@ -160,6 +162,7 @@ impl fmt::Display for Unchecked {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Applications => f.write_str("the applications were not checked, since Marathon has not listed them; try `mesostack apps`"),
+            Self::Volumes => f.write_str("it is not known whether all persistent volumes are saved, since Mesos or Marathon has not listed them; try `mesostack apps`"),
             Self::Snapshots => f.write_str(
                 "the snapshots were not checked, since the cloud has not listed them or their policies; check that the account's \
                  role allows listSnapshots and listSnapshotPolicies",

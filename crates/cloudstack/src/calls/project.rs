@@ -6,7 +6,7 @@ use crate::parameters::Parameters;
 const PARAMETER: &str = "projectid";
 
 /// Sorted names of the commands that accept a project. Other commands find the project by the id of their resource.
-const PROJECT_COMMANDS: [&str; 34] = [
+const PROJECT_COMMANDS: [&str; 35] = [
     "associateIpAddress",
     "createAffinityGroup",
     "createNetwork",
@@ -34,6 +34,7 @@ const PROJECT_COMMANDS: [&str; 34] = [
     "listSnapshots",
     "listTags",
     "listTemplates",
+    "listVMSnapshot",
     "listVPCs",
     "listVirtualMachines",
     "listVolumes",

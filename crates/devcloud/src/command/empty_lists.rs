@@ -69,8 +69,14 @@ pub(super) const COMMANDS: &[Command] = &[
     )
     .with_response(&NO_FIELDS)
     .with_common_parameters(CommonParameters::AccountOrProject),
-    empty_list("listVMSnapshot", "Lists snapshots of complete machines; this zone has none")
-        .with_common_parameters(CommonParameters::Tagged),
+    Command::list(
+        "listVMSnapshot",
+        "Lists snapshots of complete machines; this zone has none",
+        &[Parameter::id("virtualmachineid", Entity::VirtualMachine)],
+        |call| answer_empty(call, "vmSnapshot"),
+    )
+    .with_response(&NO_FIELDS)
+    .with_common_parameters(CommonParameters::Tagged),
     empty_list("listProjectInvitations", "Lists project invitations; this zone adds members without one")
         .with_common_parameters(CommonParameters::AccountOrProject),
     empty_list("listRemoteAccessVpns", "Lists remote access VPNs; this zone has none")

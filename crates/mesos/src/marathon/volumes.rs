@@ -1,9 +1,11 @@
 //! Persistent volumes of Marathon's applications and pods.
 
+use std::collections::BTreeMap;
+
 use serde::Deserialize;
 use tokio::time::Instant;
 
-use super::{Marathon, definitions::is_unknown_path};
+use super::{DefinitionKind, Marathon, definitions::is_unknown_path};
 use crate::Error;
 
 /// A persistent volume that Marathon has created.
@@ -15,16 +17,69 @@ pub struct LocalVolume {
     pub host: String,
 }
 
+/// A persistent volume, with what Marathon knows of its instance.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct InstanceVolume {
+    /// Id in Mesos.
+    pub id: String,
+    /// Advertised host name of the agent.
+    pub host: String,
+    /// Labels of the application or pod.
+    pub labels: BTreeMap<String, String>,
+    /// Path of the request `DELETE` with which Marathon gives up the instance's volumes, and starts another instance.
+    pub wipe_path: String,
+}
+
 impl Marathon {
     /// Returns the volumes of all applications and pods. Suspended ones and those on unreachable agents are included.
     ///
     /// # Errors
     /// See [`Marathon::apps`].
     pub async fn local_volumes(&self, deadline: Instant) -> Result<Vec<LocalVolume>, Error> {
-        let tasks: TasksReply = self.daemon.get("/v2/tasks", deadline).await?.json()?;
-        let answer = self.daemon.get("/v2/pods/::status", deadline).await?;
-        Ok(volumes(tasks, if is_unknown_path(&answer) { Vec::new() } else { answer.json()? }))
+        let tasks = self.daemon.get("/v2/tasks", deadline).await?.json()?;
+        Ok(volumes(tasks, self.pod_statuses(deadline).await?))
     }
+
+    /// Returns the same volumes as [`Marathon::local_volumes`], with their instances.
+    ///
+    /// # Errors
+    /// See [`Marathon::apps`].
+    pub async fn instance_volumes(&self, deadline: Instant) -> Result<Vec<InstanceVolume>, Error> {
+        let TasksReply { mut tasks } = self.daemon.get("/v2/tasks", deadline).await?.json()?;
+        tasks.retain(|task| !task.local_volumes.is_empty());
+        let mut volumes = Vec::new();
+        if !tasks.is_empty() {
+            let AppsReply { apps } = self.daemon.get("/v2/apps", deadline).await?.json()?;
+            let labels = BTreeMap::from_iter(apps.into_iter().map(|app| (app.id, app.labels)));
+            for task in tasks {
+                let path = format!("{}/tasks", DefinitionKind::App.path_of(&task.app_id));
+                volumes.extend(task.volumes(&path, labels.get(&task.app_id).unwrap_or(&BTreeMap::new())));
+            }
+        }
+        for PodStatus { spec, instances } in self.pod_statuses(deadline).await? {
+            let path = format!("{}::instances", DefinitionKind::Pod.path_of(&spec.id));
+            volumes.extend(instances.iter().flat_map(|instance| instance.volumes(&path, &spec.labels)));
+        }
+        Ok(volumes)
+    }
+
+    async fn pod_statuses(&self, deadline: Instant) -> Result<Vec<PodStatus>, Error> {
+        let answer = self.daemon.get("/v2/pods/::status", deadline).await?;
+        if is_unknown_path(&answer) { Ok(Vec::new()) } else { answer.json() }
+    }
+}
+
+#[derive(Deserialize)]
+struct AppsReply {
+    apps: Vec<Definition>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Definition {
+    id: String,
+    labels: BTreeMap<String, String>,
 }
 
 #[derive(Deserialize)]
@@ -35,6 +90,8 @@ struct TasksReply {
 #[derive(Deserialize)]
 struct PodStatus {
     #[serde(default)]
+    spec: Definition,
+    #[serde(default)]
     instances: Vec<Instance>,
 }
 
@@ -42,9 +99,24 @@ struct PodStatus {
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 struct Instance {
+    id: String,
+    app_id: String,
     #[serde(alias = "agentHostname")]
     host: Option<String>,
     local_volumes: Vec<VolumeId>,
+}
+
+impl Instance {
+    /// Lists the volumes. `path` is that of all instances of the definition.
+    fn volumes(&self, path: &str, labels: &BTreeMap<String, String>) -> Vec<InstanceVolume> {
+        let volumes = self.local_volumes.iter().map(|volume| InstanceVolume {
+            id: volume.persistence_id.clone(),
+            host: self.host.clone().unwrap_or_default(),
+            labels: labels.clone(),
+            wipe_path: format!("{path}/{}?wipe=true", self.id),
+        });
+        volumes.collect()
+    }
 }
 
 #[derive(Deserialize)]
@@ -55,7 +127,7 @@ struct VolumeId {
 
 fn volumes(tasks: TasksReply, pods: Vec<PodStatus>) -> Vec<LocalVolume> {
     let instances = tasks.tasks.into_iter().chain(pods.into_iter().flat_map(|pod| pod.instances));
-    let volumes = instances.flat_map(|Instance { host, local_volumes }| {
+    let volumes = instances.flat_map(|Instance { host, local_volumes, .. }| {
         let host = host.unwrap_or_default();
         local_volumes.into_iter().map(move |id| LocalVolume { id: id.persistence_id, host: host.clone() })
     });

@@ -8,7 +8,7 @@ use cloudstack::{
     Client, Error, Id,
     resource::{
         ListLoadBalancerRules, ListNetworks, ListPublicIpAddresses, ListVirtualMachines, ListVolumes,
-        Network, VirtualMachine,
+        Network, VirtualMachine, Volume,
     },
 };
 use jiff::Timestamp;
@@ -18,7 +18,9 @@ use serde::Serialize;
 use crate::{
     Record, add_deleted_tags,
     data_disks::{agent_of_unused_copy, former_agent, tagged_agent},
-    host_name_of, left_by, tags_of,
+    host_name_of, left_by,
+    record::app_restore::is_temporary_disk,
+    tags_of,
 };
 
 pub use self::snapshots::{judged_snapshots, snapshots};
@@ -122,11 +124,7 @@ pub struct KeptDisk {
 /// # Errors
 /// The call that failed.
 pub async fn kept_disks(client: &Client) -> Result<Vec<KeptDisk>, Error> {
-    let volumes = match client.list(&ListVolumes::new().type_("DATADISK")).await {
-        // A role without the command has created no disks.
-        Err(error) if error.is_forbidden() => Vec::new(),
-        listed => listed?,
-    };
+    let volumes = data_volumes(client).await?;
     let kept = volumes.iter().filter(|volume| volume.virtual_machine_id.is_none()).filter_map(|volume| {
         let agent =
             tagged_agent(volume).or(former_agent(volume)).or(agent_of_unused_copy(volume))?.to_owned();
@@ -136,6 +134,22 @@ pub async fn kept_disks(client: &Client) -> Result<Vec<KeptDisk>, Error> {
     let mut kept = kept.collect::<Vec<_>>();
     kept.sort();
     Ok(kept)
+}
+
+/// Lists the names of the account's temporary disks of `restore --app`, in all zones.
+///
+/// # Errors
+/// The call that failed.
+pub async fn temporary_disks(client: &Client) -> Result<Vec<String>, Error> {
+    Ok(data_volumes(client).await?.into_iter().filter(is_temporary_disk).map(|volume| volume.name).collect())
+}
+
+async fn data_volumes(client: &Client) -> Result<Vec<Volume>, Error> {
+    match client.list(&ListVolumes::new().type_("DATADISK")).await {
+        // A role without the command has created no disks.
+        Err(error) if error.is_forbidden() => Ok(Vec::new()),
+        listed => listed,
+    }
 }
 
 fn summarize(networks: &[Network], machines: &[VirtualMachine]) -> Vec<ClusterSummary> {

@@ -87,6 +87,14 @@ pub(crate) fn name_of_temporary_disk(cluster: &str, snapshot: &Id) -> String {
     format!("{cluster}{DISK_INFIX}{snapshot}")
 }
 
+/// Returns true if a volume is a temporary disk of any cluster.
+pub(crate) fn is_temporary_disk(volume: &Volume) -> bool {
+    volume
+        .name
+        .split_once(DISK_INFIX)
+        .is_some_and(|(cluster, _)| source_of_temporary_disk(cluster, volume).is_some())
+}
+
 /// Returns the id of the snapshot from which a volume was made, if the volume is a temporary disk of this cluster.
 pub(crate) fn source_of_temporary_disk(cluster: &str, volume: &Volume) -> Option<Id> {
     if !volume.tags.is_empty() || is_deleted(volume) {

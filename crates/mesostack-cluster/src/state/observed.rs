@@ -274,6 +274,15 @@ pub struct VirtualMachine {
 }
 
 impl VirtualMachine {
+    /// Returns true if `host` is the machine's address or one of its names, with or without a domain.
+    pub fn has_host(&self, host: &str) -> bool {
+        if let Ok(address) = host.parse::<Ipv4Addr>() {
+            return self.address == Some(address);
+        }
+        let name = host.split('.').next().unwrap_or_default();
+        name == self.reference.name || self.name_in_cloud.as_deref() == Some(name)
+    }
+
     /// Returns whether the machine was created with that key pair; none if the cloud does not report it.
     pub fn uses_key_pair(&self, key_pair: &str) -> Option<bool> {
         let has = |piece: &str| self.key_pairs.iter().any(|name| is_same_name(name, piece));

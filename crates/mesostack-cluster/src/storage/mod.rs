@@ -2,4 +2,5 @@
 
 pub(crate) mod lost_disks;
 pub(crate) mod retention;
+pub(crate) mod saving;
 pub(crate) mod volumes;

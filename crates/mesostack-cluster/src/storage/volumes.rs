@@ -3,7 +3,7 @@
 //! The leading master lists those of registered agents. The disk of any other agent is read. Marathon is asked about agents
 //! that do not answer.
 
-use std::{fmt, net::Ipv4Addr, sync::Arc, time::Duration};
+use std::{fmt, sync::Arc, time::Duration};
 
 use futures::{StreamExt, stream};
 use mesos::AgentVolumes;
@@ -127,7 +127,7 @@ impl<'a> VolumeSearch<'a> {
         masters: &Arc<[NodeEndpoint]>,
     ) -> Option<Vec<String>> {
         let is_own = |listed: &&AgentVolumes| {
-            listed.agent.address.as_ref().is_some_and(|address| has_host(machine, &address.host))
+            listed.agent.address.as_ref().is_some_and(|address| machine.has_host(&address.host))
         };
         let own = registered.iter().filter(is_own).collect::<Vec<_>>();
         if !own.is_empty() {
@@ -145,7 +145,7 @@ impl<'a> VolumeSearch<'a> {
         found: &mut FoundVolumes,
     ) {
         for machine in silent {
-            let own = frameworks.marathon.iter().flatten().filter(|volume| has_host(machine, &volume.host));
+            let own = frameworks.marathon.iter().flatten().filter(|volume| machine.has_host(&volume.host));
             found
                 .loss
                 .volumes
@@ -174,15 +174,6 @@ impl<'a> VolumeSearch<'a> {
             found.loss.unchecked_agents = agents;
         }
     }
-}
-
-/// Returns true if `host` is the machine's address or one of its names, with or without a domain.
-fn has_host(machine: &VirtualMachine, host: &str) -> bool {
-    if let Ok(address) = host.parse::<Ipv4Addr>() {
-        return machine.address == Some(address);
-    }
-    let name = host.split('.').next().unwrap_or_default();
-    name == machine.reference.name || machine.name_in_cloud.as_deref() == Some(name)
 }
 
 /// The reason why the frameworks cannot say which volumes a silent agent has.

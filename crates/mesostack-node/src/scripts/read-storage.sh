@@ -4,6 +4,13 @@ df --output=avail,size,iavail,itotal --block-size=1M /var/lib | sed -n '2s/^/roo
 if [ -d "$WORK_DIRECTORY" ] && [ "$(stat -L -c %d "$WORK_DIRECTORY")" != "$(stat -L -c %d /var/lib)" ]; then
   df --output=avail,size,iavail,itotal --block-size=1M "$WORK_DIRECTORY" | sed -n '2s/^/data-disk /p'
 fi
+if [ -e "$WORK_DIRECTORY/mesostack-restore" ]; then
+  # shellcheck disable=SC2016 # the inner shell expands them
+  sudo -n bash -O nullglob -c 'for kept in "$0"/mesostack-restore/replaced/*/*; do
+    live=("$0"/volumes/roles/*/"${kept##*/}")
+    [ ${#live[@]} != 0 ] || echo "replaced /${kept##*/}"
+  done' "$WORK_DIRECTORY" | cut -d '#' -f 1 | tr _ / | sort -u
+fi
 if [ -e "$UPKEEP_FOLDER" ]; then
   cat "$METRICS_FILE" 2>/dev/null
   # The first measurement follows within a minute of a set-up, or of the boot at which systemd has made its socket.

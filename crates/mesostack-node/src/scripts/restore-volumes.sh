@@ -114,21 +114,23 @@ find_volume() {
 }
 
 used_bytes() { du -sx -B1 "$1" | cut -f 1; }
+owner_of() { find "$1" -maxdepth 0 -printf %u; }
 
-# list_saved PREFIX: prints the size and the id of each volume on the temporary disk whose id has this prefix.
+# list_saved PREFIX: prints the size, the owner and the id of each volume on the temporary disk whose id has this prefix.
 list_saved() {
     local folder bytes
     for folder in "$RUNTIME"/disk/volumes/roles/*/"$1"*; do
         bytes=$(used_bytes "$folder")
-        echo "$bytes ${folder##*/}"
+        echo "$bytes $(owner_of "$folder") ${folder##*/}"
     done
 }
 
-# print_state PREFIX: prints the room of the work directory, and the copies and the replaced data of the volumes with this prefix.
+# print_state PREFIX: prints the room of the work directory, and the owners, copies and replaced data of the volumes with this prefix.
 print_state() {
     local folder run
     check_data_disk
     df -B1 --output=avail,size . | awk 'NR == 2 { print "room", $1, $2 }'
+    for folder in volumes/roles/*/"$1"*; do echo "volume $(owner_of "$folder") ${folder##*/}"; done
     for folder in mesostack-restore/copies/*/*/"$1"*; do
         run=${folder#*/*/}
         [ ! -d "$folder" ] || echo "copy ${run%%/*} ${folder##*/}"
@@ -155,6 +157,16 @@ copy_saved() {
     saved=$(find_volume "$RUNTIME/disk" "$3")
     copy=$(prepare_copy "$1" "$2")
     nice ionice -t -c 2 -n 7 cp -axT "$saved" "$copy"
+    sync -f .
+}
+
+# change_owner RUN VOLUME: replaces the user and the group of a copy's folder by those of the volume, in the whole copy.
+change_owner() {
+    local live copy
+    live=$(find_volume . "$2")
+    copy=mesostack-restore/copies/$1/${live#./volumes/roles/}
+    chown -hRP --from="$(stat -c +%u "$copy")" "$(stat -c +%u "$live")" "$copy"
+    chown -hRP --from="$(stat -c :+%g "$copy")" "$(stat -c :+%g "$live")" "$copy"
     sync -f .
 }
 

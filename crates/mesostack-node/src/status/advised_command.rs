@@ -16,6 +16,9 @@ pub enum AdvisedCommand<'a> {
     CancelAppRestore {
         application: &'a str,
     },
+    DeleteReplacedData {
+        application: &'a str,
+    },
     Doctor,
     Heal,
     Logs {
@@ -42,6 +45,10 @@ pub enum AdvisedCommand<'a> {
     },
     RestoreApp {
         application: &'a str,
+    },
+    RestoreAppFrom {
+        application: &'a str,
+        snapshot: &'a str,
     },
     /// The repair of a host key. The user completes the fingerprint.
     RestoreHostKey {
@@ -80,6 +87,9 @@ impl<'a> AdvisedCommand<'a> {
             Self::Apply => vec!["apply"],
             Self::BuildImage => vec!["image", "build"],
             Self::CancelAppRestore { application } => vec!["restore", "--app", application, "--cancel"],
+            Self::DeleteReplacedData { application } => {
+                vec!["restore", "--app", application, "--delete-replaced"]
+            }
             Self::Doctor => vec!["doctor"],
             Self::Heal => vec!["heal"],
             Self::Logs { node } => vec!["logs", node],
@@ -91,6 +101,9 @@ impl<'a> AdvisedCommand<'a> {
             Self::RestoreDisk { node } => vec!["restore", "--disk", node],
             Self::RestoreEmptyDisk { node } => vec!["restore", "--disk", node, "--empty"],
             Self::RestoreApp { application } => vec!["restore", "--app", application],
+            Self::RestoreAppFrom { application, snapshot } => {
+                vec!["restore", "--app", application, "--snapshot", snapshot]
+            }
             Self::RestoreHostKey { node } => vec!["ssh", node, "--restore-host-key", "SHA256:…"],
             Self::Rotate => vec!["rotate"],
             Self::SameRestore => vec!["restore"],

@@ -319,10 +319,8 @@ impl ApplicationCause {
                  otherwise {NEW_LEADER}"
             ),
             Self::WaitsForVolume(_) => format!(
-                "`mesostack heal` brings a lost agent back with its data disk. `mesostack restore --disk NODE` restores a lost disk, and \
-                 with `--kept-disk` the disk that a restore has replaced. Only if the disk cannot return, kill the instance with \
-                 `?wipe=true` at Marathon's API. The instance then gets an empty volume, which `mesostack restore --app {id}` fills \
-                 from a snapshot"
+                "`mesostack apps show {id}` says whether the volume is lost, and how to go on then. Otherwise `mesostack heal` brings \
+                 the agent back, and `mesostack restore --disk NODE` restores a lost data disk"
             ),
             Self::Unreachable(_) => {
                 "`mesostack heal` repairs the agent; the `unreachableStrategy` of the definition says when Marathon uses another one"

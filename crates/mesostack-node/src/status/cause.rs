@@ -107,6 +107,22 @@ pub enum Cause {
     AppCopyUnfinished {
         application: String,
     },
+    /// The cluster's snapshots do not have a persistent volume.
+    VolumeLeftOut {
+        description: String,
+    },
+    /// An instance waits for a persistent volume that is gone.
+    VolumeLost {
+        description: String,
+        application: String,
+        wipe_path: String,
+        /// The id of the newest snapshot with the volume.
+        snapshot: Option<String>,
+    },
+    /// An agent keeps the data that a restore has replaced, although the volume is gone.
+    ReplacedDataLeft {
+        application: String,
+    },
     /// `restore --app` has finished its copies, and has not started the application again.
     AppSwitchUnfinished {
         application: String,
@@ -256,7 +272,8 @@ impl Cause {
             SnapshotOverdue(_) | SnapshotFailed(_) | SnapshotStuck { .. } | SnapshotPolicyMissing => {
                 "snapshot"
             }
-            AppCopyUnfinished { .. } | AppSwitchUnfinished { .. } => "restore",
+            AppCopyUnfinished { .. } | AppSwitchUnfinished { .. } | ReplacedDataLeft { .. } => "restore",
+            VolumeLeftOut { .. } | VolumeLost { .. } => "volume",
             ClockDiffers { .. } => "clock",
             CertificateExpires { .. } | IngressCertificateExpires { .. } | OrderFails { .. } => "certificate",
             TunnelBroken(_) => "encryption",

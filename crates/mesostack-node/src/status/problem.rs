@@ -195,6 +195,15 @@ impl fmt::Display for Problem {
             Cause::SnapshotFailed(time) => {
                 write!(f, "the snapshot of the data disk of {node} from {time} has failed")
             }
+            Cause::VolumeLeftOut { description } | Cause::VolumeLost { description, .. } => {
+                f.write_str(description)
+            }
+            Cause::ReplacedDataLeft { application } => {
+                write!(
+                    f,
+                    "{node} keeps data of {application} that a restore has replaced, although that volume is gone"
+                )
+            }
             Cause::AppCopyUnfinished { application } => write!(
                 f,
                 "the restore of {application} has not finished. No volume has changed, but a temporary disk can be left"

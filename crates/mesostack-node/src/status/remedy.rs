@@ -4,6 +4,7 @@ use mesostack_config::Role;
 
 use super::{AdvisedCommand, Cause, ExitReason, Problem};
 use crate::updates::NEW_IMAGE;
+use crate::volume_placement::{CACHE, VOLUMES_LABEL};
 
 /// Next step after the loss of most masters with their data.
 pub const LOST_MASTERS_HELP: &str = "restore the masters' machines in the cloud if the cloud still has them. \
@@ -87,6 +88,24 @@ pub enum Remedy<'a> {
 
     #[error("if the restore was interrupted, `mesostack restore --app {application}` finishes the restore")]
     FinishAppRestore { application: &'a str },
+
+    #[error(
+        "deploy the definition under a new id, without a constraint that chooses such an agent, and copy the data. \
+         If the data needs no copy, add the label \"{VOLUMES_LABEL}\": \"{CACHE}\""
+    )]
+    MoveVolume,
+
+    #[error("`DELETE {wipe_path}` at Marathon's API starts the instance on empty volumes")]
+    WipeInstance { wipe_path: &'a str },
+
+    #[error(
+        "`DELETE {wipe_path}` at Marathon's API starts the instance on empty volumes. Then \
+         `mesostack restore --app {application} --snapshot {snapshot}` fills them"
+    )]
+    WipeInstanceAndRestore { wipe_path: &'a str, application: &'a str, snapshot: &'a str },
+
+    #[error("`mesostack restore --app {application} --delete-replaced` deletes that data")]
+    DeleteReplacedData { application: &'a str },
 
     #[error(
         "the agent returns with its tasks when its machine and the network work; \
@@ -325,6 +344,12 @@ impl<'a> Remedy<'a> {
             Cause::RestoreUnfinished => Self::RepeatRestore,
             Cause::AppCopyUnfinished { application } => Self::RepeatOrCancelAppRestore { application },
             Cause::AppSwitchUnfinished { application } => Self::FinishAppRestore { application },
+            Cause::VolumeLeftOut { .. } => Self::MoveVolume,
+            Cause::VolumeLost { wipe_path, snapshot: None, .. } => Self::WipeInstance { wipe_path },
+            Cause::VolumeLost { wipe_path, application, snapshot: Some(snapshot), .. } => {
+                Self::WipeInstanceAndRestore { wipe_path, application, snapshot }
+            }
+            Cause::ReplacedDataLeft { application } => Self::DeleteReplacedData { application },
             Cause::AgentUnreachable => Self::WaitForUnreachableAgent { node },
             Cause::AgentGone => Self::ReplaceGoneAgent { node },
             Cause::AgentReturning => Self::WaitForRegistration { node },
@@ -428,6 +453,11 @@ impl<'a> Remedy<'a> {
                 vec![SameRestore, CancelAppRestore { application }]
             }
             Self::FinishAppRestore { application } => vec![RestoreApp { application }],
+            Self::MoveVolume | Self::WipeInstance { .. } => Vec::new(),
+            Self::WipeInstanceAndRestore { application, snapshot, .. } => {
+                vec![RestoreAppFrom { application, snapshot }]
+            }
+            Self::DeleteReplacedData { application } => vec![DeleteReplacedData { application }],
             Self::SynchronizeClock { node } => vec![ShowClock { node }, SynchronizeClock { node }],
             Self::ShowDiskUse { node } => vec![ShowDiskUse { node }],
             Self::ShowDataDiskUse { node } => vec![ShowDataDiskUse { node }, Apply],
@@ -471,6 +501,10 @@ mod tests {
             Remedy::RepeatRestore,
             Remedy::RepeatOrCancelAppRestore { application: "/db" },
             Remedy::FinishAppRestore { application: "/db" },
+            Remedy::MoveVolume,
+            Remedy::WipeInstance { wipe_path: "/v2" },
+            Remedy::WipeInstanceAndRestore { wipe_path: "/v2", application: "/db", snapshot: "1" },
+            Remedy::DeleteReplacedData { application: "/db" },
             Remedy::WaitForUnreachableAgent { node },
             Remedy::ReplaceGoneAgent { node },
             Remedy::WaitForRegistration { node },

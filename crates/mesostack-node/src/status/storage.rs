@@ -2,6 +2,7 @@
 //!
 //! A node prints `root-disk` and `data-disk`, each with the free and all MiB and the free and all inodes. A master adds the metrics
 //! of its service `upkeep` and their `age` in seconds, or `zk_znode_count` if the master lacks that service. `condition` judges the bytes of the root disk.
+//! An agent adds `replaced` with the id of each application whose volume is gone, and whose replaced data is left.
 //!
 //! The script is no part of that of `condition`, whose time is the error of the measured clock.
 
@@ -15,7 +16,8 @@ use super::{
     node_outputs::{Findings, findings},
 };
 use crate::{
-    NodeEndpoint, Script, SshNodes, ZOOKEEPER_PORT, environment::agent_work_directory, upkeep, zookeeper,
+    NodeEndpoint, Script, SshNodes, ZOOKEEPER_PORT, environment::agent_work_directory,
+    marathon_definition::is_id, upkeep, zookeeper,
 };
 
 /// Percentage of a disk's bytes or inodes that has to be free.
@@ -61,12 +63,18 @@ fn problems(outputs: &BTreeMap<String, String>) -> Vec<Problem> {
     let all = outputs.iter().map(|(node, output)| (node, Lines::parse(output))).collect::<Vec<_>>();
     let of_disks =
         all.iter().flat_map(|(node, lines)| lines.of_disks().map(|cause| Problem::of(node, cause)));
+    let replaced = outputs.iter().flat_map(|(node, output)| {
+        let applications =
+            output.lines().filter_map(|line| line.strip_prefix("replaced ")).filter(|id| is_id(id));
+        applications.map(|id| Problem::of(node, Cause::ReplacedDataLeft { application: id.to_owned() }))
+    });
     let versions = all.iter().find_map(|(_, lines)| lines.of_versions());
     let heap = all.iter().find_map(|(_, lines)| lines.of_heap());
     let age = all.iter().filter_map(|(_, lines)| lines.number("age")).min();
     let stopped =
         age.filter(|age| *age > MAX_UPKEEP_AGE_SECONDS).map(|age| Cause::UpkeepStopped { minutes: age / 60 });
     of_disks
+        .chain(replaced)
         .chain([versions, heap, stopped].into_iter().flatten().map(|cause| Problem { node: None, cause }))
         .collect()
 }

@@ -253,6 +253,33 @@ mod as_root {
         agent.set_up(&["attach", "snapshot.img", device]);
     }
 
+    #[test]
+    fn only_the_files_of_the_earlier_owner_get_the_present_owner() {
+        let agent = Agent::new();
+        let copy = &copied("A", VOLUME);
+        for (folder, owner) in [
+            (&*live(VOLUME), "7001:7002"),
+            (copy, "6001:6002"),
+            ("outside", "6001:6002"),
+            (&format!("{copy}/other"), "5001:5002"),
+        ] {
+            agent.write_rows(folder, "");
+            agent.set_up(&["chown", "-R", owner, folder]);
+        }
+        symlink(agent.path("outside"), agent.path(copy).join("link")).unwrap();
+        assert_eq!(agent.state().owners[VOLUME], "7001");
+        agent.change(VolumeChange::ChangeOwner { run: "A", volume: VOLUME }).unwrap();
+        let owners = agent.set_up(&[
+            "stat",
+            "-c",
+            "%u:%g",
+            &format!("{copy}/rows"),
+            &format!("{copy}/other/rows"),
+            "outside",
+        ]);
+        assert_eq!(owners, "7001:7002\n5001:5002\n6001:6002\n");
+    }
+
     fn saved_volumes(agent: &Agent) -> Vec<String> {
         let output = agent.run(&["with_disk", DISK, "list_saved", PREFIX]).unwrap();
         output.lines().map(|line| SavedFolder::parse(line).unwrap().volume).collect()

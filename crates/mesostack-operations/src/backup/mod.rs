@@ -9,7 +9,8 @@ use std::{fmt, path::Path, time::Duration};
 use futures::{StreamExt, stream};
 use mesostack_backup::{BackupSource, ClusterPart, Recipient, SavedAgent, SavedSecrets, SecretsPart, Taken};
 use mesostack_cluster::{
-    Action, AppRestore, BackupPlans, ONLY_PRIMARY_STORAGE, Observed, Plan, plan_backup_snapshots,
+    Action, AppRestore, BackupPlans, ONLY_PRIMARY_STORAGE, Observed, PersistentVolume, Plan, Saving,
+    plan_backup_snapshots,
 };
 use mesostack_config::lengthened;
 use mesostack_messages::{ErrorContext, UserError, events::Event};
@@ -75,6 +76,10 @@ pub enum MissingPart {
     Snapshot {
         agent: String,
     },
+    /// A persistent volume on a root disk.
+    Volume(PersistentVolume),
+    /// The knowledge whether a volume is on a root disk.
+    VolumeList,
 }
 
 impl fmt::Display for MissingPart {
@@ -84,6 +89,8 @@ impl fmt::Display for MissingPart {
             Self::Secrets { why } => write!(f, "the backup lacks the secrets, the named logins and the authority: {why}"),
             Self::Certificates => f.write_str("the backup lacks any certificates of your own, since the masters differ or do not answer; see `mesostack plan`"),
             Self::Snapshot { agent } => write!(f, "the backup lacks the data disk of {agent}, which is lost or not ready; `mesostack status` says what to do"),
+            Self::Volume(volume) => write!(f, "the backup lacks the {volume}, since that agent has no data disk; `mesostack status` says what to do"),
+            Self::VolumeList => f.write_str("the backup may lack persistent volumes on agents without data disks, since Mesos or Marathon has not listed the volumes; see `mesostack status`"),
         }
     }
 }
@@ -196,8 +203,12 @@ async fn carry_out(
 
     parts.snapshots = plans.snapshots;
     parts.missing.extend(plans.skipped_agents.into_iter().map(|agent| MissingPart::Snapshot { agent }));
+    parts.missing.extend(left_out_volumes(operation, &observed).await?);
     let written = write(operation, &observed, request, parts).await?;
-    let clean_up = if written.missing.is_empty() { plans.end_if_complete } else { plans.end_if_incomplete };
+    // No earlier backup has the volumes on root disks either, so these do not keep its snapshots.
+    let replaces_earlier =
+        written.missing.iter().all(|part| matches!(part, MissingPart::Volume(_) | MissingPart::VolumeList));
+    let clean_up = if replaces_earlier { plans.end_if_complete } else { plans.end_if_incomplete };
     let cleaned_up = apply(&observed, clean_up).await.and(room_made);
     if cleaned_up.is_err() {
         warn(
@@ -206,6 +217,21 @@ async fn carry_out(
         );
     }
     cleaned_up.map(|()| written)
+}
+
+/// Lists the persistent volumes that the snapshots do not have.
+async fn left_out_volumes(operation: &Operation<'_>, observed: &Observed) -> Result<Vec<MissingPart>> {
+    let inventory = operation.inventory(observed);
+    if !inventory.can_leave_volumes_out() {
+        return Ok(Vec::new());
+    }
+    let nodes = operation.nodes()?;
+    let reading = async { Ok(inventory.saved_volumes(&*nodes).await) };
+    let Some(volumes) = operation.cancellable(OBSERVE_TIMEOUT, reading).await? else {
+        return Ok(vec![MissingPart::VolumeList]);
+    };
+    let left_out = volumes.into_iter().filter(|one| one.state == Saving::LeftOut);
+    Ok(left_out.map(|one| MissingPart::Volume(one.volume)).collect())
 }
 
 /// Asks the agents to write what they still have in memory. An agent that does not answer gets its snapshot all the same.

@@ -7,7 +7,7 @@ use mesostack_config::Document;
 use miette::Result;
 use tokio::time::Instant;
 
-use super::{Healer, Next, events::HealEvent, healer::Examination};
+use super::{Healer, Next, events::HealEvent, healer::Examination, lost_volumes::can_list_volumes};
 use crate::SimulatedMachines;
 
 /// Interval between two readings.
@@ -77,6 +77,9 @@ impl Healer<'_> {
                 shown.clear();
                 self.use_file(read_file()?);
                 self.operation.fetch_missing_certificates().await?;
+                if can_list_volumes(&finding.status) {
+                    self.show_lost_volumes().await?;
+                }
                 self.repair(repair).await.map_err(|failed| failed.error)?;
                 return Ok(INTERVAL);
             }
@@ -100,6 +103,9 @@ impl Healer<'_> {
         let state = format!("{event:?}");
         if *shown != state {
             event.show(&self.operation)?;
+            if let HealEvent::Healthy = event {
+                self.show_lost_volumes().await?;
+            }
             *shown = state;
         }
         // A repair can bring room back. A node that is given up must not end the scaling, although its repair is tried again and again.

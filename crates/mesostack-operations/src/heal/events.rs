@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mesostack_cluster::scaling::Verdict;
 use mesostack_config::NodeName;
+use mesostack_node::Problem;
 use serde::Serialize;
 
 use super::Repair;
@@ -29,6 +30,8 @@ pub(super) enum HealEvent<'a> {
     Failed { error: &'a str },
     /// Nodes for which no repair is left.
     GivenUp { nodes: &'a BTreeMap<NodeName, String> },
+    /// Persistent volumes that no repair brings back.
+    LostVolumes { volumes: &'a [Problem] },
     /// The cluster is healthy.
     Healthy,
 }
@@ -44,6 +47,10 @@ impl HealEvent<'_> {
             Self::Refused { repair, reason } => format!("refused: {repair}\n  {reason}"),
             Self::Failed { error } => format!("failed: {error}"),
             Self::GivenUp { nodes } => given_up_text(nodes),
+            Self::LostVolumes { volumes } => {
+                Vec::from_iter(volumes.iter().map(|volume| format!("{volume}. Next: {}", volume.remedy())))
+                    .join("\n")
+            }
             Self::Healthy => "the cluster is healthy".to_owned(),
         }
     }

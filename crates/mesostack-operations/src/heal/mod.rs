@@ -15,6 +15,7 @@ mod healer;
 mod history;
 mod image;
 mod known_exits;
+mod lost_volumes;
 mod node_faults;
 mod once;
 mod refused_advice;

@@ -13,6 +13,7 @@ use super::{
     Case, Healer, Next, NodeFault, Repair,
     events::HealEvent,
     healer::Examination,
+    lost_volumes::can_list_volumes,
     repair::{Failed, limited_to, plan_repair},
     steps,
 };
@@ -45,6 +46,8 @@ pub struct HealPreview {
     pub disks_to_restore: Vec<Problem>,
     /// The decision for each range, which only a watching run carries out.
     pub scaling: Vec<Verdict>,
+    /// The persistent volumes that no repair brings back.
+    pub lost_volumes: Vec<Problem>,
 }
 
 /// The end of a run.
@@ -85,10 +88,18 @@ impl Healer<'_> {
         }
         let differences = differences.into_iter().collect::<Option<Vec<_>>>().map(|texts| texts.concat());
         let differs_from_file = Self::differs_from_file(whole, &finding.faults);
+        let lost_volumes =
+            if can_list_volumes(&finding.status) { self.lost_volumes().await } else { Vec::new() };
         let Status { problems, healthy, .. } = finding.status;
         let overview = HealOverview { repairs, given_up, problems, differs_from_file, healthy };
         let scaling = self.decide_size().await?.verdicts;
-        Ok(HealPreview { overview, differences, disks_to_restore: finding.disks_to_restore, scaling })
+        Ok(HealPreview {
+            overview,
+            differences,
+            disks_to_restore: finding.disks_to_restore,
+            scaling,
+            lost_volumes,
+        })
     }
 
     /// Makes repairs until the cluster is healthy or nothing more can be done.

@@ -42,7 +42,7 @@ use super::{
 };
 
 pub use self::{
-    app::{AppAction, AppRequest, ReplacedData, RestoredApp, SavedData, restore_app},
+    app::{AppAction, AppRequest, NotReady, ReplacedData, RestoredApp, SavedData, restore_app},
     applications::{Sent, restore_applications},
     cluster::{needs_creation, restore_cluster},
     disk::{RestoredDisk, restore_data_disk},

@@ -11,7 +11,7 @@ use mesos::Instance;
 use mesostack_cluster::Observed;
 use mesostack_config::lengthened;
 use mesostack_messages::{UserError, events::Steps};
-use mesostack_node::{NodeEndpoint, Nodes, Unit, Workloads};
+use mesostack_node::{NodeEndpoint, Nodes, Stability, Unit, Workloads};
 use miette::Result;
 use tokio::time::Instant;
 
@@ -53,10 +53,13 @@ pub(super) async fn await_applications(
     let waiting = async {
         let mut late = Vec::from_iter(ids.iter().cloned());
         let mut has_restarted = false;
+        let mut stability = Stability::default();
         while began.elapsed() < lengthened(operation.desired.spec.deadlines.health) {
             let workloads = operation.cancellable(OBSERVE_TIMEOUT, nodes.workloads(&masters).map(Ok)).await?;
+            let instances =
+                workloads.as_ref().map(|workloads| instances_of(workloads, ids, host)).unwrap_or_default();
             if let Some(awaited) = workloads.and_then(|workloads| awaited(workloads, ids, host)) {
-                if awaited.is_empty() {
+                if stability.observe(&instances, awaited.is_empty(), Instant::now()) {
                     return Ok(());
                 }
                 if awaited.iter().any(AwaitedApplication::needs_reconciliation)
@@ -65,7 +68,9 @@ pub(super) async fn await_applications(
                 {
                     has_restarted = restart_leading_marathon(&*nodes, &masters).await;
                 }
-                late = awaited.into_iter().map(|application| application.id).collect();
+                if !awaited.is_empty() {
+                    late = awaited.into_iter().map(|application| application.id).collect();
+                }
             }
             operation.pause(POLL_INTERVAL).await?;
         }
@@ -80,6 +85,14 @@ pub(super) async fn await_applications(
             Steps { phase: "restore", listener }.run(STEP, waiting.boxed_local(), |()| None).await
         })
         .await
+}
+
+/// Lists the instances with volumes of these applications, on one host or on all hosts.
+fn instances_of(workloads: &Workloads, ids: &BTreeSet<String>, host: Option<&str>) -> Vec<Instance> {
+    let specs =
+        workloads.run_specs.iter().flatten().filter(|spec| spec.needs.is_resident && ids.contains(&spec.id));
+    let instances = specs.flat_map(|spec| &spec.instances);
+    instances.filter(|instance| host.is_none_or(|host| instance.host == host)).cloned().collect()
 }
 
 /// Restarts the leading Marathon, so that the next leader asks Mesos for its tasks. Returns true after a restart.

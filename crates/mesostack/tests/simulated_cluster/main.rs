@@ -73,6 +73,7 @@ mod root_disks;
 mod routed_ports;
 mod running_jobs;
 mod sample;
+mod saved_volumes;
 mod scaling;
 mod scheduler;
 #[cfg(test)]

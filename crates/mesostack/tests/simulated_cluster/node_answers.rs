@@ -175,9 +175,14 @@ impl Masters for FakeNodes {
         sleep(ROUND_TRIP).await;
         let applications = Arc::clone(&self.applications);
         let residents = Arc::clone(&self.residents);
+        let volumes = self.volumes.lock().expect("no panic").as_tasks();
         let connect = scripted(move |_, request| {
             let of_residents = residents.lock().expect("no panic").answer(&request);
-            of_residents.unwrap_or_else(|| applications.lock().expect("no panic").answer(&request))
+            let of_volumes = volumes.as_ref().filter(|_| request.uri().path() == "/v2/tasks");
+            let of_volumes = of_volumes.map(|tasks| Response::new(tasks.to_string()));
+            of_residents
+                .or(of_volumes)
+                .unwrap_or_else(|| applications.lock().expect("no panic").answer(&request))
         });
         let runs = masters.iter().any(|at| self.disk(at).runs("marathon"));
         runs.then(|| Marathon::new(connect, Address::new("marathon.invalid", 8080)))

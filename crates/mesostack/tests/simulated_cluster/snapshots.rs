@@ -93,7 +93,7 @@ impl TestCluster {
         let (_, desired, mut observed) = self.plan(&self.client(), file).await;
         observed.read_snapshots(&self.client()).await.expect("a list");
         let inventory = Inventory { desired: &desired, observed: &observed };
-        let remark = inventory.volumes_without_snapshots(&*self.nodes).await;
+        let remark = mesostack_operations::no_snapshots_note(&self.saved_volumes(file).await);
         inventory.overdue_snapshots().iter().map(ToString::to_string).chain(remark).collect()
     }
 }
@@ -191,7 +191,8 @@ async fn status_names_overdue_snapshots_and_volumes_without_any() {
     assert_eq!(cluster.findings(&file_with_disks(2)).await, [""; 0]);
     cluster.create_volume(DATABASE);
     assert!(
-        cluster.findings(&file_with_disks(2)).await[0].contains("volumes on mesos-agent-2 have no snapshots")
+        cluster.findings(&file_with_disks(2)).await[0]
+            .contains("volumes of /shop/db on mesos-agent-2 have no snapshots")
     );
     cluster.apply(file).await;
     for _ in 0..3 {

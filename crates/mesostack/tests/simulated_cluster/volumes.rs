@@ -5,10 +5,12 @@ use std::{collections::BTreeSet, net::Ipv4Addr, sync::MutexGuard, time::Duration
 use cloudstack::{JobLength, resource::StopVirtualMachine};
 use mesos::{Address, AgentVolumes, DefinitionKind, LocalVolume, RegisteredAgent};
 use mesostack_cluster::{
-    Desired, Observed, Plan, SavedPlan, StepError, Unfinished, apply, inspect, lease::Lease, plan_destruction,
+    Desired, Observed, PersistentVolume, Plan, SavedPlan, StepError, Unfinished, apply, inspect,
+    lease::Lease, plan_destruction,
 };
 use mesostack_node::FrameworkVolumes;
 use mesostack_operations::stop::stop;
+use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
@@ -29,7 +31,7 @@ pub(crate) struct Volumes {
     all: Vec<(String, Ipv4Addr, &'static str)>,
     /// Agents that the leading master does not list.
     unregistered: BTreeSet<String>,
-    marathon_is_silent: bool,
+    pub(crate) marathon_is_silent: bool,
     /// The volumes of a restored disk, if they differ from Marathon's volumes.
     pub(crate) restored: Option<Vec<String>>,
     /// Set if the agents do not tell the volumes of restored disks.
@@ -68,6 +70,15 @@ impl Volumes {
             own.map(|(agent, _, id)| LocalVolume { id: (*id).to_owned(), host: format!("mesos-{agent}") });
         let marathon = (!self.marathon_is_silent).then(|| own.collect());
         FrameworkVolumes { marathon, unknown: self.other_frameworks.clone() }
+    }
+
+    /// Returns Marathon's reply to `/v2/tasks`.
+    pub(crate) fn as_tasks(&self) -> Option<Value> {
+        let tasks = self.of_frameworks().marathon?.into_iter().map(|LocalVolume { id, host }| {
+            let application = PersistentVolume::new(&host, &id).application;
+            json!({ "id": "task", "appId": application.unwrap_or_default(), "host": host, "localVolumes": [{ "persistenceId": id }] })
+        });
+        Some(json!({ "tasks": Vec::from_iter(tasks) }))
     }
 
     pub(crate) fn drain(&mut self, agent: &str) {

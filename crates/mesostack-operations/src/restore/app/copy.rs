@@ -14,7 +14,7 @@ use mesostack_messages::{
     UserError,
     events::{Event, Steps, Work},
 };
-use mesostack_node::{RestoreFolder, VolumeChange};
+use mesostack_node::{RestoreFolder, SavedFolder, VolumeChange};
 use miette::Result;
 use tokio::time::sleep;
 
@@ -22,7 +22,7 @@ use super::{
     choice::{self, AgentSnapshot, SavedInstance, Transfer, by_instance, volume_sizes},
     cluster::{Cluster, agents_of, with_steps},
     marathon::Application,
-    overview::Overview,
+    overview::{Overview, OwnerChange},
     refusal::Refused,
     request::SavedData,
 };
@@ -53,8 +53,8 @@ pub(super) struct CopyPlan<'a> {
 #[derive(Default)]
 struct Found {
     instances: Vec<SavedInstance>,
-    /// The sizes in bytes, by the ids of the saved volumes.
-    sizes: BTreeMap<String, u64>,
+    /// The folders, by the ids of the saved volumes.
+    folders: BTreeMap<String, SavedFolder>,
 }
 
 impl<'a> CopyPlan<'a> {
@@ -84,7 +84,12 @@ impl<'a> CopyPlan<'a> {
             return Err(Refused::NotDeployed { application: target.to_owned() }.into());
         }
         for agent in agents_of(&volumes) {
-            cluster.work_directory(&agent, target).await?;
+            let owners = cluster.work_directory(&agent, target).await?.owners;
+            if let Some(lost) = volumes.iter().find(|one| one.agent == agent && !owners.contains_key(&one.id))
+            {
+                return Err(Refused::VolumeLost { volume: lost.clone() }.into());
+            }
+            cluster.check_takes_disks(&agent).await?;
         }
         let original = cluster.find_application(&saved.application).await?;
         let present = original.map(|original| original.volumes).unwrap_or_default();
@@ -163,14 +168,22 @@ impl<'a> CopyPlan<'a> {
         application.check()?;
         let transfers = choice::transfers(self.saved, &found.instances, &application.volumes)?;
         check_room(cluster, &application, &transfers, &found).await?;
-        if transfers != self.expected && !confirm_found(cluster, &application, &transfers, &found).await? {
+        let owner_changes = owner_changes(cluster, self.target, &transfers, &found).await?;
+        let is_as_shown = transfers == self.expected && owner_changes.is_empty();
+        if !is_as_shown && !confirm_found(cluster, &application, &transfers, &owner_changes, &found).await? {
             return Ok(None);
         }
         for (done, transfer) in transfers.iter().enumerate() {
             let needed = transfers[done..].iter().map(|later| later.snapshot.id.clone()).collect();
             let disk = cluster.attach(confirmed, &transfer.snapshot, &transfer.to.agent, &needed).await?;
-            let copy = VolumeCopy { run, disk: &disk, transfer, bytes: found.sizes[&transfer.from.id] };
+            let copy =
+                VolumeCopy { run, disk: &disk, transfer, bytes: found.folders[&transfer.from.id].bytes };
             with_steps(confirmed, async |steps| copy.run(cluster, steps).await).await?;
+        }
+        for OwnerChange { volume, .. } in &owner_changes {
+            cluster
+                .change_volumes(&volume.agent, VolumeChange::ChangeOwner { run, volume: &volume.id })
+                .await?;
         }
         cluster.release_disks(confirmed, &BTreeSet::new()).await?;
         Ok(Some(transfers))
@@ -193,7 +206,7 @@ impl<'a> CopyPlan<'a> {
                 // Another framework can have chosen an id with the same start.
                 if volume.application.is_some() {
                     volumes.push(volume);
-                    found.sizes.insert(folder.volume, folder.bytes);
+                    found.folders.insert(folder.volume.clone(), folder);
                 }
             }
             if volumes.is_empty() {
@@ -212,8 +225,13 @@ impl<'a> CopyPlan<'a> {
         agents.sort_by_key(|agent| agent != owner);
         let mut failure = Refused::AgentAway { agent: owner.to_owned() }.into();
         for agent in agents {
-            match cluster.work_directory(&agent, self.target).await {
-                Ok(_) => return Ok(agent),
+            let checking = async {
+                cluster.work_directory(&agent, self.target).await?;
+                // The agents with volumes were checked before the question.
+                if self.volumes.is_empty() { cluster.check_takes_disks(&agent).await } else { Ok(()) }
+            };
+            match checking.await {
+                Ok(()) => return Ok(agent),
                 Err(error) => failure = error,
             }
         }
@@ -249,7 +267,7 @@ async fn check_room(
     let sizes_mib = volume_sizes(&definition);
     let mut bytes_by_agent = BTreeMap::<&str, u64>::new();
     for Transfer { from, to, .. } in transfers {
-        let bytes = found.sizes[&from.id];
+        let bytes = found.folders[&from.id].bytes;
         *bytes_by_agent.entry(&to.agent).or_default() += bytes;
         let needed_mib = bytes.div_ceil(MIB);
         if let Some(&size_mib) = to.name().and_then(|name| sizes_mib.get(name))
@@ -269,17 +287,38 @@ async fn check_room(
     Ok(())
 }
 
+/// Lists the volumes whose saved files belong to another user than the present task. Mesos gives a task only its volume's top folder.
+async fn owner_changes(
+    cluster: &Cluster<'_>,
+    id: &str,
+    transfers: &[Transfer],
+    found: &Found,
+) -> Result<Vec<OwnerChange>> {
+    let mut changes = Vec::new();
+    for transfer in transfers {
+        let from = found.folders[&transfer.from.id].owner.clone();
+        let to = cluster.work_directory(&transfer.to.agent, id).await?.owners.remove(&transfer.to.id);
+        // A task of root can read all files, and may have given them to a user of its container.
+        if let Some(to) = to.filter(|to| *to != from && to != "root") {
+            changes.push(OwnerChange { volume: transfer.to.clone(), from, to });
+        }
+    }
+    Ok(changes)
+}
+
 /// Shows which data goes where, and asks the user. The first question could not say that, or has said something else.
 async fn confirm_found(
     cluster: &Cluster<'_>,
     application: &Application,
     transfers: &[Transfer],
+    owner_changes: &[OwnerChange],
     found: &Found,
 ) -> Result<bool> {
     let saved = found.instances.iter().flat_map(|instance| &instance.volumes);
     let overview = Overview {
         application: &application.spec.id,
         transfers,
+        owner_changes,
         unchanged: application
             .volumes
             .iter()

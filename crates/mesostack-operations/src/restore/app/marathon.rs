@@ -76,6 +76,11 @@ impl Application {
         ready >= self.spec.wanted as usize && self.deployed_with.is_empty()
     }
 
+    /// Counts the tasks that Marathon has ever launched on the present volumes.
+    pub(super) fn launches(&self) -> usize {
+        self.spec.instances.iter().map(|instance| instance.launches as usize).sum()
+    }
+
     pub(super) fn has_all_volumes(&self) -> bool {
         by_instance(&self.volumes).len() >= self.spec.wanted as usize
     }
@@ -167,12 +172,12 @@ impl Cluster<'_> {
     pub(super) async fn await_application(
         &self,
         id: &str,
-        is_done: fn(&Application) -> bool,
+        mut is_done: impl FnMut(&Application) -> bool,
     ) -> Result<Option<Application>> {
         let deadline = self.operation.time_budget.step_deadline(self.desired.spec.deadlines.health);
         loop {
             let application = self.application(id).await;
-            if application.as_ref().is_ok_and(is_done) {
+            if application.as_ref().is_ok_and(&mut is_done) {
                 return application.map(Some);
             }
             if Instant::now() >= deadline {

@@ -8,6 +8,7 @@
 //! A run that ends before the second record has changed no volume, and the next run begins again. After the second record, all
 //! copies are complete, and the next run finishes the restore. So an application never gets half-copied data.
 
+mod attachment;
 mod choice;
 mod cluster;
 mod copy;
@@ -35,6 +36,7 @@ use self::{
 pub use self::{
     replaced::ReplacedData,
     request::{AppAction, AppRequest, SavedData},
+    switch::NotReady,
 };
 use crate::{
     Operation, Planned,

@@ -23,6 +23,7 @@ pub(super) struct Overview<'a> {
     /// True if a backup was named, but Marathon still has the application.
     pub(super) keeps_definition: bool,
     pub(super) transfers: &'a [Transfer],
+    pub(super) owner_changes: &'a [OwnerChange],
     /// The application's volumes that keep their data.
     pub(super) unchanged: Vec<&'a PersistentVolume>,
     /// The saved volumes whose data goes nowhere.
@@ -34,6 +35,14 @@ pub(super) struct Overview<'a> {
     pub(super) finishes: Option<&'a str>,
     /// True if the temporary disks and the copies of an interrupted restore are removed.
     pub(super) removes_leftovers: bool,
+}
+
+/// A volume whose restored files get another owner. Users are names, or numbers that the agent has no names for.
+#[derive(Debug, Serialize)]
+pub(super) struct OwnerChange {
+    pub(super) volume: PersistentVolume,
+    pub(super) from: String,
+    pub(super) to: String,
 }
 
 impl Overview<'_> {
@@ -94,6 +103,12 @@ impl fmt::Display for Overview<'_> {
                 writeln!(f, "  ~ the {to} gets the data that the {from} had at {}", snapshot.time())?;
                 writeln!(f, "      from {} to {}", from.id.escape_debug(), to.id.escape_debug())?;
             }
+        }
+        for OwnerChange { volume, from, to } in self.owner_changes {
+            writeln!(
+                f,
+                "  ~ in the {volume}, the saved files of the user {from} get the task's present user {to}"
+            )?;
         }
         for volume in &self.unchanged {
             writeln!(f, "  ! the {volume} keeps its present data")?;

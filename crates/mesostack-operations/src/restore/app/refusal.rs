@@ -61,6 +61,26 @@ pub(super) enum Refused {
     ))]
     AgentAway { agent: String },
 
+    #[error("the {volume} is lost, so it cannot get any data")]
+    #[diagnostic(help(
+        "`mesostack status` says how its instance gets a new volume, and which snapshot has the data"
+    ))]
+    VolumeLost { volume: PersistentVolume },
+
+    #[error("the machine of {agent} has a VM snapshot, so CloudStack attaches no temporary disk to it")]
+    #[diagnostic(help(
+        "delete that machine's VM snapshots in CloudStack, or use --into with an application on another agent"
+    ))]
+    MachineHasSnapshot { agent: String },
+
+    #[error(
+        "the machine of {agent} has a backup offering, so CloudStack attaches no temporary disk to it, unless the cloud has the setting backup.enable.attach.detach.of.volumes"
+    )]
+    #[diagnostic(help(
+        "if the cloud has that setting, run the command without --yes. Otherwise remove the machine from its backup offering, or use --into with an application on another agent"
+    ))]
+    MachineHasBackups { agent: String },
+
     #[error("the account's role may not list snapshots")]
     #[diagnostic(help("ask the cloud's administrator to allow listSnapshots"))]
     SnapshotsForbidden,

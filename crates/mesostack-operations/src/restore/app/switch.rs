@@ -5,8 +5,9 @@
 use futures::{FutureExt, future::try_join_all};
 use mesostack_cluster::{AppRestore, PersistentVolume, VolumeSwitch};
 use mesostack_messages::events::Steps;
-use mesostack_node::VolumeChange;
+use mesostack_node::{MAX_TASK_FAILURES, Stability, VolumeChange};
 use miette::{Diagnostic, Result};
+use tokio::time::Instant;
 
 use super::{
     cluster::{Cluster, agents_of, with_steps},
@@ -38,12 +39,16 @@ enum Failure {
         "`mesostack apps show {application}` shows the tasks. With one more instance, Marathon uses the restored volume too"
     ))]
     NewVolume { application: String },
+}
 
-    #[error("{application} has got the data, but its tasks are not ready")]
-    #[diagnostic(help(
-        "`mesostack apps logs {application}` may say why. `mesostack restore --app {application} --undo {run}` puts the earlier data back"
-    ))]
-    NotReady { application: String, run: String },
+/// A finished restore after which the application does not run.
+#[derive(Debug, thiserror::Error, Diagnostic)]
+#[error("{application} has got the data, but its tasks are not ready")]
+#[diagnostic(help("`mesostack restore --app {application} --undo {run}` puts the earlier data back"))]
+pub struct NotReady {
+    pub application: String,
+    /// The id of the restore.
+    pub run: String,
 }
 
 /// Finishes a restore whose copies are complete, and removes its record. Returns the volumes that have got other data.
@@ -75,7 +80,7 @@ pub(super) async fn finish(
     cluster.end_record(confirmed).await?;
 
     let Some(Application { mut volumes, .. }) = ready else {
-        return Err(Failure::NotReady { application, run: restore.run.clone() }.into());
+        return Err(NotReady { application, run: restore.run.clone() }.into());
     };
     if volumes.iter().any(|volume| !before.volumes.contains(volume)) {
         return Err(Failure::NewVolume { application }.into());
@@ -116,11 +121,19 @@ async fn stop(cluster: &Cluster<'_>, id: &str) -> Result<()> {
     }
 }
 
-/// Gives the application its instances back, unless it has some. Returns `None` if the tasks do not become ready.
+/// Gives the application its instances back, unless it has some. Returns `None` if the tasks do not stay ready.
 async fn start(cluster: &Cluster<'_>, id: &str, instances: u32) -> Result<Option<Application>> {
     let application = cluster.application(id).await?;
     if application.spec.wanted == 0 {
         cluster.scale(&application, instances).await?;
     }
-    cluster.await_application(id, Application::is_ready).await
+    let too_many_launches = application.launches() + instances as usize + MAX_TASK_FAILURES;
+    let mut stability = Stability::default();
+    let mut is_stable = false;
+    let has_ended = |now: &Application| {
+        is_stable = stability.observe(&now.spec.instances, now.is_ready(), Instant::now());
+        is_stable || now.launches() >= too_many_launches
+    };
+    let last = cluster.await_application(id, has_ended).await?;
+    Ok(last.filter(|_| is_stable))
 }

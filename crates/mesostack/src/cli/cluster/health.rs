@@ -4,7 +4,7 @@ use std::{borrow::Cow, collections::BTreeMap, time::Duration};
 
 use futures::future::join_all;
 use mesostack_cluster::{
-    Observed,
+    JudgedVolume, Observed,
     scaling::{Decision, Situation, Verdict, decide},
 };
 use mesostack_config::lengthened;
@@ -15,7 +15,7 @@ use mesostack_node::{
 use mesostack_operations::{
     Inventory, KnownCloud, NodeImage,
     heal::explain_refused_advice,
-    image_problem, read_snapshot_health,
+    image_problem, no_snapshots_note, read_snapshot_health,
     strict::{Strictness, Unchecked},
 };
 use serde::Serialize;
@@ -100,8 +100,8 @@ struct KnownConditions {
     stopped: Vec<Problem>,
     /// Nodes that lack a change of the logins or secrets.
     missed: Vec<Problem>,
-    /// The remark on persistent volumes without snapshots.
-    unprotected: Option<String>,
+    /// `None` if Mesos or Marathon has not listed the persistent volumes.
+    volumes: Option<Vec<JudgedVolume>>,
     read_at: Instant,
 }
 
@@ -270,7 +270,7 @@ impl<'a> HealthReader<'a> {
         silent.retain(|name| refusing.iter().all(|problem| problem.node.as_ref() != Some(name)));
         let warnings = self.warnings(inventory, &status, &conditions, refusing, &ingress);
         let mut notes = observed.masters_on_one_host(name);
-        notes.extend(conditions.unprotected.clone());
+        notes.extend(conditions.volumes.as_deref().and_then(no_snapshots_note));
         notes.extend(inventory.notes_on_restores());
         if expects_ingress || ingress.iter().any(|report| !report.is_absent()) {
             notes.extend(node::ingress_remarks(&ingress));
@@ -281,6 +281,9 @@ impl<'a> HealthReader<'a> {
             unchecked.extend(
                 conditions.storage.silent.iter().map(|node| Unchecked::Storage { node: node.clone() }),
             );
+            if conditions.volumes.is_none() && inventory.can_leave_volumes_out() {
+                unchecked.push(Unchecked::Volumes);
+            }
             unchecked.extend(exiting.silent.iter().map(|node| Unchecked::Exits { node: node.clone() }));
         }
         let unread =
@@ -294,10 +297,13 @@ impl<'a> HealthReader<'a> {
             notes.push(format!("the cloud could not be asked again, so machines may have changed: {error}"));
             unchecked.push(Unchecked::Cloud);
         }
-        // The next reading asks again for a certificate or a disk that is unknown.
-        let is_complete = !unchecked
-            .iter()
-            .any(|check| matches!(check, Unchecked::GatewayCertificate { .. } | Unchecked::Storage { .. }));
+        // The next reading asks again for a certificate, a disk or a volume that is unknown.
+        let is_complete = !unchecked.iter().any(|check| {
+            matches!(
+                check,
+                Unchecked::GatewayCertificate { .. } | Unchecked::Storage { .. } | Unchecked::Volumes
+            )
+        });
         self.conditions = is_complete.then_some(conditions);
         let mut report = HealthReport { unchecked, ..HealthReport::new(status, failing, warnings, notes) };
         inventory.explain_refused_remedies(&mut report.advice);
@@ -324,6 +330,7 @@ impl<'a> HealthReader<'a> {
         warnings.extend(conditions.missed.clone());
         warnings.extend(node::certificate_problems(ingress, now));
         warnings.extend(inventory.overdue_snapshots());
+        warnings.extend(conditions.volumes.iter().flatten().filter_map(JudgedVolume::problem));
         warnings.extend(inventory.unfinished_app_restore());
         warnings.extend(self.images.iter().filter_map(|image| image.age_problem(now)));
         warnings.extend(image_problem(inventory.desired.cluster(), inventory.observed));
@@ -370,14 +377,16 @@ async fn read_conditions(
     endpoints: &[NodeEndpoint],
     deadline: Instant,
 ) -> KnownConditions {
-    let (all, storage, stopped, missed, unprotected) = tokio::join!(
+    let volumes_timeout =
+        if inventory.can_leave_volumes_out() { APPLICATIONS_TIMEOUT } else { REMARK_TIMEOUT };
+    let (all, storage, stopped, missed, volumes) = tokio::join!(
         node::conditions(nodes, endpoints, deadline),
         node::storage(nodes, &inventory.desired.spec, endpoints, deadline),
         node::stopped_services(nodes, endpoints, deadline),
         inventory.outdated_secrets(nodes, deadline),
         timeout_at(
-            deadline.min(Instant::now() + lengthened(REMARK_TIMEOUT)),
-            inventory.volumes_without_snapshots(nodes)
+            deadline.min(Instant::now() + lengthened(volumes_timeout)),
+            inventory.saved_volumes(nodes)
         )
     );
     let is_silent = |at: &&NodeEndpoint| !all.iter().any(|one| one.node == at.node.name());
@@ -388,7 +397,7 @@ async fn read_conditions(
         storage,
         stopped,
         missed,
-        unprotected: unprotected.ok().flatten(),
+        volumes: volumes.ok().flatten(),
         read_at: Instant::now(),
     }
 }

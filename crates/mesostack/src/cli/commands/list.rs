@@ -75,6 +75,12 @@ async fn other_tables(client: &Client, zone: Option<String>) -> miette::Result<V
     if !disks.is_empty() {
         tables.push(format!("kept data disks:\n{}", disk_table(&disks)));
     }
+    for name in inventory::temporary_disks(client).await.context("could not list the data disks")? {
+        tables.push(format!(
+            "{} is the temporary disk of a restore. If that restore was interrupted, `mesostack restore --app ID --cancel` deletes the disk",
+            name.escape_debug()
+        ));
+    }
     let snapshots = inventory::judged_snapshots(client).await.context("could not list the snapshots")?;
     if !snapshots.is_empty() {
         tables.push(format!("snapshots of data disks:\n{}", snapshot_table(&snapshots)));

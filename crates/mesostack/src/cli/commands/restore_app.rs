@@ -1,8 +1,11 @@
 //! `mesostack restore --app`: turns the options into a request, and prints the result.
 
 use mesostack_messages::counted;
-use mesostack_operations::restore::{AppAction, AppRequest, RestoredApp, SavedData, restore_app};
+use mesostack_operations::restore::{AppAction, AppRequest, NotReady, RestoredApp, SavedData, restore_app};
+use miette::Diagnostic;
+use serde_json::json;
 
+use super::apps::failed_task::{Explanation, explain_application};
 use crate::cli::{arguments::Restore, cluster::backup_keys, run::Run, terminal::Terminal, usage::exit::Exit};
 
 pub(super) async fn restore(run: &Run, application: &str, arguments: &Restore) -> miette::Result<Exit> {
@@ -29,11 +32,26 @@ pub(super) async fn restore(run: &Run, application: &str, arguments: &Restore) -
     let target = mesostack_apps::absolute(options.into.as_deref().unwrap_or(application));
     let request = AppRequest { target, action };
     let terminal = Terminal::open(run, arguments.options).await?;
-    let Some(restored) = restore_app(&terminal.operation("restore"), &request).await? else {
-        return Ok(run.unconfirmed());
+    let restored = match restore_app(&terminal.operation("restore"), &request).await {
+        Ok(Some(restored)) => restored,
+        Ok(None) => return Ok(run.unconfirmed()),
+        Err(error) => return Box::pin(report_not_ready(run, error.downcast()?)).await,
     };
     run.print_result(&restored, || text(&request.action, &restored))?;
     Ok(Exit::Done)
+}
+
+/// Prints why the application does not run on the restored data, and the undo.
+async fn report_not_ready(run: &Run, failure: NotReady) -> miette::Result<Exit> {
+    let Explanation { text, stderr } =
+        explain_application(run, &failure.application).await.unwrap_or_default();
+    let undo = failure.help().map(|help| help.to_string()).unwrap_or_default();
+    let message = format!("{failure}. {undo}");
+    let result = json!({
+        "application": failure.application, "restore": failure.run, "healthy": false, "message": message, "stderr": stderr,
+    });
+    run.print_result(&result, || text + &message)?;
+    Ok(Exit::Unhealthy)
 }
 
 fn text(action: &AppAction<'_>, restored: &RestoredApp) -> String {

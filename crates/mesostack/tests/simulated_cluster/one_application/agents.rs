@@ -13,6 +13,7 @@ use tokio::time::{Instant, sleep};
 use super::disks::{Folders, NextData, Place};
 use crate::nodes::{FakeNodes, unhealthy_error};
 
+const FIRST_USER: &str = "shop";
 const ROUND_TRIP: Duration = Duration::from_millis(100);
 const COPY_TIME: Duration = Duration::from_secs(9);
 const VOLUME_BYTES: u64 = 50 << 20;
@@ -87,9 +88,11 @@ impl VolumeFiles for FakeNodes {
         sleep(ROUND_TRIP).await;
         // A full disk has room for the copy, but not for the reserve.
         let free_bytes = if self.residents().disks.are_full { VOLUME_BYTES } else { DISK_BYTES / 2 };
+        let owner = self.residents().later_user.unwrap_or(FIRST_USER);
         self.on_data_disk(at, |folders| WorkDirectory {
             free_bytes,
             total_bytes: DISK_BYTES,
+            owners: folders.volumes.keys().map(|id| (id.clone(), owner.to_owned())).collect(),
             copies: listed(&folders.copies, prefix),
             replaced: listed(&folders.replaced, prefix),
         })
@@ -105,7 +108,7 @@ impl VolumeFiles for FakeNodes {
         let volumes = self.read_temporary_disk(at, disk).await.into_keys();
         Ok(volumes
             .filter(|id| id.starts_with(prefix))
-            .map(|volume| SavedFolder { volume, bytes: VOLUME_BYTES })
+            .map(|volume| SavedFolder { volume, bytes: VOLUME_BYTES, owner: FIRST_USER.to_owned() })
             .collect())
     }
 
@@ -125,6 +128,7 @@ impl VolumeFiles for FakeNodes {
                 self.residents().disks.expecting.insert(host(at));
             }
             VolumeChange::EndReading => {}
+            VolumeChange::ChangeOwner { .. } => self.residents().owner_changes += 1,
             VolumeChange::ForgetDisk => {
                 self.residents().disks.expecting.remove(&host(at));
             }

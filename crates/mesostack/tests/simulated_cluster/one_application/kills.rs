@@ -170,3 +170,11 @@ async fn a_reinstalled_agent_does_not_boot_with_the_temporary_disk_of_a_killed_r
     attached.retain(|disk| disk.virtual_machine_id == machine);
     assert_eq!(Vec::from_iter(attached.iter().map(|disk| disk.name.as_str())), ["mesos-agent-2-data"]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn list_names_the_temporary_disk_of_a_killed_restore() {
+    let cluster = shop().await;
+    kill_when(&cluster, is_half_copied).await;
+    let names = mesostack_cluster::inventory::temporary_disks(&cluster.client()).await.expect("a list");
+    assert!(matches!(&names[..], [name] if name.starts_with("mesos-temporary-")), "{names:?}");
+}

@@ -23,6 +23,9 @@ pub(crate) struct Residents {
     pub(crate) cloud: Option<Client>,
     pub(crate) disks: Disks,
     pub(super) applications: BTreeMap<String, Resident>,
+    /// The user whom the tasks have got after the snapshots.
+    pub(super) later_user: Option<&'static str>,
+    pub(super) owner_changes: usize,
     clock: Option<Clock>,
     created_volumes: i128,
 }
@@ -40,6 +43,8 @@ pub(super) struct Resident {
     instances: Vec<Vec<PersistentVolume>>,
     deployment_ends: Instant,
     pub(super) stops: usize,
+    /// True if each task ends after two seconds.
+    pub(super) keeps_exiting: bool,
 }
 
 /// Returns a definition whose volumes have 100 MiB each.
@@ -67,7 +72,11 @@ impl Resident {
     fn tasks(&self) -> Vec<Value> {
         let tasks = self.instances.iter().map(|volumes| {
             let ids = Vec::from_iter(volumes.iter().map(|volume| json!({ "persistenceId": volume.id })));
-            json!({ "id": volumes[0].id, "host": volumes[0].agent, "state": self.task_state(), "localVolumes": ids })
+            let exits = if self.keeps_exiting { self.deployment_ends.elapsed().as_secs() / 2 } else { 0 };
+            json!({
+                "id": format!("{}.{}", volumes[0].id, exits + 1), "appId": self.definition["id"],
+                "host": volumes[0].agent, "state": self.task_state(), "localVolumes": ids,
+            })
         });
         tasks.collect()
     }
@@ -99,8 +108,13 @@ impl Residents {
             instances.push(names.map(|name| self.create_volume(host, &id, name)).collect());
         }
         assert_eq!(definition["instances"], hosts.len());
-        let resident =
-            Resident { definition, instances, deployment_ends: Instant::now() + DEPLOYMENT, stops: 0 };
+        let resident = Resident {
+            definition,
+            instances,
+            deployment_ends: Instant::now() + DEPLOYMENT,
+            stops: 0,
+            keeps_exiting: false,
+        };
         assert!(self.applications.insert(id, resident).is_none(), "an application is deployed twice");
     }
 
@@ -111,14 +125,18 @@ impl Residents {
         let hex = format!("{:015x}", UNIX_EPOCH + now.as_nanosecond() / 100 + self.created_volumes);
         let prefix = PersistentVolume::id_prefix(application);
         let id = format!("{prefix}{name}#{}-{}-1{}-ba20-0200000002ab", &hex[7..], &hex[3..7], &hex[..3]);
-        self.disks.of_agent(host).expect("a disk").volumes.insert(id.clone(), String::new());
+        if let Some(data_disk) = self.disks.of_agent(host) {
+            data_disk.volumes.insert(id.clone(), String::new());
+        }
         PersistentVolume::new(host, &id)
     }
 
     /// Removes an application, and destroys its volumes.
-    pub(super) fn remove(&mut self, id: &str) {
+    pub(crate) fn remove(&mut self, id: &str) {
         for volume in self.volumes(id) {
-            self.disks.of_agent(&volume.agent).expect("a disk").volumes.remove(&volume.id);
+            if let Some(data_disk) = self.disks.of_agent(&volume.agent) {
+                data_disk.volumes.remove(&volume.id);
+            }
         }
         self.applications.remove(id);
     }

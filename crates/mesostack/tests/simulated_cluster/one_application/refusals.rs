@@ -1,6 +1,8 @@
 //! Restores that end before an application stops, and leave nothing behind.
 
-use devcloud::Limits;
+use std::sync::Arc;
+
+use devcloud::{InProcess, Limits};
 use futures::FutureExt;
 use mesostack_operations::{
     restore::{AppAction, AppRequest, SavedData},
@@ -10,7 +12,7 @@ use mesostack_operations::{
 use super::{marathon::definition, shop::*};
 use crate::{
     absent_masters::cut_off, command::TestCommand, data_disks::file_with_disks, limits::changes,
-    test_cluster::TestCluster,
+    rewritten_replies::RewrittenReplies, test_cluster::TestCluster,
 };
 
 async fn assert_refused(cluster: &TestCluster, request: &AppRequest<'_>, words: &str) {
@@ -108,4 +110,37 @@ async fn the_answer_no_after_a_search_removes_the_temporary_disks() {
     assert_eq!(command.questions.take(), ["Search these snapshots?", "Restore these volumes?"]);
     assert_untouched(&cluster, DB);
     assert_no_leftovers(&cluster).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_machine_that_takes_no_disk_is_refused_before_a_disk_is_made() {
+    let cluster = shop().await;
+    let mut with_yes = TestCommand::of(&cluster);
+    with_yes.has_yes = true;
+    for (command, words, cause) in [
+        ("listVMSnapshot", ("{}", r#"{"count":1}"#), "has a VM snapshot"),
+        (
+            "listVirtualMachines",
+            (r#""haenable":false"#, r#""backupofferingid":"1""#),
+            "has a backup offering",
+        ),
+    ] {
+        let transport = RewrittenReplies { zone: InProcess::new(cluster.zone.clone()), command, words };
+        let client = cluster.client_over(Arc::new(transport));
+        let said = run_as(&with_yes, &cluster, client.clone(), &newest(DB)).await.expect_err(cause);
+        assert!(said.contains(cause), "{said}");
+        assert_eq!(changes(&client), [""; 0]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_volume_that_its_disk_lacks_is_refused_before_a_disk_is_made() {
+    let cluster = shop().await;
+    cluster.nodes.residents().disks.of_agent(AGENT).expect("a disk").volumes.clear();
+    let client = cluster.client();
+    let said = run_as(&TestCommand::of(&cluster), &cluster, client.clone(), &newest(DB))
+        .await
+        .expect_err("a refusal");
+    assert!(said.contains("of /shop/db on mesos-agent-2 is lost"), "{said}");
+    assert_eq!(changes(&client), [""; 0]);
 }

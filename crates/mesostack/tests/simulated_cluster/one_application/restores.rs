@@ -123,3 +123,24 @@ async fn an_outdated_file_neither_stops_a_restore_nor_changes_the_cluster() {
         assert_db_has(&cluster, "saved").await;
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_restore_fails_with_its_undo_if_the_tasks_keep_exiting() {
+    let cluster = shop().await;
+    cluster.nodes.residents().applications.get_mut(DB).expect("the database").keeps_exiting = true;
+    let said = try_run(&cluster, &newest(DB)).await.expect_err("tasks that exit");
+    assert!(said.contains("its tasks are not ready") && said.contains("--undo"), "{said}");
+    assert_db_has(&cluster, "saved").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn files_get_the_present_user_after_a_second_question_unless_that_user_is_root() {
+    for (user, changes) in [("shop", 0), ("root", 0), ("bank", 1)] {
+        let cluster = shop().await;
+        cluster.nodes.residents().later_user = Some(user);
+        let command = TestCommand::of(&cluster);
+        run_as(&command, &cluster, cluster.client(), &newest(DB)).await.expect("a restore");
+        assert_eq!(command.questions.take().len(), 1 + changes, "{user}");
+        assert_eq!(cluster.nodes.residents().owner_changes, changes, "{user}");
+    }
+}

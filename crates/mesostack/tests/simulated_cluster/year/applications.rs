@@ -1,8 +1,10 @@
-//! Two applications with persistent volumes on the first agent, and the rules about `restore --app`.
+//! Two applications with persistent volumes on the first agent, and the rules about saved volumes and `restore --app`.
 //!
 //! The applications keep the ids of their volumes for the whole year, also on a new disk.
 
 use std::collections::BTreeSet;
+
+use mesostack_cluster::Saving;
 
 use super::{
     Checked, Rule,
@@ -18,6 +20,8 @@ use crate::one_application::{
 
 /// The agent of the applications.
 pub(super) const AGENT: &str = "agent-1";
+/// An application that has its volume on an agent of the range, on the days with load.
+pub(super) const UPLOADS: &str = "/uploads";
 const HOST: &str = "mesos-agent-1";
 
 fn all_data(folders: &Folders) -> BTreeSet<&String> {
@@ -47,6 +51,35 @@ impl World {
 
     pub(super) fn volume_of(&self, application: &str) -> String {
         self.cluster.nodes.residents().volumes(application).pop().map(|volume| volume.id).unwrap_or_default()
+    }
+
+    /// Checks that each volume is in the snapshot that `status` names, waits on a data disk for its next snapshot, or has a finding.
+    pub(super) async fn check_saved_volumes(&self) -> Checked {
+        let judged = self.cluster.saved_volumes(&self.cron_file.text(&self.cluster.key)).await;
+        let residents = self.cluster.nodes.residents();
+        let has_snapshots = self
+            .cloud
+            .serving_disks()
+            .values()
+            .any(|disk| self.cloud.snapshots.iter().any(|one| one["volumeid"] == *disk));
+        for volume in ["/db", "/copy", UPLOADS].iter().flat_map(|id| residents.volumes(id)) {
+            let found = judged.iter().find(|one| one.volume == volume);
+            let is_on_data_disk = residents.disks.mounted.contains_key(&volume.agent);
+            let is_right = found.is_some_and(|one| match (one.state, &one.snapshot) {
+                (Saving::Saved, Some(snapshot)) => {
+                    is_on_data_disk
+                        && residents.disks.by_id[snapshot.id.as_str()].volumes.contains_key(&volume.id)
+                }
+                (Saving::Pending, _) => is_on_data_disk,
+                (Saving::NoSnapshots, _) => is_on_data_disk || !has_snapshots,
+                _ => !is_on_data_disk && one.problem().is_some(),
+            });
+            if !is_right {
+                return Rule::NoVolumeIsUnsavedWithoutFinding
+                    .broken(format!("the {volume} counts as {found:?}"));
+            }
+        }
+        Ok(())
     }
 
     /// Checks a run of `restore --app`. `earlier` has the folders before that run.

@@ -39,6 +39,7 @@ enum Rule {
     RestoreBringsChosenData,
     RestoreLeavesNothingBehind,
     BackupIsWhole,
+    NoVolumeIsUnsavedWithoutFinding,
     NoTaskEndsDuringSnapshot,
     KeptSnapshotsStay,
     NoMoreAccess,

@@ -7,6 +7,7 @@ use rand::{RngExt, SeedableRng, rngs::StdRng};
 
 use super::{
     Checked, Rule,
+    applications::UPLOADS,
     calendar::WATCH,
     cloud::Cloud,
     event::{Disturbance, Event, Run},
@@ -14,7 +15,10 @@ use super::{
     program::Exit,
     world::{Finished, World},
 };
-use crate::{account_limits::Limit, counts::note, scheduler::Application, storage::zone::MINUTE};
+use crate::{
+    account_limits::Limit, counts::note, one_application::marathon::definition, scheduler::Application,
+    storage::zone::MINUTE,
+};
 
 /// The instances that fit on an agent.
 const INSTANCES_OF_AGENT: usize = 4;
@@ -68,6 +72,8 @@ impl World {
         });
         self.cluster.start_application("/web", Application::new(App, 0)).await;
         let other_agents = self.cloud.serving_disks().len();
+        let host = format!("mesos-{}", self.cloud.web_agents().last().expect("the range's minimum"));
+        self.cluster.deploy_resident(definition(UPLOADS, 1, &["data"]), &[&host]).await;
         for needed in needed_agents {
             tokio::time::advance(5 * 60 * MINUTE).await;
             let instances =
@@ -87,6 +93,7 @@ impl World {
                 return Rule::SizeFollowsLoad
                     .broken(format!("only {fewest} of {instances} instances were ready"));
             }
+            self.check_saved_volumes().await?;
             let state = self.cloud.state();
             let output = self.run(&Run::by_cron(WATCH)).await?;
             if self.cloud.state() != state {
@@ -94,6 +101,7 @@ impl World {
             }
         }
         self.cluster.scheduler(|scheduler| scheduler.applications.remove("/web"));
+        self.cluster.nodes.residents().remove(UPLOADS);
         note("days with a changing load", 1);
         Ok(())
     }

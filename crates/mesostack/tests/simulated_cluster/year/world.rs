@@ -36,7 +36,7 @@ pub(super) struct World {
     /// The zone after the last event.
     pub(super) cloud: Cloud,
     pub(super) team_file: File,
-    cron_file: File,
+    pub(super) cron_file: File,
     data: Data,
     agreed: Agreed,
     pub(super) snapshot_limit: i64,
@@ -143,7 +143,10 @@ impl World {
                     .boxed_local()
                     .await?;
             }
-            Event::FollowAdvice => self.follow_advice(Goal::Backup).boxed_local().await?,
+            Event::FollowAdvice => {
+                self.follow_advice(Goal::Backup).boxed_local().await?;
+                self.check_saved_volumes().boxed_local().await?;
+            }
         }
         Ok(())
     }

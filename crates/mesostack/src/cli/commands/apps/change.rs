@@ -2,17 +2,21 @@
 
 use std::{fmt::Write, time::Duration};
 
-use mesostack_apps::{
-    Action, Change, Client, Definition, DeploymentState, Line, LogReader, Observations, PlannedCalls, Stream,
-};
-use mesostack_config::lengthened;
+use mesostack_apps::{Action, Change, Client, Definition, DeploymentState, Observations, PlannedCalls};
+use mesostack_cluster::Saving;
 use mesostack_messages::counted;
 use mesostack_node::ApplicationProblem;
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{
-    Opened, TIMEOUT, list, logs::printable, new_agents::NewAgents, schedules, snapshots::SavedVolumes,
+    Opened, TIMEOUT,
+    failed_task::{Explanation, explain},
+    list,
+    logs::printable,
+    new_agents::NewAgents,
+    schedules,
+    snapshots::SavedVolumes,
 };
 use crate::cli::{
     arguments::ChangeOptions,
@@ -25,8 +29,6 @@ use crate::cli::{
 const DEPLOYMENT_TIMEOUT: Duration = Duration::from_secs(600);
 /// Shortest pause between two observations.
 const INTERVAL: Duration = Duration::from_millis(700);
-/// Number of lines of a failed task's stderr that are shown.
-const STDERR_LINES: usize = 10;
 const FAILED: &str = "the deployment has failed, and Marathon keeps trying. With --force, `mesostack apps deploy` takes a corrected \
                       definition, and `mesostack apps rollback` returns to an earlier one";
 const LATE: &str =
@@ -108,6 +110,7 @@ pub(super) async fn carry_out(
     }
     let mut applications = list::read(run, opened, None).await?;
     applications.retain(|one| changes.iter().any(|change| change.id == one.id));
+    warn_of_unsaved_volumes(run, opened, &applications).await?;
     let removed =
         changes.iter().filter(|change| change.is_removal()).map(|change| &*change.id).collect::<Vec<_>>();
     run.print_result(&json!({ "healthy": true, "applications": applications, "removed": removed }), || {
@@ -152,14 +155,37 @@ async fn plan_between_runs(
     }
 }
 
-/// Names the newest snapshots of the volumes that the changes destroy, if the cloud tells them.
+/// Names the newest snapshots of the volumes that the changes destroy, and the replaced data that stays.
 async fn note_newest_snapshots(run: &Run, opened: &Opened, changes: &[Change]) -> miette::Result<()> {
     let destroying = Vec::from_iter(changes.iter().filter(|change| change.destroys_volumes));
     if !destroying.is_empty()
         && let Some(saved) = SavedVolumes::read(run, opened).await?
     {
-        for line in destroying.iter().flat_map(|change| saved.newest_lines(&change.id)) {
-            run.print_note(&line);
+        for Change { id, .. } in destroying {
+            let replaced = run.until_interrupted(saved.replaced_data_lines(run, opened, id)).await?;
+            for line in saved.newest_lines(id).iter().chain(&replaced) {
+                run.print_note(line);
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Names the volumes of these applications that no snapshot will have.
+async fn warn_of_unsaved_volumes(
+    run: &Run,
+    opened: &Opened,
+    applications: &[list::Application],
+) -> miette::Result<()> {
+    if applications.iter().any(|one| one.has_volumes)
+        && let Some(saved) = SavedVolumes::read(run, opened).await?
+    {
+        for volume in applications.iter().flat_map(|one| saved.of(&one.id)) {
+            match volume.problem() {
+                Some(problem) => run.warn(format!("{problem}. Next: {}", problem.remedy())),
+                None if volume.state == Saving::NoSnapshots => run.print_note(&volume.text()),
+                None => {}
+            }
         }
     }
     Ok(())
@@ -299,29 +325,7 @@ async fn report_failure(
     failed: &PlannedCalls,
     working: Option<Vec<Definition>>,
 ) -> miette::Result<Exit> {
-    let mut text = String::new();
-    let mut stderr = Vec::new();
-    if let Some(problem) = &problem {
-        let last_lines = read_stderr(client, problem);
-        text = format!("! {problem}\n");
-        if let Ok(Some(TaskStderr { task, lines })) =
-            run.until_interrupted(timeout_at(Instant::now() + lengthened(TIMEOUT), last_lines)).await?
-        {
-            stderr = lines
-                .into_iter()
-                .filter(|line| !(line.is_warning_of_mesos() && problem.cause.has_ended_task()))
-                .map(|line| line.text)
-                .collect();
-            stderr.drain(..stderr.len().saturating_sub(STDERR_LINES));
-            let _ = writeln!(
-                text,
-                "  stderr of task {task}{}",
-                if stderr.is_empty() { " is empty" } else { " ends with:" }
-            );
-            text.extend(stderr.iter().map(|line| format!("    {}\n", printable(line))));
-        }
-        let _ = writeln!(text, "  next: {}", problem.next_step());
-    }
+    let Explanation { text, stderr } = explain(run, client, problem.as_ref()).await?;
     let mut rolled_back = Vec::new();
     if is_own && let Some(working) = working {
         let Rollback { ids, message } = roll_back(run, client, failed, working).await?;
@@ -334,24 +338,6 @@ async fn report_failure(
         || text + &reason,
     )?;
     Ok(Exit::Unhealthy)
-}
-
-struct TaskStderr {
-    task: String,
-    lines: Vec<Line>,
-}
-
-/// Reads the end of the stderr of the last task that can show the cause of a problem.
-async fn read_stderr(client: &Client, problem: &ApplicationProblem) -> Option<TaskStderr> {
-    let (tasks, _) = client.tasks(&client.find(&problem.id).await.ok()?).await.ok()?;
-    let task = match tasks.iter().rfind(|task| !task.on_agent.is_active) {
-        Some(ended) if problem.cause.has_ended_task() => ended,
-        _ if problem.cause.has_task() => tasks.last()?,
-        _ => return None,
-    };
-    let mut reader = LogReader::new(task.clone(), Stream::Stderr, Some(200), false);
-    let (lines, _) = reader.read(client, true).await.ok()?;
-    Some(TaskStderr { task: task.name.clone(), lines })
 }
 
 /// Ends frameworks whose schedulers are not connected.

@@ -32,6 +32,8 @@ pub(super) struct Application {
     remarks: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) schedule: Option<Schedule>,
+    #[serde(skip)]
+    pub(super) has_volumes: bool,
 }
 
 impl Application {
@@ -47,6 +49,7 @@ impl Application {
             remarks: routes.map(|routes| routes.remarks.clone()).unwrap_or_default(),
             id: spec.id,
             schedule: None,
+            has_volumes: spec.needs.is_resident,
         }
     }
 }

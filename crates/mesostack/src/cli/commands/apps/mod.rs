@@ -1,6 +1,7 @@
 //! `mesostack apps` and its subcommands.
 
 mod change;
+pub(super) mod failed_task;
 mod job;
 mod list;
 mod login;

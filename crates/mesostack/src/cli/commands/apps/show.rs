@@ -7,11 +7,7 @@ use mesostack_apps::{Client, Task, Version};
 use mesostack_messages::first_few;
 use serde_json::json;
 
-use super::{
-    Opened, TIMEOUT, list, schedules,
-    snapshots::{self, SavedVolumes},
-    tasks,
-};
+use super::{Opened, TIMEOUT, list, schedules, snapshots::SavedVolumes, tasks};
 use crate::cli::{run::Run, terminal::table::table, usage::exit::Exit};
 
 /// Largest number of ended tasks, and of versions, in the text.
@@ -32,11 +28,11 @@ pub(super) async fn show(run: &Run, opened: &Opened, of: &RunSpec) -> miette::Re
         run.within(TIMEOUT, client.problem(of)),
     )?;
     let saved = if of.needs.is_resident { SavedVolumes::read(run, opened).await? } else { None };
-    let points = saved.as_ref().map(|saved| saved.restore_points(&of.id));
+    let points = saved.as_ref().and_then(|saved| saved.restore_points(&of.id));
     let known = tasks.iter().map(|Task { name, host, on_agent, .. }| json!({ "name": name, "id": on_agent.id, "host": host, "state": on_agent.state }));
     let answer = json!({
         "application": listed.first(), "problem": problem, "tasks": known.collect::<Vec<_>>(), "versions": versions,
-        "snapshots": points,
+        "snapshots": points, "volumes": saved.as_ref().map(|saved| saved.of(&of.id)),
     });
     run.print_answer(&answer, || {
         let mut text = list::text(&listed);
@@ -49,7 +45,7 @@ pub(super) async fn show(run: &Run, opened: &Opened, of: &RunSpec) -> miette::Re
             schedule.map_or_else(|| tasks_text(&tasks), schedules::runs_text),
             versions_text(&versions),
         ];
-        parts.extend(points.as_ref().map(|points| snapshots::text(&of.id, points)));
+        parts.extend(saved.as_ref().map(|saved| saved.text(&of.id)));
         parts.join("\n\n")
     })?;
     Ok(Exit::Done)

@@ -1,27 +1,27 @@
-//! The snapshots to which an application's volumes can return, for `apps show` and `apps remove`.
+//! The protection of an application's volumes, for `apps deploy`, `apps show` and `apps remove`.
 
-use std::{
-    cmp::Reverse,
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::{cmp::Reverse, collections::BTreeSet, time::Duration};
 
-use mesostack_cluster::{PersistentVolume, Snapshot, VolumeSearch};
+use mesostack_cluster::{JudgedVolume, Observed, PersistentVolume, Saving, Snapshot};
 use mesostack_config::lengthened;
+use mesostack_node::{VolumeFiles, host_name};
+use mesostack_operations::{read_snapshot_health, strict::Strictness};
 use serde::Serialize;
 use tokio::time::timeout;
 
 use super::{ObservedCluster, Opened};
-use crate::cli::{run::Run, terminal::table::table};
+use crate::cli::{
+    run::Run,
+    terminal::{advice::advice_text, table::table},
+};
 
 /// Time after which a command goes on without the snapshots.
 const TIMEOUT: Duration = Duration::from_secs(15);
 
-/// Marathon's volumes, and the snapshots of all agents.
+/// All volumes, and the cloud with its snapshots.
 pub(super) struct SavedVolumes {
-    volumes: Vec<PersistentVolume>,
-    /// The snapshots by the host names of their agents.
-    snapshots: BTreeMap<String, Vec<Snapshot>>,
+    volumes: Vec<JudgedVolume>,
+    observed: Observed,
 }
 
 /// A snapshot that is newer than a volume on the snapshot's agent.
@@ -38,58 +38,102 @@ impl SavedVolumes {
         let reading = async {
             let ObservedCluster { cluster, observed } = opened.of_operator.as_ref()?;
             let mut observed = observed.clone();
-            observed.read_snapshots(&cluster.client).await.ok()?;
-            if observed.snapshots.is_forbidden {
-                return None;
-            }
-            let nodes = cluster.nodes().ok()?;
-            let volumes = VolumeSearch::new(&cluster.desired, &observed, Some(&nodes)).of_marathon().await?;
-            Some(Self { volumes, snapshots: observed.snapshots.by_agent })
+            read_snapshot_health(&mut observed, &cluster.client, &cluster.desired, Strictness::HealthOnly)
+                .await;
+            let volumes = cluster.inventory(&observed).saved_volumes(opened.client.nodes()).await?;
+            Some(Self { volumes, observed })
         };
         let read = run.until_interrupted(timeout(lengthened(TIMEOUT), Box::pin(reading))).await?;
         Ok(read.ok().flatten())
     }
 
-    fn volumes_of(&self, application: &str) -> impl Iterator<Item = &PersistentVolume> {
-        self.volumes.iter().filter(move |volume| volume.application.as_deref() == Some(application))
+    pub(super) fn of(&self, application: &str) -> Vec<&JudgedVolume> {
+        self.volumes.iter().filter(|one| one.volume.application.as_deref() == Some(application)).collect()
     }
 
     /// Lists the snapshots that are expected to have a present volume of the application, the newest first.
-    pub(super) fn restore_points(&self, application: &str) -> Vec<RestorePoint<'_>> {
+    /// Returns `None` if the cloud has not listed the snapshots.
+    pub(super) fn restore_points(&self, application: &str) -> Option<Vec<RestorePoint<'_>>> {
         let mut points = Vec::new();
-        for (agent, snapshots) in &self.snapshots {
-            let on_agent = self.volumes_of(application).filter(|volume| volume.agent == *agent);
-            let Some(oldest) = on_agent.filter_map(PersistentVolume::created).min() else { continue };
-            let newer = snapshots.iter().filter(|snapshot| snapshot.created >= oldest);
-            points.extend(newer.map(|snapshot| RestorePoint { agent, snapshot }));
+        for JudgedVolume { volume, state, .. } in self.of(application) {
+            match state {
+                Saving::Unknown => return None,
+                Saving::Lost | Saving::LeftOut => {}
+                _ => points.extend(
+                    self.observed
+                        .snapshots_since(volume)
+                        .map(|snapshot| RestorePoint { agent: &volume.agent, snapshot }),
+                ),
+            }
         }
-        points.sort_by_key(|point| Reverse(point.snapshot.created));
-        points
+        points.sort_by_key(|point| (Reverse(point.snapshot.created), &point.snapshot.id));
+        points.dedup_by_key(|point| &point.snapshot.id);
+        Some(points)
     }
 
-    /// Returns a line for each agent with volumes of the application, which names the newest snapshot.
+    /// Formats a line for each volume of the application, with the next steps and the times to which the application can return.
+    pub(super) fn text(&self, application: &str) -> String {
+        let volumes = self.of(application);
+        let without_problem = volumes.iter().filter(|one| one.problem().is_none());
+        let mut text = without_problem.map(|one| one.text() + "\n").collect::<String>();
+        text += &advice_text(&Vec::from_iter(volumes.iter().filter_map(|one| one.problem())));
+        if !self.observed.snapshots.by_agent.is_empty()
+            && let Some(points) = self.restore_points(application)
+        {
+            text += &points_text(application, &points);
+        }
+        text.trim_end().to_owned()
+    }
+
+    /// Returns a line for each volume that a removal destroys, which names the newest snapshot.
     pub(super) fn newest_lines(&self, application: &str) -> Vec<String> {
-        let points = self.restore_points(application);
-        let agents = BTreeSet::from_iter(self.volumes_of(application).map(|volume| volume.agent.as_str()));
-        let line = |agent: &str| match points.iter().find(|point| point.agent == agent) {
-            Some(RestorePoint { snapshot, .. }) => format!(
-                "the newest snapshot of {application} on {agent} is {}, of {}",
+        let line = |JudgedVolume { volume, state, snapshot, .. }: &JudgedVolume| match snapshot {
+            Some(snapshot) => Some(format!(
+                "the newest snapshot of the {volume} is {}, of {}",
                 snapshot.id,
                 snapshot.time()
-            ),
-            None => format!(
-                "the volumes of {application} on {agent} have no snapshot, so their data cannot be restored"
-            ),
+            )),
+            None if *state == Saving::Unknown => None,
+            None => Some(format!("the {volume} has no snapshot, so its data cannot be restored")),
         };
-        agents.into_iter().map(line).collect()
+        self.of(application).into_iter().filter_map(line).collect()
+    }
+
+    /// Returns a line for each agent that keeps replaced data of the application. `status` names that of a silent agent later.
+    pub(super) async fn replaced_data_lines(
+        &self,
+        run: &Run,
+        opened: &Opened,
+        application: &str,
+    ) -> Vec<String> {
+        let Some(ObservedCluster { cluster, observed }) = &opened.of_operator else { return Vec::new() };
+        let hosts = BTreeSet::from_iter(self.of(application).into_iter().map(|one| &one.volume.agent));
+        let prefix = PersistentVolume::id_prefix(application);
+        let deadline = run.deadline(TIMEOUT);
+        let mut lines = Vec::new();
+        for agent in cluster.desired.agents(observed) {
+            let host = host_name(cluster.spec(), &agent);
+            if hosts.contains(&host)
+                && observed.is_in_service(&host)
+                && let Ok(at) = cluster.endpoint(observed, agent)
+                && let Ok(directory) = opened.client.nodes().work_directory(&at, &prefix, deadline).await
+                && !directory.replaced.is_empty()
+            {
+                lines.push(format!(
+                    "{host} keeps the data of {application} that a restore has replaced; \
+                     `mesostack restore --app {application} --delete-replaced` deletes that data"
+                ));
+            }
+        }
+        lines
     }
 }
 
 /// Formats the times to which an application can return.
-pub(super) fn text(application: &str, points: &[RestorePoint<'_>]) -> String {
+fn points_text(application: &str, points: &[RestorePoint<'_>]) -> String {
     const OLDER: &str = "Older snapshots may have an earlier volume; see `mesostack list --snapshots`";
     if points.is_empty() {
-        return format!("the present volumes have no snapshot. {OLDER}");
+        return OLDER.to_owned();
     }
     let rows = points
         .iter()
@@ -118,40 +162,41 @@ mod tests {
 
     /// Returns volumes from December 2026.
     fn saved() -> SavedVolumes {
-        let volume = |agent, name| {
-            PersistentVolume::new(agent, &format!("{name}#95feff6a-005a-11f2-ba20-0200000002ab"))
-        };
-        SavedVolumes {
-            volumes: vec![
-                volume("a", "db#data"),
-                volume("a", "db#log"),
-                volume("b", "db#data"),
-                volume("c", "db_copy#data"),
-            ],
-            snapshots: BTreeMap::from([
-                ("a".to_owned(), vec![snapshot("2028"), snapshot("2027"), snapshot("2026")]),
-                ("b".to_owned(), vec![snapshot("2025")]),
-                ("c".to_owned(), vec![snapshot("2029")]),
-            ]),
-        }
+        let mut observed = Observed::default();
+        observed.snapshots.by_agent = [
+            ("a".to_owned(), vec![snapshot("2028"), snapshot("2027"), snapshot("2026")]),
+            ("b".to_owned(), vec![snapshot("2025")]),
+            ("c".to_owned(), vec![snapshot("2029")]),
+        ]
+        .into();
+        let volumes = [("a", "db#data"), ("a", "db#log"), ("b", "db#data"), ("c", "db_copy#data")].map(
+            |(agent, name)| {
+                let volume =
+                    PersistentVolume::new(agent, &format!("{name}#95feff6a-005a-11f2-ba20-0200000002ab"));
+                let snapshot = observed.snapshots_since(&volume).next().cloned();
+                JudgedVolume { volume, state: Saving::Saved, snapshot, wipe_path: None }
+            },
+        );
+        SavedVolumes { volumes: volumes.into(), observed }
     }
 
     #[test]
     fn only_newer_snapshots_of_the_own_agents_count() {
         let saved = saved();
-        let points = saved.restore_points("/db");
+        let points = saved.restore_points("/db").unwrap();
         assert_eq!(Vec::from_iter(points.iter().map(|point| point.snapshot.id.as_str())), ["2028", "2027"]);
-        assert!(text("/db", &points).contains("2027-01-01 00:00:00 UTC"));
-        assert!(saved.restore_points("/web").is_empty());
+        assert!(saved.text("/db").contains("2027-01-01 00:00:00 UTC"));
+        assert!(saved.restore_points("/web").unwrap().is_empty());
     }
 
     #[test]
-    fn a_removal_names_the_newest_snapshot_of_each_agent_or_its_lack() {
+    fn a_removal_names_the_newest_snapshot_of_each_volume_or_its_lack() {
         assert_eq!(
             saved().newest_lines("/db"),
             [
-                "the newest snapshot of /db on a is 2028, of 2028-01-01 00:00:00 UTC",
-                "the volumes of /db on b have no snapshot, so their data cannot be restored"
+                "the newest snapshot of the persistent volume data of /db on a is 2028, of 2028-01-01 00:00:00 UTC",
+                "the newest snapshot of the persistent volume log of /db on a is 2028, of 2028-01-01 00:00:00 UTC",
+                "the persistent volume data of /db on b has no snapshot, so its data cannot be restored"
             ]
         );
     }

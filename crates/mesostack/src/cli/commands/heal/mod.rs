@@ -5,7 +5,8 @@ mod unit;
 use mesostack_config::Document;
 use mesostack_messages::counted;
 use mesostack_node::Problem;
-use mesostack_operations::heal::{HealOverview, Healer, given_up_text};
+use mesostack_operations::heal::{HealOverview, Healed, Healer, given_up_text};
+use serde::Serialize;
 
 use crate::cli::{
     arguments::Heal,
@@ -13,6 +14,14 @@ use crate::cli::{
     terminal::{Terminal, advice::advice_text},
     usage::exit::Exit,
 };
+
+/// The result of the command.
+#[derive(Serialize)]
+struct Answer<'a> {
+    #[serde(flatten)]
+    healed: &'a Healed,
+    lost_volumes: &'a [Problem],
+}
 
 pub(super) async fn heal(run: &Run, arguments: Heal) -> miette::Result<Exit> {
     if arguments.unit {
@@ -31,23 +40,44 @@ pub(super) async fn heal(run: &Run, arguments: Heal) -> miette::Result<Exit> {
     }
     let preview = healer.preview().await?;
     let overview = &preview.overview;
+    let preview_text = || text(overview, &preview.disks_to_restore) + &lost_text(&preview.lost_volumes);
     if run.is_dry_run {
         let scaling =
             preview.scaling.iter().map(|verdict| format!("\nscaling: {verdict}")).collect::<String>();
-        run.print_answer(&preview, || text(overview, &preview.disks_to_restore) + &scaling)?;
+        run.print_answer(&preview, || preview_text() + &scaling)?;
         return Ok(if overview.repairs.is_empty() { exit(overview.healthy) } else { Exit::Changes });
     }
-    run.print_event("repairs", &preview, || text(overview, &preview.disks_to_restore))?;
+    run.print_event("repairs", &preview, preview_text)?;
     if !overview.repairs.is_empty() && !operation.confirm("Repair the cluster?").await? {
         return Ok(Exit::Failed);
     }
     let healed = healer.repair_all().await?;
-    run.print_result(&healed, || match (healed.healthy, healed.repairs.len()) {
-        (true, 0) => String::new(),
-        (true, count) => format!("the cluster is healthy after {}", counted(count, "repair")),
-        (false, _) => "the cluster is not healthy: `mesostack status` shows why".to_owned(),
+    let lost_volumes =
+        &if healed.repairs.is_empty() { preview.lost_volumes } else { healer.lost_volumes().await };
+    run.print_result(&Answer { healed: &healed, lost_volumes }, || {
+        match (healed.healthy, healed.repairs.len()) {
+            (true, 0) => String::new(),
+            (true, count) => format!(
+                "the cluster is healthy after {}{}",
+                counted(count, "repair"),
+                lost_text(lost_volumes)
+            ),
+            (false, _) => {
+                format!("the cluster is not healthy: `mesostack status` shows why{}", lost_text(lost_volumes))
+            }
+        }
     })?;
     Ok(exit(healed.healthy))
+}
+
+fn lost_text(volumes: &[Problem]) -> String {
+    if volumes.is_empty() {
+        return String::new();
+    }
+    format!(
+        "\nNo repair brings these volumes back, so their instances stay down:\n{}",
+        advice_text(volumes).trim_end()
+    )
 }
 
 fn exit(is_healthy: bool) -> Exit {

@@ -1,0 +1,119 @@
+//! No persistent volume is unsaved or lost without a finding.
+
+use std::time::Duration;
+
+use mesostack_cluster::{JudgedVolume, PersistentVolume, Saving};
+use mesostack_node::Status;
+use mesostack_operations::{
+    Inventory,
+    backup::{BackupRequest, DiskSnapshots, MissingPart, take_backup},
+    heal::Healer,
+    read_snapshot_health,
+    strict::{Readings, Strictness, Verdict},
+};
+use serde_json::json;
+use tokio::time::sleep;
+
+use crate::{
+    command::TestCommand, data_disks::file_with_disks, one_application::marathon::definition,
+    test_cluster::TestCluster, volumes::DATABASE,
+};
+
+const WITH_DISK: &str = "mesos-agent-1";
+const WITHOUT_DISK: &str = "mesos-agent-2";
+
+fn mixed_file() -> String {
+    file_with_disks(1) + "\n[[cluster.group]]\nname = 'burst'\ndata_disk = 'none'\nagents = 1\n"
+}
+
+impl TestCluster {
+    /// Judges the volumes as `status --strict` does.
+    pub(crate) async fn saved_volumes(&self, file: &str) -> Vec<JudgedVolume> {
+        let (_, desired, mut observed) = self.plan(&self.client(), file).await;
+        read_snapshot_health(&mut observed, &self.client(), &desired, Strictness::Strict).await;
+        let inventory = Inventory { desired: &desired.existing(&observed), observed: &observed };
+        inventory.saved_volumes(&*self.nodes).await.expect("answers")
+    }
+}
+
+/// Returns the states of the volumes, and the reasons for which they fail `status --strict`.
+async fn judged(cluster: &TestCluster) -> (Vec<Saving>, Vec<String>) {
+    let volumes = cluster.saved_volumes(&mixed_file()).await;
+    let warnings = &Vec::from_iter(volumes.iter().filter_map(JudgedVolume::problem));
+    let status = &Status { healthy: true, ..Status::default() };
+    let verdict = Verdict::of(Readings { status, warnings, applications: Some(&[]), unchecked: &[] });
+    (
+        volumes.iter().map(|one| one.state).collect(),
+        verdict.reasons.into_iter().map(|one| one.message).collect(),
+    )
+}
+
+async fn missing_in_backup(cluster: &TestCluster) -> Vec<MissingPart> {
+    // The cloud lists times in whole seconds.
+    sleep(Duration::from_secs(2)).await;
+    let command = TestCommand::of(cluster);
+    let operation = command.operation(cluster, cluster.client(), &mixed_file());
+    let file = &cluster.nodes.disks.folder().join("backup.tar.gz");
+    let request = BackupRequest { file, recipients: &[], encrypts_all: false };
+    let written = Box::pin(take_backup(&operation, request, DiskSnapshots::Take { keep: Some(1) })).await;
+    written.expect("a backup").expect("no dry run").missing
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_volume_on_a_root_disk_fails_the_strict_check_once_the_cluster_has_snapshots() {
+    let cluster = TestCluster::running(&mixed_file()).await;
+    cluster.deploy_resident(definition("/a", 2, &["data"]), &[WITH_DISK, WITHOUT_DISK]).await;
+    assert_eq!(judged(&cluster).await, (vec![Saving::NoSnapshots; 2], Vec::new()));
+
+    cluster.snapshot_by_hand(WITH_DISK).await;
+    sleep(Duration::from_secs(2)).await;
+    cluster.deploy_resident(definition("/b", 1, &["data"]), &[WITH_DISK]).await;
+    let (states, reasons) = judged(&cluster).await;
+    assert_eq!(states, [Saving::Saved, Saving::Pending, Saving::LeftOut]);
+    assert_eq!(
+        reasons,
+        ["the persistent volume data of /a on mesos-agent-2 is not saved, since that agent has no data disk"]
+    );
+
+    let cache = json!({ "id": "/a", "labels": { "MESOSTACK_VOLUMES": "cache" } });
+    cluster.nodes.applications.lock().expect("no panic").all.push(cache);
+    assert_eq!(judged(&cluster).await, (vec![Saving::Cache, Saving::Pending, Saving::Cache], Vec::new()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_backup_names_the_volumes_that_it_lacks_and_still_rotates_its_snapshots() {
+    let cluster = TestCluster::running(&mixed_file()).await;
+    assert_eq!(missing_in_backup(&cluster).await, []);
+    let ids = ["of-another-framework", DATABASE];
+    for id in ids {
+        cluster.create_volume(id);
+    }
+    let lacking = ids.map(|id| MissingPart::Volume(PersistentVolume::new(WITHOUT_DISK, id)));
+    assert_eq!(missing_in_backup(&cluster).await, lacking);
+    cluster.nodes.volumes.lock().expect("no panic").marathon_is_silent = true;
+    assert_eq!(missing_in_backup(&cluster).await, [MissingPart::VolumeList]);
+    let snapshots = cluster.client().list(&cloudstack::resource::ListSnapshots::new()).await;
+    assert_eq!(snapshots.expect("a list").len(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn heal_names_only_the_volume_that_was_on_a_root_disk_before_and_after_the_repair() {
+    let cluster = TestCluster::running(&mixed_file()).await;
+    cluster.deploy_resident(definition("/db", 2, &["data"]), &[WITH_DISK, WITHOUT_DISK]).await;
+    for host in [WITH_DISK, WITHOUT_DISK] {
+        cluster.destroy_machine(host).await;
+    }
+    let command = TestCommand::of(&cluster);
+    let mut healer =
+        Healer::new(command.operation(&cluster, cluster.client(), &mixed_file())).expect("a key");
+    let before = Box::pin(healer.preview()).await.expect("a preview").lost_volumes;
+    let [lost] = &before[..] else { panic!("{before:?}") };
+    assert_eq!(
+        lost.to_string(),
+        "the persistent volume data of /db on mesos-agent-2 is lost, and has no snapshot"
+    );
+    assert!(Box::pin(healer.repair_all()).await.expect("repairs").healthy);
+    // The fake master lists only the agents that have a volume.
+    cluster.create_volume("of-another-framework");
+    assert_eq!(healer.lost_volumes().await, before);
+}
