@@ -99,7 +99,7 @@ pub use self::{
     storage::{
         lost_disks::LostDisk,
         retention::{CleanUp, JudgedSnapshot, Reason as SnapshotReason},
-        saving::{JudgedVolume, KnownVolume, Presence, Saving, has_snapshots},
+        saving::{JudgedVolume, KnownVolume, Loss, Presence, Saving, has_snapshots},
         volumes::{FoundVolumes, VolumeSearch},
     },
 };

@@ -36,8 +36,10 @@ pub fn needs_data_disk(spec: &RunSpec) -> bool {
         && !spec.needs.constraints.iter().any(chooses_agents)
 }
 
-fn chooses_agents(Constraint { operator, value, .. }: &Constraint) -> bool {
-    !value.is_empty() && ["IS", "LIKE", "UNLIKE", "CLUSTER"].contains(&operator.as_str())
+fn chooses_agents(Constraint { field, operator, value }: &Constraint) -> bool {
+    ["group", "hostname", "@hostname"].contains(&field.as_str())
+        && !value.is_empty()
+        && ["IS", "LIKE", "CLUSTER"].contains(&operator.as_str())
 }
 
 /// Lists the groups on whose agents Marathon creates no volume that [`needs_data_disk`]. `None` is the agents without a group.

@@ -66,12 +66,13 @@ places_volumes() {
     check "a pod" mesostack apps deploy pod.json
     check "a request to Marathon" marathon /v2/apps -d @curl.json
     for name in db ci pod curl; do check "the volume of $name is on a data disk" lies_on_data_disks "$name"; done
-    check "an application that fits only a root disk waits" ends_with 3 "too few cpus" deploy_keeper large '.cpus = 3'
+    check "an application that fits only a root disk waits" ends_with 3 "too few cpus" deploy_keeper large \
+        '.cpus = 3 | .constraints = [["image", "LIKE", ".*"], ["hostname", "UNLIKE", "other"], ["hostname", "CLUSTER"]]'
     need "that application is removed" mesostack apps remove /v/large --destroy-volumes --yes --force
     check "as a cache, it runs" deploy_keeper cache '.cpus = 3 | .labels.MESOSTACK_VOLUMES = "cache"'
     check "backup --snapshots" snapshot_disks
     check "status --strict" within 60 mesostack status --strict
-    check "apps show says when the volume was saved" ends_with 0 "was last saved at" mesostack apps show /v/db
+    check "apps show says when the volume was saved" ends_with 0 "is saved. Its newest snapshot is from" mesostack apps show /v/db
     need "the cache is removed" remove_keeper cache
 }
 
@@ -121,6 +122,7 @@ restores_volume_of_newer_snapshot() {
     text=$(in_keepers_volume new 'cat text')
     need "newer snapshots" snapshot_disks
     need "the disk returns to the older snapshot" mesostack restore --disk agent-1 --snapshot "$older" --yes
+    check "status names the kept disk" ends_with 0 --kept-disk mesostack status
     check "a restore before the wipe is refused" ends_with 1 "is lost" restore_keeper new
     check "the advice works for the newer volume" follow_advice_for new
     check "the newer volume has its text" prints "$text" in_keepers_volume new 'cat text'

@@ -1,12 +1,13 @@
 //! The one decision whether a persistent volume is saved, and when last. Pure functions.
 
+use cloudstack::Id;
 use mesostack_config::NodeName;
 use mesostack_node::{Cause, Problem};
 use serde::Serialize;
 
 use crate::{
     desired::Desired,
-    state::{DataDisk, Observed, PersistentVolume, Snapshot},
+    state::{MachineState, Observed, PersistentVolume, Snapshot, SnapshotOrigin},
 };
 
 /// A volume as Mesos and Marathon know it.
@@ -45,8 +46,26 @@ pub enum Saving {
     NoSnapshots,
     /// The volume is gone, and its instance waits for it.
     Lost,
-    /// The cloud has not listed the snapshots.
+    /// The cloud lacks the volume's data disk. `LostDisk` has the next step.
+    DiskLost,
+    /// The cloud has not listed the volume's agent or the snapshots.
     Unknown,
+}
+
+/// The way in which a volume was lost, which tells where its data can still be.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Loss {
+    WithRootDisk,
+    /// The machine is destroyed, and not expunged yet.
+    WithDestroyedMachine,
+    /// The agent was removed. The cloud's disks are listed only while the cluster has some.
+    WithRemovedAgent,
+    /// A restore has given the agent another disk.
+    WithKeptDisk {
+        agent: NodeName,
+        disk: Id,
+    },
+    FromDataDisk,
 }
 
 /// A volume with the protection of its data.
@@ -58,6 +77,8 @@ pub struct JudgedVolume {
     /// The newest snapshot that is expected to have the volume.
     pub snapshot: Option<Snapshot>,
     #[serde(skip)]
+    pub loss: Option<Loss>,
+    #[serde(skip)]
     pub wipe_path: Option<String>,
 }
 
@@ -65,28 +86,31 @@ impl KnownVolume {
     /// Decides whether the volume is saved, and when last.
     pub fn judge(self, desired: &Desired, observed: &Observed) -> JudgedVolume {
         let agent = &self.volume.agent;
-        let disk = observed.mounted_data_disk(agent);
-        let is_recorded = observed.record().set_up_mark(agent).is_some();
-        // A later agent of the same name need not get the kept disk of a removed agent.
-        let is_on_kept_disk = !is_recorded && observed.data_disks.by_agent.contains_key(agent);
-        // `LostDisk` describes a recorded disk that the cloud lacks.
-        let is_on_data_disk = observed.record().data_disk(agent).is_some() || is_on_kept_disk;
-        let has_machine = observed.machine(agent).is_some_and(|machine| machine.state.is_usable());
-        let is_disk_gone = !has_machine && !is_on_data_disk;
-        let is_lost = match self.presence {
-            Presence::Missing => true,
-            // Mesos notices a lost machine late. But an agent can also be newer than the reading of the cloud.
-            Presence::Present => is_disk_gone && is_recorded,
-            Presence::Unknown => is_disk_gone && NodeName::of_host(desired.cluster(), agent).is_some(),
+        let is_on_data_disk = is_on_data_disk(observed, agent);
+        let loss = self.loss(desired, observed);
+        let snapshot = match &loss {
+            // A later snapshot of the present disk lacks the volume too.
+            Some(_) => {
+                let present = observed.data_disks.by_agent.get(agent).map(|disk| &disk.reference.id);
+                observed.snapshots_since(&self.volume).find(|one| Some(&one.volume) != present)
+            }
+            None => {
+                let latest = observed.snapshot_to_restore(agent).filter(|_| is_on_data_disk);
+                observed.snapshots_since(&self.volume).find(|one| Some(*one) == latest)
+            }
         };
-        // The agent's present disk has the volume only if that disk is mounted, and the volume is not lost.
-        let other_disk = observed.data_disks.by_agent.get(agent).filter(|_| is_lost || !is_on_data_disk);
-        let mut snapshots = observed.snapshots_since(&self.volume);
-        let snapshot = snapshots.find(|one| other_disk.is_none_or(|other| other.reference.id != one.volume));
-        let state = if is_lost {
+        let is_newer_than_reading = !is_on_data_disk
+            && observed.machine(agent).is_none()
+            && NodeName::of_host(desired.cluster(), agent).is_some();
+        let has_backups = observed.snapshots.of(agent).iter().any(|one| one.origin == SnapshotOrigin::Backup);
+        let state = if loss.is_some() {
             Saving::Lost
+        } else if observed.lost_data_disk(agent).is_some() {
+            Saving::DiskLost
         } else if self.is_cache {
             Saving::Cache
+        } else if is_newer_than_reading {
+            Saving::Unknown
         } else if !is_on_data_disk && has_snapshots(desired, observed) {
             Saving::LeftOut
         } else if !is_on_data_disk {
@@ -95,13 +119,52 @@ impl KnownVolume {
             Saving::Unknown
         } else if snapshot.is_some() {
             Saving::Saved
-        } else if disk.is_some_and(|disk| gets_snapshots(desired, observed, agent, disk)) {
+        } else if has_backups || has_policy(desired, observed, agent) {
             Saving::Pending
         } else {
             Saving::NoSnapshots
         };
-        JudgedVolume { snapshot: snapshot.cloned(), volume: self.volume, state, wipe_path: self.wipe_path }
+        JudgedVolume {
+            snapshot: snapshot.cloned(),
+            volume: self.volume,
+            state,
+            loss,
+            wipe_path: self.wipe_path,
+        }
     }
+
+    fn loss(&self, desired: &Desired, observed: &Observed) -> Option<Loss> {
+        let host = &self.volume.agent;
+        let agent = NodeName::of_host(desired.cluster(), host)?;
+        let is_missing = self.presence == Presence::Missing;
+        if is_on_data_disk(observed, host) {
+            let kept = observed.snapshots.former_disks.iter().rfind(|(owner, _)| owner == host);
+            let loss = kept.map_or(Loss::FromDataDisk, |(_, disk)| Loss::WithKeptDisk {
+                agent,
+                disk: disk.reference.id.clone(),
+            });
+            return is_missing.then_some(loss);
+        }
+        let has_kept_disk = observed.data_disks.by_agent.contains_key(host);
+        match observed.machine(host).map(|machine| machine.state) {
+            Some(MachineState::BeingDestroyed) => Some(Loss::WithDestroyedMachine),
+            Some(state) if state.is_usable() && !is_missing => None,
+            // Mesos notices a lost machine late, so it can still list the volume.
+            _ if is_recorded(observed, host) && !has_kept_disk => Some(Loss::WithRootDisk),
+            _ if !is_recorded(observed, host) && self.presence == Presence::Present => None,
+            _ => Some(Loss::WithRemovedAgent),
+        }
+    }
+}
+
+fn is_recorded(observed: &Observed, agent: &str) -> bool {
+    observed.record().set_up_mark(agent).is_some()
+}
+
+/// Returns true if the agent mounts a data disk, or was removed and has left its disk. A later agent of that name need not get the disk.
+fn is_on_data_disk(observed: &Observed, agent: &str) -> bool {
+    let has_left_disk = !is_recorded(observed, agent) && observed.data_disks.by_agent.contains_key(agent);
+    has_left_disk || observed.record().data_disk(agent).is_some()
 }
 
 impl Observed {
@@ -114,39 +177,55 @@ impl Observed {
     }
 }
 
-/// Returns true if any data disk of the cluster gets snapshots.
+/// Returns true if any data disk of the cluster has a policy or a snapshot.
 pub fn has_snapshots(desired: &Desired, observed: &Observed) -> bool {
-    let mut disks = observed.data_disks.by_agent.iter();
-    disks.any(|(agent, disk)| gets_snapshots(desired, observed, agent, disk))
+    let mut agents = observed.data_disks.by_agent.keys();
+    agents.any(|agent| has_policy(desired, observed, agent) || !observed.snapshots.of(agent).is_empty())
 }
 
-/// Returns true if a disk has a policy, or if its earlier snapshots show that somebody takes them.
-fn gets_snapshots(desired: &Desired, observed: &Observed, agent: &str, disk: &DataDisk) -> bool {
-    let has_policy =
-        !desired.spec.snapshots.is_empty() || observed.snapshots.shortest_interval(disk).is_some();
-    has_policy || !observed.snapshots.of(agent).is_empty()
+/// Returns true if the agent's disk has a policy in the cloud or in the file. `status` reports a policy that only the file has.
+fn has_policy(desired: &Desired, observed: &Observed, agent: &str) -> bool {
+    let disk = observed.mounted_data_disk(agent);
+    disk.is_some_and(|disk| {
+        !desired.spec.snapshots.is_empty() || observed.snapshots.shortest_interval(disk).is_some()
+    })
 }
 
 impl JudgedVolume {
     /// Describes the volume and its protection.
     pub fn text(&self) -> String {
-        let state = match (self.state, &self.snapshot) {
-            (Saving::Saved, Some(snapshot)) => &format!("was last saved at {}", snapshot.time()),
-            (Saving::Saved | Saving::Pending, _) => "is on a data disk, and waits for its first snapshot",
-            (Saving::Cache, _) => "is a cache, and needs no copy",
-            (Saving::LeftOut, _) => "is not saved, since that agent has no data disk",
-            (Saving::NoSnapshots, _) => "is not saved, since nothing takes snapshots of its disk",
-            (Saving::Lost, Some(snapshot)) => &format!("is lost, and was last saved at {}", snapshot.time()),
-            (Saving::Lost, None) => "is lost, and has no snapshot",
-            (Saving::Unknown, _) => "is on a data disk whose snapshots the cloud has not listed",
+        let state = match self.state {
+            Saving::Saved => "is saved",
+            Saving::Pending => "is on a data disk, and waits for its first snapshot",
+            Saving::Cache => "is a cache, and needs no copy",
+            Saving::LeftOut => "is not saved, since that agent has no data disk",
+            Saving::NoSnapshots => "is not saved, since nothing takes snapshots of its disk",
+            Saving::Lost => "is lost",
+            Saving::DiskLost => "is on a lost data disk; `mesostack status` says what to do",
+            Saving::Unknown => "may not be saved, since the cloud has not listed its agent or the snapshots",
         };
-        format!("the {} {state}", self.volume)
+        let place = match &self.loss {
+            None | Some(Loss::FromDataDisk) => "",
+            Some(Loss::WithRootDisk) => " with the root disk of that agent's machine",
+            Some(Loss::WithDestroyedMachine) => {
+                ", unless you recover that agent's destroyed machine in CloudStack"
+            }
+            Some(Loss::WithRemovedAgent) => ", unless it is on a kept data disk that `mesostack list` shows",
+            Some(Loss::WithKeptDisk { agent, disk }) => &format!(
+                ", unless it is on the disk that `mesostack restore --disk {agent} --kept-disk {disk}` brings back"
+            ),
+        };
+        let time = self.snapshot.as_ref().map(|one| format!(". Its newest snapshot is from {}", one.time()));
+        format!("the {} {state}{place}{}", self.volume, time.unwrap_or_default())
     }
 
     /// Returns the finding about a volume that is left out or lost.
     pub fn problem(&self) -> Option<Problem> {
         let cause = match self.state {
-            Saving::LeftOut => Cause::VolumeLeftOut { description: self.text() },
+            Saving::LeftOut => Cause::VolumeLeftOut {
+                description: self.text(),
+                is_of_marathon: self.volume.application.is_some(),
+            },
             Saving::Lost => Cause::VolumeLost {
                 description: self.text(),
                 application: self.volume.application.clone()?,

@@ -110,6 +110,7 @@ pub enum Cause {
     /// The cluster's snapshots do not have a persistent volume.
     VolumeLeftOut {
         description: String,
+        is_of_marathon: bool,
     },
     /// An instance waits for a persistent volume that is gone.
     VolumeLost {

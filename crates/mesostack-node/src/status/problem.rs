@@ -195,7 +195,7 @@ impl fmt::Display for Problem {
             Cause::SnapshotFailed(time) => {
                 write!(f, "the snapshot of the data disk of {node} from {time} has failed")
             }
-            Cause::VolumeLeftOut { description } | Cause::VolumeLost { description, .. } => {
+            Cause::VolumeLeftOut { description, .. } | Cause::VolumeLost { description, .. } => {
                 f.write_str(description)
             }
             Cause::ReplacedDataLeft { application } => {

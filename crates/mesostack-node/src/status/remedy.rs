@@ -90,21 +90,30 @@ pub enum Remedy<'a> {
     FinishAppRestore { application: &'a str },
 
     #[error(
-        "deploy the definition under a new id, without a constraint that chooses such an agent, and copy the data. \
+        "deploy the definition under a new id, so that it gets a volume on a data disk, and copy the data. \
          If the data needs no copy, add the label \"{VOLUMES_LABEL}\": \"{CACHE}\""
     )]
     MoveVolume,
 
-    #[error("`DELETE {wipe_path}` at Marathon's API starts the instance on empty volumes")]
+    #[error(
+        "let that framework create its volumes on agents with data disks, or give that agent's group a `data_disk`"
+    )]
+    MoveVolumeOfFramework,
+
+    #[error(
+        "`DELETE {wipe_path}` at Marathon's API gives the volume up for good, and starts the instance on an empty volume"
+    )]
     WipeInstance { wipe_path: &'a str },
 
     #[error(
-        "`DELETE {wipe_path}` at Marathon's API starts the instance on empty volumes. Then \
-         `mesostack restore --app {application} --snapshot {snapshot}` fills them"
+        "`DELETE {wipe_path}` at Marathon's API gives the volume up for good, and starts the instance on an empty volume. Then \
+         `mesostack restore --app {application} --snapshot {snapshot}` fills that volume"
     )]
     WipeInstanceAndRestore { wipe_path: &'a str, application: &'a str, snapshot: &'a str },
 
-    #[error("`mesostack restore --app {application} --delete-replaced` deletes that data")]
+    #[error(
+        "`mesostack restore --app {application} --delete-replaced` lists all replaced data of that application, and deletes it"
+    )]
     DeleteReplacedData { application: &'a str },
 
     #[error(
@@ -344,7 +353,8 @@ impl<'a> Remedy<'a> {
             Cause::RestoreUnfinished => Self::RepeatRestore,
             Cause::AppCopyUnfinished { application } => Self::RepeatOrCancelAppRestore { application },
             Cause::AppSwitchUnfinished { application } => Self::FinishAppRestore { application },
-            Cause::VolumeLeftOut { .. } => Self::MoveVolume,
+            Cause::VolumeLeftOut { is_of_marathon: true, .. } => Self::MoveVolume,
+            Cause::VolumeLeftOut { is_of_marathon: false, .. } => Self::MoveVolumeOfFramework,
             Cause::VolumeLost { wipe_path, snapshot: None, .. } => Self::WipeInstance { wipe_path },
             Cause::VolumeLost { wipe_path, application, snapshot: Some(snapshot), .. } => {
                 Self::WipeInstanceAndRestore { wipe_path, application, snapshot }
@@ -453,7 +463,7 @@ impl<'a> Remedy<'a> {
                 vec![SameRestore, CancelAppRestore { application }]
             }
             Self::FinishAppRestore { application } => vec![RestoreApp { application }],
-            Self::MoveVolume | Self::WipeInstance { .. } => Vec::new(),
+            Self::MoveVolume | Self::MoveVolumeOfFramework | Self::WipeInstance { .. } => Vec::new(),
             Self::WipeInstanceAndRestore { application, snapshot, .. } => {
                 vec![RestoreAppFrom { application, snapshot }]
             }
@@ -502,6 +512,7 @@ mod tests {
             Remedy::RepeatOrCancelAppRestore { application: "/db" },
             Remedy::FinishAppRestore { application: "/db" },
             Remedy::MoveVolume,
+            Remedy::MoveVolumeOfFramework,
             Remedy::WipeInstance { wipe_path: "/v2" },
             Remedy::WipeInstanceAndRestore { wipe_path: "/v2", application: "/db", snapshot: "1" },
             Remedy::DeleteReplacedData { application: "/db" },

@@ -11,7 +11,8 @@ import org.apache.mesos.Protos.Offer;
  * find them. volume_placement.rs has the same rule.
  */
 public final class VolumePlacement implements SchedulerPlugin {
-    private static final List<String> CHOOSING_OPERATORS = Arrays.asList("IS", "LIKE", "UNLIKE", "CLUSTER");
+    private static final List<String> CHOOSING_OPERATORS = Arrays.asList("IS", "LIKE", "CLUSTER");
+    private static final List<String> CHOOSING_FIELDS = Arrays.asList("group", "hostname", "@hostname");
     /** The name that stands for the agents without a group. */
     private static final String NO_GROUP = "-";
 
@@ -42,8 +43,9 @@ public final class VolumePlacement implements SchedulerPlugin {
         Object constraints = call(runSpec, "constraints", "iterator");
         while ((Boolean) call(constraints, "hasNext")) {
             Object constraint = call(constraints, "next");
-            String operator = call(constraint, "getOperator").toString();
-            if (CHOOSING_OPERATORS.contains(operator) && !call(constraint, "getValue").equals("")) {
+            if (CHOOSING_FIELDS.contains(call(constraint, "getField"))
+                && CHOOSING_OPERATORS.contains(call(constraint, "getOperator").toString())
+                && !call(constraint, "getValue").equals("")) {
                 return true;
             }
         }

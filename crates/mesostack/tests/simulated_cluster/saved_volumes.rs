@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mesostack_cluster::{JudgedVolume, PersistentVolume, Saving};
+use mesostack_cluster::{JudgedVolume, Loss, PersistentVolume, Saving};
 use mesostack_node::Status;
 use mesostack_operations::{
     Inventory,
@@ -65,7 +65,7 @@ async fn a_volume_on_a_root_disk_fails_the_strict_check_once_the_cluster_has_sna
     cluster.deploy_resident(definition("/a", 2, &["data"]), &[WITH_DISK, WITHOUT_DISK]).await;
     assert_eq!(judged(&cluster).await, (vec![Saving::NoSnapshots; 2], Vec::new()));
 
-    cluster.snapshot_by_hand(WITH_DISK).await;
+    assert_eq!(missing_in_backup(&cluster).await.len(), 1);
     sleep(Duration::from_secs(2)).await;
     cluster.deploy_resident(definition("/b", 1, &["data"]), &[WITH_DISK]).await;
     let (states, reasons) = judged(&cluster).await;
@@ -110,10 +110,28 @@ async fn heal_names_only_the_volume_that_was_on_a_root_disk_before_and_after_the
     let [lost] = &before[..] else { panic!("{before:?}") };
     assert_eq!(
         lost.to_string(),
-        "the persistent volume data of /db on mesos-agent-2 is lost, and has no snapshot"
+        "the persistent volume data of /db on mesos-agent-2 is lost with the root disk of that agent's machine"
     );
     assert!(Box::pin(healer.repair_all()).await.expect("repairs").healthy);
     // The fake master lists only the agents that have a volume.
     cluster.create_volume("of-another-framework");
     assert_eq!(healer.lost_volumes().await, before);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_loss_names_the_place_that_can_still_have_the_volume() {
+    let cluster = TestCluster::running(&mixed_file()).await;
+    cluster.deploy_resident(definition("/db", 2, &["data"]), &[WITHOUT_DISK, "mesos-agent-3"]).await;
+    cluster.destroy_without_expunge(&cluster.machine(WITHOUT_DISK).await).await;
+    let losses = Vec::from_iter(cluster.saved_volumes(&mixed_file()).await.into_iter().map(|one| one.loss));
+    assert_eq!(losses, [Some(Loss::WithDestroyedMachine), Some(Loss::WithRemovedAgent)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_snapshot_by_hand_promises_no_snapshot_of_later_volumes() {
+    let cluster = TestCluster::running(&mixed_file()).await;
+    cluster.snapshot_by_hand(WITH_DISK).await;
+    sleep(Duration::from_secs(2)).await;
+    cluster.deploy_resident(definition("/db", 1, &["data"]), &[WITH_DISK]).await;
+    assert_eq!(judged(&cluster).await.0, [Saving::NoSnapshots]);
 }

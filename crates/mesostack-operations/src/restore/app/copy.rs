@@ -84,12 +84,7 @@ impl<'a> CopyPlan<'a> {
             return Err(Refused::NotDeployed { application: target.to_owned() }.into());
         }
         for agent in agents_of(&volumes) {
-            let owners = cluster.work_directory(&agent, target).await?.owners;
-            if let Some(lost) = volumes.iter().find(|one| one.agent == agent && !owners.contains_key(&one.id))
-            {
-                return Err(Refused::VolumeLost { volume: lost.clone() }.into());
-            }
-            cluster.check_takes_disks(&agent).await?;
+            cluster.work_directory(&agent, target).await?;
         }
         let original = cluster.find_application(&saved.application).await?;
         let present = original.map(|original| original.volumes).unwrap_or_default();
@@ -98,6 +93,9 @@ impl<'a> CopyPlan<'a> {
             Some(instances) => choice::transfers(saved, &instances, &volumes)?,
             None => Vec::new(),
         };
+        // With named data, some instances can keep their volumes as they are.
+        let targets = if saved.is_named() { &targets_of(&expected) } else { &volumes };
+        cluster.check_targets(target, targets).await?;
         let copied = Vec::from_iter(sources.snapshots.iter().map(|source| &source.snapshot));
         if copied.iter().any(|snapshot| snapshot.interval.is_some()) {
             operation.read(cluster.observed.read_policies(&operation.client, &cluster.desired)).await?;
@@ -167,6 +165,9 @@ impl<'a> CopyPlan<'a> {
         let application = cluster.application(self.target).await?;
         application.check()?;
         let transfers = choice::transfers(self.saved, &found.instances, &application.volumes)?;
+        if transfers != self.expected {
+            cluster.check_targets(self.target, &targets_of(&transfers)).await?;
+        }
         check_room(cluster, &application, &transfers, &found).await?;
         let owner_changes = owner_changes(cluster, self.target, &transfers, &found).await?;
         let is_as_shown = transfers == self.expected && owner_changes.is_empty();
@@ -227,8 +228,8 @@ impl<'a> CopyPlan<'a> {
         for agent in agents {
             let checking = async {
                 cluster.work_directory(&agent, self.target).await?;
-                // The agents with volumes were checked before the question.
-                if self.volumes.is_empty() { cluster.check_takes_disks(&agent).await } else { Ok(()) }
+                // The agents of expected transfers were checked before the question.
+                if self.expected.is_empty() { cluster.check_takes_disks(&agent).await } else { Ok(()) }
             };
             match checking.await {
                 Ok(()) => return Ok(agent),
@@ -254,6 +255,10 @@ impl<'a> CopyPlan<'a> {
         }
         Ok(())
     }
+}
+
+fn targets_of(transfers: &[Transfer]) -> Vec<PersistentVolume> {
+    transfers.iter().map(|transfer| transfer.to.clone()).collect()
 }
 
 /// Checks that the data fits into each volume, and onto each agent's disk beside the data that it replaces.

@@ -8,7 +8,6 @@
 //! A run that ends before the second record has changed no volume, and the next run begins again. After the second record, all
 //! copies are complete, and the next run finishes the restore. So an application never gets half-copied data.
 
-mod attachment;
 mod choice;
 mod cluster;
 mod copy;
@@ -18,6 +17,7 @@ mod refusal;
 mod replaced;
 mod request;
 mod switch;
+mod targets;
 
 use std::collections::BTreeSet;
 
@@ -276,7 +276,14 @@ async fn finish(
 async fn cancel(cluster: &mut Cluster<'_>, confirmed: &Confirmed<'_>) -> Result<()> {
     cluster.observed = confirmed.operation.observe_existing().await?;
     cluster.resume_policies(confirmed).await?;
+    let had_leftovers = cluster.has_leftovers();
     cluster.remove_leftovers(confirmed, &BTreeSet::new()).await?;
+    // An agent that still expects a temporary disk would not mount its data disk after a reboot. So the record stays until it answers.
+    for agent in
+        cluster.agents().iter().filter(|agent| had_leftovers && cluster.observed.is_in_service(agent))
+    {
+        cluster.change_volumes(agent, VolumeChange::ForgetDisk).await?;
+    }
     cluster.end_record(confirmed).await
 }
 

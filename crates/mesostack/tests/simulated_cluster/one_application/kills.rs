@@ -178,3 +178,16 @@ async fn list_names_the_temporary_disk_of_a_killed_restore() {
     let names = mesostack_cluster::inventory::temporary_disks(&cluster.client()).await.expect("a list");
     assert!(matches!(&names[..], [name] if name.starts_with("mesos-temporary-")), "{names:?}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_cancellation_keeps_the_record_until_the_agent_has_forgotten_the_temporary_disk() {
+    let cluster = shop().await;
+    kill_when(&cluster, is_half_copied).await;
+    crate::absent_masters::cut_off(&cluster, &["agent-2"]);
+    for _ in 0..2 {
+        try_run(&cluster, &for_db(AppAction::Cancel)).await.expect_err("a silent agent");
+    }
+    crate::absent_masters::cut_off(&cluster, &[]);
+    run(&cluster, &for_db(AppAction::Cancel)).await;
+    assert_no_leftovers(&cluster).await;
+}

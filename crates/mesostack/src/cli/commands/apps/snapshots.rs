@@ -93,7 +93,7 @@ impl SavedVolumes {
                 snapshot.id,
                 snapshot.time()
             )),
-            None if *state == Saving::Unknown => None,
+            None if matches!(state, Saving::Unknown | Saving::Lost) => None,
             None => Some(format!("the {volume} has no snapshot, so its data cannot be restored")),
         };
         self.of(application).into_iter().filter_map(line).collect()
@@ -174,7 +174,7 @@ mod tests {
                 let volume =
                     PersistentVolume::new(agent, &format!("{name}#95feff6a-005a-11f2-ba20-0200000002ab"));
                 let snapshot = observed.snapshots_since(&volume).next().cloned();
-                JudgedVolume { volume, state: Saving::Saved, snapshot, wipe_path: None }
+                JudgedVolume { volume, state: Saving::Saved, snapshot, loss: None, wipe_path: None }
             },
         );
         SavedVolumes { volumes: volumes.into(), observed }

@@ -75,7 +75,7 @@ fn lost_text(volumes: &[Problem]) -> String {
         return String::new();
     }
     format!(
-        "\nNo repair brings these volumes back, so their instances stay down:\n{}",
+        "\n`heal` cannot bring these volumes back, so their instances stay down:\n{}",
         advice_text(volumes).trim_end()
     )
 }

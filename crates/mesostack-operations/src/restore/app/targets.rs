@@ -1,13 +1,30 @@
-//! The check that CloudStack will attach a temporary disk to an agent, before that disk is made.
+//! The checks that volumes can get data from a temporary disk, before that disk is made.
 
 use cloudstack::Effect;
+use mesostack_cluster::PersistentVolume;
 use miette::Result;
 use serde_json::Value;
 
-use super::{cluster::Cluster, refusal::Refused};
+use super::{
+    cluster::{Cluster, agents_of},
+    refusal::Refused,
+};
 use crate::OBSERVE_TIMEOUT;
 
 impl Cluster<'_> {
+    /// Checks that the agents have these volumes of an application, and can get a temporary disk.
+    pub(super) async fn check_targets(&self, id: &str, volumes: &[PersistentVolume]) -> Result<()> {
+        for agent in agents_of(volumes) {
+            let owners = self.work_directory(&agent, id).await?.owners;
+            if let Some(lost) = volumes.iter().find(|one| one.agent == agent && !owners.contains_key(&one.id))
+            {
+                return Err(Refused::VolumeLost { volume: lost.clone() }.into());
+            }
+            self.check_takes_disks(&agent).await?;
+        }
+        Ok(())
+    }
+
     /// Refuses an agent whose machine has a VM snapshot or a backup offering.
     pub(super) async fn check_takes_disks(&self, agent: &str) -> Result<()> {
         let Some(machine) = self.observed.machine(agent) else { return Ok(()) };
