@@ -10,6 +10,7 @@ from pathlib import Path
 # The units of the probes, and systemd's manager that comes and goes with a user's sessions.
 _PASSING = ("mesostack-exec-", "user@")
 _READINGS = 5
+_ATTEMPTS = 4
 _PAUSE_SECONDS = 0.25
 
 
@@ -48,5 +49,10 @@ def names() -> dict[int, str]:
 
 
 if __name__ == "__main__":
-    named = names()
-    print(json.dumps([{"name": named[pid], "pid": pid, **values} for pid, values in lowest(list(named)).items()]))
+    # A process that ends during the readings, such as the `sleep` of a loop, would be missing together with its successor.
+    for _ in range(_ATTEMPTS):
+        named = names()
+        lasting = lowest(list(named))
+        if lasting.keys() == named.keys():
+            break
+    print(json.dumps([{"name": named[pid], "pid": pid, **values} for pid, values in lasting.items()]))
