@@ -239,7 +239,8 @@ impl From<AddressObstacle<'_>> for Obstacle {
                 "a machine keeps its address, and every node needs the masters' addresses: restore the \
                  old ones in the file or in CloudStack",
             ),
-            AddressObstacle::TakenByOthers { conflict } => Self::new(conflict.key(), message),
+            AddressObstacle::TakenByOthers { conflict } => Self::new(conflict.key(), message)
+                .with_help("give the other machine another address, or remove that machine"),
             AddressObstacle::TakenByNode { conflict, node, refusal } => Self::new(conflict.key(), message)
                 .with_help(match refusal {
                     Some(refusal) => refusal.to_string(),

@@ -31,6 +31,7 @@ mod encryption;
 mod ensemble;
 mod firewall;
 mod former_masters;
+mod future_agents;
 mod given_address;
 mod hosts;
 mod image_builds;
@@ -223,6 +224,7 @@ fn add_remarks(desired: &Desired, observed: &Observed, machines: &MachineChanges
     }
     adopted_rules::add_remark(desired, observed, plan);
     agent_groups::add_remark(desired, observed, machines, plan);
+    future_agents::add_remarks(desired, observed, plan);
     task_features::add_remarks(desired, observed, machines, plan);
     plan.remarks.extend(node::replaced_flags(&desired.spec));
 }

@@ -80,7 +80,7 @@ fn is_stale(observed: &Observed, wanted: &WantedMachine, forward: &PortForwardin
 }
 
 /// Returns the port forwarding rule on a TCP port of the cluster's address.
-fn port_forwarding_rule_at(observed: &Observed, port: u16) -> Option<&PortForwardingRule> {
+pub(super) fn port_forwarding_rule_at(observed: &Observed, port: u16) -> Option<&PortForwardingRule> {
     port_forwarding_rules_at(observed, port).find(|forward| forward.protocol == "tcp")
 }
 

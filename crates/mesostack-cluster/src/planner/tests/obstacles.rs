@@ -104,3 +104,34 @@ fn cluster_of_the_same_name_in_another_zone_is_a_remark() {
         plan(&desired, &Observed { zone_with_same_cluster_name: elsewhere, ..complete_cluster(&desired) });
     assert!(existing.remarks.is_empty(), "{existing}");
 }
+
+#[test]
+fn a_range_gets_remarks_on_the_addresses_and_ports_that_others_have() {
+    let with_maximum = |most| {
+        desired_from_toml(&format!("agents = 1\nmax_agents = {most}"), "'10.0.0.0/8'").with_ranges_of_file()
+    };
+    let mut observed = complete_cluster(&with_maximum(1));
+    let third = with_maximum(3).spec.node(Role::Agent, 3).unwrap();
+    let port = third.ssh_port.unwrap();
+    let mut machine = observed.machines[0].clone();
+    machine.reference = named("printer");
+    machine.address = Some(third.address);
+    let mut rule = observed.port_forwarding_rules[0].clone();
+    rule.id = Id::from("other");
+    rule.public_ports = (port, port);
+    observed.machines.push(machine);
+    observed.machines.sort_by(|one, other| one.reference.name.cmp(&other.reference.name));
+    observed.port_forwarding_rules.push(rule);
+    let remarks = |most| plan(&with_maximum(most), &observed).remarks.join("\n");
+    assert!(!remarks(2).contains("cannot grow"), "{}", remarks(2));
+    for taken in [
+        format!("printer has the address {}", third.address),
+        format!("rule other has the public port {port}"),
+    ] {
+        assert!(
+            remarks(3).contains(&format!("cannot grow to max_agents: {taken} of agent-3")),
+            "{}",
+            remarks(3)
+        );
+    }
+}
