@@ -10,6 +10,8 @@ use super::{
 
 const DEFAULT_SHRINK_AFTER: Duration = Duration::from_secs(10 * 60);
 const LONGEST_SHRINK_AFTER: Duration = Duration::from_secs(7 * 24 * 3600);
+/// The time for `"never"`: 100 years. 0.1.6 reads that time from the range's tag, and so removes no agent either.
+const NEVER: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 
 /// The ranges by the names of their groups. `None` stands for the agents without a group.
 pub type AgentRanges = BTreeMap<Option<String>, AgentRange>;
@@ -24,6 +26,11 @@ pub struct AgentRange {
 }
 
 impl AgentRange {
+    /// Returns true for `shrink_after = "never"`.
+    pub fn never_shrinks(self) -> bool {
+        self.shrink_after >= NEVER
+    }
+
     /// Returns [`Self::shrink_after`] as the file has it, such as `10m`.
     pub fn shrink_after_text(self) -> String {
         readable(self.shrink_after)
@@ -32,6 +39,9 @@ impl AgentRange {
 
 impl fmt::Display for AgentRange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.never_shrinks() {
+            return write!(f, "{} to {} agents, never shrinks", self.min, self.max);
+        }
         write!(f, "{} to {} agents, shrinks after {}", self.min, self.max, self.shrink_after_text())
     }
 }
@@ -46,7 +56,10 @@ pub(super) struct RangeKeys {
 impl RangeKeys {
     /// Reads the keys of `[cluster]`.
     pub(super) fn read(cluster: &mut Section<'_, '_>) -> Self {
-        let shrink_after = cluster.duration("shrink_after", LONGEST_SHRINK_AFTER, DEFAULT_SHRINK_AFTER);
+        let shrink_after = match cluster.value("shrink_after").and_then(|value| value.get_ref().as_str()) {
+            Some("never") => NEVER,
+            _ => cluster.duration("shrink_after", LONGEST_SHRINK_AFTER, DEFAULT_SHRINK_AFTER),
+        };
         let mut keys = Self { shrink_after, maxima: BTreeMap::new() };
         keys.read_maximum(cluster, None);
         keys

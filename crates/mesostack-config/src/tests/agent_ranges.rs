@@ -44,3 +44,9 @@ fn a_range_that_cannot_work_is_refused_at_its_key() {
 fn a_time_without_a_range_gets_a_warning() {
     assert!(accepted(&cluster("shrink_after = '1h'")).warnings[0].message.contains("without `max_agents`"));
 }
+
+#[test]
+fn a_range_can_keep_its_agents() {
+    let spec = accepted(&cluster("agents = 2\nmax_agents = 5\nshrink_after = 'never'")).spec;
+    assert_eq!(spec.agent_ranges[&None].to_string(), "2 to 5 agents, never shrinks");
+}
