@@ -12,6 +12,8 @@ pub struct Amounts([u64; 4]);
 impl Amounts {
     /// Names of the resources in Mesos.
     pub const NAMES: [&str; 4] = ["cpus", "mem", "disk", "gpus"];
+    /// The largest amount of each resource.
+    pub const UNLIMITED: Self = Self([u64::MAX; 4]);
 
     /// Returns an amount of one resource. Other names than [`Self::NAMES`] give nothing.
     pub fn of(name: &str, amount: f64) -> Self {
@@ -26,7 +28,14 @@ impl Amounts {
 
     /// Returns true if there is at least as much of each resource as `needed` has.
     pub fn covers(self, needed: Self) -> bool {
-        needed - self == Self::default()
+        let [cpus, mem, disk, gpus] = self.0;
+        cpus >= needed.0[0] && mem >= needed.0[1] && disk >= needed.0[2] && gpus >= needed.0[3]
+    }
+
+    /// Returns the smaller amount of each resource.
+    #[must_use]
+    pub fn limited_to(self, limit: Self) -> Self {
+        self - (self - limit)
     }
 }
 

@@ -45,14 +45,15 @@ pub use connect::{Connect, Stream, TcpConnect};
 pub use credentials::BasicCredentials;
 pub use error::{Error, Peer, Service};
 pub use marathon::{
-    ChangeReply, Conflict, Constraint, CountedQueue, DefinitionKind, FailedTask, Health, IgnoredField,
-    Instance, InstanceVolume, LocalVolume, Marathon, MarathonInfo, Needs, Ping, Queue, QueueEntry, RunSpec,
-    StoredDefinitions, TaskFailure,
+    ChangeReply, Conflict, Constraint, CountedQueue, DefinitionDetails, DefinitionKind, DetailedRunSpecs,
+    FailedTask, Health, IgnoredField, Instance, InstanceVolume, LocalVolume, Marathon, MarathonInfo, Needs,
+    Ping, Queue, QueueEntry, RunSpec, StoredDefinitions, TaskFailure, VolumeNeeds,
 };
 pub use master::{
-    AgentCapacity, AgentList, AgentResources, AgentSummary, AgentVolumes, Capacity, Drain, Framework,
-    FrameworkInfo, FrameworkSummary, KnownAgents, LeaderInfo, Master, MasterState, RecoveredAgent,
-    RegisteredAgent, Registry, Reply, Reservation, Summary,
+    AgentCapacity, AgentDetails, AgentList, AgentResources, AgentSummary, AgentVolumes, Capacity,
+    DetailedCapacity, DiskKind, Drain, Framework, FrameworkInfo, FrameworkSummary, FurtherDisk, KnownAgents,
+    LeaderInfo, Master, MasterState, Quota, RecoveredAgent, RegisteredAgent, Registry, Reply, Reservation,
+    ReservationKind, ReservedPorts, Summary,
 };
 pub use metrics::Metrics;
 #[allow(deprecated, reason = "programs written for earlier releases use them")]

@@ -1,6 +1,7 @@
 //! Client for a Marathon instance. Instances that do not lead forward requests to the leader. Only the header
 //! `X-Marathon-Via` shows that, so every result here says who answered.
 
+mod definition_details;
 mod definitions;
 mod deployments;
 mod failed_task;
@@ -21,11 +22,12 @@ use tokio::time::Instant;
 use crate::http::{Answer, Daemon};
 use crate::{Address, BasicCredentials, Connect, Error, Service};
 
+pub use self::definition_details::{DefinitionDetails, VolumeNeeds};
 pub use self::definitions::{ChangeReply, DefinitionKind};
 pub use self::failed_task::FailedTask;
 pub use self::needs::Needs;
 pub use self::queue::{Constraint, CountedQueue, Queue, QueueEntry};
-pub use self::run_specs::{Health, Instance, RunSpec, TaskFailure};
+pub use self::run_specs::{DetailedRunSpecs, Health, Instance, RunSpec, TaskFailure};
 pub use self::stored::{Conflict, IgnoredField, StoredDefinitions};
 pub use self::volumes::{InstanceVolume, LocalVolume};
 

@@ -6,8 +6,8 @@ use mesos::{Connect, FrameworkSummary, RunSpec};
 use mesostack_config::{MARATHON_PORT, MESOS_PORT, lengthened, most_similar};
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::{
-    ApplicationProblem, ApplicationRoutes, Gateway, NodeEndpoint, ROUTES_PATH, SshNodes, one_line,
-    read_problems,
+    ApplicationProblem, ApplicationRoutes, Gateway, NodeEndpoint, ROUTES_PATH, SshNodes, explain_quotas,
+    one_line, read_problems,
 };
 use miette::Result;
 use remote::Identity;
@@ -134,9 +134,11 @@ impl Client {
     /// # Errors
     /// Marathon does not answer.
     pub async fn problem(&self, of: &RunSpec) -> Result<Option<ApplicationProblem>> {
-        let all =
+        let mut all =
             read_problems(&self.gateway.marathon, soon()).await.context("could not read Marathon's queue")?;
-        Ok(all.into_iter().find(|problem| problem.id == of.id))
+        all.retain(|problem| problem.id == of.id);
+        explain_quotas(&self.gateway, &mut all, soon()).await;
+        Ok(all.pop())
     }
 
     /// Finds a framework whose scheduler is not connected.

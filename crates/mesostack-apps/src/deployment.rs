@@ -8,7 +8,9 @@ use std::{
 use jiff::Timestamp;
 use mesos::{Health, RunSpec};
 use mesostack_config::lengthened;
-use mesostack_node::{ApplicationCause, ApplicationProblem, MAX_TASK_FAILURES, Stability, read_applications};
+use mesostack_node::{
+    ApplicationCause, ApplicationProblem, MAX_TASK_FAILURES, Stability, explain_quotas, read_applications,
+};
 use tokio::time::Instant;
 
 use super::{Change, Client, client::soon};
@@ -57,7 +59,8 @@ impl Observations {
         changes: &[Change],
     ) -> Result<DeploymentState, mesos::Error> {
         let locked = client.gateway.marathon.locked(soon()).await?;
-        let reading = read_applications(&client.gateway.marathon, &locked, soon()).await?;
+        let mut reading = read_applications(&client.gateway.marathon, &locked, soon()).await?;
+        explain_quotas(&client.gateway, &mut reading.problems, soon()).await;
         Ok(self.judge(changes, &reading.run_specs, &reading.problems, &locked, Instant::now()))
     }
 

@@ -68,7 +68,7 @@ pub use self::{
         after_masters_removal, encryption_obstacle, has_lost_masters,
         limits::{Needs, check as check_limits},
         plan, plan_adoption, plan_agent_replacements, plan_app_restore_record, plan_backup_snapshots,
-        plan_destruction, plan_disk_restores, plan_growth_results, plan_keeping_agents,
+        plan_declines, plan_destruction, plan_disk_restores, plan_growth_results, plan_keeping_agents,
         plan_keeping_marathon, plan_marathon, plan_masters_removal, plan_policies_pause,
         plan_policies_return, plan_record_repair, plan_recovery_end, plan_restored_mark, plan_spreading,
         plan_start, plan_stop, plan_temporary_disk, plan_temporary_disk_attachment,

@@ -43,6 +43,7 @@ mod nodes_over_ssh;
 mod operator_password;
 pub mod operators;
 mod own_znodes;
+pub mod placement;
 mod ports;
 mod programs;
 pub mod protection;
@@ -99,7 +100,7 @@ pub use health::Health;
 pub use hosts::substitute_line;
 pub use ingress::{ApplicationRoutes, IngressReport, certificate_problems, ingress_remarks};
 pub use jobs::{JOB_FIELDS, JOB_LABEL, is_job, job_script, restore_variables};
-pub use load::Load;
+pub use load::{DetailedWorkloads, Load};
 pub use lost_agent::LostAgent;
 pub use new_id::NEW_ID_PENDING;
 pub use nodes::{Error, Nodes, ReportWait};
@@ -136,8 +137,8 @@ pub use status::{
     LOST_MASTERS_HELP, MAX_SURPLUS_VERSIONS, MAX_UPKEEP_AGE_SECONDS, MAX_ZOOKEEPER_HEAP_PERCENT,
     MIN_FREE_DISK_PERCENT, MarathonStatus, MasterStatus, Members, Problem, Remedy, ResourceUse,
     SecretsCommand, Status, Usage, ZooKeeperRole, ZooKeeperStatus, application_problems, condition_problems,
-    conditions, exiting_services, one_line, read_applications, read_problems, registry, status, storage,
-    unknown_exits_note, usage, with_common_exits,
+    conditions, exiting_services, explain_quotas, one_line, read_applications, read_problems, registry,
+    status, storage, unknown_exits_note, usage, with_common_exits,
 };
 pub use task_secrets::TASK_SECRETS_FOLDER;
 pub use tunnel::Tunnel;

@@ -10,9 +10,9 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::{
-    ChangeOutcome, Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health, Load, LostAgent,
-    NodeEndpoint, PeerList, RefusedLogin, RoleConflict, SetUp, Status, StoredRoles, Unit, WorkloadChange,
-    Workloads,
+    ChangeOutcome, Configuration, DetailedWorkloads, DrainOutcome, DrainedAgent, FrameworkVolumes, Health,
+    Load, LostAgent, NodeEndpoint, PeerList, RefusedLogin, RoleConflict, SetUp, Status, StoredRoles, Unit,
+    WorkloadChange, Workloads,
 };
 
 /// Error of connecting to, configuring or checking a node.
@@ -318,6 +318,11 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
     /// Returns the agents' unused resources, and Marathon's applications. Returns `None` if no master is leading.
     async fn workloads(&self, _: &[NodeEndpoint]) -> Option<Workloads> {
         None
+    }
+
+    /// Returns the workloads with what the forecast of placement needs besides. Returns `None` if no master is leading.
+    async fn detailed_workloads(&self, masters: &[NodeEndpoint]) -> Option<DetailedWorkloads> {
+        Some(DetailedWorkloads { workloads: self.workloads(masters).await?, details: Default::default() })
     }
 
     /// Returns the workloads with Marathon's queue. Returns `None` unless both the leading master and Marathon answer.

@@ -16,9 +16,9 @@ use serde_json::Value;
 use tokio::time::{Instant, timeout_at};
 
 use super::{
-    ChangeOutcome, Configuration, DrainOutcome, DrainedAgent, Error, FrameworkVolumes, Health, Load,
-    LostAgent, Members, NodeEndpoint, Nodes, PeerList, RefusedLogin, ReportWait, Script, SetUp, SshNodes,
-    Status, StoredRoles, Unit, WorkloadChange, Workloads,
+    ChangeOutcome, Configuration, DetailedWorkloads, DrainOutcome, DrainedAgent, Error, FrameworkVolumes,
+    Health, Load, LostAgent, Members, NodeEndpoint, Nodes, PeerList, RefusedLogin, ReportWait, Script, SetUp,
+    SshNodes, Status, StoredRoles, Unit, WorkloadChange, Workloads,
     clients::MARATHON_TIMEOUT,
     connect::read_file_command,
     firewall,
@@ -305,15 +305,11 @@ impl Nodes for SshNodes {
     }
 
     async fn workloads(&self, masters: &[NodeEndpoint]) -> Option<Workloads> {
-        let deadline = Instant::now() + lengthened(MARATHON_TIMEOUT);
-        // Marathon is first, so that the resources of each listed task count as used.
-        let run_specs = match self.leading_marathon(masters, deadline).await {
-            Some(marathon) => marathon.run_specs(deadline).await.ok(),
-            None => None,
-        };
-        let capacity =
-            self.ask_leading_master(masters, |master, by| async move { master.capacity(by).await });
-        Some(Workloads { capacity: capacity.await?, run_specs })
+        Some(self.read_workloads(masters).await?.workloads)
+    }
+
+    async fn detailed_workloads(&self, masters: &[NodeEndpoint]) -> Option<DetailedWorkloads> {
+        self.read_workloads(masters).await
     }
 
     async fn load(&self, masters: &[NodeEndpoint]) -> Option<Load> {

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use jiff::Timestamp;
 use mesostack_cluster::{
     Desired, LostDisk, MachineState, Observed, VirtualMachine, has_lost_masters,
-    scaling::{Decision, Situation, decide},
+    scaling::{Decision, Situation, decide, settled_load},
     stop_obstacle,
 };
 use mesostack_config::{Node, NodeName, Role};
@@ -143,7 +143,13 @@ impl<'a> Inventory<'a> {
             return Decision::default();
         }
         let masters = self.masters_in_service();
-        let load = if masters.is_empty() { None } else { nodes.load(&masters).await };
+        let load = if masters.is_empty() {
+            None
+        } else if unneeded_for.is_empty() {
+            nodes.load(&masters).await
+        } else {
+            settled_load(nodes, &masters).await
+        };
         decide(&Situation { desired, observed, load: load.as_ref(), unneeded_for, now })
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-use super::Constraint;
+use super::{Constraint, DefinitionDetails, VolumeNeeds};
 use crate::Amounts;
 
 /// The label with which Marathon refuses more than one instance.
@@ -14,7 +14,7 @@ const SINGLE_INSTANCE: &str = "MARATHON_SINGLE_INSTANCE_APP";
 /// The conditions for an instance of an application or a pod.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Needs {
-    /// Resources of an instance.
+    /// Resources of an instance, without its [volumes](DefinitionDetails::volumes).
     pub amounts: Amounts,
     /// Ports of the agent that it cannot do without.
     pub host_ports: Vec<u16>,
@@ -70,7 +70,7 @@ struct ContainerReply {
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct VolumeReply {
-    persistent: Option<IgnoredAny>,
+    persistent: Option<VolumeNeeds>,
     external: Option<IgnoredAny>,
 }
 
@@ -103,6 +103,18 @@ struct PlacementReply {
 }
 
 impl PodNeedsReply {
+    pub(super) fn details(&self) -> DefinitionDetails {
+        let endpoints = self.containers.iter().flat_map(|container| &container.endpoints);
+        let accepted = &self.scheduling.placement.accepted_resource_roles;
+        DefinitionDetails {
+            role: self.role.clone(),
+            accepts_default_roles: accepted.as_ref().is_none_or(Vec::is_empty),
+            dynamic_ports: endpoints.filter(|one| one.host_port == Some(0)).count(),
+            volumes: self.volumes.iter().filter_map(|volume| volume.persistent.clone()).collect(),
+            ..DefinitionDetails::default()
+        }
+    }
+
     pub(super) fn kills_oldest_first(&self) -> bool {
         self.scheduling.kill_selection == "OLDEST_FIRST"
     }
@@ -116,6 +128,19 @@ impl PodNeedsReply {
 }
 
 impl AppNeedsReply {
+    pub(super) fn details(&self) -> DefinitionDetails {
+        let mappings = self.container.iter().flat_map(|container| &container.port_mappings);
+        let volumes = self.container.iter().flat_map(|container| &container.volumes);
+        let unmapped = if self.require_ports { 0 } else { self.port_definitions.len() };
+        DefinitionDetails {
+            role: self.role.clone(),
+            accepts_default_roles: self.accepted_resource_roles.as_ref().is_none_or(Vec::is_empty),
+            dynamic_ports: unmapped + mappings.filter(|one| one.host_port == Some(0)).count(),
+            volumes: volumes.filter_map(|volume| volume.persistent.clone()).collect(),
+            ..DefinitionDetails::default()
+        }
+    }
+
     /// Gives a task's ports to the ports of the definition. A mapping without `hostPort` gets none.
     pub(super) fn defined_ports(&self, allocated: &[u16]) -> Vec<Option<u16>> {
         let mut allocated = allocated.iter().copied();

@@ -8,7 +8,7 @@ use serde::{Deserialize, de::IgnoredAny};
 use tokio::time::Instant;
 
 use super::{
-    DefinitionKind, Marathon, Needs,
+    DefinitionDetails, DefinitionKind, Marathon, Needs,
     definitions::is_unknown_path,
     needs::{AppNeedsReply, PodNeedsReply},
 };
@@ -35,6 +35,18 @@ pub struct RunSpec {
     pub last_failure: Option<TaskFailure>,
     /// The conditions on which an instance is placed.
     pub needs: Needs,
+}
+
+/// The applications and pods with all that matters for placement.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct DetailedRunSpecs {
+    /// The applications and pods.
+    pub run_specs: Vec<RunSpec>,
+    /// The time at which each instance has started, by the instance's id.
+    pub starts: BTreeMap<String, Timestamp>,
+    /// The details by the definition's id.
+    pub details: BTreeMap<String, DefinitionDetails>,
 }
 
 /// An application's task, or the tasks of a pod on one agent.
@@ -162,12 +174,23 @@ impl Marathon {
         &self,
         deadline: Instant,
     ) -> Result<(Vec<RunSpec>, BTreeMap<String, Timestamp>), Error> {
+        let DetailedRunSpecs { run_specs, starts, .. } = self.detailed_run_specs(deadline).await?;
+        Ok((run_specs, starts))
+    }
+
+    /// Returns the same as [`Marathon::run_specs_and_starts`], with the details of each definition.
+    ///
+    /// # Errors
+    /// See [`Marathon::apps`].
+    pub async fn detailed_run_specs(&self, deadline: Instant) -> Result<DetailedRunSpecs, Error> {
         let (apps, pods) = self.apps_and_pods(deadline).await?;
         let of_apps = apps.iter().flat_map(|app| &app.tasks).map(|task| (&task.id, task.started_at));
         let of_pods = pods.iter().flat_map(|pod| &pod.instances).map(|one| (&one.id, one.status_since));
         let starts = of_apps.chain(of_pods).filter_map(|(id, start)| Some((id.clone(), start?))).collect();
+        let mut details = BTreeMap::from_iter(apps.iter().map(|app| (app.id.clone(), app.details())));
+        details.extend(pods.iter().map(|pod| (pod.id.clone(), pod.details())));
         let run_specs = apps.into_iter().map(RunSpec::from).chain(pods.into_iter().map(RunSpec::from));
-        Ok((run_specs.collect(), starts))
+        Ok(DetailedRunSpecs { run_specs: run_specs.collect(), starts, details })
     }
 
     async fn apps_and_pods(&self, deadline: Instant) -> Result<(Vec<AppReply>, Vec<PodReply>), Error> {
@@ -247,6 +270,20 @@ struct TaskReply {
 }
 
 impl AppReply {
+    fn details(&self) -> DefinitionDetails {
+        let mut details = self.needs.details();
+        for task in self.tasks.iter().filter(|task| task.version < self.version) {
+            let Some(version) = task.version else { continue };
+            if task.version < self.version_info.last_config_change_at {
+                details.outdated_instances.insert(task.id.clone());
+            } else {
+                let path = format!("{}/versions/{version:.3}", DefinitionKind::App.path_of(&self.id));
+                details.earlier_versions.insert(task.id.clone(), path);
+            }
+        }
+        details
+    }
+
     fn earlier_instances(&self) -> BTreeSet<String> {
         let earlier = self.tasks.iter().filter(|task| task.version.is_some() && task.version < self.version);
         earlier.map(|task| task.id.clone()).collect()
@@ -366,6 +403,13 @@ struct PodInstanceReply {
 }
 
 impl PodReply {
+    fn details(&self) -> DefinitionDetails {
+        let ids = self.earlier_instances();
+        let earlier = self.instances.iter().filter(|one| ids.contains(&one.id));
+        let earlier_versions = earlier.map(|one| (one.id.clone(), one.spec_reference.clone())).collect();
+        DefinitionDetails { earlier_versions, ..self.spec.needs.details() }
+    }
+
     fn earlier_instances(&self) -> BTreeSet<String> {
         let version =
             |one: &PodInstanceReply| one.spec_reference.rsplit('/').next()?.parse::<Timestamp>().ok();

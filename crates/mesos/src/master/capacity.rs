@@ -9,12 +9,13 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::replies::AgentReply;
-use super::{Master, RegisteredAgent, Reply, leader_reply, resources::texts};
+use super::resource_reply::{ReservationKind, ResourceReply};
+use super::{AgentDetails, Master, RegisteredAgent, Reply, leader_reply, resources::texts};
 use crate::http::from_json;
 use crate::{Amounts, Error};
 
 /// The role of resources without a reservation.
-const UNRESERVED: &str = "*";
+pub(super) const UNRESERVED: &str = "*";
 
 /// The agents that the leading master knows, with their unused resources.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -23,6 +24,18 @@ pub struct Capacity {
     pub agents: Vec<AgentCapacity>,
     /// True if agents of the registry have not registered with this leader yet.
     pub expects_agents: bool,
+}
+
+/// The agents with all that matters for placement.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct DetailedCapacity {
+    /// The agents with their unused resources.
+    pub capacity: Capacity,
+    /// See [`Master::empty_agents`].
+    pub empty_agents: Vec<AgentCapacity>,
+    /// The details by the agent's id.
+    pub details: BTreeMap<String, AgentDetails>,
 }
 
 /// An agent with its unused resources.
@@ -56,14 +69,16 @@ impl Master {
     /// # Errors
     /// The same as [`Master::metrics`].
     pub async fn empty_agents(&self, deadline: Instant) -> Result<Reply<Vec<AgentCapacity>>, Error> {
-        self.ask_leader("/slaves", deadline, |body| {
-            Ok(from_json::<CapacityReply>(body)?
-                .slaves
-                .into_iter()
-                .map(CapacityOfAgent::into_empty)
-                .collect())
-        })
-        .await
+        self.ask_leader("/slaves", deadline, |body| Ok(from_json::<CapacityReply>(body)?.empty_agents()))
+            .await
+    }
+
+    /// Returns the results of [`Master::capacity`] and [`Master::empty_agents`] with each agent's details, from one request.
+    ///
+    /// # Errors
+    /// The same as [`Master::metrics`].
+    pub async fn detailed_capacity(&self, deadline: Instant) -> Result<Reply<DetailedCapacity>, Error> {
+        self.ask_leader("/slaves", deadline, |body| Ok(from_json::<CapacityReply>(body)?.into())).await
     }
 
     /// Stops the offers of an agent's resources. Its tasks go on.
@@ -99,19 +114,23 @@ struct CapacityReply {
     recovered_slaves: Vec<IgnoredAny>,
 }
 
-#[derive(Default, Deserialize)]
+#[derive(Clone, Default, Deserialize)]
 #[serde(default)]
-struct CapacityOfAgent {
+pub(super) struct CapacityOfAgent {
     #[serde(flatten)]
     agent: AgentReply,
     attributes: BTreeMap<String, Value>,
     resources: SumReply,
     used_resources: SumReply,
-    reserved_resources_full: BTreeMap<String, Vec<ResourceReply>>,
-    used_resources_full: Vec<ResourceReply>,
+    pub(super) reserved_resources_full: BTreeMap<String, Vec<ResourceReply>>,
+    pub(super) unreserved_resources_full: Vec<ResourceReply>,
+    pub(super) used_resources_full: Vec<ResourceReply>,
+    pub(super) domain: Value,
+    pub(super) registered_time: Option<f64>,
+    pub(super) reregistered_time: Option<f64>,
 }
 
-#[derive(Default, Deserialize)]
+#[derive(Clone, Default, Deserialize)]
 #[serde(default)]
 struct SumReply {
     #[serde(flatten)]
@@ -119,46 +138,29 @@ struct SumReply {
     ports: String,
 }
 
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct ResourceReply {
-    name: String,
-    scalar: ScalarReply,
-    reservations: Vec<ReservationReply>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct ScalarReply {
-    value: f64,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct ReservationReply {
-    #[serde(rename = "type")]
-    kind: String,
-    role: String,
-}
-
 impl CapacityOfAgent {
     fn into_empty(mut self) -> AgentCapacity {
         self.used_resources = SumReply::default();
         self.used_resources_full.clear();
         for reserved in self.reserved_resources_full.values_mut() {
-            reserved.retain(|resource| resource.static_role().is_some());
+            reserved.retain(|resource| resource.role_by(ReservationKind::Static).is_some());
         }
         self.into()
     }
 }
 
-impl ResourceReply {
-    fn amounts(&self) -> Amounts {
-        Amounts::of(&self.name, self.scalar.value)
+impl CapacityReply {
+    fn empty_agents(&self) -> Vec<AgentCapacity> {
+        self.slaves.iter().cloned().map(CapacityOfAgent::into_empty).collect()
     }
+}
 
-    fn static_role(&self) -> Option<&String> {
-        self.reservations.last().filter(|last| last.kind == "STATIC").map(|last| &last.role)
+impl From<CapacityReply> for DetailedCapacity {
+    fn from(reply: CapacityReply) -> Self {
+        let empty_agents = reply.empty_agents();
+        let ids = empty_agents.iter().map(|empty| empty.agent.id.clone());
+        let details = ids.zip(reply.slaves.iter().map(AgentDetails::of)).collect();
+        Self { capacity: reply.into(), empty_agents, details }
     }
 }
 
@@ -172,13 +174,13 @@ impl From<CapacityReply> for Capacity {
 impl From<CapacityOfAgent> for AgentCapacity {
     fn from(reply: CapacityOfAgent) -> Self {
         let reserved = || reply.reserved_resources_full.values().flatten();
-        let used_reserved = || reply.used_resources_full.iter().filter(|one| !one.reservations.is_empty());
+        let used_reserved = || reply.used_resources_full.iter().filter(|one| one.reservation().is_some());
         let unreserved = reply.resources.amounts - reserved().map(ResourceReply::amounts).sum();
         let used_unreserved =
             reply.used_resources.amounts - used_reserved().map(ResourceReply::amounts).sum();
         let mut unused = BTreeMap::from([(UNRESERVED.to_owned(), unreserved - used_unreserved)]);
         for role in reply.reserved_resources_full.keys() {
-            let has_role = |one: &&ResourceReply| one.static_role() == Some(role);
+            let has_role = |one: &&ResourceReply| one.role_by(ReservationKind::Static) == Some(role);
             let all = reserved().filter(has_role).map(ResourceReply::amounts).sum::<Amounts>();
             unused.insert(
                 role.clone(),

@@ -189,7 +189,7 @@ struct AgentsReply {
     slaves: Vec<AgentReply>,
 }
 
-#[derive(Deserialize, Default)]
+#[derive(Clone, Deserialize, Default)]
 #[serde(default)]
 pub(super) struct AgentReply {
     id: String,

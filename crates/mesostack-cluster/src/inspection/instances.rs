@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use mesostack_config::{Node, Role};
-use mesostack_node::{Nodes, Workloads};
+use mesostack_node::{DetailedWorkloads, Nodes, Workloads};
 
 use super::jobs::add_running_jobs;
 use crate::{
     desired::Desired,
-    moves::{Jobs, LossCause, address_of, empty_copy, forecast, full_groups, settled_workloads, take_back},
+    moves::{Jobs, Layout, LossCause, address_of, empty_copy, settled_workloads, take_back},
     plan::{Plan, Remark},
     planner::new_id_reason,
     state::{Observed, Obstacle, join_first_few},
@@ -48,23 +48,28 @@ pub(super) async fn inspect_service(
         plan.add_remark(Remark::OutageAllowed);
         return;
     }
-    let mut workloads = settled_workloads(nodes, &desired.running_masters(observed)).await;
-    if let Some(workloads) = &mut workloads {
+    let mut answer = settled_workloads(nodes, &desired.running_masters(observed)).await;
+    if let Some(DetailedWorkloads { workloads, .. }) = &mut answer {
         add_running_jobs(plan, &Jobs::take_from(workloads), &[&removed[..], &replaced].concat());
     }
-    let Some(Workloads { mut capacity, run_specs: Some(mut run_specs) }) = workloads else {
+    let Some(DetailedWorkloads {
+        workloads: Workloads { mut capacity, run_specs: Some(mut run_specs) },
+        mut details,
+    }) = answer
+    else {
         plan.add_remark(Remark::UnknownWorkloads);
         return;
     };
     let records = observed.record().moves().collect::<Vec<_>>();
-    take_back(&records, &mut capacity.agents, &mut run_specs);
+    take_back(&records, &mut capacity.agents, &mut run_specs, &mut details);
+    let flags = &desired.spec.program_flags;
     let offered = capacity.agents.iter().filter(|agent| agent.agent.takes_tasks());
     let offered = offered.filter_map(address_of).collect::<BTreeSet<_>>();
     let mut agents = capacity.agents;
     let full = if needing_room.is_empty() {
         Default::default()
     } else {
-        full_groups(&agents, &run_specs, &removed, &needing_room)
+        Layout::new(&agents, &run_specs, details.rules(flags)).full_groups(&removed, &needing_room)
     };
     if !full.is_empty() {
         let Some(extra_agents) = desired.choose_extra_agents(observed, &full) else {
@@ -73,13 +78,13 @@ pub(super) async fn inspect_service(
         };
         let alike = extra_agents.iter().filter_map(|extra| {
             let model = needing_room.iter().find(|other| other.group == extra.group)?;
-            empty_copy(&agents, &run_specs, model, extra)
+            empty_copy(&agents, &run_specs, &mut details, model, extra)
         });
         agents.extend(alike.collect::<Vec<_>>());
         removed.retain(|agent| extra_agents.iter().all(|extra| extra.number != agent.number));
         plan.service.extra_agents = extra_agents;
     }
-    let expected = forecast(&agents, &run_specs, &removed, &replaced);
+    let expected = Layout::new(&agents, &run_specs, details.rules(flags)).forecast(&removed, &replaced);
     plan.service.instance_losses = expected.losses;
     // The room on new agents is not known yet. The run checks it when they are there.
     let is_new = |action: &Action| match action {

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, net::Ipv4Addr};
 
 use mesos::{AgentCapacity, AgentResources, Amounts};
-use mesostack_node::{NodeEndpoint, Nodes, TaskUse, agent_address};
+use mesostack_node::{DetailedWorkloads, NodeEndpoint, Nodes, TaskUse, agent_address};
 
 use super::{
     jobs::{Jobs, settled_workloads},
@@ -86,7 +86,9 @@ pub async fn resources_of_other_frameworks(
 ) -> Option<Vec<AgentResources>> {
     let mut agents = nodes.agent_resources(masters).await?;
     if agents.iter().flat_map(|agent| agent.used.values()).any(|amount| amount != "0") {
-        let Some(mut workloads) = settled_workloads(nodes, masters).await else { return Some(agents) };
+        let Some(DetailedWorkloads { mut workloads, .. }) = settled_workloads(nodes, masters).await else {
+            return Some(agents);
+        };
         if Jobs::take_from(&mut workloads).are_expected {
             copy_use(&mut agents, &workloads.capacity.agents);
         }

@@ -8,12 +8,15 @@ use std::{
 
 use mesos::{Address, AgentCapacity, Instance, RunSpec};
 use mesostack_config::Node;
-use mesostack_node::AGENT_PORT;
+use mesostack_node::{
+    AGENT_PORT,
+    placement::{Details, Room, Rules},
+};
 use serde::Serialize;
 
 use super::{
     applications::is_complete,
-    room::{ExtraInstances, Move, Room, address_of, by_id, largest_first},
+    room::{ExtraInstances, Move, address_of, largest_first, reserve},
 };
 use crate::{
     record::{MoveRecord, application_digest},
@@ -87,79 +90,97 @@ pub(crate) struct Forecast {
     full_groups: BTreeSet<Option<String>>,
 }
 
-/// Finds the effects of removing `removed` together, and of replacing `replaced` one after another.
-pub(crate) fn forecast(
-    agents: &[AgentCapacity],
-    run_specs: &[RunSpec],
-    removed: &[Node],
-    replaced: &[Node],
-) -> Forecast {
-    let by_id = by_id(agents);
-    let run_specs = largest_first(run_specs);
-    let is_at = |agent: &AgentCapacity, node: &Node| address_of(agent) == Some(node.address);
-    let mut tasks = HashMap::<Ipv4Addr, BTreeMap<usize, Vec<&Instance>>>::new();
-    for (spec_index, spec) in run_specs.iter().enumerate() {
-        for instance in spec.instances.iter().filter(|instance| instance.is_ready) {
-            if let Some(address) = by_id.get(instance.agent_id.as_str()).and_then(|agent| address_of(agent)) {
-                tasks.entry(address).or_default().entry(spec_index).or_default().push(instance);
-            }
-        }
-    }
-    let gone = removed.iter().map(|node| node.address).collect::<BTreeSet<_>>();
-    let stays = |agent: &AgentCapacity| address_of(agent).is_some_and(|address| !gone.contains(&address));
-    let mut room = Room::new(agents, &by_id, |agent| agent.agent.takes_tasks() && stays(agent));
-    let mut forecast = Forecast::default();
-    for (spec_index, spec) in run_specs.iter().enumerate() {
-        let instances_on = |node: &Node| tasks.get(&node.address)?.get(&spec_index);
-        let nodes = removed.iter().filter(|node| instances_on(node).is_some()).collect::<Vec<_>>();
-        let leaving =
-            nodes.iter().filter_map(|node| instances_on(node)).flatten().copied().collect::<Vec<_>>();
-        if !leaving.is_empty() {
-            forecast.add(
-                spec,
-                room.reserve(spec, &leaving, ExtraInstances::if_complete(spec)),
-                &nodes,
-                Absence::Permanent,
-            );
-        }
-    }
-    for node in replaced {
-        let Some(own) = tasks.get(&node.address) else { continue };
-        let mut room = room.without(|agent| is_at(agent, node));
-        for (spec_index, leaving) in own {
-            let spec = run_specs[*spec_index];
-            forecast.add(
-                spec,
-                room.reserve(spec, leaving, ExtraInstances::if_complete(spec)),
-                &[node],
-                Absence::Temporary,
-            );
-        }
-    }
-    forecast
+/// The ready instances by agent, and the room beside them. One layout serves for many forecasts.
+pub(crate) struct Layout<'a> {
+    /// The applications and pods, with the largest instances first.
+    run_specs: Vec<&'a RunSpec>,
+    by_address: HashMap<Ipv4Addr, AgentTasks<'a>>,
+    room: Room<'a>,
 }
 
-/// Returns the groups in which another agent would give room; `None` stands for the agents without a group.
-///
-/// Assumes the worst order, in which the removed agents leave first. [`forecast`] must not assume that order, since a run can
-/// also replace an agent while a removed agent still holds tasks. The `apply` after a killed `upgrade --surge` needs that room.
-pub(crate) fn full_groups(
-    agents: &[AgentCapacity],
-    run_specs: &[RunSpec],
-    removed: &[Node],
-    replaced: &[Node],
-) -> BTreeSet<Option<String>> {
-    let mut groups = forecast(agents, run_specs, removed, replaced).full_groups;
-    if removed.is_empty() {
-        return groups;
+#[derive(Default)]
+struct AgentTasks<'a> {
+    /// The ids of the agents that have registered with the address.
+    ids: Vec<&'a str>,
+    /// The instances by the index of their application or pod.
+    instances: BTreeMap<usize, Vec<&'a Instance>>,
+}
+
+/// The instances of one application or pod on the agents that leave.
+#[derive(Default)]
+struct LeavingInstances<'a> {
+    instances: Vec<&'a Instance>,
+    nodes: Vec<&'a Node>,
+}
+
+impl<'a> Layout<'a> {
+    pub(crate) fn new(agents: &'a [AgentCapacity], run_specs: &'a [RunSpec], rules: Rules<'a>) -> Self {
+        let run_specs = largest_first(run_specs);
+        let addresses = agents.iter().filter_map(|agent| Some((agent.agent.id.as_str(), address_of(agent)?)));
+        let addresses = addresses.collect::<HashMap<_, _>>();
+        let mut by_address = HashMap::<_, AgentTasks<'_>>::new();
+        for (id, address) in &addresses {
+            by_address.entry(*address).or_default().ids.push(id);
+        }
+        for (index, spec) in run_specs.iter().enumerate() {
+            for instance in spec.instances.iter().filter(|instance| instance.is_ready) {
+                let Some(address) = addresses.get(instance.agent_id.as_str()) else { continue };
+                by_address.entry(*address).or_default().instances.entry(index).or_default().push(instance);
+            }
+        }
+        let room = Room::new(agents, rules, |agent| agent.agent.takes_tasks() && address_of(agent).is_some());
+        Self { run_specs, by_address, room }
     }
-    // Tasks of removed agents can move to an agent that is replaced later. A group's agents are alike, so one is checked for each.
-    let one_of_each = replaced.iter().map(|node| (&node.group, node)).collect::<BTreeMap<_, _>>();
-    for node in one_of_each.into_values() {
-        let together = removed.iter().chain([node]).cloned().collect::<Vec<_>>();
-        groups.extend(forecast(agents, run_specs, &together, &[]).full_groups);
+
+    /// Finds the effects of removing `removed` together, and of replacing `replaced` one after another.
+    pub(crate) fn forecast(&self, removed: &[Node], replaced: &[Node]) -> Forecast {
+        let mut forecast = Forecast::default();
+        let room = self.vacate(&self.room, removed, Absence::Permanent, &mut forecast);
+        for node in replaced.chunks(1) {
+            self.vacate(&room, node, Absence::Temporary, &mut forecast);
+        }
+        forecast
     }
-    groups
+
+    /// Moves the instances of these agents to the other agents, and notes the losses. Returns the room that is left.
+    fn vacate(&self, room: &Room<'a>, nodes: &[Node], absence: Absence, forecast: &mut Forecast) -> Room<'a> {
+        let mut closed = BTreeSet::<&str>::new();
+        let mut by_spec = BTreeMap::<usize, LeavingInstances<'_>>::new();
+        for node in nodes {
+            let Some(tasks) = self.by_address.get(&node.address) else { continue };
+            closed.extend(&tasks.ids);
+            for (index, instances) in &tasks.instances {
+                let leaving = by_spec.entry(*index).or_default();
+                leaving.instances.extend(instances);
+                leaving.nodes.push(node);
+            }
+        }
+        let mut room = room.without(|agent| closed.contains(agent.agent.id.as_str()));
+        for (index, leaving) in by_spec {
+            let spec = self.run_specs[index];
+            let moved = reserve(&mut room, spec, &leaving.instances, ExtraInstances::if_complete(spec));
+            forecast.add(spec, moved, &leaving.nodes, absence);
+        }
+        room
+    }
+
+    /// Returns the groups in which another agent would give room; `None` stands for the agents without a group.
+    ///
+    /// Assumes the worst order, in which the removed agents leave first. [`Self::forecast`] must not assume that order, since a run can
+    /// also replace an agent while a removed agent still holds tasks. The `apply` after a killed `upgrade --surge` needs that room.
+    pub(crate) fn full_groups(&self, removed: &[Node], replaced: &[Node]) -> BTreeSet<Option<String>> {
+        let mut groups = self.forecast(removed, replaced).full_groups;
+        if removed.is_empty() {
+            return groups;
+        }
+        // Tasks of removed agents can move to an agent that is replaced later. A group's agents are alike, so one is checked for each.
+        let one_of_each = replaced.iter().map(|node| (&node.group, node)).collect::<BTreeMap<_, _>>();
+        for node in one_of_each.into_values() {
+            let together = removed.iter().chain([node]).cloned().collect::<Vec<_>>();
+            groups.extend(self.forecast(&together, &[]).full_groups);
+        }
+        groups
+    }
 }
 
 /// The duration for which an agent leaves.
@@ -209,10 +230,12 @@ impl Forecast {
     }
 }
 
-/// Returns an agent like `model` without Marathon's tasks, as `new` would register. Returns `None` if `new` has registered.
+/// Returns an agent like `model` without Marathon's tasks, as `new` would register, and adds its details.
+/// Returns `None` if `new` has registered.
 pub(crate) fn empty_copy(
     agents: &[AgentCapacity],
     run_specs: &[RunSpec],
+    details: &mut Details,
     model: &Node,
     new: &Node,
 ) -> Option<AgentCapacity> {
@@ -229,6 +252,7 @@ pub(crate) fn empty_copy(
             .count();
         give_back(&mut copy, spec, count);
     }
+    details.agents.insert(new.name(), details.of_agent(&copy.agent.id).without_dynamic_reservations());
     copy.used_ports.clear();
     copy.agent.hostname = copy.agent.hostname.replace(&model.name(), &new.name());
     copy.agent.address = Some(Address::new(new.address.to_string(), AGENT_PORT));
@@ -239,7 +263,12 @@ pub(crate) fn empty_copy(
 }
 
 /// Takes back in an answer what an interrupted run has changed: its extra instances end, and its deactivated agents are active.
-pub(crate) fn take_back(records: &[MoveRecord], agents: &mut [AgentCapacity], run_specs: &mut [RunSpec]) {
+pub(crate) fn take_back(
+    records: &[MoveRecord],
+    agents: &mut [AgentCapacity],
+    run_specs: &mut [RunSpec],
+    details: &mut Details,
+) {
     let mut deactivated = BTreeSet::new();
     for agent in agents.iter_mut().filter(|agent| agent.agent.deactivated) {
         if address_of(agent).is_some_and(|address| records.contains(&MoveRecord::Deactivated(address))) {
@@ -258,6 +287,7 @@ pub(crate) fn take_back(records: &[MoveRecord], agents: &mut [AgentCapacity], ru
         spec.instances.retain(|instance| instance.is_active);
         spec.instances.sort_by_key(|instance| (!instance.is_ready, deactivated.contains(&instance.agent_id)));
         for extra in spec.instances.split_off(spec.instances.len().min(*own as usize)) {
+            details.release_quota(spec);
             for agent in agents.iter_mut().filter(|agent| agent.agent.id == extra.agent_id) {
                 give_back(agent, spec, 1);
             }

@@ -2,10 +2,12 @@
 
 use std::{collections::BTreeSet, fmt, net::Ipv4Addr, time::Duration};
 
-use mesos::{Amounts, Instance, RunSpec};
+use mesos::{Amounts, Capacity, Instance, RunSpec};
 use mesostack_config::lengthened;
 use mesostack_messages::counted;
-use mesostack_node::{NodeEndpoint, Nodes, Workloads, is_job, schedules::is_schedule};
+use mesostack_node::{
+    DetailedWorkloads, Load, NodeEndpoint, Nodes, Workloads, is_job, schedules::is_schedule,
+};
 use tokio::time::{Instant, sleep};
 
 use super::{forecast::give_back, room::address_of};
@@ -98,19 +100,37 @@ fn expects_jobs(run_specs: &[RunSpec]) -> bool {
 
 /// Asks Mesos and Marathon. Asks a second time if a job may be starting or ending, since Mesos then counts a task that Marathon
 /// does not list. The room of that task would seem to be taken permanently.
-pub(crate) async fn settled_workloads(nodes: &dyn Nodes, masters: &[NodeEndpoint]) -> Option<Workloads> {
-    let workloads = nodes.workloads(masters).await?;
-    if !may_have_unlisted_job(&workloads) {
-        return Some(workloads);
+///
+/// The jobs consume no quota in the result, since a move waits for their end.
+pub(crate) async fn settled_workloads(
+    nodes: &dyn Nodes,
+    masters: &[NodeEndpoint],
+) -> Option<DetailedWorkloads> {
+    let mut answer = nodes.detailed_workloads(masters).await?;
+    let Workloads { capacity, run_specs } = &answer.workloads;
+    if may_have_unlisted_job(capacity, run_specs.as_deref().unwrap_or_default()) {
+        sleep(REMOVAL_TIME).await;
+        answer = nodes.detailed_workloads(masters).await?;
     }
-    sleep(REMOVAL_TIME).await;
-    nodes.workloads(masters).await
+    for job in answer.workloads.run_specs.iter().flatten().filter(|spec| is_job(spec)) {
+        active(job).for_each(|_| answer.details.release_quota(job));
+    }
+    Some(answer)
 }
 
-fn may_have_unlisted_job(workloads: &Workloads) -> bool {
-    let run_specs = workloads.run_specs.as_deref().unwrap_or_default();
+/// Asks for the load, and a second time if a job may be starting or ending. That job would seem to be another framework's task.
+pub async fn settled_load(nodes: &dyn Nodes, masters: &[NodeEndpoint]) -> Option<Load> {
+    let load = nodes.load(masters).await?;
+    if !may_have_unlisted_job(&load.capacity, &load.run_specs) {
+        return Some(load);
+    }
+    sleep(REMOVAL_TIME).await;
+    nodes.load(masters).await
+}
+
+fn may_have_unlisted_job(capacity: &Capacity, run_specs: &[RunSpec]) -> bool {
     let listed = run_specs.iter().flat_map(|spec| active(spec).map(|_| spec.needs.amounts)).sum::<Amounts>();
-    let used = workloads.capacity.agents.iter().map(|agent| agent.used).sum::<Amounts>();
+    let used = capacity.agents.iter().map(|agent| agent.used).sum::<Amounts>();
     expects_jobs(run_specs) && used.get("cpus") > listed.get("cpus")
 }
 

@@ -3,7 +3,6 @@
 //! An agent is deactivated, its applications get more instances, and the old tasks are killed when the new ones are ready.
 
 mod applications;
-mod constraints;
 mod departure;
 mod forecast;
 mod jobs;
@@ -18,12 +17,13 @@ pub(crate) use self::spread::Crowded;
 pub use self::{
     departure::{Capacity, MayLeave, Way, resources_of_other_frameworks},
     forecast::{InstanceLoss, LossCause},
+    jobs::settled_load,
     spread::crowded,
 };
 pub(super) use self::{
-    forecast::{empty_copy, forecast, full_groups, take_back},
+    forecast::{Layout, empty_copy, take_back},
     jobs::{JobProgress, JobWait, Jobs, RunningJob, job_timeout_text, settled_workloads},
     mover::{Departure, MoveFailure, Mover},
-    room::{Room, address_of, by_id, largest_first},
+    room::{address_of, largest_first},
     routed_ports::PortAnswer,
 };

@@ -4,9 +4,10 @@
 use std::net::Ipv4Addr;
 
 use mesos::{Health, Instance, RunSpec};
-use mesostack_node::Workloads;
+use mesostack_config::ProgramFlags;
+use mesostack_node::{DetailedWorkloads, placement::Room};
 
-use super::room::{ExtraInstances, Room, address_of, by_id};
+use super::room::{ExtraInstances, address_of, by_id, reserve};
 
 /// An application or a pod whose instances are all on one agent, although another agent has room.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,7 +27,10 @@ pub(super) fn half_of_one_agent<'a>(instances: impl Iterator<Item = &'a Instance
 }
 
 /// Lists the crowded applications. Those that have a persistent volume, lack instances or are being deployed are left out.
-pub fn crowded(workloads: &Workloads) -> Vec<Crowded> {
+pub fn crowded(
+    DetailedWorkloads { workloads, details }: &DetailedWorkloads,
+    flags: &ProgramFlags,
+) -> Vec<Crowded> {
     let by_id = by_id(&workloads.capacity.agents);
     // A Marathon that has just begun to lead has no results of health checks yet.
     let is_settled = |spec: &&RunSpec| {
@@ -36,13 +40,12 @@ pub fn crowded(workloads: &Workloads) -> Vec<Crowded> {
             .filter(|instance| instance.is_running && instance.health != Some(Health::Failing));
         !spec.is_deploying && running.count() == spec.wanted as usize
     };
-    let agents = &workloads.capacity.agents;
+    let room = Room::new(&workloads.capacity.agents, details.rules(flags), |agent| agent.agent.takes_tasks());
     let crowded = workloads.run_specs.iter().flatten().filter(is_settled).filter_map(|spec| {
         let leaving = half_of_one_agent(spec.instances.iter().filter(|instance| instance.is_active));
         let own = by_id.get(leaving.first()?.agent_id.as_str())?;
-        let mut room =
-            Room::new(agents, &by_id, |other| other.agent.takes_tasks() && other.agent.id != own.agent.id);
-        let moved = room.reserve(spec, &leaving[..1], ExtraInstances::Allowed);
+        let mut room = room.without(|other| other.agent.id == own.agent.id);
+        let moved = reserve(&mut room, spec, &leaving[..1], ExtraInstances::Allowed);
         let crowded = Crowded { id: spec.id.clone(), agent: address_of(own)?, can_spread: moved.extra > 0 };
         (moved.unplaced == 0).then_some(crowded)
     });

@@ -5,9 +5,10 @@ use std::net::Ipv4Addr;
 use mesos::{
     Address, AgentCapacity, Amounts, Constraint, DefinitionKind, Instance, Needs, RegisteredAgent, RunSpec,
 };
-use mesostack_config::Node;
+use mesostack_config::{Node, ProgramFlags};
+use mesostack_node::{DetailedWorkloads, Workloads, placement::Details};
 
-use super::{forecast, full_groups};
+use super::Layout;
 use crate::{
     record::{MoveRecord, Record},
     test_model::desired,
@@ -66,9 +67,17 @@ fn web(agents: &[u16], constraint: &[&str]) -> RunSpec {
     }
 }
 
+fn layout<'a>(agents: &'a [AgentCapacity], specs: &'a [RunSpec], details: &'a Details) -> Layout<'a> {
+    Layout::new(agents, specs, details.rules(&ProgramFlags::default()))
+}
+
 /// Describes what a replacement of the first agent costs.
 fn cost(agents: &[AgentCapacity], spec: RunSpec) -> String {
-    let found = forecast(agents, &[spec], &[], &[node(1)]);
+    cost_with(agents, spec, &Details::default())
+}
+
+fn cost_with(agents: &[AgentCapacity], spec: RunSpec, details: &Details) -> String {
+    let found = layout(agents, &[spec], details).forecast(&[], &[node(1)]);
     let losses = found.losses.iter().map(|loss| format!("{} {:?}", loss.instances, loss.cause));
     losses.chain(found.unmovable.keys().map(|_| "refused".to_owned())).collect()
 }
@@ -101,7 +110,7 @@ fn room_counts_only_on_agents_that_meet_the_constraints() {
 fn a_group_is_full_if_the_tasks_of_a_removed_agent_fit_only_on_a_replaced_agent() {
     let full = |unused_of_second| {
         let all = agents(&[("a", 2.0), ("a", unused_of_second), ("a", 0.0)]);
-        full_groups(&all, &[web(&[3, 3], &[])], &[node(3)], &[node(1)])
+        layout(&all, &[web(&[3, 3], &[])], &Details::default()).full_groups(&[node(3)], &[node(1)])
     };
     assert_eq!(full(1.0), [None].into());
     assert_eq!(full(2.0), [].into());
@@ -138,8 +147,11 @@ fn the_forecast_names_why_an_application_gets_no_extra_instance() {
 fn agents_that_are_removed_together_are_no_room_for_each_other() {
     let all = agents(&[("a", 8.0), ("a", 8.0), ("a", 1.0)]);
     let spec = [web(&[1, 2], &[])];
-    assert!(forecast(&all, &spec, &[node(1)], &[]).unmovable.is_empty());
-    assert_eq!(forecast(&all, &spec, &[node(1), node(2)], &[]).unmovable["/web"], "agent-1, agent-2");
+    assert!(layout(&all, &spec, &Details::default()).forecast(&[node(1)], &[]).unmovable.is_empty());
+    assert_eq!(
+        layout(&all, &spec, &Details::default()).forecast(&[node(1), node(2)], &[]).unmovable["/web"],
+        "agent-1, agent-2"
+    );
 }
 
 #[test]
@@ -162,10 +174,11 @@ fn an_application_is_crowded_only_if_it_may_run_on_another_agent_with_room() {
         let capacity = mesos::Capacity { agents: agents(&[("a", 4.0), ("b", room)]), expects_agents: false };
         let instances =
             spec.instances.iter().map(|one| Instance { is_running: true, ..one.clone() }).collect();
-        super::crowded(&mesostack_node::Workloads {
-            capacity,
-            run_specs: Some(vec![RunSpec { instances, ..spec }]),
-        })
+        let workloads = Workloads { capacity, run_specs: Some(vec![RunSpec { instances, ..spec }]) };
+        super::crowded(
+            &DetailedWorkloads { workloads, details: Details::default() },
+            &ProgramFlags::default(),
+        )
         .len()
     };
     let with = |change: fn(&mut Needs)| {
@@ -185,4 +198,18 @@ fn an_application_is_crowded_only_if_it_may_run_on_another_agent_with_room() {
     ] {
         assert_eq!(count(4.0, spec.clone()), 0, "{spec:?}");
     }
+}
+
+#[test]
+fn instances_move_one_at_a_time_if_the_quota_allows_no_extra_instance() {
+    let with_limit = |cpus| {
+        let mut spec = web(&[1, 1], &[]);
+        spec.needs.roles.push("shop".to_owned());
+        let mut details = Details::default();
+        let quota = details.quotas.entry("shop".to_owned()).or_default();
+        quota.limit = Amounts::of("cpus", cpus);
+        quota.consumed = Amounts::of("cpus", 2.0);
+        cost_with(&agents(&[("a", 0.0), ("a", 8.0)]), spec, &details)
+    };
+    assert_eq!([4.0, 2.0, 0.5].map(with_limit), ["", "1 NoRoom", "refused"]);
 }

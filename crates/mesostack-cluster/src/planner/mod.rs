@@ -101,7 +101,7 @@ pub use self::{
     kept_disk_snapshot::KeptDiskSnapshot,
     marathon::{plan_keeping_marathon, plan_marathon},
     moves::{plan_spreading, spread_after_replacement},
-    ranges::{plan_growth_results, plan_keeping_agents},
+    ranges::{plan_declines, plan_growth_results, plan_keeping_agents},
     record_repair::plan_record_repair,
     recovery::{
         after_masters_removal, has_lost_masters, plan_masters_removal, plan_recovery_end, plan_restored_mark,

@@ -11,7 +11,7 @@ use crate::{
     plan::Plan,
     record::{
         TagKind,
-        ranges::{GrowthFailure, GrowthPause, pause_key, range_key, range_tag},
+        ranges::{Decline, GrowthFailure, GrowthPause, is_decline_key, pause_key, range_key, range_tag},
     },
     state::Observed,
     steps::{Action, RecordRange, RestoreInstances, WriteTags},
@@ -36,12 +36,13 @@ pub(super) fn add_steps(desired: &Desired, observed: &Observed, plan: &mut Plan)
         if applied.get(group) == wanted.get(group) && !has_given_up {
             continue;
         }
+        let declines = record.decline_tags().into_keys().filter(|key| is_decline_key(key, name));
         let step = RecordRange {
             group: group.clone(),
             from: applied.get(group).map(ToString::to_string),
             to: wanted.get(group).map(ToString::to_string),
             set: wanted.get(group).map(|range| range_tag(name, *range)),
-            drop: vec![range_key(name), pause_key(name)],
+            drop: [range_key(name), pause_key(name)].into_iter().chain(declines).collect(),
         };
         plan.add(step, needed.clone(), []);
     }
@@ -64,6 +65,23 @@ pub fn plan_growth_results(
             Ok(()) => {}
         }
     }
+    plan_of_tags(desired, observed, tags)
+}
+
+/// Plans the tags after which the record has exactly these declines.
+pub fn plan_declines(desired: &Desired, observed: &Observed, declines: &[Decline]) -> Plan {
+    let mut obsolete = observed.record().decline_tags();
+    let mut tags = WriteTags::setting(Vec::new());
+    for (key, value) in declines.iter().map(Decline::tag) {
+        if obsolete.remove(&key).as_ref() != Some(&value) {
+            tags.set.push((key, value));
+        }
+    }
+    tags.drop.extend(obsolete.into_keys());
+    plan_of_tags(desired, observed, tags)
+}
+
+fn plan_of_tags(desired: &Desired, observed: &Observed, tags: WriteTags) -> Plan {
     let mut plan = empty_plan(desired, observed);
     if !tags.set.is_empty() || !tags.drop.is_empty() {
         plan.add(tags, [], []);

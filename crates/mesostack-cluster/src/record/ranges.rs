@@ -1,16 +1,19 @@
-//! Network tags about scaling: the applied ranges, the pauses after a failed growth, and the agents that were added.
+//! Network tags about scaling: the applied ranges, the pauses after a failed growth, the declines, and the agents that were added.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 use jiff::{SignedDuration, Timestamp};
+use mesos::RunSpec;
 use mesostack_config::{AgentRange, AgentRanges};
 use mesostack_node::one_line;
 
-use super::{NodeState, Record, Tag, TagKind, kind::LONGEST_VALUE};
+use super::{NodeState, Record, Tag, TagKind, application_digest, kind::LONGEST_VALUE};
 use crate::state::Observed;
 
 /// The subject of the tags about the agents without a group. No group can have this name.
 const NO_GROUP: &str = "-";
+/// The text between the group and the digest in the subject of a decline. No group has it in its name.
+const DECLINE_SEPARATOR: &str = ".declined.";
 /// The time between a failed growth and the next attempt. Each attempt whose agents did not register doubles this time.
 const PAUSE: SignedDuration = SignedDuration::from_mins(10);
 /// The number of attempts in a row whose agents may fail to register.
@@ -22,6 +25,11 @@ pub(crate) fn range_key(group: Option<&str>) -> String {
 
 pub(crate) fn pause_key(group: Option<&str>) -> String {
     TagKind::GrowthPause.key_for(group.unwrap_or(NO_GROUP))
+}
+
+/// Returns true for the key of one of a group's declines.
+pub(crate) fn is_decline_key(key: &str, group: Option<&str>) -> bool {
+    key.starts_with(&(pause_key(group) + DECLINE_SEPARATOR))
 }
 
 pub(crate) fn range_tag(group: Option<&str>, range: AgentRange) -> Tag {
@@ -78,9 +86,13 @@ impl GrowthPause {
     }
 
     pub(crate) fn tag(&self, group: Option<&str>) -> Tag {
+        (pause_key(group), self.value())
+    }
+
+    fn value(&self) -> String {
         let value = format!("{:.0} {} {}", self.until, self.unregistered, self.cause);
         let value = value.chars().filter(char::is_ascii).take(LONGEST_VALUE).collect::<String>();
-        (pause_key(group), value.trim_end().to_owned())
+        value.trim_end().to_owned()
     }
 
     pub(super) fn read(value: &str) -> Option<Self> {
@@ -91,7 +103,49 @@ impl GrowthPause {
     }
 }
 
+/// The fact that Marathon has not launched one version of an application or a pod on an empty agent of a group.
+///
+/// The tag has the form of a pause, whose subject is no group's name. So 0.1.6 can read the tag, and ignores it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Decline {
+    subject: String,
+    /// Marathon's time at which the instances waited.
+    pub(crate) at: Timestamp,
+    /// Marathon's reason.
+    pub(crate) cause: String,
+}
+
+impl Decline {
+    pub(crate) fn new(group: Option<&str>, spec: &RunSpec, at: Timestamp, cause: String) -> Self {
+        Self { subject: Self::subject(group, spec), at, cause }
+    }
+
+    fn subject(group: Option<&str>, spec: &RunSpec) -> String {
+        let version = format!("{} {}", spec.id, spec.changed_at.unwrap_or_default());
+        format!("{}{DECLINE_SEPARATOR}{}", group.unwrap_or(NO_GROUP), application_digest(&version))
+    }
+
+    pub(crate) fn tag(&self) -> Tag {
+        let pause = GrowthPause { until: self.at, unregistered: 0, cause: self.cause.clone() };
+        (TagKind::GrowthPause.key_for(&self.subject), pause.value())
+    }
+}
+
 impl Record<'_> {
+    /// Returns the decline of a group's agents for the present version of an application or a pod.
+    pub(crate) fn decline(self, group: Option<&str>, spec: &RunSpec) -> Option<Decline> {
+        let subject = Decline::subject(group, spec);
+        let pause = GrowthPause::read(self.value(TagKind::GrowthPause, &subject)?)?;
+        Some(Decline { subject, at: pause.until, cause: pause.cause })
+    }
+
+    /// Returns the tags of the declines of all groups.
+    pub(crate) fn decline_tags(self) -> BTreeMap<String, String> {
+        let declines =
+            self.all(TagKind::GrowthPause).filter(|(subject, _)| subject.contains(DECLINE_SEPARATOR));
+        declines.map(|(subject, value)| (TagKind::GrowthPause.key_for(subject), value.to_owned())).collect()
+    }
+
     /// Returns the ranges that were last applied.
     pub fn agent_ranges(self) -> AgentRanges {
         let ranges = self.all(TagKind::Range).filter_map(|(subject, value)| {

@@ -2,7 +2,7 @@
 //!
 //! Declined offers do not count: Mesos makes no offer for a full agent, and Marathon keeps the reasons against removed agents.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 
 use jiff::SignedDuration;
 use mesos::{CountedQueue, Health, Instance, QueueEntry, RunSpec};
@@ -25,6 +25,7 @@ pub(super) struct Demand<'a> {
 
 pub(super) struct Waiting<'a> {
     pub(super) spec: &'a RunSpec,
+    pub(super) entry: &'a QueueEntry,
     pub(super) instances: usize,
     /// True if Marathon has not had the time to launch these instances.
     pub(super) is_early: bool,
@@ -33,10 +34,11 @@ pub(super) struct Waiting<'a> {
 impl<'a> Demand<'a> {
     pub(super) fn of(load: &'a Load) -> Self {
         let CountedQueue { queue, counts } = &load.launches;
+        let entries = queue.entries.iter().rev().map(|entry| (&entry.id, entry)).collect::<HashMap<_, _>>();
         let mut demand = Self::default();
         for spec in largest_first(&load.run_specs) {
             let Some(queued) = counts.get(&spec.id) else { continue };
-            let Some(entry) = queue.entries.iter().find(|entry| entry.id == spec.id) else { continue };
+            let Some(&entry) = entries.get(&spec.id) else { continue };
             // A job that has run stays in the queue until its removal, and does not run again.
             if is_job(spec) && !(spec.instances.is_empty() && entry.delay.is_zero()) {
                 continue;
@@ -46,7 +48,7 @@ impl<'a> Demand<'a> {
                 demand.failing.insert(spec.id.clone());
             } else if instances > 0 {
                 let is_early = queue.read_at.duration_since(entry.waits_since) < LAUNCH_TIME;
-                demand.waiting.push(Waiting { spec, instances, is_early });
+                demand.waiting.push(Waiting { spec, entry, instances, is_early });
             }
         }
         demand

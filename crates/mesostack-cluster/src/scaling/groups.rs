@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use mesos::{AgentCapacity, Amounts};
 use mesostack_config::{AgentRange, NodeName, Role};
 
-use super::{Situation, Verdict, unmovable_task_on_host, verdict::Reason};
+use super::{Situation, Verdict, models::Model, unmovable_task_on_host, verdict::Reason};
 use crate::{
     moves::address_of,
     record::{MoveRecord, RecordedNode, ranges::GrowthPause},
@@ -18,7 +18,7 @@ pub(super) struct Group<'a> {
     /// The agents, without the extra agents of `--surge`.
     pub(super) agents: Vec<Agent<'a>>,
     /// The group's registered agents without their tasks, the smallest first. A new agent is expected to be like the first.
-    pub(super) models: Vec<&'a AgentCapacity>,
+    pub(super) models: Vec<Model>,
     /// The pause that holds now.
     pub(super) pause: Option<GrowthPause>,
     /// True if the last new agents did not register.
@@ -82,9 +82,14 @@ impl<'a> Group<'a> {
         }
         let ids =
             agents.iter().filter_map(|agent| Some(&agent.registered?.agent.id)).collect::<BTreeSet<_>>();
-        let empty = load.into_iter().flat_map(|load| &load.empty_agents);
-        let mut models = empty.filter(|empty| ids.contains(&empty.agent.id)).collect::<Vec<_>>();
-        models.sort_by_key(|model| size_key(model));
+        let mut models = Vec::new();
+        if let Some(load) = load {
+            for empty in load.empty_agents.iter().filter(|empty| ids.contains(&empty.agent.id)) {
+                let details = load.details.of_agent(&empty.agent.id).without_dynamic_reservations();
+                models.push(Model { capacity: empty.clone(), details });
+            }
+        }
+        models.sort_by_cached_key(|model| size_key(&model.capacity));
         Self { name, range, agents, models, pause, has_failed_to_register }
     }
 
@@ -94,6 +99,11 @@ impl<'a> Group<'a> {
 
     pub(super) fn names_in(&self, stage: Stage) -> BTreeSet<NodeName> {
         self.in_stage(stage).map(|agent| agent.recorded.name).collect()
+    }
+
+    /// Counts the joining agents that the leading master does not list yet.
+    pub(super) fn unregistered(&self) -> usize {
+        self.in_stage(Stage::Joining).filter(|agent| agent.registered.is_none()).count()
     }
 
     pub(super) fn verdict(&self, reasons: Vec<Reason>) -> Verdict {

@@ -1,29 +1,42 @@
 //! The new agents that waiting instances need. The instances are placed on the present agents, and then on models of new agents.
 
-use std::{
-    collections::{BTreeSet, HashMap},
-    ops::Range,
-};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use mesos::{AgentCapacity, RunSpec};
-use mesostack_config::{NodeName, Role, Spec};
-use mesostack_node::{Load, attributes_of_new_agent};
+use mesostack_config::{NodeName, Role};
+use mesostack_node::{
+    Load, is_job,
+    placement::{Offer, Request, Room},
+};
 
 use super::{
     Situation,
+    declines::declines,
     demand::{Demand, Waiting},
-    groups::{Group, Stage, size_key},
+    groups::{Group, Stage},
+    models::{Model, NewAgents},
 };
-use crate::moves::{Room, by_id};
+use crate::record::ranges::Decline;
+
+/// The label and its value with which a definition says that its volumes need no data disk.
+pub(super) const CACHE_LABEL: [&str; 2] = ["MESOSTACK_VOLUMES", "cache"];
 
 #[derive(Default)]
 pub(super) struct Growth {
     /// The results in the order of the groups.
     pub(super) by_group: Vec<GroupGrowth>,
-    /// The ids whose instances fit on no new agent of any group.
-    pub(super) fitting_nowhere: BTreeSet<String>,
+    /// The ids whose instances get no agent of any group, by the cause.
+    pub(super) refused: BTreeMap<Refusal, BTreeSet<String>>,
     /// See [`Decision::getting_room`](super::Decision::getting_room).
     pub(super) getting_room: BTreeSet<String>,
+}
+
+/// The reason why no new agent would help an instance.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Refusal {
+    FitsNoAgent,
+    ExceedsQuota,
+    NeedsDataDisk,
 }
 
 #[derive(Clone, Default)]
@@ -36,16 +49,24 @@ pub(super) struct GroupGrowth {
     pub(super) left_waiting: BTreeSet<String>,
     /// The waiting ids that an agent of the group could take. The group does not shrink then, since it could have to grow again.
     pub(super) awaited_by: BTreeSet<String>,
+    /// True if one of these ids is not just a job that has room. The time of the unneeded agents then begins again.
+    pub(super) is_in_demand: bool,
+    /// The waiting ids that Marathon has not launched on an empty agent of the group.
+    pub(super) declines: BTreeMap<String, Decline>,
     /// The number of models that have got an instance.
     used_models: usize,
 }
 
-/// The models of a group's new agents.
-struct NewAgents {
-    /// The index of the group.
-    group: usize,
-    /// The indexes of the unused models among all agents. A further model follows, which shows whether a larger range would help.
-    unused: Range<usize>,
+/// The state while one application or pod after another gets room.
+struct Placement<'a> {
+    growth: Growth,
+    room: Room<'a>,
+    new_agents: &'a [NewAgents],
+    /// The present agents of each group, without their tasks.
+    emptied: Vec<Vec<Offer<'a>>>,
+    /// The index of each present or new agent's group, by the agent's id.
+    groups_by_id: HashMap<&'a str, usize>,
+    has_data_disks: bool,
 }
 
 impl Growth {
@@ -55,25 +76,35 @@ impl Growth {
         groups: &[Group<'_>],
         demand: &Demand<'_>,
     ) -> Self {
-        let mut growth = Self { by_group: vec![GroupGrowth::default(); groups.len()], ..Self::default() };
-        let mut agents = load.capacity.agents.clone();
-        let mut new_agents = add_models(situation, groups, demand, &mut agents);
-        let by_id = by_id(&load.capacity.agents);
-        let is_present = |agent: &AgentCapacity| by_id.contains_key(agent.agent.id.as_str());
-        let mut room = Room::new(&agents, &by_id, |agent| is_present(agent) && agent.agent.takes_tasks());
-        for waiting in &demand.waiting {
-            let hosts = hosts_of(waiting.spec, &by_id);
-            for (group, own) in groups.iter().zip(&mut growth.by_group) {
-                if group.models.iter().any(|model| fits_on(model, waiting.spec, &hosts)) {
-                    own.awaited_by.insert(waiting.spec.id.clone());
-                }
-            }
-            if waiting.is_early {
-                growth.getting_room.insert(waiting.spec.id.clone());
-            } else {
-                growth.place(waiting, hosts, &mut room, &mut new_agents);
-            }
+        let Situation { desired, observed, .. } = situation;
+        let rules = load.details.rules(&desired.spec.program_flags);
+        let room = Room::new(&load.capacity.agents, rules, |agent| agent.agent.takes_tasks());
+        let by_group = groups.iter().map(|group| GroupGrowth {
+            declines: declines(situation, load, group, demand, &room),
+            ..GroupGrowth::default()
+        });
+        let instances = demand.waiting.iter().map(|waiting| waiting.instances).sum();
+        let new_agents = &NewAgents::all(situation, groups, instances);
+        let mut groups_by_id = HashMap::new();
+        for new in new_agents {
+            let models = groups[new.group].models.iter().chain(&new.allowed);
+            groups_by_id.extend(models.map(|model| (model.capacity.agent.id.as_str(), new.group)));
         }
+        let mut placement = Placement {
+            growth: Self { by_group: by_group.collect(), ..Self::default() },
+            room,
+            new_agents,
+            emptied: groups.iter().map(|group| group.models.iter().map(Model::offer).collect()).collect(),
+            groups_by_id,
+            has_data_disks: observed
+                .roster(desired.cluster(), Role::Agent)
+                .iter()
+                .any(|agent| agent.data_disk.is_some()),
+        };
+        for waiting in &demand.waiting {
+            placement.add(waiting);
+        }
+        let mut growth = placement.growth;
         let mut free = free_names(situation);
         for (group, own) in groups.iter().zip(&mut growth.by_group).filter(|(group, _)| group.pause.is_none())
         {
@@ -81,105 +112,97 @@ impl Growth {
         }
         growth
     }
+}
 
+impl<'a> Placement<'a> {
     /// Places the instances of one application or pod, as far as present and new agents have room.
-    fn place<'a>(
-        &mut self,
-        waiting: &Waiting<'a>,
-        mut hosts: Vec<&'a AgentCapacity>,
-        room: &mut Room<'a>,
-        new_agents: &mut [NewAgents],
-    ) {
+    fn add(&mut self, waiting: &Waiting<'a>) {
         let spec = waiting.spec;
+        let mut request = self.room.request(spec);
+        self.note_awaited_groups(spec, &request);
+        if waiting.is_early {
+            self.growth.getting_room.insert(spec.id.clone());
+            return;
+        }
         for _ in 0..waiting.instances {
-            if !room.place(spec, &mut hosts) {
-                let has_room = |new: &&mut NewAgents| {
-                    !new.unused.is_empty() && room.open_for(new.unused.start, spec, &mut hosts)
-                };
-                let Some(new) = new_agents.iter_mut().find(has_room) else {
-                    return self.note_unplaced(spec, &hosts, room, new_agents);
-                };
-                new.unused.start += 1;
-                self.by_group[new.group].used_models += 1;
-                self.by_group[new.group].added_for.insert(spec.id.clone());
+            let is_placed = self.place(spec, &mut request)
+                || self.add_agent(spec, &request) && self.place(spec, &mut request);
+            if !is_placed {
+                return self.note_unplaced(spec, &request);
             }
-            self.getting_room.insert(spec.id.clone());
+            self.growth.getting_room.insert(spec.id.clone());
         }
     }
 
-    fn note_unplaced<'a>(
-        &mut self,
-        spec: &'a RunSpec,
-        hosts: &[&'a AgentCapacity],
-        room: &Room<'a>,
-        new_agents: &[NewAgents],
-    ) {
-        let fitting =
-            new_agents.iter().filter(|new| room.clone().open_for(new.unused.end, spec, &mut hosts.to_vec()));
-        let fitting = fitting.collect::<Vec<_>>();
-        if fitting.is_empty() {
-            self.fitting_nowhere.insert(spec.id.clone());
-        }
-        for new in fitting {
-            self.by_group[new.group].left_waiting.insert(spec.id.clone());
+    fn note_awaited_groups(&mut self, spec: &RunSpec, request: &Request<'_>) {
+        let is_job_with_room = is_job(spec) && self.room.fits(request);
+        for (group, emptied) in self.emptied.iter().enumerate() {
+            if self.may_grow(group, spec)
+                && emptied.iter().any(|offer| self.room.would_fit_on(offer, request))
+            {
+                let own = &mut self.growth.by_group[group];
+                own.awaited_by.insert(spec.id.clone());
+                own.is_in_demand |= !is_job_with_room;
+            }
         }
     }
-}
 
-/// Lists the agent of each instance that starts or runs.
-fn hosts_of<'a>(spec: &RunSpec, by_id: &HashMap<&str, &'a AgentCapacity>) -> Vec<&'a AgentCapacity> {
-    let active = spec.instances.iter().filter(|instance| instance.is_active);
-    active.filter_map(|instance| by_id.get(instance.agent_id.as_str()).copied()).collect()
-}
-
-fn fits_on(agent: &AgentCapacity, spec: &RunSpec, hosts: &[&AgentCapacity]) -> bool {
-    Room::new(std::slice::from_ref(agent), &HashMap::new(), |_| true).place(spec, &mut hosts.to_vec())
-}
-
-/// Counts the joining agents that the leading master does not list yet.
-fn unregistered(group: &Group<'_>) -> usize {
-    group.in_stage(Stage::Joining).filter(|agent| agent.registered.is_none()).count()
-}
-
-/// Returns the group's smallest agent with the file's attributes, since a new agent gets its flags from the file.
-fn model_of(group: &Group<'_>, file: &Spec) -> Option<AgentCapacity> {
-    let mut model = (*group.models.first()?).clone();
-    // If the file lacks the whole group, the growth is refused with that reason.
-    if group.name.as_ref().is_none_or(|name| file.cluster.group(name).is_some()) {
-        let flags = file.flags_of_group(group.name.as_deref());
-        model.attributes = attributes_of_new_agent(&flags, &model.attributes);
-    }
-    Some(model)
-}
-
-/// Adds a model for each agent that a group may get. Returns the groups with the smallest agents first.
-fn add_models(
-    situation: &Situation<'_>,
-    groups: &[Group<'_>],
-    demand: &Demand<'_>,
-    agents: &mut Vec<AgentCapacity>,
-) -> Vec<NewAgents> {
-    let instances = demand.waiting.iter().map(|waiting| waiting.instances).sum::<usize>();
-    // A constraint can ask for the form of a host name, but must not find a present agent's name.
-    let mut unused_numbers = (1..=u16::MAX).rev().cycle();
-    let mut all = Vec::new();
-    for (index, group) in groups.iter().enumerate() {
-        let Some(model) = model_of(group, &situation.desired.spec) else { continue };
-        let allowed = match group.pause {
-            Some(_) => 0,
-            None => usize::from(group.range.max).saturating_sub(group.agents.len()) + unregistered(group),
+    fn place(&mut self, spec: &RunSpec, request: &mut Request<'a>) -> bool {
+        let is_declined = |agent: &AgentCapacity| {
+            let group = self.groups_by_id.get(agent.agent.id.as_str());
+            group.is_some_and(|group| self.growth.by_group[*group].declines.contains_key(&spec.id))
         };
-        let unused = agents.len()..agents.len() + allowed.min(instances);
-        for number in unused_numbers.by_ref().take(unused.len() + 1) {
-            let mut new = model.clone();
-            new.agent.hostname = NodeName::agent(number).host_name(situation.desired.cluster());
-            new.agent.id.clone_from(&new.agent.hostname);
-            agents.push(new);
-        }
-        all.push(NewAgents { group: index, unused });
+        self.room.place_among(request, |agent| !is_declined(agent))
     }
-    all.sort_by_key(|new| size_key(&agents[new.unused.start]));
-    all
+
+    /// Adds the first new agent on which an instance fits. Returns false if there is none.
+    fn add_agent(&mut self, spec: &RunSpec, request: &Request<'_>) -> bool {
+        for new in self.new_agents {
+            if let Some(model) = new.allowed.get(self.growth.by_group[new.group].used_models)
+                && self.may_grow(new.group, spec)
+                && self.room.would_fit_on(&model.offer(), request)
+            {
+                self.room.add(model.offer());
+                let own = &mut self.growth.by_group[new.group];
+                own.used_models += 1;
+                own.added_for.insert(spec.id.clone());
+                return true;
+            }
+        }
+        false
+    }
+
+    fn note_unplaced(&mut self, spec: &RunSpec, request: &Request<'_>) {
+        let fitting =
+            self.new_agents.iter().filter(|new| self.room.would_fit_on(&new.beyond.offer(), request));
+        let mut groups = fitting.map(|new| new.group).collect::<Vec<_>>();
+        let refusal = if groups.is_empty() && self.room.exceeds_quota(request) {
+            Some(Refusal::ExceedsQuota)
+        } else if self.needs_data_disk(spec) {
+            Some(Refusal::NeedsDataDisk)
+        } else {
+            groups.is_empty().then_some(Refusal::FitsNoAgent)
+        };
+        if let Some(refusal) = refusal {
+            self.growth.refused.entry(refusal).or_default().insert(spec.id.clone());
+        }
+        groups.retain(|group| self.may_grow(*group, spec));
+        for group in groups {
+            self.growth.by_group[group].left_waiting.insert(spec.id.clone());
+        }
+    }
+
+    fn may_grow(&self, group: usize, spec: &RunSpec) -> bool {
+        !self.needs_data_disk(spec) && !self.growth.by_group[group].declines.contains_key(&spec.id)
+    }
+
+    /// Returns true if a new volume belongs on a data disk, which no agent of a range has.
+    fn needs_data_disk(&self, spec: &RunSpec) -> bool {
+        let [label, cache] = CACHE_LABEL;
+        self.has_data_disks
+            && spec.needs.is_resident
+            && spec.labels.get(label).is_none_or(|value| value != cache)
+    }
 }
 
 /// Lists the unused names whose addresses `apply` has checked, and whose ports `apply` has opened.
@@ -200,7 +223,7 @@ fn choose_agents(
 ) -> BTreeSet<NodeName> {
     let mut agents = group.names_in(Stage::Joining);
     let below_minimum = usize::from(group.range.min).saturating_sub(group.agents.len());
-    let mut count = needed.saturating_sub(unregistered(group)).max(below_minimum);
+    let mut count = needed.saturating_sub(group.unregistered()).max(below_minimum);
     if group.has_failed_to_register {
         // One machine is enough to show whether the cause has ended.
         count = count.min(agents.is_empty().into());

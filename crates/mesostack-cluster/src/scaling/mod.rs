@@ -2,9 +2,11 @@
 //!
 //! `heal --watch` carries the decision out. `status`, `heal --dry-run` and `apps deploy` only read the decision.
 
+mod declines;
 mod demand;
 mod groups;
 mod growth;
+mod models;
 mod shrinking;
 #[cfg(test)]
 mod tests;
@@ -24,7 +26,7 @@ pub use self::verdict::Verdict;
 use self::{
     demand::Demand,
     groups::{Group, Stage},
-    growth::{GroupGrowth, Growth},
+    growth::{GroupGrowth, Growth, Refusal},
     shrinking::Shrinking,
     verdict::{Hold, Reason},
 };
@@ -32,7 +34,11 @@ use crate::{
     desired::Desired,
     state::{ClusterState, Observed},
 };
-pub use crate::{desired::Resize, record::ranges::GrowthFailure};
+pub use crate::{
+    desired::Resize,
+    moves::settled_load,
+    record::ranges::{Decline, GrowthFailure},
+};
 
 /// Input of the decision.
 #[derive(Clone, Copy, Debug)]
@@ -67,6 +73,8 @@ pub struct Decision {
     pub unneeded: BTreeSet<NodeName>,
     /// The applications and pods with waiting instances that have room now, or will have room on new agents.
     pub getting_room: BTreeSet<String>,
+    /// The declines that hold now. A removal records them first.
+    pub declines: Vec<Decline>,
     /// True if instances have only just begun to wait, so that a decision in some seconds can differ.
     pub is_early: bool,
 }
@@ -79,7 +87,7 @@ impl Decision {
 
     /// Returns true if a file with other attributes could lead to new agents.
     pub fn depends_on_file(&self) -> bool {
-        self.reasons().any(|reason| matches!(reason, Reason::FitsNoAgent { .. }))
+        self.reasons().any(|reason| matches!(reason, Reason::Refused { refusal: Refusal::FitsNoAgent, .. }))
     }
 
     fn reasons(&self) -> impl Iterator<Item = &Reason> {
@@ -99,12 +107,15 @@ pub fn decide(situation: &Situation<'_>) -> Decision {
     };
     let demand = Demand::of(load);
     let growth = Growth::of(situation, load, &groups, &demand);
-    let may_shrink = groups.iter().zip(&growth.by_group).filter(|(_, growth)| growth.awaited_by.is_empty());
-    let shrinking = Shrinking::of(situation, load, may_shrink.map(|(group, _)| group));
+    let shrinking = Shrinking::of(situation, load, &groups, &growth);
     let verdicts = groups.iter().zip(&growth.by_group).map(|(group, own)| {
         let mut reasons = vec![main_reason(group, own, &shrinking)];
-        if !growth.fitting_nowhere.is_empty() {
-            reasons.push(Reason::FitsNoAgent { applications: growth.fitting_nowhere.clone() });
+        for (refusal, applications) in &growth.refused {
+            reasons.push(Reason::Refused { refusal: *refusal, applications: applications.clone() });
+        }
+        if let Some(first) = own.declines.values().next() {
+            let applications = own.declines.keys().cloned().collect();
+            reasons.push(Reason::Declined { applications, first_cause: first.cause.clone() });
         }
         if !demand.failing.is_empty() {
             reasons.push(Reason::KeepsFailing { applications: demand.failing.clone() });
@@ -116,6 +127,7 @@ pub fn decide(situation: &Situation<'_>) -> Decision {
         change: next_change(&groups, &growth, &shrinking),
         unneeded: shrinking.unneeded,
         getting_room: growth.getting_room,
+        declines: growth.by_group.into_iter().flat_map(|own| own.declines.into_values()).collect(),
         is_early: demand.waiting.iter().any(|waiting| waiting.is_early),
     }
 }
@@ -181,12 +193,14 @@ fn main_reason(group: &Group<'_>, growth: &GroupGrowth, shrinking: &Shrinking) -
         Reason::Occupied { agents: occupied }
     } else if group.models.is_empty() {
         Reason::NoRegisteredAgent
-    } else if !growth.awaited_by.is_empty() {
+    } else if !growth.awaited_by.is_empty() && unneeded.is_empty() {
         Reason::Launching { applications: growth.awaited_by.clone() }
     } else if !unneeded.is_empty() {
         Reason::Unneeded { agents: unneeded, after: group.range.shrink_after_text() }
     } else if members.len() <= group.range.min.into() {
         Reason::AtMinimum
+    } else if group.range.never_shrinks() {
+        Reason::NeverShrinks
     } else {
         let mut needs = shrinking.needs.clone();
         needs.retain(|agent, _| members.contains(agent));

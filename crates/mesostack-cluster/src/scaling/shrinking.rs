@@ -2,9 +2,12 @@
 
 use std::{
     cmp::Reverse,
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, HashMap},
+    slice,
+    time::Duration,
 };
 
+use jiff::SignedDuration;
 use mesos::{AgentCapacity, Amounts, Instance, RunSpec};
 use mesostack_config::{Node, NodeName};
 use mesostack_node::{Load, is_job};
@@ -12,77 +15,155 @@ use mesostack_node::{Load, is_job};
 use super::{
     Situation,
     groups::{Agent, Group, Stage},
+    growth::Growth,
     verdict::Need,
 };
-use crate::moves::{InstanceLoss, LossCause, forecast};
+use crate::moves::{InstanceLoss, Layout, LossCause};
+
+/// The longest time for which a job only postpones the removal of its agent. After that time, another agent can be chosen.
+const SHORT_JOB_TIME: SignedDuration = SignedDuration::from_mins(10);
 
 #[derive(Default)]
 pub(super) struct Shrinking {
     pub(super) unneeded: BTreeSet<NodeName>,
-    /// The agents that have been unneeded for the time of their range.
+    /// The agents that have been unneeded for the time of their range, and whose removal no job postpones.
     pub(super) due: BTreeSet<NodeName>,
     pub(super) needs: BTreeMap<NodeName, Need>,
 }
 
 impl Shrinking {
-    /// Takes one agent after another away, as long as the tasks of all these agents fit on the remaining agents.
-    pub(super) fn of<'a>(
-        situation: &Situation<'_>,
-        load: &Load,
-        groups: impl Iterator<Item = &'a Group<'a>>,
-    ) -> Self {
-        let unneeded_for = |agent: &Agent<'_>| situation.unneeded_for.get(&agent.recorded.name).copied();
+    /// Takes agents away, as long as the tasks of all these agents fit on the remaining agents.
+    pub(super) fn of(situation: &Situation<'_>, load: &Load, groups: &[Group<'_>], growth: &Growth) -> Self {
+        let run_specs = with_movable_jobs(&load.run_specs);
+        let rules = load.details.rules(&situation.desired.spec.program_flags);
+        let layout = Layout::new(&load.capacity.agents, &run_specs, rules);
+        let tasks = tasks_by_agent(&run_specs);
         let mut shrinking = Self::default();
         let mut removed = Vec::new();
-        for group in groups {
-            let mut members = Vec::new();
-            for agent in group.in_stage(Stage::Member) {
-                match WorkingAgent::of(situation, agent) {
-                    Some(working) => members.push(working),
-                    None => drop(shrinking.needs.insert(agent.recorded.name, Need::OutOfService)),
-                }
+        for (group, growth) in groups.iter().zip(&growth.by_group) {
+            if growth.is_in_demand || group.range.never_shrinks() {
+                continue;
             }
-            // The earlier choice comes first, so that small changes of the load do not start its time again.
-            members.sort_by_key(|one| {
-                (Reverse(unneeded_for(one.agent)), one.listed.used, Reverse(one.node.number))
+            let mut members = shrinking.working_agents(situation, group, &tasks);
+            let surplus = members.len().saturating_sub(group.range.min.into());
+            if surplus == 0 {
+                continue;
+            }
+            members.retain(|member| {
+                let need = member
+                    .need(situation, load)
+                    .or_else(|| loss_without(&layout, slice::from_ref(&member.node)));
+                let Some(need) = need else { return true };
+                shrinking.needs.insert(member.agent.recorded.name, need);
+                false
             });
-            let most_removed = removed.len() + members.len().saturating_sub(group.range.min.into());
+            members.truncate(surplus);
+            members.truncate(shrinking.count_removable(&layout, &removed, &members));
             for member in members {
-                if removed.len() == most_removed {
-                    break;
-                }
                 let name = member.agent.recorded.name;
-                removed.push(member.node.clone());
-                if let Some(need) = member.need(situation, load).or_else(|| loss_without(load, &removed)) {
-                    removed.pop();
-                    shrinking.needs.insert(name, need);
-                    continue;
-                }
+                let is_postponed = !growth.awaited_by.is_empty() || member.jobs().next().is_some();
                 shrinking.unneeded.insert(name);
-                if unneeded_for(member.agent) >= Some(group.range.shrink_after) {
+                if member.unneeded_for >= Some(group.range.shrink_after) && !is_postponed {
                     shrinking.due.insert(name);
                 }
+                removed.push(member.node);
             }
         }
         shrinking
     }
+
+    /// Lists the agents of a group that take tasks, in the order in which they should leave.
+    fn working_agents<'a>(
+        &mut self,
+        situation: &Situation<'_>,
+        group: &'a Group<'a>,
+        tasks: &'a TasksByAgent<'a>,
+    ) -> Vec<WorkingAgent<'a>> {
+        let mut members = Vec::new();
+        for agent in group.in_stage(Stage::Member) {
+            match WorkingAgent::of(situation, agent, tasks) {
+                Some(working) => members.push(working),
+                None => drop(self.needs.insert(agent.recorded.name, Need::OutOfService)),
+            }
+        }
+        // The earlier choice comes first, so that small changes of the load do not start its time again.
+        members.sort_by_key(|one| (Reverse(one.unneeded_for), one.listed.used, Reverse(one.node.number)));
+        members
+    }
+
+    /// Counts the first `members` that can leave together with the `removed` agents, by a binary search.
+    fn count_removable(
+        &mut self,
+        layout: &Layout<'_>,
+        removed: &[Node],
+        members: &[WorkingAgent<'_>],
+    ) -> usize {
+        let nodes = Vec::from_iter(removed.iter().chain(members.iter().map(|member| &member.node)).cloned());
+        let mut possible = 0;
+        let mut most = members.len();
+        while possible < most {
+            let count = (possible + most).div_ceil(2);
+            match loss_without(layout, &nodes[..removed.len() + count]) {
+                None => possible = count,
+                Some(need) => {
+                    most = count - 1;
+                    self.needs.insert(members[most].agent.recorded.name, need);
+                }
+            }
+        }
+        possible
+    }
 }
+
+/// Lets each job count as an application that can move. An agent is needed if the job's next run would have no room elsewhere.
+fn with_movable_jobs(run_specs: &[RunSpec]) -> Vec<RunSpec> {
+    let mut run_specs = run_specs.to_vec();
+    for job in run_specs.iter_mut().filter(|spec| is_job(spec)) {
+        job.is_deploying = false;
+        job.needs.forbids_extra_instances = false;
+        for instance in &mut job.instances {
+            instance.is_ready = instance.is_active;
+        }
+    }
+    run_specs
+}
+
+/// An instance that starts or runs.
+struct Task<'a> {
+    spec: &'a RunSpec,
+    instance: &'a Instance,
+}
+
+/// The tasks by the id of their agent.
+type TasksByAgent<'a> = HashMap<&'a str, Vec<Task<'a>>>;
 
 /// An agent that takes tasks. Only such agents count for the minimum.
 struct WorkingAgent<'a> {
     agent: &'a Agent<'a>,
     listed: &'a AgentCapacity,
     node: Node,
+    tasks: &'a [Task<'a>],
+    unneeded_for: Option<Duration>,
 }
 
 impl<'a> WorkingAgent<'a> {
-    fn of(situation: &Situation<'_>, agent: &'a Agent<'a>) -> Option<Self> {
+    fn of(situation: &Situation<'_>, agent: &'a Agent<'a>, tasks: &'a TasksByAgent<'a>) -> Option<Self> {
         let listed = agent.registered.filter(|listed| listed.agent.takes_tasks())?;
         let machine = agent
             .recorded
             .machine
             .filter(|machine| situation.observed.is_in_service(&machine.reference.name))?;
-        Some(Self { agent, listed, node: situation.desired.node_of(machine)? })
+        Some(Self {
+            agent,
+            listed,
+            node: situation.desired.node_of(machine)?,
+            tasks: tasks_on(listed, tasks),
+            unneeded_for: situation.unneeded_for.get(&agent.recorded.name).copied(),
+        })
+    }
+
+    fn jobs(&self) -> impl Iterator<Item = &Task<'a>> {
+        self.tasks.iter().filter(|task| is_job(task.spec))
     }
 
     /// Returns the reason why the agent stays, whatever room the other agents have.
@@ -100,41 +181,58 @@ impl<'a> WorkingAgent<'a> {
         } else if observed.is_adopted(machine) || observed.protected_machines.contains(&machine.reference.id)
         {
             Some(Need::ProtectedMachine)
-        } else if let Some(spec) = tasks_on(self.listed, &load.run_specs).find(|spec| spec.is_deploying) {
-            Some(Need::Deployment(spec.id.clone()))
+        } else if let Some(task) = self.tasks.iter().find(|task| task.spec.is_deploying) {
+            Some(Need::Deployment(task.spec.id.clone()))
         } else {
-            unmovable_task(self.listed, &load.run_specs).or_else(|| self.unready_task(load))
+            self.lasting_job(load)
+                .or_else(|| other_framework(self.listed, self.tasks))
+                .or_else(|| self.unready_task())
         }
     }
 
+    /// Looks for a job that is not short, or that began before the agent was unneeded.
+    fn lasting_job(&self, load: &Load) -> Option<Need> {
+        let is_long = |job: &Task<'_>| {
+            let start = load.starts.get(&job.instance.id);
+            start.is_some_and(|start| load.launches.queue.read_at.duration_since(*start) > SHORT_JOB_TIME)
+        };
+        let job = self.jobs().find(|job| self.unneeded_for.is_none() || is_long(job))?;
+        Some(Need::Job(job.spec.id.clone()))
+    }
+
     /// Looks for an instance that is not ready. The forecast finds no room for such an instance, and a drain would end it.
-    fn unready_task(&self, load: &Load) -> Option<Need> {
-        let spec = load.run_specs.iter().find(|spec| {
-            spec.instances
-                .iter()
-                .any(|one| one.is_active && !one.is_ready && one.agent_id == self.listed.agent.id)
-        })?;
-        Some(Need::Instance { application: spec.id.clone(), cause: LossCause::Incomplete })
+    fn unready_task(&self) -> Option<Need> {
+        let task = self.tasks.iter().find(|task| !task.instance.is_ready)?;
+        Some(Need::Instance { application: task.spec.id.clone(), cause: LossCause::Incomplete })
     }
 }
 
-/// Lists the application or pod of each instance that starts or runs on an agent.
-fn tasks_on<'a>(agent: &AgentCapacity, run_specs: &'a [RunSpec]) -> impl Iterator<Item = &'a RunSpec> {
-    run_specs.iter().flat_map(move |spec| {
-        spec.instances
-            .iter()
-            .filter(move |one| one.is_active && one.agent_id == agent.agent.id)
-            .map(move |_| spec)
-    })
+fn tasks_by_agent(run_specs: &[RunSpec]) -> TasksByAgent<'_> {
+    let mut tasks = TasksByAgent::new();
+    for spec in run_specs {
+        for instance in spec.instances.iter().filter(|instance| instance.is_active) {
+            tasks.entry(&instance.agent_id).or_default().push(Task { spec, instance });
+        }
+    }
+    tasks
 }
 
-/// Looks for a job or another framework's task on an agent. All used resources beyond Marathon's tasks count as such a task.
-fn unmovable_task(agent: &AgentCapacity, run_specs: &[RunSpec]) -> Option<Need> {
-    if let Some(job) = tasks_on(agent, run_specs).find(|spec| is_job(spec)) {
-        return Some(Need::Job(job.id.clone()));
-    }
-    let of_marathon = tasks_on(agent, run_specs).map(|spec| spec.needs.amounts).sum::<Amounts>();
+fn tasks_on<'a>(agent: &AgentCapacity, tasks: &'a TasksByAgent<'a>) -> &'a [Task<'a>] {
+    tasks.get(agent.agent.id.as_str()).map_or(&[], Vec::as_slice)
+}
+
+/// Looks for another framework's task. All used resources beyond Marathon's tasks count as such a task.
+fn other_framework(agent: &AgentCapacity, tasks: &[Task<'_>]) -> Option<Need> {
+    let of_marathon = tasks.iter().map(|task| task.spec.needs.amounts).sum::<Amounts>();
     (!of_marathon.covers(agent.used)).then_some(Need::OtherFramework)
+}
+
+/// Looks for a job or another framework's task on an agent.
+fn unmovable_task(agent: &AgentCapacity, run_specs: &[RunSpec]) -> Option<Need> {
+    let all = tasks_by_agent(run_specs);
+    let tasks = tasks_on(agent, &all);
+    let job = tasks.iter().find(|task| is_job(task.spec));
+    job.map(|job| Need::Job(job.spec.id.clone())).or_else(|| other_framework(agent, tasks))
 }
 
 /// Looks for an [`unmovable_task`] on the agents that Mesos has `listed` at a machine's address, and for a job by the machine's host name.
@@ -152,8 +250,8 @@ pub(crate) fn unmovable_task_on_host<'a>(
 }
 
 /// Returns the first application that would lose an instance, if only for a moment, when these agents leave together.
-fn loss_without(load: &Load, removed: &[Node]) -> Option<Need> {
-    let expected = forecast(&load.capacity.agents, &load.run_specs, removed, &[]);
+fn loss_without(layout: &Layout<'_>, removed: &[Node]) -> Option<Need> {
+    let expected = layout.forecast(removed, &[]);
     if let Some(application) = expected.unmovable.into_keys().next() {
         return Some(Need::Instance { application, cause: LossCause::NoRoom });
     }

@@ -57,6 +57,7 @@ impl Case {
             volumes: Vec::new(),
             run_specs: Vec::new(),
             starts: BTreeMap::new(),
+            details: Default::default(),
             launches: CountedQueue {
                 queue: Queue { read_at: NOW, entries: Vec::new() },
                 counts: BTreeMap::new(),
@@ -133,6 +134,24 @@ impl Case {
 
     fn entry(&mut self) -> &mut QueueEntry {
         self.load.launches.queue.entries.last_mut().unwrap()
+    }
+
+    fn details(&mut self) -> &mut mesos::DefinitionDetails {
+        let id = self.spec().id.clone();
+        self.load.details.definitions.entry(id).or_default()
+    }
+
+    fn add_resources(&mut self, agent: usize, amounts: Amounts) {
+        for agents in [&mut self.load.capacity.agents, &mut self.load.empty_agents] {
+            let unused = agents[agent - 1].unused.get_mut("*").unwrap();
+            *unused = *unused + amounts;
+        }
+    }
+
+    fn add_volume(&mut self, size: u64) {
+        self.spec().needs.is_resident = true;
+        self.details().volumes = vec![Default::default()];
+        self.details().volumes[0].size = size;
     }
 
     fn make_job(&mut self) {
@@ -338,4 +357,119 @@ fn no_size_changes_after_an_election_or_during_a_stop() {
         case().changed(|case| case.load.capacity.expects_agents = true).expect("", "have yet to register");
         case().changed(|case| case.write(Entry::Stopped(NOW).tag())).expect("", "the cluster is stopped");
     }
+}
+
+#[test]
+fn instances_of_an_earlier_version_do_not_count_for_constraints() {
+    let mut case = Case::new(2, "").with("/web", 3.0, &[1, 2], 2);
+    case.spec().wanted = 2;
+    case.spec().needs.constraints = constraint("hostname", "GROUP_BY", "2");
+    case.expect("", "no new agent would have");
+    case.details().outdated_instances = ["/web.0", "/web.1"].map(str::to_owned).into();
+    case.expect("+3 +4", "");
+}
+
+#[test]
+fn instances_beyond_the_quota_add_no_agent_and_keep_no_agent() {
+    let limited = |agents, limit| {
+        let mut case = Case::new(agents, "").with("/web", 3.0, &[1], 2);
+        case.details().role = Some("marathon".to_owned());
+        let quota = case.load.details.quotas.entry("marathon".to_owned()).or_default();
+        quota.limit = cpus(limit);
+        quota.consumed = cpus(3.0);
+        case
+    };
+    limited(1, 3.2).expect("", "/web, whose role's quota allows no further instance");
+    limited(1, 6.0).expect("+2", "quota");
+    limited(3, 3.2).expect("-2 -3", "quota");
+    assert!(limited(3, 3.2).decide_after(TEN_MINUTES).getting_room.is_empty());
+}
+
+#[test]
+fn a_volume_needs_its_size_on_the_disk() {
+    let with_volumes = |size, instances| {
+        let mut case = Case::new(2, "").with("/db", 0.1, &[], instances);
+        case.add_resources(1, Amounts::of("disk", 1000.0));
+        case.add_resources(2, Amounts::of("disk", 1000.0));
+        case.changed(|case| case.add_volume(size))
+    };
+    with_volumes(600, 3).expect("+3", "");
+    with_volumes(1001, 1).expect("-2", "no new agent would have");
+}
+
+#[test]
+fn an_agent_with_gpus_is_room_only_if_marathon_uses_it() {
+    let with_flags = |flags: &str, agents: &[usize], waiting| {
+        let case = Case::new(2, &format!("{LARGE_GROUP}\n[marathon]\n{flags}"));
+        case.with("/web", 4.0, agents, waiting)
+            .changed(|case| case.add_resources(3, Amounts::of("gpus", 1.0)))
+    };
+    for flags in ["", "enable_features = 'gpu_resources'"] {
+        with_flags(flags, &[1, 2], 1).expect("+4", "");
+        with_flags(flags, &[1, 2], 0).expect("", "no room elsewhere");
+    }
+    let unrestricted = "enable_features = 'gpu_resources'\ngpu_scheduling_behavior = 'unrestricted'";
+    with_flags(unrestricted, &[1, 2], 1).expect("", "has yet to launch");
+}
+
+#[test]
+fn beside_data_disks_only_a_cache_gets_an_agent_for_its_volume() {
+    let database = |keys: &str| {
+        let case = Case::new(1, &format!("{LARGE_GROUP}\n{keys}")).with("/base", 4.0, &[1, 2, 2, 2, 2], 0);
+        case.with("/db", 1.0, &[], 1).changed(|case| case.add_volume(0))
+    };
+    database("").expect("+3", "");
+    let mut case = database("data_disk = '10GB'");
+    case.write(Entry::DataDisk("mesos-agent-2", &"disk".into()).tag());
+    case.expect("", "no agent is added for /db, since a new agent has no data disk");
+    let [label, value] = growth::CACHE_LABEL.map(str::to_owned);
+    case.spec().labels.insert(label, value);
+    case.expect("+3", "");
+}
+
+#[test]
+fn a_short_job_postpones_a_removal_and_keeps_the_time() {
+    let second = NodeName::agent(2);
+    let stays_unneeded = |Case { desired, observed, load }: &Case| {
+        let unneeded_for = &[(second, TEN_MINUTES)].into();
+        let decision = decide(&Situation { desired, observed, load: Some(load), unneeded_for, now: NOW });
+        assert_eq!(decision.change, None);
+        decision.unneeded.contains(&second)
+    };
+    let job = |processors, agents: &[usize], waiting| {
+        let case = Case::new(2, "").with("/web", 2.0, &[1], 0).with("/job", processors, agents, waiting);
+        case.changed(Case::make_job).changed(|case| case.spec().is_deploying = true)
+    };
+    assert!(stays_unneeded(&job(1.0, &[], 1)), "the job waits");
+    assert!(stays_unneeded(&job(1.0, &[2], 0)), "the job runs");
+    assert!(!stays_unneeded(&job(3.0, &[2], 0)), "the next run needs the agent");
+    let mut long = job(1.0, &[2], 0);
+    long.load.starts.insert("/job.0".to_owned(), NOW - 2 * TEN_MINUTES);
+    assert!(!stays_unneeded(&long));
+}
+
+#[test]
+fn an_agent_counts_as_declined_only_after_marathon_has_had_its_time() {
+    let after = |registered, waited| {
+        let mut case = Case::new(2, "").with("/web", 4.0, &[1], 2);
+        case.entry().waits_since = NOW - SignedDuration::from_mins(waited);
+        let details = case.load.details.agents.entry("agent-2".to_owned()).or_default();
+        details.registered_at = Some(NOW - SignedDuration::from_mins(registered));
+        case
+    };
+    after(1, 9).expect("+3", "");
+    after(9, 1).expect("+3", "");
+    after(2, 2).expect("-2", "has not launched on an empty agent (Marathon has no offer for it)");
+}
+
+#[test]
+fn a_range_that_never_shrinks_still_grows() {
+    let never = || {
+        let case = Case::new(2, "max_agents = 5\nshrink_after = 'never'");
+        case.changed(|case| {
+            case.write(range_tag(None, AgentRange { min: 1, ..case.desired.spec.agent_ranges[&None] }))
+        })
+    };
+    never().expect("", "stays: shrink_after is \"never\"");
+    never().with("/web", 4.0, &[1, 2], 1).expect("+3", "");
 }

@@ -9,6 +9,7 @@ use mesostack_config::{AgentRange, NodeName};
 use mesostack_messages::counted;
 use serde::{Serialize, Serializer, ser::SerializeStruct};
 
+use super::growth::{CACHE_LABEL, Refusal};
 use crate::{moves::LossCause, record::ranges::GrowthPause, state::join_first_few};
 
 /// The decision about one range.
@@ -34,10 +35,12 @@ pub(super) enum Reason {
     Paused(GrowthPause),
     AtMaximum { applications: BTreeSet<String> },
     AtMinimum,
+    NeverShrinks,
     NoRegisteredAgent,
     Launching { applications: BTreeSet<String> },
     Needed(BTreeMap<NodeName, Need>),
-    FitsNoAgent { applications: BTreeSet<String> },
+    Refused { refusal: Refusal, applications: BTreeSet<String> },
+    Declined { applications: BTreeSet<String>, first_cause: String },
     KeepsFailing { applications: BTreeSet<String> },
 }
 
@@ -110,7 +113,11 @@ impl Reason {
             Self::NoRegisteredAgent => "no_registered_agent",
             Self::Launching { .. } => "launching",
             Self::Needed(_) => "needed",
-            Self::FitsNoAgent { .. } => "fits_no_agent",
+            Self::NeverShrinks => "never_shrinks",
+            Self::Refused { refusal: Refusal::FitsNoAgent, .. } => "fits_no_agent",
+            Self::Refused { refusal: Refusal::ExceedsQuota, .. } => "exceeds_quota",
+            Self::Refused { refusal: Refusal::NeedsDataDisk, .. } => "needs_data_disk",
+            Self::Declined { .. } => "declined",
             Self::KeepsFailing { .. } => "keeps_failing",
         }
     }
@@ -167,7 +174,25 @@ impl fmt::Display for Reason {
             Self::Needed(needs) => f.write_str(&join_first_few(
                 needs.iter().rev().map(|(agent, need)| format!("{agent} {need}")),
             )),
-            Self::FitsNoAgent { applications } => write!(
+            Self::NeverShrinks => f.write_str("shrink_after is \"never\""),
+            Self::Declined { applications, first_cause } => write!(
+                f,
+                "no agent is added for {}, which Marathon has not launched on an empty agent ({first_cause})",
+                join_first_few(applications)
+            ),
+            Self::Refused { refusal: Refusal::ExceedsQuota, applications } => write!(
+                f,
+                "no agent is added for {}, whose role's quota allows no further instance",
+                join_first_few(applications)
+            ),
+            Self::Refused { refusal: Refusal::NeedsDataDisk, applications } => write!(
+                f,
+                "no agent is added for {}, since a new agent has no data disk for a persistent volume: add an agent with a data \
+                 disk, or set the label {}",
+                join_first_few(applications),
+                CACHE_LABEL.join("=")
+            ),
+            Self::Refused { refusal: Refusal::FitsNoAgent, applications } => write!(
                 f,
                 "no new agent would have the resources or meet the constraints of {}",
                 join_first_few(applications)

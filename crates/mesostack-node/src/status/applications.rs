@@ -12,7 +12,7 @@ use mesostack_messages::counted;
 use serde::{Serialize, Serializer, ser::SerializeStruct};
 use tokio::time::Instant;
 
-use super::schedules::with_schedules;
+use super::{explain_quotas, schedules::with_schedules};
 use crate::{
     Gateway, NodeEndpoint, SshNodes,
     ports::MARATHON_PORT,
@@ -60,6 +60,8 @@ pub enum ApplicationCause {
     /// Marathon's reasons against the agents' offers, with the numbers of agents.
     NoFittingOffer(Vec<(String, u32)>),
     NoOffer,
+    /// The quota of this role leaves too little for another instance.
+    ExceedsQuota(String),
     /// An instance can run only on this host, which has its persistent volume and makes no offer for it.
     WaitsForVolume(String),
     /// Mesos has lost the connection to the agent on this host.
@@ -70,7 +72,7 @@ pub enum ApplicationCause {
     Schedule(ScheduleProblem),
 }
 
-/// Asks the leading Marathon which applications and pods lack healthy instances. Makes four requests, and a fifth for schedules.
+/// Asks the leading Marathon which applications and pods lack healthy instances. Makes four requests, and more for schedules and quotas.
 ///
 /// # Errors
 /// Returns the reason if the master or its Marathon does not answer by `deadline`.
@@ -83,8 +85,9 @@ pub async fn application_problems(
     let address = Address::new(leader.node.address.to_string(), MARATHON_PORT);
     let gateway = Gateway::new(nodes.through(session).await);
     let marathon = Marathon::new(Arc::clone(&gateway.connect), address);
-    let reading =
+    let mut reading =
         read_applications(&marathon, &BTreeSet::new(), deadline).await.map_err(|error| error.to_string())?;
+    explain_quotas(&gateway, &mut reading.problems, deadline).await;
     if !reading.run_specs.iter().any(is_schedule) {
         return Ok(reading.problems);
     }
@@ -272,6 +275,7 @@ impl ApplicationCause {
             Self::Ends => "ends",
             Self::NoFittingOffer(_) => "no_fitting_offer",
             Self::NoOffer => "no_offer",
+            Self::ExceedsQuota(_) => "exceeds_quota",
             Self::WaitsForVolume(_) => "waits_for_volume",
             Self::Unreachable(_) => "unreachable",
             Self::Starting => "starting",
@@ -279,9 +283,9 @@ impl ApplicationCause {
         }
     }
 
-    /// Returns true if an instance waits for an agent with room.
+    /// Returns true if an instance waits for resources.
     pub fn lacks_room(&self) -> bool {
-        matches!(self, Self::NoFittingOffer(_) | Self::NoOffer)
+        matches!(self, Self::NoFittingOffer(_) | Self::NoOffer | Self::ExceedsQuota(_))
     }
 
     /// Returns true if a task has ended, whose output can show the reason.
@@ -313,6 +317,9 @@ impl ApplicationCause {
             Self::NoFittingOffer(_) => {
                 "ask for less or change the constraints, or add agents in mesostack.toml and run `mesostack apply`"
                     .to_owned()
+            }
+            Self::ExceedsQuota(_) => {
+                "ask for less, or raise the limit with `UPDATE_QUOTA` at Mesos' API; `mesostack open` shows the roles' quotas".to_owned()
             }
             Self::NoOffer => format!(
                 "`mesostack open` shows whether the agents have free resources, and whether another framework holds their offers; \
@@ -356,6 +363,9 @@ impl fmt::Display for ApplicationCause {
                 write!(f, "no offer fits: {}", reasons.collect::<Vec<_>>().join(", "))
             }
             Self::Schedule(problem) => problem.fmt(f),
+            Self::ExceedsQuota(role) => {
+                write!(f, "another instance would exceed the quota of the role {role}")
+            }
             Self::NoOffer => f.write_str("Marathon has no offer for it"),
             Self::WaitsForVolume(host) => write!(f, "an instance waits for its persistent volume on {host}"),
             Self::Unreachable(host) => write!(f, "an instance is on {host}, which Mesos cannot reach"),

@@ -13,6 +13,7 @@ mod condition;
 mod evaluate;
 mod node_outputs;
 mod problem;
+mod quotas;
 mod remedy;
 mod restarts;
 mod schedules;
@@ -37,6 +38,7 @@ pub use self::{
     condition::{Condition, condition_problems, conditions},
     node_outputs::Findings,
     problem::Problem,
+    quotas::explain_quotas,
     remedy::{LOST_MASTERS_HELP, Remedy},
     restarts::{ExitReason, Exits, exiting_services, unknown_exits_note, with_common_exits},
     storage::{

@@ -35,7 +35,7 @@ pub(super) fn spec(masters: u16, agents: u16) -> Spec {
     spec
 }
 
-fn with_sections(sections: &str) -> Spec {
+pub(super) fn with_sections(sections: &str) -> Spec {
     let text = format!("cloud.zone = 'z'\naccess.allow = ['198.18.0.1']\n{sections}");
     Spec::parse(&text, "mesostack.toml", Path::new("/")).unwrap().0
 }

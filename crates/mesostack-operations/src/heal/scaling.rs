@@ -6,8 +6,8 @@ use std::{
 };
 
 use mesostack_cluster::{
-    Observed, Plan, plan_keeping_agents,
-    scaling::{Decision, Resize, SizeChange, Verdict},
+    Observed, Plan, plan_declines, plan_keeping_agents,
+    scaling::{Decision, Decline, Resize, SizeChange, Verdict},
 };
 use mesostack_config::NodeName;
 use miette::Result;
@@ -94,7 +94,9 @@ impl Healer<'_> {
         self.cloud.expect_changes();
         let changing = self.operation.run(&permit::SCALE, async |operation| {
             let observed = operation.observe_for_repair().await?;
-            let Some(change) = self.decide_size_of(operation, &observed).await?.change else {
+            let Decision { change: Some(change), declines, .. } =
+                self.decide_size_of(operation, &observed).await?
+            else {
                 return Ok(Proposal::Done(()));
             };
             let losing_machines = match &change {
@@ -110,7 +112,8 @@ impl Healer<'_> {
                         Box::pin(add_agents(confirmed, unchanged.observed, agents)).await
                     }
                     SizeChange::Remove(agents) => {
-                        Box::pin(remove_agents(confirmed, unchanged.observed, &agents)).await
+                        let observed = Box::pin(record_declines(confirmed, unchanged, &declines)).await?;
+                        Box::pin(remove_agents(confirmed, observed, &agents)).await
                     }
                     SizeChange::Keep(agents) => Box::pin(keep_agents(confirmed, unchanged, &agents)).await,
                 }
@@ -118,6 +121,20 @@ impl Healer<'_> {
         });
         changing.await.map(drop)
     }
+}
+
+/// Records the declines before the agents that show them are removed. Returns the cluster after that.
+async fn record_declines(
+    confirmed: &Confirmed<'_>,
+    mut planned: Planned,
+    declines: &[Decline],
+) -> Result<Observed> {
+    planned.plan = plan_declines(&planned.desired, &planned.observed, declines);
+    if planned.plan.is_empty() {
+        return Ok(planned.observed);
+    }
+    confirmed.apply(planned).await?;
+    confirmed.operation.observe_for_repair().await
 }
 
 async fn remove_agents(

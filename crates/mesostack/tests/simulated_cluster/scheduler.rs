@@ -14,7 +14,7 @@ use mesos::{
     Address, AgentCapacity, AgentResources, AgentVolumes, Amounts, Capacity, Constraint, CountedQueue,
     DefinitionKind, Instance, Needs, Queue, QueueEntry, RegisteredAgent, RunSpec,
 };
-use mesostack_node::{ChangeOutcome, Load, NodeEndpoint, WorkloadChange, Workloads};
+use mesostack_node::{ChangeOutcome, Load, NodeEndpoint, WorkloadChange, Workloads, placement::Details};
 use tokio::time::Instant;
 
 /// The processors of each agent. Each instance takes one.
@@ -53,6 +53,10 @@ pub(crate) struct Scheduler {
     pub(crate) unregistered: BTreeSet<String>,
     /// Agents that Mesos has marked as unreachable, and whose tasks keep running.
     pub(crate) unreachable: BTreeSet<String>,
+    /// Agents whose offers Marathon declines.
+    pub(crate) declined_agents: BTreeSet<String>,
+    /// The first question for the load, at which Marathon's clock starts.
+    first_load: Option<Instant>,
 }
 
 #[derive(Clone, Debug)]
@@ -62,6 +66,7 @@ struct Agent {
     machine: String,
     address: Ipv4Addr,
     deactivated: bool,
+    registered_at: Instant,
 }
 
 /// An application or a pod.
@@ -208,8 +213,13 @@ impl Scheduler {
         {
             self.end_tasks(&name, |_| ());
             self.ids += 1;
-            let agent =
-                Agent { id: format!("S{}", self.ids), machine, address: at.node.address, deactivated: false };
+            let agent = Agent {
+                id: format!("S{}", self.ids),
+                machine,
+                address: at.node.address,
+                deactivated: false,
+                registered_at: Instant::now(),
+            };
             self.agents.insert(name, agent);
         }
         self.place();
@@ -275,7 +285,10 @@ impl Scheduler {
                         && application.tasks.iter().any(|task| task.agent.as_deref() == Some(name))
                 };
                 let open = self.agents.iter().filter(|(name, agent)| {
-                    !agent.deactivated && self.tasks_on(name) < PROCESSORS && !is_taken(name)
+                    !agent.deactivated
+                        && self.tasks_on(name) < PROCESSORS
+                        && !is_taken(name)
+                        && !self.declined_agents.contains(*name)
                 });
                 let agent = open.map(|(name, _)| name).zip(0..).min_by_key(|(name, at)| {
                     if self.fills_agents { (0, *at) } else { (self.tasks_on(name), (at + self.ids) % 3) }
@@ -397,7 +410,7 @@ impl Scheduler {
         }
     }
 
-    /// Returns the workloads with the queue. Mesos makes no offer for a full agent, so the queue has no declined offers.
+    /// Returns the workloads with the queue. Mesos makes no offer for a full agent, so the queue has no reason against it.
     pub(crate) fn load(&mut self, volumes: Vec<AgentVolumes>) -> Option<Load> {
         let Workloads { capacity, run_specs } = self.workloads();
         let empty = |agent: &AgentCapacity| AgentCapacity {
@@ -405,7 +418,14 @@ impl Scheduler {
             used: Amounts::default(),
             ..agent.clone()
         };
-        let read_at = Timestamp::UNIX_EPOCH;
+        let read_at = Timestamp::UNIX_EPOCH + self.first_load.get_or_insert_with(Instant::now).elapsed();
+        let mut details = Details::default();
+        for agent in self.agents.values() {
+            details.agents.entry(agent.id.clone()).or_default().registered_at =
+                Some(read_at - agent.registered_at.elapsed());
+        }
+        let declined = self.declined_agents.iter().filter(|name| self.agents.contains_key(*name));
+        let declined = Vec::from_iter(declined.map(|_| ("AgentMaintenance".to_owned(), 1)));
         let mut launches =
             CountedQueue { queue: Queue { read_at, entries: Vec::new() }, counts: BTreeMap::new() };
         for (id, application) in &self.applications {
@@ -416,14 +436,14 @@ impl Scheduler {
                 constraints: Vec::new(),
                 waits_since: read_at - since.elapsed(),
                 delay: Duration::ZERO,
-                declined: Vec::new(),
+                declined: declined.clone(),
             });
         }
         let empty_agents = capacity.agents.iter().map(empty).collect();
         let tasks = self.applications.values().flat_map(|application| &application.tasks);
         let starts =
             tasks.filter_map(|task| Some((task.id.clone(), read_at - task.ready_at?.elapsed()))).collect();
-        Some(Load { capacity, empty_agents, volumes, run_specs: run_specs?, starts, launches })
+        Some(Load { capacity, empty_agents, volumes, run_specs: run_specs?, starts, launches, details })
     }
 
     /// Removes the agents whose machines are gone, as the leading master does after a while.

@@ -7,7 +7,7 @@ use mesos::{AgentCapacity, Amounts};
 use super::{Mover, Stage, decision::View, progress::Leaving};
 use crate::moves::{
     applications::Launch,
-    room::{ExtraInstances, address_of},
+    room::{ExtraInstances, address_of, reserve},
 };
 
 impl Mover {
@@ -82,7 +82,7 @@ impl Mover {
                 .iter()
                 .filter(|instance| instance.is_ready && view.address(instance).is_some_and(leaves));
             let leaving = leaving.collect::<Vec<_>>();
-            !leaving.is_empty() && room.reserve(spec, &leaving, ExtraInstances::Allowed).unplaced > 0
+            !leaving.is_empty() && reserve(&mut room, spec, &leaving, ExtraInstances::Allowed).unplaced > 0
         })
     }
 

@@ -8,12 +8,15 @@ use std::{
 
 use mesos::{AgentCapacity, Instance, RunSpec};
 use mesostack_config::lengthened;
-use mesostack_node::{WorkloadChange, Workloads};
+use mesostack_node::{
+    WorkloadChange, Workloads,
+    placement::{Room, Rules},
+};
 use tokio::time::Instant;
 
 use super::{MoveFailure, Mover, Stage};
 use crate::{
-    moves::room::{Room, address_of, by_id, largest_first},
+    moves::room::{address_of, by_id, largest_first},
     record::{MoveRecord, application_digest},
 };
 
@@ -26,6 +29,7 @@ pub(super) struct View<'a> {
     pub(super) by_id: &'a HashMap<&'a str, &'a AgentCapacity>,
     /// The applications and pods, with the largest instances first.
     pub(super) run_specs: Vec<&'a RunSpec>,
+    rules: Rules<'a>,
     /// False if the applications and pods are not known.
     pub(super) marathon_answers: bool,
     pub(super) now: Instant,
@@ -39,7 +43,12 @@ impl View<'_> {
 
 impl Mover {
     /// Returns the next requests. `workloads` is `None` if no master leads.
-    pub(crate) fn decide(&mut self, workloads: Option<&Workloads>, now: Instant) -> Vec<WorkloadChange> {
+    pub(crate) fn decide(
+        &mut self,
+        workloads: Option<&Workloads>,
+        rules: Rules<'_>,
+        now: Instant,
+    ) -> Vec<WorkloadChange> {
         let Some(Workloads { capacity, run_specs }) = workloads else {
             self.block("a master to lead", now);
             return Vec::new();
@@ -50,6 +59,7 @@ impl Mover {
             agents,
             by_id: &by_id,
             run_specs: largest_first(run_specs.as_deref().unwrap_or_default()),
+            rules,
             marathon_answers: run_specs.is_some(),
             now,
         };
@@ -137,7 +147,7 @@ impl Mover {
 
     /// Returns the room on the agents that take tasks.
     pub(super) fn room<'a>(&self, view: &View<'a>) -> Room<'a> {
-        Room::new(view.agents, view.by_id, |agent| {
+        Room::new(view.agents, view.rules, |agent| {
             address_of(agent).is_some_and(|address| {
                 let is_offered = if agent.agent.deactivated {
                     self.records.contains(&MoveRecord::Deactivated(address))

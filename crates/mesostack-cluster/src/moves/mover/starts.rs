@@ -2,7 +2,7 @@
 
 use mesos::Instance;
 use mesostack_config::lengthened;
-use mesostack_node::WorkloadChange;
+use mesostack_node::{WorkloadChange, placement::Room};
 
 use super::{
     MoveFailure, Mover,
@@ -12,7 +12,7 @@ use super::{
 use crate::moves::{
     applications::{Application, PLACEMENT_TIMEOUT},
     forecast::{Absence, is_unmovable},
-    room::{ExtraInstances, Move, Room, address_of},
+    room::{ExtraInstances, Move, address_of, reserve},
 };
 
 /// The replacements that can start now.
@@ -77,7 +77,7 @@ impl Mover {
         for leaving in to_move {
             let may_raise = self.applications.get(&leaving.spec.id).is_some_and(Application::may_raise);
             let extra = if may_raise { ExtraInstances::Allowed } else { ExtraInstances::Forbidden };
-            moves.push(room.reserve(leaving.spec, &leaving.instances, extra));
+            moves.push(reserve(room, leaving.spec, &leaving.instances, extra));
         }
         moves
     }

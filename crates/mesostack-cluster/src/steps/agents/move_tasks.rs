@@ -293,7 +293,10 @@ impl RunContext<'_> {
         }
         let nodes = self.nodes()?;
         let masters = self.reachable_masters();
-        let mut workloads = settled_workloads(nodes, &masters).await;
+        let answer = settled_workloads(nodes, &masters).await;
+        let (mut workloads, details) = answer.map(|answer| (answer.workloads, answer.details)).unzip();
+        let details = details.unwrap_or_default();
+        let rules = details.rules(&self.desired.spec.program_flags);
         if let Some(workloads) = &mut workloads {
             self.try_routed_ports(nodes, &masters, workloads).await;
             self.moves.mover().note_jobs(Jobs::take_from(workloads));
@@ -302,7 +305,7 @@ impl RunContext<'_> {
             // After a failure, new agents may never come.
             self.moves.mover().expect(BTreeSet::new(), Instant::now());
         }
-        let changes = self.moves.mover().decide(workloads.as_ref(), Instant::now());
+        let changes = self.moves.mover().decide(workloads.as_ref(), rules, Instant::now());
         let warnings = self.moves.mover().take_warnings();
         for message in warnings {
             self.engine.emit(Event::Warning { message });

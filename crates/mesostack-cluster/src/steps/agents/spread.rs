@@ -67,11 +67,11 @@ impl RunContext<'_> {
         let mut tried = BTreeSet::new();
         let mut spread = Vec::new();
         loop {
-            let workloads = self.nodes()?.workloads(&self.reachable_masters()).await;
-            let Some(workloads) = workloads.filter(|workloads| workloads.run_specs.is_some()) else {
+            let answer = self.nodes()?.detailed_workloads(&self.reachable_masters()).await;
+            let Some(answer) = answer.filter(|answer| answer.workloads.run_specs.is_some()) else {
                 return Ok(Spreading::Unfinished { why: "Mesos or Marathon does not answer".to_owned() });
             };
-            let (mut next, left): (Vec<_>, Vec<_>) = crowded(&workloads)
+            let (mut next, left): (Vec<_>, Vec<_>) = crowded(&answer, &self.desired.spec.program_flags)
                 .into_iter()
                 .partition(|application| application.can_spread && !tried.contains(&application.agent));
             if next.is_empty() {
@@ -84,7 +84,8 @@ impl RunContext<'_> {
             }
             let agents =
                 next.iter().map(|application| application.agent).collect::<BTreeSet<_>>().into_iter();
-            let agents = agents.take((workloads.capacity.agents.len() / AGENTS_PER_DEACTIVATED).max(1));
+            let agents =
+                agents.take((answer.workloads.capacity.agents.len() / AGENTS_PER_DEACTIVATED).max(1));
             tried.extend(agents);
             next.retain(|application| tried.contains(&application.agent));
             self.move_halves(work, &next).await?;

@@ -264,13 +264,15 @@ impl<C: Command> Rounds<'_, C> {
         }
         let Ok(nodes) = self.command.nodes() else { return Ok(()) };
         let masters = self.masters(&observed)?;
-        let asking =
-            async { Ok(timeout(lengthened(HEALTH_TIMEOUT), nodes.workloads(&masters)).await.ok().flatten()) };
+        let asking = async {
+            Ok(timeout(lengthened(HEALTH_TIMEOUT), nodes.detailed_workloads(&masters)).await.ok().flatten())
+        };
         let workloads = self.command.read(self.command.deadline(2 * HEALTH_TIMEOUT), asking).await?;
         // The step asks again if there was no answer, and warns.
-        if workloads
-            .is_some_and(|workloads| workloads.run_specs.is_some() && cluster::crowded(&workloads).is_empty())
-        {
+        if workloads.is_some_and(|answer| {
+            answer.workloads.run_specs.is_some()
+                && cluster::crowded(&answer, &self.desired.spec.program_flags).is_empty()
+        }) {
             return Ok(());
         }
         let plan = cluster::plan_spreading(self.desired, &observed);

@@ -5,7 +5,7 @@ use tokio::time::{sleep, timeout};
 use super::*;
 use crate::{
     crashes::RESTART,
-    running_jobs::{JOB, job},
+    running_jobs::{JOB, job, schedule},
     scheduler::Scheduler,
 };
 
@@ -107,4 +107,30 @@ async fn a_stopped_machine_is_removed_although_marathon_still_lists_its_job() {
     cluster.stop_machine("mesos-agent-4").await;
     cluster.watch_for(file, 5).await.expect(&["removed agent-4"], "");
     cluster.assert_settled(file, 3).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_job_each_minute_does_not_keep_idle_agents() {
+    let file = &(range(2, 5) + "shrink_after = '2m'\n");
+    let cluster = TestCluster::grown(file).await;
+    cluster.spread_web(0).await;
+    cluster.scheduler(|scheduler| scheduler.applications.insert("/each".to_owned(), schedule()));
+    let runs = async {
+        // Every agent gets a run, which Mesos counts a little longer than Marathon lists it.
+        let ids = ["/run-1", "/run-2", "/run-3", "/run-4"].map(str::to_owned);
+        for _ in 0..5 {
+            sleep(Duration::from_secs(33)).await;
+            cluster.scheduler(|scheduler| {
+                scheduler.unlisted.clear();
+                scheduler.applications.extend(ids.clone().map(|id| (id, job())));
+                scheduler.place();
+            });
+            sleep(Duration::from_secs(26)).await;
+            cluster.scheduler(|scheduler| scheduler.unlisted.extend(ids.clone()));
+            sleep(Duration::from_secs(3)).await;
+            ids.iter().for_each(|id| cluster.finish_job(id));
+        }
+    };
+    let (watched, ()) = tokio::join!(cluster.watch_for(file, 5), runs);
+    watched.expect(&["removed agent-3 agent-4"], "");
 }

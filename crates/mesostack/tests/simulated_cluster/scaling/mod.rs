@@ -1,6 +1,7 @@
 //! `heal --watch` adds and removes agents. Each agent has room for four instances of `/web`.
 
 mod commands;
+mod declines;
 mod failures;
 mod kills;
 mod late_tasks;

@@ -1,0 +1,67 @@
+//! Instances that Marathon does not launch on an empty agent, although the forecast has room there.
+//!
+//! Such instances get no further agent of that group, and do not keep the empty agent. The agent shows the decline as long as
+//! it exists. Before its removal, the decline becomes a tag.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::{SignedDuration, Timestamp};
+use mesos::QueueEntry;
+use mesostack_node::{ApplicationCause, Load, is_job, placement::Room};
+
+use super::{
+    Situation,
+    demand::Demand,
+    groups::{Group, Stage},
+};
+use crate::record::ranges::Decline;
+
+/// The time for which an instance has to wait beside an agent. Marathon declines an offer for this time by default.
+const DECLINE_TIME: SignedDuration = SignedDuration::from_mins(2);
+
+/// Returns the declines of a group's agents, by the id of the application or pod.
+pub(super) fn declines<'a>(
+    situation: &Situation<'_>,
+    load: &Load,
+    group: &Group<'_>,
+    demand: &Demand<'a>,
+    room: &Room<'a>,
+) -> BTreeMap<String, Decline> {
+    let now = load.launches.queue.read_at;
+    let is_long_ago = |time: Timestamp| now.duration_since(time) >= DECLINE_TIME;
+    let mut empty = empty_agents(load, group);
+    empty.retain(|id| load.details.of_agent(id).registered_at.is_some_and(is_long_ago));
+    let room = room.without(|agent| !empty.contains(agent.agent.id.as_str()));
+    let mut declines = BTreeMap::new();
+    for waiting in demand.waiting.iter().filter(|waiting| is_long_ago(waiting.entry.waits_since)) {
+        let spec = waiting.spec;
+        let recorded = situation.observed.record().decline(group.name.as_deref(), spec);
+        // A later wait is that of other instances.
+        if let Some(recorded) = recorded.filter(|recorded| waiting.entry.waits_since <= recorded.at) {
+            declines.insert(spec.id.clone(), recorded);
+        } else if !empty.is_empty() && room.fits(&room.request(spec)) {
+            let decline = Decline::new(group.name.as_deref(), spec, now, reason(waiting.entry).to_string());
+            declines.insert(spec.id.clone(), decline);
+        }
+    }
+    declines
+}
+
+/// Returns the ids of a group's agents on which Marathon runs at most jobs.
+fn empty_agents<'a>(load: &Load, group: &Group<'a>) -> BTreeSet<&'a str> {
+    let listed = group.in_stage(Stage::Member).filter_map(|agent| agent.registered);
+    let mut ids = listed.map(|listed| listed.agent.id.as_str()).collect::<BTreeSet<_>>();
+    let instances = load.run_specs.iter().filter(|spec| !is_job(spec)).flat_map(|spec| &spec.instances);
+    for instance in instances.filter(|instance| instance.is_active) {
+        ids.remove(instance.agent_id.as_str());
+    }
+    ids
+}
+
+fn reason(entry: &QueueEntry) -> ApplicationCause {
+    if entry.declined.is_empty() {
+        ApplicationCause::NoOffer
+    } else {
+        ApplicationCause::NoFittingOffer(entry.declined.clone())
+    }
+}

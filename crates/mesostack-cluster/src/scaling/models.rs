@@ -1,0 +1,73 @@
+//! Models of the agents that a group may get.
+
+use mesos::{AgentCapacity, AgentDetails};
+use mesostack_config::{NodeName, Spec};
+use mesostack_node::{attributes_of_new_agent, placement::Offer};
+
+use super::{
+    Situation,
+    groups::{Group, size_key},
+};
+
+/// An agent without tasks, and without dynamic reservations.
+#[derive(Clone)]
+pub(super) struct Model {
+    pub(super) capacity: AgentCapacity,
+    pub(super) details: AgentDetails,
+}
+
+impl Model {
+    pub(super) fn offer(&self) -> Offer<'_> {
+        Offer::new(&self.capacity, &self.details)
+    }
+}
+
+/// The models of a group's new agents.
+pub(super) struct NewAgents {
+    /// The index of the group.
+    pub(super) group: usize,
+    pub(super) allowed: Vec<Model>,
+    /// A further model, which shows whether a larger range would help.
+    pub(super) beyond: Model,
+}
+
+impl NewAgents {
+    /// Lists the groups with the smallest agents first. Each group has at most one model for each of the waiting `instances`.
+    pub(super) fn all(situation: &Situation<'_>, groups: &[Group<'_>], instances: usize) -> Vec<Self> {
+        // A constraint can ask for the form of a host name, but must not find a present agent's name.
+        let mut number = 0_u16;
+        let mut all = Vec::new();
+        for (index, group) in groups.iter().enumerate() {
+            let Some(model) = model_of(group, &situation.desired.spec) else { continue };
+            let count = match group.pause {
+                Some(_) => 0,
+                None => {
+                    usize::from(group.range.max).saturating_sub(group.agents.len()) + group.unregistered()
+                }
+            };
+            let mut renamed = || {
+                number = number.wrapping_sub(1);
+                let mut new = model.clone();
+                let agent = &mut new.capacity.agent;
+                agent.hostname = NodeName::agent(number).host_name(situation.desired.cluster());
+                agent.id.clone_from(&agent.hostname);
+                new
+            };
+            let allowed = std::iter::repeat_with(&mut renamed).take(count.min(instances)).collect();
+            all.push(Self { group: index, allowed, beyond: renamed() });
+        }
+        all.sort_by_key(|new| size_key(&new.beyond.capacity));
+        all
+    }
+}
+
+/// Returns the group's smallest agent with the file's attributes, since a new agent gets its flags from the file.
+fn model_of(group: &Group<'_>, file: &Spec) -> Option<Model> {
+    let mut model = group.models.first()?.clone();
+    // If the file lacks the whole group, the growth is refused with that reason.
+    if group.name.as_ref().is_none_or(|name| file.cluster.group(name).is_some()) {
+        let flags = file.flags_of_group(group.name.as_deref());
+        model.capacity.attributes = attributes_of_new_agent(&flags, &model.capacity.attributes);
+    }
+    Some(model)
+}

@@ -1,0 +1,67 @@
+//! The inputs of the forecast beside the agents and the definitions, whose released types can get no further fields.
+
+use std::collections::BTreeMap;
+
+use mesos::{AgentDetails, DefinitionDetails, Quota, RunSpec};
+use mesostack_config::ProgramFlags;
+
+use super::{UNRESERVED, quotas::top_level};
+
+/// The further answers of Mesos and Marathon. An agent or a definition without an entry has the default details.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Details {
+    /// The details of the agents, by their ids.
+    pub agents: BTreeMap<String, AgentDetails>,
+    /// The details of the applications and pods, by their ids.
+    pub definitions: BTreeMap<String, DefinitionDetails>,
+    /// The quotas by role.
+    pub quotas: BTreeMap<String, Quota>,
+}
+
+/// The details together with the flags of Mesos and Marathon. Marathon's API does not show these flags.
+#[derive(Clone, Copy, Debug)]
+pub struct Rules<'a> {
+    pub(super) details: &'a Details,
+    /// True if Mesos offers agents with GPUs to Marathon.
+    pub(super) offers_gpu_agents: bool,
+    /// True if unused GPUs keep tasks without GPUs from an agent, unless a label says otherwise.
+    pub(super) restricts_gpu_agents: bool,
+    pub(super) accepts_unreserved_by_default: bool,
+    pub(super) accepts_reserved_by_default: bool,
+}
+
+impl Details {
+    /// Adds the flags of mesostack.toml.
+    pub fn rules(&self, flags: &ProgramFlags) -> Rules<'_> {
+        let features = flags.marathon.text("enable_features").unwrap_or_default();
+        let default_roles = flags.marathon.text("accepted_resource_roles_default_behavior");
+        Rules {
+            details: self,
+            offers_gpu_agents: features.split(',').any(|feature| feature.trim() == "gpu_resources")
+                || flags.master.text("filter_gpu_resources") == Some("false"),
+            restricts_gpu_agents: flags.marathon.text("gpu_scheduling_behavior") != Some("unrestricted"),
+            accepts_unreserved_by_default: default_roles != Some("reserved"),
+            accepts_reserved_by_default: default_roles != Some("unreserved"),
+        }
+    }
+
+    /// Returns the role whose offers an application or a pod uses.
+    pub fn role_of<'a>(&'a self, spec: &'a RunSpec) -> &'a str {
+        let named = self.definitions.get(&spec.id).and_then(|details| details.role.as_ref());
+        let accepted = || spec.needs.roles.iter().find(|role| *role != UNRESERVED);
+        named.or_else(accepted).map_or(UNRESERVED, String::as_str)
+    }
+
+    /// Returns the details of an agent.
+    pub fn of_agent(&self, id: &str) -> AgentDetails {
+        self.agents.get(id).cloned().unwrap_or_default()
+    }
+
+    /// Takes one instance out of the consumed quota of its role.
+    pub fn release_quota(&mut self, spec: &RunSpec) {
+        let role = top_level(self.role_of(spec)).to_owned();
+        if let Some(quota) = self.quotas.get_mut(&role) {
+            quota.consumed = quota.consumed - spec.needs.amounts;
+        }
+    }
+}

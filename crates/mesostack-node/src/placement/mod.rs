@@ -1,0 +1,27 @@
+//! The forecast of where Marathon can place an instance. Scaling, the moves of tasks and `status` all use [`Room`].
+//!
+//! The rules are those of Marathon 1.11.24 and of the allocator of Mesos 1.11.0, and the tests replay recorded launches of
+//! these programs. Marathon takes the first offer that fits, and Mesos makes its offers in a random order. So the forecast says
+//! which agents can take an instance, and assumes the first of these agents.
+//!
+//! The forecast does not know maintenance, remote regions, profiles of disks, and the offers that other frameworks hold.
+
+mod constraints;
+mod details;
+mod offer;
+mod ports;
+mod quotas;
+mod request;
+mod room;
+#[cfg(test)]
+mod tests;
+
+pub use self::{
+    details::{Details, Rules},
+    offer::Offer,
+    request::Request,
+    room::Room,
+};
+
+/// The role of resources without a reservation.
+const UNRESERVED: &str = "*";

@@ -1,0 +1,141 @@
+//! The conditions for the next instance of an application or a pod.
+
+use std::{cmp::Reverse, sync::LazyLock};
+
+use mesos::{Amounts, DefinitionDetails, DiskKind, FurtherDisk, Instance, RunSpec, VolumeNeeds};
+
+use super::{Offer, Rules, UNRESERVED, constraints::Check};
+
+/// The label that replaces Marathon's flag `gpu_scheduling_behavior`.
+const GPU_LABEL: &str = "GPU_SCHEDULING_BEHAVIOR";
+
+static NO_DETAILS: LazyLock<DefinitionDetails> = LazyLock::new(DefinitionDetails::default);
+
+/// The conditions for the next instance. Each planned instance counts for the constraints.
+#[derive(Clone, Debug)]
+pub struct Request<'a> {
+    pub(super) spec: &'a RunSpec,
+    pub(super) details: &'a DefinitionDetails,
+    pub(super) role: &'a str,
+    /// The resources of an instance, with its volumes on the root disk.
+    pub(super) amounts: Amounts,
+    /// The volumes on other disks, the largest first.
+    pub(super) volumes: Vec<VolumeRequest<'a>>,
+    pub(super) accepts_unreserved: bool,
+    pub(super) accepts_reserved: bool,
+    pub(super) gpu_agents: GpuAgents,
+    pub(super) checks: Vec<Check<'a>>,
+}
+
+/// The agents with GPUs that an instance can use.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum GpuAgents {
+    None,
+    WithoutUnusedGpus,
+    All,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct VolumeRequest<'a> {
+    pub(super) needs: &'a VolumeNeeds,
+    checks: Vec<Check<'a>>,
+}
+
+impl<'a> Request<'a> {
+    /// Returns the conditions as if no instance ran.
+    pub(super) fn new(spec: &'a RunSpec, rules: Rules<'a>) -> Self {
+        let details = rules.details.definitions.get(&spec.id).unwrap_or(&NO_DETAILS);
+        let role = rules.details.role_of(spec);
+        let accepts = |role, by_default| {
+            if details.accepts_default_roles {
+                by_default
+            } else {
+                spec.needs.roles.iter().any(|one| one == role)
+            }
+        };
+        let accepts_own = accepts(role, rules.accepts_reserved_by_default);
+        let accepts_unreserved = accepts(UNRESERVED, rules.accepts_unreserved_by_default);
+        let (on_root, mut volumes): (Vec<_>, Vec<_>) =
+            details.volumes.iter().map(VolumeRequest::new).partition(|one| one.needs.kind == DiskKind::Root);
+        volumes.sort_by_key(|volume| Reverse(volume.needs.size));
+        // Marathon takes this number from the version of any one counted instance. The smallest number allows the least.
+        let counted = spec.instances.iter().filter(|instance| is_counted(instance, details));
+        let numbers =
+            counted.map(|one| details.wanted_at_launch.get(&one.id).copied().unwrap_or(spec.wanted));
+        let instances = numbers.min().unwrap_or(spec.wanted);
+        Self {
+            spec,
+            details,
+            role,
+            amounts: spec.needs.amounts + on_root.iter().map(VolumeRequest::size).sum(),
+            volumes,
+            // Marathon makes the reservation for a volume only from unreserved resources.
+            accepts_unreserved: spec.needs.is_resident
+                || accepts_unreserved
+                || accepts_own && role == UNRESERVED,
+            accepts_reserved: !spec.needs.is_resident && accepts_own,
+            gpu_agents: GpuAgents::of(spec, rules),
+            checks: spec.needs.constraints.iter().map(|one| Check::new(one, instances)).collect(),
+        }
+    }
+
+    pub(super) fn accepts(&self, role: &str) -> bool {
+        if role == UNRESERVED { self.accepts_unreserved } else { self.accepts_reserved && role == self.role }
+    }
+
+    /// Returns true if an existing instance matters to the constraints.
+    pub(super) fn counts(&self, instance: &Instance) -> bool {
+        !self.checks.is_empty() && is_counted(instance, self.details)
+    }
+
+    pub(super) fn add_instance(&mut self, on: &Offer<'a>) {
+        for check in &mut self.checks {
+            check.add_instance(on.field(check.field));
+        }
+    }
+
+    pub(super) fn remove_instance(&mut self, on: &Offer<'a>) {
+        for check in &mut self.checks {
+            check.remove_instance(on.field(check.field));
+        }
+    }
+}
+
+fn is_counted(instance: &Instance, details: &DefinitionDetails) -> bool {
+    instance.is_active && !details.outdated_instances.contains(&instance.id)
+}
+
+impl GpuAgents {
+    fn of(spec: &RunSpec, rules: Rules<'_>) -> Self {
+        let is_restricted = match spec.labels.get(GPU_LABEL).map(String::as_str) {
+            Some("restricted") => true,
+            Some("unrestricted") => false,
+            _ => rules.restricts_gpu_agents,
+        };
+        if !rules.offers_gpu_agents {
+            Self::None
+        } else if is_restricted && spec.needs.amounts.get("gpus") == 0.0 {
+            Self::WithoutUnusedGpus
+        } else {
+            Self::All
+        }
+    }
+}
+
+impl<'a> VolumeRequest<'a> {
+    fn new(needs: &'a VolumeNeeds) -> Self {
+        Self { needs, checks: needs.constraints.iter().map(|one| Check::new(one, 1)).collect() }
+    }
+
+    pub(super) fn size(&self) -> Amounts {
+        Amounts::of("disk", self.needs.size as f64)
+    }
+
+    pub(super) fn fits_on(&self, disk: &FurtherDisk) -> bool {
+        disk.kind == self.needs.kind
+            && disk.role == UNRESERVED
+            && disk.unused.covers(self.size())
+            && self.needs.max_size.is_none_or(|most| disk.unused.get("disk") <= most as f64)
+            && self.checks.iter().all(|check| check.allows(Some(&disk.root)))
+    }
+}

@@ -1,0 +1,74 @@
+//! Compares the forecast with the launches of the real Marathon, which the part `placement` of `tests/real` has recorded.
+
+use std::{
+    collections::BTreeMap,
+    fs::File,
+    io::{BufRead, BufReader},
+    time::Duration,
+};
+
+use flate2::read::GzDecoder;
+use hyper::Response;
+use serde::Deserialize;
+use serde_json::Value;
+use tokio::time::Instant;
+
+use super::*;
+use crate::{Gateway, scripted_http::scripted, tests::with_sections};
+
+const RECORDING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/placement/recorded.jsonl.gz");
+
+#[derive(Deserialize)]
+struct Case {
+    /// The flags of Marathon.
+    flags: BTreeMap<String, String>,
+    /// The replies before the launches, by their paths.
+    replies: BTreeMap<String, Value>,
+    /// The agent of each new instance.
+    launched: Vec<String>,
+    /// The number of instances that have got no agent.
+    waiting: usize,
+}
+
+/// Follows Marathon's choices. Each launch has to fit on its agent, and then a waiting instance must fit on no agent.
+async fn disagreement(Case { flags, replies, launched, waiting }: Case) -> Option<String> {
+    let connect = scripted(move |_, request| Response::new(replies[request.uri().path()].to_string()));
+    let Gateway { master, marathon, .. } = Gateway::new(connect);
+    let deadline = Instant::now() + Duration::from_secs(60);
+    let agents = master.detailed_capacity(deadline).await.unwrap().leading().unwrap();
+    let quotas = master.quotas(deadline).await.unwrap().leading().unwrap();
+    let mut listed = marathon.detailed_run_specs(deadline).await.unwrap();
+    let spec = &listed.run_specs[0];
+    marathon.read_earlier_versions(spec, listed.details.get_mut(&spec.id).unwrap(), deadline).await.unwrap();
+    let details = Details { agents: agents.details, definitions: listed.details, quotas };
+    let keys = Vec::from_iter(flags.iter().map(|(name, value)| format!("{name} = '{value}'")));
+    let file = with_sections(&format!("[marathon]\n{}", keys.join("\n")));
+
+    let mut room = Room::new(&agents.capacity.agents, details.rules(&file.program_flags), |_| true);
+    let mut request = room.request(spec);
+    for id in &launched {
+        if !room.place_among(&mut request, |agent| agent.agent.id == *id) {
+            return Some(format!(
+                "Marathon has launched {} on {id}, where the forecast has no room",
+                spec.id
+            ));
+        }
+    }
+    (waiting > 0 && room.fits(&request))
+        .then(|| format!("the forecast has room for {}, which waits", spec.id))
+}
+
+/// `MESOSTACK_PLACEMENTS` names another recording.
+#[tokio::test(start_paused = true)]
+async fn the_forecast_agrees_with_the_real_marathon() {
+    let path = std::env::var("MESOSTACK_PLACEMENTS").unwrap_or_else(|_| RECORDING.to_owned());
+    let mut cases = 0;
+    let mut disagreements = Vec::new();
+    for line in BufReader::new(GzDecoder::new(File::open(path).unwrap())).lines() {
+        cases += 1;
+        let found = disagreement(serde_json::from_str(&line.unwrap()).unwrap()).await;
+        disagreements.extend(found.map(|text| format!("line {cases}: {text}")));
+    }
+    assert!(cases > 0, "the recording is empty");
+    assert!(disagreements.is_empty(), "{} of {cases} cases: {disagreements:#?}", disagreements.len());
+}
