@@ -9,6 +9,7 @@ mod large;
 mod process;
 mod program;
 mod rehearsal;
+mod scaling;
 mod speed;
 mod table;
 mod times;
@@ -22,7 +23,7 @@ fn main() -> Outcome {
     let arguments = std::env::args().skip(1).collect::<Vec<_>>();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         [program::ZONE] => program::serve_zone(),
-        [] => ["counts", "speed", "large", "upgrade", "own"].into_iter().try_for_each(run),
+        [] => ["counts", "speed", "large", "upgrade", "scaling", "own"].into_iter().try_for_each(run),
         ref some => some.iter().copied().try_for_each(run),
     }
 }
@@ -33,8 +34,9 @@ fn run(which: &str) -> Outcome {
         "speed" => simulated(speed::run()),
         "large" => simulated(large::run()),
         "upgrade" => simulated(upgrade::run()),
+        "scaling" => simulated(scaling::run()),
         "own" => program::run(),
-        other => Err(format!("there is no part {other}: counts, speed, large, upgrade, own").into()),
+        other => Err(format!("there is no part {other}: counts, speed, large, upgrade, scaling, own").into()),
     }
 }
 
