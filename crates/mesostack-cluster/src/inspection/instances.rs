@@ -62,14 +62,13 @@ pub(super) async fn inspect_service(
     };
     let records = observed.record().moves().collect::<Vec<_>>();
     take_back(&records, &mut capacity.agents, &mut run_specs, &mut details);
-    let flags = &desired.spec.program_flags;
     let offered = capacity.agents.iter().filter(|agent| agent.agent.takes_tasks());
     let offered = offered.filter_map(address_of).collect::<BTreeSet<_>>();
     let mut agents = capacity.agents;
     let full = if needing_room.is_empty() {
         Default::default()
     } else {
-        Layout::new(&agents, &run_specs, details.rules(flags)).full_groups(&removed, &needing_room)
+        Layout::new(&agents, &run_specs, details.rules(&desired.spec)).full_groups(&removed, &needing_room)
     };
     if !full.is_empty() {
         let Some(extra_agents) = desired.choose_extra_agents(observed, &full) else {
@@ -84,7 +83,8 @@ pub(super) async fn inspect_service(
         removed.retain(|agent| extra_agents.iter().all(|extra| extra.number != agent.number));
         plan.service.extra_agents = extra_agents;
     }
-    let expected = Layout::new(&agents, &run_specs, details.rules(flags)).forecast(&removed, &replaced);
+    let expected =
+        Layout::new(&agents, &run_specs, details.rules(&desired.spec)).forecast(&removed, &replaced);
     plan.service.instance_losses = expected.losses;
     // The room on new agents is not known yet. The run checks it when they are there.
     let is_new = |action: &Action| match action {

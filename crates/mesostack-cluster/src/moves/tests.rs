@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use mesos::{
     Address, AgentCapacity, Amounts, Constraint, DefinitionKind, Instance, Needs, RegisteredAgent, RunSpec,
 };
-use mesostack_config::{Node, ProgramFlags};
+use mesostack_config::Node;
 use mesostack_node::{DetailedWorkloads, Workloads, placement::Details};
 
 use super::Layout;
@@ -68,7 +68,7 @@ fn web(agents: &[u16], constraint: &[&str]) -> RunSpec {
 }
 
 fn layout<'a>(agents: &'a [AgentCapacity], specs: &'a [RunSpec], details: &'a Details) -> Layout<'a> {
-    Layout::new(agents, specs, details.rules(&ProgramFlags::default()))
+    Layout::new(agents, specs, details.default_rules())
 }
 
 /// Describes what a replacement of the first agent costs.
@@ -175,11 +175,8 @@ fn an_application_is_crowded_only_if_it_may_run_on_another_agent_with_room() {
         let instances =
             spec.instances.iter().map(|one| Instance { is_running: true, ..one.clone() }).collect();
         let workloads = Workloads { capacity, run_specs: Some(vec![RunSpec { instances, ..spec }]) };
-        super::crowded(
-            &DetailedWorkloads { workloads, details: Details::default() },
-            &ProgramFlags::default(),
-        )
-        .len()
+        super::crowded(&DetailedWorkloads { workloads, details: Details::default() }, &desired(1, 4).spec)
+            .len()
     };
     let with = |change: fn(&mut Needs)| {
         let mut spec = web(&[1, 1], &[]);

@@ -7,6 +7,7 @@ use mesostack_config::{NodeName, Role};
 use mesostack_node::{
     Load, is_job,
     placement::{Offer, Request, Room},
+    volume_placement::needs_data_disk,
 };
 
 use super::{
@@ -17,9 +18,6 @@ use super::{
     models::{Model, NewAgents},
 };
 use crate::record::ranges::Decline;
-
-/// The label and its value with which a definition says that its volumes need no data disk.
-pub(super) const CACHE_LABEL: [&str; 2] = ["MESOSTACK_VOLUMES", "cache"];
 
 #[derive(Default)]
 pub(super) struct Growth {
@@ -77,7 +75,7 @@ impl Growth {
         demand: &Demand<'_>,
     ) -> Self {
         let Situation { desired, observed, .. } = situation;
-        let rules = load.details.rules(&desired.spec.program_flags);
+        let rules = load.details.rules(&desired.spec);
         let room = Room::new(&load.capacity.agents, rules, |agent| agent.agent.takes_tasks());
         let by_group = groups.iter().map(|group| GroupGrowth {
             declines: declines(situation, load, group, demand, &room),
@@ -198,10 +196,7 @@ impl<'a> Placement<'a> {
 
     /// Returns true if a new volume belongs on a data disk, which no agent of a range has.
     fn needs_data_disk(&self, spec: &RunSpec) -> bool {
-        let [label, cache] = CACHE_LABEL;
-        self.has_data_disks
-            && spec.needs.is_resident
-            && spec.labels.get(label).is_none_or(|value| value != cache)
+        self.has_data_disks && needs_data_disk(spec)
     }
 }
 

@@ -35,7 +35,7 @@ impl Shrinking {
     /// Takes agents away, as long as the tasks of all these agents fit on the remaining agents.
     pub(super) fn of(situation: &Situation<'_>, load: &Load, groups: &[Group<'_>], growth: &Growth) -> Self {
         let run_specs = with_movable_jobs(&load.run_specs);
-        let rules = load.details.rules(&situation.desired.spec.program_flags);
+        let rules = load.details.rules(&situation.desired.spec);
         let layout = Layout::new(&load.capacity.agents, &run_specs, rules);
         let tasks = tasks_by_agent(&run_specs);
         let mut shrinking = Self::default();

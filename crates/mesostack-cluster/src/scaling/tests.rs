@@ -6,7 +6,10 @@ use mesos::{
     Health, Instance, Needs, Queue, QueueEntry, RegisteredAgent, RunSpec, TaskFailure,
 };
 use mesostack_config::AgentRange;
-use mesostack_node::JOB_LABEL;
+use mesostack_node::{
+    JOB_LABEL,
+    volume_placement::{CACHE, VOLUMES_LABEL},
+};
 
 use super::*;
 use crate::{
@@ -422,8 +425,10 @@ fn beside_data_disks_only_a_cache_gets_an_agent_for_its_volume() {
     let mut case = database("data_disk = '10GB'");
     case.write(Entry::DataDisk("mesos-agent-2", &"disk".into()).tag());
     case.expect("", "no agent is added for /db, since a new agent has no data disk");
-    let [label, value] = growth::CACHE_LABEL.map(str::to_owned);
-    case.spec().labels.insert(label, value);
+    case.add_resources(1, cpus(1.0));
+    case.expect("", "since a new agent has no data disk");
+    case.use_processors(1, 1.0);
+    case.spec().labels.insert(VOLUMES_LABEL.to_owned(), CACHE.to_owned());
     case.expect("+3", "");
 }
 

@@ -7,9 +7,10 @@ use std::{
 
 use mesostack_config::{AgentRange, NodeName};
 use mesostack_messages::counted;
+use mesostack_node::volume_placement::{CACHE, VOLUMES_LABEL};
 use serde::{Serialize, Serializer, ser::SerializeStruct};
 
-use super::growth::{CACHE_LABEL, Refusal};
+use super::growth::Refusal;
 use crate::{moves::LossCause, record::ranges::GrowthPause, state::join_first_few};
 
 /// The decision about one range.
@@ -188,9 +189,8 @@ impl fmt::Display for Reason {
             Self::Refused { refusal: Refusal::NeedsDataDisk, applications } => write!(
                 f,
                 "no agent is added for {}, since a new agent has no data disk for a persistent volume: add an agent with a data \
-                 disk, or set the label {}",
-                join_first_few(applications),
-                CACHE_LABEL.join("=")
+                 disk, or set the label {VOLUMES_LABEL} to {CACHE}",
+                join_first_few(applications)
             ),
             Self::Refused { refusal: Refusal::FitsNoAgent, applications } => write!(
                 f,

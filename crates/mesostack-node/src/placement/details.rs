@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use mesos::{AgentDetails, DefinitionDetails, Quota, RunSpec};
-use mesostack_config::ProgramFlags;
+use mesostack_config::{ProgramFlags, Spec};
 
 use super::{UNRESERVED, quotas::top_level};
+use crate::volume_placement::groups_closed_to_volumes;
 
 /// The further answers of Mesos and Marathon. An agent or a definition without an entry has the default details.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -18,8 +19,8 @@ pub struct Details {
     pub quotas: BTreeMap<String, Quota>,
 }
 
-/// The details together with the flags of Mesos and Marathon. Marathon's API does not show these flags.
-#[derive(Clone, Copy, Debug)]
+/// The details together with the settings of Mesos and Marathon. Marathon's API does not show these settings.
+#[derive(Clone, Debug)]
 pub struct Rules<'a> {
     pub(super) details: &'a Details,
     /// True if Mesos offers agents with GPUs to Marathon.
@@ -28,11 +29,25 @@ pub struct Rules<'a> {
     pub(super) restricts_gpu_agents: bool,
     pub(super) accepts_unreserved_by_default: bool,
     pub(super) accepts_reserved_by_default: bool,
+    /// See [`groups_closed_to_volumes`].
+    pub(super) groups_closed_to_volumes: Vec<Option<&'a str>>,
 }
 
 impl Details {
-    /// Adds the flags of mesostack.toml.
-    pub fn rules(&self, flags: &ProgramFlags) -> Rules<'_> {
+    /// Adds the settings of mesostack.toml.
+    pub fn rules<'a>(&'a self, file: &'a Spec) -> Rules<'a> {
+        Rules {
+            groups_closed_to_volumes: groups_closed_to_volumes(file),
+            ..self.with_flags(&file.program_flags)
+        }
+    }
+
+    /// Adds the default settings, for a caller without mesostack.toml.
+    pub fn default_rules(&self) -> Rules<'_> {
+        self.with_flags(&ProgramFlags::default())
+    }
+
+    fn with_flags(&self, flags: &ProgramFlags) -> Rules<'_> {
         let features = flags.marathon.text("enable_features").unwrap_or_default();
         let default_roles = flags.marathon.text("accepted_resource_roles_default_behavior");
         Rules {
@@ -42,6 +57,7 @@ impl Details {
             restricts_gpu_agents: flags.marathon.text("gpu_scheduling_behavior") != Some("unrestricted"),
             accepts_unreserved_by_default: default_roles != Some("reserved"),
             accepts_reserved_by_default: default_roles != Some("unreserved"),
+            groups_closed_to_volumes: Vec::new(),
         }
     }
 

@@ -5,6 +5,7 @@ use std::{cmp::Reverse, sync::LazyLock};
 use mesos::{Amounts, DefinitionDetails, DiskKind, FurtherDisk, Instance, RunSpec, VolumeNeeds};
 
 use super::{Offer, Rules, UNRESERVED, constraints::Check};
+use crate::volume_placement::needs_data_disk;
 
 /// The label that replaces Marathon's flag `gpu_scheduling_behavior`.
 const GPU_LABEL: &str = "GPU_SCHEDULING_BEHAVIOR";
@@ -24,6 +25,8 @@ pub struct Request<'a> {
     pub(super) accepts_unreserved: bool,
     pub(super) accepts_reserved: bool,
     pub(super) gpu_agents: GpuAgents,
+    /// The values of the attribute `group` for which Marathon's plugin declines the instance.
+    pub(super) closed_groups: Vec<Option<&'a str>>,
     pub(super) checks: Vec<Check<'a>>,
 }
 
@@ -43,7 +46,7 @@ pub(super) struct VolumeRequest<'a> {
 
 impl<'a> Request<'a> {
     /// Returns the conditions as if no instance ran.
-    pub(super) fn new(spec: &'a RunSpec, rules: Rules<'a>) -> Self {
+    pub(super) fn new(spec: &'a RunSpec, rules: &Rules<'a>) -> Self {
         let details = rules.details.definitions.get(&spec.id).unwrap_or(&NO_DETAILS);
         let role = rules.details.role_of(spec);
         let accepts = |role, by_default| {
@@ -75,6 +78,11 @@ impl<'a> Request<'a> {
                 || accepts_own && role == UNRESERVED,
             accepts_reserved: !spec.needs.is_resident && accepts_own,
             gpu_agents: GpuAgents::of(spec, rules),
+            closed_groups: if needs_data_disk(spec) {
+                rules.groups_closed_to_volumes.clone()
+            } else {
+                Vec::new()
+            },
             checks: spec.needs.constraints.iter().map(|one| Check::new(one, instances)).collect(),
         }
     }
@@ -106,7 +114,7 @@ fn is_counted(instance: &Instance, details: &DefinitionDetails) -> bool {
 }
 
 impl GpuAgents {
-    fn of(spec: &RunSpec, rules: Rules<'_>) -> Self {
+    fn of(spec: &RunSpec, rules: &Rules<'_>) -> Self {
         let is_restricted = match spec.labels.get(GPU_LABEL).map(String::as_str) {
             Some("restricted") => true,
             Some("unrestricted") => false,

@@ -50,7 +50,7 @@ impl<'a> Room<'a> {
 
     /// Returns the conditions for another instance beside the existing instances.
     pub fn request(&self, spec: &'a RunSpec) -> Request<'a> {
-        let mut request = Request::new(spec, self.rules);
+        let mut request = Request::new(spec, &self.rules);
         for instance in &spec.instances {
             if let Some(offer) = self.counted_on(instance, &request) {
                 request.add_instance(offer);

@@ -44,7 +44,7 @@ async fn disagreement(Case { flags, replies, launched, waiting }: Case) -> Optio
     let keys = Vec::from_iter(flags.iter().map(|(name, value)| format!("{name} = '{value}'")));
     let file = with_sections(&format!("[marathon]\n{}", keys.join("\n")));
 
-    let mut room = Room::new(&agents.capacity.agents, details.rules(&file.program_flags), |_| true);
+    let mut room = Room::new(&agents.capacity.agents, details.rules(&file), |_| true);
     let mut request = room.request(spec);
     for id in &launched {
         if !room.place_among(&mut request, |agent| agent.agent.id == *id) {

@@ -1,6 +1,5 @@
 //! Instances that wait for their role's quota. Mesos makes smaller offers then, so Marathon reports a lack of resources on the agents.
 
-use mesostack_config::ProgramFlags;
 use tokio::time::Instant;
 
 use super::{ApplicationCause, ApplicationProblem};
@@ -19,7 +18,7 @@ pub async fn explain_quotas(gateway: &Gateway, problems: &mut [ApplicationProble
     let Ok(listed) = gateway.marathon.detailed_run_specs(deadline).await else { return };
     let details = Details { definitions: listed.details, quotas, ..Details::default() };
     // A limit does not depend on the agents.
-    let room = Room::new(&[], details.rules(&ProgramFlags::default()), |_| true);
+    let room = Room::new(&[], details.default_rules(), |_| true);
     for problem in problems.iter_mut().filter(|problem| problem.cause.lacks_room()) {
         if let Some(spec) = listed.run_specs.iter().find(|spec| spec.id == problem.id)
             && room.exceeds_quota(&room.request(spec))

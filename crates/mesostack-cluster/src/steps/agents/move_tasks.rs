@@ -296,7 +296,7 @@ impl RunContext<'_> {
         let answer = settled_workloads(nodes, &masters).await;
         let (mut workloads, details) = answer.map(|answer| (answer.workloads, answer.details)).unzip();
         let details = details.unwrap_or_default();
-        let rules = details.rules(&self.desired.spec.program_flags);
+        let rules = details.rules(&self.desired.spec);
         if let Some(workloads) = &mut workloads {
             self.try_routed_ports(nodes, &masters, workloads).await;
             self.moves.mover().note_jobs(Jobs::take_from(workloads));

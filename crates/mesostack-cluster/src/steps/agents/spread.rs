@@ -71,7 +71,7 @@ impl RunContext<'_> {
             let Some(answer) = answer.filter(|answer| answer.workloads.run_specs.is_some()) else {
                 return Ok(Spreading::Unfinished { why: "Mesos or Marathon does not answer".to_owned() });
             };
-            let (mut next, left): (Vec<_>, Vec<_>) = crowded(&answer, &self.desired.spec.program_flags)
+            let (mut next, left): (Vec<_>, Vec<_>) = crowded(&answer, &self.desired.spec)
                 .into_iter()
                 .partition(|application| application.can_spread && !tried.contains(&application.agent));
             if next.is_empty() {
