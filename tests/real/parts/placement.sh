@@ -2,12 +2,10 @@
 # shellcheck shell=bash disable=SC2154,SC2034 # the other files set and read the variables
 
 # Creates a range of 1 to 3 agents. Marathon gets no offers of agent-2, which has a GPU and the only data disk.
-# If Marathon's queue answers too late on a busy host, Marathon kills the old tasks of a deployment, which then needs no agent.
 apply_range_beside_gpu() {
     write_file 1 1 'max_agents = 3' "shrink_after = \"$1\"" \
         '[[cluster.group]]' 'name = "gpu"' 'agents = 1' 'data_disk = "5GB"' 'mesos = { resources = { cpus = 8, gpus = 1, mem = "1GB" } }' \
-        '[mesos.agent]' 'resources = { cpus = 2, mem = "1GB", disk = "2GB" }' '[tasks]' 'limits = false' 'docker = false' \
-        '[marathon]' 'launch_queue_request_timeout = 30000'
+        '[mesos.agent]' 'resources = { cpus = 2, mem = "1GB", disk = "2GB" }' '[tasks]' 'limits = false' 'docker = false'
     need "image build" build_image "$program"
     need "apply" mesostack apply --yes
 }
@@ -26,13 +24,12 @@ part_placement() {
     [ -n "${KEEP:-}" ] || check "destroy" mesostack destroy --yes --delete-data-disks --destroy-volumes
 }
 
-# call_mesos NAME ARGUMENTS: calls the master's API with arguments in the language of jq.
-call_mesos() {
-    jq -n "{type: \"${1^^}\", $1: $2}" | marathon_url=$(mesostack output --json | jq -r '.mesos_url | rtrimstr("/")') marathon /api/v1 -d @-
+# limit_role LIMITS: sets the quota of Marathon's role, in the language of jq.
+limit_role() {
+    jq -n "{type: \"UPDATE_QUOTA\", update_quota: {force: true, quota_configs: [{role: \"marathon\", limits: $1}]}}" |
+        marathon_url=$(mesostack output --json | jq -r '.mesos_url | rtrimstr("/")') marathon /api/v1 -d @-
 }
 
-limit_role() { call_mesos update_quota "{force: true, quota_configs: [{role: \"marathon\", limits: $1}]}"; }
-schedule_maintenance() { call_mesos update_maintenance_schedule "{schedule: {windows: $1}}"; }
 deploy_sleeper() { write_small "$1" 'exec sleep infinity' "$2" && mesostack apps deploy "$1.json"; }
 range_settles_at() { poll_seconds=10 within 500 has_settled_at $(($1 + 1)); }
 adds_no_agent() { restart_watcher && watcher_says "$1" && sleep 30 && ! grep '"adding"' watcher.json; }
@@ -47,7 +44,8 @@ checks_of_versions_and_quotas() {
     local spread='{cpus: 1.5, instances: 2, constraints: [["hostname", "GROUP_BY", "2"]]}'
     check "the range grows beside an idle agent with a GPU" deploy_sleeper web "$spread"
     check "a new version gets an agent in spite of GROUP_BY" deploy_sleeper web "$spread + {env: {A: \"2\"}}"
-    check "the range has three agents" range_settles_at 3
+    # On a busy host, Marathon's queue can take over 3 s to answer. Marathon then kills the old tasks first, and this check fails.
+    check "the range has three agents" within 120 has_settled_at 4
     remove web
     check "a range that never shrinks" ends_with 0 '3 agents (1 to 3), stays: shrink_after is "never"' mesostack status
     need "a quota" limit_role '{cpus: {value: 1.6}}'
@@ -82,19 +80,17 @@ checks_of_short_jobs() {
     check "remove the schedule" mesostack apps remove /shop/each --yes
 }
 
-# The forecast does not know maintenance.
+# The forecast lets every agent pass a pattern that only Java reads.
 checks_of_declines() {
     apply_range_beside_gpu 20s
     restart_watcher
-    need "maintenance of the next agent" schedule_maintenance \
-        '[{machine_ids: [{hostname: "mesos-agent-3", ip: "172.16.0.102"}], unavailability: {start: {nanoseconds: 0}}}]'
-    check "the deployment ends with Marathon's reason" ends_with 3 "maintenance is scheduled" deploy_sleeper web '{cpus: 1.5, instances: 2}'
+    check "the deployment ends with Marathon's reason" ends_with 3 "a constraint is not met" \
+        deploy_sleeper web '{cpus: 1.5, instances: 2, constraints: [["hostname", "LIKE", "(?=mesos-agent-1).*"]]}'
     check "the empty agent is removed" watcher_says '"removed"'
     check "another watcher does not add the agent again" adds_no_agent "has not launched on an empty agent"
-    check "status gives Marathon's reason" ends_with 0 "empty agent (no offer fits: maintenance is scheduled" mesostack status
+    check "status gives Marathon's reason" ends_with 0 "empty agent (no offer fits: a constraint is not met" mesostack status
     check "plan shows no change" has_empty_plan
     remove web
-    schedule_maintenance '[]'
 }
 
 part_scaling_decisions() {
