@@ -113,7 +113,7 @@ mod tests {
     use super::*;
 
     const DISK: &str = "agent_data_disk = '10GB'";
-    const BURST: &str = "[[cluster.group]]\nname = 'burst'\ndata_disk = 'none'\nagents = 0\nmax_agents = 2";
+    const BURST: &str = "[[cluster.group]]\nname = 'burst'\ndata_disk = 'none'\nagents = 1\nmax_agents = 2";
     const DB: &str = "[[cluster.group]]\nname = 'db'\ndata_disk = '10GB'\nagents = 1";
 
     #[test]

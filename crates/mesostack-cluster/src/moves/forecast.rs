@@ -47,6 +47,8 @@ pub enum LossCause {
     NoExtraInstance,
     /// The application lacks instances already, or is being deployed.
     Incomplete,
+    /// The quota of the role allows no extra instance.
+    Quota,
 }
 
 impl LossCause {
@@ -57,6 +59,8 @@ impl LossCause {
             Self::Incomplete
         } else if moved.unplaced == 0 && spec.needs.forbids_extra_instances {
             Self::NoExtraInstance
+        } else if moved.unplaced == 0 && moved.is_at_quota {
+            Self::Quota
         } else {
             Self::NoRoom
         }
@@ -71,6 +75,7 @@ impl fmt::Display for InstanceLoss {
         };
         let cause = match self.cause {
             LossCause::NoRoom => "the other agents have no room for it within its constraints",
+            LossCause::Quota => "the quota of its role allows no extra instance",
             LossCause::PersistentVolume => "it has a persistent volume",
             LossCause::NoExtraInstance => "its definition allows no extra instance",
             LossCause::Incomplete => "it lacks healthy instances already, or is being deployed",
@@ -140,6 +145,12 @@ impl<'a> Layout<'a> {
             self.vacate(&room, node, Absence::Temporary, &mut forecast);
         }
         forecast
+    }
+
+    /// Returns true if Mesos can meet the guarantees of all quotas without these agents.
+    pub(crate) fn meets_guarantees_without(&self, removed: &[Node]) -> bool {
+        let agents = removed.iter().filter_map(|node| self.by_address.get(&node.address));
+        self.room.meets_guarantees_without(agents.flat_map(|agent| agent.ids.iter().copied()))
     }
 
     /// Moves the instances of these agents to the other agents, and notes the losses. Returns the room that is left.

@@ -115,6 +115,13 @@ pub(crate) async fn settled_workloads(
     for job in answer.workloads.run_specs.iter().flatten().filter(|spec| is_job(spec)) {
         active(job).for_each(|_| answer.details.release_quota(job));
     }
+    // The quota of the instances that are ending after a lowered number is free soon too.
+    for spec in
+        answer.workloads.run_specs.iter().flatten().filter(|spec| !is_job(spec) && !spec.needs.is_resident)
+    {
+        let reachable = spec.instances.iter().filter(|instance| !instance.is_unreachable);
+        reachable.skip(spec.wanted as usize).for_each(|_| answer.details.release_quota(spec));
+    }
     Some(answer)
 }
 

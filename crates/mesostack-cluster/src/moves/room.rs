@@ -30,6 +30,8 @@ pub(super) struct Move {
     pub(super) one_at_a_time: u32,
     /// Instances whose replacement has no place.
     pub(super) unplaced: u32,
+    /// True if the role's quota has kept further instances from being added first.
+    pub(super) is_at_quota: bool,
 }
 
 /// Takes room for the replacements of `leaving`, as far as there is some.
@@ -60,6 +62,7 @@ pub(super) fn reserve<'a>(
             extra += 1;
         }
     }
+    let is_at_quota = extra < leaving.len() && room.exceeds_quota(&request);
     let (replaced, others) = leaving.split_at(extra);
     for old in replaced {
         room.end(old, &mut request);
@@ -74,6 +77,7 @@ pub(super) fn reserve<'a>(
         extra: count(extra),
         one_at_a_time: count(one_at_a_time),
         unplaced: count(others.len() - one_at_a_time),
+        is_at_quota,
     }
 }
 

@@ -208,5 +208,5 @@ fn instances_move_one_at_a_time_if_the_quota_allows_no_extra_instance() {
         quota.consumed = Amounts::of("cpus", 2.0);
         cost_with(&agents(&[("a", 0.0), ("a", 8.0)]), spec, &details)
     };
-    assert_eq!([4.0, 2.0, 0.5].map(with_limit), ["", "1 NoRoom", "refused"]);
+    assert_eq!([4.0, 2.0, 0.5].map(with_limit), ["", "1 Quota", "refused"]);
 }

@@ -164,6 +164,11 @@ impl Observed {
     /// Returns the snapshot with the latest state of an agent's present or lost disk: the disk's newest snapshot, or else the snapshot
     /// from which the disk was made, or else the newest snapshot of any disk that the agent has had.
     pub fn snapshot_to_restore(&self, host_name: &str) -> Option<&Snapshot> {
+        self.snapshot_of_own_disk(host_name).or(self.snapshots.of(host_name).first())
+    }
+
+    /// Returns the newest snapshot of an agent's present or lost disk, or else the snapshot from which the disk was made.
+    pub(crate) fn snapshot_of_own_disk(&self, host_name: &str) -> Option<&Snapshot> {
         let present = self.data_disks.by_agent.get(host_name).map(|disk| &disk.reference);
         let recorded = self.record().data_disk(host_name);
         let disk = present.map(|disk| disk.id.as_str()).or(recorded);
@@ -173,7 +178,6 @@ impl Observed {
         let all = self.snapshots.of(host_name);
         all.iter()
             .find(|snapshot| Some(snapshot.volume.as_str()) == disk || Some(snapshot.id.as_str()) == source)
-            .or(all.first())
     }
 }
 

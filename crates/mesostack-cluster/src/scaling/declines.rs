@@ -33,13 +33,15 @@ pub(super) fn declines<'a>(
     empty.retain(|id| load.details.of_agent(id).registered_at.is_some_and(is_long_ago));
     let room = room.without(|agent| !empty.contains(agent.agent.id.as_str()));
     let mut declines = BTreeMap::new();
-    for waiting in demand.waiting.iter().filter(|waiting| is_long_ago(waiting.entry.waits_since)) {
+    for waiting in &demand.waiting {
         let spec = waiting.spec;
-        let recorded = situation.observed.record().decline(group.name.as_deref(), spec);
-        // A later wait is that of other instances.
-        if let Some(recorded) = recorded.filter(|recorded| waiting.entry.waits_since <= recorded.at) {
+        // A recorded decline holds for its version, since a new leader of Marathon begins each wait again.
+        if let Some(recorded) = situation.observed.record().decline(group.name.as_deref(), spec) {
             declines.insert(spec.id.clone(), recorded);
-        } else if !empty.is_empty() && room.fits(&room.request(spec)) {
+        } else if is_long_ago(waiting.entry.waits_since)
+            && !empty.is_empty()
+            && room.fits(&room.request(spec))
+        {
             let decline = Decline::new(group.name.as_deref(), spec, now, reason(waiting.entry).to_string());
             declines.insert(spec.id.clone(), decline);
         }

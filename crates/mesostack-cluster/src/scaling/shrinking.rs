@@ -35,7 +35,14 @@ impl Shrinking {
     /// Takes agents away, as long as the tasks of all these agents fit on the remaining agents.
     pub(super) fn of(situation: &Situation<'_>, load: &Load, groups: &[Group<'_>], growth: &Growth) -> Self {
         let run_specs = with_movable_jobs(&load.run_specs);
-        let rules = load.details.rules(&situation.desired.spec);
+        // A removal waits for the end of jobs, which frees their quota.
+        let mut details = load.details.clone();
+        for job in
+            run_specs.iter().filter(|spec| is_job(spec) && spec.instances.iter().any(|one| one.is_active))
+        {
+            details.release_quota(job);
+        }
+        let rules = details.rules(&situation.desired.spec);
         let layout = Layout::new(&load.capacity.agents, &run_specs, rules);
         let tasks = tasks_by_agent(&run_specs);
         let mut shrinking = Self::default();
@@ -251,6 +258,9 @@ pub(crate) fn unmovable_task_on_host<'a>(
 
 /// Returns the first application that would lose an instance, if only for a moment, when these agents leave together.
 fn loss_without(layout: &Layout<'_>, removed: &[Node]) -> Option<Need> {
+    if !layout.meets_guarantees_without(removed) {
+        return Some(Need::Guarantee);
+    }
     let expected = layout.forecast(removed, &[]);
     if let Some(application) = expected.unmovable.into_keys().next() {
         return Some(Need::Instance { application, cause: LossCause::NoRoom });

@@ -389,6 +389,18 @@ fn instances_beyond_the_quota_add_no_agent_and_keep_no_agent() {
 }
 
 #[test]
+fn agents_stay_for_the_guarantee_of_another_role() {
+    let guaranteed = |amount| {
+        let mut case = Case::new(3, "").with("/web", 3.0, &[1], 0);
+        case.load.details.quotas.entry("other".to_owned()).or_default().guarantee = cpus(amount);
+        case
+    };
+    guaranteed(1.0).expect("-2 -3", "");
+    guaranteed(5.0).expect("-3", "");
+    guaranteed(8.0).expect("", "is needed for the guarantee of a quota");
+}
+
+#[test]
 fn a_volume_needs_its_size_on_the_disk() {
     let with_volumes = |size, instances| {
         let mut case = Case::new(2, "").with("/db", 0.1, &[], instances);

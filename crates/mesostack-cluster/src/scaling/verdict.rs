@@ -67,6 +67,7 @@ pub(crate) enum Need {
     ProtectedMachine,
     Job(String),
     OtherFramework,
+    Guarantee,
     Deployment(String),
     Instance { application: String, cause: LossCause },
 }
@@ -81,10 +82,12 @@ impl fmt::Display for Need {
                 f.write_str("has an adopted machine, or a machine with delete protection")
             }
             Self::Job(id) => write!(f, "runs the job {id}"),
+            Self::Guarantee => f.write_str("is needed for the guarantee of a quota"),
             Self::OtherFramework => f.write_str("runs a task of another framework"),
             Self::Deployment(id) => write!(f, "runs {id} (being deployed)"),
             Self::Instance { application, cause } => {
                 let cause = match cause {
+                    LossCause::Quota => "no quota for an extra instance",
                     LossCause::NoRoom => "no room elsewhere",
                     LossCause::PersistentVolume => "has a persistent volume",
                     LossCause::NoExtraInstance => "allows no extra instance",

@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use crate::{
     desired::Desired,
-    state::{MachineState, Observed, PersistentVolume, Snapshot, SnapshotOrigin},
+    state::{Observed, PersistentVolume, Snapshot, SnapshotOrigin},
 };
 
 /// A volume as Mesos and Marathon know it.
@@ -55,9 +55,8 @@ pub enum Saving {
 /// The way in which a volume was lost, which tells where its data can still be.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Loss {
+    /// Users do not see whether the cloud has expunged the destroyed machine.
     WithRootDisk,
-    /// The machine is destroyed, and not expunged yet.
-    WithDestroyedMachine,
     /// The agent was removed. The cloud's disks are listed only while the cluster has some.
     WithRemovedAgent,
     /// A restore has given the agent another disk.
@@ -95,7 +94,7 @@ impl KnownVolume {
                 observed.snapshots_since(&self.volume).find(|one| Some(&one.volume) != present)
             }
             None => {
-                let latest = observed.snapshot_to_restore(agent).filter(|_| is_on_data_disk);
+                let latest = observed.snapshot_of_own_disk(agent).filter(|_| is_on_data_disk);
                 observed.snapshots_since(&self.volume).find(|one| Some(*one) == latest)
             }
         };
@@ -147,7 +146,6 @@ impl KnownVolume {
         }
         let has_kept_disk = observed.data_disks.by_agent.contains_key(host);
         match observed.machine(host).map(|machine| machine.state) {
-            Some(MachineState::BeingDestroyed) => Some(Loss::WithDestroyedMachine),
             Some(state) if state.is_usable() && !is_missing => None,
             // Mesos notices a lost machine late, so it can still list the volume.
             _ if is_recorded(observed, host) && !has_kept_disk => Some(Loss::WithRootDisk),
@@ -206,13 +204,12 @@ impl JudgedVolume {
         };
         let place = match &self.loss {
             None | Some(Loss::FromDataDisk) => "",
-            Some(Loss::WithRootDisk) => " with the root disk of that agent's machine",
-            Some(Loss::WithDestroyedMachine) => {
-                ", unless you recover that agent's destroyed machine in CloudStack"
+            Some(Loss::WithRootDisk) => {
+                " with that agent's machine, unless CloudStack can still recover the machine"
             }
             Some(Loss::WithRemovedAgent) => ", unless it is on a kept data disk that `mesostack list` shows",
             Some(Loss::WithKeptDisk { agent, disk }) => &format!(
-                ", unless it is on the disk that `mesostack restore --disk {agent} --kept-disk {disk}` brings back"
+                ", unless it is on the disk that `mesostack restore --disk {agent} --kept-disk {disk}` brings back, or on another kept disk"
             ),
         };
         let time = self.snapshot.as_ref().map(|one| format!(". Its newest snapshot is from {}", one.time()));

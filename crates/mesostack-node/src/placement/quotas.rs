@@ -17,6 +17,10 @@ pub(super) fn top_level(role: &str) -> &str {
     role.split_once('/').map_or(role, |(first, _)| first)
 }
 
+fn unmet(quota: &Quota) -> Amounts {
+    quota.guarantee - quota.consumed
+}
+
 impl<'a> Quotas<'a> {
     pub(super) fn new(quotas: &'a BTreeMap<String, Quota>, unreserved: Amounts) -> Self {
         Self { by_role: quotas.iter().map(|(role, quota)| (role.as_str(), *quota)).collect(), unreserved }
@@ -32,10 +36,13 @@ impl<'a> Quotas<'a> {
         if self.by_role.is_empty() {
             return Amounts::UNLIMITED;
         }
-        let unmet = |quota: &Quota| quota.guarantee - quota.consumed;
         let own = self.by_role.get(top_level(role)).map(unmet).unwrap_or_default();
         let surplus = self.unreserved + added - self.by_role.values().map(unmet).sum();
         (own + surplus).limited_to(self.below_limit(role))
+    }
+
+    pub(super) fn meets_guarantees_without(&self, removed: Amounts) -> bool {
+        (self.unreserved - removed).covers(self.by_role.values().map(unmet).sum())
     }
 
     pub(super) fn add_unreserved(&mut self, amounts: Amounts) {

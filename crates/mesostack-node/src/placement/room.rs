@@ -102,6 +102,18 @@ impl<'a> Room<'a> {
         request.accepts_unreserved && !self.quotas.below_limit(request.role).covers(amounts)
     }
 
+    /// Returns true if any role has a quota.
+    pub fn has_quotas(&self) -> bool {
+        !self.rules.details.quotas.is_empty()
+    }
+
+    /// Returns true if Mesos can meet the guarantees of all quotas without these agents, whose tasks move to the other agents.
+    pub fn meets_guarantees_without<'i>(&self, ids: impl Iterator<Item = &'i str>) -> bool {
+        let leaving = ids.filter_map(|id| self.listed.get(id));
+        self.quotas
+            .meets_guarantees_without(leaving.map(|offer| offer.all_unreserved() + offer.agent.used).sum())
+    }
+
     /// Ends an instance on an agent that is not open. The instance no longer counts for constraints and for quotas.
     pub fn end(&mut self, instance: &Instance, request: &mut Request<'a>) {
         if request.accepts_unreserved {

@@ -328,3 +328,16 @@ async fn an_agent_that_gets_a_new_id_uses_the_room_of_one_that_the_same_plan_rep
     timeout(Duration::from_secs(900), run).await.expect("no step waits for a later one");
     cluster.assert_instances("/web", 8, 8);
 }
+
+#[tokio::test(start_paused = true)]
+async fn applications_take_turns_with_the_one_extra_instance_that_their_quota_allows() {
+    let cluster = TestCluster::running(&file(1, 2)).await;
+    for id in ["/a", "/b", "/c"] {
+        cluster.start_application(id, Application::new(App, 1).running_on("agent-2")).await;
+    }
+    cluster.scheduler(|scheduler| scheduler.quota = Some(4));
+    cluster.apply(Request::without(file(1, 1), &["agent-2"])).await;
+    for id in ["/a", "/b", "/c"] {
+        cluster.assert_instances(id, 1, 1);
+    }
+}

@@ -420,6 +420,14 @@ impl Nodes for FakeNodes {
         of_model.or_else(|| self.scheduler.lock().expect("no panic").agent_resources())
     }
 
+    async fn detailed_workloads(&self, masters: &[NodeEndpoint]) -> Option<node::DetailedWorkloads> {
+        let workloads = self.workloads(masters).await?;
+        Some(node::DetailedWorkloads {
+            workloads,
+            details: self.scheduler.lock().expect("no panic").details(),
+        })
+    }
+
     async fn workloads(&self, _: &[NodeEndpoint]) -> Option<Workloads> {
         sleep(Duration::from_millis(100)).await;
         (!self.leaderless.load(Ordering::Relaxed))

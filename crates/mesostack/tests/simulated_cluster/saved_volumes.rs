@@ -110,7 +110,7 @@ async fn heal_names_only_the_volume_that_was_on_a_root_disk_before_and_after_the
     let [lost] = &before[..] else { panic!("{before:?}") };
     assert_eq!(
         lost.to_string(),
-        "the persistent volume data of /db on mesos-agent-2 is lost with the root disk of that agent's machine"
+        "the persistent volume data of /db on mesos-agent-2 is lost with that agent's machine, unless CloudStack can still recover the machine"
     );
     assert!(Box::pin(healer.repair_all()).await.expect("repairs").healthy);
     // The fake master lists only the agents that have a volume.
@@ -124,7 +124,7 @@ async fn a_loss_names_the_place_that_can_still_have_the_volume() {
     cluster.deploy_resident(definition("/db", 2, &["data"]), &[WITHOUT_DISK, "mesos-agent-3"]).await;
     cluster.destroy_without_expunge(&cluster.machine(WITHOUT_DISK).await).await;
     let losses = Vec::from_iter(cluster.saved_volumes(&mixed_file()).await.into_iter().map(|one| one.loss));
-    assert_eq!(losses, [Some(Loss::WithDestroyedMachine), Some(Loss::WithRemovedAgent)]);
+    assert_eq!(losses, [Some(Loss::WithRootDisk), Some(Loss::WithRemovedAgent)]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -55,6 +55,8 @@ pub(crate) struct Scheduler {
     pub(crate) unreachable: BTreeSet<String>,
     /// Agents whose offers Marathon declines.
     pub(crate) declined_agents: BTreeSet<String>,
+    /// The limit for the processors of all instances.
+    pub(crate) quota: Option<usize>,
     /// The first question for the load, at which Marathon's clock starts.
     first_load: Option<Instant>,
 }
@@ -91,6 +93,8 @@ pub(crate) struct Application {
     is_deploying: bool,
     /// The later of the last launch, and the time at which the first waiting instance entered the queue.
     waits_since: Option<Instant>,
+    /// The time of the last change, for the tests that need versions.
+    pub(crate) changed_at: Option<Timestamp>,
 }
 
 #[derive(Clone, Debug)]
@@ -131,6 +135,7 @@ impl Application {
             tasks,
             is_deploying: true,
             waits_since: None,
+            changed_at: None,
         }
     }
 
@@ -229,10 +234,11 @@ impl Scheduler {
         self.applications.values().any(|application| application.restored_instance.is_some())
     }
 
-    /// Lets Marathon ask Mesos for its tasks, as a new leader does.
+    /// Lets Marathon ask Mesos for its tasks and begin its queue again, as a new leader does.
     pub(crate) fn reconcile(&mut self) {
         for application in self.applications.values_mut() {
             application.restored_instance = None;
+            application.waits_since = None;
         }
     }
 
@@ -272,6 +278,20 @@ impl Scheduler {
             + usize::from(self.other_tasks.contains(agent))
     }
 
+    fn all_tasks(&self) -> usize {
+        self.agents.keys().map(|agent| self.tasks_on(agent)).sum()
+    }
+
+    pub(crate) fn details(&self) -> Details {
+        let mut details = Details::default();
+        if let Some(limit) = self.quota {
+            let quota = details.quotas.entry("*".to_owned()).or_default();
+            quota.limit = Amounts::of("cpus", limit as f64);
+            quota.consumed = Amounts::of("cpus", self.all_tasks() as f64);
+        }
+        details
+    }
+
     /// Launches the instances that have room, each on one of the agents with the fewest tasks. Ends finished deployments.
     pub(crate) fn place(&mut self) {
         for id in self.applications.keys().cloned().collect::<Vec<_>>() {
@@ -286,6 +306,7 @@ impl Scheduler {
                 };
                 let open = self.agents.iter().filter(|(name, agent)| {
                     !agent.deactivated
+                        && self.quota.is_none_or(|limit| self.all_tasks() < limit)
                         && self.tasks_on(name) < PROCESSORS
                         && !is_taken(name)
                         && !self.declined_agents.contains(*name)
@@ -386,7 +407,7 @@ impl Scheduler {
                     .collect(),
             },
             is_deploying: application.is_deploying && application.kind == DefinitionKind::App,
-            changed_at: None,
+            changed_at: application.changed_at,
             last_failure: self.failures.get(id).cloned(),
             needs: Needs {
                 amounts: processors(1),
@@ -419,7 +440,7 @@ impl Scheduler {
             ..agent.clone()
         };
         let read_at = Timestamp::UNIX_EPOCH + self.first_load.get_or_insert_with(Instant::now).elapsed();
-        let mut details = Details::default();
+        let mut details = self.details();
         for agent in self.agents.values() {
             details.agents.entry(agent.id.clone()).or_default().registered_at =
                 Some(read_at - agent.registered_at.elapsed());

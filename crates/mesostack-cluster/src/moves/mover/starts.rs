@@ -31,6 +31,10 @@ impl Mover {
         }
         let reserve = |room: &mut Room<'a>| self.reserve_all(room, &progress.to_move);
         let mut room = self.room(view);
+        // An extra instance uses its role's quota until the old instance ends. Meanwhile, others would seem to have no room.
+        if room.has_quotas() && view.run_specs.iter().any(|spec| self.own_number(spec) < spec.wanted) {
+            return Starts::default();
+        }
         let mut preferred =
             room.without(|agent| address_of(agent).is_some_and(|address| self.outdated.contains(&address)));
         let moves = reserve(&mut room);
@@ -60,7 +64,7 @@ impl Mover {
                 unplaced.push(leaving.clone());
             }
         }
-        if is_short {
+        if is_short || room.has_quotas() {
             requests.truncate(1);
         }
         self.steers_until = if steers && !requests.is_empty() {

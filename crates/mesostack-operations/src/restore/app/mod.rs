@@ -279,9 +279,10 @@ async fn cancel(cluster: &mut Cluster<'_>, confirmed: &Confirmed<'_>) -> Result<
     let had_leftovers = cluster.has_leftovers();
     cluster.remove_leftovers(confirmed, &BTreeSet::new()).await?;
     // An agent that still expects a temporary disk would not mount its data disk after a reboot. So the record stays until it answers.
-    for agent in
-        cluster.agents().iter().filter(|agent| had_leftovers && cluster.observed.is_in_service(agent))
-    {
+    let mounts_disk = |agent: &&String| {
+        cluster.observed.machine(agent).is_some() && cluster.observed.mounted_data_disk(agent).is_some()
+    };
+    for agent in cluster.agents().iter().filter(|agent| had_leftovers && mounts_disk(agent)) {
         cluster.change_volumes(agent, VolumeChange::ForgetDisk).await?;
     }
     cluster.end_record(confirmed).await

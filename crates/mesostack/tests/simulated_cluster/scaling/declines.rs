@@ -28,6 +28,7 @@ async fn an_agent_that_stays_empty_is_removed_and_returns_only_for_other_instanc
     let file = &range(2, 5);
     let cluster = declining(file).await;
     cluster.watch_for(file, 30).await.expect(&["added agent-3", "removed agent-3"], DECLINED);
+    cluster.scheduler(|scheduler| scheduler.reconcile());
     cluster.watch_for(file, 30).await.expect(&[], DECLINED);
     assert!(cluster.verdicts(file).await.contains(DECLINED));
     cluster.assert_settled(file, 2).await;
@@ -36,6 +37,9 @@ async fn an_agent_that_stays_empty_is_removed_and_returns_only_for_other_instanc
     cluster.scheduler(|scheduler| scheduler.declined_agents.clear());
     cluster.spread_web(2).await;
     cluster.scale_web(9);
+    cluster.scheduler(|scheduler| {
+        scheduler.application("/web").changed_at = jiff::Timestamp::from_second(1).ok()
+    });
     sleep(5 * MINUTE).await;
     cluster.watch_for(file, 5).await.expect(&["added agent-3"], "");
     cluster.scale_web(2);

@@ -1,7 +1,7 @@
 //! The question whether a deployment that lacks room waits for new agents.
 
 use mesostack_apps::Client;
-use mesostack_node::ApplicationProblem;
+use mesostack_node::{ApplicationCause, ApplicationProblem};
 
 use super::ObservedCluster;
 
@@ -27,6 +27,9 @@ impl NewAgents<'_> {
         match self {
             _ if !problem.cause.lacks_room() => None,
             Self::Unknown => None,
+            Self::Expected if matches!(problem.cause, ApplicationCause::ExceedsQuota(_)) => {
+                Some(format!("{id}: waiting, since {}", problem.cause))
+            }
             Self::Expected => Some(format!("{id}: waiting for an agent with room")),
             Self::OfScaling(ObservedCluster { observed, .. })
                 if observed.record().agent_ranges().is_empty() =>
