@@ -24,7 +24,7 @@ echo "package ${interface%.*}; public interface SchedulerPlugin {
 java --module jdk.compiler/com.sun.tools.javac.Main -source 8 -target 8 -Xlint:all,-options -d . "$@" ./*.java "$SOURCE"
 mkdir -p META-INF/services
 echo VolumePlacement >"META-INF/services/$interface"
-python3 -m zipfile --create plugin.jar ./*.class META-INF
-put plugin.jar <plugin.jar
+python3 -m zipfile --create new.jar ./*.class META-INF
+put plugin.jar <new.jar
 put plugins.json <<<"{\"plugins\": {\"mesostack-volume-placement\": {\"plugin\": \"$interface\", \"implementation\": \"VolumePlacement\"}}}"
 put compiled.java <"$SOURCE"

@@ -201,6 +201,8 @@ mod tests {
             | BuildImage
             | CancelAppRestore { .. }
             | RestoreApp { .. }
+            | RestoreAppFrom { .. }
+            | DeleteReplacedData { .. }
             | Doctor
             | Heal
             | Logs { .. }
@@ -235,6 +237,8 @@ mod tests {
             AnyChangeWith { command: "secrets" },
             Apply,
             BuildImage,
+            DeleteReplacedData { application: "/db" },
+            RestoreAppFrom { application: "/db", snapshot: "1" },
             Doctor,
             Heal,
             Logs { node },

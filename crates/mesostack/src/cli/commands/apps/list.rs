@@ -151,6 +151,7 @@ mod tests {
             urls: urls.iter().map(ToString::to_string).collect(),
             remarks: remarks.iter().map(ToString::to_string).collect(),
             schedule: None,
+            has_volumes: false,
         };
         assert_eq!(
             text(&[application("/db", &[], &["a remark"]), application("/web", &["http://a.example/"], &[])]),
