@@ -27,7 +27,8 @@ part_scaling_shop() {
     need "the migration and the deployment" shop_block 4
     need "a run each minute" deploy_product_schedule
     start_watcher
-    need "a larger web server" change_shop '.instances = 1 | .cpus = 0.45 | del(.labels.HAPROXY_0_REDIRECT_TO_HTTPS)'
+    need "a larger web server that may use more than two agents" \
+        change_shop '.instances = 1 | .cpus = 0.45 | del(.constraints, .labels.HAPROXY_0_REDIRECT_TO_HTTPS)'
     check "five web servers" change_shop '.instances = 5'
     check "the range has grown, and all agents are full" within 400 has_settled_at 3
     check "a new version" shop_block 5
