@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
@@ -116,8 +117,13 @@ def _resources(cluster: Cluster) -> dict[str, int]:
         if command.startswith("list") and command not in _NO_RESOURCES and set(required) <= set(_REQUIRED_VALUES):
             reply = _listed(cluster, command, {name: _REQUIRED_VALUES[name] for name in required})
             for members in (value for value in reply.values() if isinstance(value, list)):
-                found |= {f"/{command}/{number}": len(member.get("value", "")) for number, member in enumerate(members)}
+                found |= {f"/{command}/{number}": _size_of_value(member) for number, member in enumerate(members)}
     return found
+
+
+def _size_of_value(member: Any) -> int:
+    """Counts a time without the fraction of its second, whose number of digits is random."""
+    return len(re.sub(r"(?<=:\d\d)\.\d+Z", "Z", member.get("value", "")))
 
 
 def _listed(cluster: Cluster, command: str, parameters: dict[str, str]) -> Any:
