@@ -21,6 +21,11 @@ use super::{
 
 /// Share of the master's memory that Marathon's heap can take, unless the file gives its size.
 const MARATHON_HEAP_PERCENT: u8 = 30;
+/// Pause of Marathon's own collector of old versions in seconds, near the longest time of its timers. `upkeep` does that work.
+///
+/// With Java 9 and later, the collector deletes the versions of running deployments, whose times have more digits than the names of
+/// the stored versions. No later leader continues any deployment then.
+const MARATHON_COLLECTOR_PAUSE: &str = "20000000";
 
 /// Environment of the Mesos master. It advertises its guest address, so that its redirects work for frameworks inside the
 /// cluster. The gateway and `scripts/mend-web-interface.sh` keep that address from clients outside.
@@ -145,7 +150,10 @@ pub(super) fn marathon(Inputs { spec, own, facts, .. }: Inputs<'_>) -> File {
             passwords: MastersPasswords::used(protection),
         }
     });
-    File { secret, ..file(spec, Unit::Marathon, "marathon", &variables) }
+    // The pause is not worth a restart of a Marathon that runs without it.
+    let restart_relevant = Some(file(spec, Unit::Marathon, "marathon", &variables).contents);
+    variables.push(("MARATHON_STORAGE_COMPACTION_INTERVAL", MARATHON_COLLECTOR_PAUSE.to_owned()));
+    File { secret, restart_relevant, ..file(spec, Unit::Marathon, "marathon", &variables) }
 }
 
 fn file(spec: &Spec, unit: Unit, name: &str, variables: &[(&str, String)]) -> File {

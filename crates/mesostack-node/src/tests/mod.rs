@@ -219,13 +219,14 @@ fn marathon_uses_its_own_masters_zookeeper_server_and_is_the_same_with_more_mast
 #[test]
 fn marathon_is_given_only_variables_that_it_knows() {
     // Marathon reads each `MARATHON_…` variable as a flag, and exits if it does not know it.
-    const FLAGS: [&str; 9] = [
+    const FLAGS: [&str; 10] = [
         "hostname",
         "http_address",
         "http_port",
         "master",
         "mesos_leader_ui_url",
         "mesos_user",
+        "storage_compaction_interval",
         "webui_url",
         "zk",
         "zk_connection_timeout",

@@ -29,6 +29,7 @@ def delete(session: Session, access: tuple[bytes, bytes], count: int) -> None:
     while root := _root_if_due(session, count):
         if znodes.create(session, _LOCK, b"", access, is_ephemeral=True):
             _delete_garbage(session, count)
+            _delete_broken_deployments(session)
             znodes.delete(session, _LAST_DELETION)
             znodes.create(session, _LAST_DELETION, b"%d" % root.version, access)
             return
@@ -64,6 +65,20 @@ def _delete_garbage(session: Session, count: int) -> None:
     others = _delete_definitions(session, count, needed, max(root.created for root in roots))
     if garbage or others:
         print(f"deleted {len(garbage)} old versions of the root group, and {others} nodes of old definitions", flush=True)
+
+
+def _delete_broken_deployments(session: Session) -> None:
+    """Deletes the deployments whose versions Marathon's own collector has deleted.
+
+    Marathon can neither read nor delete such a deployment, and beside it, a new leader continues no other deployment.
+    """
+    nodes = [node for bucket in _paths_below(session, f"{_STATE}/deployment") for node in _children(session, bucket)]
+    # Marathon stores the versions before their deployment, so this later list has them.
+    stored = set(map(marathon_formats.version, znodes.children(session, ROOT_GROUP)))
+    for node in nodes:
+        if (data := _data(session, node.path)) and not marathon_formats.roots_of_deployment(data) <= stored:
+            znodes.delete_unchanged(session, [node])
+            print(f"deleted {node.path}, whose versions are missing", flush=True)
 
 
 def _root_group(session: Session) -> tuple[bytes, list[str]]:

@@ -1,0 +1,29 @@
+# A deployment that outlasts more changes than Marathon keeps versions.
+# shellcheck shell=bash disable=SC2154,SC2034 # the other files set and read the variables
+
+has_one_deployment() { marathon /v2/deployments | jq -e 'length == 1'; }
+
+# Marathon's own collector rests for 30 s by default, and starts when a deployment ends.
+change_for_a_minute() {
+    local number
+    for number in $(seq 12); do
+        marathon '/v2/apps/other?force=true' -X PUT -d "{\"cmd\": \"echo $number\", \"instances\": 0}" >/dev/null && sleep 5 || return
+    done
+}
+
+part_long_deployment() {
+    write_file 1 1 '[marathon]' 'zk_max_versions = 3' '[tasks]' 'limits = false' 'docker = false'
+    need "image build" build_image "$program"
+    need "apply" mesostack apply --yes
+    log_in
+    write_small waits true '{cpus: 99}'
+    need "earlier changes" change_for_a_minute
+    need "a deployment that waits for room" marathon /v2/apps -d @waits.json -o /dev/null
+    need "later changes" change_for_a_minute
+    need "the deletion of old versions" in_machine master-1 systemctl start mesostack-upkeep.service
+    need "an election" in_machine master-1 systemctl restart marathon.service
+    need "the new leader" mesostack status --wait-healthy 5m
+    check "the new leader continues the deployment" within 30 has_one_deployment
+    check "the deployment can be cancelled" mesostack apps remove /waits --force --yes
+    [ -n "${KEEP:-}" ] || check "destroy" mesostack destroy --yes
+}
