@@ -1,7 +1,8 @@
 # A deployment that outlasts more changes than Marathon keeps versions.
 # shellcheck shell=bash disable=SC2154,SC2034 # the other files set and read the variables
 
-has_one_deployment() { marathon /v2/deployments | jq -e 'length == 1'; }
+# A new leader ends the continued deployment at once, since its instance is in the queue. So only the log shows the deployment.
+has_recovered_deployment() { in_machine master-1 journalctl -u marathon --since -5min | grep -A 3 'Recovering deployment' | grep /waits; }
 
 # Marathon's own collector rests for 30 s by default, and starts when a deployment ends.
 change_for_a_minute() {
@@ -23,7 +24,7 @@ part_long_deployment() {
     need "the deletion of old versions" in_machine master-1 systemctl start mesostack-upkeep.service
     need "an election" in_machine master-1 systemctl restart marathon.service
     need "the new leader" mesostack status --wait-healthy 5m
-    check "the new leader continues the deployment" within 30 has_one_deployment
+    check "the new leader continues the deployment" within 30 has_recovered_deployment
     check "the deployment can be cancelled" mesostack apps remove /waits --force --yes
     [ -n "${KEEP:-}" ] || check "destroy" mesostack destroy --yes
 }

@@ -78,7 +78,7 @@ class OldVersions(unittest.TestCase):
         self.assertLess(max(counts), 25)
         self.assertEqual(len(self.versions("web")), KEPT)
 
-    def test_only_a_deployment_without_its_versions_is_deleted(self) -> None:
+    def test_a_deployment_without_its_versions_is_deleted_with_those_that_it_has_blocked(self) -> None:
         self.deploy("web")
         list(self.store.change("broken"))
         lost = self.store.present
@@ -86,7 +86,7 @@ class OldVersions(unittest.TestCase):
         list(self.store.change("slow"))
         znodes.delete(self.store.session, f"{ROOT_GROUP}/{lost}")
         self.delete()
-        self.assertEqual(znodes.children(self.store.session, f"{STATE}/deployment/0"), [self.store.present])
+        self.assertEqual(znodes.children(self.store.session, f"{STATE}/deployment/0"), [])
 
     def test_the_last_versions_stay_and_so_do_those_of_an_instance_and_of_a_deployment(self) -> None:
         self.deploy("web")

@@ -2,7 +2,7 @@
 
 Marathon 1.11 has its own collector, which deletes something only while two deployments overlap, and never deletes a removed
 application. Marathon exits when the names of the root group's versions exceed 4 MB, which one schedule that is due each minute
-reaches in eight weeks. So `old_versions` deletes the old versions in ZooKeeper itself.
+reaches in eight weeks. So `old_versions` deletes the old versions in ZooKeeper itself, and mesostack pauses that collector.
 
 | module | contents |
 | --- | --- |

@@ -68,17 +68,19 @@ def _delete_garbage(session: Session, count: int) -> None:
 
 
 def _delete_broken_deployments(session: Session) -> None:
-    """Deletes the deployments whose versions Marathon's own collector has deleted.
+    """Deletes all stored deployments if Marathon's own collector has deleted a version that one of them needs.
 
-    Marathon can neither read nor delete such a deployment, and beside it, a new leader continues no other deployment.
+    Marathon can neither read nor delete such a deployment, and beside it, a new leader continues no other deployment. So the
+    others can be weeks old, and must not return. The present leader has its deployments in memory.
     """
     nodes = [node for bucket in _paths_below(session, f"{_STATE}/deployment") for node in _children(session, bucket)]
     # Marathon stores the versions before their deployment, so this later list has them.
     stored = set(map(marathon_formats.version, znodes.children(session, ROOT_GROUP)))
-    for node in nodes:
-        if (data := _data(session, node.path)) and not marathon_formats.roots_of_deployment(data) <= stored:
-            znodes.delete_unchanged(session, [node])
-            print(f"deleted {node.path}, whose versions are missing", flush=True)
+    broken = [one for one in nodes if (data := _data(session, one.path)) and marathon_formats.roots_of_deployment(data) - stored]
+    if broken:
+        # The broken deployments go last, so that the run after a killed run deletes the rest.
+        znodes.delete_unchanged(session, sorted(nodes, key=lambda node: node in broken))
+        print(f"deleted {len(nodes)} stored deployments, since {broken[0].path} lacks its versions", flush=True)
 
 
 def _root_group(session: Session) -> tuple[bytes, list[str]]:
