@@ -1,4 +1,4 @@
-//! One resource in the master's list of agents, with its reservations.
+//! A resource in the master's list of agents, with its reservations.
 
 use serde::Deserialize;
 use serde::de::IgnoredAny;

@@ -42,7 +42,7 @@ pub enum Saving {
     Cache,
     /// The cluster has snapshots, and the volume is on a root disk.
     LeftOut,
-    /// Nothing takes snapshots of the volume's disk, and the volume is not left out.
+    /// The volume's data disk gets no snapshots, or the cluster has no snapshots at all.
     NoSnapshots,
     /// The volume is gone, and its instance waits for it.
     Lost,
