@@ -84,6 +84,8 @@ class OldVersions(unittest.TestCase):
         lost = self.store.present
         self.deploy("web")
         list(self.store.change("slow"))
+        # After this run, no deletion of versions is due.
+        self.delete()
         znodes.delete(self.store.session, f"{ROOT_GROUP}/{lost}")
         self.delete()
         self.assertEqual(znodes.children(self.store.session, f"{STATE}/deployment/0"), [])

@@ -24,18 +24,19 @@ _READING_ATTEMPTS = 20
 
 
 def delete(session: Session, access: tuple[bytes, bytes], count: int) -> None:
-    """Deletes what is not needed, if enough has changed. Waits for another master that does the same."""
+    """Deletes old versions if enough has changed, and broken deployments always. Waits for another master that deletes versions."""
     deadline = time.monotonic() + _LOCK_SECONDS
     while root := _root_if_due(session, count):
         if znodes.create(session, _LOCK, b"", access, is_ephemeral=True):
             _delete_garbage(session, count)
-            _delete_broken_deployments(session)
             znodes.delete(session, _LAST_DELETION)
             znodes.create(session, _LAST_DELETION, b"%d" % root.version, access)
-            return
+            break
         if time.monotonic() > deadline:
             raise TimeoutError("another master has not finished its deletion")
         time.sleep(1)
+    if not znodes.read(session, _MIGRATION):
+        _delete_broken_deployments(session)
 
 
 def _root_if_due(session: Session, count: int) -> Stat | None:
@@ -74,6 +75,8 @@ def _delete_broken_deployments(session: Session) -> None:
     others can be weeks old, and must not return. The present leader has its deployments in memory.
     """
     nodes = [node for bucket in _paths_below(session, f"{_STATE}/deployment") for node in _children(session, bucket)]
+    if not nodes:
+        return
     # Marathon stores the versions before their deployment, so this later list has them.
     stored = set(map(marathon_formats.version, znodes.children(session, ROOT_GROUP)))
     broken = [one for one in nodes if (data := _data(session, one.path)) and marathon_formats.roots_of_deployment(data) - stored]
