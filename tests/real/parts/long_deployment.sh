@@ -12,6 +12,22 @@ change_for_a_minute() {
     done
 }
 
+upkeep_has_deleted_deployments() { in_machine master-1 journalctl -u mesostack-upkeep | grep 'lacks its versions'; }
+has_no_failed_recovery() { ! in_machine master-1 journalctl -u marathon | grep 'Failed to recover deployments'; }
+
+# Marathon's collector runs as it does on a master that has not restarted since 0.1.6.
+deletes_broken_deployment() {
+    write_file 1 1 '[marathon]' 'zk_max_versions = 3' 'storage_compaction_interval = 1' '[tasks]' 'limits = false' 'docker = false'
+    need "apply with Marathon's collector" mesostack apply --yes
+    need "another deployment that waits for room" marathon /v2/apps -d @waits.json -o /dev/null
+    need "changes beside the collector" change_for_a_minute
+    check "upkeep deletes the broken deployment" within 120 upkeep_has_deleted_deployments
+    need "another election" in_machine master-1 systemctl restart marathon.service
+    need "the next leader" mesostack status --wait-healthy 5m
+    check "that leader reads the deployments" has_no_failed_recovery
+    check "an application answers" runs web
+}
+
 part_long_deployment() {
     write_file 1 1 '[marathon]' 'zk_max_versions = 3' '[tasks]' 'limits = false' 'docker = false'
     need "image build" build_image "$program"
@@ -26,5 +42,6 @@ part_long_deployment() {
     need "the new leader" mesostack status --wait-healthy 5m
     check "the new leader continues the deployment" within 30 has_recovered_deployment
     check "the deployment can be cancelled" mesostack apps remove /waits --force --yes
+    [ -e "$packages/marathon.tar" ] || deletes_broken_deployment
     [ -n "${KEEP:-}" ] || check "destroy" mesostack destroy --yes
 }
