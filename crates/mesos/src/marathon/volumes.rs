@@ -38,7 +38,8 @@ impl Marathon {
     /// See [`Marathon::apps`].
     pub async fn local_volumes(&self, deadline: Instant) -> Result<Vec<LocalVolume>, Error> {
         let tasks = self.daemon.get("/v2/tasks", deadline).await?.json()?;
-        Ok(volumes(tasks, self.pod_statuses(deadline).await?))
+        let volumes = volumes(tasks, Vec::new(), self.pod_statuses(deadline).await?);
+        Ok(volumes.into_iter().map(|InstanceVolume { id, host, .. }| LocalVolume { id, host }).collect())
     }
 
     /// Returns the same volumes as [`Marathon::local_volumes`], with their instances.
@@ -46,22 +47,13 @@ impl Marathon {
     /// # Errors
     /// See [`Marathon::apps`].
     pub async fn instance_volumes(&self, deadline: Instant) -> Result<Vec<InstanceVolume>, Error> {
-        let TasksReply { mut tasks } = self.daemon.get("/v2/tasks", deadline).await?.json()?;
-        tasks.retain(|task| !task.local_volumes.is_empty());
-        let mut volumes = Vec::new();
-        if !tasks.is_empty() {
-            let AppsReply { apps } = self.daemon.get("/v2/apps", deadline).await?.json()?;
-            let labels = BTreeMap::from_iter(apps.into_iter().map(|app| (app.id, app.labels)));
-            for task in tasks {
-                let path = format!("{}/tasks", DefinitionKind::App.path_of(&task.app_id));
-                volumes.extend(task.volumes(&path, labels.get(&task.app_id).unwrap_or(&BTreeMap::new())));
-            }
-        }
-        for PodStatus { spec, instances } in self.pod_statuses(deadline).await? {
-            let path = format!("{}::instances", DefinitionKind::Pod.path_of(&spec.id));
-            volumes.extend(instances.iter().flat_map(|instance| instance.volumes(&path, &spec.labels)));
-        }
-        Ok(volumes)
+        let tasks: TasksReply = self.daemon.get("/v2/tasks", deadline).await?.json()?;
+        let apps = if tasks.tasks.iter().any(|task| !task.local_volumes.is_empty()) {
+            self.daemon.get("/v2/apps", deadline).await?.json::<AppsReply>()?.apps
+        } else {
+            Vec::new()
+        };
+        Ok(volumes(tasks, apps, self.pod_statuses(deadline).await?))
     }
 
     async fn pod_statuses(&self, deadline: Instant) -> Result<Vec<PodStatus>, Error> {
@@ -125,13 +117,19 @@ struct VolumeId {
     persistence_id: String,
 }
 
-fn volumes(tasks: TasksReply, pods: Vec<PodStatus>) -> Vec<LocalVolume> {
-    let instances = tasks.tasks.into_iter().chain(pods.into_iter().flat_map(|pod| pod.instances));
-    let volumes = instances.flat_map(|Instance { host, local_volumes, .. }| {
-        let host = host.unwrap_or_default();
-        local_volumes.into_iter().map(move |id| LocalVolume { id: id.persistence_id, host: host.clone() })
-    });
-    volumes.collect()
+/// Lists the volumes of tasks and of pods. The `apps` only add their labels.
+fn volumes(tasks: TasksReply, apps: Vec<Definition>, pods: Vec<PodStatus>) -> Vec<InstanceVolume> {
+    let labels = BTreeMap::from_iter(apps.into_iter().map(|app| (app.id, app.labels)));
+    let mut volumes = Vec::new();
+    for task in tasks.tasks {
+        let path = format!("{}/tasks", DefinitionKind::App.path_of(&task.app_id));
+        volumes.extend(task.volumes(&path, labels.get(&task.app_id).unwrap_or(&BTreeMap::new())));
+    }
+    for PodStatus { spec, instances } in pods {
+        let path = format!("{}::instances", DefinitionKind::Pod.path_of(&spec.id));
+        volumes.extend(instances.iter().flat_map(|instance| instance.volumes(&path, &spec.labels)));
+    }
+    volumes
 }
 
 #[cfg(test)]
@@ -143,10 +141,10 @@ mod tests {
     fn volumes_of_tasks_and_of_pods_have_their_agents() {
         let tasks = br#"{"tasks":[{"host":"agent-1"},{"host":"agent-2","localVolumes":[{"persistenceId":"db#data#1"}]}]}"#;
         let pods = br#"[{"instances":[{"agentHostname":"agent-3","localVolumes":[{"persistenceId":"pod#v#2"}]}]},{}]"#;
-        let volume = |id: &str, host: &str| LocalVolume { id: id.to_owned(), host: host.to_owned() };
+        let volumes = volumes(from_json(tasks).unwrap(), Vec::new(), from_json(pods).unwrap());
         assert_eq!(
-            volumes(from_json(tasks).unwrap(), from_json(pods).unwrap()),
-            [volume("db#data#1", "agent-2"), volume("pod#v#2", "agent-3")]
+            Vec::from_iter(volumes.iter().map(|one| (one.id.as_str(), one.host.as_str()))),
+            [("db#data#1", "agent-2"), ("pod#v#2", "agent-3")]
         );
     }
 }
