@@ -15,7 +15,7 @@ use super::{
 };
 
 /// Time limit for finding Marathon, and for an answer of Marathon.
-pub(super) const MARATHON_TIMEOUT: Duration = Duration::from_secs(20);
+pub const MARATHON_TIMEOUT: Duration = Duration::from_secs(20);
 
 impl SshNodes {
     /// Returns the leading master's answer. Returns `None` if no master is leading.

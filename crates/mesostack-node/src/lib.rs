@@ -86,7 +86,7 @@ mod zookeeper_data;
 pub use agent_info::{AgentInfo, RestartEffect, attributes_of_new_agent, keeps_id, restart_effect};
 pub use audit::{AuditFacts, AuditProblem, audit_script, judge};
 pub use capacity::{TaskUse, agent_address};
-pub use clients::Gateway;
+pub use clients::{Gateway, MARATHON_TIMEOUT};
 pub use configuration::{Configuration, File};
 pub use data_disk::DataDiskMount;
 pub use drain::{DrainOutcome, DrainedAgent, MAX_CONCURRENT_DRAINS};

@@ -85,7 +85,6 @@ pub(super) fn files(spec: &Spec) -> Vec<File> {
         return Vec::new();
     }
     let read_by = &[Unit::Marathon];
-    let drop_in = format!("/etc/systemd/system/{}.d/mesostack-volume-placement.conf", Unit::Marathon.name());
     // `env -i` keeps Marathon's options and passwords from the compiler.
     let service = format!(
         "# Written by mesostack\n[Service]\nExecStartPre=-+/usr/bin/env -i /bin/bash {SCRIPT_PATH}\n"
@@ -93,8 +92,20 @@ pub(super) fn files(spec: &Spec) -> Vec<File> {
     vec![
         File::public(SOURCE_PATH, SOURCE.to_owned(), read_by),
         File::public(SCRIPT_PATH, script(SOURCE_PATH, PLUGIN_FOLDER, PODMAN_MOUNTS_FILE), read_by),
-        File::public(drop_in, service, read_by),
+        File::public(drop_in_path(), service, read_by),
     ]
+}
+
+/// Lists the files that a master has once its Marathon gets the plugin. The list is empty if the cluster needs no plugin.
+pub(super) fn expected_files(spec: &Spec) -> Vec<String> {
+    if groups_closed_to_volumes(spec).is_empty() {
+        return Vec::new();
+    }
+    vec![drop_in_path(), format!("{PLUGIN_FOLDER}/compiled.java")]
+}
+
+fn drop_in_path() -> String {
+    format!("/etc/systemd/system/{}.d/mesostack-volume-placement.conf", Unit::Marathon.name())
 }
 
 fn script(source: &str, folder: &str, mounts_file: &str) -> String {
@@ -107,56 +118,4 @@ fn script(source: &str, folder: &str, mounts_file: &str) -> String {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::{fs, path::Path, process::Command};
-
-    use super::*;
-
-    const DISK: &str = "agent_data_disk = '10GB'";
-    const BURST: &str = "[[cluster.group]]\nname = 'burst'\ndata_disk = 'none'\nagents = 1\nmax_agents = 2";
-    const DB: &str = "[[cluster.group]]\nname = 'db'\ndata_disk = '10GB'\nagents = 1";
-
-    #[test]
-    fn only_a_cluster_with_both_kinds_of_agents_gets_the_plugin() {
-        let own_plugin = "[marathon]\nplugin_dir = '/plugins'\nplugin_conf = '/plugins.json'";
-        for (lines, closed) in [
-            (&["agents = 2", BURST][..], &[][..]),
-            (&["agents = 2", DISK, DB], &[]),
-            (&["agents = 0", DB], &[]),
-            (&["agents = 0", DISK, BURST], &[]),
-            (&["agents = 2", DISK, BURST], &[Some("burst")]),
-            (&["agents = 2", BURST, DB], &[None, Some("burst")]),
-            (&["agents = 2", DISK, BURST, own_plugin], &[]),
-        ] {
-            let text = format!(
-                "cloud.zone = 'z'\naccess.allow = ['198.18.0.1']\n[tasks]\n[cluster]\n{}",
-                lines.join("\n")
-            );
-            let (spec, _) = Spec::parse(&text, "mesostack.toml", Path::new("/")).unwrap();
-            assert_eq!(groups_closed_to_volumes(&spec), closed, "{text}");
-            assert_eq!(files(&spec).is_empty(), closed.is_empty());
-            assert_eq!(variables(&spec).is_empty(), closed.is_empty());
-        }
-    }
-
-    /// The part `volumes` of tests/real runs the plugin in Marathon.
-    #[test]
-    fn the_plugin_compiles_without_warnings_and_a_failure_leaves_a_valid_configuration() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = |name: &str| folder.path().join(name).display().to_string();
-        let compiles = |source: &str| {
-            fs::write(path("VolumePlacement.java"), source).unwrap();
-            let text = script(&path("VolumePlacement.java"), &path("plugin"), &path("mounts.conf"));
-            Command::new("bash").args(["-c", &text, "compile", "-Werror"]).status().unwrap().success()
-        };
-        let plugins = || {
-            let text = fs::read_to_string(path("plugin/plugins.json")).unwrap();
-            serde_json::from_str::<serde_json::Value>(&text).unwrap()["plugins"].as_object().unwrap().len()
-        };
-        assert!(!compiles("no Java"));
-        assert_eq!(plugins(), 0);
-        assert!(compiles(SOURCE));
-        assert_eq!(plugins(), 1);
-        assert_eq!(fs::read_to_string(path("mounts.conf")).unwrap().lines().count(), 1);
-    }
-}
+mod tests;

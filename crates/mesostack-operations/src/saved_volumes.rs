@@ -9,12 +9,14 @@ use mesos::{AgentVolumes, InstanceVolume};
 use mesostack_cluster::{JudgedVolume, KnownVolume, PersistentVolume, Presence, Saving, has_snapshots};
 use mesostack_config::lengthened;
 use mesostack_messages::first_few;
-use mesostack_node::{host_name, volume_placement::has_cache_volumes};
+use mesostack_node::{
+    MARATHON_TIMEOUT, host_name,
+    volume_placement::{groups_closed_to_volumes, has_cache_volumes},
+};
 use tokio::time::{Instant, sleep};
 
 use crate::{Inventory, Services};
 
-const MARATHON_TIMEOUT: Duration = Duration::from_secs(20);
 /// Time in which Mesos creates a volume that Marathon has just asked for.
 const CREATION_TIME: Duration = Duration::from_secs(1);
 
@@ -23,13 +25,39 @@ impl Inventory<'_> {
     ///
     /// The caller reads the snapshots and their policies first.
     pub async fn saved_volumes(self, nodes: &dyn Services) -> Option<Vec<JudgedVolume>> {
-        let mut known = Box::pin(self.known_volumes(nodes)).await?;
+        let known = self.known_volumes(nodes).await?;
+        Some(known.into_iter().map(|one| one.judge(self.desired, self.observed)).collect())
+    }
+
+    /// Lists the volumes, apart from those that Mesos is just creating.
+    pub(crate) async fn known_volumes(self, nodes: &dyn Services) -> Option<Vec<KnownVolume>> {
+        let mut known = Box::pin(self.listed_volumes(nodes)).await?;
         if known.iter().any(|one| one.presence == Presence::Missing) {
             sleep(lengthened(CREATION_TIME)).await;
-            let earlier = std::mem::replace(&mut known, Box::pin(self.known_volumes(nodes)).await?);
+            let earlier = std::mem::replace(&mut known, Box::pin(self.listed_volumes(nodes)).await?);
             known.retain(|one| one.presence != Presence::Missing || earlier.contains(one));
         }
-        Some(known.into_iter().map(|one| one.judge(self.desired, self.observed)).collect())
+        Some(known)
+    }
+
+    /// Names the agents without data disks that Marathon's plugin does not exclude, although other agents have data disks.
+    pub fn note_on_volume_placement(self) -> Option<String> {
+        let Self { desired, observed } = self;
+        let closed = groups_closed_to_volumes(&desired.spec);
+        let agents = desired.agents(observed);
+        let (with_disk, mut without): (Vec<_>, Vec<_>) = agents
+            .iter()
+            .filter(|agent| observed.is_in_service(&host_name(&desired.spec, agent)))
+            .partition(|agent| observed.record().data_disk(&host_name(&desired.spec, agent)).is_some());
+        without.retain(|agent| !closed.contains(&agent.group.as_deref()));
+        let names = Vec::from_iter(without.iter().map(|agent| agent.name()));
+        (!with_disk.is_empty() && !names.is_empty()).then(|| {
+            format!(
+                "a new persistent volume can land on the root disk of {}. `mesostack replace` gives an agent the data disk \
+                 that the file asks for, and a constraint on `hostname` keeps an application away from an agent",
+                first_few(&names, 5)
+            )
+        })
     }
 
     /// Returns true if the cluster has snapshots, and an agent without a data disk.
@@ -40,7 +68,7 @@ impl Inventory<'_> {
     }
 
     /// Asks Marathon before Mesos, in the order in which they learn of a new volume.
-    async fn known_volumes(self, nodes: &dyn Services) -> Option<Vec<KnownVolume>> {
+    async fn listed_volumes(self, nodes: &dyn Services) -> Option<Vec<KnownVolume>> {
         let masters = self.masters_in_service();
         let deadline = Instant::now() + lengthened(MARATHON_TIMEOUT);
         let expected = nodes.marathon(&masters, deadline).await?.instance_volumes(deadline).await.ok()?;

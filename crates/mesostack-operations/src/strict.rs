@@ -116,6 +116,7 @@ fn kind_of(cause: &Cause) -> Option<ReasonKind> {
         | Cause::SnapshotFailed(_)
         | Cause::SnapshotStuck { .. }
         | Cause::SnapshotPolicyMissing
+        | Cause::VolumeLost { needs_copy: true, .. }
         | Cause::VolumeLeftOut { .. } => Some(ReasonKind::Snapshot),
         Cause::CertificateExpires { .. } | Cause::IngressCertificateExpires { .. } => {
             Some(ReasonKind::Certificate)

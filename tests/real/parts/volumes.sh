@@ -56,8 +56,11 @@ keeps_earlier_volumes() {
     need "the application is removed" remove_keeper early
 }
 
+# Prints the output in data-disks.md for /v/db, without the time.
+line_of_guide() { sed -n 's|^\(the persistent volume data of\) /database\(.* from\) .*|\1 /v/db\2|p' "$here/../../docs/guides/data-disks.md" | grep . || echo "no line"; }
+
 places_volumes() {
-    local name
+    local name plugin=/var/lib/mesostack-volume-placement
     check "Marathon has the plugin" ends_with 0 mesostack-volume-placement marathon /v2/plugins
     write_keeper ci && write_keeper curl && write_keeping_pod pod
     need "a login for deployments" mesostack credentials add ci --kind deploy --group /v --login-file ci.login --yes
@@ -72,7 +75,11 @@ places_volumes() {
     check "as a cache, it runs" deploy_keeper cache '.cpus = 3 | .labels.MESOSTACK_VOLUMES = "cache"'
     check "backup --snapshots" snapshot_disks
     check "status --strict" within 60 mesostack status --strict
-    check "apps show says when the volume was saved" ends_with 0 "is saved. Its newest snapshot is from" mesostack apps show /v/db
+    check "apps show has the guide's line" ends_with 0 "$(line_of_guide)" mesostack apps show /v/db
+    check "status misses no plugin" says_not "lacks mesostack's plugin" mesostack status
+    in_machine master-1 mv "$plugin" "$plugin.away"
+    check "status names a master without the plugin" ends_with 0 "lacks mesostack's plugin" mesostack status
+    in_machine master-1 mv "$plugin.away" "$plugin"
     need "the cache is removed" remove_keeper cache
 }
 

@@ -45,7 +45,12 @@ impl Desired {
         let groups = Vec::from_iter(kept.values().copied().chain(lost));
         for name in groups.iter().flatten() {
             if spec.cluster.group(name).is_none() {
-                spec.cluster.groups.push(AgentGroup::with_defaults(name));
+                // A repaired master has to keep new volumes away from a group without data disks.
+                let mut agents = choice.agents.iter().filter(|agent| agent.group == Some(*name));
+                let has_no_data_disk = agents.all(|agent| {
+                    observed.record().data_disk(&host_name_of(&self.spec, agent.name)).is_none()
+                });
+                spec.cluster.groups.push(AgentGroup { has_no_data_disk, ..AgentGroup::with_defaults(name) });
             }
         }
         let ranges = observed.record().agent_ranges();

@@ -124,6 +124,22 @@ pub struct KeptDisk {
 /// # Errors
 /// The call that failed.
 pub async fn kept_disks(client: &Client) -> Result<Vec<KeptDisk>, Error> {
+    Ok(left_disks(client).await?.kept)
+}
+
+/// The data disks that no agent uses as its own.
+#[derive(Debug)]
+pub struct LeftDisks {
+    pub kept: Vec<KeptDisk>,
+    /// The names of the temporary disks of `restore --app`.
+    pub temporary: Vec<String>,
+}
+
+/// Lists the account's kept and temporary disks, in all zones.
+///
+/// # Errors
+/// The call that failed.
+pub async fn left_disks(client: &Client) -> Result<LeftDisks, Error> {
     let volumes = data_volumes(client).await?;
     let kept = volumes.iter().filter(|volume| volume.virtual_machine_id.is_none()).filter_map(|volume| {
         let agent =
@@ -133,15 +149,8 @@ pub async fn kept_disks(client: &Client) -> Result<Vec<KeptDisk>, Error> {
     });
     let mut kept = kept.collect::<Vec<_>>();
     kept.sort();
-    Ok(kept)
-}
-
-/// Lists the names of the account's temporary disks of `restore --app`, in all zones.
-///
-/// # Errors
-/// The call that failed.
-pub async fn temporary_disks(client: &Client) -> Result<Vec<String>, Error> {
-    Ok(data_volumes(client).await?.into_iter().filter(is_temporary_disk).map(|volume| volume.name).collect())
+    let temporary = volumes.into_iter().filter(is_temporary_disk).map(|volume| volume.name).collect();
+    Ok(LeftDisks { kept, temporary })
 }
 
 async fn data_volumes(client: &Client) -> Result<Vec<Volume>, Error> {

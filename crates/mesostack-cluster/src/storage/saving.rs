@@ -75,6 +75,9 @@ pub struct JudgedVolume {
     pub state: Saving,
     /// The newest snapshot that is expected to have the volume.
     pub snapshot: Option<Snapshot>,
+    /// True if the cluster has snapshots, and the volume is no cache.
+    #[serde(skip)]
+    pub needs_copy: bool,
     #[serde(skip)]
     pub loss: Option<Loss>,
     #[serde(skip)]
@@ -102,6 +105,7 @@ impl KnownVolume {
             && observed.machine(agent).is_none()
             && NodeName::of_host(desired.cluster(), agent).is_some();
         let has_backups = observed.snapshots.of(agent).iter().any(|one| one.origin == SnapshotOrigin::Backup);
+        let needs_copy = !self.is_cache && has_snapshots(desired, observed);
         let state = if loss.is_some() {
             Saving::Lost
         } else if observed.lost_data_disk(agent).is_some() {
@@ -110,7 +114,7 @@ impl KnownVolume {
             Saving::Cache
         } else if is_newer_than_reading {
             Saving::Unknown
-        } else if !is_on_data_disk && has_snapshots(desired, observed) {
+        } else if !is_on_data_disk && needs_copy {
             Saving::LeftOut
         } else if !is_on_data_disk {
             Saving::NoSnapshots
@@ -127,6 +131,7 @@ impl KnownVolume {
             snapshot: snapshot.cloned(),
             volume: self.volume,
             state,
+            needs_copy,
             loss,
             wipe_path: self.wipe_path,
         }
@@ -227,6 +232,7 @@ impl JudgedVolume {
                 description: self.text(),
                 application: self.volume.application.clone()?,
                 wipe_path: self.wipe_path.clone()?,
+                needs_copy: self.needs_copy,
                 snapshot: self.snapshot.as_ref().map(|snapshot| snapshot.id.to_string()),
             },
             _ => return None,

@@ -11,6 +11,9 @@ if [ -e "$WORK_DIRECTORY/mesostack-restore" ]; then
     [ ${#live[@]} != 0 ] || echo "replaced /${kept##*/}"
   done' "$WORK_DIRECTORY" | cut -d '#' -f 1 | tr _ / | sort -u
 fi
+for file in $PLUGIN_FILES; do
+  if [ -e "$ZOOKEEPER_SETTINGS" ] && [ ! -e "$file" ]; then echo no-plugin; fi
+done
 if [ -e "$UPKEEP_FOLDER" ]; then
   cat "$METRICS_FILE" 2>/dev/null
   # The first measurement follows within a minute of a set-up, or of the boot at which systemd has made its socket.

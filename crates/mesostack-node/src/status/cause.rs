@@ -112,11 +112,15 @@ pub enum Cause {
         description: String,
         is_of_marathon: bool,
     },
+    /// A master's Marathon lacks the plugin that keeps new volumes on data disks.
+    NoVolumePlacement,
     /// An instance waits for a persistent volume that is gone.
     VolumeLost {
         description: String,
         application: String,
         wipe_path: String,
+        /// True if the cluster has snapshots, and the volume is no cache.
+        needs_copy: bool,
         /// The id of the newest snapshot with the volume.
         snapshot: Option<String>,
     },
@@ -274,7 +278,7 @@ impl Cause {
                 "snapshot"
             }
             AppCopyUnfinished { .. } | AppSwitchUnfinished { .. } | ReplacedDataLeft { .. } => "restore",
-            VolumeLeftOut { .. } | VolumeLost { .. } => "volume",
+            VolumeLeftOut { .. } | VolumeLost { .. } | NoVolumePlacement => "volume",
             ClockDiffers { .. } => "clock",
             CertificateExpires { .. } | IngressCertificateExpires { .. } | OrderFails { .. } => "certificate",
             TunnelBroken(_) => "encryption",

@@ -198,6 +198,10 @@ impl fmt::Display for Problem {
             Cause::VolumeLeftOut { description, .. } | Cause::VolumeLost { description, .. } => {
                 f.write_str(description)
             }
+            Cause::NoVolumePlacement => write!(
+                f,
+                "Marathon on {node} lacks mesostack's plugin, so it can create volumes on agents without data disks"
+            ),
             Cause::ReplacedDataLeft { application } => {
                 write!(
                     f,

@@ -101,6 +101,11 @@ pub enum Remedy<'a> {
     MoveVolumeOfFramework,
 
     #[error(
+        "`mesostack apply` adds the plugin. If that changes nothing, Marathon's log on that master has the compiler's error"
+    )]
+    AddVolumePlacement,
+
+    #[error(
         "`DELETE {wipe_path}` at Marathon's API gives the volume up for good, and starts the instance on an empty volume"
     )]
     WipeInstance { wipe_path: &'a str },
@@ -355,6 +360,7 @@ impl<'a> Remedy<'a> {
             Cause::AppSwitchUnfinished { application } => Self::FinishAppRestore { application },
             Cause::VolumeLeftOut { is_of_marathon: true, .. } => Self::MoveVolume,
             Cause::VolumeLeftOut { is_of_marathon: false, .. } => Self::MoveVolumeOfFramework,
+            Cause::NoVolumePlacement => Self::AddVolumePlacement,
             Cause::VolumeLost { wipe_path, snapshot: None, .. } => Self::WipeInstance { wipe_path },
             Cause::VolumeLost { wipe_path, application, snapshot: Some(snapshot), .. } => {
                 Self::WipeInstanceAndRestore { wipe_path, application, snapshot }
@@ -431,6 +437,7 @@ impl<'a> Remedy<'a> {
             | Self::ApplyWhenNodeAnswers
             | Self::SetSnapshotPolicy
             | Self::DeleteOldVersions
+            | Self::AddVolumePlacement
             | Self::EnlargeHeap { .. }
             | Self::RenewIngressCertificate { .. } => vec![Apply],
             Self::AdmitOperators { node } => vec![Apply, Replace { node }],
@@ -511,6 +518,7 @@ mod tests {
             Remedy::RepeatRestore,
             Remedy::RepeatOrCancelAppRestore { application: "/db" },
             Remedy::FinishAppRestore { application: "/db" },
+            Remedy::AddVolumePlacement,
             Remedy::MoveVolume,
             Remedy::MoveVolumeOfFramework,
             Remedy::WipeInstance { wipe_path: "/v2" },

@@ -2,6 +2,7 @@
 //!
 //! A node prints `root-disk` and `data-disk`, each with the free and all MiB and the free and all inodes. A master adds the metrics
 //! of its service `upkeep` and their `age` in seconds, or `zk_znode_count` if the master lacks that service. `condition` judges the bytes of the root disk.
+//! A master adds `no-plugin` if it lacks the plugin for the placement of volumes.
 //! An agent adds `replaced` with the id of each application whose volume is gone, and whose replaced data is left.
 //!
 //! The script is no part of that of `condition`, whose time is the error of the measured clock.
@@ -17,7 +18,7 @@ use super::{
 };
 use crate::{
     NodeEndpoint, Script, SshNodes, ZOOKEEPER_PORT, environment::agent_work_directory,
-    marathon_definition::is_id, upkeep, zookeeper,
+    marathon_definition::is_id, upkeep, volume_placement, zookeeper,
 };
 
 /// Percentage of a disk's bytes or inodes that has to be free.
@@ -47,6 +48,7 @@ fn script(spec: &Spec, node: &Node) -> String {
         .deadline_factor()
         .variable("WORK_DIRECTORY", agent_work_directory(spec, node))
         .variable("METRICS_FILE", upkeep::METRICS_FILE)
+        .variable("PLUGIN_FILES", volume_placement::expected_files(spec).join(" "))
         .variable("UPKEEP_FOLDER", upkeep::FOLDER)
         .variable("ZOOKEEPER_SETTINGS", zookeeper::SETTINGS_PATH)
         .variable("ZOOKEEPER_ADDRESS", node.address)
@@ -68,6 +70,7 @@ fn problems(outputs: &BTreeMap<String, String>) -> Vec<Problem> {
             output.lines().filter_map(|line| line.strip_prefix("replaced ")).filter(|id| is_id(id));
         applications.map(|id| Problem::of(node, Cause::ReplacedDataLeft { application: id.to_owned() }))
     });
+    let without_plugin = all.iter().filter(|(_, lines)| lines.0.contains_key("no-plugin"));
     let versions = all.iter().find_map(|(_, lines)| lines.of_versions());
     let heap = all.iter().find_map(|(_, lines)| lines.of_heap());
     let age = all.iter().filter_map(|(_, lines)| lines.number("age")).min();
@@ -75,6 +78,7 @@ fn problems(outputs: &BTreeMap<String, String>) -> Vec<Problem> {
         age.filter(|age| *age > MAX_UPKEEP_AGE_SECONDS).map(|age| Cause::UpkeepStopped { minutes: age / 60 });
     of_disks
         .chain(replaced)
+        .chain(without_plugin.map(|(node, _)| Problem::of(node, Cause::NoVolumePlacement)))
         .chain([versions, heap, stopped].into_iter().flatten().map(|cause| Problem { node: None, cause }))
         .collect()
 }

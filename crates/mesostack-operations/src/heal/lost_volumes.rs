@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mesostack_cluster::{JudgedVolume, Observed, Saving};
+use mesostack_cluster::{JudgedVolume, Saving};
 use mesostack_node::{Cause, Problem, Status};
 
 use super::{Healer, events::HealEvent};
@@ -18,32 +18,33 @@ pub(super) fn can_list_volumes(status: &Status) -> bool {
 }
 
 impl Healer<'_> {
-    /// Lists the lost volumes, by the last reading of the cloud. The list is empty if Mesos or Marathon does not answer.
-    pub async fn lost_volumes(&self) -> Vec<Problem> {
+    /// Lists the lost volumes, by the last reading of the cloud. Without an answer, notes that and returns `None`.
+    pub async fn lost_volumes(&self) -> Option<Vec<Problem>> {
         let deadline = self.operation.time_budget.reading_deadline(TIMEOUT);
         let reading = Box::pin(async { Ok(self.read_lost_volumes().await) });
         let lost = cancellable(&self.operation.stop, deadline, reading).await.ok().flatten();
-        lost.iter().flatten().filter_map(JudgedVolume::problem).collect()
+        if lost.is_none() && !self.operation.stop.is_cancelled() {
+            self.operation.command.note(
+                "it is not known whether a persistent volume is lost, since the volumes were not listed in time. \
+                 `mesostack status` names lost volumes",
+            );
+        }
+        Some(lost?.iter().filter_map(JudgedVolume::problem).collect())
     }
 
     pub(super) async fn show_lost_volumes(&self) -> miette::Result<()> {
-        let volumes = &self.lost_volumes().await;
+        let volumes = &self.lost_volumes().await.unwrap_or_default();
         if volumes.is_empty() { Ok(()) } else { HealEvent::LostVolumes { volumes }.show(&self.operation) }
     }
 
     async fn read_lost_volumes(&self) -> Option<Vec<JudgedVolume>> {
         let mut observed = self.cloud.observed()?.clone();
         let desired = &self.operation.desired.existing(&observed);
-        let read = async |observed: &Observed| {
-            let mut volumes = Inventory { desired, observed }.saved_volumes(&*self.nodes).await?;
-            volumes.retain(|one| one.state == Saving::Lost);
-            Some(volumes)
-        };
-        let lost = read(&observed).await?;
-        if lost.is_empty() || observed.data_disks.by_agent.is_empty() {
-            return Some(lost);
+        let mut lost = Inventory { desired, observed: &observed }.known_volumes(&*self.nodes).await?;
+        lost.retain(|one| one.clone().judge(desired, &observed).state == Saving::Lost);
+        if !lost.is_empty() && !observed.data_disks.by_agent.is_empty() {
+            observed.read_snapshots(&self.operation.client).await.ok();
         }
-        observed.read_snapshots(&self.operation.client).await.ok();
-        read(&observed).await
+        Some(lost.into_iter().map(|one| one.judge(desired, &observed)).collect())
     }
 }

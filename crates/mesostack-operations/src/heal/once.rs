@@ -46,8 +46,8 @@ pub struct HealPreview {
     pub disks_to_restore: Vec<Problem>,
     /// The decision for each range, which only a watching run carries out.
     pub scaling: Vec<Verdict>,
-    /// The persistent volumes that no repair brings back.
-    pub lost_volumes: Vec<Problem>,
+    /// The persistent volumes that no repair brings back; `None` if Mesos or Marathon has not listed them.
+    pub lost_volumes: Option<Vec<Problem>>,
 }
 
 /// The end of a run.
@@ -88,8 +88,7 @@ impl Healer<'_> {
         }
         let differences = differences.into_iter().collect::<Option<Vec<_>>>().map(|texts| texts.concat());
         let differs_from_file = Self::differs_from_file(whole, &finding.faults);
-        let lost_volumes =
-            if can_list_volumes(&finding.status) { self.lost_volumes().await } else { Vec::new() };
+        let lost_volumes = if can_list_volumes(&finding.status) { self.lost_volumes().await } else { None };
         let Status { problems, healthy, .. } = finding.status;
         let overview = HealOverview { repairs, given_up, problems, differs_from_file, healthy };
         let scaling = self.decide_size().await?.verdicts;

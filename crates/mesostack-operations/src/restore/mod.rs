@@ -30,7 +30,9 @@ use mesostack_cluster::{
 };
 use mesostack_config::{NodeName, lengthened};
 use mesostack_messages::{ErrorContext, UserError, events::Listener};
-use mesostack_node::{NodeEndpoint, RoleChange, StoredRoles, marathon_role, move_applications};
+use mesostack_node::{
+    MARATHON_TIMEOUT, NodeEndpoint, RoleChange, StoredRoles, marathon_role, move_applications,
+};
 use miette::{IntoDiagnostic, Report, Result};
 use serde::Serialize;
 use tokio::time::Instant;
@@ -55,8 +57,6 @@ pub use crate::released_names::{restore, restore_disk, restore_with};
 
 /// Time limit for each part of the work in a run without a deadline. Large data takes most of it.
 pub const LONGEST: Duration = Duration::from_secs(2 * 60 * 60);
-/// Time limit for Marathon's first answer.
-const MARATHON_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The advice for a running cluster whose Marathon has another role than the backup needs.
 const ROLE_HELP: &str =

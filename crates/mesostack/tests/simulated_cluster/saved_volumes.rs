@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mesostack_cluster::{JudgedVolume, Loss, PersistentVolume, Saving};
-use mesostack_node::Status;
+use mesostack_node::{Status, volume_placement::groups_closed_to_volumes};
 use mesostack_operations::{
     Inventory,
     backup::{BackupRequest, DiskSnapshots, MissingPart, take_backup},
@@ -107,7 +107,7 @@ async fn heal_names_only_the_volume_that_was_on_a_root_disk_before_and_after_the
     let mut healer =
         Healer::new(command.operation(&cluster, cluster.client(), &mixed_file())).expect("a key");
     let before = Box::pin(healer.preview()).await.expect("a preview").lost_volumes;
-    let [lost] = &before[..] else { panic!("{before:?}") };
+    let Some([lost]) = before.as_deref() else { panic!("{before:?}") };
     assert_eq!(
         lost.to_string(),
         "the persistent volume data of /db on mesos-agent-2 is lost with that agent's machine, unless CloudStack can still recover the machine"
@@ -116,6 +116,8 @@ async fn heal_names_only_the_volume_that_was_on_a_root_disk_before_and_after_the
     // The fake master lists only the agents that have a volume.
     cluster.create_volume("of-another-framework");
     assert_eq!(healer.lost_volumes().await, before);
+    cluster.nodes.volumes.lock().expect("no panic").marathon_is_silent = true;
+    assert_eq!(healer.lost_volumes().await, None);
 }
 
 #[tokio::test(start_paused = true)]
@@ -134,4 +136,33 @@ async fn a_snapshot_by_hand_promises_no_snapshot_of_later_volumes() {
     sleep(Duration::from_secs(2)).await;
     cluster.deploy_resident(definition("/db", 1, &["data"]), &[WITH_DISK]).await;
     assert_eq!(judged(&cluster).await.0, [Saving::NoSnapshots]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_lost_volume_fails_the_strict_check_once_the_cluster_has_snapshots() {
+    let cluster = TestCluster::running(&mixed_file()).await;
+    cluster.deploy_resident(definition("/db", 1, &["data"]), &[WITHOUT_DISK]).await;
+    cluster.destroy_machine(WITHOUT_DISK).await;
+    assert_eq!(judged(&cluster).await, (vec![Saving::Lost], Vec::new()));
+    cluster.snapshot_by_hand(WITH_DISK).await;
+    assert_eq!(judged(&cluster).await.1.len(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_repair_with_a_file_that_lacks_a_group_keeps_volumes_away_from_that_group() {
+    let cluster = TestCluster::running(&mixed_file()).await;
+    let (_, desired, observed) = cluster.plan(&cluster.client(), &file_with_disks(1)).await;
+    assert_eq!(groups_closed_to_volumes(&desired.existing(&observed).spec), [Some("burst")]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn status_names_an_agent_that_still_lacks_the_data_disk_of_its_group() {
+    let cluster = TestCluster::running(&mixed_file()).await;
+    let note = async |file: &str| {
+        let (_, desired, observed) = &cluster.plan(&cluster.client(), file).await;
+        Inventory { desired, observed }.note_on_volume_placement()
+    };
+    assert_eq!(note(&mixed_file()).await, None);
+    let note = note(&mixed_file().replace("data_disk = 'none'\n", "")).await.expect("a note");
+    assert!(note.contains("root disk of agent-2."), "{note}");
 }

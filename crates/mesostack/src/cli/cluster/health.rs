@@ -271,6 +271,7 @@ impl<'a> HealthReader<'a> {
         let warnings = self.warnings(inventory, &status, &conditions, refusing, &ingress);
         let mut notes = observed.masters_on_one_host(name);
         notes.extend(conditions.volumes.as_deref().and_then(no_snapshots_note));
+        notes.extend(inventory.note_on_volume_placement());
         notes.extend(inventory.notes_on_restores());
         if expects_ingress || ingress.iter().any(|report| !report.is_absent()) {
             notes.extend(node::ingress_remarks(&ingress));

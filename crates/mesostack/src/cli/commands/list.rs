@@ -70,12 +70,12 @@ async fn open(run: &Run) -> miette::Result<(Client, Option<String>)> {
 /// Describes left networks, kept data disks, snapshots, and the images of one zone or of all zones. Empty tables are left out.
 async fn other_tables(client: &Client, zone: Option<String>) -> miette::Result<Vec<String>> {
     let left = inventory::left_networks(client).await.context("could not list the networks")?;
-    let disks = inventory::kept_disks(client).await.context("could not list the data disks")?;
+    let disks = inventory::left_disks(client).await.context("could not list the data disks")?;
     let mut tables = Vec::from_iter((!left.is_empty()).then(|| left_table(&left)));
-    if !disks.is_empty() {
-        tables.push(format!("kept data disks:\n{}", disk_table(&disks)));
+    if !disks.kept.is_empty() {
+        tables.push(format!("kept data disks:\n{}", disk_table(&disks.kept)));
     }
-    for name in inventory::temporary_disks(client).await.context("could not list the data disks")? {
+    for name in disks.temporary {
         tables.push(format!(
             "{} is the temporary disk of a restore. If that restore was interrupted, `mesostack restore --app ID --cancel` deletes the disk",
             name.escape_debug()

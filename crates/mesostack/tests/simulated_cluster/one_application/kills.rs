@@ -175,7 +175,7 @@ async fn a_reinstalled_agent_does_not_boot_with_the_temporary_disk_of_a_killed_r
 async fn list_names_the_temporary_disk_of_a_killed_restore() {
     let cluster = shop().await;
     kill_when(&cluster, is_half_copied).await;
-    let names = mesostack_cluster::inventory::temporary_disks(&cluster.client()).await.expect("a list");
+    let names = mesostack_cluster::inventory::left_disks(&cluster.client()).await.expect("a list").temporary;
     assert!(matches!(&names[..], [name] if name.starts_with("mesos-temporary-")), "{names:?}");
 }
 

@@ -174,7 +174,14 @@ mod tests {
                 let volume =
                     PersistentVolume::new(agent, &format!("{name}#95feff6a-005a-11f2-ba20-0200000002ab"));
                 let snapshot = observed.snapshots_since(&volume).next().cloned();
-                JudgedVolume { volume, state: Saving::Saved, snapshot, loss: None, wipe_path: None }
+                JudgedVolume {
+                    volume,
+                    state: Saving::Saved,
+                    snapshot,
+                    needs_copy: true,
+                    loss: None,
+                    wipe_path: None,
+                }
             },
         );
         SavedVolumes { volumes: volumes.into(), observed }

@@ -20,7 +20,7 @@ use crate::cli::{
 struct Answer<'a> {
     #[serde(flatten)]
     healed: &'a Healed,
-    lost_volumes: &'a [Problem],
+    lost_volumes: Option<&'a [Problem]>,
 }
 
 pub(super) async fn heal(run: &Run, arguments: Heal) -> miette::Result<Exit> {
@@ -40,7 +40,8 @@ pub(super) async fn heal(run: &Run, arguments: Heal) -> miette::Result<Exit> {
     }
     let preview = healer.preview().await?;
     let overview = &preview.overview;
-    let preview_text = || text(overview, &preview.disks_to_restore) + &lost_text(&preview.lost_volumes);
+    let preview_text =
+        || text(overview, &preview.disks_to_restore) + &lost_text(preview.lost_volumes.as_deref());
     if run.is_dry_run {
         let scaling =
             preview.scaling.iter().map(|verdict| format!("\nscaling: {verdict}")).collect::<String>();
@@ -53,7 +54,8 @@ pub(super) async fn heal(run: &Run, arguments: Heal) -> miette::Result<Exit> {
     }
     let healed = healer.repair_all().await?;
     let lost_volumes =
-        &if healed.repairs.is_empty() { preview.lost_volumes } else { healer.lost_volumes().await };
+        if healed.repairs.is_empty() { preview.lost_volumes } else { healer.lost_volumes().await };
+    let lost_volumes = lost_volumes.as_deref();
     run.print_result(&Answer { healed: &healed, lost_volumes }, || {
         match (healed.healthy, healed.repairs.len()) {
             (true, 0) => String::new(),
@@ -70,10 +72,8 @@ pub(super) async fn heal(run: &Run, arguments: Heal) -> miette::Result<Exit> {
     Ok(exit(healed.healthy))
 }
 
-fn lost_text(volumes: &[Problem]) -> String {
-    if volumes.is_empty() {
-        return String::new();
-    }
+fn lost_text(volumes: Option<&[Problem]>) -> String {
+    let Some(volumes @ [_, ..]) = volumes else { return String::new() };
     format!(
         "\n`heal` cannot bring these volumes back, so their instances stay down:\n{}",
         advice_text(volumes).trim_end()
