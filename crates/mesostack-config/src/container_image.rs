@@ -58,6 +58,11 @@ impl ContainerImage {
         Ok(Self { name: name.to_owned(), version })
     }
 
+    /// Returns the name that the image has on nodes. A copy from a file has another digest, so a digest becomes a tag.
+    pub fn local_name(&self) -> String {
+        self.to_string().replace("@sha256:", ":sha256-")
+    }
+
     /// Returns whether the image has a digest, so that its contents cannot change.
     pub fn is_pinned(&self) -> bool {
         matches!(self.version, Version::Digest(_))

@@ -266,6 +266,8 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
     let network = Network::read(keys);
     let mut keys = root.section("image");
     let installs_updates = keys.boolean("updates", true);
+    let logins = keys.optional_text("registry_logins");
+    let build_logins = logins.map(|text| RegistryLogins::at(base_path.resolve(&text.value)));
     let image = Image::read(keys, base_path, &access.user);
     let mut keys = root.section("cluster");
     keys.set_default("prevent_destroy", false);
@@ -300,6 +302,7 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
         snapshots,
         proxy,
         installs_updates,
+        build_logins,
         prevents_destroy,
         agent_ranges,
     }

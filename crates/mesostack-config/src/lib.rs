@@ -147,6 +147,8 @@ pub struct Spec {
     pub proxy: Option<Proxy>,
     /// `image.updates`: true if a build installs the distribution's updates.
     pub installs_updates: bool,
+    /// `image.registry_logins`: the logins for the pull of Marathon's container image. Only such a pull reads the file.
+    pub build_logins: Option<RegistryLogins>,
     /// `cluster.prevent_destroy`: true if `destroy` is refused. `None` if the file lacks the key.
     pub prevents_destroy: Option<bool>,
     /// The groups with `max_agents`.

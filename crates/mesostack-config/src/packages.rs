@@ -3,7 +3,10 @@
 //! Downloads are pinned by a SHA-256 or by the fingerprint of a signing key, so their contents cannot change unnoticed.
 //! Marathon's container image can also be named by a tag; a build then warns.
 
-use std::{ops::Range, path::PathBuf};
+use std::{
+    ops::Range,
+    path::{Path, PathBuf},
+};
 
 use toml::{
     Spanned,
@@ -17,8 +20,7 @@ use super::{
     section::{Findings, Located, Section, wrong_type},
 };
 
-const ACCEPTED_FORMS: &str =
-    "\"clusterd\", \"standin\", { clusterd = { marathon = \"…@sha256:…\" } } or { debs = [ … ] }";
+const ACCEPTED_FORMS: &str = "\"clusterd\", \"standin\", { clusterd = { marathon = \"…@sha256:…\" } }, { folder = \"…\" } or { debs = [ … ] }";
 
 /// Source of the packages of Mesos and Marathon. ZooKeeper, HAProxy and Java come from the base template's distribution.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -79,12 +81,24 @@ pub enum PackageSource {
     /// An apt archive: its `deb` line without options, the address or file and the fingerprint of its signing key, and the
     /// packages to install.
     Apt { source: String, key: String, fingerprint: String, install: Vec<String> },
+    /// A folder of `image packages`. It replaces all other sources, including that of Marathon's container image.
+    Folder(PathBuf),
 }
 
 impl Packages {
     /// Returns the default: ClusterD with the last release of Marathon.
     pub fn clusterd() -> Self {
         Self::ClusterD { marathon: ContainerImage::last_marathon_release(), archive: Archive::default() }
+    }
+
+    /// Returns the folder that has all packages, if the file names one.
+    pub fn folder(&self) -> Option<&Path> {
+        let source = match self {
+            Self::ClusterD { archive, .. } => archive.package.as_deref(),
+            Self::Debs(sources) => sources.first(),
+            Self::StandIn => None,
+        };
+        if let Some(PackageSource::Folder(path)) = source { Some(path) } else { None }
     }
 
     /// Reads `packages` of the section `[image]`.
@@ -115,6 +129,10 @@ fn read_table(mut keys: Section<'_, '_>, base_path: &BasePath) -> Packages {
         keys.reject_unknown_keys();
         return packages;
     }
+    if keys.contains("folder") {
+        let archive = Archive { package: read_folder(keys, base_path).map(Box::new), ..Archive::default() };
+        return Packages::ClusterD { marathon: ContainerImage::last_marathon_release(), archive };
+    }
     let debs = keys.value("debs");
     if debs.is_none() {
         let problem = Mistake::new(keys.span(), "`image.packages` has neither `debs` nor `clusterd`");
@@ -123,6 +141,12 @@ fn read_table(mut keys: Section<'_, '_>, base_path: &BasePath) -> Packages {
     let sources = debs.map(|debs| read_debs(debs, keys.found, base_path)).unwrap_or_default();
     keys.reject_unknown_keys();
     Packages::Debs(sources)
+}
+
+fn read_folder(mut keys: Section<'_, '_>, base_path: &BasePath) -> Option<PackageSource> {
+    let folder = keys.optional_text("folder");
+    keys.reject_unknown_keys();
+    Some(PackageSource::Folder(base_path.resolve(&folder?.value)))
 }
 
 /// Reads the options of ClusterD: Marathon's container image, and a mirror of the archive.
@@ -198,6 +222,9 @@ fn read_debs(debs: &Spanned<DeValue<'_>>, found: &mut Findings, base_path: &Base
     const PATH: &str = "image.packages.debs";
     let entries: &DeArray<'_> = match debs.get_ref() {
         DeValue::Array(entries) if !entries.is_empty() => entries,
+        DeValue::Table(table) if table.contains_key("folder") => {
+            return Vec::from_iter(read_folder(Section::inline(PATH, debs.span(), table, found), base_path));
+        }
         DeValue::Array(_) => {
             found.add_problem(Mistake::new(debs.span(), "`image.packages.debs` is empty"));
             return Vec::new();

@@ -77,8 +77,7 @@ impl Tasks {
             let problem = Mistake::new(logins.span.clone(), "`tasks.registry_logins` needs `tasks.docker`");
             keys.found.add_problem(problem.help("remove one of the two keys"));
         }
-        let registry_logins =
-            logins.map(|text| RegistryLogins { path: base_path.resolve(&text.value), contents: "".into() });
+        let registry_logins = logins.map(|text| RegistryLogins::at(base_path.resolve(&text.value)));
         let users = super::task_users::read(&mut keys);
         let exists = keys.exists();
         keys.reject_unknown_keys();
@@ -124,6 +123,20 @@ impl TaskFeatures {
 }
 
 impl RegistryLogins {
+    pub(super) fn at(path: PathBuf) -> Self {
+        Self { path, contents: "".into() }
+    }
+
+    /// Reads the logins now, for a command that only sometimes needs them.
+    ///
+    /// # Errors
+    /// The reason why the file cannot be used.
+    pub fn read(&self) -> Result<SecretString, String> {
+        let mut logins = self.clone();
+        logins.load()?;
+        Ok(logins.contents)
+    }
+
     /// Returns the text of the agents' `config.json`.
     pub fn contents(&self) -> &SecretString {
         &self.contents

@@ -39,6 +39,14 @@ pub enum Error {
     #[error("the source of the packages cannot be used:\n{}", list(problems))]
     PackageSource { problems: Vec<String> },
 
+    /// A folder of packages cannot be read or written.
+    #[error("the folder {} cannot be used: {problem}", path.display())]
+    Folder { path: PathBuf, problem: crate::kept::FolderProblem },
+
+    /// This computer could not download the packages.
+    #[error("{reason}")]
+    Download { reason: String },
+
     /// A machine of a build without access has stopped, but not by itself.
     #[error("the machine {machine} did not finish its work: {reason}. Build the image again")]
     StoppedFromOutside { machine: String, reason: String },

@@ -14,7 +14,9 @@
 
 pub mod build;
 pub mod catalogue;
+pub mod download;
 mod error;
+pub mod kept;
 pub mod key_pair;
 pub mod leftover;
 mod limits;
@@ -26,6 +28,7 @@ pub mod permissions;
 pub mod recipe;
 mod release;
 mod released_names;
+pub mod support;
 pub mod validate;
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The check of the account's limits before a build.
 
-use cloudstack::Client;
+use cloudstack::{Client, resource::ListCapabilities};
 use mesostack_cluster::{
     AccountLimits, LimitHolder, LimitedResource::*, Needs, Obstacle, Shortage, check_limits, read_allowance,
 };
@@ -8,6 +8,7 @@ use mesostack_config::Spec;
 
 use super::{
     error::{Error, Result},
+    kept::Supply,
     lookup::BuildInputs,
 };
 
@@ -18,17 +19,24 @@ const MACHINES: u64 = 2;
 ///
 /// # Errors
 /// [`Error::Obstacles`] with every limit that is too low, or the call that failed.
-pub(super) async fn check(client: &Client, spec: &Spec, inputs: &BuildInputs) -> Result<()> {
+pub(super) async fn check(client: &Client, spec: &Spec, inputs: &BuildInputs, supply: &Supply) -> Result<()> {
     let AccountLimits { allowance, owners } =
         read_allowance(client).await.map_err(Error::cloud("read the limits"))?;
     let BuildInputs { offering, size, disk, network, .. } = inputs;
+    let mut disks = MACHINES;
+    if supply.image.is_some() {
+        // The machine of the earlier image is destroyed before the test, but its disk counts until it is expunged.
+        let capabilities =
+            client.call(&ListCapabilities::new()).await.map_err(Error::cloud("read the limits"))?;
+        disks += u64::from(!capabilities.allow_user_expunge_recover_vm);
+    }
     let mut needs = Needs::default();
     for (resource, amount) in [
         (Machines, MACHINES),
-        (Volumes, MACHINES),
+        (Volumes, disks),
         (Processors, MACHINES * size.processors.or(offering.cpu_number).map_or(0, u64::from)),
         (Memory, MACHINES * size.memory_mib.map(u64::from).or(offering.memory).unwrap_or_default()),
-        (PrimaryStorage, MACHINES * disk.gib),
+        (PrimaryStorage, disks * disk.gib),
         (Networks, network.is_temporary().into()),
         (Addresses, network.takes_address(spec.image.access).into()),
         (Templates, 1),

@@ -18,6 +18,7 @@ use mesostack_config::{BuildAccess, CustomSize, Spec};
 
 use super::{
     error::{Error, Result},
+    kept::{self, KeepingImage, NewImage},
     obstacle::{BuildObstacle, UnattendedObstacle},
 };
 
@@ -31,9 +32,15 @@ pub(super) struct BuildInputs {
     pub(super) base: Template,
     pub(super) disk: BuildDisk,
     pub(super) network: BuildNetwork,
+    /// The images of the account and the zone that keep packages.
+    pub(super) keeping: Vec<KeepingImage>,
 }
 
 impl BuildInputs {
+    pub(super) fn new_image<'a>(&'a self, spec: &'a Spec) -> NewImage<'a> {
+        NewImage { name: &spec.image.name, base_id: self.base.id.as_str(), base_name: &self.base.name }
+    }
+
     /// Returns an obstacle if the zone only simulates machines. They neither answer nor power themselves off.
     pub(super) fn simulation_obstacle(&self) -> Option<Obstacle> {
         if !is_simulator(&self.base.hypervisor) {
@@ -44,7 +51,7 @@ impl BuildInputs {
 }
 
 /// Looks up all names concurrently. Makes four calls, or three if the network exists and a template contains the zone.
-/// A VPC or an existing network of the cluster takes up to five more.
+/// A VPC or an existing network of the cluster takes up to five more, and an image with kept packages takes one more.
 ///
 /// # Errors
 /// [`Error::Obstacles`] with every problem, or the first call that failed.
@@ -101,7 +108,12 @@ pub(super) async fn look_up(client: &Client, spec: &Spec) -> Result<BuildInputs>
         (Some(zone), Some((offering, size)), Some(base), Some(disk), Some(network))
             if obstacles.0.is_empty() =>
         {
-            Ok(BuildInputs { zone, offering, size, base, disk, network })
+            let keeping = if templates.iter().any(kept::has_kept_packages) {
+                kept::list(client, zone.id.as_str()).await?
+            } else {
+                Vec::new()
+            };
+            Ok(BuildInputs { zone, offering, size, base, disk, network, keeping })
         }
         _ => Err(Error::Obstacles { obstacles: obstacles.0 }),
     }

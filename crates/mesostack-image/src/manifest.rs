@@ -10,7 +10,7 @@ use mesostack_cluster::templates::{fields_in, label_fields, label_tags};
 use mesostack_node::{NodeEndpoint, SshNodes};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::Instant;
 
 /// Path of the manifest inside an image.
 pub const PATH: &str = "/etc/mesostack/manifest.json";
@@ -95,15 +95,13 @@ impl Manifest {
 
     /// Reads the manifest of the image from which a node was created. Returns `None` if the node does not tell it by `deadline`.
     pub async fn of_node(nodes: &SshNodes, at: &NodeEndpoint, deadline: Instant) -> Option<Self> {
-        let script = format!("cat {PATH}");
-        let text =
-            timeout_at(deadline, nodes.output_as_root(at, "reading the manifest", &script, deadline)).await;
-        Self::parse(&text.ok()?.ok()?).ok()
+        Some(crate::support::with_manifest(nodes, at, deadline).await?.0)
     }
 
     /// Returns a digest that two images share if they have the same recipe, base and packages.
-    pub(super) fn contents_digest(&self) -> String {
-        let contents = serde_json::json!([self.head.recipe, self.head.base_id, self.programs, self.packages]);
+    pub(super) fn contents_digest(&self, kept_tags: &[(String, String)]) -> String {
+        let contents =
+            serde_json::json!([self.head.recipe, self.head.base_id, self.programs, self.packages, kept_tags]);
         hex::encode(Sha256::digest(contents.to_string()))
     }
 

@@ -36,7 +36,7 @@ impl From<BuildObstacle> for Obstacle {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum UnattendedObstacle {
     #[error(
-        "with access = \"none\", local files (.deb files, the stand-ins, a key file) cannot be copied to the \
+        "with access = \"none\", local files (.deb files, a folder, the stand-ins, a key file) cannot be copied to the \
          build machine"
     )]
     LocalFiles,
@@ -44,6 +44,12 @@ pub(crate) enum UnattendedObstacle {
         "with access = \"none\", the proxy's password would be in the user-data, and on the image's disk"
     )]
     ProxyLogin,
+    #[error(
+        "with access = \"none\", the registry's password would be in the user-data, and on the image's disk"
+    )]
+    RegistryLogin,
+    #[error("with access = \"none\", the packages of an image cannot be read")]
+    Export,
     #[error(transparent)]
     UserData(TooLong),
     #[error("with access = \"none\", the build cannot read which packages have changed")]
@@ -59,7 +65,11 @@ impl UnattendedObstacle {
     fn key(&self) -> &'static str {
         match self {
             Self::LocalFiles => "image.packages",
-            Self::ProxyLogin | Self::UserData(_) | Self::UnknownChanges => "image.access",
+            Self::ProxyLogin
+            | Self::RegistryLogin
+            | Self::Export
+            | Self::UserData(_)
+            | Self::UnknownChanges => "image.access",
             Self::HighAvailability { .. } => "image.offering",
         }
     }
@@ -68,6 +78,8 @@ impl UnattendedObstacle {
         match self {
             Self::LocalFiles => "publish them and give their URLs, or use another access",
             Self::ProxyLogin => "use another access, or a proxy without a login",
+            Self::RegistryLogin => "use another access for the first build, or remove image.registry_logins",
+            Self::Export => "use another access, or --download",
             Self::UserData(_) => {
                 "with access = \"none\", your files and scripts are part of the user-data: make them \
                  smaller, let a script download them, or use another access"

@@ -40,6 +40,11 @@ impl Release {
         text.split_once("debian").map(|(_, after)| Self::Debian(number(after).0))
     }
 
+    /// Returns false for a number that is no release, such as a date in a template's name.
+    pub(crate) fn exists(self) -> bool {
+        self.lacks_clusterd() || matches!(self, Self::Debian(Some(12)) | Self::Ubuntu(Some(2204 | 2404)))
+    }
+
     /// Returns true for a release that exists and for which ClusterD publishes no packages. A name can mislead: other numbers
     /// than those of releases say nothing.
     pub fn lacks_clusterd(self) -> bool {

@@ -23,11 +23,13 @@ use devcloud::{
 use mesostack_config::{PackageSource, Packages, Spec};
 use mesostack_messages::events::{Event, Listener};
 use remote::{Identity, Target};
+use sha2::{Digest as _, Sha256};
 use tokio::{sync::Notify, time::Instant};
 use tokio_util::sync::CancellationToken;
 
 use super::{
     build::{Builder, Failure, MachineAccess, OnError, OnLine, Options, ScriptOutcome, Shell},
+    kept::{CHECKSUMS, SourceKey, SourceKind},
     recipe::{File, Recipe, ResolvedPackages},
 };
 
@@ -216,6 +218,8 @@ pub(crate) struct FakeMachines {
     pub(crate) unreachable: bool,
     /// True if simulated machines are refused, as over SSH.
     pub(crate) needs_real_machines: bool,
+    /// True if the image keeps the package of [`recipe`]. An image of 0.1.6 keeps nothing.
+    pub(crate) keeps_packages: bool,
 }
 
 impl FakeMachines {
@@ -251,6 +255,14 @@ impl MachineAccess for FakeMachines {
 
 #[async_trait]
 impl Shell for FakeMachines {
+    async fn upload(&self, _: &Path, _: &str, _: Instant) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    async fn download(&self, from: &str, to: &Path, _: Instant) -> Result<(), Failure> {
+        Ok(std::fs::write(to, if from.ends_with(CHECKSUMS) { checksums() } else { String::new() })?)
+    }
+
     async fn deliver(&self, files: &[File], _: Instant) -> Result<(), Failure> {
         self.record(format!("deliver {}", files.len()));
         Ok(())
@@ -270,7 +282,8 @@ impl Shell for FakeMachines {
             .unwrap_or("other");
         self.record(what.trim_end_matches('=').to_owned());
         let failed = self.fail.is_some_and(|mark| script.contains(mark));
-        let stdout = if what == "MANIFEST_HEAD=" { manifest(script) } else { String::new() };
+        let stdout =
+            if what == "MANIFEST_HEAD=" { manifest(script, self.keeps_packages) } else { String::new() };
         Ok(ScriptOutcome {
             success: !failed,
             status: format!("exit status {}", i32::from(failed)),
@@ -281,13 +294,25 @@ impl Shell for FakeMachines {
 }
 
 /// Output of the manifest step, without packages.
-fn manifest(script: &str) -> String {
+fn manifest(script: &str, keeps_packages: bool) -> String {
     let assignment = script.lines().find(|line| line.starts_with("MANIFEST_HEAD=")).unwrap();
     let text = format!(
         "{assignment}\nprintf '%s,\"system\":\"debian-12\",\"programs\":{{\"mesos\":\"mesos 1.11.0\"}},\"packages\":{{}}}}\\n' \"$MANIFEST_HEAD\""
     );
     let output = std::process::Command::new("bash").args(["-c", &text]).output().unwrap();
-    String::from_utf8(output.stdout).unwrap()
+    let mut manifest: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    if keeps_packages {
+        let source = SourceKey::new(SourceKind::Url, &"0".repeat(64)).to_string();
+        manifest["kept"] =
+            serde_json::json!([{ "name": "mesos.deb", "sha256": checksums()[..64], "source": source }]);
+        manifest["kept_checksums"] = hex::encode(Sha256::digest(checksums())).into();
+    }
+    manifest.to_string()
+}
+
+/// Returns the list of checksums of a fake image, which keeps one empty file.
+fn checksums() -> String {
+    format!("{}  mesos.deb\n", hex::encode(Sha256::digest("")))
 }
 
 /// Records all events.

@@ -1,18 +1,20 @@
 //! Checks whether an image can be built as described: first without the cloud, then with it. One report
 //! contains every problem.
 
-use cloudstack::Client;
+use cloudstack::{Client, Id};
 use mesostack_cluster::Obstacle;
 use mesostack_config::{BuildAccess, Packages, Proxy, Spec};
+use secrecy::SecretString;
 
 use super::{
     build,
     error::{Error, Result},
+    kept::{self, NewImage, Supply},
     limits,
     lookup::{BuildInputs, look_up},
     obstacle::{BuildObstacle, UnattendedObstacle},
     package_source::{self, Findings},
-    recipe::Recipe,
+    recipe::{Recipe, ResolvedPackages, registry_logins},
     release::Release,
 };
 
@@ -27,7 +29,9 @@ pub fn recipe(spec: &Spec, recipe: &Recipe) -> Result<()> {
         obstacles.push(BuildObstacle::GuestAccessWithoutNetwork.into());
     }
     let base_lacks_clusterd = Release::of(&image.base).is_some_and(|release| release.lacks_clusterd());
-    if matches!(image.packages, Packages::ClusterD { .. }) && base_lacks_clusterd {
+    if matches!(&image.packages, Packages::ClusterD { archive, .. } if archive.package.is_none())
+        && base_lacks_clusterd
+    {
         obstacles.push(BuildObstacle::BaseWithoutClusterd { base: image.base.clone() }.into());
     }
     if image.access == BuildAccess::None {
@@ -60,7 +64,7 @@ pub async fn against_cloud(client: &Client, spec: &Spec, of: &Recipe) -> Result<
 /// # Errors
 /// Those of [`against_cloud`].
 pub async fn against_zone(client: &Client, spec: &Spec, of: &Recipe) -> Result<Option<Obstacle>> {
-    Ok(inputs(client, spec, of).await?.simulation_obstacle())
+    Ok(inputs(client, spec, of).await?.0.simulation_obstacle())
 }
 
 /// Runs [`against_zone`], and then checks the source of the packages, unless the zone is simulated.
@@ -72,14 +76,41 @@ pub async fn with_package_source(
     spec: &Spec,
     of: &Recipe,
 ) -> Result<(Option<Obstacle>, Findings)> {
-    let inputs = inputs(client, spec, of).await?;
+    let (inputs, supply) = inputs(client, spec, of).await?;
     Ok(match inputs.simulation_obstacle() {
         Some(simulated) => (Some(simulated), Findings::default()),
-        None => (None, package_source::check(&spec.image.packages, &inputs.base.name).await.accept()?),
+        None => (
+            None,
+            package_source::check_missing(&spec.image.packages, &inputs.base.name, &supply).await.accept()?,
+        ),
     })
 }
 
-async fn inputs(client: &Client, spec: &Spec, of: &Recipe) -> Result<BuildInputs> {
+/// Checks the sources that the next build needs. Returns the image from which that build takes packages too.
+///
+/// # Errors
+/// A local file or folder cannot be used, or the images cannot be listed.
+pub async fn needed_sources(client: &Client, spec: &Spec) -> Result<(Option<Id>, Findings)> {
+    let image = &spec.image;
+    let wanted = ResolvedPackages::load(&image.packages, None).await?.wanted();
+    let new = NewImage { name: &image.name, base_id: &image.base, base_name: &image.base };
+    let supply = wanted.supply_of_build(&kept::list(client, &spec.cloud.zone).await?, new)?;
+    let findings = package_source::check_missing(&image.packages, &image.base, &supply).await;
+    Ok((supply.image.map(|image| image.id), findings))
+}
+
+/// Reads the logins for registries if the build pulls Marathon's container image. Other builds work without their file.
+pub(crate) fn needed_logins(spec: &Spec, supply: &Supply) -> Result<Option<SecretString>> {
+    if !supply.downloads_marathon() {
+        return Ok(None);
+    }
+    if spec.image.access == BuildAccess::None && spec.build_logins.is_some() {
+        return Err(Error::Obstacles { obstacles: vec![UnattendedObstacle::RegistryLogin.into()] });
+    }
+    registry_logins(spec)
+}
+
+async fn inputs(client: &Client, spec: &Spec, of: &Recipe) -> Result<(BuildInputs, Supply)> {
     let offline = recipe(spec, of);
     let online = look_up(client, spec).await;
     match (offline, online) {
@@ -89,7 +120,9 @@ async fn inputs(client: &Client, spec: &Spec, of: &Recipe) -> Result<BuildInputs
         }
         (offline, online) => {
             let inputs = offline.and(online)?;
-            limits::check(client, spec, &inputs).await.map(|()| inputs)
+            let supply = of.supply(&inputs.keeping, inputs.new_image(spec))?;
+            needed_logins(spec, &supply)?;
+            limits::check(client, spec, &inputs, &supply).await.map(|()| (inputs, supply))
         }
     }
 }

@@ -4,10 +4,13 @@ use std::collections::BTreeMap;
 
 use cloudstack::Id;
 use futures::future::{join_all, select_ok};
-use jiff::Timestamp;
+use jiff::{Timestamp, tz::TimeZone};
 use mesostack_cluster::Observed;
 use mesostack_config::{HostName, Node};
-use mesostack_image::manifest::Manifest;
+use mesostack_image::{
+    manifest::Manifest,
+    support::{self, EndingSupport},
+};
 use mesostack_node::{Cause, MAX_IMAGE_DAYS, Problem, SshNodes};
 use tokio::time::Instant;
 
@@ -23,9 +26,23 @@ pub struct NodeImage {
     pub nodes: Vec<String>,
     /// `None` if no node has told the manifest.
     pub manifest: Option<Manifest>,
+    pub ending_support: Option<EndingSupport>,
 }
 
 impl NodeImage {
+    /// Returns the remark on a release whose support has ended, or ends soon.
+    pub fn support_problem(&self, now: Timestamp) -> Option<Problem> {
+        let EndingSupport { release, last_day } = self.ending_support.clone()?;
+        let has_ended = last_day < now.to_zoned(TimeZone::UTC).date();
+        let cause = Cause::SupportEnds {
+            release,
+            last_day: last_day.to_string(),
+            has_ended,
+            nodes: self.nodes.clone(),
+        };
+        Some(Problem { node: None, cause })
+    }
+
     /// Returns the remark on an image that is too old.
     pub fn age_problem(&self, now: Timestamp) -> Option<Problem> {
         let days = now.duration_since(self.manifest.as_ref()?.head.built).as_hours() / 24;
@@ -50,17 +67,18 @@ impl Inventory<'_> {
             let running = nodes.iter().filter(|node| !absent.contains_key(&node.name()));
             let asked =
                 running.flat_map(|node| self.endpoint(node.clone())).take(ASKED_NODES).collect::<Vec<_>>();
-            let mut manifest = known
-                .iter()
-                .find(|image| image.template == *template)
-                .and_then(|image| image.manifest.clone());
-            if manifest.is_none() && !asked.is_empty() {
+            let known = known.iter().find(|image| image.template == *template);
+            let mut answer =
+                known.and_then(|image| Some((image.manifest.clone()?, image.ending_support.clone())));
+            if answer.is_none() && !asked.is_empty() {
                 let asking = asked
                     .iter()
-                    .map(|at| Box::pin(async { Manifest::of_node(ssh, at, deadline).await.ok_or(()) }));
-                manifest = select_ok(asking).await.ok().map(|(first, _)| first);
+                    .map(|at| Box::pin(async { support::with_manifest(ssh, at, deadline).await.ok_or(()) }));
+                answer = select_ok(asking).await.ok().map(|(first, _)| first);
             }
-            NodeImage { template: template.clone(), nodes: nodes.iter().map(Node::name).collect(), manifest }
+            let (manifest, support) = answer.unzip();
+            let nodes = nodes.iter().map(Node::name).collect();
+            NodeImage { template: template.clone(), nodes, manifest, ending_support: support.flatten() }
         });
         join_all(images).await
     }
@@ -89,6 +107,7 @@ mod tests {
         let manifest = r#"{"mesostack": "", "image": "", "build": "", "built": "2026-01-01T12:00:00Z", "recipe": "", "source": "",
             "base_id": "", "base": "", "system": "", "programs": {}, "packages": {}}"#;
         let image = NodeImage {
+            ending_support: None,
             template: "1".into(),
             nodes: vec!["agent-1".to_owned()],
             manifest: Manifest::parse(manifest).ok(),

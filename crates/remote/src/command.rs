@@ -45,7 +45,7 @@ impl Command {
 
     /// Command line for sshd. It reads the script from the first line of its input. `timeout` limits it on
     /// the machine as well, because closing a connection does not end root's processes.
-    fn line(&self, user: &str, remaining: Duration) -> String {
+    pub(crate) fn line(&self, user: &str, remaining: Duration) -> String {
         let sudo = if self.as_root && user != "root" { "sudo -n " } else { "" };
         let seconds = (remaining + REMOTE_GRACE).as_secs() + 1;
         // The line has no line break, because the user's login shell can be csh.
@@ -54,7 +54,7 @@ impl Command {
     }
 
     /// Complete input: the script as one line, then its standard input.
-    fn input(&self) -> Vec<u8> {
+    pub(crate) fn input(&self) -> Vec<u8> {
         let mut input = base64(self.script.as_bytes()).into_bytes();
         input.push(b'\n');
         input.extend_from_slice(&self.stdin);
@@ -216,7 +216,11 @@ impl Session {
         })
     }
 
-    async fn execute(&self, line: &str, doing: &'static str) -> Result<(ChannelReadHalf, Writer), Error> {
+    pub(crate) async fn execute(
+        &self,
+        line: &str,
+        doing: &'static str,
+    ) -> Result<(ChannelReadHalf, Writer), Error> {
         let failed = |source| Error::from_russh(self.target(), doing, source);
         let channel = self.open_channel(doing).await?;
         let (reader, half) = channel.split();

@@ -52,6 +52,7 @@ mod released_names;
 mod session;
 mod stream;
 mod terminal;
+mod transfer;
 
 pub use command::{Command, ExitStatus, Output, OutputStream};
 pub use deliver::RemoteFile;

@@ -18,6 +18,7 @@ use uuid::Uuid;
 
 const PREFIX: &str = "mesostack-build-";
 const TEST_MACHINE_SUFFIX: &str = "-try";
+const EARLIER_MACHINE_SUFFIX: &str = "-old";
 const DIGITS: usize = 12;
 
 /// Id of a build: twelve random hexadecimal digits, unique among all builders.
@@ -39,7 +40,11 @@ impl BuildId {
     /// Parses the id from a resource's name. Returns `None` if the resource belongs to no build.
     pub fn from_name(name: &str) -> Option<Self> {
         let rest = name.strip_prefix(PREFIX)?;
-        rest.strip_suffix(TEST_MACHINE_SUFFIX).unwrap_or(rest).parse().ok()
+        rest.strip_suffix(TEST_MACHINE_SUFFIX)
+            .or(rest.strip_suffix(EARLIER_MACHINE_SUFFIX))
+            .unwrap_or(rest)
+            .parse()
+            .ok()
     }
 
     /// Name of the build's network, machine and unfinished template.
@@ -62,6 +67,11 @@ impl BuildId {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             outcome => outcome,
         }
+    }
+
+    /// Name of the machine from which the packages of an earlier image are copied.
+    pub fn earlier_machine_name(&self) -> String {
+        format!("{PREFIX}{}{EARLIER_MACHINE_SUFFIX}", self.0)
     }
 
     /// Name of the test machine.

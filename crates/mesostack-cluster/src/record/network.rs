@@ -85,7 +85,7 @@ impl<'a> Record<'a> {
     }
 
     /// Returns the id of the data disk that an agent's machine mounts.
-    pub(crate) fn data_disk(self, host_name: &str) -> Option<&'a str> {
+    pub fn data_disk(self, host_name: &str) -> Option<&'a str> {
         self.value(TagKind::DataDisk, host_name)
     }
 

@@ -179,6 +179,7 @@ fn digest(spec: &Spec) -> String {
         snapshots: _,
         proxy,
         installs_updates: _,
+        build_logins: _,
         // A change of these settings is a step of its own.
         prevents_destroy: _,
         agent_ranges: _,

@@ -1,6 +1,6 @@
 //! Access to build machines as a small trait, so that tests can run a build without any machine.
 
-use std::fmt::Debug;
+use std::{fmt::Debug, path::Path};
 
 use async_trait::async_trait;
 use mesostack_config::deadline_factor;
@@ -38,6 +38,16 @@ pub trait MachineAccess: Send + Sync + Debug {
 pub trait Shell: Send + Sync {
     /// Writes files as root.
     async fn deliver(&self, files: &[File], deadline: Instant) -> Result<(), Failure>;
+
+    /// Copies a large file into an existing folder of the machine, as root.
+    async fn upload(&self, _from: &Path, _to: &str, _deadline: Instant) -> Result<(), Failure> {
+        Err("this access to machines cannot upload a folder of packages".into())
+    }
+
+    /// Copies a large file from the machine, as root.
+    async fn download(&self, _from: &str, _to: &Path, _deadline: Instant) -> Result<(), Failure> {
+        Err("this access to machines cannot download a folder of packages".into())
+    }
 
     /// Runs a script as root. `on_line` is called with each line of its output.
     async fn run(
@@ -90,6 +100,14 @@ impl MachineAccess for Ssh {
 
 #[async_trait]
 impl Shell for Session {
+    async fn upload(&self, from: &Path, to: &str, deadline: Instant) -> Result<(), Failure> {
+        Ok(Session::upload(self, from, to, deadline).await?)
+    }
+
+    async fn download(&self, from: &str, to: &Path, deadline: Instant) -> Result<(), Failure> {
+        Ok(Session::download(self, from, to, deadline).await?)
+    }
+
     async fn deliver(&self, files: &[File], deadline: Instant) -> Result<(), Failure> {
         let files: Vec<RemoteFile> = files
             .iter()

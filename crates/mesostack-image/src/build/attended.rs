@@ -10,19 +10,21 @@ use mesostack_messages::{
     events::{Event, Work},
 };
 use remote::{HostKeyPair, Target};
+use secrecy::ExposeSecret as _;
 
 use super::{
     Build, Finished, MakeTemplate, UsedMachines,
     access::Shell,
-    machine::{self, NewMachine},
+    machine::{self, MachineKind, NewMachine},
     root_file_system,
     site::Site,
     template, user_data,
 };
 use crate::{
     error::{Error, Result},
+    kept::{self, KeptFiles},
     manifest::Manifest,
-    recipe::{BuildContext, MANIFEST, Step, WARNING},
+    recipe::{BuildContext, File, LOGINS, MANIFEST, Step, TAKE_KEPT_KIND, WARNING},
 };
 
 /// Offsets to the site's first public port: one for the build machine, one for the test machine.
@@ -30,22 +32,28 @@ const BUILD_PORT_OFFSET: u16 = 0;
 const TEST_PORT_OFFSET: u16 = 1;
 
 /// The running build machine.
-struct StartedMachine {
+pub(super) struct StartedMachine {
     machine: Id,
     /// The root disk.
     volume: Id,
-    shell: Box<dyn Shell>,
+    pub(super) shell: Box<dyn Shell>,
 }
 
 impl Build<'_> {
     pub(super) async fn attended(&self) -> Result<Finished> {
         let site = self.prepare_site().await?;
-        let StartedMachine { machine, volume, shell } = self.start_build_machine(&site).await?;
-        let manifest = self.run_recipe(&*shell).await?;
+        let StartedMachine { machine, volume, shell } =
+            self.start_first_machine(&site, MachineKind::Build, &self.inputs.base.id).await?;
+        let text = Box::pin(self.run_recipe(&site, &*shell)).await?;
+        let manifest = Manifest::parse(&text).map_err(|source| Error::Manifest { source })?;
+        let files: KeptFiles = serde_json::from_str(&text).map_err(|source| Error::Manifest { source })?;
+        let kept_tags = kept::tags(self.recipe.wanted(), Some(&files), &self.inputs.base.name);
+        let contents = manifest.contents_digest(&kept_tags);
         drop(shell);
         if self.make_template == MakeTemplate::IfChanged
             && let Some(template) =
-                template::with_same_contents(&self.run, &self.inputs.zone.id, &manifest).await?
+                template::with_same_contents(&self.run, &self.inputs.zone.id, &manifest.head.image, &contents)
+                    .await?
         {
             return Err(Error::Unchanged { template });
         }
@@ -53,22 +61,27 @@ impl Build<'_> {
         let template = self.make_template(&site, &volume).await?;
         let label = manifest.label();
         let test = Box::pin(self.test_template(&site, &template));
+        let tags = [template::contents_tag(&contents), kept_tags].concat();
         let UsedMachines { test_machine, build_machine } =
-            self.test_and_publish(test, &machine, &template, &label, Some(&manifest)).await?;
+            self.test_and_publish(test, &machine, &template, &label, tags).await?;
         Ok(Finished { template, label, manifest: Some(manifest), site, test_machine, build_machine })
     }
 
-    /// Starts the build machine and connects to the machine.
-    async fn start_build_machine(&self, site: &Site) -> Result<StartedMachine> {
+    /// Starts the site's first machine, and connects to that machine.
+    pub(super) async fn start_first_machine(
+        &self,
+        site: &Site,
+        kind: MachineKind,
+        template: &Id,
+    ) -> Result<StartedMachine> {
         let host_key = HostKeyPair::generate();
-        let name = self.options.build.name();
         let work = "start build machine";
         let run = &self.run;
         let user = &self.spec.image.user;
         let (machine, volume, target) = run
             .step(work, async {
                 let open = site.open_firewall(run, &self.spec.access.allow, work);
-                let order = self.deploy_stopped(site, &name, &self.inputs.base.id, &host_key);
+                let order = self.deploy_stopped(site, kind, template, &host_key);
                 let machine = if site.is_temporary {
                     let (opened, ordered) = tokio::join!(open, order);
                     opened?;
@@ -100,7 +113,7 @@ impl Build<'_> {
     async fn deploy_stopped(
         &self,
         site: &Site,
-        name: &str,
+        kind: MachineKind,
         template: &Id,
         host_key: &HostKeyPair,
     ) -> Result<Id> {
@@ -110,8 +123,10 @@ impl Build<'_> {
         let packed = user_data::attended(host_key, &key, user, self.options.lifetime)
             .map_err(|error| Error::invalid(error.to_string()))?;
         let description = site.purpose(&self.purpose).to_string();
+        let name = kind.name(&self.options.build);
         let order = NewMachine {
-            name,
+            kind,
+            build: &self.options.build,
             description: &description,
             template,
             user_data: &UserData::new(&*packed),
@@ -139,27 +154,50 @@ impl Build<'_> {
         .await
     }
 
-    async fn run_recipe(&self, shell: &dyn Shell) -> Result<Manifest> {
+    /// Runs all steps, and returns the text of the manifest. The kept packages arrive while the distribution's packages are installed.
+    async fn run_recipe(&self, site: &Site, shell: &dyn Shell) -> Result<String> {
         let run = &self.run;
         run.step("deliver files", async {
             self.check_root_file_system(shell).await?;
             let doing = "deliver the recipe's files";
             run.on_machine(doing, shell.deliver(self.recipe.files(), run.deadline)).await?;
+            if let Some(logins) = &self.logins {
+                let file = [File {
+                    path: LOGINS.to_owned(),
+                    mode: 0o600,
+                    contents: logins.expose_secret().as_bytes().into(),
+                }];
+                run.on_machine(doing, shell.deliver(&file, run.deadline)).await?;
+            }
             Ok(((), Some(counted(self.recipe.files().len(), "file"))))
         })
         .await?;
         let key = self.identity.public_openssh();
         let circumstances =
             BuildContext { head: self.head(), build_key: key.split(' ').nth(1).map(str::to_owned) };
+        let steps = self.recipe.steps(&circumstances);
+        let (first, rest) =
+            steps.split_at(steps.iter().take_while(|step| step.kind != TAKE_KEPT_KIND).count());
+        let (ran, earlier) =
+            tokio::join!(self.run_steps(shell, first), self.get_kept_packages(site, Some(shell)));
+        let earlier = ran.and(earlier)?;
+        let (manifest, destroyed) =
+            tokio::join!(self.run_steps(shell, rest), self.destroy_earlier_machine(earlier));
+        let manifest = manifest?.ok_or_else(|| Error::invalid("the recipe writes no manifest"))?;
+        destroyed.map(|()| manifest)
+    }
+
+    /// Runs steps in their order. Returns the text of the manifest if one of these steps writes it.
+    async fn run_steps(&self, shell: &dyn Shell, steps: &[Step]) -> Result<Option<String>> {
         let mut manifest = None;
-        for step in self.recipe.steps(&circumstances) {
-            let said = run.step(step.name, async { Ok((self.run_step(shell, &step).await?, None)) }).await?;
+        for step in steps {
+            let said =
+                self.run.step(step.name, async { Ok((self.run_step(shell, step).await?, None)) }).await?;
             if step.name == MANIFEST {
-                let text = said.lines().last().unwrap_or_default();
-                manifest = Some(Manifest::parse(text).map_err(|source| Error::Manifest { source })?);
+                manifest = Some(said.lines().last().unwrap_or_default().to_owned());
             }
         }
-        manifest.ok_or_else(|| Error::invalid("the recipe writes no manifest"))
+        Ok(manifest)
     }
 
     async fn check_root_file_system(&self, shell: &dyn Shell) -> Result<()> {
@@ -173,7 +211,7 @@ impl Build<'_> {
         Ok(())
     }
 
-    async fn run_step(&self, shell: &dyn Shell, step: &Step) -> Result<String> {
+    pub(super) async fn run_step(&self, shell: &dyn Shell, step: &Step) -> Result<String> {
         let run = &self.run;
         let work = Work::new(step.name);
         // The scripts name the addresses of packages that they cannot fetch.
@@ -214,7 +252,7 @@ impl Build<'_> {
         let user = &self.spec.image.user;
         let (machine, target) = run
             .step(work, async {
-                let machine = self.deploy_stopped(site, &name, template, &host_key).await?;
+                let machine = self.deploy_stopped(site, MachineKind::Test, template, &host_key).await?;
                 machine::forward_ssh(run, site, &machine, TEST_PORT_OFFSET, work).await?;
                 let started = machine::start(run, &machine).await?;
                 let target = machine::target(site, &started, TEST_PORT_OFFSET, user, &host_key.public)?;

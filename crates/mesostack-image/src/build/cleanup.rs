@@ -84,14 +84,19 @@ impl Build<'_> {
         };
         if keep {
             self.report_kept();
-            return;
+        } else {
+            self.remove_all().await;
         }
+    }
+
+    /// Searches for all resources of the build, and removes them. Returns a text about what is left.
+    pub(super) async fn remove_all(&self) -> Option<String> {
         let deadline = Instant::now() + lengthened(CLEANUP_TIMEOUT);
         let removal = leftover::remove(self.run.client, &self.options.build, deadline, |thing| {
             let line = format!("removing {thing}");
             self.run.listener.on_event(Event::Output { work: Work::new(STEP), line });
         });
-        self.as_step(removal).await;
+        self.as_step(removal).await
     }
 
     fn report_kept(&self) {

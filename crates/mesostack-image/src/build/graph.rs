@@ -5,8 +5,12 @@ use std::time::Duration;
 use mesostack_config::BuildAccess;
 use mesostack_messages::events::{Event, GraphStep, Work};
 
-use super::run::PHASE;
-use crate::recipe::Recipe;
+use super::{
+    export::COPY,
+    kept_packages::{GET_KEPT, GET_KEPT_KIND},
+    run::PHASE,
+};
+use crate::recipe::{Recipe, TAKE_KEPT_KIND};
 
 /// Name and kind of a step.
 type Step = (&'static str, &'static str);
@@ -41,6 +45,9 @@ pub(super) fn graph(access: BuildAccess, recipe: &Recipe) -> Event {
     graph.then(("prepare network", "prepare_network"));
     let test: &[Step] = match access {
         BuildAccess::None => {
+            if recipe.wanted().can_be_supplied() {
+                graph.then((GET_KEPT, GET_KEPT_KIND));
+            }
             graph.then(("let the machine build itself", "let_the_machine_build_itself"));
             &[TEST_TEMPLATE]
         }
@@ -48,8 +55,14 @@ pub(super) fn graph(access: BuildAccess, recipe: &Recipe) -> Event {
             graph.then(("start build machine", "start_build_machine"));
             graph.then(("reach build machine", "reach_build_machine"));
             graph.then(("deliver files", "deliver_files"));
-            for step in recipe.step_names_and_kinds() {
-                graph.then(step);
+            let delivered = graph.last();
+            for (name, kind) in recipe.step_names_and_kinds() {
+                let mut after = graph.last();
+                if kind == TAKE_KEPT_KIND && recipe.wanted().can_be_supplied() {
+                    graph.add((GET_KEPT, GET_KEPT_KIND), delivered.clone());
+                    after.extend(graph.last());
+                }
+                graph.add((name, kind), after);
             }
             graph.then(("stop build machine", "stop_build_machine"));
             &[
@@ -68,6 +81,17 @@ pub(super) fn graph(access: BuildAccess, recipe: &Recipe) -> Event {
     graph.add(("destroy build machine", "destroy_build_machine"), template);
     let both = [tested, graph.last()].concat();
     graph.add(("publish", "publish"), both);
+    graph.then(("clean up", "clean_up"));
+    Event::Graph { concurrency_groups: [].into(), steps: graph.0 }
+}
+
+/// Graph of the copy of an image's packages to a folder.
+pub(super) fn of_export() -> Event {
+    let mut graph = Graph::default();
+    graph.then(("prepare network", "prepare_network"));
+    graph.then(("start build machine", "start_build_machine"));
+    graph.then(("reach build machine", "reach_build_machine"));
+    graph.then((COPY, "copy_packages"));
     graph.then(("clean up", "clean_up"));
     Event::Graph { concurrency_groups: [].into(), steps: graph.0 }
 }

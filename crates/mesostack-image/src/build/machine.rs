@@ -1,4 +1,6 @@
-//! The two machines of a build: the build machine, and the test machine made from the new template.
+//! The machines of a build.
+
+use std::net::Ipv4Addr;
 
 use cloudstack::{
     Id, JobLength, Started, UserData,
@@ -8,16 +10,38 @@ use cloudstack::{
 };
 use remote::{HostKey, Target};
 
-use super::{run::Run, site::Site};
+use super::{BuildId, run::Run, site::Site};
 use crate::{
     error::{Error, Result},
     lookup::BuildInputs,
 };
 
+/// The task of a machine. Its number is the index of its address in an existing network.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum MachineKind {
+    /// The machine that runs the recipe.
+    Build,
+    /// The machine from the new template.
+    Test,
+    /// The machine from the image that keeps the packages.
+    Earlier,
+}
+
+impl MachineKind {
+    pub(super) fn name(self, build: &BuildId) -> String {
+        match self {
+            Self::Build => build.name(),
+            Self::Test => build.test_machine_name(),
+            Self::Earlier => build.earlier_machine_name(),
+        }
+    }
+}
+
 /// Parameters of a machine to create.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct NewMachine<'a> {
-    pub(super) name: &'a str,
+    pub(super) kind: MachineKind,
+    pub(super) build: &'a BuildId,
     pub(super) description: &'a str,
     pub(super) template: &'a Id,
     pub(super) user_data: &'a UserData,
@@ -32,30 +56,31 @@ pub(super) async fn deploy(
     site: &Site,
     order: NewMachine<'_>,
 ) -> Result<(Id, Started)> {
-    let doing = format!("make the machine {}", order.name);
+    let name = order.kind.name(order.build);
+    let doing = format!("make the machine {name}");
     let mut command = DeployVirtualMachine::new(&inputs.zone.id, &inputs.offering.id)
         .template_id(order.template)
-        .name(order.name)
+        .name(&name)
         .display_name(order.description)
         .network_ids([&site.network])
         .user_data(order.user_data.clone())
         .details(inputs.size.details())
         .start_vm(order.start);
-    command.ip_address = site.addresses.get(usize::from(*order.template != inputs.base.id)).copied();
-    // The test machine's template has the size already.
+    command.ip_address = site.addresses.get(order.kind as usize).copied();
+    // The templates of the other machines have the size already.
     command.root_disk_size =
-        (inputs.disk.is_requested && *order.template == inputs.base.id).then_some(inputs.disk.gib);
+        (inputs.disk.is_requested && order.kind == MachineKind::Build).then_some(inputs.disk.gib);
     let started =
         run.start_job(&doing, &command).await.map_err(|error| naming_address(error, command.ip_address))?;
     let id = started
         .id
         .clone()
-        .ok_or_else(|| Error::invalid(format!("the cloud returned no id for the machine {}", order.name)))?;
+        .ok_or_else(|| Error::invalid(format!("the cloud returned no id for the machine {name}")))?;
     Ok((id, started))
 }
 
 /// Adds the likely cause to the refusal of a machine with a chosen address. CloudStack does not tell users that an address is in use.
-fn naming_address(error: Error, address: Option<std::net::Ipv4Addr>) -> Error {
+fn naming_address(error: Error, address: Option<Ipv4Addr>) -> Error {
     match (error, address) {
         (Error::Cloud { doing, source }, Some(address)) if source.code() == Some(530) => {
             let advice = "a redundant router may have that address; the next build chooses another";
@@ -102,14 +127,13 @@ pub(super) fn target(
 ) -> Result<Target> {
     let (host, port) = match &site.public_ports {
         Some(entrance) => (entrance.address.to_string(), entrance.first_port + offset),
-        None => {
-            let address = machine
-                .nic
-                .iter()
-                .find_map(|nic| nic.ip_address)
-                .ok_or_else(|| Error::invalid(format!("the machine {} has no address", machine.name)))?;
-            (address.to_string(), 22)
-        }
+        None => (address(machine)?.to_string(), 22),
     };
     Ok(Target { host, port, user: user.to_owned(), host_key: host_key.clone() })
+}
+
+/// Returns the machine's address in its network.
+pub(super) fn address(machine: &VirtualMachine) -> Result<Ipv4Addr> {
+    let address = machine.nic.iter().find_map(|nic| nic.ip_address);
+    address.ok_or_else(|| Error::invalid(format!("the machine {} has no address", machine.name)))
 }

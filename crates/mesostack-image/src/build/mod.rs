@@ -4,7 +4,7 @@
 //! The order keeps waiting times short. All rules are created while the network is still `Allocated`.
 //! Independent steps run concurrently: the root disk is looked up while the machine boots, and the build
 //! machine is destroyed and the tags are written while the test machine boots. With its own network and a
-//! port forwarding rule, a build takes 23 calls, not counting job polls.
+//! port forwarding rule, a first build takes 23 calls, not counting job polls.
 //!
 //! No state is kept on disk. The names of all created resources contain the build's id, so that any failure
 //! is cleaned up by searching for that name (see [`crate::leftover`]).
@@ -12,7 +12,9 @@
 mod access;
 mod attended;
 mod cleanup;
+mod export;
 mod graph;
+mod kept_packages;
 mod machine;
 mod options;
 mod power_off;
@@ -34,12 +36,14 @@ use std::{
 
 pub use access::{Failure, MachineAccess, OnLine, ScriptOutcome, Shell, Ssh};
 use cloudstack::{Client, Id};
+pub use export::Exported;
 pub use graph::typical_duration;
 pub use mesostack_cluster::builds::{BuildId, InvalidBuildId, Purpose};
 use mesostack_config::{BuildAccess, Spec};
 use mesostack_messages::events::{Event, Listener};
 pub use options::{AskOperator, OnError, Options};
 use remote::{Identity, Target};
+use secrecy::SecretString;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 pub(super) use unattended::check_user_data;
@@ -51,6 +55,7 @@ use self::{
 };
 use super::{
     error::{Error, Result},
+    kept::Supply,
     leftover::{self, Deletion},
     limits,
     lookup::{BuildInputs, look_up},
@@ -105,6 +110,9 @@ struct Build<'a> {
     recipe: &'a Recipe,
     options: &'a Options,
     inputs: BuildInputs,
+    supply: Supply,
+    /// The logins for the pull of Marathon's container image.
+    logins: Option<SecretString>,
     make_template: MakeTemplate,
     purpose: Purpose,
     identity: Identity,
@@ -162,40 +170,16 @@ impl Builder {
         make_template: MakeTemplate,
     ) -> Result<Built> {
         let began = Instant::now();
-        let run = Run {
-            client: &self.client,
-            listener: &self.listener,
-            stop: &self.stop,
-            deadline: began + options.lifetime,
-            limit: options.lifetime,
-        };
+        let run = self.begin(options);
         validate::recipe(spec, recipe)?;
-        let graph = graph::graph(spec.image.access, recipe);
-        let steps = if let Event::Graph { steps, .. } = &graph { steps.len() } else { 0 };
-        self.listener.on_event(graph);
-        self.listener.on_event(Event::PhaseStarted { phase: PHASE.to_owned(), steps });
-        if let Some(message) = recipe.warning() {
-            self.listener.on_event(Event::Warning { message });
-        }
+        self.announce(graph::graph(spec.image.access, recipe));
         // The large parts are on the heap: without optimisation, each caller has several copies of this future on its stack.
         let looking_up = Box::pin(async {
-            let inputs = self.checked_inputs(&run, spec).await?;
-            let detail = format!("base {}", inputs.base.name);
-            Ok((inputs, Some(detail)))
+            let build = self.checked_build(run, spec, recipe, options).await?;
+            let detail = format!("base {}", build.inputs.base.name);
+            Ok((build, Some(detail)))
         });
-        let inputs = run.step("look up", looking_up).await?;
-        let build = Build {
-            run,
-            access: &*self.access,
-            spec,
-            recipe,
-            options,
-            inputs,
-            make_template,
-            purpose: Purpose { holder: options.holder.clone(), lifetime: options.lifetime, opened: None },
-            identity: Identity::generate(),
-            reachable: OnceLock::new(),
-        };
+        let build = Build { make_template, ..run.step("look up", looking_up).await? };
         match Box::pin(build.build_image()).await {
             Ok(finished) => {
                 let left = Box::pin(build.clean_up(&finished)).await;
@@ -211,22 +195,73 @@ impl Builder {
         }
     }
 
-    /// Looks up the names in the file, and checks the zone, the package source and the account's limits.
-    async fn checked_inputs(&self, run: &Run<'_>, spec: &Spec) -> Result<BuildInputs> {
+    fn begin(&self, options: &Options) -> Run<'_> {
+        Run {
+            client: &self.client,
+            listener: &self.listener,
+            stop: &self.stop,
+            deadline: Instant::now() + options.lifetime,
+            limit: options.lifetime,
+        }
+    }
+
+    fn announce(&self, graph: Event) {
+        let steps = if let Event::Graph { steps, .. } = &graph { steps.len() } else { 0 };
+        self.listener.on_event(graph);
+        self.listener.on_event(Event::PhaseStarted { phase: PHASE.to_owned(), steps });
+    }
+
+    fn build_of<'a>(
+        &'a self,
+        run: Run<'a>,
+        spec: &'a Spec,
+        recipe: &'a Recipe,
+        options: &'a Options,
+        inputs: BuildInputs,
+    ) -> Build<'a> {
+        Build {
+            run,
+            access: &*self.access,
+            spec,
+            recipe,
+            options,
+            inputs,
+            supply: Supply::default(),
+            logins: None,
+            make_template: MakeTemplate::Always,
+            purpose: Purpose { holder: options.holder.clone(), lifetime: options.lifetime, opened: None },
+            identity: Identity::generate(),
+            reachable: OnceLock::new(),
+        }
+    }
+
+    /// Looks up the names in the file, and checks the zone, the needed sources of packages and the account's limits.
+    async fn checked_build<'a>(
+        &'a self,
+        run: Run<'a>,
+        spec: &'a Spec,
+        recipe: &'a Recipe,
+        options: &'a Options,
+    ) -> Result<Build<'a>> {
         let inputs =
             run.until_stopped("look up the names in the file", look_up(&self.client, spec)).await??;
+        let supply = recipe.supply(&inputs.keeping, inputs.new_image(spec))?;
+        let logins = validate::needed_logins(spec, &supply)?;
+        if let Some(message) = recipe.warning().filter(|_| supply.downloads_marathon()) {
+            self.listener.on_event(Event::Warning { message });
+        }
         if self.access.needs_real_machines() {
             if let Some(obstacle) = inputs.simulation_obstacle() {
                 return Err(Error::Obstacles { obstacles: vec![obstacle] });
             }
-            let check = package_source::check(&spec.image.packages, &inputs.base.name);
+            let check = package_source::check_missing(&spec.image.packages, &inputs.base.name, &supply);
             let findings = run.until_stopped("check the package source", check).await?.accept()?;
             for message in findings.remarks {
                 self.listener.on_event(Event::Warning { message });
             }
         }
-        run.until_stopped("read the limits", limits::check(&self.client, spec, &inputs)).await??;
-        Ok(inputs)
+        run.until_stopped("read the limits", limits::check(&self.client, spec, &inputs, &supply)).await??;
+        Ok(Build { supply, logins, ..self.build_of(run, spec, recipe, options, inputs) })
     }
 }
 
@@ -298,12 +333,12 @@ impl Build<'_> {
         build_machine: &Id,
         template: &Id,
         label: &Label,
-        manifest: Option<&Manifest>,
+        further_tags: Vec<(String, String)>,
     ) -> Result<UsedMachines> {
         let (tested, destroyed, labelled) = tokio::join!(
             test,
             self.destroy_build_machine(build_machine),
-            template::label(&self.run, template, label, manifest)
+            template::label(&self.run, template, label, further_tags)
         );
         let test_machine = tested?;
         labelled?;

@@ -19,23 +19,27 @@ use super::{
 use crate::{
     error::{Error, Result},
     lookup::BuildInputs,
-    manifest::{Label, Manifest},
+    manifest::Label,
 };
 
 /// Interval for polling a template that is not ready when its job has finished.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Name of the tag with [`Manifest::contents_digest`].
+/// Name of the tag with `Manifest::contents_digest`.
 const CONTENTS: &str = "contents";
 
-/// Returns the id of the zone's newest image with the manifest's name, if that image has the same contents.
-pub(super) async fn with_same_contents(run: &Run<'_>, zone: &Id, manifest: &Manifest) -> Result<Option<Id>> {
+/// Returns the id of the zone's newest image with this name, if that image has the same contents.
+pub(super) async fn with_same_contents(
+    run: &Run<'_>,
+    zone: &Id,
+    image: &str,
+    contents: &str,
+) -> Result<Option<Id>> {
     let templates =
         run.list("find the newest image", &ListTemplates::new(TemplateFilter::OwnOnly)).await?.into_iter();
-    let named = templates
-        .filter(|one| one.is_ready && one.zone_id == *zone && is_same_name(&one.name, &manifest.head.image));
-    let is_same =
-        |one: &Template| label_fields(one).get(CONTENTS) == Some(&manifest.contents_digest().as_str());
+    let named =
+        templates.filter(|one| one.is_ready && one.zone_id == *zone && is_same_name(&one.name, image));
+    let is_same = |one: &Template| label_fields(one).get(CONTENTS) == Some(&contents);
     Ok(named.max_by_key(|one| one.created).filter(is_same).map(|one| one.id))
 }
 
@@ -77,16 +81,18 @@ pub(super) async fn make(
     Ok(template)
 }
 
-/// Writes the label as tags of the template.
+pub(super) fn contents_tag(digest: &str) -> Vec<(String, String)> {
+    label_tags([(CONTENTS.to_owned(), digest)].into_iter())
+}
+
+/// Writes the label and further tags of the template.
 pub(super) async fn label(
     run: &Run<'_>,
     template: &Id,
     label: &Label,
-    manifest: Option<&Manifest>,
+    further: Vec<(String, String)>,
 ) -> Result<()> {
-    let digest = manifest.map(Manifest::contents_digest);
-    let contents = label_tags(digest.iter().map(|digest| (CONTENTS.to_owned(), digest.as_str())));
-    let command = tag_command(template, [label.tags(), contents].concat());
+    let command = tag_command(template, [label.tags(), further].concat());
     run.run_job("write the template's tags", &command, JobLength::Short).await?;
     Ok(())
 }

@@ -18,6 +18,7 @@ use tokio::{
 };
 
 mod existing_network;
+mod kept_packages;
 mod limits;
 mod stops;
 mod tiers;

@@ -12,7 +12,8 @@ use jiff::Timestamp;
 
 use super::{
     Build, Finished, UsedMachines,
-    machine::{self, NewMachine},
+    kept_packages::CopyKeys,
+    machine::{self, MachineKind, NewMachine},
     power_off,
     site::Site,
     template,
@@ -20,32 +21,10 @@ use super::{
 };
 use crate::{
     error::{Error, Result},
+    kept,
     manifest::{Head, Label},
-    recipe::{BuildContext, Recipe},
+    recipe::{BuildContext, Recipe, Step, TAKE_KEPT_KIND},
 };
-
-/// The two machines of a build.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum MachineKind {
-    Build,
-    Test,
-}
-
-impl MachineKind {
-    fn step_name(self) -> &'static str {
-        match self {
-            Self::Build => "let the machine build itself",
-            Self::Test => "try the template",
-        }
-    }
-
-    fn waits_for(self) -> &'static str {
-        match self {
-            Self::Build => "the machine to run the recipe and power off",
-            Self::Test => "a machine from the template to check itself and power off",
-        }
-    }
-}
 
 /// Checks whether a recipe fits into the user-data of a machine that builds itself.
 pub(crate) fn check_user_data(image: &str, recipe: &Recipe) -> Result<(), TooLong> {
@@ -63,15 +42,25 @@ pub(crate) fn check_user_data(image: &str, recipe: &Recipe) -> Result<(), TooLon
         added: recipe.added().clone(),
         tasks: recipe.tasks(),
     };
-    let steps = recipe.steps(&BuildContext { head, build_key: None });
+    let copy = CopyKeys::generate().copy_step(&unknown(), &unknown(), &unknown(), recipe.digest());
+    let steps = steps(recipe, head, Some(copy));
     user_data::unattended(recipe.files(), &steps, &unknown(), Duration::from_secs(3600)).map(drop)
+}
+
+/// Lists the recipe's steps, with the step that copies the packages of an earlier image.
+fn steps(recipe: &Recipe, head: Head, copy: Option<Step>) -> Vec<Step> {
+    let mut steps = recipe.steps(&BuildContext { head, build_key: None });
+    let at = steps.iter().take_while(|step| step.kind != TAKE_KEPT_KIND).count();
+    steps.splice(at..at, copy);
+    steps
 }
 
 impl Build<'_> {
     pub(super) async fn unattended(&self) -> Result<Finished> {
         let too_long = |error: TooLong| Error::invalid(error.to_string());
-        let circumstances = BuildContext { head: self.head(), build_key: None };
-        let steps = self.recipe.steps(&circumstances);
+        let site = self.prepare_site().await?;
+        let earlier = self.get_kept_packages(&site, None).await?;
+        let steps = steps(self.recipe, self.head(), earlier.as_ref().map(|machine| machine.copy.clone()));
         let work =
             user_data::unattended(self.recipe.files(), &steps, &self.spec.image.user, self.options.lifetime)
                 .map_err(too_long)?;
@@ -81,14 +70,16 @@ impl Build<'_> {
         let work = UserData::new(&*work);
         let check = UserData::new(&*check);
 
-        let site = self.prepare_site().await?;
         let machine = self.run_machine(&site, MachineKind::Build, &self.inputs.base.id, &work).await?;
         let volume = template::root_volume(&self.run, &machine).await?;
-        let template = self.make_template(&site, &volume).await?;
+        let (template, destroyed) =
+            tokio::join!(self.make_template(&site, &volume), self.destroy_earlier_machine(earlier));
+        let template = destroyed.and(template)?;
+        let tags = kept::tags(self.recipe.wanted(), None, &self.inputs.base.name);
         let label = Label::from_head(self.head());
         let test = Box::pin(self.run_machine(&site, MachineKind::Test, &template, &check));
         let UsedMachines { test_machine, build_machine } =
-            self.test_and_publish(test, &machine, &template, &label, None).await?;
+            self.test_and_publish(test, &machine, &template, &label, tags).await?;
         Ok(Finished { template, label, manifest: None, site, test_machine, build_machine })
     }
 
@@ -102,16 +93,16 @@ impl Build<'_> {
     ) -> Result<Id> {
         let run = &self.run;
         let build = &self.options.build;
-        let name = match kind {
-            MachineKind::Build => build.name(),
-            MachineKind::Test => build.test_machine_name(),
+        let name = kind.name(build);
+        let (work, waits_for) = if kind == MachineKind::Build {
+            ("let the machine build itself", "the machine to run the recipe and power off")
+        } else {
+            ("try the template", "a machine from the template to check itself and power off")
         };
-        let work = kind.step_name();
-        let waits_for = kind.waits_for();
         run.step(work, async {
             let description = site.purpose(&self.purpose).to_string();
             let order =
-                NewMachine { name: &name, description: &description, template, user_data, start: true };
+                NewMachine { kind, build, description: &description, template, user_data, start: true };
             let (machine, started) = machine::deploy(run, &self.inputs, site, order).await?;
             let _: VirtualMachine =
                 run.wait_for_job(&format!("start the machine {name}"), &started, JobLength::Long).await?;

@@ -79,7 +79,7 @@ pub(super) fn unattended(
     let mut write_files: Vec<Value> =
         files.iter().map(|file| write_file(&file.path, file.mode, &file.contents)).collect();
     write_files.extend(steps.iter().enumerate().map(|(at, step)| {
-        write_file(&format!("{BUILD_DIRECTORY}/steps/{at:02}.sh"), 0o600, step.script.as_bytes())
+        write_file(&format!("{BUILD_DIRECTORY}/steps/{at:02}.sh"), 0o600, step.shortened().as_bytes())
     }));
     // The script runs in its own unit, after cloud-init has finished: the recipe waits for cloud-init, and
     // sealing removes the files that it would still write.

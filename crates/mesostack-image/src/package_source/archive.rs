@@ -10,15 +10,15 @@ use super::{
     openpgp::{self, KeyId},
     web::{Cause, Failure, SIZE_LIMIT, Web},
 };
-use crate::Release;
+use crate::{Error, Release};
 
 /// The part of the archive for one base.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Suite {
-    pub(super) base: &'static str,
+pub(crate) struct Suite {
+    pub(crate) base: &'static str,
     pub(super) release: Release,
-    pub(super) folder: &'static str,
-    pub(super) name: &'static str,
+    pub(crate) folder: &'static str,
+    pub(crate) name: &'static str,
 }
 
 /// The suites that `recipe/scripts/clusterd_source.sh` chooses from.
@@ -55,6 +55,14 @@ pub(super) struct Package {
 }
 
 impl Suite {
+    /// Finds the suite of the release in a template's name.
+    pub(crate) fn of_base(base: &str) -> Result<Self, Error> {
+        SUITES.into_iter().find(|suite| Release::of(base) == Some(suite.release)).ok_or_else(|| {
+            let bases = SUITES.map(|suite| format!("{:?}", suite.base)).join(", ");
+            Error::Download { reason: format!("the name {base:?} tells no release for which ClusterD has packages. Give --base with one of {bases}") }
+        })
+    }
+
     /// Downloads the release and its lists of packages.
     pub(super) async fn read(self, web: Web, archive: &Archive) -> Result<Offer, Failure> {
         let root = format!("{}/{}", archive.base_url, self.folder);
@@ -83,7 +91,7 @@ impl Suite {
             has_list = true;
             let text =
                 unpack(file).ok_or_else(|| Failure::other(&url, "the list is damaged or too large"))?;
-            for package in self::packages(&text, &root) {
+            for package in self::packages(&text, &root, &archive.version) {
                 let is_gone = package.version.starts_with(&archive.version)
                     && web.head(&package.url, &[]).await.is_err_and(|it| it.cause == Cause::Missing);
                 if !is_gone {
@@ -119,13 +127,20 @@ fn unpack(file: Vec<u8>) -> Option<String> {
     (text.len() <= SIZE_LIMIT).then(|| String::from_utf8_lossy(&text).into_owned())
 }
 
-fn packages(list: &str, root: &str) -> Vec<Package> {
+/// Lists ClusterD's packages that have the `wanted` version, or that a message may advise.
+fn packages(list: &str, root: &str, wanted: &str) -> Vec<Package> {
     // The texts get into messages, and into lines for the file.
     let is_plain = |text: &&str| text.chars().all(|c| c.is_ascii_alphanumeric() || "+-.:~_/%".contains(c));
     let entries = list.split("\n\n").filter(|entry| field(entry, "Package") == Some("aventer-mesos"));
     let package = |entry| {
         let version = field(entry, "Version").filter(is_plain)?;
         let file = field(entry, "Filename").filter(is_plain)?;
+        // Such a package has its own /usr/bin/protoc too, so dpkg refuses to install it.
+        if field(entry, "Depends").is_some_and(|names| names.contains("protobuf-compiler"))
+            && !version.starts_with(wanted)
+        {
+            return None;
+        }
         Some(Package { version: version.to_owned(), url: format!("{root}/{file}") })
     };
     entries.filter_map(package).collect()

@@ -19,13 +19,17 @@ use jiff::Timestamp;
 use mesostack_cluster::Obstacle;
 use mesostack_config::{PackageSource, Packages, decode_text};
 
+pub(crate) use self::archive::Suite;
 use self::{
-    archive::{SUITES, Suite},
+    archive::SUITES,
     judge::{SuiteReply, Wanted},
     obstacle::{Alternative, Part, SourceObstacle},
     web::{Cause, Failure, Web},
 };
-use super::error::{Error, Result};
+use super::{
+    error::{Error, Result},
+    kept::Supply,
+};
 
 /// Result of a check of the package source.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -76,14 +80,46 @@ impl Findings {
 /// Checks the source of `packages` for the base template with this name, within 8 s unless the key has expired. Only ClusterD is checked.
 pub async fn check(packages: &Packages, base: &str) -> Findings {
     let Packages::ClusterD { marathon, archive } = packages else { return Findings::default() };
+    if packages.folder().is_some() {
+        return Findings::default();
+    }
     let wanted = Wanted { archive, marathon, base, now: Timestamp::now() };
     check_at(Web::new(), wanted, &container_registry::manifest_url(marathon)).await
 }
 
+/// Checks only the sources whose files no image supplies.
+pub(crate) async fn check_missing(packages: &Packages, base: &str, supply: &Supply) -> Findings {
+    let Packages::ClusterD { marathon, archive } = packages else { return Findings::default() };
+    let mut findings = match (supply.downloads_mesos(), supply.downloads_marathon()) {
+        (true, true) => check(packages, base).await,
+        (true, false) => {
+            check_mesos(Web::new(), Wanted { archive, marathon, base, now: Timestamp::now() }).await
+        }
+        (false, true) => check_marathon(Web::new(), &container_registry::manifest_url(marathon)).await,
+        (false, false) => Findings::default(),
+    };
+    if supply.is_for_new_release {
+        let cause = format!(
+            "the kept package of Mesos is for another release than {base}, so the build needs ClusterD's archive"
+        );
+        match findings.problems.first_mut() {
+            Some(problem) => problem.message = format!("{cause}. But {}", problem.message),
+            None => findings.remarks.push(cause),
+        }
+    }
+    findings
+}
+
 async fn check_at(web: Web, wanted: Wanted<'_>, manifest: &str) -> Findings {
-    let (mut findings, image) =
-        tokio::join!(check_mesos(web, wanted), container_registry::find_manifest(web, manifest));
-    if let Err(failure) = image {
+    let (mut findings, of_image) = tokio::join!(check_mesos(web, wanted), check_marathon(web, manifest));
+    findings.problems.extend(of_image.problems);
+    findings.remarks.extend(of_image.remarks);
+    findings
+}
+
+async fn check_marathon(web: Web, manifest: &str) -> Findings {
+    let mut findings = Findings::default();
+    if let Err(failure) = container_registry::find_manifest(web, manifest).await {
         findings.note(Part::MarathonImage, failure, Alternative::CopyOfMarathon);
     }
     findings

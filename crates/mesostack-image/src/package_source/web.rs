@@ -119,6 +119,11 @@ async fn follow(url: &str, method: Method, headers: &[(&str, &str)]) -> Result<V
             status if may_be_proxy => {
                 return Err(Cause::Other(format!("the server or the proxy answers with status {status}")));
             }
+            429 => {
+                return Err(Cause::Other(
+                    "the server's limit of requests or pulls is reached (status 429)".to_owned(),
+                ));
+            }
             404 | 410 => return Err(Cause::Missing),
             status => return Err(Cause::Other(format!("the server answers with status {status}"))),
         }

@@ -20,6 +20,7 @@ use crate::error::{Error, Result};
 const LARGEST_FILE: u64 = 100 << 20;
 /// Files below this folder are certificates of authorities, which a program has to collect.
 const CERTIFICATES: &str = "/usr/local/share/ca-certificates/";
+pub(super) const OWN_SCRIPTS_KIND: &str = "run_own_scripts";
 
 /// The additions of an image, with their files read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -156,7 +157,7 @@ impl Additions {
         }
         if !self.scripts.is_empty() {
             let script = script(&[], &[include_str!("scripts/own_script.sh"), &self.run_scripts()]);
-            steps.push(Step { name: "run your scripts", kind: "run_own_scripts", script });
+            steps.push(Step { name: "run your scripts", kind: OWN_SCRIPTS_KIND, script });
         }
         steps
     }

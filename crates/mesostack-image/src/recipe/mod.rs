@@ -10,6 +10,8 @@
 
 mod additions;
 mod digest;
+mod download;
+mod package_steps;
 mod packages;
 mod sources;
 
@@ -17,31 +19,26 @@ use std::{collections::BTreeMap, path::Path, sync::Arc};
 
 pub use additions::Additions;
 use digest::digest;
+pub(crate) use download::Download;
+pub use download::Platform;
 use mesostack_config as config;
 pub use mesostack_config::CLUSTERD_KEY_FINGERPRINT;
 use mesostack_config::{ContainerImage, Proxy, Spec, TaskFeatures};
 pub use mesostack_node::quote;
 use mesostack_node::{self as node, Script};
+use package_steps::package_steps;
+pub(crate) use package_steps::{INSTEAD_OF_KEPT, LOGINS, TAKE_KEPT_KIND};
 use packages::Source;
 pub use packages::{ResolvedPackages, STANDIN_VARIABLE};
-use secrecy::ExposeSecret as _;
+use secrecy::{ExposeSecret as _, SecretString};
 pub(crate) use sources::{EXPIRED_KEY, marathon_key};
-use sources::{
-    add_sources, added_lists, base_packages, cluster_packages, download_clusterd, install, uploaded,
-};
+use sources::{base_packages, install, uploaded};
 
 use super::manifest::Head;
-use crate::error::Result;
-
-/// Advice for a build that cannot use ClusterD's archive, its key or its package.
-const INSTEAD_OF_CLUSTERD: &str = "Name ClusterD's package with a checksum that you trust, which needs no key \
-    (image.packages = { clusterd = { package = { url = \"https://….deb\", sha256 = \"…\" } } }), a mirror of the archive \
-    (image.packages = { clusterd = { mirror = \"https://…\", key = \"…\", fingerprint = \"…\" } }) or packages of your own \
-    (image.packages = { debs = [ … ] })";
-
-/// Advice for a build that cannot pull Marathon's container image.
-const INSTEAD_OF_MARATHON: &str = "Name a copy of the image in another registry (image.packages = { clusterd = { marathon = \
-    \"registry.example.org/marathon@sha256:…\" } }) or packages of your own (image.packages = { debs = [ … ] })";
+use crate::{
+    error::{Error, Result},
+    kept::{IN_IMAGE, KeepingImage, NewImage, Supply, Wanted},
+};
 
 /// Directory for the build's files on the machine. Sealing removes it. The scripts call it `$workshop`.
 const BUILD_DIRECTORY: &str = "/var/lib/mesostack-build";
@@ -68,6 +65,18 @@ pub struct Step {
     pub kind: &'static str,
     /// Complete script.
     pub script: String,
+}
+
+impl Step {
+    /// Returns the script without comments and indentation, for user-data. The first lines of the files that it writes stay.
+    pub(crate) fn shortened(&self) -> String {
+        // The user's variables can have any lines.
+        if self.kind == additions::OWN_SCRIPTS_KIND {
+            return self.script.clone();
+        }
+        let is_comment = |line: &str| line.starts_with("# ") && !line.starts_with("# Written by mesostack");
+        self.script.lines().map(str::trim_start).filter(|line| !is_comment(line)).flat_map(|line| [line, "\n"]).collect()
+    }
 }
 
 impl std::fmt::Debug for Step {
@@ -102,6 +111,9 @@ pub struct Recipe {
     features: TaskFeatures,
     /// The digest does not include the proxy, and neither does the image.
     proxy: Option<Proxy>,
+    wanted: Wanted,
+    /// False if the packages are downloaded although an image keeps them.
+    takes_kept: bool,
 }
 
 impl From<&node::File> for File {
@@ -188,8 +200,12 @@ impl Recipe {
         files.extend_from_slice(additions.uploads());
         let steps = steps(material, ours, &our_units, additions, features);
         let digest = digest_of(&steps, &files);
-        let local_files = material.local_files().next().is_some() || additions.has_local_packages;
-        let unpinned = marathon_image(material).filter(|image| !image.is_pinned()).cloned();
+        let wanted = material.wanted();
+        let is_from_folder = wanted.folder_name().is_some();
+        let local_files =
+            is_from_folder || material.local_files().next().is_some() || additions.has_local_packages;
+        let unpinned =
+            marathon_image(material).filter(|image| !image.is_pinned() && !is_from_folder).cloned();
         let marathon_image = marathon_name(material);
         let label = material.label;
         let added = additions.digests.clone();
@@ -205,7 +221,24 @@ impl Recipe {
             added,
             features,
             proxy: None,
+            wanted,
+            takes_kept: true,
         }
+    }
+
+    /// Returns the recipe for a build that takes Mesos and Marathon from their sources, although an image may keep them.
+    #[must_use]
+    pub fn downloading(self) -> Self {
+        Self { takes_kept: false, ..self }
+    }
+
+    pub(crate) fn wanted(&self) -> &Wanted {
+        &self.wanted
+    }
+
+    /// Chooses the places from which a build gets its packages.
+    pub(crate) fn supply(&self, images: &[KeepingImage], new: NewImage<'_>) -> Result<Supply> {
+        self.wanted.supply_of_build(if self.takes_kept { images } else { &[] }, new)
     }
 
     /// Files to copy before the first step.
@@ -232,8 +265,8 @@ impl Recipe {
     pub fn warning(&self) -> Option<String> {
         let image = self.unpinned.as_ref()?;
         Some(format!(
-            "Marathon's container image {image} has a tag but no digest, so another image can replace it. The manifest \
-             contains the digest that was used; image.packages = {{ clusterd = {{ marathon = \"…@sha256:…\" }} }} pins it"
+            "Marathon's container image {image} has a tag but no digest, so a pull gets whatever the tag then names. \
+             The image keeps what was pulled; image.packages = {{ clusterd = {{ marathon = \"…@sha256:…\" }} }} pins it"
         ))
     }
 
@@ -268,7 +301,7 @@ impl Recipe {
             name: MANIFEST,
             kind: MANIFEST_KIND,
             script: script(
-                &[("MANIFEST_HEAD", &head), ("MARATHON_IMAGE", &self.marathon_image)],
+                &[("MANIFEST_HEAD", &head), ("MARATHON_IMAGE", &self.marathon_image), ("KEPT", IN_IMAGE)],
                 &[WRITE_MANIFEST],
             ),
         });
@@ -297,6 +330,7 @@ impl Recipe {
         let check = script(
             &[
                 ("EXPECTED_HOST", host),
+                ("KEPT", IN_IMAGE),
                 ("RECIPE", &self.digest),
                 ("OUR_UNITS", &self.our_units),
                 ("FOREIGN_UNITS", FOREIGN_UNITS),
@@ -328,6 +362,9 @@ const MARATHON_ARCHIVE: &str = "/usr/lib/mesostack/marathon.jsa";
 
 const PRELUDE: &str = include_str!("scripts/prelude.sh");
 const REFRESH_LISTS: &str = include_str!("scripts/lists.sh");
+const UNNEEDED_SOURCES: &str = include_str!("scripts/unneeded_sources.sh");
+/// Script that defines the function `ending_support`.
+pub(crate) const SUPPORT: &str = include_str!("scripts/support.sh");
 const WRITE_MANIFEST: &str = include_str!("scripts/manifest.sh");
 const CHECK: &[&str] = &[include_str!("scripts/marathon_starts.sh"), include_str!("scripts/check.sh")];
 const SEAL_SCRIPTS: &[&str] =
@@ -335,6 +372,28 @@ const SEAL_SCRIPTS: &[&str] =
 
 fn digest_of(steps: &[Step], files: &[File]) -> String {
     digest(steps, files, &[&[PRELUDE, WRITE_MANIFEST], SEAL_SCRIPTS].concat())
+}
+
+/// Creates a step that is no part of a recipe.
+pub(crate) fn single_step(
+    name: &'static str,
+    kind: &'static str,
+    variables: &[(&str, &str)],
+    body: &str,
+) -> Step {
+    Step {
+        name,
+        kind,
+        script: Script::default().deadline_factor().text(&script(variables, &[body])).into_text(),
+    }
+}
+
+/// Reads the file of `image.registry_logins`.
+pub(crate) fn registry_logins(spec: &Spec) -> Result<Option<SecretString>> {
+    let read = spec.build_logins.as_ref().map(config::RegistryLogins::read).transpose();
+    read.map_err(|reason| Error::Obstacles {
+        obstacles: vec![mesostack_cluster::Obstacle::new("image.registry_logins", reason)],
+    })
 }
 
 fn script(variables: &[(&str, &str)], bodies: &[&str]) -> String {
@@ -360,7 +419,7 @@ fn steps(
         Step {
             name: "refresh package lists",
             kind: "refresh_package_lists",
-            script: script(&[], &[REFRESH_LISTS, include_str!("scripts/index.sh")]),
+            script: script(&[], &[REFRESH_LISTS, UNNEEDED_SOURCES, include_str!("scripts/index.sh")]),
         },
         Step {
             name: "install updates",
@@ -375,11 +434,18 @@ fn steps(
                     ("METRICS_PROGRAM", node::UPDATE_METRICS_PROGRAM),
                     (
                         "METRICS_SCRIPT",
-                        &[node::WAITING_UPDATES_SCRIPT, include_str!("scripts/update-metrics.sh")].concat(),
+                        &[
+                            node::WAITING_UPDATES_SCRIPT,
+                            UNNEEDED_SOURCES,
+                            include_str!("scripts/update-metrics.sh"),
+                        ]
+                        .concat(),
                     ),
                 ],
                 &[
                     &install(&base_packages(material)),
+                    SUPPORT,
+                    include_str!("scripts/release.sh"),
                     include_str!("scripts/syslog.sh"),
                     include_str!("scripts/time_servers.sh"),
                     include_str!("scripts/collectors.sh"),
@@ -389,45 +455,7 @@ fn steps(
     ];
     // A proxy that decrypts HTTPS needs its certificate for the first download.
     steps.splice(1..1, additions.certificates_step());
-    let instead = ("INSTEAD", if marathon.1.is_empty() { "" } else { INSTEAD_OF_CLUSTERD });
-    let sources = add_sources(material);
-    if !sources.is_empty() {
-        let bodies = [include_str!("scripts/trust.sh"), &sources];
-        steps.push(Step {
-            name: "fetch package sources",
-            kind: "fetch_package_sources",
-            script: script(&[instead], &bodies),
-        });
-    }
-    let lists = added_lists(material);
-    if !lists.is_empty() {
-        let variables = [instead, ("NEW_SOURCES", &lists)];
-        let script = script(&variables, &[REFRESH_LISTS, include_str!("scripts/new_lists.sh")]);
-        steps.push(Step { name: "refresh package lists again", kind: "refresh_package_lists_again", script });
-    }
-    steps.push(Step {
-        name: "install Mesos and Marathon",
-        kind: "install_mesos_and_marathon",
-        script: script(&[instead], &[&download_clusterd(material), &install(&cluster_packages(material))]),
-    });
-    if !marathon.1.is_empty() {
-        steps.push(Step {
-            name: "pull Marathon's container image",
-            kind: "pull_marathon's_container_image",
-            script: script(
-                &[marathon, ("INSTEAD", INSTEAD_OF_MARATHON)],
-                &[include_str!("scripts/marathon_container.sh")],
-            ),
-        });
-    }
-    steps.push(Step {
-        name: "find the daemons",
-        kind: "find_the_daemons",
-        script: script(
-            &[marathon, instead],
-            &[include_str!("scripts/programs.sh"), include_str!("scripts/web_interface.sh")],
-        ),
-    });
+    steps.extend(package_steps(material));
     if !features.is_empty() {
         let name = if features.docker { "set up cgroups and Docker" } else { "set up cgroups" };
         let docker = if features.docker { "yes" } else { "" };
@@ -462,7 +490,7 @@ fn marathon_image(material: &ResolvedPackages) -> Option<&ContainerImage> {
 
 /// Name of Marathon's container image for the scripts. Empty if there is none.
 fn marathon_name(material: &ResolvedPackages) -> String {
-    marathon_image(material).map(ToString::to_string).unwrap_or_default()
+    marathon_image(material).map(ContainerImage::local_name).unwrap_or_default()
 }
 
 fn install_files(ours: &[File]) -> String {

@@ -11,7 +11,10 @@ use std::{
 use mesostack_config::{ContainerImage, PackageSource, Packages};
 use sha2::{Digest, Sha256};
 
-use crate::error::{Error, Result};
+use crate::{
+    error::{Error, Result},
+    kept::{Folder, FolderProblem, SourceKey, SourceKind, Wanted},
+};
 
 /// Environment variable with the path of the program that makes the stand-in packages. Needed if it is not
 /// beside this executable.
@@ -25,6 +28,8 @@ const STANDIN_PROGRAM: &str = "mesostack-standin";
 pub struct ResolvedPackages {
     pub(super) label: &'static str,
     pub(super) sources: Vec<Source>,
+    /// The packages, if they do not come from `sources`.
+    pub(super) given: Option<Wanted>,
 }
 
 /// A source of packages, with local files read.
@@ -35,6 +40,23 @@ pub(super) enum Source {
     Local(LocalFile),
     Url { url: String, sha256: String },
     Apt { source: String, key: Key, fingerprint: String, install: Vec<String> },
+}
+
+impl Source {
+    /// Returns the name of the source's files in images. A renewed signing key or another password does not change it.
+    pub(super) fn key(&self) -> SourceKey {
+        match self {
+            Self::ClusterD { archive, version, .. } => {
+                SourceKey::new(SourceKind::ClusterD, &format!("{archive} {version}"))
+            }
+            Self::MarathonImage(image) => SourceKey::new(SourceKind::Marathon, &image.to_string()),
+            Self::Local(file) => SourceKey::new(SourceKind::File, &file.sha256),
+            Self::Url { sha256, .. } => SourceKey::new(SourceKind::Url, sha256),
+            Self::Apt { source, install, .. } => {
+                SourceKey::new(SourceKind::Apt, &format!("{source} {}", install.join(" ")))
+            }
+        }
+    }
 }
 
 /// Key of an apt source.
@@ -95,6 +117,9 @@ impl ResolvedPackages {
     /// # Errors
     /// [`Error::Unreadable`], [`Error::NotAPackage`], [`Error::NoPackager`] or [`Error::Packager`].
     pub async fn load(packages: &Packages, standin: Option<&Path>) -> Result<Self> {
+        if let Some(path) = packages.folder() {
+            return Self::of_folder(packages, path).await;
+        }
         Ok(match packages {
             Packages::ClusterD { marathon, archive } => {
                 let mesos = match &archive.package {
@@ -106,19 +131,48 @@ impl ResolvedPackages {
                         version: archive.version.clone(),
                     },
                 };
-                Self { label: "clusterd", sources: vec![mesos, Source::MarathonImage(marathon.clone())] }
+                Self {
+                    label: "clusterd",
+                    sources: vec![mesos, Source::MarathonImage(marathon.clone())],
+                    given: None,
+                }
             }
-            Packages::StandIn => {
-                Self { label: "standin", sources: stand_ins(&find_packager(standin)?).await? }
-            }
+            Packages::StandIn => Self {
+                label: "standin",
+                sources: stand_ins(&find_packager(standin)?).await?,
+                given: Some(Wanted::StandIns),
+            },
             Packages::Debs(list) => {
                 let mut sources = Vec::with_capacity(list.len());
                 for source in list {
                     sources.push(resolve(source).await?);
                 }
-                Self { label: "debs", sources }
+                Self { label: "debs", sources, given: None }
             }
         })
+    }
+
+    async fn of_folder(packages: &Packages, path: &Path) -> Result<Self> {
+        let (label, sources) = match packages {
+            Packages::ClusterD { marathon, .. } => {
+                ("clusterd", vec![Source::MarathonImage(marathon.clone())])
+            }
+            Packages::Debs(_) | Packages::StandIn => ("debs", Vec::new()),
+        };
+        if matches!(path.try_exists(), Ok(false)) {
+            return Ok(Self { label, sources, given: Some(Wanted::AbsentFolder(path.to_owned())) });
+        }
+        let folder = Folder::open(path).await?;
+        let problem = match (folder.has_container_image(), &sources[..]) {
+            (true, []) => FolderProblem::UnusedContainerImage,
+            (false, [_]) => FolderProblem::NoContainerImage,
+            _ => return Ok(Self { label, sources, given: Some(Wanted::Folder(folder)) }),
+        };
+        Err(Error::Folder { path: path.to_owned(), problem })
+    }
+
+    pub(crate) fn wanted(&self) -> Wanted {
+        self.given.clone().unwrap_or_else(|| Wanted::Sources(self.sources.iter().map(Source::key).collect()))
     }
 
     pub(super) fn local_files(&self) -> impl Iterator<Item = &LocalFile> {
@@ -133,6 +187,7 @@ impl ResolvedPackages {
 
 async fn resolve(source: &PackageSource) -> Result<Source> {
     Ok(match source {
+        PackageSource::Folder(path) => return Err(Error::NotAPackage { path: path.clone() }),
         PackageSource::File(path) => Source::Local(package(path).await?),
         PackageSource::Url { url, sha256 } => Source::Url { url: url.clone(), sha256: sha256.clone() },
         PackageSource::Apt { source, key, fingerprint, install } => Source::Apt {

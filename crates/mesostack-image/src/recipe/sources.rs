@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use mesostack_config::ContainerImage;
+use mesostack_node::Script;
 
 use super::{
     BUILD_DIRECTORY,
@@ -11,13 +12,15 @@ use super::{
     quote,
 };
 
-/// Script that defines the function `offer_package`.
+/// Script that defines the functions `trust`, `fetch` and `expect_sum`.
+pub(super) const TRUST: &str = include_str!("scripts/trust.sh");
+/// Script that defines the functions `signed_packages` and `offer_package`.
 pub(crate) const EXPIRED_KEY: &str = include_str!("scripts/expired_key.sh");
 
-/// Dependencies that ClusterD's package does not declare, and the program that runs Marathon's container
+/// Dependencies that ClusterD's package does not declare, and the programs that pull and run Marathon's container
 /// image.
 const CLUSTERD_NEEDS: &[&str] =
-    &["libsasl2-2", "libsasl2-modules", "libsvn1", "libunwind8", "podman", "zlib1g"];
+    &["libsasl2-2", "libsasl2-modules", "libsvn1", "libunwind8", "podman", "skopeo", "zlib1g"];
 
 /// Packages of the distribution that every image needs. Mesos calls curl for health checks and images, and the
 /// programs for archives that tasks fetch. WireGuard is there so that `security.encryption` needs no other image.
@@ -29,11 +32,13 @@ pub(super) fn base_packages(material: &ResolvedPackages) -> BTreeSet<String> {
         "ca-certificates",
         "curl",
         "default-jre-headless",
+        "distro-info-data",
         "haproxy",
         "libzookeeper-java",
         "nftables",
         "prometheus-node-exporter",
         "prometheus-node-exporter-collectors",
+        "tzdata",
         "unzip",
         "wireguard-go",
         "wireguard-tools",
@@ -51,31 +56,65 @@ pub(super) fn base_packages(material: &ResolvedPackages) -> BTreeSet<String> {
     names.into_iter().map(quote).collect()
 }
 
-pub(super) fn cluster_packages(material: &ResolvedPackages) -> Vec<String> {
-    let mut words = Vec::new();
+/// Returns the script that keeps the packages from files and archives, and installs all kept packages.
+pub(super) fn install_packages(material: &ResolvedPackages) -> String {
+    let mut files = String::new();
+    let mut archives = String::new();
+    let names = material.sources.iter().flat_map(|source| match source {
+        Source::Apt { install, .. } => install.as_slice(),
+        _ => &[],
+    });
+    let names = names.map(|name| format!(" {}", quote(name))).collect::<String>();
     for (at, source) in material.sources.iter().enumerate() {
+        let key = &source.key().to_string();
         match source {
-            Source::MarathonImage(_) => {}
-            Source::Local(file) => words.push(quote(&uploaded(file))),
-            Source::ClusterD { .. } | Source::Url { .. } => words.push(quote(&fetched(at))),
-            Source::Apt { install, .. } => words.extend(install.iter().map(|name| quote(name))),
+            Source::Local(file) => files += &unless_kept(source, &keep_file(key, file, BUILD_DIRECTORY)),
+            Source::ClusterD { version, .. } => {
+                let script =
+                    Script::default().variables(&[("CLUSTERD_VERSION", version), ("CLUSTERD_SOURCE", key)]);
+                archives += &unless_kept(
+                    source,
+                    &script.text(include_str!("scripts/clusterd_package.sh")).into_text(),
+                );
+            }
+            Source::Apt { .. } => {
+                let list = format!("/etc/apt/sources.list.d/{}.list", source_name(at));
+                archives += &unless_kept(source, &format!("keep_from_archive {key} {list}{names}\n"));
+            }
+            Source::Url { .. } | Source::MarathonImage(_) => {}
         }
     }
-    words
+    format!("{files}{archives}install_kept{names}\n")
 }
 
-/// Script that downloads the pinned version from ClusterD's archive, and removes the archive. Empty for other sources.
-pub(super) fn download_clusterd(material: &ResolvedPackages) -> String {
-    let scripts = material.sources.iter().enumerate().filter_map(|(at, source)| match source {
-        Source::ClusterD { version, .. } => Some(format!(
-            "CLUSTERD_VERSION={}\nCLUSTERD_PACKAGE={}\n{}",
-            quote(version),
-            quote(&fetched(at)),
-            include_str!("scripts/clusterd_package.sh")
-        )),
+/// Returns the script that pulls Marathon's container image. A folder has that image already.
+pub(super) fn pull_marathon(material: &ResolvedPackages) -> String {
+    let pull = |source: &Source| match source {
+        Source::MarathonImage(image) if material.given.is_none() => {
+            Some(unless_kept(source, &format!("pull {} {}\n", source.key(), quote(&image.to_string()))))
+        }
         _ => None,
-    });
-    scripts.collect()
+    };
+    material.sources.iter().filter_map(pull).collect()
+}
+
+fn unless_kept(source: &Source, commands: &str) -> String {
+    format!("if ! is_kept {}; then\n{commands}fi\n", source.key())
+}
+
+pub(super) fn keep_file(key: &str, file: &LocalFile, folder: &str) -> String {
+    Script::default().command(["keep", key, &uploaded_to(folder, file), &file.name]).into_text()
+}
+
+pub(super) fn keep_url(key: &str, url: &str, sha256: &str, path: &str) -> String {
+    // The query of an address can have a token.
+    let name = url
+        .split(['?', '#'])
+        .next()
+        .and_then(|path| path.rsplit('/').next())
+        .filter(|name| name.ends_with(".deb"));
+    let script = Script::default().command(["fetch", url, path]).command(["expect_sum", sha256, path]);
+    script.command(["keep", key, path, name.unwrap_or("package.deb")]).into_text()
 }
 
 pub(super) fn install<'a>(words: impl IntoIterator<Item = &'a String>) -> String {
@@ -93,58 +132,68 @@ pub(super) fn added_lists(material: &ResolvedPackages) -> String {
     names.collect::<Vec<_>>().join(" ")
 }
 
+/// Returns the script that downloads single packages and adds archives, for the sources whose files have not arrived.
 pub(super) fn add_sources(material: &ResolvedPackages) -> String {
-    let mut text = String::new();
-    for (at, source) in material.sources.iter().enumerate() {
-        match source {
-            Source::ClusterD { archive, key, fingerprint, version } => {
-                let (url, file) = match key {
-                    Key::Url(url) => (url.as_str(), format!("{BUILD_DIRECTORY}/clusterd.asc")),
-                    Key::Local(file) => ("", uploaded(file)),
-                };
-                let settings = [
-                    ("CLUSTERD_ARCHIVE", archive.as_str()),
-                    ("CLUSTERD_KEY_URL", url),
-                    ("CLUSTERD_KEY_FILE", &file),
-                    ("CLUSTERD_KEY", fingerprint),
-                    ("CLUSTERD_VERSION", version),
-                    ("MARATHON_KEY", &super::marathon_image(material).map(marathon_key).unwrap_or_default()),
-                ];
-                for (name, value) in settings {
-                    text.push_str(&format!("{name}={}\n", quote(value)));
-                }
-                text.push_str(EXPIRED_KEY);
-                text.push_str(include_str!("scripts/clusterd_source.sh"));
+    let add = |(at, source): (usize, &Source)| {
+        let commands = match source {
+            Source::ClusterD { .. } => {
+                clusterd_variables(material, BUILD_DIRECTORY)
+                    + EXPIRED_KEY
+                    + include_str!("scripts/clusterd_source.sh")
             }
-            Source::Local(_) | Source::MarathonImage(_) => {}
-            Source::Url { url, sha256 } => {
-                let url = quote(url);
-                let file = quote(&fetched(at));
-                let sum = quote(sha256);
-                text.push_str(&format!("fetch {url} {file}\nexpect_sum {sum} {file}\n"));
-            }
-            Source::Apt { source, key, fingerprint, .. } => {
-                let name = source_name(at);
-                let file = match key {
-                    Key::Url(url) => {
-                        let file = format!("{BUILD_DIRECTORY}/{name}.key");
-                        text.push_str(&format!("fetch {} {}\n", quote(url), quote(&file)));
-                        file
-                    }
-                    Key::Local(file) => uploaded(file),
-                };
-                let (kind, rest) = source.split_once(char::is_whitespace).unwrap_or(("deb", source));
-                let line = format!("{kind} [signed-by=/etc/apt/keyrings/{name}.gpg] {}", rest.trim_start());
-                text.push_str(&format!(
-                    "trust {name} {} {}\nprintf '%s\\n' {} >/etc/apt/sources.list.d/{name}.list\n",
-                    quote(&file),
-                    quote(fingerprint),
-                    quote(&line),
-                ));
-            }
+            Source::Url { url, sha256 } => keep_url(&source.key().to_string(), url, sha256, &fetched(at)),
+            _ => add_archive(at, source)?,
+        };
+        Some(unless_kept(source, &commands))
+    };
+    material.sources.iter().enumerate().filter_map(add).collect()
+}
+
+/// Returns the script that adds the user's archives after their kept packages are installed.
+pub(super) fn add_sources_again(material: &ResolvedPackages) -> String {
+    let add = |(at, source)| {
+        Some(format!("add() {{\n{}}}\nadd_if_possible {} add\n", add_archive(at, source)?, source_name(at)))
+    };
+    material.sources.iter().enumerate().filter_map(add).collect()
+}
+
+/// Returns the assignments that describe ClusterD's archive. Local files are in `folder`.
+pub(super) fn clusterd_variables(material: &ResolvedPackages, folder: &str) -> String {
+    let Some(Source::ClusterD { archive, key, fingerprint, version }) = material.sources.first() else {
+        return String::new();
+    };
+    let (url, file) = match key {
+        Key::Url(url) => (url.as_str(), format!("{folder}/clusterd.asc")),
+        Key::Local(file) => ("", uploaded_to(folder, file)),
+    };
+    let variables = [
+        ("CLUSTERD_ARCHIVE", archive.as_str()),
+        ("CLUSTERD_KEY_URL", url),
+        ("CLUSTERD_KEY_FILE", &file),
+        ("CLUSTERD_KEY", fingerprint),
+        ("CLUSTERD_VERSION", version),
+        ("MARATHON_KEY", &super::marathon_image(material).map(marathon_key).unwrap_or_default()),
+    ];
+    Script::default().variables(&variables).into_text()
+}
+
+/// Returns the commands that add an archive of the user, or `None` for another kind of source.
+fn add_archive(at: usize, source: &Source) -> Option<String> {
+    let Source::Apt { source, key, fingerprint, .. } = source else { return None };
+    let name = source_name(at);
+    let mut script = Script::default();
+    let file = match key {
+        Key::Url(url) => {
+            let file = format!("{BUILD_DIRECTORY}/{name}.key");
+            script = script.command(["fetch", url, &file]);
+            file
         }
-    }
-    text
+        Key::Local(file) => uploaded(file),
+    };
+    let (kind, rest) = source.split_once(char::is_whitespace).unwrap_or(("deb", source));
+    let line = quote(&format!("{kind} [signed-by=/etc/apt/keyrings/{name}.gpg] {}", rest.trim_start()));
+    let write = format!("printf '%s\\n' {line} >/etc/apt/sources.list.d/{name}.list\n");
+    Some(script.command(["trust", &name, &file, fingerprint]).text(&write).into_text())
 }
 
 /// Returns the last key of a suggested `packages.clusterd`, with its comma. The default image needs no key.
@@ -158,7 +207,11 @@ pub(crate) fn marathon_key(image: &ContainerImage) -> String {
 
 /// Path of an uploaded file on the build machine. The checksum distinguishes files of the same name.
 pub(super) fn uploaded(file: &LocalFile) -> String {
-    format!("{BUILD_DIRECTORY}/{}/{}", &file.sha256[..12], file.name)
+    uploaded_to(BUILD_DIRECTORY, file)
+}
+
+pub(super) fn uploaded_to(folder: &str, file: &LocalFile) -> String {
+    format!("{folder}/{}/{}", &file.sha256[..12], file.name)
 }
 
 fn source_name(at: usize) -> String {

@@ -8,6 +8,8 @@ mod bases;
 mod check;
 mod clusterd;
 mod ingress;
+mod kept_packages;
+mod old_bases;
 mod sandbox;
 mod seal;
 mod sshd;
@@ -17,6 +19,7 @@ mod web_interface;
 
 use super::{
     packages::{Key, LocalFile},
+    sources::{add_sources, install_packages},
     *,
 };
 
@@ -29,7 +32,7 @@ fn local(name: &str, contents: &[u8]) -> Source {
 }
 
 fn material(sources: Vec<Source>) -> ResolvedPackages {
-    ResolvedPackages { label: "debs", sources }
+    ResolvedPackages { label: "debs", sources, given: None }
 }
 
 fn clusterd(marathon: ContainerImage) -> ResolvedPackages {
@@ -40,7 +43,11 @@ fn clusterd(marathon: ContainerImage) -> ResolvedPackages {
         key: Key::Url(archive.key),
         fingerprint: archive.fingerprint,
     };
-    ResolvedPackages { label: "clusterd", sources: vec![source, Source::MarathonImage(marathon)] }
+    ResolvedPackages {
+        label: "clusterd",
+        sources: vec![source, Source::MarathonImage(marathon)],
+        given: None,
+    }
 }
 
 fn units() -> Vec<File> {
@@ -105,7 +112,9 @@ fn sealing_comes_last_and_the_check_before_the_manifest() {
             "refresh package lists",
             "install updates",
             "install ZooKeeper, HAProxy and Java",
+            "take kept packages",
             "install Mesos and Marathon",
+            "keep the packages",
             "find the daemons",
             "install units",
             "check",
@@ -125,7 +134,7 @@ fn clusterd_is_used_only_after_its_pinned_key_was_verified() {
     assert!(text.contains(CLUSTERD_KEY_FINGERPRINT));
     assert!(at("trust clusterd") < at("/etc/apt/sources.list.d/clusterd.list"));
     assert!(
-        at("/etc/apt/sources.list.d/clusterd.list") < at("CLUSTERD_VERSION=1.11.0-0.9.\nCLUSTERD_PACKAGE")
+        at("/etc/apt/sources.list.d/clusterd.list") < at("CLUSTERD_VERSION=1.11.0-0.9.\nCLUSTERD_SOURCE")
     );
     assert!(at("libsasl2-modules") < at("CLUSTERD_VERSION=1.11.0-0.9.\n"));
     assert!(text.contains("signed-by=/etc/apt/keyrings/clusterd.gpg"));
@@ -147,10 +156,10 @@ fn a_container_image_without_a_digest_causes_a_warning() {
     assert_eq!(pinned.warning(), None);
     assert_ne!(pinned.digest(), tagged.digest());
     let pull = pinned.steps.iter().find(|step| step.name.contains("pull")).unwrap();
-    assert!(pull.script.contains(&format!("MARATHON_IMAGE={name}\n")), "{}", pull.script);
+    assert!(pull.script.contains(&format!(" {name}\n")), "{}", pull.script);
     let unit =
         node::units(&spec.image.packages).into_iter().find(|file| file.path.ends_with("/marathon.service"));
-    assert!(unit.unwrap().contents.contains(&format!(" {name} >/dev/null;")));
+    assert!(unit.unwrap().contents.contains(&format!(" {} >/dev/null;", marathon.local_name())));
 }
 
 #[test]
@@ -170,6 +179,7 @@ fn every_step_and_the_smoke_check_are_bash() {
         let recipe = Recipe::new(&material(sources), &units());
         for step in recipe.steps(&circumstances()) {
             is_bash(&step.script);
+            is_bash(&step.shortened());
         }
         is_bash(&recipe.smoke_check("mesostack-build-x-try"));
     }
@@ -233,9 +243,10 @@ proptest! {
         let text = format!(
             "PATH=/nonexistent\nrecord() {{ printf '%s\\0' \"$@\"; }}\n\
              fetch() {{ record fetch \"$@\"; }}\nexpect_sum() {{ record expect_sum \"$@\"; }}\n\
-             trust() {{ record trust \"$@\"; }}\napt-get() {{ record apt-get \"$@\"; }}\n{}{}",
+             trust() {{ record trust \"$@\"; }}\ninstall_kept() {{ record install \"$@\"; }}\n\
+             is_kept() {{ false; }}\nkeep() {{ record keep \"$2\"; }}\nkeep_from_archive() {{ record \"${{@:3}}\"; }}\n{}{}",
             add_sources(&material).replace("/etc/apt/sources.list.d", &lists.path().display().to_string()),
-            super::install(&cluster_packages(&material)),
+            install_packages(&material),
         );
         let output = Command::new("/bin/bash").args(["--noprofile", "--norc", "-c", &text]).output().unwrap();
         prop_assert!(output.stderr.is_empty(), "{}", String::from_utf8_lossy(&output.stderr));
@@ -244,9 +255,11 @@ proptest! {
         let key = format!("{BUILD_DIRECTORY}/mesostack-source-2.key");
         let sum = "0".repeat(64);
         let fingerprint = "A".repeat(40);
-        let mut expected = vec!["fetch", &url, &fetched, "expect_sum", &sum, &fetched, "fetch", &url, &key];
+        let mut expected = vec!["fetch", &url, &fetched, "expect_sum", &sum, &fetched, "keep", &fetched, "fetch", &url, &key];
         expected.extend(["trust", "mesostack-source-2", &key, &fingerprint]);
-        expected.extend(["apt-get", "-q", "install", "--", &local, &fetched]);
+        expected.extend(["keep", &local]);
+        expected.extend(install.iter().map(String::as_str));
+        expected.push("install");
         expected.extend(install.iter().map(String::as_str));
         let said = String::from_utf8(output.stdout).unwrap();
         let words: Vec<&str> = said.strip_suffix('\0').unwrap_or(&said).split('\0').collect();

@@ -283,6 +283,7 @@ fn marathon_section(packages: &Packages) -> String {
              ExecStop=/usr/bin/podman stop --ignore --time 10 marathon\n\
              RestartSec=500ms\n",
             log = journal::LOGBACK_CONFIG_PATH,
+            marathon = marathon.local_name(),
         ),
         Packages::StandIn | Packages::Debs(_) => format!(
             "User=marathon\n\

@@ -189,6 +189,13 @@ pub enum Cause {
         days: i64,
         nodes: Vec<String>,
     },
+    /// The release of these nodes gets no security updates after a day that has passed or is near.
+    SupportEnds {
+        release: String,
+        last_day: String,
+        has_ended: bool,
+        nodes: Vec<String>,
+    },
     /// `mesostack stop` has begun at this time, and no `mesostack start` has finished. This many machines are not stopped.
     ClusterStopped {
         since: String,
@@ -282,7 +289,7 @@ impl Cause {
             ClockDiffers { .. } => "clock",
             CertificateExpires { .. } | IngressCertificateExpires { .. } | OrderFails { .. } => "certificate",
             TunnelBroken(_) => "encryption",
-            DifferentImages(_) | OldImage { .. } => "image",
+            DifferentImages(_) | OldImage { .. } | SupportEnds { .. } => "image",
             ClusterStopped { .. } => "stopped",
             MastersLost(cause) | RemedyRefused { cause, .. } => cause.about(),
         }

@@ -55,6 +55,14 @@ impl fmt::Display for Problem {
         let node = self.subject();
         match &self.cause {
             Cause::MachineStopped => write!(f, "{node} is stopped"),
+            Cause::SupportEnds { release, last_day, has_ended, nodes } => {
+                let verb = if *has_ended { "ended" } else { "ends" };
+                write!(
+                    f,
+                    "the image of {} has {release}, whose support {verb} on {last_day}",
+                    first_few(nodes, MAX_NAMES)
+                )
+            }
             Cause::OldImage { days, nodes } => {
                 write!(f, "the image of {} is {days} days old", first_few(nodes, MAX_NAMES))
             }

@@ -20,6 +20,11 @@ pub enum Remedy<'a> {
     #[error("{NEW_IMAGE}")]
     BuildNewImage,
 
+    #[error(
+        "set `image.base` to a template of a newer release; then run `mesostack image build` and `mesostack upgrade`"
+    )]
+    BuildOnNewRelease,
+
     #[error("`mesostack start` starts the cluster")]
     StartCluster,
 
@@ -333,6 +338,7 @@ impl<'a> Remedy<'a> {
         let is_master = problem.node_name().is_some_and(|name| name.role == Role::Master);
         match &problem.cause {
             Cause::MachineStopped => Self::StartMachine,
+            Cause::SupportEnds { .. } => Self::BuildOnNewRelease,
             Cause::OldImage { .. } => Self::BuildNewImage,
             Cause::ClusterStopped { running: 0, .. } => Self::StartCluster,
             Cause::ClusterStopped { .. } => Self::FinishStartOrStop,
@@ -441,7 +447,7 @@ impl<'a> Remedy<'a> {
             | Self::EnlargeHeap { .. }
             | Self::RenewIngressCertificate { .. } => vec![Apply],
             Self::AdmitOperators { node } => vec![Apply, Replace { node }],
-            Self::BuildNewImage => vec![BuildImage, Upgrade],
+            Self::BuildNewImage | Self::BuildOnNewRelease => vec![BuildImage, Upgrade],
             Self::CheckAccess => vec![Doctor],
             Self::StartMachine | Self::CreateMaster | Self::CreateAgent | Self::AttachDisk => vec![Heal],
             Self::SetUpAgain => vec![Heal, Apply],
@@ -504,6 +510,7 @@ mod tests {
         let remedies = [
             Remedy::StartMachine,
             Remedy::BuildNewImage,
+            Remedy::BuildOnNewRelease,
             Remedy::StartCluster,
             Remedy::FinishStartOrStop,
             Remedy::CreateMaster,

@@ -48,6 +48,6 @@ fn packages_and_marathons_container_image_count_as_changes_and_the_time_does_not
             later.changes_since(&earlier).into_iter().map(|change| change.name).collect::<String>(),
             changed
         );
-        assert_eq!(later.contents_digest() == earlier.contents_digest(), changed.is_empty());
+        assert_eq!(later.contents_digest(&[]) == earlier.contents_digest(&[]), changed.is_empty());
     }
 }

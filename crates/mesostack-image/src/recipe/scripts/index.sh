@@ -1,2 +1,30 @@
+# turn_off_failed_sources OUTPUT: changes the base's sources, so that the user's scripts and the nodes can run `apt-get update` too.
+turn_off_failed_sources() {
+    local file line address suite suites uris=$'\rURIs: *([^[:space:]]+)' all_suites=$'\rSuites:([^\r]*)'
+    for file in /etc/apt/sources.list /etc/apt/sources.list.d/*.{list,sources}; do
+        [ -f "$file" ] || continue
+        # Each paragraph of a .sources file becomes one line.
+        if [[ $file == *.sources ]]; then awk -v RS= '{ gsub(/\n/, "\r"); print "\r" $0 "\r" }' "$file"; else awk 1 "$file"; fi | while IFS= read -r line; do
+            if [[ $line =~ ^[[:blank:]]*deb(-src)?[[:blank:]]+(\[[^]]*\][[:blank:]]*)?([^[:blank:]]+)[[:blank:]]+([^[:blank:]]+) ]]; then
+                ! has_failed "$1" "${BASH_REMATCH[@]:3}" || line="# $line"
+            elif [[ $line =~ $uris ]] && address=${BASH_REMATCH[1]} && [[ $line =~ $all_suites ]]; then
+                suites=
+                for suite in ${BASH_REMATCH[1]}; do has_failed "$1" "$address" "$suite" || suites+=" $suite"; done
+                if [ -n "$suites" ]; then line=${line/"${BASH_REMATCH[0]}"/$'\r'Suites:$suites}; else line=${line//$'\r'/$'\r'# }$'\r'; fi
+            fi
+            printf '%s\n' "${line#$'\r'}"
+        done | tr '\r' '\n' >"$workshop/sources"
+        cat "$workshop/sources" >"$file"
+    done
+}
+
 # A network that has just been made may drop the first packets.
-refresh_lists 5 || fail "the build machine gets no package lists: $reason"
+refresh_lists 2 && exit
+said=$(<"$workshop/last-attempt.log")
+if lacks_only_unneeded_lists "$said"; then
+    warn "a package source of the base has failed. The image does not need that source, so the build turns it off: $(grep -m 1 '^E:' <<<"$said")"
+    turn_off_failed_sources "$said"
+elif [ "$SECONDS" -ge "$(lengthened 35)" ]; then
+    fail "the build machine gets no package lists: $reason"
+fi
+refresh_lists 4 || fail "the build machine gets no package lists: $reason"

@@ -7,7 +7,8 @@ refresh_lists() {
     set -m
     for attempt in $(seq "$1"); do
         sleep $((2 * attempt - 2))
-        apt-get -q -o Acquire::Retries=0 -o Acquire::http::Timeout="$(lengthened 20)" -o Acquire::https::Timeout="$(lengthened 20)" "${@:2}" update && break
+        apt-get -q -o Acquire::Retries=0 -o Acquire::http::Timeout="$(lengthened 20)" -o Acquire::https::Timeout="$(lengthened 20)" "${@:2}" update 2>&1 |
+            tee "$workshop/last-attempt.log" && break
         [ "$attempt" -lt "$1" ] && { [ "$attempt" = 1 ] || [ "$SECONDS" -lt "$end" ]; } || exit 1
     done >>"$log" 2>&1 </dev/null &
     job=$!

@@ -9,13 +9,20 @@ owner() {
     [ -n "$package" ] && dpkg-query --show --showformat '${Package} ${Version}' "$package"
 }
 program() { printf '"%s":"%s"' "$1" "$2"; }
-case $MARATHON_IMAGE in
-    '') marathon=$(owner /usr/bin/marathon) ;;
-    *@*) marathon=$MARATHON_IMAGE ;;
-    *) marathon="$MARATHON_IMAGE@$(cat /etc/mesostack/marathon.image-digest)" ;;
-esac
+if [ -z "$MARATHON_IMAGE" ]; then
+    marathon=$(owner /usr/bin/marathon)
+else
+    marathon=$(awk '$2 == "marathon.tar" { print $3 }' "$KEPT/sources.txt")
+    [ "$marathon" != - ] || marathon=$(awk '$2 == "marathon.tar" { print $2 "@sha256:" $1 }' "$KEPT/SHA256SUMS")
+fi
 {
     printf '%s,"system":"%s-%s",' "$MANIFEST_HEAD" "$ID" "${VERSION_ID:-rolling}"
+    if [ -e "$KEPT" ]; then
+        printf '"kept_checksums":"%.64s","kept":[' "$(sha256sum <"$KEPT/SHA256SUMS")"
+        awk 'NR == FNR { sum[$2] = $1; next }
+            { printf "%s{\"name\":\"%s\",\"sha256\":\"%s\",\"source\":\"%s\"}", (FNR > 1 ? "," : ""), $2, sum[$2], $1 }' "$KEPT"/{SHA256SUMS,sources.txt}
+        printf '],'
+    fi
     printf '"programs":{'
     program haproxy "$(owner /usr/sbin/haproxy)"
     printf ','

@@ -1,6 +1,5 @@
 # Marathon's own packages are gone with their archive; what is left of it is its container image, which brings its own
-# Java 8 and a libmesos with JNI. It is pulled now, so that a node needs no registry; the unit runs it by podman. Where its
-# name holds a digest, podman takes nothing else.
+# Java 8 and a libmesos with JNI. It is loaded now, so that a node needs no registry; the unit runs it by podman.
 if systemd-detect-virt --quiet --container; then
     # A container, such as a machine of devcloud, has no keyring and no cgroup controllers, and cannot create devices. Its
     # root can be an overlay, which carries no other.
@@ -12,7 +11,6 @@ if systemd-detect-virt --quiet --container; then
     # The package's installation can have chosen another driver.
     rm -rf /var/lib/containers/storage /run/containers/storage
 fi
-said=$(podman pull --quiet "$MARATHON_IMAGE" 2>&1) ||
-    fail "Marathon's container image $MARATHON_IMAGE could not be pulled: $(printf '%s\n' "$said" | tail -n 2 | paste -s -d ' '). $no_connection"
-install -d -m 0755 /etc/mesostack
-podman image inspect --format '{{.Digest}}' "$MARATHON_IMAGE" >/etc/mesostack/marathon.image-digest
+rm -f "$LOGINS"
+said=$(podman load --quiet --input "$KEPT/marathon.tar") || fail "marathon.tar is no container image that podman can load"
+podman tag "${said##*[ ,]}" "$MARATHON_IMAGE"

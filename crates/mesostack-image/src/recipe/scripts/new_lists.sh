@@ -1,6 +1,14 @@
-# The package lists of the sources that were just added, each by itself, so that a failure names its source.
-for list in $NEW_SOURCES; do
-    file=/etc/apt/sources.list.d/$list.list
-    refresh_lists 2 -o Dir::Etc::sourcelist="$file" -o Dir::Etc::sourceparts=- -o APT::Get::List-Cleanup=0 ||
-        fail "the package source \"$(sed 's/ \[[^]]*\]//' "$file")\" gives no packages: $reason"
-done
+# refresh_new_lists NAME…: fetches the package lists of added sources, each by itself, so that a failure names its source.
+refresh_new_lists() {
+    local name file
+    for name in "$@"; do
+        file=/etc/apt/sources.list.d/$name.list
+        [ ! -e "$file" ] || refresh_lists 2 -o Dir::Etc::sourcelist="$file" -o Dir::Etc::sourceparts=- -o APT::Get::List-Cleanup=0 ||
+            fail "the package source \"$(sed 's/ \[[^]]*\]//' "$file")\" gives no packages: $reason"
+    done
+}
+
+# add_if_possible NAME FUNCTION: adds an archive whose packages were kept. Only the user's further packages can still need it.
+add_if_possible() {
+    [ -e "/etc/apt/sources.list.d/$1.list" ] || ("$2" && refresh_new_lists "$1") || rm -f "/etc/apt/sources.list.d/$1.list"
+}

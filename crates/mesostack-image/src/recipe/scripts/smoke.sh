@@ -5,6 +5,9 @@ timeout "$(lengthened 300)" cloud-init status --wait >/dev/null || [ $? != 124 ]
 grep -qF "\"recipe\":\"$RECIPE\"" /etc/mesostack/manifest.json 2>/dev/null ||
     fail "the image does not carry the manifest of recipe $RECIPE: its build did not come to its end"
 [ ! -e "$workshop" ] || fail "the build's files are still there"
+if [ -e "$KEPT" ]; then
+    (cd "$KEPT" && sha256sum --check --strict --quiet SHA256SUMS) || fail "the packages in $KEPT differ from their checksums"
+fi
 if ! systemd-detect-virt --quiet --container; then
     echo "kernel: $(uname -r)"
     ! grep -qsxF "$(uname -r)" /usr/lib/mesostack/replaced-kernels ||

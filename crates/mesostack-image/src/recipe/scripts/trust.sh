@@ -26,11 +26,14 @@ trust() {
 
 # fetch URL FILE: with retries; a page that says "not found" is a failure.
 fetch() {
+    # The address can have a password, which must not be an argument.
+    local address
+    address="url = \"$(printf %s "$1" | tr -d '\r\n' | sed 's/["\\]/\\&/g')\""
     # The retries below would take minutes where packets are dropped. Any answer passes this check.
-    curl --head --silent --proto '=http,https' --retry 1 --connect-timeout "$(lengthened 20)" --max-time "$(lengthened 300)" --output /dev/null -- "$1" ||
+    curl --head --silent --proto '=http,https' --retry 1 --connect-timeout "$(lengthened 20)" --max-time "$(lengthened 300)" --output /dev/null --config - <<<"$address" ||
         [ $? != 28 ] || fail "the server of $1 does not answer. $no_connection"
     curl --fail --silent --show-error --location --proto '=http,https' --retry 5 --retry-delay 2 --retry-all-errors \
-        --connect-timeout "$(lengthened 30)" --max-time "$(lengthened 900)" --output "$2" -- "$1" || fail "$1 could not be fetched. $no_connection"
+        --connect-timeout "$(lengthened 30)" --max-time "$(lengthened 900)" --output "$2" --config - <<<"$address" || fail "$1 could not be fetched. $no_connection"
 }
 
 # expect_sum SHA256 FILE

@@ -3,7 +3,9 @@
 collectors=/usr/share/prometheus-node-exporter-collectors
 stamp=/var/lib/apt/mesostack-lists.stamp
 if [ "${1:-}" = --refresh ] && [ -z "$(find "$stamp" -mmin -1380 2>/dev/null)" ]; then
-    timeout 900 apt-get -qq -o APT::Update::Error-Mode=any -o Acquire::Languages=none update >&2 && touch "$stamp"
+    said=$(LC_ALL=C timeout 900 apt-get -q -o APT::Update::Error-Mode=any -o Acquire::Languages=none update 2>&1) ||
+        lacks_only_unneeded_lists "$said" && touch "$stamp"
+    grep '^[EW]:' <<<"$said" >&2
 fi
 echo "mesostack_image_built_timestamp_seconds $(date +%s --date "$(grep -o '"built":"[^"]*' /etc/mesostack/manifest.json | cut -d '"' -f 4)")"
 

@@ -6,7 +6,7 @@ use mesostack_config::Spec;
 use sha2::{Digest as _, Sha256};
 use tempfile::TempDir;
 
-use super::{Recipe, Step, circumstances, sandbox};
+use super::{IN_IMAGE, Recipe, Step, TAKE_KEPT_KIND, circumstances, sandbox};
 use crate::testing::file_server::Server;
 
 /// Creates `$1/Debian` with Mesos and an entry of another package, signed by a new key. `$2` is the key's expiry. The other arguments
@@ -31,6 +31,7 @@ list=main/binary-$(dpkg --print-architecture)/Packages
     printf 'Filename: mesos.deb\nSize: %s\nSHA256: %s\n' "$(stat -c %s "$root/Debian/mesos.deb")" \
         "$(sha256sum "$root/Debian/mesos.deb" | cut -d' ' -f1)"
     printf '\nPackage: other-of-clusterd\nVersion: 1\nArchitecture: all\nFilename: other.deb\nSize: 1\n'
+    printf '\nPackage: aventer-mesos\nVersion: 1.11.0-0.10.0\nArchitecture: all\nDepends: protobuf-compiler\nFilename: new.deb\nSize: 1\n'
 } >"$list"
 printf 'Suite: bookworm\nCodename: bookworm\nArchitectures: %s\nComponents: main\nDate: %s\nSHA256:\n %s %s %s\n' \
     "$(dpkg --print-architecture)" "$(date -u -R)" "$(sha256sum "$list" | cut -d' ' -f1)" "$(stat -c %s "$list")" "$list" >Release
@@ -43,17 +44,17 @@ gpg --batch --with-colons --list-keys | awk -F: '$1 == "fpr" { print $10; exit }
 gpgconf --kill all
 "#;
 
-const DAEMONS: [&str; 2] = ["/usr/bin/mesos-master", "/usr/bin/mesos-agent"];
+pub(super) const DAEMONS: [&str; 2] = ["/usr/bin/mesos-master", "/usr/bin/mesos-agent"];
 
 /// A package archive with its HTTP server.
-struct Archive {
+pub(super) struct Archive {
     directory: TempDir,
-    server: Server,
-    fingerprint: String,
+    pub(super) server: Server,
+    pub(super) fingerprint: String,
 }
 
 impl Archive {
-    fn new(expires: &str, daemons: &[&str]) -> Self {
+    pub(super) fn new(expires: &str, daemons: &[&str]) -> Self {
         // The path of gpg's socket has to be short.
         let directory = tempfile::Builder::new().prefix("a").tempdir_in("/tmp").unwrap();
         let output = Command::new("bash")
@@ -72,8 +73,12 @@ impl Archive {
         self.directory.path().join(name)
     }
 
+    pub(super) fn checksum(&self) -> String {
+        hex::encode(Sha256::digest(std::fs::read(self.path("Debian/mesos.deb")).unwrap()))
+    }
+
     /// Returns the keys of the `clusterd` source for this archive.
-    fn settings(&self) -> String {
+    pub(super) fn settings(&self) -> String {
         let address = self.server.address();
         let fingerprint = &self.fingerprint;
         format!(
@@ -103,11 +108,14 @@ impl Archive {
 
 /// Steps of the recipe with these settings of the `clusterd` source.
 async fn steps(settings: &str) -> Vec<Step> {
+    Recipe::load(&spec(settings).image, None).await.unwrap().steps(&circumstances())
+}
+
+fn spec(settings: &str) -> Spec {
     let text = format!(
         "[cloud]\nzone = 'z'\n[access]\nallow = ['192.0.2.1']\n[image.packages.clusterd]\n{settings}"
     );
-    let (spec, _) = Spec::parse(&text, "mesostack.toml", Path::new("/")).unwrap();
-    Recipe::load(&spec.image, None).await.unwrap().steps(&circumstances())
+    Spec::parse(&text, "mesostack.toml", Path::new("/")).unwrap().0
 }
 
 #[tokio::test]
@@ -169,7 +177,11 @@ async fn only_the_pinned_release_is_installed() {
     let archive = Archive::new("never", &DAEMONS);
     let said =
         archive.install_from(&format!("{}version = '1.11.0-0.8.'", archive.settings())).await.unwrap_err();
-    assert!(said.contains("has no version 1.11.0-0.8.…, only 1.11.0-0.9.0.debian12"), "{said}");
+    assert!(said.contains("has no version 1.11.0-0.8.…, only 1.11.0-0.9.0.debian12. "), "{said}");
+    let marathon = format!("{}/marathon:1", archive.server.address());
+    let spec = spec(&format!("{}version = '1.11.0-0.8.'\nmarathon = '{marathon}'", archive.settings()));
+    let found = format!("{:?}", crate::package_source::check(&spec.image.packages, "Debian 12").await);
+    assert!(found.contains("1.11.0-0.9.0") && !found.contains("1.11.0-0.10"), "{found}");
 }
 
 #[tokio::test]
@@ -186,8 +198,7 @@ async fn a_package_with_a_checksum_needs_no_key() {
     let archive = Archive::new("1y", &DAEMONS);
     let url = format!("http://{}/Debian/mesos.deb", archive.server.address());
     let package = |sum: &str| format!("package = {{ url = '{url}', sha256 = '{sum}' }}");
-    let sum = hex::encode(Sha256::digest(std::fs::read(archive.path("Debian/mesos.deb")).unwrap()));
-    archive.install_from(&package(&sum)).await.unwrap_or_else(|error| panic!("{error}"));
+    archive.install_from(&package(&archive.checksum())).await.unwrap_or_else(|error| panic!("{error}"));
     let said = archive.install_from(&package(&"0".repeat(64))).await.unwrap_err();
     assert!(said.contains("does not have the SHA-256"), "{said}");
 }
@@ -231,21 +242,34 @@ async fn a_missing_container_image_is_reported_with_advice() {
     let digest = String::from_utf8(made.stdout).unwrap();
     let server = Server::of(directory.path());
     let setting = ENGINE.replace("REGISTRY", &server.address().to_string());
-    for (version, there) in [(":1", true), (&*format!("@{digest}"), true), (":2", false)] {
+    for (tag, status, code) in
+        [("3", "429 Too Many Requests", "TOOMANYREQUESTS"), ("4", "401 Unauthorized", "UNAUTHORIZED")]
+    {
+        let reply =
+            format!("HTTP/1.0 {status}\r\nRetry-After: 0\r\n\r\n{{\"errors\":[{{\"code\":\"{code}\"}}]}}");
+        std::fs::write(directory.path().join("v2/marathon/manifests").join(tag), reply).unwrap();
+    }
+    for (version, failure) in [
+        (":1", None),
+        (&*format!("@{digest}"), None),
+        (":2", Some("404")),
+        (":3", Some("limit of pulls is reached")),
+        (":4", Some("wants another login")),
+    ] {
         let image = format!("{}/marathon{version}", server.address());
         let mut steps = steps(&format!("marathon = '{image}'\n")).await;
-        steps.retain(|step| step.name.contains("pull"));
-        let print_digest = Step {
-            name: "print",
-            kind: "print",
-            script: "cat /etc/mesostack/marathon.image-digest".to_owned(),
-        };
-        let pulled = sandbox::run(&setting, &[steps.remove(0), print_digest]);
-        if there {
-            assert!(pulled.unwrap().contains(&digest));
-        } else {
+        steps.retain(|step| ["prepare", TAKE_KEPT_KIND].contains(&step.kind) || step.name.contains("pull"));
+        let script = format!(
+            "cat {IN_IMAGE}/sources.txt && podman image exists {}",
+            image.replace("@sha256:", ":sha256-")
+        );
+        steps.push(Step { name: "print", kind: "print", script });
+        let pulled = sandbox::run(&setting, &steps);
+        if let Some(reason) = failure {
             let said = pulled.unwrap_err();
-            assert!(said.contains(&image) && said.contains("404") && said.contains("Name a copy"), "{said}");
+            assert!(said.contains(&image) && said.contains(reason) && said.contains("Name a copy"), "{said}");
+        } else {
+            assert!(pulled.unwrap().contains(&digest));
         }
     }
 }

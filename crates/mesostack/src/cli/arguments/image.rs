@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use clap::{Subcommand, ValueEnum};
+use clap::{Args, Subcommand, ValueEnum};
 use mesostack_image::build::BuildId;
 
 use super::{Confirmation, names};
@@ -18,7 +18,12 @@ pub(crate) enum Image {
         /// Make no template if the recipe, the base and all packages are those of the newest image
         #[arg(long)]
         if_changed: bool,
+        /// Take Mesos and Marathon from their sources, although an earlier image keeps them
+        #[arg(long)]
+        download: bool,
     },
+    /// Write the packages of Mesos and Marathon to a folder, from which an image can be built
+    Packages(ImagePackages),
     /// Check [image] in the file, and that everything a build needs exists in the cloud
     Validate,
     /// List the images in the cloud
@@ -48,6 +53,22 @@ pub(crate) enum Image {
         #[command(flatten)]
         confirmation: Confirmation,
     },
+}
+
+/// `mesostack image packages`
+#[derive(Debug, Args)]
+pub(crate) struct ImagePackages {
+    /// A new or empty folder
+    pub(crate) folder: PathBuf,
+    /// Take the packages from their sources instead of an image; needs no cloud
+    #[arg(long)]
+    pub(crate) download: bool,
+    /// Release for a download, such as "Debian 12", if image.base does not tell it
+    #[arg(long, value_name = "NAME")]
+    pub(crate) base: Option<String>,
+    /// Processor of the nodes, for a download
+    #[arg(long, value_name = "NAME", default_value = "amd64", value_parser = ["amd64", "arm64"])]
+    pub(crate) architecture: String,
 }
 
 /// Treatment of the resources of a failed build.

@@ -25,7 +25,7 @@ pub(crate) use self::{
     backup::{Backup, Recover, Restore},
     changes::{Apply, Destroy, GraphFormat, Part, Plan, RemovalOptions, Timeline},
     heal::Heal,
-    image::{Image, Keypair, OnError},
+    image::{Image, ImagePackages, Keypair, OnError},
     init::Init,
     lease::LeaseOptions,
     machines::{Adopt, Replace, Upgrade, UpgradedNodes},
@@ -297,7 +297,7 @@ impl Command {
     pub(crate) fn local_files(&self) -> LocalFiles {
         match self {
             Self::Init(_) | Self::Validate(_) | Self::Doctor | Self::Demo(_) => LocalFiles::All,
-            Self::Image(Image::Build { .. }) => LocalFiles::OfImage,
+            Self::Image(Image::Build { .. } | Image::Packages(_)) => LocalFiles::OfImage,
             Self::Plan(_)
             | Self::Apply(_)
             | Self::Replace(_)
@@ -385,7 +385,11 @@ impl Command {
             Self::Image(image) => {
                 matches!(
                     image,
-                    Image::Build { .. } | Image::Delete { .. } | Image::Gc { .. } | Image::Prune { .. }
+                    Image::Build { .. }
+                        | Image::Packages(_)
+                        | Image::Delete { .. }
+                        | Image::Gc { .. }
+                        | Image::Prune { .. }
                 )
             }
             Self::Zone(zone) => {

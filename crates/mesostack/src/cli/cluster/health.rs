@@ -334,6 +334,7 @@ impl<'a> HealthReader<'a> {
         warnings.extend(conditions.volumes.iter().flatten().filter_map(JudgedVolume::problem));
         warnings.extend(inventory.unfinished_app_restore());
         warnings.extend(self.images.iter().filter_map(|image| image.age_problem(now)));
+        warnings.extend(self.images.iter().filter_map(|image| image.support_problem(now)));
         warnings.extend(image_problem(inventory.desired.cluster(), inventory.observed));
         for host_name in &status.unexpected_agents {
             warnings.push(Problem { node: None, cause: Cause::UnexpectedAgent(host_name.clone()) });

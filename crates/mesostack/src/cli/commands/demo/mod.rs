@@ -205,7 +205,8 @@ async fn build_image(run: &Run) -> miette::Result<()> {
         run.print_note(&format!("image {} exists already, with the same recipe", spec.image.name));
         return Ok(());
     }
-    image::build(run, arguments::OnError::Cleanup, image::Rebuild::Always).await
+    image::build(run, arguments::OnError::Cleanup, image::Rebuild::Always, image::PackagesFrom::EarlierImage)
+        .await
 }
 
 async fn has_image(run: &Run, document: &Document) -> miette::Result<bool> {

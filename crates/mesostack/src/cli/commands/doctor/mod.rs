@@ -261,7 +261,7 @@ async fn examine_cloud(run: &Run, cluster: &Cluster) -> Vec<Check> {
             };
             let ((), packages, nodes) = tokio::join!(
                 planning,
-                packages::examine(&cluster.spec().image, &validation),
+                packages::examine(cluster, &validation),
                 examine_nodes(cluster, &validation.observed),
             );
             checks.extend(names);

@@ -1,22 +1,34 @@
 //! The check of the source of an image's packages.
 
 use mesostack_cluster::Validation;
-use mesostack_config::{Image, Packages};
-use mesostack_image::{package_source, package_source::Findings};
+use mesostack_config::Packages;
+use mesostack_image::{package_source::Findings, validate};
 
 use super::check::Check;
+use crate::cli::cluster::Cluster;
 
 const NAME: &str = "packages";
 
-/// Checks ClusterD's archive and Marathon's container image, if the zone can build an image from them.
-pub(super) async fn examine(image: &Image, validation: &Validation) -> Check {
+/// Checks ClusterD's archive and Marathon's container image, if the next build needs them.
+pub(super) async fn examine(cluster: &Cluster, validation: &Validation) -> Check {
     let lacks_zone = validation.problems.iter().any(|problem| problem.path.starts_with("cloud."));
-    if !matches!(image.packages, Packages::ClusterD { .. }) {
+    if !matches!(cluster.spec().image.packages, Packages::ClusterD { .. }) {
         Check::not_checked(NAME, "only ClusterD's source is checked")
     } else if lacks_zone || validation.observed.is_simulated {
         Check::not_checked(NAME, "needs a zone that can build images")
     } else {
-        judge(&package_source::check(&image.packages, &image.base).await)
+        match Box::pin(validate::needed_sources(&cluster.client, cluster.spec())).await {
+            Ok((Some(image), found)) if found == Findings::default() => {
+                Check::ok(NAME, format!("the image {image} keeps them"))
+            }
+            Ok(_) if cluster.spec().image.packages.folder().is_some() => {
+                Check::ok(NAME, "their folder is complete")
+            }
+            Ok((_, found)) => judge(&found),
+            Err(error) => {
+                Check::failed(NAME, error.to_string(), "correct that before the next `mesostack image build`")
+            }
+        }
     }
 }
 

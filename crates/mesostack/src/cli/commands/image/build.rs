@@ -3,7 +3,7 @@
 use std::{fmt::Write, sync::Arc};
 
 use async_trait::async_trait;
-use mesostack_config::{BuildAccess, Source, Spec, lengthened};
+use mesostack_config::{BuildAccess, Document, Source, Spec, lengthened};
 use mesostack_image::{
     Builder, Built, Error,
     build::{AskOperator, OnError, Options, Ssh},
@@ -33,6 +33,14 @@ pub(in crate::cli) enum Rebuild {
     IfChanged,
 }
 
+/// The place from which a build takes Mesos and Marathon.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::cli) enum PackagesFrom {
+    /// The sources supply only what no image keeps.
+    EarlierImage,
+    Sources,
+}
+
 /// Asks on the terminal whether to keep the resources of a failed build.
 #[async_trait]
 impl AskOperator for Progress {
@@ -53,10 +61,12 @@ pub(in crate::cli) async fn build(
     run: &Run,
     on_error: arguments::OnError,
     rebuild: Rebuild,
+    origin: PackagesFrom,
 ) -> miette::Result<()> {
     let document = run.read_file()?;
     let spec = &document.spec;
     let recipe = Recipe::of_spec(spec, None).await.context("the build recipe cannot be created")?;
+    let recipe = if origin == PackagesFrom::Sources { recipe.downloading() } else { recipe };
     let client = connect(run, &document).await?;
     let journal = start_journal(run, "image build", spec, &client);
     let builder =
@@ -87,12 +97,7 @@ pub(in crate::cli) async fn build(
         )
         .into());
     }
-    let built = locate_obstacles(built, &document.source)?;
-    let message = "the image could not be built";
-    let built = match (built.as_ref().err().and_then(|error| hint(error, spec)), built) {
-        (Some(hint), Err(error)) => return Err(UserError::new(message, hint).caused_by(error).into()),
-        (_, built) => built.context(message)?,
-    };
+    let built = explained(built, &document, "the image could not be built")?;
     let differences = differences::read(run, &document, &builder.client, built.manifest.as_ref()).await;
     let result = json!({
         "changed": true,
@@ -104,6 +109,19 @@ pub(in crate::cli) async fn build(
         "left": built.leftovers,
     });
     run.print_result(&result, || text(&built) + &differences::text(&differences))
+}
+
+/// Adds the file's lines or the next step to the error of a build.
+pub(super) fn explained<T>(
+    outcome: Result<T, Error>,
+    document: &Document,
+    message: &'static str,
+) -> miette::Result<T> {
+    let outcome = locate_obstacles(outcome, &document.source)?;
+    match (outcome.as_ref().err().and_then(|error| hint(error, &document.spec)), outcome) {
+        (Some(hint), Err(error)) => Err(UserError::new(message, hint).caused_by(error).into()),
+        (_, outcome) => outcome.context(message),
+    }
 }
 
 /// Returns the next step after a failed build, if the error suggests one.

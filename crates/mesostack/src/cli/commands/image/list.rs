@@ -2,7 +2,11 @@
 
 use cloudstack::Client;
 use mesostack_config::Document;
-use mesostack_image::{catalogue, catalogue::Image};
+use mesostack_image::{
+    catalogue,
+    catalogue::Image,
+    kept::{self, LastCopy},
+};
 use mesostack_messages::counted;
 use serde_json::json;
 
@@ -64,6 +68,26 @@ pub(in crate::cli) fn image_table(images: &[Image]) -> String {
     table(["NAME", "ID", "BUILT (UTC)", "PACKAGES", "STATE", "MACHINES"], &rows)
 }
 
+/// Warns of the packages that end with these images. A warning is printed with `--yes` and `--quiet` too.
+async fn warn_of_last_copies(
+    run: &Run,
+    client: &Client,
+    document: &Document,
+    deleted: &[&Image],
+) -> miette::Result<Vec<LastCopy>> {
+    let ids = Vec::from_iter(deleted.iter().filter(|image| image.machines.is_empty()).map(|image| &image.id));
+    if ids.is_empty() {
+        return Ok(Vec::new());
+    }
+    let listing =
+        async { kept::list(client, &document.spec.cloud.zone).await.context("nothing was deleted") };
+    let last = kept::last_copies(&run.within(QUERY_TIMEOUT, listing).await?, &ids);
+    for copy in &last {
+        run.warn(format!("{copy}. Without that image, a build with this version needs its source, or a folder from `mesostack image packages`"));
+    }
+    Ok(last)
+}
+
 pub(super) async fn delete(run: &Run, wanted: &str, confirmation: Confirmation) -> miette::Result<Exit> {
     let document = run.read_file()?;
     let deadline = run.deadline(REMOVAL_TIMEOUT);
@@ -71,6 +95,7 @@ pub(super) async fn delete(run: &Run, wanted: &str, confirmation: Confirmation) 
     let images = images(&client, &document).await?;
     let image =
         catalogue::find_image(&images, wanted, &document.spec.cloud.zone).context("nothing was deleted")?;
+    let last_copies = warn_of_last_copies(run, &client, &document, &[image]).await?;
     let question = format!("Delete image {} ({})?", image.name, image.id);
     // An image with machines is refused below, without a question.
     if image.machines.is_empty() && run.is_dry_run {
@@ -82,7 +107,7 @@ pub(super) async fn delete(run: &Run, wanted: &str, confirmation: Confirmation) 
         return Ok(Exit::Failed);
     }
     catalogue::delete(&client, image, deadline).await.context("nothing was deleted")?;
-    run.print_result(&json!({ "deleted": image.id }), || {
+    run.print_result(&json!({ "deleted": image.id, "last_copies": last_copies }), || {
         format!("image {} ({}) is deleted", image.name, image.id)
     })?;
     Ok(Exit::Done)
@@ -93,10 +118,11 @@ pub(super) async fn prune(run: &Run, keep: u16, confirmation: Confirmation) -> m
     let client = connect(run, &document).await?;
     let images = run.within(QUERY_TIMEOUT, images(&client, &document)).await?;
     let surplus = catalogue::surplus(&images, &document.spec.image.name, keep.into());
+    let last_copies = warn_of_last_copies(run, &client, &document, &surplus).await?;
     let lines =
         surplus.iter().map(|image| format!("  - image {} ({})\n", image.name, image.id)).collect::<String>();
     if run.is_dry_run {
-        run.print_answer(&json!({ "images": surplus }), || {
+        run.print_answer(&json!({ "images": surplus, "last_copies": last_copies }), || {
             format!("{lines}{} to delete", counted(surplus.len(), "image"))
         })?;
         return Ok(Exit::of_preview(!surplus.is_empty()));
@@ -114,6 +140,8 @@ pub(super) async fn prune(run: &Run, keep: u16, confirmation: Confirmation) -> m
         deleted.context("not all images were deleted")?;
     }
     let ids = surplus.iter().map(|image| &image.id).collect::<Vec<_>>();
-    run.print_result(&json!({ "deleted": ids }), || format!("{} deleted", counted(ids.len(), "image")))?;
+    run.print_result(&json!({ "deleted": ids, "last_copies": last_copies }), || {
+        format!("{} deleted", counted(ids.len(), "image"))
+    })?;
     Ok(Exit::Done)
 }

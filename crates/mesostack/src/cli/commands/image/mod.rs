@@ -4,6 +4,7 @@ mod build;
 mod differences;
 mod gc;
 mod list;
+mod packages;
 
 use std::{path::PathBuf, time::Duration};
 
@@ -11,7 +12,7 @@ use mesostack_image::{recipe::Recipe, validate};
 use serde_json::json;
 
 pub(super) use self::{
-    build::{Rebuild, build},
+    build::{PackagesFrom, Rebuild, build},
     list::{image_table, names},
 };
 use crate::cli::{
@@ -29,11 +30,13 @@ const REMOVAL_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 
 pub(super) async fn image(run: &Run, command: Image) -> miette::Result<Exit> {
     match command {
-        Image::Build { on_error, if_changed } => {
+        Image::Build { on_error, if_changed, download } => {
             let rebuild = if if_changed { Rebuild::IfChanged } else { Rebuild::Always };
-            build(run, on_error, rebuild).await?;
+            let origin = if download { PackagesFrom::Sources } else { PackagesFrom::EarlierImage };
+            build(run, on_error, rebuild, origin).await?;
             Ok(Exit::Done)
         }
+        Image::Packages(arguments) => Box::pin(packages::packages(run, &arguments)).await,
         Image::Validate => validate_image(run).await,
         Image::List => list::list(run).await,
         Image::Delete { image, confirmation } => list::delete(run, &image, confirmation).await,
