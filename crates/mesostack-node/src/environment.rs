@@ -150,8 +150,9 @@ pub(super) fn marathon(Inputs { spec, own, facts, .. }: Inputs<'_>) -> File {
             passwords: MastersPasswords::used(protection),
         }
     });
-    // The pause is not worth a restart of a Marathon that runs without it.
-    let restart_relevant = Some(file(spec, Unit::Marathon, "marathon", &variables).contents);
+    // Only a Marathon from a package restarts for the pause. The collector does no harm on the container image's Java 8.
+    let is_package = matches!(spec.image.packages, mesostack_config::Packages::Debs(_));
+    let restart_relevant = (!is_package).then(|| file(spec, Unit::Marathon, "marathon", &variables).contents);
     variables.push(("MARATHON_STORAGE_COMPACTION_INTERVAL", MARATHON_COLLECTOR_PAUSE.to_owned()));
     File { secret, restart_relevant, ..file(spec, Unit::Marathon, "marathon", &variables) }
 }

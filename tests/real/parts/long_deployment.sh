@@ -15,16 +15,19 @@ change_for_a_minute() {
 upkeep_has_deleted_deployments() { in_machine master-1 journalctl -u mesostack-upkeep | grep 'lacks its versions'; }
 has_no_failed_recovery() { ! in_machine master-1 journalctl -u marathon | grep 'Failed to recover deployments'; }
 
-# Marathon's collector runs as it does on a master that has not restarted since 0.1.6.
+# Marathon's collector runs as it does on a master of 0.1.6, and the versions soon leave Marathon's cache.
 deletes_broken_deployment() {
-    write_file 1 1 '[marathon]' 'zk_max_versions = 3' 'storage_compaction_interval = 1' '[tasks]' 'limits = false' 'docker = false'
+    write_file 1 1 '[marathon]' 'zk_max_versions = 3' 'storage_compaction_interval = 1' 'group_versions_cache_size = 17' 'max_running_deployments = 8' \
+        '[tasks]' 'limits = false' 'docker = false'
     need "apply with Marathon's collector" mesostack apply --yes
     need "another deployment that waits for room" marathon /v2/apps -d @waits.json -o /dev/null
-    need "changes beside the collector" change_for_a_minute
+    in_machine master-1 systemctl stop mesostack-upkeep.timer
+    for _ in 1 2; do need "changes beside the collector" change_for_a_minute; done
+    in_machine master-1 systemctl start mesostack-upkeep.{timer,service}
     check "upkeep deletes the broken deployment" within 120 upkeep_has_deleted_deployments
-    need "another election" in_machine master-1 systemctl restart marathon.service
     need "the next leader" mesostack status --wait-healthy 5m
     check "that leader reads the deployments" has_no_failed_recovery
+    check "the deployment's application can be removed" mesostack apps remove /waits --force --yes
     check "an application answers" runs web
 }
 

@@ -84,10 +84,9 @@ class OldVersions(unittest.TestCase):
         lost = self.store.present
         self.deploy("web")
         list(self.store.change("slow"))
-        # After this run, no deletion of versions is due.
-        self.delete()
+        self.assertFalse(old_versions.delete_broken_deployments(self.store.session))
         znodes.delete(self.store.session, f"{ROOT_GROUP}/{lost}")
-        self.delete()
+        self.assertTrue(old_versions.delete_broken_deployments(self.store.session))
         self.assertEqual(znodes.children(self.store.session, f"{STATE}/deployment/0"), [])
 
     def test_the_last_versions_stay_and_so_do_those_of_an_instance_and_of_a_deployment(self) -> None:

@@ -34,6 +34,17 @@ def delete_versions() -> None:
     in_session(delete)
 
 
+def delete_broken_deployments() -> None:
+    """Leaves the work to the leader's master. That leader has to restart: it would hang when it cancels such a deployment."""
+
+    def delete(session: zookeeper.Session, _: tuple[bytes, bytes]) -> None:
+        if old_versions.delete_broken_deployments(session):
+            marathon_heap.restart(settings.marathon_heap, "it still has the deleted deployments in its memory")
+
+    if is_for_restore or marathon_heap.leads(settings.masters[0], settings.marathon_heap):
+        in_session(delete)
+
+
 def delete_tickets() -> None:
     in_session(lambda session, _: tickets.delete_expired(session, time.time()))
 
@@ -63,6 +74,7 @@ if not is_for_restore:
     results.append(attempt("the renewal of the certificates", lambda: renewal.renew(settings.renewal, time.time())))
 if is_for_restore or not is_restoring:
     results.append(attempt("the deletion of Marathon's old versions", delete_versions))
+    results.append(attempt("the deletion of broken deployments", delete_broken_deployments))
     results.append(attempt("the measurement of ZooKeeper's size", write_metrics))
 if not is_for_restore and not is_restoring:
     results.append(attempt("the deletion of expired tickets", delete_tickets))

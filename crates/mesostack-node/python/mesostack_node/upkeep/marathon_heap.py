@@ -19,19 +19,26 @@ _URGENT_PERCENT = 90
 _OLD_POOLS = ("tenured-gen", "g1-old-gen", "ps-old-gen", "cms-old-gen", "zheap", "zgc-old-generation", "shenandoah")
 
 
-def restart_if_due(address: str, settings: MarathonHeap) -> None:
+def leads(address: str, settings: MarathonHeap) -> bool:
     own = f"{address}:{settings.port}"
     try:
-        leader = http_client.request(own, "/v2/leader", 10).json()["leader"]
+        return bool(http_client.request(own, "/v2/leader", 10).json()["leader"] == own)
     except http_client.ERRORS:
         # `mesostack status` reports a Marathon that does not answer.
+        return False
+
+
+def restart(settings: MarathonHeap, reason: str) -> None:
+    print(f"Marathon restarts, since {reason}", flush=True)
+    subprocess.run(["systemctl", "try-restart", "--no-block", settings.unit], check=True, timeout=60)
+
+
+def restart_if_due(address: str, settings: MarathonHeap) -> None:
+    if not leads(address, settings):
         return
-    if leader != own:
-        return
-    metrics = http_client.request(own, "/metrics", 30).json()
+    metrics = http_client.request(f"{address}:{settings.port}", "/metrics", 30).json()
     if is_due(metrics, settings):
-        print(f"Marathon restarts, since {used_percent(metrics)} % of its heap for old objects are in use", flush=True)
-        subprocess.run(["systemctl", "try-restart", "--no-block", settings.unit], check=True, timeout=60)
+        restart(settings, f"{used_percent(metrics)} % of its heap for old objects are in use")
 
 
 def is_due(metrics: Any, settings: MarathonHeap) -> bool:

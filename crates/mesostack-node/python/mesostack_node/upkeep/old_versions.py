@@ -24,19 +24,17 @@ _READING_ATTEMPTS = 20
 
 
 def delete(session: Session, access: tuple[bytes, bytes], count: int) -> None:
-    """Deletes old versions if enough has changed, and broken deployments always. Waits for another master that deletes versions."""
+    """Deletes what is not needed, if enough has changed. Waits for another master that does the same."""
     deadline = time.monotonic() + _LOCK_SECONDS
     while root := _root_if_due(session, count):
         if znodes.create(session, _LOCK, b"", access, is_ephemeral=True):
             _delete_garbage(session, count)
             znodes.delete(session, _LAST_DELETION)
             znodes.create(session, _LAST_DELETION, b"%d" % root.version, access)
-            break
+            return
         if time.monotonic() > deadline:
             raise TimeoutError("another master has not finished its deletion")
         time.sleep(1)
-    if not znodes.read(session, _MIGRATION):
-        _delete_broken_deployments(session)
 
 
 def _root_if_due(session: Session, count: int) -> Stat | None:
@@ -68,22 +66,24 @@ def _delete_garbage(session: Session, count: int) -> None:
         print(f"deleted {len(garbage)} old versions of the root group, and {others} nodes of old definitions", flush=True)
 
 
-def _delete_broken_deployments(session: Session) -> None:
+def delete_broken_deployments(session: Session) -> bool:
     """Deletes all stored deployments if Marathon's own collector has deleted a version that one of them needs.
 
     Marathon can neither read nor delete such a deployment, and beside it, a new leader continues no other deployment. So the
-    others can be weeks old, and must not return. The present leader has its deployments in memory.
+    others can be weeks old, and must not return. Returns true after a deletion.
     """
     nodes = [node for bucket in _paths_below(session, f"{_STATE}/deployment") for node in _children(session, bucket)]
-    if not nodes:
-        return
+    if not nodes or znodes.read(session, _MIGRATION):
+        return False
     # Marathon stores the versions before their deployment, so this later list has them.
     stored = set(map(marathon_formats.version, znodes.children(session, ROOT_GROUP)))
+    # A deployment that has ended and lost its versions meanwhile has no data by now.
     broken = [one for one in nodes if (data := _data(session, one.path)) and marathon_formats.roots_of_deployment(data) - stored]
     if broken:
         # The broken deployments go last, so that the run after a killed run deletes the rest.
         znodes.delete_unchanged(session, sorted(nodes, key=lambda node: node in broken))
         print(f"deleted {len(nodes)} stored deployments, since {broken[0].path} lacks its versions", flush=True)
+    return bool(broken)
 
 
 def _root_group(session: Session) -> tuple[bytes, list[str]]:
