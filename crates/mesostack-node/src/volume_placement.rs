@@ -96,12 +96,14 @@ pub(super) fn files(spec: &Spec) -> Vec<File> {
     ]
 }
 
-/// Lists the files that a master has once its Marathon gets the plugin. The list is empty if the cluster needs no plugin.
-pub(super) fn expected_files(spec: &Spec) -> Vec<String> {
-    if groups_closed_to_volumes(spec).is_empty() {
-        return Vec::new();
-    }
-    vec![drop_in_path(), format!("{PLUGIN_FOLDER}/compiled.java")]
+/// Returns the variables with which a script checks that a master has compiled the plugin. `PLUGIN_DROP_IN` is empty without a plugin.
+pub(super) fn check_variables(spec: &Spec) -> Script {
+    let drop_in = if groups_closed_to_volumes(spec).is_empty() { String::new() } else { drop_in_path() };
+    Script::default().variables(&[
+        ("PLUGIN_DROP_IN", &drop_in),
+        ("PLUGIN_SOURCE", SOURCE_PATH),
+        ("PLUGIN_FOLDER", PLUGIN_FOLDER),
+    ])
 }
 
 fn drop_in_path() -> String {

@@ -51,13 +51,22 @@ impl Inventory<'_> {
             .partition(|agent| observed.record().data_disk(&host_name(&desired.spec, agent)).is_some());
         without.retain(|agent| !closed.contains(&agent.group.as_deref()));
         let names = Vec::from_iter(without.iter().map(|agent| agent.name()));
+        let is_due_disk = without
+            .iter()
+            .all(|agent| desired.spec.cluster.agent_data_disk_of(agent.group.as_deref()).1.is_some());
+        let advice = if is_due_disk {
+            "`mesostack replace` gives an agent the data disk that the file asks for"
+        } else {
+            "The file asks for no data disks or has its own `plugin_dir`, so give applications with volumes a constraint with UNLIKE"
+        };
         (!with_disk.is_empty() && !names.is_empty()).then(|| {
-            format!(
-                "a new persistent volume can land on the root disk of {}. `mesostack replace` gives an agent the data disk \
-                 that the file asks for, and a constraint on `hostname` keeps an application away from an agent",
-                first_few(&names, 5)
-            )
+            format!("a new persistent volume can land on the root disk of {}. {advice}", first_few(&names, 5))
         })
+    }
+
+    /// Returns true if a volume can fail `status --strict`.
+    pub fn has_snapshots(self) -> bool {
+        has_snapshots(self.desired, self.observed)
     }
 
     /// Returns true if the cluster has snapshots, and an agent without a data disk.

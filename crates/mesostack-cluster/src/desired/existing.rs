@@ -1,6 +1,6 @@
 //! The cluster without what the file adds or removes: repairs change only nodes that existed.
 
-use mesostack_config::{AgentGroup, Spec};
+use mesostack_config::{AgentGroup, DiskSize, Spec};
 use mesostack_node::host_name_of;
 
 use super::{
@@ -45,12 +45,17 @@ impl Desired {
         let groups = Vec::from_iter(kept.values().copied().chain(lost));
         for name in groups.iter().flatten() {
             if spec.cluster.group(name).is_none() {
-                // A repaired master has to keep new volumes away from a group without data disks.
-                let mut agents = choice.agents.iter().filter(|agent| agent.group == Some(*name));
-                let has_no_data_disk = agents.all(|agent| {
-                    observed.record().data_disk(&host_name_of(&self.spec, agent.name)).is_none()
+                // A repaired master has to keep new volumes away from the groups without data disks.
+                let agents = || choice.agents.iter().filter(|agent| agent.group == Some(*name));
+                let has_no_data_disk = agents().all(|agent| agent.data_disk.is_none());
+                let disk = agents()
+                    .find_map(|agent| observed.mounted_data_disk(&host_name_of(&self.spec, agent.name)));
+                let data_disk = disk.and_then(|disk| DiskSize::from_gib(disk.size_gib));
+                spec.cluster.groups.push(AgentGroup {
+                    data_disk,
+                    has_no_data_disk,
+                    ..AgentGroup::with_defaults(name)
                 });
-                spec.cluster.groups.push(AgentGroup { has_no_data_disk, ..AgentGroup::with_defaults(name) });
             }
         }
         let ranges = observed.record().agent_ranges();

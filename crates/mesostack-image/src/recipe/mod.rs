@@ -75,7 +75,12 @@ impl Step {
             return self.script.clone();
         }
         let is_comment = |line: &str| line.starts_with("# ") && !line.starts_with("# Written by mesostack");
-        self.script.lines().map(str::trim_start).filter(|line| !is_comment(line)).flat_map(|line| [line, "\n"]).collect()
+        self.script
+            .lines()
+            .map(str::trim_start)
+            .filter(|line| !is_comment(line))
+            .flat_map(|line| [line, "\n"])
+            .collect()
     }
 }
 

@@ -11,9 +11,9 @@ if [ -e "$WORK_DIRECTORY/mesostack-restore" ]; then
     [ ${#live[@]} != 0 ] || echo "replaced /${kept##*/}"
   done' "$WORK_DIRECTORY" | cut -d '#' -f 1 | tr _ / | sort -u
 fi
-for file in $PLUGIN_FILES; do
-  if [ -e "$ZOOKEEPER_SETTINGS" ] && [ ! -e "$file" ]; then echo no-plugin; fi
-done
+if [ -n "$PLUGIN_DROP_IN" ] && [ -e "$ZOOKEEPER_SETTINGS" ]; then
+  [ -e "$PLUGIN_DROP_IN" ] && cmp -s "$PLUGIN_SOURCE" "$PLUGIN_FOLDER/compiled.java" || echo no-plugin
+fi
 if [ -e "$UPKEEP_FOLDER" ]; then
   cat "$METRICS_FILE" 2>/dev/null
   # The first measurement follows within a minute of a set-up, or of the boot at which systemd has made its socket.

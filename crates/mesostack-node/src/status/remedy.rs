@@ -106,7 +106,7 @@ pub enum Remedy<'a> {
     MoveVolumeOfFramework,
 
     #[error(
-        "`mesostack apply` adds the plugin. If that changes nothing, Marathon's log on that master has the compiler's error"
+        "`mesostack apply` adds the plugin. If that changes nothing, Marathon's log on that master has the compiler's error, and each start of Marathon compiles again"
     )]
     AddVolumePlacement,
 

@@ -48,7 +48,7 @@ fn script(spec: &Spec, node: &Node) -> String {
         .deadline_factor()
         .variable("WORK_DIRECTORY", agent_work_directory(spec, node))
         .variable("METRICS_FILE", upkeep::METRICS_FILE)
-        .variable("PLUGIN_FILES", volume_placement::expected_files(spec).join(" "))
+        .then(volume_placement::check_variables(spec))
         .variable("UPKEEP_FOLDER", upkeep::FOLDER)
         .variable("ZOOKEEPER_SETTINGS", zookeeper::SETTINGS_PATH)
         .variable("ZOOKEEPER_ADDRESS", node.address)

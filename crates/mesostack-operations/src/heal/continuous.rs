@@ -101,12 +101,15 @@ impl Healer<'_> {
             Next::Nothing => HealEvent::Waiting { reason: "the problems that are left need no repair" },
         };
         let state = format!("{event:?}");
-        if *shown != state {
+        let is_new = *shown != state;
+        if is_new {
             event.show(&self.operation)?;
-            if let HealEvent::Healthy = event {
-                self.show_lost_volumes().await?;
-            }
             *shown = state;
+        }
+        if matches!(event, HealEvent::Healthy)
+            && (is_new || self.volumes_due.is_some_and(|due| due <= Instant::now()))
+        {
+            self.show_lost_volumes().await?;
         }
         // A repair can bring room back. A node that is given up must not end the scaling, although its repair is tried again and again.
         if let Next::Wait(_) = next {

@@ -24,6 +24,8 @@ pub struct Healer<'a> {
     pub(super) cloud: KnownCloud,
     pub(super) history: History,
     pub(super) scaling: ScalingHistory,
+    /// The time at which a watcher repeats an unanswered question for the lost volumes.
+    pub(super) volumes_due: Option<Instant>,
     exits: KnownExits,
 }
 
@@ -57,6 +59,7 @@ impl<'a> Healer<'a> {
             cloud,
             history,
             scaling: ScalingHistory::default(),
+            volumes_due: None,
             exits: KnownExits::default(),
         })
     }

@@ -4,12 +4,15 @@ use std::time::Duration;
 
 use mesostack_cluster::{JudgedVolume, Saving};
 use mesostack_node::{Cause, Problem, Status};
+use tokio::time::Instant;
 
 use super::{Healer, events::HealEvent};
 use crate::{Inventory, cancellable};
 
 /// Time after which a repair goes on without the list.
 const TIMEOUT: Duration = Duration::from_secs(10);
+/// Time after which a watcher asks again for a list that it has not got.
+const RETRY_INTERVAL: Duration = Duration::from_secs(300);
 
 /// Returns false if the question for the volumes would only delay the repair of the masters.
 pub(super) fn can_list_volumes(status: &Status) -> bool {
@@ -32,8 +35,10 @@ impl Healer<'_> {
         Some(lost?.iter().filter_map(JudgedVolume::problem).collect())
     }
 
-    pub(super) async fn show_lost_volumes(&self) -> miette::Result<()> {
-        let volumes = &self.lost_volumes().await.unwrap_or_default();
+    pub(super) async fn show_lost_volumes(&mut self) -> miette::Result<()> {
+        let lost = self.lost_volumes().await;
+        self.volumes_due = lost.is_none().then(|| Instant::now() + RETRY_INTERVAL);
+        let volumes = &lost.unwrap_or_default();
         if volumes.is_empty() { Ok(()) } else { HealEvent::LostVolumes { volumes }.show(&self.operation) }
     }
 

@@ -153,6 +153,16 @@ async fn a_repair_with_a_file_that_lacks_a_group_keeps_volumes_away_from_that_gr
     let cluster = TestCluster::running(&mixed_file()).await;
     let (_, desired, observed) = cluster.plan(&cluster.client(), &file_with_disks(1)).await;
     assert_eq!(groups_closed_to_volumes(&desired.existing(&observed).spec), [Some("burst")]);
+
+    let with_disks = file_with_disks(1);
+    let plain =
+        Vec::from_iter(with_disks.lines().filter(|line| !line.contains("agent_data_disk"))).join("\n");
+    let cluster = TestCluster::running(&format!(
+        "{plain}\n[[cluster.group]]\nname = 'db'\ndata_disk = '10GB'\nagents = 1"
+    ))
+    .await;
+    let (_, desired, observed) = cluster.plan(&cluster.client(), &plain).await;
+    assert_eq!(groups_closed_to_volumes(&desired.existing(&observed).spec), [None]);
 }
 
 #[tokio::test(start_paused = true)]

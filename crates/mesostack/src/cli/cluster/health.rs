@@ -282,7 +282,7 @@ impl<'a> HealthReader<'a> {
             unchecked.extend(
                 conditions.storage.silent.iter().map(|node| Unchecked::Storage { node: node.clone() }),
             );
-            if conditions.volumes.is_none() && inventory.can_leave_volumes_out() {
+            if conditions.volumes.is_none() && inventory.has_snapshots() {
                 unchecked.push(Unchecked::Volumes);
             }
             unchecked.extend(exiting.silent.iter().map(|node| Unchecked::Exits { node: node.clone() }));
@@ -379,8 +379,7 @@ async fn read_conditions(
     endpoints: &[NodeEndpoint],
     deadline: Instant,
 ) -> KnownConditions {
-    let volumes_timeout =
-        if inventory.can_leave_volumes_out() { APPLICATIONS_TIMEOUT } else { REMARK_TIMEOUT };
+    let volumes_timeout = if inventory.has_snapshots() { APPLICATIONS_TIMEOUT } else { REMARK_TIMEOUT };
     let (all, storage, stopped, missed, volumes) = tokio::join!(
         node::conditions(nodes, endpoints, deadline),
         node::storage(nodes, &inventory.desired.spec, endpoints, deadline),
