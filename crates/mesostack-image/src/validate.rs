@@ -86,17 +86,17 @@ pub async fn with_package_source(
     })
 }
 
-/// Checks the sources that the next build needs. Returns the image from which that build takes packages too.
+/// Checks the sources that the next build needs. Also returns the image that keeps all its packages, if there is one.
 ///
 /// # Errors
 /// A local file or folder cannot be used, or the images cannot be listed.
 pub async fn needed_sources(client: &Client, spec: &Spec) -> Result<(Option<Id>, Findings)> {
     let image = &spec.image;
     let wanted = ResolvedPackages::load(&image.packages, None).await?.wanted();
-    let new = NewImage { name: &image.name, base_id: &image.base, base_name: &image.base };
+    let new = NewImage::of_file(image);
     let supply = wanted.supply_of_build(&kept::list(client, &spec.cloud.zone).await?, new)?;
     let findings = package_source::check_missing(&image.packages, &image.base, &supply).await;
-    Ok((supply.image.map(|image| image.id), findings))
+    Ok((supply.image.filter(|_| supply.missing.is_empty()).map(|image| image.id), findings))
 }
 
 /// Reads the logins for registries if the build pulls Marathon's container image. Other builds work without their file.

@@ -60,7 +60,7 @@ part_kept_packages() {
     need "the first build" measured "the first build" image build
     need "apply" mesostack apply --yes
     note "the kept files: $(in_machine master-1 du -sm /usr/share/mesostack/packages)"
-    check "the image lacks the registry's login" ends_with 1 "" in_machine agent-1 grep -rlF "$(jq -r '.auths[].auth' docker.json)" /etc /root /home /var/log /var/tmp
+    check "the image lacks the registry's login" ends_with 1 "" in_machine agent-1 grep -rlF "$(jq -r '.auths[].auth' docker.json)" /etc /root /home /var /usr/share/mesostack -D skip -s --exclude-dir=vfs
     log_in
     public=$(mesostack output --json | jq -r .public_ip)
     # shellcheck disable=SC2016 # the task expands it
@@ -83,6 +83,13 @@ download_without_cloud() {
     SSL_CERT_FILE=$PWD/certificates/ca.crt mesostack --file offline.toml image packages --download downloaded
 }
 
+# pin_files_of FOLDER: names the folder's package by its checksum, and its container image by its digest.
+pin_files_of() {
+    local sum image
+    sum=$(awk '/\.deb$/ { print $1 }' "$1/SHA256SUMS") image=$(awk '$2 == "marathon.tar" { print $3 }' "$1/sources.txt")
+    sed -i "s|^packages = .*|packages.clusterd = { package = { url = \"http://$servers/gone.deb\", sha256 = \"$sum\" }, marathon = \"$image\" }|" mesostack.toml
+}
+
 part_package_folder() {
     need "the packages have ClusterD's layout" is_clusterd
     write_kept_file 1
@@ -101,6 +108,8 @@ part_package_folder() {
     write_kept_file 1
     need "its image gives a folder" measured "image packages" image packages exported
     check "that folder has the first bytes" diff -r moved exported
+    pin_files_of moved
+    need "the kept files also serve their checksum and digest" mesostack image build
     need "apply" mesostack apply --yes
     log_in
     check "an application answers" runs web

@@ -22,7 +22,7 @@ use super::{
 };
 use crate::{
     error::{Error, Result},
-    kept::{self, KeptFiles},
+    kept::KeptFiles,
     manifest::Manifest,
     recipe::{BuildContext, File, LOGINS, MANIFEST, Step, TAKE_KEPT_KIND, WARNING},
 };
@@ -47,7 +47,7 @@ impl Build<'_> {
         let text = Box::pin(self.run_recipe(&site, &*shell)).await?;
         let manifest = Manifest::parse(&text).map_err(|source| Error::Manifest { source })?;
         let files: KeptFiles = serde_json::from_str(&text).map_err(|source| Error::Manifest { source })?;
-        let kept_tags = kept::tags(self.recipe.wanted(), Some(&files), &self.inputs.base.name);
+        let kept_tags = files.tags(self.recipe.wanted(), &self.supply);
         let contents = manifest.contents_digest(&kept_tags);
         drop(shell);
         if self.make_template == MakeTemplate::IfChanged
@@ -217,7 +217,7 @@ impl Build<'_> {
         // The scripts name the addresses of packages that they cannot fetch.
         let mut report = |line: &str| {
             run.listener.on_event(match line.strip_prefix(WARNING) {
-                Some(message) => Event::Warning { message: message.to_owned() },
+                Some(message) => Event::Warning { message: without_passwords(message) },
                 None => Event::Output { work: work.clone(), line: without_passwords(line) },
             });
         };

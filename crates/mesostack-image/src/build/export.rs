@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use super::{Build, Builder, Options, graph, machine::MachineKind, run::PHASE};
 use crate::{
     Error, Result,
-    kept::{CHECKSUMS, Folder, IN_IMAGE, KeepingImage, NewFolder},
+    kept::{self, CHECKSUMS, Folder, IN_IMAGE, KeepingImage, NewFolder, NewImage},
     lookup::look_up,
     obstacle::UnattendedObstacle,
     recipe::Recipe,
@@ -43,16 +43,22 @@ impl Builder {
         let began = Instant::now();
         let folder = NewFolder::begin(target)?;
         let run = self.begin(options);
-        let inputs = run
-            .until_stopped("look up the names in the file", Box::pin(look_up(&self.client, spec)))
-            .await??;
-        let supply = recipe.wanted().supply(&inputs.keeping, inputs.new_image(spec))?;
+        let images =
+            run.until_stopped("list the images", kept::list(&self.client, &spec.cloud.zone)).await??;
+        let supply = recipe.wanted().supply(&images, NewImage::of_file(&spec.image))?;
         let Some(image) = supply.image.filter(|_| supply.missing.is_empty()) else { return Ok(None) };
         if spec.image.access == BuildAccess::None {
             return Err(Error::Obstacles { obstacles: vec![UnattendedObstacle::Export.into()] });
         }
+        // The machine starts from the image, so the file's base may be gone.
+        let mut spec = spec.clone();
+        spec.image.base = image.id.to_string();
+        spec.image.root_disk = None;
+        let inputs = run
+            .until_stopped("look up the names in the file", Box::pin(look_up(&self.client, &spec)))
+            .await??;
         self.announce(graph::of_export());
-        let build = self.build_of(run, spec, recipe, options, inputs);
+        let build = self.build_of(run, &spec, recipe, options, inputs);
         let copied = Box::pin(build.copy_packages(&image, folder)).await;
         let leftovers = Box::pin(build.remove_all()).await;
         let folder = copied?;

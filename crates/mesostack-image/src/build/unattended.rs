@@ -75,7 +75,7 @@ impl Build<'_> {
         let (template, destroyed) =
             tokio::join!(self.make_template(&site, &volume), self.destroy_earlier_machine(earlier));
         let template = destroyed.and(template)?;
-        let tags = kept::tags(self.recipe.wanted(), None, &self.inputs.base.name);
+        let tags = kept::tags_without_manifest(self.recipe.wanted(), &self.supply, &self.options.build);
         let label = Label::from_head(self.head());
         let test = Box::pin(self.run_machine(&site, MachineKind::Test, &template, &check));
         let UsedMachines { test_machine, build_machine } =

@@ -4,7 +4,6 @@ use std::{io, path::Path, process::Stdio};
 
 use mesostack_config::{Spec, without_passwords};
 use secrecy::ExposeSecret as _;
-use tempfile::NamedTempFile;
 use tokio::{fs, io::AsyncWriteExt as _, process::Command};
 
 pub use crate::recipe::Platform;
@@ -27,11 +26,8 @@ pub async fn download(spec: &Spec, platform: Platform<'_>, target: &Path) -> Res
         return Err(Error::Download { reason: reason.to_owned() });
     }
     let folder = NewFolder::begin(target)?;
-    let logins = NamedTempFile::new_in(&folder.work).map_err(|error| folder.unwritable(error))?;
-    if let Some(text) = registry_logins(spec)? {
-        fs::write(&logins, text.expose_secret()).await.map_err(|error| folder.unwritable(error))?;
-    }
-    let download = packages.download(platform, &folder, logins.path())?;
+    let download =
+        packages.download(platform, &folder, registry_logins(spec)?.unwrap_or_default().expose_secret())?;
     package_source::check(&spec.image.packages, platform.base).await.accept()?;
     run(download).await.map_err(|error| Error::Download { reason: without_passwords(&error.to_string()) })?;
     folder.finish().await

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use cloudstack::is_same_name;
 
-use super::{Folder, FolderProblem, KeepingImage, SourceKey, SourceKind};
+use super::{Folder, FolderProblem, KeepingImage, SourceKey, SourceKind, copies::KeptCopy};
 use crate::{Error, Release, Result};
 
 /// The packages that a recipe installs.
@@ -53,10 +53,21 @@ impl Wanted {
         Some(path.file_name().unwrap_or_default().to_string_lossy().escape_default().to_string())
     }
 
+    pub(super) fn present_folder(&self) -> Option<KeptCopy> {
+        let Self::Folder(folder) = self else { return None };
+        Some(KeptCopy::new(&folder.checksums(), &self.folder_name()?))
+    }
+
     /// Chooses the image for a build. Files on this computer need no image.
     pub(crate) fn supply_of_build(&self, images: &[KeepingImage], new: NewImage<'_>) -> Result<Supply> {
         match self {
-            Self::StandIns | Self::Folder(_) => Ok(Supply::default()),
+            Self::StandIns => Ok(Supply::default()),
+            Self::Folder(Folder { path, .. }) => match self.supply(images, new)?.image {
+                Some(image) if image.folder != self.present_folder() => {
+                    Err(Error::Folder { path: path.clone(), problem: FolderProblem::OtherThanImage })
+                }
+                _ => Ok(Supply::default()),
+            },
             Self::AbsentFolder(_) => self.supply(images, new),
             Self::Sources(keys) => {
                 Self::Sources(keys.iter().filter(|key| key.is_download()).cloned().collect())
@@ -65,32 +76,17 @@ impl Wanted {
         }
     }
 
-    /// Chooses the image with the most of the wanted files. Among such images, it prefers the new image's name, and then the newest.
+    /// Chooses the image with the wanted files.
     pub(crate) fn supply(&self, images: &[KeepingImage], new: NewImage<'_>) -> Result<Supply> {
-        let has = |image: &KeepingImage, key: &SourceKey| {
-            image.copies.contains_key(&key.to_string())
-                && (!key.depends_on_release() || new.may_have_release_of(image))
-        };
-        let count = |image: &KeepingImage| match self.folder_name() {
-            Some(name) => usize::from(image.folder == Some(name)),
-            None => self.sources().iter().filter(|key| has(image, key)).count(),
-        };
-        let useful = images.iter().filter(|image| count(image) > 0);
-        let image =
-            useful.max_by_key(|image| (count(image), is_same_name(&image.name, new.name), image.created));
-        if let (Self::AbsentFolder(path), None) = (self, image) {
-            return Err(Error::Folder { path: path.clone(), problem: FolderProblem::Absent });
+        let Some(name) = self.folder_name() else { return Ok(new.supply_of_sources(self.sources(), images)) };
+        let is_of_folder =
+            |image: &&KeepingImage| image.folder.as_ref().is_some_and(|folder| folder.description == name);
+        match (self, new.predecessor(images.iter().filter(is_of_folder))) {
+            (Self::AbsentFolder(path), None) => {
+                Err(Error::Folder { path: path.clone(), problem: FolderProblem::Absent })
+            }
+            (_, image) => Ok(Supply { image: image.cloned(), ..Supply::default() }),
         }
-        let mut missing = self.sources().to_vec();
-        missing.retain(|key| !image.is_some_and(|image| has(image, key)));
-        let is_of_other_release = |key: &SourceKey| {
-            images.iter().any(|image| image.copies.contains_key(&key.to_string()) && !has(image, key))
-        };
-        Ok(Supply {
-            image: image.cloned(),
-            is_for_new_release: missing.iter().any(is_of_other_release),
-            missing,
-        })
     }
 }
 
@@ -102,11 +98,51 @@ pub(crate) struct NewImage<'a> {
     pub(crate) base_name: &'a str,
 }
 
-impl NewImage<'_> {
-    /// Returns false only if the base's name tells another release. The build machine compares the true releases.
-    fn may_have_release_of(self, image: &KeepingImage) -> bool {
-        let releases =
-            [Release::of(self.base_name), image.release].map(|release| release.filter(|one| one.exists()));
-        self.base_id == image.base_id || !matches!(releases, [Some(one), Some(other)] if one != other)
+impl<'a> NewImage<'a> {
+    /// Describes the image without a look-up of its base, which the file gives by its name or by its id.
+    pub(crate) fn of_file(image: &'a mesostack_config::Image) -> Self {
+        Self { name: &image.name, base_id: &image.base, base_name: &image.base }
+    }
+
+    /// Returns the newest image with the same name.
+    fn predecessor<'b>(self, images: impl Iterator<Item = &'b KeepingImage>) -> Option<&'b KeepingImage> {
+        images.filter(|image| is_same_name(&image.name, self.name)).max_by_key(|image| image.created)
+    }
+
+    /// Chooses the image with the most sources, among those that change no file of the predecessor.
+    fn supply_of_sources(self, keys: &[SourceKey], images: &[KeepingImage]) -> Supply {
+        // An unknown release counts as the same. The build machine compares the true releases.
+        let of_same_base =
+            images.iter().filter(|image| image.base_id == self.base_id).find_map(|image| image.release);
+        let release = of_same_base.or(Release::of(self.base_name)).filter(|one| one.exists());
+        let is_of_other_release = |image: &KeepingImage| {
+            release.zip(image.release).is_some_and(|(new, kept)| kept.exists() && new != kept)
+        };
+        let digest = |image: &KeepingImage, key: &SourceKey| {
+            let copy = image.copies.get(&key.to_string())?;
+            (!key.depends_on_release() || !is_of_other_release(image)).then(|| copy.digest.clone())
+        };
+        let predecessor = self.predecessor(images.iter());
+        let unchanged = Vec::from_iter(keys.iter().filter_map(|key| Some((key, digest(predecessor?, key)?))));
+        let count = |image: &KeepingImage| keys.iter().filter_map(|key| digest(image, key)).count();
+        let image = images
+            .iter()
+            .filter(|image| {
+                count(image) > 0
+                    && unchanged.iter().all(|(key, kept)| digest(image, key).as_ref() == Some(kept))
+            })
+            .max_by_key(|image| (count(image), is_same_name(&image.name, self.name), image.created));
+        let mut missing = keys.to_vec();
+        missing.retain(|key| image.and_then(|image| digest(image, key)).is_none());
+        let is_kept_for_other_release = |key: &SourceKey| {
+            images
+                .iter()
+                .any(|image| image.copies.contains_key(&key.to_string()) && digest(image, key).is_none())
+        };
+        Supply {
+            image: image.cloned(),
+            is_for_new_release: missing.iter().any(is_kept_for_other_release),
+            missing,
+        }
     }
 }

@@ -11,10 +11,10 @@ use mesostack_cluster::{
     builds::BuildId,
     templates::{label_fields, label_tags},
 };
+use mesostack_config::ContainerImage;
 use serde::{Deserialize, Serialize};
-use sha2::{Digest as _, Sha256};
 
-use super::Wanted;
+use super::{SourceKey, SourceKind, Supply, Wanted, source_key::short_digest};
 use crate::{Error, Release, Result, manifest::Label};
 
 const SOURCE_PREFIX: &str = "kept.";
@@ -27,6 +27,7 @@ const SYSTEM_TAG: &str = "kept-system";
 #[serde(default)]
 pub(crate) struct KeptFiles {
     system: String,
+    programs: BTreeMap<String, String>,
     kept: Vec<KeptFile>,
     /// SHA-256 of the folder's list of checksums.
     kept_checksums: String,
@@ -49,8 +50,8 @@ pub struct KeepingImage {
     pub(super) release: Option<Release>,
     /// SHA-256 of the folder's list of checksums. `None` after a build without access to its machine.
     pub(crate) checksums: Option<String>,
-    /// The name of the user's folder from which the packages have come.
-    pub(super) folder: Option<String>,
+    /// The user's folder from which the packages have come, with the folder's name as its description.
+    pub(super) folder: Option<KeptCopy>,
     /// The files by the keys of their sources.
     pub(super) copies: BTreeMap<String, KeptCopy>,
 }
@@ -59,8 +60,23 @@ pub struct KeepingImage {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct KeptCopy {
     /// A text that two copies share if they have the same contents.
-    digest: String,
-    description: String,
+    pub(super) digest: String,
+    pub(super) description: String,
+}
+
+impl KeptCopy {
+    pub(super) fn new(contents: &str, description: &str) -> Self {
+        Self { digest: short_digest(contents), description: description.to_owned() }
+    }
+
+    fn parse(value: &str) -> Option<Self> {
+        let (digest, description) = value.split_once(' ')?;
+        Some(Self { digest: digest.to_owned(), description: description.to_owned() })
+    }
+
+    fn value(&self) -> String {
+        format!("{} {}", self.digest, self.description)
+    }
 }
 
 /// Files that no other image of the zone keeps.
@@ -70,35 +86,66 @@ pub struct LastCopy {
     pub files: String,
 }
 
-/// Returns the tags of a new image. Without its manifest, `base` stands for the contents of a source that depends on the release.
-pub(crate) fn tags(wanted: &Wanted, files: Option<&KeptFiles>, base: &str) -> Vec<(String, String)> {
-    let mut fields = BTreeMap::new();
-    let mut add_copy = |key: &dyn fmt::Display, contents: &str, description: &str| {
-        let digest = hex::encode(&Sha256::digest(contents)[..8]);
-        fields.insert(format!("{SOURCE_PREFIX}{key}"), format!("{digest} {description}"));
-    };
-    match files {
-        None => {
-            for key in wanted.sources() {
-                add_copy(
-                    key,
-                    &format!("{key} {}", if key.depends_on_release() { base } else { "" }),
-                    &key.request,
-                );
-            }
+impl KeptFiles {
+    /// Returns the tags of the image that has these files.
+    pub(crate) fn tags(&self, wanted: &Wanted, supply: &Supply) -> Vec<(String, String)> {
+        if self.kept.is_empty() {
+            return Vec::new();
         }
-        Some(files) if files.kept.is_empty() => {}
-        Some(files) => {
-            for of_source in files.kept.chunk_by(|one, other| one.source == other.source) {
-                let sums = of_source.iter().map(|file| file.sha256.as_str()).collect::<String>();
-                let names = Vec::from_iter(of_source.iter().map(|file| file.name.as_str()));
-                add_copy(&of_source[0].source, &sums, &names.join(", "));
-            }
-            fields.insert(CHECKSUMS_TAG.to_owned(), files.kept_checksums.clone());
-            fields.insert(SYSTEM_TAG.to_owned(), files.system.clone());
-            fields.insert(FOLDER_TAG.to_owned(), wanted.folder_name().unwrap_or_default());
+        let folder = match wanted {
+            Wanted::AbsentFolder(_) => supply.image.as_ref().and_then(|image| image.folder.clone()),
+            _ => wanted.present_folder(),
+        };
+        let mut fields = BTreeMap::from([
+            (CHECKSUMS_TAG.to_owned(), self.kept_checksums.clone()),
+            (SYSTEM_TAG.to_owned(), self.system.clone()),
+            (FOLDER_TAG.to_owned(), folder.as_ref().map(KeptCopy::value).unwrap_or_default()),
+        ]);
+        for files in self.kept.chunk_by(|one, other| one.source == other.source) {
+            let sums = files.iter().map(|file| file.sha256.as_str()).collect::<String>();
+            let names = Vec::from_iter(files.iter().map(|file| file.name.as_str()));
+            let value = KeptCopy::new(&sums, &names.join(", ")).value();
+            fields.extend(self.pinned_key(files).map(|key| (format!("{SOURCE_PREFIX}{key}"), value.clone())));
+            fields.insert(format!("{SOURCE_PREFIX}{}", files[0].source), value);
         }
+        as_tags(&fields)
     }
+
+    /// Returns the key of a source that names a single file by its checksum or digest. take_kept.sh computes the same key.
+    fn pinned_key(&self, files: &[KeptFile]) -> Option<SourceKey> {
+        let [file] = files else { return None };
+        if file.name.ends_with(".deb") {
+            return Some(SourceKey::new(SourceKind::Url, &file.sha256));
+        }
+        let image = ContainerImage::parse(self.programs.get("marathon")?).ok()?;
+        Some(SourceKey::new(SourceKind::Marathon, &image.to_string()))
+    }
+}
+
+/// Returns the tags of an image whose manifest the build cannot read. Each download without a checksum counts as new contents.
+pub(crate) fn tags_without_manifest(
+    wanted: &Wanted,
+    supply: &Supply,
+    build: &BuildId,
+) -> Vec<(String, String)> {
+    let downloaded = |key: &SourceKey| match key.kind {
+        SourceKind::Url | SourceKind::File => {
+            KeptCopy::new(&key.request, &format!("the package with the SHA-256 {}", key.request))
+        }
+        SourceKind::Marathon => KeptCopy::new(&format!("{key} {build}"), "marathon.tar"),
+        SourceKind::ClusterD | SourceKind::Apt => {
+            KeptCopy::new(&format!("{key} {build}"), "the packages from an archive")
+        }
+    };
+    let fields = wanted.sources().iter().map(|key| {
+        let image = supply.image.as_ref().filter(|_| !supply.missing.contains(key));
+        let copy = image.and_then(|image| image.copies.get(&key.to_string()).cloned());
+        (format!("{SOURCE_PREFIX}{key}"), copy.unwrap_or_else(|| downloaded(key)).value())
+    });
+    as_tags(&fields.collect())
+}
+
+fn as_tags(fields: &BTreeMap<String, String>) -> Vec<(String, String)> {
     label_tags(fields.iter().map(|(name, value)| (name.clone(), value.as_str())))
 }
 
@@ -123,9 +170,7 @@ impl KeepingImage {
         let head = Label::of(template)?.head;
         let fields = label_fields(template);
         let copies = fields.iter().filter_map(|(name, value)| {
-            let (digest, description) = value.split_once(' ')?;
-            let copy = KeptCopy { digest: digest.to_owned(), description: description.to_owned() };
-            Some((name.strip_prefix(SOURCE_PREFIX)?.to_owned(), copy))
+            Some((name.strip_prefix(SOURCE_PREFIX)?.to_owned(), KeptCopy::parse(value)?))
         });
         let copies = BTreeMap::from_iter(copies);
         let field = |name| fields.get(name).map(|value| (*value).to_owned());
@@ -137,7 +182,7 @@ impl KeepingImage {
             base_id: head.base_id,
             release: Release::of(&field(SYSTEM_TAG).unwrap_or(head.base)),
             checksums: field(CHECKSUMS_TAG),
-            folder: field(FOLDER_TAG),
+            folder: field(FOLDER_TAG).as_deref().and_then(KeptCopy::parse),
             copies,
         })
     }

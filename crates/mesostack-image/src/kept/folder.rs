@@ -4,6 +4,7 @@ use std::{
     collections::BTreeMap,
     fs,
     io::{self, BufRead as _},
+    os::unix::fs::MetadataExt as _,
     path::{Path, PathBuf},
 };
 
@@ -30,7 +31,7 @@ pub struct Folder {
 #[non_exhaustive]
 pub enum FolderProblem {
     #[error(
-        "it does not exist, and no image of this zone was built from it. Copy the folder there, or correct `image.packages`"
+        "it does not exist, and no image with the name in the file was built from it. Copy the folder there, or correct `image.packages`"
     )]
     Absent,
     #[error(
@@ -55,6 +56,15 @@ pub enum FolderProblem {
     UnusedContainerImage,
     #[error("it exists and is not empty. Name a new folder")]
     NotEmpty,
+    #[error("it is a mount point. Name a new folder inside it")]
+    MountPoint,
+    #[error("it does not exist. Copy the folder there, or leave out --download")]
+    AbsentForDownload,
+    #[error(
+        "the newest image was built from a folder of this name with other files, so this copy may be outdated. Remove this copy to \
+         keep the image's packages, or run `mesostack image build --download` to take the folder's packages"
+    )]
+    OtherThanImage,
     #[error("it cannot be written: {0}")]
     Unwritable(io::Error),
     #[error(
@@ -159,6 +169,10 @@ impl NewFolder {
         }
         let absolute =
             fs::canonicalize(target).or_else(|_| std::path::absolute(target)).map_err(unwritable)?;
+        let device = |path: &Path| fs::metadata(path).map(|metadata| metadata.dev()).ok();
+        if device(&absolute) != device(&absolute.join("..")) {
+            return Err(failed(FolderProblem::MountPoint));
+        }
         let name = absolute.file_name().unwrap_or_default().to_string_lossy();
         let new =
             Self { work: absolute.with_file_name(format!(".{name}.mesostack-partial")), target: absolute };
@@ -192,7 +206,7 @@ impl NewFolder {
         Ok(Folder { path: self.target.clone(), files })
     }
 
-    pub(crate) fn unwritable(&self, error: io::Error) -> Error {
+    fn unwritable(&self, error: io::Error) -> Error {
         self.failed(FolderProblem::Unwritable(error))
     }
 

@@ -47,6 +47,10 @@ impl fmt::Display for SourceKey {
             // Both are named by their checksum.
             SourceKind::Url | SourceKind::File => "deb",
         };
-        write!(f, "{kind}-{}", hex::encode(&Sha256::digest(&self.request)[..8]))
+        write!(f, "{kind}-{}", short_digest(&self.request))
     }
+}
+
+pub(super) fn short_digest(text: &str) -> String {
+    hex::encode(&Sha256::digest(text)[..8])
 }

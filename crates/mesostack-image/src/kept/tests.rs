@@ -72,6 +72,33 @@ async fn a_new_folder_appears_whole_and_replaces_only_the_files_of_a_killed_run(
     assert!(matches!(NewFolder::begin(target), Err(Error::Folder { problem: FolderProblem::NotEmpty, .. })));
 }
 
+#[test]
+fn another_image_supplies_a_new_marathon_only_together_with_the_same_mesos() {
+    let keys = |marathon| {
+        vec![SourceKey::new(SourceKind::ClusterD, "0.9."), SourceKey::new(SourceKind::Marathon, marathon)]
+    };
+    let image = |name: &str, mesos, marathon| KeepingImage {
+        id: name.into(),
+        name: name.to_owned(),
+        created: None,
+        base_id: String::new(),
+        release: None,
+        checksums: None,
+        folder: None,
+        copies: keys(marathon)
+            .iter()
+            .map(ToString::to_string)
+            .zip([mesos, marathon].map(|one| copies::KeptCopy::new(one, "")))
+            .collect(),
+    };
+    for (mesos_of_staging, chosen) in [("0.9.0", "staging"), ("0.9.1", "shop")] {
+        let images = [image("shop", "0.9.0", "old"), image("staging", mesos_of_staging, "new")];
+        let supply = Wanted::Sources(keys("new"))
+            .supply(&images, NewImage { name: "shop", base_id: "", base_name: "" });
+        assert_eq!(supply.unwrap().image.unwrap().name, chosen);
+    }
+}
+
 proptest! {
     #[test]
     fn no_listed_name_leads_out_of_the_folder(name in r"[a./\\ *ü-]{0,8}") {

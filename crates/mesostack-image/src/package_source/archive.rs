@@ -59,7 +59,7 @@ impl Suite {
     pub(crate) fn of_base(base: &str) -> Result<Self, Error> {
         SUITES.into_iter().find(|suite| Release::of(base) == Some(suite.release)).ok_or_else(|| {
             let bases = SUITES.map(|suite| format!("{:?}", suite.base)).join(", ");
-            Error::Download { reason: format!("the name {base:?} tells no release for which ClusterD has packages. Give --base with one of {bases}") }
+            Error::Download { reason: format!("the name {base:?} tells no release for which ClusterD has packages. Give --download, and --base with one of {bases}") }
         })
     }
 

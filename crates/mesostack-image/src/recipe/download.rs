@@ -1,6 +1,6 @@
 //! The script with which the user's computer gets the files that a build would keep. It calls the functions of the build machine.
 
-use std::{path::Path, sync::Arc};
+use std::sync::Arc;
 
 use mesostack_node::Script;
 
@@ -28,12 +28,12 @@ pub(crate) struct Download {
 }
 
 impl ResolvedPackages {
-    /// Returns the script that fills a folder. `logins` is the file with logins for registries, which can be empty.
+    /// Returns the script that fills a folder. `logins` is the text with logins for registries, which can be empty.
     pub(crate) fn download(
         &self,
         platform: Platform<'_>,
         folder: &NewFolder,
-        logins: &Path,
+        logins: &str,
     ) -> Result<Download> {
         let work = &folder.work.display().to_string();
         let mut programs = vec!["need_programs", "sha256sum"];
@@ -86,7 +86,7 @@ impl ResolvedPackages {
             .text(&format!("own_path=$PATH\n{PRELUDE}PATH=$own_path\n"))
             .variable("workshop", work)
             .variable("KEPT", folder.files().display())
-            .variable("LOGINS", logins.display())
+            .variable("LOGINS_TEXT", logins)
             .text(&[KEPT, TRUST, EXPIRED_KEY, PULL, include_str!("scripts/download.sh")].concat())
             .command(programs)
             .text(&commands.into_text())

@@ -37,7 +37,7 @@ use sources::{base_packages, install, uploaded};
 use super::manifest::Head;
 use crate::{
     error::{Error, Result},
-    kept::{IN_IMAGE, KeepingImage, NewImage, Supply, Wanted},
+    kept::{FolderProblem, IN_IMAGE, KeepingImage, NewImage, Supply, Wanted},
 };
 
 /// Directory for the build's files on the machine. Sealing removes it. The scripts call it `$workshop`.
@@ -243,6 +243,9 @@ impl Recipe {
 
     /// Chooses the places from which a build gets its packages.
     pub(crate) fn supply(&self, images: &[KeepingImage], new: NewImage<'_>) -> Result<Supply> {
+        if let (Wanted::AbsentFolder(path), false) = (&self.wanted, self.takes_kept) {
+            return Err(Error::Folder { path: path.clone(), problem: FolderProblem::AbsentForDownload });
+        }
         self.wanted.supply_of_build(if self.takes_kept { images } else { &[] }, new)
     }
 

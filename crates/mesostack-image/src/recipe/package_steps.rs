@@ -14,7 +14,8 @@ pub(crate) const TAKE_KEPT_KIND: &str = "take_kept_packages";
 pub(crate) const LOGINS: &str = "/run/mesostack-registry-logins.json";
 /// Advice for a build that cannot use the packages of an earlier image.
 pub(crate) const INSTEAD_OF_KEPT: &str = "`mesostack image build --download` takes the packages from their sources, and \
-    image.packages = { folder = \"…\" } takes them from a folder";
+    image.packages = { folder = \"…\" } takes them from a folder. After `mesostack image delete` of a damaged image, \
+    the build uses an older image";
 
 pub(super) const KEPT: &str = include_str!("scripts/kept.sh");
 pub(super) const PULL: &str = include_str!("scripts/pull.sh");

@@ -21,7 +21,7 @@ pub enum Remedy<'a> {
     BuildNewImage,
 
     #[error(
-        "set `image.base` to a template of a newer release; then run `mesostack image build` and `mesostack upgrade`"
+        "set `image.base` to a template of a newer release that has packages of Mesos; then run `mesostack image build` and `mesostack upgrade`"
     )]
     BuildOnNewRelease,
 

@@ -1,5 +1,8 @@
 # Functions with which the user's computer fills a folder of packages.
 no_connection="Check the connection of this computer, and its variables http_proxy and https_proxy"
+LOGINS=$(mktemp)
+trap 'rm -f "$LOGINS"' EXIT
+printf %s "$LOGINS_TEXT" >"$LOGINS"
 
 need_programs() {
     local program

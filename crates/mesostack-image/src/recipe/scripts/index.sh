@@ -19,12 +19,11 @@ turn_off_failed_sources() {
 }
 
 # A network that has just been made may drop the first packets.
-refresh_lists 2 && exit
+refresh_lists 5 && exit
 said=$(<"$workshop/last-attempt.log")
 if lacks_only_unneeded_lists "$said"; then
     warn "a package source of the base has failed. The image does not need that source, so the build turns it off: $(grep -m 1 '^E:' <<<"$said")"
     turn_off_failed_sources "$said"
-elif [ "$SECONDS" -ge "$(lengthened 35)" ]; then
-    fail "the build machine gets no package lists: $reason"
+    refresh_lists 2 && exit
 fi
-refresh_lists 4 || fail "the build machine gets no package lists: $reason"
+fail "the build machine gets no package lists: $reason"

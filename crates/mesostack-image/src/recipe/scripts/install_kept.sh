@@ -10,11 +10,14 @@ install_kept() {
 
 # keep_from_archive SOURCE LIST NAME…: downloads and keeps the packages that install_kept would take from the archive in LIST.
 keep_from_archive() {
-    local plan name version only=(-o "Dir::Etc::sourcelist=$2" -o Dir::Etc::sourceparts=- -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache=)
+    local plan offer name version only=(-o "Dir::Etc::sourcelist=$2" -o Dir::Etc::sourceparts=- -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache=)
     echo 'APT::Get::Simulate "true";' >"$workshop/simulate.conf"
     plan=$(APT_CONFIG=$workshop/simulate.conf install_kept "${@:3}") || { echo "$plan" && exit 1; }
     while read -r name version; do
-        [[ $(apt-cache "${only[@]}" madison "$name") != *" $version | "* ]] || keep_download "$1" "$name=$version"
+        offer=$(apt-cache "${only[@]}" madison "$name" | grep -F " $version | ") || continue
+        # A dependency that the distribution has too keeps getting its updates.
+        [[ " ${*:3} " == *" $name"[\ =]* || $(apt-cache madison "$name" | grep -F " $version | ") == "$offer" ]] || continue
+        keep_download "$1" "$name=$version"
     done < <(sed -n 's/^Inst \([^ ]*\) [^(]*(\([^ ]*\) .*/\1 \2/p' <<<"$plan")
 }
 

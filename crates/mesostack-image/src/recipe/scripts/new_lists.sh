@@ -10,5 +10,8 @@ refresh_new_lists() {
 
 # add_if_possible NAME FUNCTION: adds an archive whose packages were kept. Only the user's further packages can still need it.
 add_if_possible() {
-    [ -e "/etc/apt/sources.list.d/$1.list" ] || ("$2" && refresh_new_lists "$1") || rm -f "/etc/apt/sources.list.d/$1.list"
+    local said file=/etc/apt/sources.list.d/$1.list
+    if [ -e "$file" ] || said=$({ "$2" && refresh_new_lists "$1"; } 2>&1); then return; fi
+    rm -f "$file"
+    warn "the image has the kept packages of your archive, but not the archive itself: ${said##*mesostack: }"
 }

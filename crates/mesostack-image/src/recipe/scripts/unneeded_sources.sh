@@ -16,6 +16,6 @@ lacks_only_unneeded_lists() {
 
 # has_failed OUTPUT ADDRESS SUITE: succeeds if an error of apt names this source. apt omits logins, and changes the slashes.
 has_failed() {
-    local plain='s|//[^/ ]*@||g; s|/dists/||g; s|[/ ]||g; s|InRelease|Release|g'
-    [[ $(sed -n "/^E: /{ $plain; p }" <<<"$1") == *"$(sed "$plain" <<<"$2 $3 Release")"* ]]
+    local plain='s|//[^/ ]*@|/|g; s|/dists/|/|g; s|[/ ]\+| |g'
+    [[ $(sed -n "/^E: /{ $plain; p }" <<<"$1") == *"$(sed "$plain" <<<"$2 $3 ")"* ]]
 }

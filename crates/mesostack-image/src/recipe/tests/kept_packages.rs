@@ -74,7 +74,7 @@ async fn a_changed_package_and_that_of_another_release_are_not_installed() {
 #[ignore = "needs root on Debian or Ubuntu"]
 async fn this_computer_downloads_only_a_package_with_its_checksum() {
     let archive = Archive::new("never", &DAEMONS);
-    let url = format!("http://ada:sesame@{}/Debian/mesos.deb", archive.server.address());
+    let url = format!("http://{}/Debian/mesos.deb", archive.server.address());
     let parent = tempfile::tempdir().unwrap();
     let get = async |sum: &str| {
         let spec = spec(&format!("image.packages.debs = [{{ url = '{url}', sha256 = '{sum}' }}]"));

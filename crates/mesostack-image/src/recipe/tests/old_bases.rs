@@ -5,7 +5,7 @@ use std::{fs, process::Command};
 use super::{Recipe, SUPPORT, Step, UNNEEDED_SOURCES, circumstances, material, sandbox, script};
 use crate::testing::file_server::Server;
 
-/// Publishes the suites of the arguments. The release of the suite `expired` is not valid any more.
+/// Publishes the suites of the arguments. The release of the suite `expired` is not valid any more, and `emptied` lacks its list.
 const PUBLISH: &str = r#"
 for suite; do
     list=main/binary-$(dpkg --print-architecture)/Packages
@@ -13,6 +13,7 @@ for suite; do
     (cd dists/$suite && printf 'Suite: %s\nDate: Wed, 01 Jan 2020 00:00:00 UTC\nSHA256:\n %.64s %s %s\n' $suite "$(sha256sum $list)" $(stat -c %s $list) $list >Release)
 done
 echo 'Valid-Until: Thu, 02 Jan 2020 00:00:00 UTC' >>dists/expired/Release
+rm -r dists/emptied/main
 "#;
 
 /// Sources in the form of Debian's cloud images, and in the older form.
@@ -20,7 +21,7 @@ const SOURCES: &str = r#"
 cd /etc/apt
 echo http://ADDRESS >mirrors.list
 paragraph() { printf 'Types: deb\nURIs: %s\nSuites: %s\nComponents: main\nTrusted: yes\n\n' $1 "${*:2}" >>sources.list.d/base.sources; }
-paragraph mirror+file:///etc/apt/mirrors.list one one-updates one-backports
+paragraph mirror+file:///etc/apt/mirrors.list one one-updates one-backports emptied
 paragraph http://ADDRESS/provider one
 paragraph http://ADDRESS one-security
 printf 'deb [trusted=yes] %s\n' 'http://ADDRESS expired main' 'http://ada:sesame@ADDRESS/flat ./' 'http://ADDRESS/broken/ stable main' >sources.list
@@ -39,7 +40,7 @@ fn only_the_loss_of_the_distribution_or_its_security_updates_fails_a_build_and_t
     {
         let folder = tempfile::tempdir().unwrap();
         let published = Command::new("bash")
-            .args(["-ec", PUBLISH, "publish", "expired"])
+            .args(["-ec", PUBLISH, "publish", "expired", "emptied"])
             .args(suites)
             .current_dir(&folder)
             .status();

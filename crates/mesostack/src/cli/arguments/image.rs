@@ -64,10 +64,10 @@ pub(crate) struct ImagePackages {
     #[arg(long)]
     pub(crate) download: bool,
     /// Release for a download, such as "Debian 12", if image.base does not tell it
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NAME", requires = "download")]
     pub(crate) base: Option<String>,
     /// Processor of the nodes, for a download
-    #[arg(long, value_name = "NAME", default_value = "amd64", value_parser = ["amd64", "arm64"])]
+    #[arg(long, value_name = "NAME", default_value = "amd64", value_parser = ["amd64", "arm64"], requires = "download")]
     pub(crate) architecture: String,
 }
 

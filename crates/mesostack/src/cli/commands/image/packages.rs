@@ -32,11 +32,10 @@ pub(super) async fn packages(run: &Run, arguments: &ImagePackages) -> miette::Re
     let folder = if let Some(exported) = &exported {
         exported.folder.clone()
     } else {
-        run.print_note(if arguments.download {
-            "downloading the packages"
-        } else {
-            "no image keeps all the packages of `image.packages`, so this computer downloads them"
-        });
+        if !arguments.download {
+            run.warn("no image keeps all the packages of `image.packages`, so the folder can get other files than a cluster runs");
+        }
+        run.print_note("downloading the packages");
         let base = arguments.base.as_ref().unwrap_or(&document.spec.image.base);
         let platform = Platform { base, architecture: &arguments.architecture };
         let downloading =
@@ -81,6 +80,6 @@ fn text(folder: &Folder, home: &Path) -> String {
     let value = if folder.has_container_image() { value } else { format!("{{ debs = {value} }}") };
     let names = folder.files.keys().map(|name| format!("  {name}\n")).collect::<String>();
     format!(
-        "the folder {path} has these files, with their checksums:\n{names}To build from it, write under [image]: packages = {value}"
+        "the folder {path} has these files, with their checksums:\n{names}To build from it in another zone or account, write under [image]: packages = {value}"
     )
 }
