@@ -108,7 +108,7 @@ impl Client {
     /// Plans another number of instances. Also lists the fields that Marathon completes with any change, which restarts the tasks.
     ///
     /// # Errors
-    /// Marathon does not answer.
+    /// Marathon does not answer, or the instances of a pod would stop all launches.
     pub async fn plan_scaling(&self, of: &RunSpec, instances: u32) -> Result<PlannedCalls> {
         refuse_schedule(of)?;
         let mut scaling = self.plan_scale(of, instances);
@@ -119,6 +119,7 @@ impl Client {
             Definition { kind: of.kind, id: of.id.clone(), json: self.definition(of).await? };
         let request = if of.kind == DefinitionKind::Pod {
             definition.json["scaling"]["instances"] = instances.into();
+            definition.check_endpoints().map_err(|defect| UserError::new(defect.problem, defect.help))?;
             MarathonCall::Put(definition)
         } else {
             definition.json["instances"] = instances.into();

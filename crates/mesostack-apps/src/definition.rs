@@ -164,6 +164,23 @@ impl Definition {
         Ok(())
     }
 
+    /// Refuses a pod with an endpoint that Marathon cannot describe to Mesos. A pod without instances does no harm.
+    pub(super) fn check_endpoints(&self) -> Result<(), Defect> {
+        let list = |name: &str| self.json[name].as_array().into_iter().flatten();
+        if self.json["scaling"]["instances"] == 0 || list("networks").any(|one| one["mode"] == "host") {
+            return Ok(());
+        }
+        let mut endpoints = list("containers").filter_map(|one| one["endpoints"].as_array()).flatten();
+        let Some(endpoint) = endpoints.find(|one| one["containerPort"].is_null()) else { return Ok(()) };
+        Err(Defect {
+            problem: format!(
+                "the endpoint {} of {} has neither the host's network nor a containerPort, so Marathon would launch nothing any more",
+                endpoint["name"], self.id
+            ),
+            help: "give the pod \"networks\": [{\"mode\": \"host\"}], or give each endpoint a containerPort in a container network",
+        })
+    }
+
     /// Refuses what would stop Marathon for all applications.
     pub(super) fn check(&self) -> Result<(), Defect> {
         let lists = [&self.json["constraints"], &self.json["scheduling"]["placement"]["constraints"]];
@@ -188,6 +205,7 @@ impl Definition {
             );
             return Err(Defect { problem, help: "write the command of the check as {\"shell\": \"…\"}" });
         }
+        self.check_endpoints()?;
         match self.json.to_string().len() {
             0..=MAX_SIZE => Ok(()),
             size => Err(Defect {
@@ -309,6 +327,26 @@ mod tests {
             ["/shop/pod", "/shop/other/pod"].map(|id| group.removes(DefinitionKind::Pod, id)),
             [false, true]
         );
+    }
+
+    #[test]
+    fn an_endpoint_needs_the_host_network_or_a_container_port() {
+        let is_refused = |networks: Value, endpoint: Value, scaling: Value| {
+            let json = json!({ "networks": networks, "containers": [{ "endpoints": [endpoint] }], "scaling": scaling });
+            Definition { kind: DefinitionKind::Pod, id: "/pod".to_owned(), json }.check().is_err()
+        };
+        let port = || json!({ "name": "http", "hostPort": 0 });
+        for networks in [Value::Null, json!([]), json!([{ "mode": "container/bridge" }])] {
+            assert!(is_refused(networks.clone(), port(), Value::Null));
+            assert!(is_refused(networks.clone(), json!({ "name": "http" }), Value::Null));
+            assert!(!is_refused(
+                networks.clone(),
+                json!({ "hostPort": 0, "containerPort": 80 }),
+                Value::Null
+            ));
+            assert!(!is_refused(networks, port(), json!({ "instances": 0 })));
+        }
+        assert!(!is_refused(json!([{ "mode": "host" }]), port(), Value::Null));
     }
 
     #[test]
