@@ -22,7 +22,7 @@ use tokio::time::Instant;
 use crate::http::{Answer, Daemon};
 use crate::{Address, BasicCredentials, Connect, Error, Service};
 
-pub use self::definition_details::{DefinitionDetails, VolumeNeeds};
+pub use self::definition_details::{DefinitionDetails, KnownVersions, VolumeNeeds};
 pub use self::definitions::{ChangeReply, DefinitionKind};
 pub use self::failed_task::FailedTask;
 pub use self::needs::Needs;

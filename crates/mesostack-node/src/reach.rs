@@ -75,6 +75,8 @@ pub struct SshNodes {
     pub(super) passwords: OperatorPasswords,
     /// State shared by all drains.
     pub(super) drain_state: DrainState,
+    /// Earlier versions of applications and pods, for the forecast of placement.
+    pub(super) known_versions: Mutex<mesos::KnownVersions>,
 }
 
 /// Session of one node. Locked while the connection is being made.
@@ -136,6 +138,7 @@ impl SshNodes {
             slots,
             passwords,
             drain_state,
+            known_versions: Mutex::default(),
         }
     }
 

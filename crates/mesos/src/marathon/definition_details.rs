@@ -1,12 +1,14 @@
 //! The properties of an application or a pod that matter for placement, beside those of [`Needs`](super::Needs).
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash, Hasher};
 
+use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::{Constraint, DefinitionKind, Marathon, RunSpec};
+use super::{Constraint, DefinitionKind, DetailedRunSpecs, Marathon, RunSpec};
 use crate::{DiskKind, Error};
 
 /// The role, the volumes and the versions of an application or a pod.
@@ -45,45 +47,104 @@ pub struct VolumeNeeds {
     pub constraints: Vec<Constraint>,
 }
 
-impl Marathon {
-    /// Completes the details from the earlier versions that instances have, with a request for each version.
-    /// Makes no request if these versions do not matter to the constraints.
-    ///
-    /// # Errors
-    /// See [`Marathon::apps`].
-    pub async fn read_earlier_versions(
-        &self,
-        spec: &RunSpec,
-        details: &mut DefinitionDetails,
-        deadline: Instant,
-    ) -> Result<(), Error> {
-        let is_pod = spec.kind == DefinitionKind::Pod;
-        let paths = &details.earlier_versions;
-        if paths.is_empty() || !spec.needs.constraints.iter().any(|one| is_pod || one.operator == "GROUP_BY")
-        {
-            return Ok(());
+/// The versions that the last call of [`Marathon::read_earlier_versions`] has needed, by their paths. A version never changes.
+///
+/// There is at most one entry for each instance, and one for each pod.
+#[derive(Debug, Clone, Default)]
+pub struct KnownVersions(BTreeMap<String, Version>);
+
+#[derive(Debug, Clone, Copy)]
+struct Version {
+    time: Option<Timestamp>,
+    wanted: Option<u32>,
+    /// A digest of the fields that the scaling of a pod does not change.
+    configuration: u64,
+}
+
+impl Version {
+    fn of(definition: &Value) -> Self {
+        let fields = definition.as_object().into_iter().flatten();
+        let fields = fields.filter(|(name, _)| !matches!(name.as_str(), "scaling" | "version"));
+        let mut digest = DefaultHasher::new();
+        fields.collect::<BTreeMap<_, _>>().hash(&mut digest);
+        Self {
+            time: Timestamp::deserialize(&definition["version"]).ok(),
+            wanted: u32::deserialize(&definition.get("scaling").unwrap_or(definition)["instances"]).ok(),
+            configuration: digest.finish(),
         }
-        let present_pod = if is_pod {
-            Some(self.daemon.get(&spec.kind.path_of(&spec.id), deadline).await?.json::<Value>()?)
-        } else {
-            None
-        };
-        for path in paths.values().collect::<BTreeSet<_>>() {
-            let earlier = self.daemon.get(path, deadline).await?.json::<Value>()?;
-            let instances = paths.keys().filter(|instance| paths[*instance] == *path).cloned();
-            let wanted = if is_pod { &earlier["scaling"]["instances"] } else { &earlier["instances"] };
-            if present_pod.as_ref().is_some_and(|pod| configuration(pod) != configuration(&earlier)) {
-                details.outdated_instances.extend(instances);
-            } else if let Ok(wanted) = u32::deserialize(wanted) {
-                details.wanted_at_launch.extend(instances.map(|instance| (instance, wanted)));
-            }
-        }
-        Ok(())
     }
 }
 
-/// Returns the fields of a pod that scaling does not change.
-fn configuration(pod: &Value) -> BTreeMap<&String, &Value> {
-    let fields = pod.as_object().into_iter().flatten();
-    fields.filter(|(name, _)| !matches!(name.as_str(), "scaling" | "version")).collect()
+impl Marathon {
+    /// Completes the details from the earlier versions that instances have.
+    /// Makes a request for each version that matters to a constraint and is not `known`.
+    ///
+    /// # Errors
+    /// The first error of a request, as for [`Marathon::apps`]. The details still get all other versions.
+    pub async fn read_earlier_versions(
+        &self,
+        listed: &mut DetailedRunSpecs,
+        known: &mut KnownVersions,
+        deadline: Instant,
+    ) -> Result<(), Error> {
+        let mut needed = BTreeSet::new();
+        for spec in &listed.run_specs {
+            let Some(details) = listed.details.get(&spec.id).filter(|one| one.needs_versions(spec)) else {
+                continue;
+            };
+            needed.extend(details.earlier_versions.values().cloned());
+            if let Some(path) = path_of_present_pod(spec) {
+                if known.0.get(&path).is_some_and(|pod| pod.time != spec.changed_at) {
+                    known.0.remove(&path);
+                }
+                needed.insert(path);
+            }
+        }
+        known.0.retain(|path, _| needed.remove(path));
+        let mut result = Ok(());
+        for path in needed {
+            match self.daemon.get(&path, deadline).await.and_then(|answer| answer.json::<Value>()) {
+                Ok(definition) => {
+                    known.0.insert(path, Version::of(&definition));
+                }
+                Err(error) => {
+                    result = result.and(Err(error));
+                    if Instant::now() >= deadline {
+                        break;
+                    }
+                }
+            }
+        }
+        for spec in &listed.run_specs {
+            if let Some(details) = listed.details.get_mut(&spec.id) {
+                details.add_versions(spec, known);
+            }
+        }
+        result
+    }
+}
+
+impl DefinitionDetails {
+    fn needs_versions(&self, spec: &RunSpec) -> bool {
+        let is_pod = spec.kind == DefinitionKind::Pod;
+        !self.earlier_versions.is_empty()
+            && spec.needs.constraints.iter().any(|one| is_pod || one.operator == "GROUP_BY")
+    }
+
+    fn add_versions(&mut self, spec: &RunSpec, KnownVersions(known): &KnownVersions) {
+        let present_pod = path_of_present_pod(spec).and_then(|path| known.get(&path));
+        for (instance, path) in &self.earlier_versions {
+            let Some(earlier) = known.get(path) else { continue };
+            if present_pod.is_some_and(|pod| pod.configuration != earlier.configuration) {
+                self.outdated_instances.insert(instance.clone());
+            } else if let Some(wanted) = earlier.wanted {
+                self.wanted_at_launch.insert(instance.clone(), wanted);
+            }
+        }
+    }
+}
+
+/// Returns `None` for an application, whose state says which instances are outdated.
+fn path_of_present_pod(spec: &RunSpec) -> Option<String> {
+    (spec.kind == DefinitionKind::Pod).then(|| spec.kind.path_of(&spec.id))
 }

@@ -9,6 +9,7 @@ use std::{
 
 use flate2::read::GzDecoder;
 use hyper::Response;
+use mesos::KnownVersions;
 use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::Instant;
@@ -24,28 +25,36 @@ struct Case {
     flags: BTreeMap<String, String>,
     /// The replies before the launches, by their paths.
     replies: BTreeMap<String, Value>,
-    /// The agent of each new instance.
+    /// The instance that was killed after these replies, on a deactivated agent.
+    moved: Option<String>,
+    /// The agent of each new instance, in the order of the launches.
     launched: Vec<String>,
     /// The number of instances that have got no agent.
     waiting: usize,
 }
 
 /// Follows Marathon's choices. Each launch has to fit on its agent, and then a waiting instance must fit on no agent.
-async fn disagreement(Case { flags, replies, launched, waiting }: Case) -> Option<String> {
+async fn disagreement(Case { flags, replies, moved, launched, waiting }: Case) -> Option<String> {
     let connect = scripted(move |_, request| Response::new(replies[request.uri().path()].to_string()));
     let Gateway { master, marathon, .. } = Gateway::new(connect);
     let deadline = Instant::now() + Duration::from_secs(60);
     let agents = master.detailed_capacity(deadline).await.unwrap().leading().unwrap();
     let quotas = master.quotas(deadline).await.unwrap().leading().unwrap();
     let mut listed = marathon.detailed_run_specs(deadline).await.unwrap();
+    marathon.read_earlier_versions(&mut listed, &mut KnownVersions::default(), deadline).await.unwrap();
     let spec = &listed.run_specs[0];
-    marathon.read_earlier_versions(spec, listed.details.get_mut(&spec.id).unwrap(), deadline).await.unwrap();
     let details = Details { agents: agents.details, definitions: listed.details, quotas };
     let keys = Vec::from_iter(flags.iter().map(|(name, value)| format!("{name} = '{value}'")));
     let file = with_sections(&format!("[marathon]\n{}", keys.join("\n")));
 
-    let mut room = Room::new(&agents.capacity.agents, details.rules(&file), |_| true);
+    let moved = moved.map(|id| spec.instances.iter().find(|one| one.id == id).unwrap());
+    let mut room = Room::new(&agents.capacity.agents, details.rules(&file), |agent| {
+        moved.is_none_or(|instance| instance.agent_id != agent.agent.id)
+    });
     let mut request = room.request(spec);
+    if let Some(instance) = moved {
+        room.end(instance, &mut request);
+    }
     for id in &launched {
         if !room.place_among(&mut request, |agent| agent.agent.id == *id) {
             return Some(format!(
