@@ -22,6 +22,8 @@ pub struct AgentDetails {
     pub zone: Option<String>,
     /// Unused resources with a [dynamic](ReservationKind::Dynamic) reservation, by role.
     pub dynamically_reserved: BTreeMap<String, Amounts>,
+    /// Reserved resources that tasks without volumes use, by role.
+    pub used_reservations: BTreeMap<String, Amounts>,
     /// The reserved ports, used or not.
     pub reserved_ports: Vec<ReservedPorts>,
     /// The disks beside the root disk. The agent's unused amounts include these disks.
@@ -79,6 +81,7 @@ impl AgentDetails {
     #[must_use]
     pub fn without_dynamic_reservations(mut self) -> Self {
         self.dynamically_reserved.clear();
+        self.used_reservations.clear();
         self.reserved_ports.retain(|ports| ports.kind == ReservationKind::Static);
         for disk in &mut self.disks {
             disk.unused = disk.size;
@@ -99,6 +102,10 @@ impl AgentDetails {
         for (role, reserved) in &reply.reserved_resources_full {
             let unused = dynamic_amounts(reserved, role) - dynamic_amounts(&reply.used_resources_full, role);
             details.dynamically_reserved.insert(role.clone(), unused);
+            let kinds = [ReservationKind::Static, ReservationKind::Dynamic];
+            let used = reply.used_resources_full.iter();
+            let own = used.filter(|one| kinds.iter().any(|kind| one.role_by(*kind) == Some(role)));
+            details.used_reservations.insert(role.clone(), own.map(ResourceReply::amounts).sum());
             for resource in reserved {
                 let Some(kind) = resource.reservation() else { continue };
                 let ports = resource.ports().map(|ports| ReservedPorts { ports, role: role.clone(), kind });

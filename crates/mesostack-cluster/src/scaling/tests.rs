@@ -389,6 +389,21 @@ fn instances_beyond_the_quota_add_no_agent_and_keep_no_agent() {
 }
 
 #[test]
+fn the_end_of_an_instance_frees_no_quota_for_its_reserved_resources() {
+    let mut case =
+        Case::new(2, "").with("/bound", 1.0, &[1], 0).changed(Case::make_job).with("/web", 1.0, &[2], 0);
+    case.details().role = Some("team".to_owned());
+    case.details().accepts_default_roles = true;
+    let quota = case.load.details.quotas.entry("team".to_owned()).or_default();
+    quota.limit = cpus(1.0);
+    quota.consumed = cpus(1.0);
+    case.expect("", "quota");
+    let agent = case.load.details.agents.entry("agent-2".to_owned()).or_default();
+    agent.used_reservations.insert("team".to_owned(), cpus(1.0));
+    case.expect("", "agent-2 runs /web (no room elsewhere)");
+}
+
+#[test]
 fn agents_stay_for_the_guarantee_of_another_role() {
     let guaranteed = |amount| {
         let mut case = Case::new(3, "").with("/web", 3.0, &[1], 0);

@@ -86,6 +86,14 @@ impl<'a> Offer<'a> {
         before - self.all_unreserved()
     }
 
+    /// Returns the least that a running instance has of the unreserved resources. Marathon does not list an instance's reservations.
+    pub(super) fn unreserved_part(&self, request: &Request<'_>) -> Amounts {
+        match self.details.used_reservations.get(request.role) {
+            Some(used) if request.accepts_reserved => request.amounts - *used,
+            _ => request.amounts,
+        }
+    }
+
     fn beyond_reservation(&self, request: &Request<'_>) -> Amounts {
         match self.reserved.get(request.role) {
             Some(reserved) if request.accepts_reserved => request.amounts - *reserved,

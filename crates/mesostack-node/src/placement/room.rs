@@ -117,7 +117,9 @@ impl<'a> Room<'a> {
     /// Ends an instance on an agent that is not open. The instance no longer counts for constraints and for quotas.
     pub fn end(&mut self, instance: &Instance, request: &mut Request<'a>) {
         if request.accepts_unreserved {
-            self.quotas.release(request.role, request.amounts);
+            let offer = self.listed.get(instance.agent_id.as_str());
+            self.quotas
+                .release(request.role, offer.map_or(request.amounts, |offer| offer.unreserved_part(request)));
         }
         if let Some(offer) = self.counted_on(instance, request) {
             request.remove_instance(offer);
