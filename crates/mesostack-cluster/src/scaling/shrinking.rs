@@ -22,6 +22,9 @@ use crate::moves::{InstanceLoss, Layout, LossCause};
 
 /// The longest time for which a job only postpones the removal of its agent. After that time, another agent can be chosen.
 const SHORT_JOB_TIME: SignedDuration = SignedDuration::from_mins(10);
+/// The number of a group's agents that are tried after the first agent that cannot leave together with the others.
+/// Each try moves the tasks of all leaving agents. The next decision begins with the agents that were found, and tries further ones.
+const FURTHER_TRIES: usize = 8;
 
 #[derive(Default)]
 pub(super) struct Shrinking {
@@ -64,16 +67,13 @@ impl Shrinking {
                 shrinking.needs.insert(member.agent.recorded.name, need);
                 false
             });
-            members.truncate(surplus);
-            members.truncate(shrinking.count_removable(&layout, &removed, &members));
-            for member in members {
+            for member in shrinking.choose_removable(&layout, &mut removed, &members, surplus) {
                 let name = member.agent.recorded.name;
                 let is_postponed = !growth.awaited_by.is_empty() || member.jobs().next().is_some();
                 shrinking.unneeded.insert(name);
                 if member.unneeded_for >= Some(group.range.shrink_after) && !is_postponed {
                     shrinking.due.insert(name);
                 }
-                removed.push(member.node);
             }
         }
         shrinking
@@ -96,6 +96,33 @@ impl Shrinking {
         // The earlier choice comes first, so that small changes of the load do not start its time again.
         members.sort_by_key(|one| (Reverse(one.unneeded_for), one.listed.used, Reverse(one.node.number)));
         members
+    }
+
+    /// Chooses up to `surplus` of the `members` that can leave together with the `removed` agents, and adds them to these agents.
+    fn choose_removable<'a>(
+        &mut self,
+        layout: &Layout<'_>,
+        removed: &mut Vec<Node>,
+        members: &'a [WorkingAgent<'a>],
+        surplus: usize,
+    ) -> Vec<&'a WorkingAgent<'a>> {
+        let count = self.count_removable(layout, removed, &members[..surplus.min(members.len())]);
+        let mut chosen = Vec::from_iter(&members[..count]);
+        removed.extend(chosen.iter().map(|member| member.node.clone()));
+        for member in members.iter().skip(count + 1).take(FURTHER_TRIES) {
+            if chosen.len() == surplus {
+                break;
+            }
+            removed.push(member.node.clone());
+            if let Some(need) = loss_without(layout, removed) {
+                removed.pop();
+                self.needs.insert(member.agent.recorded.name, need);
+            } else {
+                self.needs.remove(&member.agent.recorded.name);
+                chosen.push(member);
+            }
+        }
+        chosen
     }
 
     /// Counts the first `members` that can leave together with the `removed` agents, by a binary search.

@@ -329,6 +329,15 @@ fn the_emptiest_agents_leave_after_their_time_if_their_tasks_fit_together() {
 }
 
 #[test]
+fn two_agents_that_cannot_leave_together_keep_no_further_agent() {
+    let mut case = Case::new(4, "").with("/web", 1.0, &[3, 4, 4], 0).with("/pair", 0.5, &[1, 2], 0);
+    case.spec().needs.constraints = constraint("hostname", "LIKE", "mesos-agent-[12]");
+    case.expect("-2 -3 -4", "");
+    case.write(range_tag(None, AgentRange { min: 2, max: 5, shrink_after: TEN_MINUTES }));
+    case.expect("-2 -3", "");
+}
+
+#[test]
 fn an_agent_stays_for_whatever_cannot_move_without_a_loss() {
     let case =
         || Case::new(2, "").with("/bound", 2.0, &[1], 0).changed(Case::make_job).with("/web", 1.0, &[2], 0);
