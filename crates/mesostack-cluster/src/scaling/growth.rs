@@ -7,7 +7,6 @@ use mesostack_config::{NodeName, Role};
 use mesostack_node::{
     Load, is_job,
     placement::{Offer, Request, Room},
-    volume_placement::needs_data_disk,
 };
 
 use super::{
@@ -64,7 +63,6 @@ struct Placement<'a> {
     emptied: Vec<Vec<Offer<'a>>>,
     /// The index of each present or new agent's group, by the agent's id.
     groups_by_id: HashMap<&'a str, usize>,
-    has_data_disks: bool,
 }
 
 impl Growth {
@@ -74,15 +72,16 @@ impl Growth {
         groups: &[Group<'_>],
         demand: &Demand<'_>,
     ) -> Self {
-        let Situation { desired, observed, .. } = situation;
-        let rules = load.details.rules(&desired.spec);
+        let rules = load.details.rules(&situation.desired.spec);
         let room = Room::new(&load.capacity.agents, rules, |agent| agent.agent.takes_tasks());
         let by_group = groups.iter().map(|group| GroupGrowth {
             declines: declines(situation, load, group, demand, &room),
             ..GroupGrowth::default()
         });
-        let instances = demand.waiting.iter().map(|waiting| waiting.instances).sum();
-        let new_agents = &NewAgents::all(situation, groups, instances);
+        let instances = demand.waiting.iter().map(|waiting| waiting.instances).sum::<usize>();
+        // The guarantee of a quota can take any number of agents.
+        let most = if instances > 0 && room.has_quotas() { usize::MAX } else { instances };
+        let new_agents = &NewAgents::all(situation, groups, most);
         let mut groups_by_id = HashMap::new();
         for new in new_agents {
             let models = groups[new.group].models.iter().chain(&new.allowed);
@@ -94,10 +93,6 @@ impl Growth {
             new_agents,
             emptied: groups.iter().map(|group| group.models.iter().map(Model::offer).collect()).collect(),
             groups_by_id,
-            has_data_disks: observed
-                .roster(desired.cluster(), Role::Agent)
-                .iter()
-                .any(|agent| agent.data_disk.is_some()),
         };
         for waiting in &demand.waiting {
             placement.add(waiting);
@@ -124,7 +119,7 @@ impl<'a> Placement<'a> {
         }
         for _ in 0..waiting.instances {
             let is_placed = self.place(spec, &mut request)
-                || self.add_agent(spec, &request) && self.place(spec, &mut request);
+                || self.add_agents(spec, &request) && self.place(spec, &mut request);
             if !is_placed {
                 return self.note_unplaced(spec, &request);
             }
@@ -153,16 +148,19 @@ impl<'a> Placement<'a> {
         self.room.place_among(request, |agent| !is_declined(agent))
     }
 
-    /// Adds the first new agent on which an instance fits. Returns false if there is none.
-    fn add_agent(&mut self, spec: &RunSpec, request: &Request<'_>) -> bool {
+    /// Adds the agents for one instance to the first group that can give it room. Returns false if there is no such group.
+    fn add_agents(&mut self, spec: &RunSpec, request: &Request<'_>) -> bool {
         for new in self.new_agents {
-            if let Some(model) = new.allowed.get(self.growth.by_group[new.group].used_models)
+            let unused = &new.allowed[self.growth.by_group[new.group].used_models..];
+            if let Some(first) = unused.first()
                 && self.may_grow(new.group, spec)
-                && self.room.would_fit_on(&model.offer(), request)
+                && let Some(count) = self.room.agents_needed(&first.offer(), request, unused.len())
             {
-                self.room.add(model.offer());
+                for model in &unused[..count] {
+                    self.room.add(model.offer());
+                }
                 let own = &mut self.growth.by_group[new.group];
-                own.used_models += 1;
+                own.used_models += count;
                 own.added_for.insert(spec.id.clone());
                 return true;
             }
@@ -171,17 +169,19 @@ impl<'a> Placement<'a> {
     }
 
     fn note_unplaced(&mut self, spec: &RunSpec, request: &Request<'_>) {
-        let fitting =
-            self.new_agents.iter().filter(|new| self.room.would_fit_on(&new.beyond.offer(), request));
+        let fitting = self
+            .new_agents
+            .iter()
+            .filter(|new| self.room.would_fit_beyond_guarantees(&new.beyond.offer(), request));
         let mut groups = fitting.map(|new| new.group).collect::<Vec<_>>();
-        let refusal = if groups.is_empty() && self.room.exceeds_quota(request) {
-            Some(Refusal::ExceedsQuota)
-        } else if self.needs_data_disk(spec) {
-            Some(Refusal::NeedsDataDisk)
-        } else {
-            groups.is_empty().then_some(Refusal::FitsNoAgent)
-        };
-        if let Some(refusal) = refusal {
+        if groups.is_empty() {
+            let refusal = if self.room.exceeds_quota(request) {
+                Refusal::ExceedsQuota
+            } else if request.needs_data_disk() {
+                Refusal::NeedsDataDisk
+            } else {
+                Refusal::FitsNoAgent
+            };
             self.growth.refused.entry(refusal).or_default().insert(spec.id.clone());
         }
         groups.retain(|group| self.may_grow(*group, spec));
@@ -191,12 +191,7 @@ impl<'a> Placement<'a> {
     }
 
     fn may_grow(&self, group: usize, spec: &RunSpec) -> bool {
-        !self.needs_data_disk(spec) && !self.growth.by_group[group].declines.contains_key(&spec.id)
-    }
-
-    /// Returns true if a new volume belongs on a data disk, which no agent of a range has.
-    fn needs_data_disk(&self, spec: &RunSpec) -> bool {
-        self.has_data_disks && needs_data_disk(spec)
+        !self.growth.by_group[group].declines.contains_key(&spec.id)
     }
 }
 

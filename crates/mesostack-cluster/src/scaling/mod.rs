@@ -85,9 +85,11 @@ impl Decision {
         self.reasons().any(|reason| matches!(reason, Reason::Held(Hold::NoLeader | Hold::AgentsReturning)))
     }
 
-    /// Returns true if a file with other attributes could lead to new agents.
+    /// Returns true if a file with other attributes or data disks could lead to new agents.
     pub fn depends_on_file(&self) -> bool {
-        self.reasons().any(|reason| matches!(reason, Reason::Refused { refusal: Refusal::FitsNoAgent, .. }))
+        self.reasons().any(|reason| {
+            matches!(reason, Reason::Refused { refusal: Refusal::FitsNoAgent | Refusal::NeedsDataDisk, .. })
+        })
     }
 
     fn reasons(&self) -> impl Iterator<Item = &Reason> {
@@ -188,7 +190,8 @@ fn main_reason(group: &Group<'_>, growth: &GroupGrowth, shrinking: &Shrinking) -
     } else if !leaving.is_empty() {
         Reason::Leaving { agents: leaving }
     } else if !growth.left_waiting.is_empty() {
-        Reason::AtMaximum { applications: growth.left_waiting.clone() }
+        let is_reached = group.agents.len() >= group.range.max.into();
+        Reason::AtMaximum { applications: growth.left_waiting.clone(), is_reached }
     } else if !occupied.is_empty() {
         Reason::Occupied { agents: occupied }
     } else if group.models.is_empty() {

@@ -32,8 +32,8 @@ pub(super) struct NewAgents {
 }
 
 impl NewAgents {
-    /// Lists the groups with the smallest agents first. Each group has at most one model for each of the waiting `instances`.
-    pub(super) fn all(situation: &Situation<'_>, groups: &[Group<'_>], instances: usize) -> Vec<Self> {
+    /// Lists the groups with the smallest agents first. Each group has up to `most` models.
+    pub(super) fn all(situation: &Situation<'_>, groups: &[Group<'_>], most: usize) -> Vec<Self> {
         // A constraint can ask for the form of a host name, but must not find a present agent's name.
         let mut number = 0_u16;
         let mut all = Vec::new();
@@ -53,7 +53,7 @@ impl NewAgents {
                 agent.id.clone_from(&agent.hostname);
                 new
             };
-            let allowed = std::iter::repeat_with(&mut renamed).take(count.min(instances)).collect();
+            let allowed = std::iter::repeat_with(&mut renamed).take(count.min(most)).collect();
             all.push(Self { group: index, allowed, beyond: renamed() });
         }
         all.sort_by_key(|new| size_key(&new.beyond.capacity));

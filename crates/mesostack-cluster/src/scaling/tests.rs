@@ -21,7 +21,7 @@ const NOW: Timestamp = Timestamp::constant(1_800_000_000, 0);
 const TEN_MINUTES: Duration = Duration::from_secs(600);
 const LARGE_GROUP: &str = "[[cluster.group]]\nname = 'large'\nagents = 1";
 
-/// A cluster whose groups all have the range 1 to 5. Agents without a group have 4 processors, and the others 16.
+/// A cluster whose groups without data disks have the range 1 to 5. Agents without a group have 4 processors, and the others 16.
 struct Case {
     desired: Desired,
     observed: Observed,
@@ -68,7 +68,9 @@ impl Case {
         };
         let mut case = Self { observed: complete_cluster(&desired), desired: desired.clone(), load };
         for (group, _) in desired.spec.cluster.agent_counts() {
-            case.write(range_tag(group, AgentRange { min: 1, max: 5, shrink_after: TEN_MINUTES }));
+            if desired.spec.cluster.agent_data_disk_of(group).1.is_none() {
+                case.write(range_tag(group, AgentRange { min: 1, max: 5, shrink_after: TEN_MINUTES }));
+            }
         }
         case
     }
@@ -425,6 +427,22 @@ fn agents_stay_for_the_guarantee_of_another_role() {
 }
 
 #[test]
+fn a_growth_also_covers_the_guarantee_of_another_role() {
+    let guaranteed = |amount| {
+        let mut case = full(1);
+        case.load.details.quotas.entry("other".to_owned()).or_default().guarantee = cpus(amount);
+        case
+    };
+    guaranteed(2.0).expect("+2", "");
+    guaranteed(3.0).expect("+2 +3", "");
+    guaranteed(14.0).expect("+2 +3 +4 +5", "");
+    guaranteed(15.0).expect("", "max_agents allows too few further agents");
+    guaranteed(3.0)
+        .changed(|case| case.spec().needs.amounts = cpus(5.0))
+        .expect("", "no new agent would have");
+}
+
+#[test]
 fn a_volume_needs_its_size_on_the_disk() {
     let with_volumes = |size, instances| {
         let mut case = Case::new(2, "").with("/db", 0.1, &[], instances);
@@ -466,6 +484,18 @@ fn beside_data_disks_only_a_cache_gets_an_agent_for_its_volume() {
     case.use_processors(1, 1.0);
     case.spec().labels.insert(VOLUMES_LABEL.to_owned(), CACHE.to_owned());
     case.expect("+3", "");
+}
+
+#[test]
+fn a_volume_gets_an_agent_unless_the_plugin_would_decline_that_agent() {
+    let database = |flags: &str| {
+        let case = Case::new(1, &format!("{LARGE_GROUP}\ndata_disk = '10GB'\n[marathon]\n{flags}"));
+        let mut case = case.with("/base", 4.0, &[1, 2, 2, 2, 2], 0).with("/db", 1.0, &[], 1);
+        case.write(Entry::DataDisk("mesos-agent-2", &"disk".into()).tag());
+        case.changed(|case| case.add_volume(0))
+    };
+    database("plugin_dir = '/opt/plugins'\nplugin_conf = '/opt/plugins.json'").expect("+3", "");
+    assert!(database("").decide_after(TEN_MINUTES).depends_on_file());
 }
 
 #[test]

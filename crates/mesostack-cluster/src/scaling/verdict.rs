@@ -34,7 +34,7 @@ pub(super) enum Reason {
     Occupied { agents: BTreeSet<NodeName> },
     Held(Hold),
     Paused(GrowthPause),
-    AtMaximum { applications: BTreeSet<String> },
+    AtMaximum { applications: BTreeSet<String>, is_reached: bool },
     AtMinimum,
     NeverShrinks,
     NoRegisteredAgent,
@@ -163,10 +163,11 @@ impl fmt::Display for Reason {
                 pause.until.strftime("%R UTC"),
                 pause.cause
             ),
-            Self::AtMaximum { applications } => write!(
+            Self::AtMaximum { applications, is_reached } => write!(
                 f,
-                "instances of {} wait for room, but max_agents allows no further agent",
-                join_first_few(applications)
+                "instances of {} wait for room, but max_agents allows {}",
+                join_first_few(applications),
+                if *is_reached { "no further agent" } else { "too few further agents" }
             ),
             Self::AtMinimum => f.write_str("that is the minimum"),
             Self::NoRegisteredAgent => {

@@ -87,6 +87,11 @@ impl<'a> Request<'a> {
         }
     }
 
+    /// Returns true if Marathon's plugin keeps the instance from the agents without data disks.
+    pub fn needs_data_disk(&self) -> bool {
+        !self.closed_groups.is_empty()
+    }
+
     pub(super) fn accepts(&self, role: &str) -> bool {
         if role == UNRESERVED { self.accepts_unreserved } else { self.accepts_reserved && role == self.role }
     }

@@ -90,6 +90,26 @@ impl<'a> Room<'a> {
         offer.fits(request, self.quotas.allowance(request.role, offer.all_unreserved()))
     }
 
+    /// Returns true if one instance would fit on this further agent, once enough agents meet the guarantees of other roles.
+    pub fn would_fit_beyond_guarantees(&self, offer: &Offer<'_>, request: &Request<'_>) -> bool {
+        self.would_fit_on(offer, request)
+            || self.has_quotas() && offer.fits(request, self.quotas.below_limit(request.role))
+    }
+
+    /// Counts the further agents like `offer` that one instance needs. Returns `None` if `most` agents are too few.
+    ///
+    /// Mesos first holds back the guarantees of other roles, which can take several agents.
+    pub fn agents_needed(&self, offer: &Offer<'_>, request: &Request<'_>, most: usize) -> Option<usize> {
+        if !self.would_fit_beyond_guarantees(offer, request) {
+            return None;
+        }
+        let mut added = Amounts::default();
+        (1..=most).find(|_| {
+            added = added + offer.all_unreserved();
+            offer.fits(request, self.quotas.allowance(request.role, added))
+        })
+    }
+
     /// Adds an agent that takes instances.
     pub fn add(&mut self, offer: Offer<'a>) {
         self.quotas.add_unreserved(offer.all_unreserved());
