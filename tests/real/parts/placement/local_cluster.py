@@ -13,7 +13,7 @@ import os
 import signal
 import subprocess
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from pathlib import Path
 
 from random_cases import ROLE, Json, domain
@@ -123,6 +123,9 @@ def masters(folder: Path, marathon_flags: dict[str, str]) -> Iterator[None]:
         "decline_offer_duration": "400",
         "task_launch_confirm_timeout": "3600000",
         "task_launch_timeout": "3600000",
+        "task_reservation_timeout": "5000",
+        # A reconciliation would take the staging instances out of the queue.
+        "reconciliation_initial_delay": "3600000",
         "offer_matching_timeout": "30000",
         "launch_tokens": "10000",
         "logging_level": "warn",
@@ -173,18 +176,23 @@ def agents(folder: Path, own_flags: list[Json]) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def without_offers() -> Iterator[None]:
-    ids = [{"agent_id": {"value": agent["id"]}} for agent in master("/slaves")["slaves"]]
-    for one in ids:
-        call_master("deactivate_agent", one)
+def without_offers(agent_ids: Collection[str]) -> Iterator[None]:
+    # Marathon also launches on an offer that Mesos has rescinded.
+    wait_for("the end of all offers", lambda: not any(one["offered_resources_full"] for one in master("/slaves")["slaves"]))
+    for one in agent_ids:
+        call_master("deactivate_agent", {"agent_id": {"value": one}})
     yield
-    for one in ids:
-        call_master("reactivate_agent", one)
+    for one in agent_ids:
+        call_master("reactivate_agent", {"agent_id": {"value": one}})
+
+
+def all_agents() -> set[str]:
+    return {agent["id"] for agent in master("/slaves")["slaves"]}
 
 
 def end_executors(folder: Path, name: str) -> None:
-    """Ends the executors of an application or a pod. An agent would wait for their registration first."""
-    for file in folder.glob(f"*/meta/slaves/latest/frameworks/*/executors/*{name}.*/runs/latest/pids/forked.pid"):
+    """Ends the executors whose ids contain this name. An agent would wait for their registration first."""
+    for file in folder.glob(f"*/meta/slaves/latest/frameworks/*/executors/*{name}*/runs/latest/pids/forked.pid"):
         with contextlib.suppress(ProcessLookupError):
             os.kill(int(file.read_text()), signal.SIGKILL)
         file.unlink()

@@ -119,6 +119,11 @@ def definition(random: Random, name: str, has_gpus: bool) -> Json:
     if len(app["constraints"]) == 2 and app["constraints"][0] == app["constraints"][1]:
         app["constraints"].pop()
     if random.random() < 0.2:
+        # Small instances leave room for several changes of their number.
+        groups = [random.choice(["hostname", "hostname", "hostname", "rack"]), "GROUP_BY", random.choice("12223")]
+        app.update(cpus=0.1, mem=32, disk=0, gpus=0, constraints=[groups])
+        host_ports = []
+    if random.random() < 0.2:
         app["labels"]["GPU_SCHEDULING_BEHAVIOR"] = random.choice(["restricted", "unrestricted"])
     if not volumes and random.random() < 0.3:
         app["acceptedResourceRoles"] = random.choice([["*"], [role], ["*", role]])
