@@ -18,6 +18,9 @@ use super::*;
 use crate::{Gateway, scripted_http::scripted, tests::with_sections};
 
 const RECORDING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/placement/recorded.jsonl.gz");
+/// The lines of the recording that disagree, since Marathon has found more room by chance. See docs/reference/placement.md.
+/// In the first, `GROUP_BY` has the number of a new instance. In the others, a reservation is offered without its agent's GPUs.
+const LAUNCHES_BY_CHANCE: [usize; 3] = [171, 287, 288];
 
 #[derive(Deserialize)]
 struct Case {
@@ -67,17 +70,22 @@ async fn disagreement(Case { flags, replies, moved, launched, waiting }: Case) -
         .then(|| format!("the forecast has room for {}, which waits", spec.id))
 }
 
-/// `MESOSTACK_PLACEMENTS` names another recording.
+/// `MESOSTACK_PLACEMENTS` names another recording, in which no case may disagree.
 #[tokio::test(start_paused = true)]
 async fn the_forecast_agrees_with_the_real_marathon() {
     let path = std::env::var("MESOSTACK_PLACEMENTS").unwrap_or_else(|_| RECORDING.to_owned());
-    let mut cases = 0;
-    let mut disagreements = Vec::new();
+    let expected: &[usize] = if path == RECORDING { &LAUNCHES_BY_CHANCE } else { &[] };
+    let mut cases = 0_usize;
+    let mut disagreements = BTreeMap::new();
     for line in BufReader::new(GzDecoder::new(File::open(path).unwrap())).lines() {
         cases += 1;
         let found = disagreement(serde_json::from_str(&line.unwrap()).unwrap()).await;
-        disagreements.extend(found.map(|text| format!("line {cases}: {text}")));
+        disagreements.extend(found.map(|text| (cases, text)));
     }
     assert!(cases > 0, "the recording is empty");
-    assert!(disagreements.is_empty(), "{} of {cases} cases: {disagreements:#?}", disagreements.len());
+    assert!(
+        disagreements.keys().eq(expected),
+        "{} of {cases} cases, by line: {disagreements:#?}",
+        disagreements.len()
+    );
 }
