@@ -117,7 +117,6 @@ part_package_folder() {
     start_servers
 }
 
-# The medians are in bench/README.md.
 part_build_times() {
     write_file 1 1
     for _ in $(seq "${ROUNDS:-3}"); do

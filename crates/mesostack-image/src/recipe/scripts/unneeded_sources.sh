@@ -4,7 +4,7 @@ lacks_only_unneeded_lists() {
     awk '/^(Get|Hit):[0-9]+ .*Release/ { has_answer = 1 }
         !/^E: / || /^E: Some index files/ { next }
         !/^E: (The repository|Repository|Failed to fetch|Release file for) / || /-security[ \/]/ { is_needed = 1 }
-        /-updates[ \/]/ && !/ a Release file/ { is_needed = 1 }
+        /-updates[ \/]/ && !/ a Release file| 404 / { is_needed = 1 }
         { has_error = 1 }
         END { exit is_needed || !has_answer || !has_error }' <<<"$1" || return
     # The package lists of the failed sources can be left from an earlier day.
