@@ -78,16 +78,18 @@ class OldVersions(unittest.TestCase):
         self.assertLess(max(counts), 25)
         self.assertEqual(len(self.versions("web")), KEPT)
 
-    def test_a_deployment_without_its_versions_is_deleted_with_those_that_it_has_blocked(self) -> None:
+    def test_a_deployment_without_its_versions_is_lost_with_those_that_it_has_blocked(self) -> None:
         self.deploy("web")
         list(self.store.change("broken"))
         lost = self.store.present
         self.deploy("web")
         list(self.store.change("slow"))
-        self.assertFalse(old_versions.delete_broken_deployments(self.store.session))
+        blocked = self.store.present
+        list(self.store.change("running"))
+        self.assertEqual(old_versions.lost_deployments(self.store.session, set), [])
         znodes.delete(self.store.session, f"{ROOT_GROUP}/{lost}")
-        self.assertTrue(old_versions.delete_broken_deployments(self.store.session))
-        self.assertEqual(znodes.children(self.store.session, f"{STATE}/deployment/0"), [])
+        found = old_versions.lost_deployments(self.store.session, lambda: {lost, self.store.present})
+        self.assertEqual([node.path for node in found], [f"{STATE}/deployment/0/{name}" for name in (blocked, lost)])
 
     def test_the_last_versions_stay_and_so_do_those_of_an_instance_and_of_a_deployment(self) -> None:
         self.deploy("web")

@@ -36,13 +36,23 @@ def delete_versions() -> None:
 
 def delete_broken_deployments() -> None:
     """Leaves the work to the leader's master. That leader has to restart: it would hang when it cancels such a deployment."""
+    restart_is_due = Path(settings.large_deletion_file).with_suffix(".restart")
+
+    def list_running() -> set[str]:
+        own = f"{settings.masters[0]}:{settings.marathon_heap.port}"
+        return set() if is_for_restore else {one["id"] for one in http_client.request(own, "/v2/deployments", 30).json()}
 
     def delete(session: zookeeper.Session, _: tuple[bytes, bytes]) -> None:
-        if old_versions.delete_broken_deployments(session):
-            marathon_heap.restart(settings.marathon_heap, "it still has the deleted deployments in its memory")
+        if lost := old_versions.lost_deployments(session, list_running):
+            restart_is_due.touch()
+            znodes.delete_unchanged(session, lost)
+            print(f"deleted {len(lost)} stored deployments, since {lost[-1].path} lacks its versions", flush=True)
 
     if is_for_restore or marathon_heap.leads(settings.masters[0], settings.marathon_heap):
         in_session(delete)
+    if restart_is_due.exists():
+        marathon_heap.restart(settings.marathon_heap, "it still has the deleted deployments in its memory")
+        restart_is_due.unlink()
 
 
 def delete_tickets() -> None:

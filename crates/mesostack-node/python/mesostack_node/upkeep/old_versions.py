@@ -1,7 +1,7 @@
 """The deletion of Marathon's old versions and removed definitions from ZooKeeper."""
 
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 from .. import znodes
 from ..znodes import Stat
@@ -66,24 +66,24 @@ def _delete_garbage(session: Session, count: int) -> None:
         print(f"deleted {len(garbage)} old versions of the root group, and {others} nodes of old definitions", flush=True)
 
 
-def delete_broken_deployments(session: Session) -> bool:
-    """Deletes all stored deployments if Marathon's own collector has deleted a version that one of them needs.
+def lost_deployments(session: Session, list_running: Callable[[], set[str]]) -> list[Stat]:
+    """Lists the deployments whose versions Marathon's own collector has deleted, after those that these deployments have blocked.
 
-    Marathon can neither read nor delete such a deployment, and beside it, a new leader continues no other deployment. So the
-    others can be weeks old, and must not return. Returns true after a deletion.
+    Marathon can neither read nor delete such a deployment, and beside it, a new leader continues no other deployment. So a stored
+    deployment that the leader does not run can be weeks old, and must not return.
     """
     nodes = [node for bucket in _paths_below(session, f"{_STATE}/deployment") for node in _children(session, bucket)]
     if not nodes or znodes.read(session, _MIGRATION):
-        return False
+        return []
     # Marathon stores the versions before their deployment, so this later list has them.
     stored = set(map(marathon_formats.version, znodes.children(session, ROOT_GROUP)))
     # A deployment that has ended and lost its versions meanwhile has no data by now.
     broken = [one for one in nodes if (data := _data(session, one.path)) and marathon_formats.roots_of_deployment(data) - stored]
-    if broken:
-        # The broken deployments go last, so that the run after a killed run deletes the rest.
-        znodes.delete_unchanged(session, sorted(nodes, key=lambda node: node in broken))
-        print(f"deleted {len(nodes)} stored deployments, since {broken[0].path} lacks its versions", flush=True)
-    return bool(broken)
+    if not broken:
+        return []
+    running = list_running()
+    # The broken deployments are last, so that the run after a killed deletion finds the rest.
+    return [node for node in nodes if node not in broken and node.path.rpartition("/")[2] not in running] + broken
 
 
 def _root_group(session: Session) -> tuple[bytes, list[str]]:
