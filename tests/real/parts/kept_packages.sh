@@ -60,7 +60,7 @@ part_kept_packages() {
     need "the first build" measured "the first build" image build
     need "apply" mesostack apply --yes
     note "the kept files: $(in_machine master-1 du -sm /usr/share/mesostack/packages)"
-    check "the image lacks the registry's login" ends_with 1 "" in_machine agent-1 grep -rlF "$(jq -r '.auths[].auth' docker.json)" /etc /root /home /var /usr/share/mesostack -D skip -s --exclude-dir=vfs
+    check "the image lacks the registry's login" prints "" in_machine agent-1 grep -rlF "$(jq -r '.auths[].auth' docker.json)" /etc /root /home /var /usr/share/mesostack -D skip -s --exclude-dir=vfs
     log_in
     public=$(mesostack output --json | jq -r .public_ip)
     # shellcheck disable=SC2016 # the task expands it

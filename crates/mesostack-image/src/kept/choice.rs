@@ -81,7 +81,7 @@ impl Wanted {
         let Some(name) = self.folder_name() else { return Ok(new.supply_of_sources(self.sources(), images)) };
         let is_of_folder =
             |image: &&KeepingImage| image.folder.as_ref().is_some_and(|folder| folder.description == name);
-        match (self, new.predecessor(images.iter().filter(is_of_folder))) {
+        match (self, new.predecessor(images.iter()).filter(is_of_folder)) {
             (Self::AbsentFolder(path), None) => {
                 Err(Error::Folder { path: path.clone(), problem: FolderProblem::Absent })
             }

@@ -142,7 +142,14 @@ pub(crate) fn tags_without_manifest(
         let copy = image.and_then(|image| image.copies.get(&key.to_string()).cloned());
         (format!("{SOURCE_PREFIX}{key}"), copy.unwrap_or_else(|| downloaded(key)).value())
     });
-    as_tags(&fields.collect())
+    let mut fields = BTreeMap::from_iter(fields);
+    // A copied file keeps the key of its checksum or digest.
+    for (key, copy) in supply.image.iter().flat_map(|image| &image.copies) {
+        if fields.values().any(|value| *value == copy.value()) {
+            fields.insert(format!("{SOURCE_PREFIX}{key}"), copy.value());
+        }
+    }
+    as_tags(&fields)
 }
 
 fn as_tags(fields: &BTreeMap<String, String>) -> Vec<(String, String)> {

@@ -31,7 +31,7 @@ pub struct Folder {
 #[non_exhaustive]
 pub enum FolderProblem {
     #[error(
-        "it does not exist, and no image with the name in the file was built from it. Copy the folder there, or correct `image.packages`"
+        "it does not exist, and the newest image was not built from it. Copy the folder there, or correct `image.packages`"
     )]
     Absent,
     #[error(

@@ -92,7 +92,7 @@ async fn the_exported_folder_builds_an_image_which_then_replaces_that_folder() {
     assert_eq!((export().await.unwrap().image, cloud.contents().await), (built.template, Vec::new()));
 
     let elsewhere = of_folder(Path::new("/nonexistent/packages")).await;
-    assert!(build(&cloud, &elsewhere).await.unwrap_err().to_string().contains("was built from it"));
+    assert!(build(&cloud, &elsewhere).await.unwrap_err().to_string().contains("was not built from it"));
     build(&cloud, &of_folder(folder).await).await.unwrap();
     let unchanged = cloud.builder(&keeping()).build_if_changed(&spec(), &elsewhere, &options()).await;
     assert!(matches!(unchanged, Err(Error::Unchanged { .. })), "{unchanged:?}");
