@@ -77,11 +77,12 @@ part_kept_packages() {
     start_servers
 }
 
-# Runs the download with a file whose keys cannot be read.
-download_without_cloud() {
-    sed 's/^command = .*/command = ["false"]/' mesostack.toml >offline.toml
-    SSL_CERT_FILE=$PWD/certificates/ca.crt mesostack --file offline.toml image packages --download downloaded
-}
+# Runs the guide's download with a file whose keys cannot be read.
+download_without_cloud() (
+    mkdir -p offline && cp -r docker.json certificates offline/ && cd offline &&
+        sed 's/^command = .*/command = ["false"]/' ../mesostack.toml >mesostack.toml &&
+        SSL_CERT_FILE=$PWD/certificates/ca.crt run_block "$(guide_block 2 packages)" && mv packages ../downloaded
+)
 
 # pin_files_of FOLDER: names the folder's package by its checksum, and its container image by its digest.
 pin_files_of() {

@@ -22,7 +22,7 @@ pub(crate) enum Image {
         #[arg(long)]
         download: bool,
     },
-    /// Write the packages of Mesos and Marathon to a folder, from which an image can be built
+    /// Write the packages of Mesos and Marathon to a folder, for later builds
     Packages(ImagePackages),
     /// Check [image] in the file, and that everything a build needs exists in the cloud
     Validate,
