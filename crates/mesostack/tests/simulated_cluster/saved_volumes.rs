@@ -116,6 +116,15 @@ async fn heal_names_only_the_volume_that_was_on_a_root_disk_before_and_after_the
     // The fake master lists only the agents that have a volume.
     cluster.create_volume("of-another-framework");
     assert_eq!(healer.lost_volumes().await, before);
+}
+
+#[tokio::test(start_paused = true)]
+async fn heal_does_not_take_a_silent_marathon_for_one_without_lost_volumes() {
+    let cluster = TestCluster::running(&mixed_file()).await;
+    let command = TestCommand::of(&cluster);
+    let mut healer =
+        Healer::new(command.operation(&cluster, cluster.client(), &mixed_file())).expect("a key");
+    assert_eq!(Box::pin(healer.preview()).await.expect("a preview").lost_volumes, Some(Vec::new()));
     cluster.nodes.volumes.lock().expect("no panic").marathon_is_silent = true;
     assert_eq!(healer.lost_volumes().await, None);
 }
