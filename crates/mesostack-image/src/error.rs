@@ -43,7 +43,7 @@ pub enum Error {
     #[error("the folder {} cannot be used: {problem}", path.display())]
     Folder { path: PathBuf, problem: crate::kept::FolderProblem },
 
-    /// This computer could not download the packages.
+    /// A download of the packages to this computer has failed.
     #[error("{reason}")]
     Download { reason: String },
 
