@@ -140,11 +140,11 @@ if part "build" build; then
             select_tests "not ($only_long)"
         fi
         ! machines_can_run || uses_machines=yes
-        # Machines and daemons wait much of their time, so these parts run side by side.
-        part "tests on machines" run_tests machines "$on_machines" &
         # Simulated clusters never sleep and have no deadline in real time, so they get the processor time that the others leave.
         part "tests of simulated clusters" run_tests "${profile_prefix}simulated" "$simulated" scripts/test/low-priority.sh "${only_loopback[@]}" &
         part "tests on loopback" run_tests "${profile_prefix}loopback" "not ($on_machines or $simulated)" "${only_loopback[@]}"
+        # On two cores, the tests on loopback would slow the starting clusters until their masters lose their sessions in ZooKeeper.
+        part "tests on machines" run_tests machines "$on_machines" &
         part "documentation tests" recorded timeout 600 "${only_loopback[@]}" cargo test --locked --workspace --doc
         [ "$mode" != long ] || part "third-party clients" clients
         part "programs on nodes" node_programs
