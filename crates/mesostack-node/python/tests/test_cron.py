@@ -1,11 +1,13 @@
 """The times of schedules."""
 
 import importlib.util
+import json
 import random
 import unittest
 from contextlib import suppress
 from datetime import datetime
 from itertools import islice
+from pathlib import Path
 from zoneinfo import ZoneInfo
 
 from mesostack_node.scheduler import cron
@@ -87,6 +89,18 @@ class Times(unittest.TestCase):
             (" 05\t03\u00a0*  * *\r\n", "5 3 * * *"),
             ("\u201c0 0 * January Tues,thursday\u201d", "0 0 * 1 2,4"),
             ("0 0 * * fri-sun", "0 0 * * 0,5,6"),
+            ("0 3 ? * mon", "0 3 * * mon"),
+            ("0 3 1 * ?", "0 3 1 * *"),
+            ("0 3 ?/2 ? ?", "0 3 */2 * *"),
+            ("0 3 * * *  # nightly", "0 3 * * *"),
+            ("# Ada's dump\nTZ=UTC\n0 3 * * 5 #3", "TZ=UTC 0 3 * * 5"),
+            ("@daily # at midnight", "@daily"),
+            ("@every 5m", "*/5 * * * *"),
+            ("@every 60s", "* * * * *"),
+            ("@every 1h0m0s", "@hourly"),
+            ("TZ=Asia/Tokyo @Every 6 hours", "TZ=Asia/Tokyo 0 */6 * * *"),
+            ("@every 24h", "@daily"),
+            ("@every 7d", "@weekly"),
             ("5/20 0 * * *", "5,25,45 0 * * *"),
             ("tz='europe/berlin' @weekly", "CRON_TZ=Europe/Berlin 0 0 * * 7"),
         ):
@@ -109,6 +123,29 @@ class Times(unittest.TestCase):
             ("1," * 600 + "1 * * * *", "1000 characters"),
         ):
             self.assertRaisesRegex(cron.InvalidError, cause, cron.parse, text)
+
+    def test_the_forms_of_other_schedulers_get_advice(self) -> None:
+        for advice, texts in {
+            "divide an hour.*1w$": ["@every 7m", "@every 90m", "@every 30s", "@every 2d", "@every 5", "@every"],
+            "write @daily": ["daily"],
+            "write @every 5 minutes$": ["every 5 minutes", "rate(5 minutes)"],
+            "write 03:15": ["R/2027-01-01T03:00:00Z/PT24H", "Mon *-*-* 03:00:00", "3:00"],
+            "time zone stands first": ["0 3 * * * Europe/Berlin", "@daily UTC", "0 3 * * * TZ=UTC"],
+            "seconds and years": ["0 15 3 * * ?", "0 0 3 ? * MON-FRI 2027", "cron(0 3 * * ? *)"],
+            "belongs in `cmd`": ["0 3 * * * root /bin/dump", "@daily bin/dump"],
+            "at random": ["H 3 * * *", "0~30 3 * * *"],
+            "check the date": ["0 3 L * ?", "0 3 15W * ?", "0 3 ? * 5#3", "0 3 ? * fri#3"],
+        }.items():
+            for text in texts:
+                self.assertRaisesRegex(cron.InvalidError, advice, cron.parse, text)
+
+    def test_the_examples_of_durations_have_the_same_lengths_as_in_the_program(self) -> None:
+        examples = json.loads(Path(__file__).with_name("duration-examples.json").read_bytes())
+        for seconds, texts in examples["by_seconds"].items():
+            for text in texts:
+                self.assertEqual(cron.duration_seconds(text), float(seconds), text)
+        for text in examples["refused"]:
+            self.assertIsNone(cron.duration_seconds(text), text)
 
     def test_no_text_raises_another_error(self) -> None:
         chance = random.Random(2)

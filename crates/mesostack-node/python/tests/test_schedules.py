@@ -231,6 +231,12 @@ class Rounds(unittest.TestCase):
         self.assertEqual([run.state for run in self.cluster.record().runs], ["failed", "missed", "running"])
         self.assertEqual(self.cluster.record().runs[0].reason, "its time limit of 120 s has passed")
 
+    def test_a_limit_can_have_a_fraction(self) -> None:
+        self.cluster.deploy("@every 1m", LIMIT="1.5m")
+        self.cluster.duration = 9999
+        self.cluster.live(260)
+        self.assertEqual(self.cluster.record().runs[0].reason, "its time limit of 90 s has passed")
+
     def test_the_times_of_a_pause_or_of_another_cluster_are_neither_run_nor_missed(self) -> None:
         self.cluster.deploy("* * * * *")
         self.cluster.has_room = False
@@ -391,7 +397,9 @@ class Definitions(unittest.TestCase):
         for wrong, cause in (
             (definition("0 0 31 4 *"), "never due"),
             (definition("@daily", LIMIT="90"), "no duration"),
-            (definition("@daily", LIMIT="1.5h"), "no duration"),
+            (definition("@daily", LIMIT="500ms"), "no duration"),
+            (definition("@daily", LIMIT="30d1s"), "no duration"),
+            (definition("@daily", LIMIT="9" * 400 + "w"), "no duration"),
             (definition("@daily") | {"instances": 1}, "scaled"),
             (definition("@daily") | {"labels": {"SCHEDULE": 5}}, "double quotes"),
             (definition("@daily") | {"cmd": None, "args": ["a"], "container": {"docker": {}}}, "needs `cmd`"),

@@ -1,5 +1,6 @@
-"""The times of a crontab's line. `datetime` and `zoneinfo` compute the days, the weekdays and the offsets of time zones.
+"""The times in a schedule's labels: a crontab's line, and durations.
 
+`datetime` and `zoneinfo` compute the days, the weekdays and the offsets of time zones.
 systemd's calendar is not used, since it drops a time that summer time skips, and a night would then have no run.
 """
 
@@ -22,6 +23,47 @@ _WORDS = {
     "@monthly": "0 0 1 * *",
     "@yearly": "0 0 1 1 *",
     "@annually": "0 0 1 1 *",
+}
+# The intervals of `@every` that five fields can express, by their seconds.
+_INTERVALS: dict[float | None, str] = {
+    **{60 * minutes: f"*/{minutes} * * * *" for minutes in range(1, 60) if 60 % minutes == 0},
+    **{3600 * hours: f"0 */{hours} * * *" for hours in range(1, 24) if 24 % hours == 0},
+    86_400: _WORDS["@daily"],
+    604_800: _WORDS["@weekly"],
+}
+# The advice for the forms of other schedulers. The first pattern that fits the start of a refused schedule counts.
+_ADVICE = {
+    r"(hourly|daily|midnight|weekly|monthly|yearly|annually)$": r"write @\1",
+    r"(?:every |rate\()([0-9][\w .]{1,20})\)?$": r"write @every \1",
+    r"r[0-9]*/|(\S+ ){0,2}[0-9*]+:[0-9]": "write 03:15 of each day as 15 3 * * *, and an interval as @every 5m",
+    r"(?:@\w+|(?:\S+ ){4}\S+) (utc|gmt|(?:cron_)?tz=\S+|(?-i:[A-Z]\w+/[A-Z]\S+))$": "a time zone stands first, as CRON_TZ=NAME",
+    r"cron\(|(\S+ ){5}([0-9*?]|sun|mon|tue|wed|thu|fri|sat)\S*( [0-9*]\S*)?$": (
+        "leave out seconds and years, and write weekdays as names, since other schedulers number them differently"
+    ),
+    r"(?!@every)@\w+ |(\S+ ){5}": "the command belongs in `cmd`, and its user in `user`",
+    r".*(\bh\b|~)": "no time is chosen at random, so write a number",
+    r"(\S+ ){2}.*(\b[0-9]*(l|w|lw)\b|#)": "L, W and # are not supported; name all possible days, and let `cmd` check the date",
+}
+# The spellings of the units of durations, with their seconds.
+_UNITS = {
+    "ns|(nsec|nano|nanosecond)s?": 1e-9,
+    "us|(usec|micro|microsecond)s?": 1e-6,
+    "ms|(msec|milli|millisecond)s?": 1e-3,
+    "s|(sec|second)s?": 1,
+    "m|(min|minute)s?": 60,
+    "h|(hr|hour)s?": 3600,
+    "d|days?": 86_400,
+    "w|(wk|week)s?": 604_800,
+}
+# The replacements that turn the other forms of durations into numbers with units.
+_DURATION_FORMS = {
+    r"^\+": "",
+    "\u00b5": "u",
+    r"(\d),(\d)": r"\1.\2",
+    r"([a-z]),\s": r"\1",
+    r"\s(\d{3})": r"\1",
+    r"^(\d+):(\d+):([\d.]+)$": r"\1h\2m\3s",
+    r"^p((?:[\d.]+[wd])*)(?:t((?:[\d.]+[hms])+))?$": r"\1\2",
 }
 
 
@@ -131,20 +173,47 @@ def _unix_times(local: datetime) -> list[int]:
 
 
 def parse(text: str) -> Cron:
-    """Reads five fields or a word such as @daily, after an optional CRON_TZ=NAME. Raises `InvalidError`."""
+    """Reads five fields or a word such as @daily, after an optional CRON_TZ=NAME and without comments. Raises `InvalidError`."""
     if len(text) > _MAX_LENGTH:
         raise InvalidError(f"the schedule has more than {_MAX_LENGTH} characters")
+    # Directly after a weekday, `#` is no comment: Quartz writes the third Friday as fri#3.
+    text = re.sub(r"(?<!\w)#.*", "", text)
     words = re.sub("[\"'\u2018-\u201e\ufeff]", "", text).split()
     zone: tzinfo = timezone.utc
     if words and words[0].upper().startswith(("CRON_TZ=", "TZ=")):
         zone = _zone(words.pop(0).partition("=")[2])
+    try:
+        return _of_fields(_five_fields(words), zone)
+    except InvalidError as error:
+        for pattern, advice in _ADVICE.items():
+            if found := re.match(pattern, " ".join(words), re.ASCII | re.IGNORECASE):
+                raise InvalidError(f"{error}; {found.expand(advice)}") from None
+        raise
+
+
+def _five_fields(words: list[str]) -> list[str]:
+    if words and words[0].lower() == "@every":
+        interval = " ".join(words[1:])
+        fields = _INTERVALS.get(duration_seconds(interval))
+        if not fields:
+            raise InvalidError(
+                f"the interval {interval!a:.40} has no fixed times; write minutes that divide an hour, such as @every 5m, "
+                "hours that divide a day, 1d or 1w"
+            )
+        return fields.split()
     if len(words) == 1 and words[0].startswith("@"):
         if words[0].lower() not in _WORDS:
             raise InvalidError(f"{words[0]!a:.40} is none of {', '.join(_WORDS)}")
         words = _WORDS[words[0].lower()].split()
     if len(words) != 5:
         raise InvalidError(f"a schedule has five fields (minute, hour, day of the month, month, weekday), and not {len(words)}")
-    minute, hour, day, month, weekday = words
+    return words
+
+
+def _of_fields(fields: list[str], zone: tzinfo) -> Cron:
+    minute, hour = fields[:2]
+    # In the minute and the hour, some schedulers read `?` as a random value.
+    day, month, weekday = (field.replace("?", "*") for field in fields[2:])
     return Cron(
         zone=zone,
         minutes=_MINUTE.values(minute),
@@ -166,3 +235,20 @@ def _zone(name: str) -> tzinfo:
     if name.lower() not in known:
         raise InvalidError(f"the masters know no time zone {name!a:.60}; names look like Europe/Berlin")
     return ZoneInfo(known[name.lower()])
+
+
+def duration_seconds(text: str) -> float | None:
+    """Reads a duration such as 1h30m. `durations.rs` has the same grammar, and `duration-examples.json` tests both."""
+    text = " ".join(text.lower().split())
+    for form, plain in _DURATION_FORMS.items():
+        text = re.sub(form, plain, text)
+    part = r" ?([0-9]+(?:\.[0-9]*)?|\.[0-9]+) ?([a-z]+)"
+    if not re.fullmatch(f"(?:{part})+", text):
+        return None
+    seconds = 0.0
+    for number, word in re.findall(part, text):
+        unit = next((length for spellings, length in _UNITS.items() if re.fullmatch(spellings, word)), None)
+        if unit is None:
+            return None
+        seconds += float(number) * unit
+    return round(seconds, 9)

@@ -1,7 +1,6 @@
 """A schedule as Marathon has it, and the definition of a run."""
 
 import json
-import re
 import shlex
 from dataclasses import dataclass
 from datetime import datetime, tzinfo
@@ -14,7 +13,6 @@ from .records import Run
 from .settings import Settings
 
 _DEFAULT_LIMIT = "6h"
-_UNITS = {"d": 86_400, "h": 3600, "m": 60, "s": 1}
 _MAX_LIMIT_DAYS = 30
 # The quotes of a run's script can make a command seven times as long, and Marathon exits for a definition of a megabyte.
 _MAX_BYTES = 100_000
@@ -64,13 +62,10 @@ def parse(definition: Any, settings: Settings, now: int) -> Schedule:
 
 
 def _seconds(text: str) -> int:
-    part = r"([0-9]{1,9})(d(?:ays?)?|h(?:ours?)?|m(?:in(?:ute)?s?)?|s(?:ec(?:ond)?s?)?)"
-    plain = "".join(text.lower().split())
-    is_duration = re.fullmatch(f"(?:{part}){{1,4}}", plain)
-    seconds = sum(int(number) * _UNITS[unit[0]] for number, unit in re.findall(part, plain)) if is_duration else 0
-    if not 0 < seconds <= _MAX_LIMIT_DAYS * _UNITS["d"]:
+    seconds = cron.duration_seconds(text)
+    if seconds is None or not 1 <= seconds <= _MAX_LIMIT_DAYS * 86_400:
         raise InvalidError(f"the time limit {text!a:.40} is no duration from 1s to {_MAX_LIMIT_DAYS}d, such as 90s, 20m or 1h30m")
-    return seconds
+    return round(seconds)
 
 
 def time_text(time: int, zone: tzinfo) -> str:
