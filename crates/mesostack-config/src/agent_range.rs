@@ -4,8 +4,9 @@ use std::{collections::BTreeMap, fmt, time::Duration};
 
 use super::{
     AgentGroup, Cluster, Spec,
+    durations::readable,
     mistake::Mistake,
-    section::{Findings, Section, readable},
+    section::{Findings, Section},
 };
 
 const DEFAULT_SHRINK_AFTER: Duration = Duration::from_secs(10 * 60);

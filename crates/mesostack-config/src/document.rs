@@ -226,11 +226,22 @@ pub fn check_keys(keys: &toml::Table) -> Vec<Mistake> {
         }
     }
     let text = file.to_string();
-    let mut found = Findings::default();
-    let base_path = BasePath { folder: "/".into(), home: None };
-    read_sections(DeTable::parse_recoverable(&text).0.get_ref(), &mut found, &base_path);
+    let mut found = findings_of_sections(&text);
     hide_secrets(&text, &mut found.problems);
     found.problems
+}
+
+/// Lists the paths of the sections' keys, without flags and the keys of groups.
+pub(super) fn all_keys() -> Vec<String> {
+    // These sections are read only if the file has them.
+    findings_of_sections("[tasks]\n[ingress]").defaults.into_keys().collect()
+}
+
+fn findings_of_sections(text: &str) -> Findings {
+    let mut found = Findings::default();
+    let base_path = BasePath { folder: "/".into(), home: None };
+    read_sections(DeTable::parse_recoverable(text).0.get_ref(), &mut found, &base_path);
+    found
 }
 
 /// Reads all sections. The result can be used only if no problem was found.
@@ -243,6 +254,7 @@ pub(super) fn read_spec(table: &DeTable<'_>, found: &mut Findings, base_path: &B
     ingress::check(&spec, found);
     super::network::check(&spec, found);
     super::proxy::check(&spec, found);
+    super::unreachable_servers::check(&spec, found);
     // A flag that was refused would be missing in these checks.
     if found.problems.is_empty() {
         flag_checks::check(&spec, found);

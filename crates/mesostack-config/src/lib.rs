@@ -26,6 +26,7 @@ mod deadline_factor;
 mod deadlines;
 mod disk_size;
 mod document;
+mod durations;
 mod file_checks;
 mod flag_checks;
 mod host_name;
@@ -59,6 +60,10 @@ mod tasks;
 #[cfg(test)]
 mod tests;
 mod text_file;
+mod times;
+mod units;
+mod unknown_keys;
+mod unreachable_servers;
 mod whole_file;
 
 use std::collections::BTreeMap;
@@ -82,6 +87,7 @@ pub use self::{
     deadlines::Deadlines,
     disk_size::{DiskSize, InvalidDiskSize},
     document::{Document, LocalFiles, check_keys, login_of},
+    durations::{DURATION_HELP, parse_duration},
     host_name::HostName,
     image::{BuildAccess, Image},
     ingress::Ingress,
@@ -107,6 +113,8 @@ pub use self::{
     source::Source,
     tasks::{RegistryLogins, TaskFeatures, Tasks},
     text_file::{decode_text, read_bytes, read_text},
+    times::{InvalidTime, parse_time},
+    unreachable_servers::UnreachableServer,
 };
 
 /// The service offering of machines for which the file names none.

@@ -15,7 +15,12 @@ use toml::{
     de::{DeArray, DeTable, DeValue},
 };
 
-use super::{mistake::Mistake, similarity::most_similar, source::ValueSpans};
+use super::{
+    durations::{DURATION_HELP, parse_duration, readable},
+    mistake::Mistake,
+    source::ValueSpans,
+    unknown_keys,
+};
 
 /// Problems, warnings and spans of values, collected while the sections are read.
 #[derive(Debug, Default)]
@@ -264,9 +269,14 @@ impl<'a, 'f> Section<'a, 'f> {
     /// Reads a duration such as `"1h30m"`, from a second to `longest`, with a default.
     pub(super) fn duration(&mut self, key: &'static str, longest: Duration, default: Duration) -> Duration {
         self.set_default(key, readable(default));
+        if let Some(value) = self.value(key).filter(|value| value.get_ref().as_str().is_none()) {
+            let problem =
+                wrong_type(&self.path_of(key), value.span(), "a duration in quotes", value.get_ref());
+            self.found.add_problem(problem.help(DURATION_HELP));
+            return default;
+        }
         let Some(text) = self.optional_text(key) else { return default };
-        let parsed = text.value.parse::<jiff::SignedDuration>().ok();
-        let problem = match parsed.and_then(|duration| Duration::try_from(duration).ok()) {
+        let problem = match parse_duration(&text.value) {
             Some(duration) if (Duration::from_secs(1)..=longest).contains(&duration) => return duration,
             Some(_) => {
                 let path = self.path_of(key);
@@ -275,15 +285,14 @@ impl<'a, 'f> Section<'a, 'f> {
             }
             None => {
                 let message = format!("`{}` is not a duration: {}", self.path_of(key), text.value);
-                let help = "write a number and a unit, such as \"90s\", \"15m\" or \"1h30m\"";
-                Mistake::new(text.span, message).help(help)
+                Mistake::new(text.span, message).help(DURATION_HELP)
             }
         };
         self.found.add_problem(problem);
         default
     }
 
-    /// Reports every key that no reader asked for, with the most similar known key.
+    /// Reports every key that no reader asked for, with the key that may be meant.
     pub(super) fn reject_unknown_keys(self) {
         for (key, _) in self.table.into_iter().flatten() {
             let name = key.get_ref().as_ref();
@@ -292,24 +301,13 @@ impl<'a, 'f> Section<'a, 'f> {
             }
             let message = format!("`{}` is not a key of this file", join(&self.path, name));
             let known = self.known_keys.iter().copied().collect::<Vec<_>>();
-            let help = match most_similar(name, &known) {
-                Some(similar) => format!("did you mean `{}`?", join(&self.path, similar)),
-                None => format!("the keys here are {}", known.join(", ")),
-            };
+            let help = unknown_keys::advice(&self.path, name, &known);
             self.found.add_problem(Mistake::new(key.span(), message).label("unknown key").help(help));
         }
     }
 }
 
-/// Writes a duration as the file has it: `90s`, `15m`, `1h30m`.
-pub(super) fn readable(duration: Duration) -> String {
-    jiff::SignedDuration::try_from(duration).map_or_else(
-        |_| format!("{}s", duration.as_secs()),
-        |duration| format!("{duration:#}").replace(' ', ""),
-    )
-}
-
-fn join(path: &str, key: &str) -> String {
+pub(super) fn join(path: &str, key: &str) -> String {
     if path.is_empty() { key.to_owned() } else { format!("{path}.{key}") }
 }
 

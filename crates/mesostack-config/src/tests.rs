@@ -12,6 +12,8 @@ mod nodes;
 mod package_sources;
 mod small_clouds;
 mod tasks;
+mod unknown_keys;
+mod unreachable_servers;
 
 use std::{net::Ipv4Addr, path::Path};
 
@@ -351,7 +353,20 @@ fn deadlines_and_parallel_have_defaults() {
 }
 
 #[test]
+fn a_duration_can_have_days() {
+    let spec = accepted(&with(&[
+        "deadlines: drain = '0.5d'",
+        "cluster: max_agents = 5",
+        "cluster: shrink_after = '1d'",
+    ]))
+    .spec;
+    assert_eq!(spec.deadlines.drain.as_secs(), 43_200);
+    assert_eq!(spec.agent_ranges[&None].shrink_after.as_secs(), 86_400);
+}
+
+#[test]
 fn invalid_deadlines_are_reported() {
+    refused(&with(&["deadlines: set_up = 600"]), "must be a duration in quotes", "600");
     refused(&with(&["deadlines: set_up = \"soon\""]), "`deadlines.set_up` is not a duration", "soon");
     refused(&with(&["deadlines: record = \"0s\""]), "from 1s to 24h", "0s");
     refused(&with(&["deadlines: record = \"-5m\""]), "is not a duration", "-5m");

@@ -1,19 +1,12 @@
 //! Durations and sizes: from common spellings to those of Mesos.
 
-/// Units of time: spelling of Mesos, other spellings, nanoseconds.
-const TIMES: &[(&str, &[&str], f64)] = &[
-    ("ns", &["nanosecond", "nanoseconds"], 1.0),
-    ("us", &["µs", "microsecond", "microseconds"], 1e3),
-    ("ms", &["msec", "msecs", "millisecond", "milliseconds"], 1e6),
-    ("secs", &["s", "sec", "second", "seconds"], 1e9),
-    ("mins", &["m", "min", "minute", "minutes"], 60e9),
-    ("hrs", &["h", "hr", "hour", "hours"], 3600e9),
-    ("days", &["d", "day"], 86_400e9),
-    ("weeks", &["w", "week"], 604_800e9),
-];
+use crate::{
+    durations,
+    units::{Unit, parts, sum},
+};
 
-/// Units of size: spelling of Mesos, other spellings, bytes.
-const SIZES: &[(&str, &[&str], f64)] = &[
+/// The units of size, in bytes.
+const SIZES: &[Unit] = &[
     ("B", &["byte", "bytes"], 1.0),
     ("KB", &["k", "ki", "kib"], 1024.0),
     ("MB", &["m", "mi", "mib"], 1_048_576.0),
@@ -23,7 +16,7 @@ const SIZES: &[(&str, &[&str], f64)] = &[
 
 /// Converts a duration to the form of Mesos. Returns `None` if the text is not a duration.
 pub(super) fn mesos_duration(text: &str) -> Option<String> {
-    match parts(text, TIMES)?.as_slice() {
+    match durations::parts(text)?.as_slice() {
         [(number, unit, _)] => Some(format!("{number}{unit}")),
         many => Some(format!("{}secs", sum(many) / 1e9)),
     }
@@ -31,13 +24,13 @@ pub(super) fn mesos_duration(text: &str) -> Option<String> {
 
 /// Returns true for a duration above zero in the form of Mesos.
 pub(super) fn is_mesos_duration(text: &str) -> bool {
-    TIMES.iter().any(|(unit, ..)| {
+    durations::UNITS.iter().any(|(unit, ..)| {
         text.strip_suffix(unit).is_some_and(|number| number.parse::<f64>().is_ok_and(|number| number > 0.0))
     })
 }
 
 pub(super) fn nanoseconds(text: &str) -> Option<f64> {
-    Some(sum(&parts(text, TIMES)?))
+    Some(sum(&durations::parts(text)?))
 }
 
 /// Converts a duration to a whole number of units of `unit` nanoseconds. Returns `None` if that is not possible.
@@ -59,30 +52,6 @@ pub(crate) fn megabytes(text: &str) -> Option<f64> {
     Some(sum(&parts(text, SIZES)?) / 1_048_576.0)
 }
 
-type Part = (f64, &'static str, f64);
-
-fn sum(parts: &[Part]) -> f64 {
-    parts.iter().map(|(number, _, each)| number * each).sum()
-}
-
-/// Splits a text such as `1h30m` or `90 secs` into numbers with units.
-fn parts(text: &str, units: &[(&'static str, &[&str], f64)]) -> Option<Vec<Part>> {
-    let mut rest = text.trim();
-    let mut parts = Vec::new();
-    while !rest.is_empty() {
-        let end = rest.find(|c: char| !c.is_ascii_digit() && c != '.')?;
-        let (number, after) = rest.split_at(end);
-        let after = after.trim_start();
-        let end = after.find(|c: char| !c.is_alphabetic()).unwrap_or(after.len());
-        let (word, after) = after.split_at(end);
-        let is = |name: &str| name.eq_ignore_ascii_case(word);
-        let unit = units.iter().find(|(name, others, _)| is(name) || others.iter().any(|other| is(other)))?;
-        parts.push((number.parse().ok()?, unit.0, unit.2));
-        rest = after.trim_start();
-    }
-    (!parts.is_empty()).then_some(parts)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -94,6 +63,7 @@ mod tests {
             ("15s", Some("15secs")),
             ("1.5 hours", Some("1.5hrs")),
             ("1h30m", Some("5400secs")),
+            ("PT15M", Some("15mins")),
             ("2weeks", Some("2weeks")),
             ("0ns", Some("0ns")),
             ("15", None),

@@ -18,7 +18,7 @@ mod zone;
 use std::{path::PathBuf, time::Duration};
 
 use clap::{Args, Parser, Subcommand};
-use mesostack_config::LocalFiles;
+use mesostack_config::{DURATION_HELP, LocalFiles, parse_duration};
 
 pub(crate) use self::{
     apps::{Apps, ChangeOptions, TaskLogs},
@@ -448,13 +448,14 @@ pub(crate) struct OperationOptions {
     pub(crate) confirmation: Confirmation,
 }
 
+fn duration_or_zero(text: &str) -> Result<Duration, String> {
+    parse_duration(text).ok_or_else(|| format!("not a duration; {DURATION_HELP}"))
+}
+
 fn duration(text: &str) -> Result<Duration, String> {
-    let span: jiff::SignedDuration = text
-        .parse()
-        .map_err(|_| "not a duration; write a number and a unit, such as 90s, 15m or 1h30m".to_owned())?;
-    match Duration::try_from(span) {
-        Ok(duration) if !duration.is_zero() => Ok(duration),
-        _ => Err("the duration must be longer than zero".to_owned()),
+    match duration_or_zero(text)? {
+        Duration::ZERO => Err("the duration must be longer than zero".to_owned()),
+        duration => Ok(duration),
     }
 }
 
@@ -492,6 +493,21 @@ mod tests {
         assert_eq!(duration("15 m"), Ok(Duration::from_secs(900)));
         for wrong in ["", "90", "0s", "-5s", "soon"] {
             assert!(duration(wrong).is_err(), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn each_option_with_a_duration_takes_days() {
+        for line in [
+            "plan --deadline",
+            "apply --wait",
+            "apply --lease",
+            "upgrade --soak",
+            "status --wait-healthy",
+            "zone clock --forward",
+        ] {
+            let cli = Cli::try_parse_from(format!("mesostack {line}=1.5d").split(' ')).unwrap();
+            assert!(format!("{cli:?}").contains("129600s"), "{line}");
         }
     }
 

@@ -1,7 +1,8 @@
 //! The options of `mesostack restore --app`.
 
 use clap::Args;
-use jiff::{Timestamp, civil::DateTime, tz::Offset};
+use jiff::Timestamp;
+use mesostack_config::parse_time;
 
 /// The options that restore something else than the volumes of one application.
 const OTHER_RESTORES: [&str; 7] =
@@ -36,36 +37,11 @@ pub(crate) struct AppOptions {
     pub(crate) cancel: bool,
 }
 
-/// Parses a time with an offset, or a time in UTC as `mesostack list` prints it.
-fn parse_time(text: &str) -> Result<Timestamp, &'static str> {
-    let text = text.trim().to_uppercase();
-    let text = text.trim_end_matches("UTC").trim_end().replace(" +", "+").replace(" -", "-");
-    let in_utc = || Offset::UTC.to_timestamp(text.parse::<DateTime>().ok()?).ok();
-    // A time without an offset would lose a zone in brackets.
-    let time = if text.contains('[') { text.parse().ok() } else { text.parse().ok().or_else(in_utc) };
-    time.ok_or("write a time such as \"2027-01-31 14:30\" in UTC, or 2027-01-31T15:30+01:00")
-}
-
 #[cfg(test)]
 mod tests {
     use clap::Parser as _;
 
-    use super::*;
     use crate::cli::arguments::Cli;
-
-    #[test]
-    fn a_time_is_in_utc_unless_it_has_an_offset() {
-        for text in
-            ["2027-01-31 14:30", "2027-01-31 14:30:00 UTC", "2027-01-31t14:30z", "2027-01-31 15:30:00 +0100"]
-        {
-            assert_eq!(parse_time(text).unwrap().to_string(), "2027-01-31T14:30:00Z", "{text}");
-        }
-        for text in
-            ["", "yesterday", "14:30", "31.1.2027", "2027-01-31 14:30 CET", "2027-01-31 14:30[Europe/Paris]"]
-        {
-            assert!(parse_time(text).is_err(), "{text}");
-        }
-    }
 
     #[test]
     fn no_other_restore_ignores_an_option_for_one_application() {

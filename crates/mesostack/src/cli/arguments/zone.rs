@@ -1,6 +1,6 @@
 //! Arguments of `mesostack zone` and `mesostack demo`.
 
-use std::path::PathBuf;
+use std::{path::PathBuf, time::Duration};
 
 use clap::{Args, Subcommand, ValueEnum};
 use devcloud::{CloudStackVersion, host};
@@ -195,8 +195,8 @@ pub(crate) struct ZoneClock {
     #[command(flatten)]
     pub(crate) zone: ZoneName,
     /// Move the clock forward by this time, such as 25h or 10m, and wait for everything that becomes due
-    #[arg(long, value_name = "TIME")]
-    pub(crate) forward: Option<jiff::SignedDuration>,
+    #[arg(long, value_name = "DURATION", value_parser = super::duration_or_zero)]
+    pub(crate) forward: Option<Duration>,
     /// Let signatures expire by this clock too; without it, they expire by the clock of this host
     #[arg(long, requires = "forward")]
     pub(crate) signatures: bool,

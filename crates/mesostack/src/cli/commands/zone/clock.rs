@@ -1,7 +1,5 @@
 //! `mesostack zone clock`: shows the clock of a zone, or moves it forward.
 
-use std::time::Duration;
-
 use devcloud::{ClockStatus, host};
 
 use super::host_folders;
@@ -16,7 +14,6 @@ pub(super) async fn clock(run: &Run, clock: &ZoneClock) -> miette::Result<Exit> 
             run.run_to_completion(host::clock(&places, name)).await?.context("could not read the clock")?
         }
         Some(by) => {
-            let by = Duration::try_from(by).context("the clock cannot be moved back")?;
             let moved =
                 run.run_to_completion(host::advance_clock(&places, name, by, clock.signatures)).await?;
             moved.context(format!(
