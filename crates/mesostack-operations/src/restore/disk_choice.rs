@@ -7,6 +7,8 @@ use mesostack_cluster::{DataDisk, Desired, DiskSource, Observed, Snapshot, name_
 use mesostack_config::NodeName;
 use mesostack_messages::UserError;
 
+use super::named_snapshot;
+
 /// The user's choice for the disks of a restore.
 #[derive(Clone, Debug, Default)]
 pub struct DiskChoice {
@@ -57,10 +59,7 @@ impl DiskChoice {
                 earlier_host_name: node.host_name(&manifest.cluster),
             };
             agent.check_place(&desired)?;
-            let snapshots = observed.snapshots.of(&agent.earlier_host_name);
-            let named = snapshots
-                .iter()
-                .find(|snapshot| self.snapshots.iter().any(|text| snapshot.has_id_or_name(text)));
+            let named = self.named_for(observed, &agent.earlier_host_name)?;
             if let Some(named) = named {
                 unused.retain(|text| !named.has_id_or_name(text));
             }
@@ -76,6 +75,20 @@ impl DiskChoice {
             ),
             None => Ok(sources),
         }
+    }
+
+    /// Finds the first snapshot of this agent that the user has named. One name can stand for a snapshot of each agent.
+    fn named_for<'a>(
+        &self,
+        observed: &'a Observed,
+        agent: &'a str,
+    ) -> Result<Option<&'a Snapshot>, UserError> {
+        for text in &self.snapshots {
+            if let Some((_, snapshot)) = named_snapshot::find(observed, [agent], text)? {
+                return Ok(Some(snapshot));
+            }
+        }
+        Ok(None)
     }
 
     /// Chooses the source for one agent of a backup. `named` is the snapshot that the user has named for the agent.
@@ -211,7 +224,7 @@ fn kept_disk(observed: &Observed, agent: &str, id: &str) -> Result<DiskSource, U
 /// Chooses the `named` snapshot, or else the newest snapshot. An interrupted restore continues with its copy of that snapshot.
 fn from_snapshot(observed: &Observed, agent: &str, named: Option<&str>) -> Result<DiskSource, UserError> {
     let chosen = match named {
-        Some(text) => observed.snapshots.of(agent).iter().find(|snapshot| snapshot.has_id_or_name(text)),
+        Some(text) => named_snapshot::find(observed, [agent], text)?.map(|(_, snapshot)| snapshot),
         None => observed.snapshot_to_restore(agent),
     };
     let Some(snapshot) = chosen else {
@@ -251,5 +264,38 @@ pub(super) fn state_text(observed: &Observed, source: &DiskSource) -> String {
         DiskSource::Snapshot(snapshot) => format!("returns to {}", observed.snapshots.time_and_age(snapshot)),
         DiskSource::Disk(disk) => format!("gets the data of the existing disk {}", disk.name),
         DiskSource::Empty => "gets no data".to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use mesostack_cluster::SnapshotOrigin;
+
+    use super::*;
+
+    #[test]
+    fn a_name_is_refused_only_if_one_agent_has_it_twice() {
+        let snapshot = |id: &str| Snapshot {
+            id: id.into(),
+            name: "good".to_owned(),
+            volume: "disk".into(),
+            created: jiff::Timestamp::UNIX_EPOCH,
+            size_gib: 10,
+            origin: SnapshotOrigin::Others,
+            interval: None,
+        };
+        let mut observed = Observed::default();
+        observed.snapshots.by_agent.insert("agent-1".to_owned(), vec![snapshot("new"), snapshot("old")]);
+        observed.snapshots.by_agent.insert("agent-2".to_owned(), vec![snapshot("only")]);
+        let choice = |text: &str| DiskChoice { snapshots: vec![text.to_owned()], ..DiskChoice::default() };
+        let by_name = choice("good");
+        for error in
+            [by_name.for_agent(&observed, "agent-1").err(), by_name.named_for(&observed, "agent-1").err()]
+        {
+            let said = error.unwrap().to_string();
+            assert!(said.contains("new (agent-1, 1970-01-01 00:00:00 UTC), old (agent-1"), "{said}");
+        }
+        assert_eq!(by_name.named_for(&observed, "agent-2").unwrap(), Some(&snapshot("only")));
+        assert_eq!(choice("old").named_for(&observed, "agent-1").unwrap(), Some(&snapshot("old")));
     }
 }

@@ -7,6 +7,7 @@ mod applications;
 mod cluster;
 mod disk;
 mod disk_choice;
+mod named_snapshot;
 mod overview;
 mod secrets;
 mod unknown_volumes;

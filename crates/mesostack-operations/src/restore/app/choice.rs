@@ -11,6 +11,7 @@ use mesostack_config::NodeName;
 use serde::Serialize;
 
 use super::{refusal::Refused, request::SavedData};
+use crate::restore::named_snapshot;
 
 /// A snapshot with the host name of the agent whose disk it has.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -126,11 +127,10 @@ fn newest_snapshots(
 fn named_snapshots(observed: &Observed, names: &[String]) -> Result<Vec<AgentSnapshot>, Refused> {
     let mut named = Vec::new();
     for name in names {
-        let found = observed.snapshots.by_agent.iter().find_map(|(agent, all)| {
-            let snapshot = all.iter().find(|snapshot| snapshot.has_id_or_name(name))?;
-            Some(AgentSnapshot { agent: agent.clone(), snapshot: snapshot.clone() })
-        });
-        let found = found.ok_or_else(|| Refused::UnknownSnapshot { name: name.clone() })?;
+        let agents = observed.snapshots.by_agent.keys().map(String::as_str);
+        let (agent, snapshot) = named_snapshot::find(observed, agents, name)?
+            .ok_or_else(|| Refused::UnknownSnapshot { name: name.clone() })?;
+        let found = AgentSnapshot { agent: agent.to_owned(), snapshot: snapshot.clone() };
         if !named.contains(&found) {
             named.push(found);
         }

@@ -4,6 +4,8 @@ use mesostack_cluster::{AppRestore, PersistentVolume};
 use mesostack_messages::counted;
 use miette::Diagnostic;
 
+use crate::restore::named_snapshot::AmbiguousName;
+
 /// A reason why no volume gets other data.
 #[derive(Debug, PartialEq, Eq, thiserror::Error, Diagnostic)]
 pub(super) enum Refused {
@@ -94,6 +96,10 @@ pub(super) enum Refused {
     #[error("no data disk has a finished snapshot {name:?}")]
     #[diagnostic(help("`mesostack list` shows the snapshots"))]
     UnknownSnapshot { name: String },
+
+    #[error(transparent)]
+    #[diagnostic(transparent)]
+    AmbiguousSnapshot(#[from] AmbiguousName),
 
     #[error("the chosen snapshots have no volume of {application}")]
     #[diagnostic(help(

@@ -115,6 +115,19 @@ fn a_named_snapshot_has_to_exist_and_is_read_once() {
 }
 
 #[test]
+fn a_name_of_several_snapshots_is_refused_with_their_ids() {
+    for second_agent in [1, 2] {
+        let mut observed = Observed::default();
+        for (host, hour) in [(host(1), 20), (host(second_agent), 10)] {
+            let named = Snapshot { name: "good".to_owned(), ..snapshot(&host, hour) };
+            observed.snapshots.by_agent.entry(host).or_default().push(named);
+        }
+        let said = named_snapshots(&observed, &["good".to_owned()]).unwrap_err().to_string();
+        assert!(said.contains("agent-1@20") && said.contains(&format!("agent-{second_agent}@10")), "{said}");
+    }
+}
+
+#[test]
 fn an_instance_gets_its_own_data_although_there_is_another_candidate() {
     let own = instance(1, 2, TWO);
     let candidates = [saved(&instance(1, 1, TWO)), saved(&own)];
