@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use mesostack_backup::{Backup, BackupFile, Keys, Recipient};
 use mesostack_config::{decode_text, expand_path, read_bytes};
 use mesostack_operations::restore::LONGEST;
-use remote::Identity;
+use remote::{Identity, KeyError};
 use secrecy::{ExposeSecret, SecretString};
 use zeroize::Zeroizing;
 
@@ -21,6 +21,7 @@ const DEFAULT_FILES: [&str; 3] = ["~/.ssh/mesostack", "~/.ssh/id_ed25519", "~/.s
 /// The largest file with keys, in bytes.
 const MAX_SIZE: u64 = 4 << 20;
 const IDENTITY_HELP: &str = "name the file of a recipient's private key with --identity; a key in ssh-agent cannot decrypt. Nothing was changed";
+const PASSPHRASE_HELP: &str = "name the key's file in a command on a terminal, and type the passphrase. Or copy the key, run `ssh-keygen -p -N '' -f COPY`, and add `--identity COPY`. A key in ssh-agent cannot decrypt";
 
 /// A backup that was read and checked.
 pub(crate) struct Opened {
@@ -86,6 +87,7 @@ fn candidates(run: &Run) -> miette::Result<Vec<PathBuf>> {
 /// Loads the operator's first usable key. With a `backup`, the key has to decrypt it. An error has the fault of each file.
 async fn find(run: &Run, backup: Option<&BackupFile>) -> miette::Result<Keys> {
     let mut faults = Vec::new();
+    let mut special_help = None;
     for path in candidates(run)? {
         match load_file(run, &path).await {
             Ok(keys) => match backup {
@@ -96,6 +98,8 @@ async fn find(run: &Run, backup: Option<&BackupFile>) -> miette::Result<Keys> {
             },
             Err(error) if error.is::<Interrupted>() => return Err(error),
             Err(error) => {
+                let help = error.help().map(|help| help.to_string());
+                special_help = special_help.or(help.filter(|help| help != IDENTITY_HELP));
                 faults.push(error.chain().take(2).map(ToString::to_string).collect::<Vec<_>>().join(": "))
             }
         }
@@ -106,7 +110,7 @@ async fn find(run: &Run, backup: Option<&BackupFile>) -> miette::Result<Keys> {
     }
     Err(UserError::new(
         format!("no key on this computer decrypts the backup: {}", faults.join("; ")),
-        IDENTITY_HELP,
+        special_help.as_deref().unwrap_or(IDENTITY_HELP),
     )
     .into())
 }
@@ -131,14 +135,30 @@ async fn load_file(run: &Run, path: &Path) -> miette::Result<Keys> {
     let identity = if path.is_file() {
         private_key::load_file(run, path).await?
     } else {
-        Some(
-            Identity::from_openssh_or_pem(&text)
-                .map_err(|error| unusable(path, &error.to_string(), IDENTITY_HELP))?,
-        )
+        Identity::from_openssh_or_pem(&text).map(Some)
     };
+    let identity = identity.map_err(|error| unusable_ssh_key(path, &error))?;
     let keys = identity.and_then(|key| key.private_openssh()).map(|text| Keys::parse(&text));
-    keys.filter(|keys| !keys.is_empty())
-        .ok_or_else(|| unusable(path, &format!("only {} can decrypt", Recipient::KINDS), IDENTITY_HELP))
+    keys.filter(|keys| !keys.is_empty()).ok_or_else(|| wrong_type(path))
+}
+
+/// Describes the fault of an SSH key. The advice of [`KeyError`] is for logins: neither ssh-agent nor a new key decrypts a backup.
+fn unusable_ssh_key(path: &Path, error: &KeyError) -> miette::Report {
+    let has_wrong_type = || {
+        path.is_file() && Identity::public_key_of(path).is_some_and(|key| Recipient::new("", &key).is_none())
+    };
+    match error {
+        KeyError::Dsa { .. } | KeyError::SecurityKey { .. } => wrong_type(path),
+        KeyError::Encrypted { .. } if has_wrong_type() => wrong_type(path),
+        KeyError::Encrypted { .. } => {
+            unusable(path, "it has a passphrase, and none was typed", PASSPHRASE_HELP)
+        }
+        other => unusable(path, &other.to_string(), IDENTITY_HELP),
+    }
+}
+
+fn wrong_type(path: &Path) -> miette::Report {
+    unusable(path, &format!("only {} can decrypt", Recipient::KINDS), IDENTITY_HELP)
 }
 
 fn read_key_text(path: &Path) -> miette::Result<SecretString> {

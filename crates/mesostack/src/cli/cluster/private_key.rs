@@ -59,11 +59,13 @@ pub(crate) async fn load(run: &Run, access: &Access) -> miette::Result<Option<Id
     {
         return Ok(Some(identity));
     }
-    load_file(run, path).await
+    load_file(run, path).await?.context("the private key cannot be used")
 }
 
 /// Loads the key in a file, and asks for its passphrase on the terminal. Returns `None` if the file does not exist.
-pub(crate) async fn load_file(run: &Run, path: &Path) -> miette::Result<Option<Identity>> {
+///
+/// The inner error is a fault of the key, whose advice depends on the key's purpose.
+pub(crate) async fn load_file(run: &Run, path: &Path) -> miette::Result<Result<Option<Identity>, KeyError>> {
     let mut result = find_key(path);
     if matches!(result, Err(KeyError::Encrypted { .. })) {
         for _ in 0..ATTEMPTS {
@@ -79,7 +81,7 @@ pub(crate) async fn load_file(run: &Run, path: &Path) -> miette::Result<Option<I
             }
         }
     }
-    result.context("the private key cannot be used")
+    Ok(result)
 }
 
 /// Says that OpenSSH cannot read the file of this key, and what to do. Returns `None` if it can.
