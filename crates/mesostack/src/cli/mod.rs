@@ -30,7 +30,7 @@ use self::{
         report,
         report::Interrupted,
     },
-    usage::{exit::Exit, help, hints, paths, usage_error},
+    usage::{exit::Exit, help, hints, misplaced_values, paths, usage_error},
 };
 
 /// Runs the command line and returns the exit code.
@@ -69,10 +69,14 @@ pub(crate) fn main() -> ExitCode {
 
 fn parse() -> Result<Cli, clap::Error> {
     let mut command = paths::expanded(help::command());
-    let matches = command.try_get_matches_from_mut(hints::join_wait(std::env::args_os()))?;
+    let words = hints::join_wait(std::env::args_os());
+    let matches = command.try_get_matches_from_mut(&words)?;
     if let Some(name) = paths::argument_with_secret(&command, &matches) {
         let message = format!("{name} has a secret instead of a path\n\n{MISPLACED_SECRET_HELP}\n");
         return Err(clap::Error::raw(clap::error::ErrorKind::InvalidValue, message));
+    }
+    if let Some(cause) = misplaced_values::cause(&command, &words, None) {
+        return Err(clap::Error::raw(clap::error::ErrorKind::InvalidValue, format!("{cause}\n")));
     }
     let mut cli = Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut command))?;
     if hints::is_misread_as_file(&cli.global.file, std::env::args_os()) {
@@ -123,7 +127,10 @@ fn output_mode(cli: &Cli, is_logging: bool) -> OutputMode {
     if cli.global.json {
         if cli.command.makes_changes() { OutputMode::Json } else { OutputMode::Quiet }
     } else if cli.global.quiet {
-        if matches!(cli.command, Command::Backup(_)) { OutputMode::Warnings } else { OutputMode::Quiet }
+        match cli.command {
+            Command::Apps { .. } | Command::Backup(_) | Command::Image(_) => OutputMode::Warnings,
+            _ => OutputMode::Quiet,
+        }
     } else {
         OutputMode::for_people(is_logging)
     }

@@ -192,6 +192,23 @@ fn a_file_with_a_key_is_read_or_its_fault_is_named() {
 }
 
 #[test]
+fn a_key_with_a_passphrase_gets_advice_that_works_without_a_terminal() {
+    let folder = Folder::new();
+    folder.shell("for key in ssh ecdsa; do ssh-keygen -p -a 1 -N sesame -f $key; done; mkdir .ssh; cp ssh .ssh/id_ed25519");
+    let check = "setsid -w mesostack backup --check secret";
+    let advice = "ssh-keygen -p -N '' -f COPY";
+    for option in ["", "--identity ssh", "--identity <(cat ssh)"] {
+        let said = folder.shell(&format!("{check} --json {option}"));
+        assert!(said.contains(advice) && !said.contains("ssh-add"), "{option}: {said}");
+    }
+    folder.shell(&format!("cp ssh COPY; {advice} -P sesame"));
+    folder.expect(
+        &format!("{check} --identity {{}}"),
+        &[["COPY", INTACT], ["ecdsa", "only SSH keys of the types"]],
+    );
+}
+
+#[test]
 fn a_private_key_of_age_is_not_printed() {
     let folder = Folder::new();
     folder.expect(
@@ -220,6 +237,7 @@ fn recipients_are_read_like_the_keys_of_operators() {
         &[
             ["$(cat age.pub)", ACCEPTED],
             [r#""$(cat ssh.pub age.pub)""#, ACCEPTED],
+            ["ssh.pub $(cat age.pub)", "repeat the option"],
             ["- <age.pub", ACCEPTED],
             ["<(cat ssh.pub; echo $(cat age.pub) ada)", ACCEPTED],
             [r"<(echo '# team' | cat - ssh.pub age.pub | sed 's/$/\r/' | iconv -t utf-16)", ACCEPTED],

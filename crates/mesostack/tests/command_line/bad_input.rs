@@ -30,11 +30,26 @@ fn a_wrong_command_line_exits_with_64() {
 }
 
 #[test]
+fn a_node_or_a_machine_that_is_named_twice_is_not_adopted() {
+    for second in ["master-1=b", "master-2=a"] {
+        let (code, errors) = with_file(RIGHT, &["adopt", "--node", "master-1=a", "--node", second]);
+        assert!(code == 1 && errors.contains("contradicts"), "{errors}");
+    }
+}
+
+#[test]
 fn a_wrong_command_line_is_reported_as_json_too() {
     for (arguments, message, help) in [
         (&["export", "foo"][..], "invalid value 'foo'", "ssh-config"),
         (&["plan", "--bogus"], "unexpected argument '--bogus'", "Usage: mesostack plan"),
         (&["aply"], "unrecognized subcommand 'aply'", "'apply'"),
+        (
+            &["restore", "--app", "db", "--before", "2027-01-31", "14:30"],
+            "needs quotes",
+            "\"2027-01-31 14:30\"",
+        ),
+        (&["restore", "--app", "db", "--before", "2026-12-30 14-15"], "a hyphen after the hour", "14:15"),
+        (&["destroy", "--wait", "1d", "12h"], "needs quotes", "\"1d 12h\""),
         (&["ssh"], "<NODE>", "Usage: mesostack ssh"),
         (&["image"], "a command is missing", "Usage: mesostack image"),
         (&[], "a command is missing", "Usage: mesostack"),

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, io::IsTerminal, net::Ipv4Addr, time::Duration};
 use cloudstack::Id;
 use futures::future::join_all;
 use mesostack_cluster::{AdoptedNode, NetworkChoice, Observed, plan_adoption};
-use mesostack_config::{Node, Role, lengthened};
+use mesostack_config::{Node, NodeName, Role, lengthened};
 use mesostack_import::adopt::{
     GivenHostKey, KnownHosts, Proposal, ProposedNode, TerraformState, fits_into_tag,
 };
@@ -35,6 +35,7 @@ const COMPARISON_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 const SSH: u16 = 22;
 
 pub(super) async fn adopt(run: &Run, arguments: Adopt) -> miette::Result<Exit> {
+    check_named_once(&arguments.node)?;
     let state = arguments.state.as_deref().map(TerraformState::read).transpose()?;
     let terminal = Terminal::open(run, arguments.options).await?;
     let operation = terminal.operation("adopt");
@@ -54,6 +55,21 @@ pub(super) async fn adopt(run: &Run, arguments: Adopt) -> miette::Result<Exit> {
         Ok(Planned::new(&operation.desired, observed, plan))
     });
     print_outcome(&terminal, adopting.await?, Scope::Steps).await
+}
+
+/// Checks that `--node` gives no node two machines, and no machine to two nodes.
+fn check_named_once(named: &[(NodeName, String)]) -> Result<(), UserError> {
+    for (node, machine) in named {
+        let conflict = named
+            .iter()
+            .find(|(other_node, other_machine)| (other_node == node) != (other_machine == machine));
+        if let Some((other_node, other_machine)) = conflict {
+            let message =
+                format!("`--node {node}={machine}` contradicts `--node {other_node}={other_machine}`");
+            return Err(UserError::new(message, "name each node and each machine once"));
+        }
+    }
+    Ok(())
 }
 
 /// A network, and the proposal for its machines.

@@ -3,8 +3,9 @@
 use std::{ffi::OsString, path::Path};
 
 use clap::error::{ContextKind, ErrorKind};
+use mesostack_config::parse_duration;
 
-use super::help;
+use super::{help, misplaced_values};
 
 /// Commands whose last arguments belong to another program.
 const COMMANDS_THAT_RUN_OTHERS: [&str; 2] = ["ssh", "exec"];
@@ -51,18 +52,22 @@ pub(crate) fn join_wait(arguments: impl Iterator<Item = OsString>) -> Vec<OsStri
 }
 
 fn is_duration(text: &str) -> bool {
-    text.starts_with(|first: char| first.is_ascii_digit()) && text.parse::<jiff::SignedDuration>().is_ok()
+    text.starts_with(|first: char| first.is_ascii_digit()) && parse_duration(text).is_some()
 }
 
 /// Says what a word on the command line is called here, if another tool has it. `error` is what clap says about the line.
 pub(crate) fn hint(arguments: impl Iterator<Item = OsString>, error: &clap::Error) -> Option<String> {
-    let words = arguments.skip(1).take_while(|word| word != "--").collect::<Vec<_>>();
+    let arguments = join_wait(arguments);
+    let words = arguments.iter().skip(1).take_while(|word| *word != "--").cloned().collect::<Vec<_>>();
     let mut program = help::command();
     program.build();
     let command =
         words.iter().fold(&program, |command, word| command.find_subcommand(word).unwrap_or(command));
     let for_option = words.iter().find_map(|word| hint_for(word.to_str()?, command));
-    for_option.or_else(|| hint_for_short_file(&words, command)).or_else(|| hint_for_error(error, command))
+    for_option
+        .or_else(|| hint_for_short_file(&words, command))
+        .or_else(|| hint_for_error(error, command))
+        .or_else(|| misplaced_values::cause(&program, &arguments, Some(error)))
 }
 
 /// Explains a `-f` that is not followed by a file. Other tools have it for `--follow` and `--force`.
@@ -94,6 +99,9 @@ fn hint_for_error(error: &clap::Error, command: &clap::Command) -> Option<String
             if has_option(command, "dry-run") =>
         {
             Some(format!("`{path}` has no option `{word}`: write `--dry-run`"))
+        }
+        (ErrorKind::UnknownArgument, _, word) if word.ends_with(".toml") => {
+            Some(format!("`{path}` takes the cluster's file only as an option: write `--file {word}`"))
         }
         (ErrorKind::UnknownArgument, "output", word)
             if !word.starts_with('-') || word == "-r" || word == "--raw" =>
@@ -175,6 +183,7 @@ mod tests {
             ("mesostack --json up", "`mesostack apply` creates a cluster; did you mean `mesostack zone up`?"),
             ("mesostack deploy web.json", "`mesostack apps deploy FILE`"),
             ("mesostack apps logs web -f", "write `--follow`"),
+            ("mesostack validate other.toml", "write `--file other.toml`"),
             ("mesostack taint agent-1", "`mesostack replace NODE`"),
             ("mesostack output public_ip", "`mesostack output --json | jq -r .public_ip`"),
             ("mesostack output -raw public_ip", "jq -r .public_ip"),

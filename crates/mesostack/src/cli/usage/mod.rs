@@ -5,6 +5,7 @@ mod examples;
 pub(super) mod exit;
 pub(super) mod help;
 pub(super) mod hints;
+pub(super) mod misplaced_values;
 pub(super) mod paths;
 #[cfg(test)]
 mod reference;
