@@ -43,7 +43,8 @@ const SOURCES: &[(&str, &str)] = modules![
     "scheduler/settings", "scheduler/single_request", "scheduler/store", "scheduler/ticket_server",
     "secret_files/__init__", "secret_files/__main__", "secret_files/settings",
     "upkeep/__init__", "upkeep/__main__", "upkeep/large_deletions", "upkeep/marathon_formats",
-    "upkeep/marathon_heap", "upkeep/old_versions", "upkeep/renewal", "upkeep/retention", "upkeep/settings", "upkeep/size",
+    "upkeep/marathon_heap", "upkeep/old_versions", "upkeep/own_marathon", "upkeep/renewal", "upkeep/retention",
+    "upkeep/settings", "upkeep/size",
     "watch/__init__", "watch/__main__", "watch/decision", "watch/exchange", "watch/hangs", "watch/master", "watch/messages",
     "watch/settings",
 ];

@@ -10,9 +10,9 @@ takes_over_under_requests() {
     public=$(mesostack output --json | jq -r .public_ip)
     start_with_labels web '{HAPROXY_0_VHOST: "web.example"}' '.instances = 3 | .cpus = 0.1'
     need "an application answers" soon_says_hello routed web.example
-    # Released agents lack mesostack-launches, which starts for the first time.
+    # Released nodes lack some services, which start for the first time. Marathon restarts for the pause of its collector.
     check "no request fails during the first apply of this program" \
-        restarts_only '(mesos-gateway|mesostack-(watch|follower|resolver|launches|rotation|group-filter|encryption|encryption-rules)).service' \
+        restarts_only '(marathon|mesos-gateway|mesostack-(scheduler|upkeep|watch|follower|resolver|launches|rotation|group-filter|encryption|encryption-rules)).service' \
         fails_no_request "first apply" mesostack apply --yes
     check "status by the released program" "$RELEASED" status
     check "audit by the released program" "$RELEASED" audit

@@ -2,7 +2,7 @@
 # shellcheck shell=bash disable=SC2154,SC2034 # the other files set and read the variables
 
 # A new leader ends the continued deployment at once, since its instance is in the queue. So only the log shows the deployment.
-has_recovered_deployment() { in_machine master-1 journalctl -u marathon --since -5min | grep -A 3 'Recovering deployment' | grep /waits; }
+has_recovered_deployment() { in_machine master-1 journalctl -u marathon --since -5min | grep -A 3 'Recovering deployment' | grep "$1"; }
 
 # Marathon's own collector rests for 30 s by default, and starts when a deployment ends.
 change_for_a_minute() {
@@ -23,10 +23,13 @@ deletes_broken_deployment() {
     need "another deployment that waits for room" marathon /v2/apps -d @waits.json -o /dev/null
     in_machine master-1 systemctl stop mesostack-upkeep.timer
     for _ in 1 2; do need "changes beside the collector" change_for_a_minute; done
+    write_small stays true '{cpus: 99}'
+    need "a new deployment beside the broken one" marathon /v2/apps -d @stays.json -o /dev/null
     in_machine master-1 systemctl start mesostack-upkeep.{timer,service}
     check "upkeep deletes the broken deployment" within 120 upkeep_has_deleted_deployments
     need "the next leader" mesostack status --wait-healthy 5m
     check "that leader reads the deployments" has_no_failed_recovery
+    check "that leader continues the new deployment" within 60 has_recovered_deployment /stays
     check "the deployment's application can be removed" mesostack apps remove /waits --force --yes
     check "an application answers" runs web
 }
@@ -43,7 +46,7 @@ part_long_deployment() {
     need "the deletion of old versions" in_machine master-1 systemctl start mesostack-upkeep.service
     need "an election" in_machine master-1 systemctl restart marathon.service
     need "the new leader" mesostack status --wait-healthy 5m
-    check "the new leader continues the deployment" within 30 has_recovered_deployment
+    check "the new leader continues the deployment" within 30 has_recovered_deployment /waits
     check "the deployment can be cancelled" mesostack apps remove /waits --force --yes
     [ -e "$packages/marathon.tar" ] || deletes_broken_deployment
     [ -n "${KEEP:-}" ] || check "destroy" mesostack destroy --yes

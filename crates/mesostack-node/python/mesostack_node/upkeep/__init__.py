@@ -10,6 +10,7 @@ reaches in eight weeks. So `old_versions` deletes the old versions in ZooKeeper 
 | `retention` | the pure decision which versions stay, with the reasons why a deletion is safe |
 | `old_versions` | the requests to ZooKeeper for that decision |
 | `large_deletions` | the time after which exits of Marathon count again |
+| `own_marathon` | whether this master's Marathon leads, and its restart |
 | `marathon_heap` | the restart of a Marathon whose heap is filling |
 | `size` | the metrics of ZooKeeper's size |
 | `renewal` | the renewal of the certificates that the cluster's authority has issued |

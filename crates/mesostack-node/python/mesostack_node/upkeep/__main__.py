@@ -8,7 +8,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from .. import http_client, tickets, typed_json, znodes, zookeeper
-from . import large_deletions, marathon_heap, old_versions, renewal, size
+from . import large_deletions, marathon_heap, old_versions, own_marathon, renewal, size
 from .settings import Settings
 
 _ERRORS = (*zookeeper.ERRORS, *typed_json.ERRORS, *http_client.ERRORS, subprocess.SubprocessError)
@@ -39,8 +39,7 @@ def delete_broken_deployments() -> None:
     restart_is_due = Path(settings.large_deletion_file).with_suffix(".restart")
 
     def list_running() -> set[str]:
-        own = f"{settings.masters[0]}:{settings.marathon_heap.port}"
-        return set() if is_for_restore else {one["id"] for one in http_client.request(own, "/v2/deployments", 30).json()}
+        return set() if is_for_restore else own_marathon.running_deployments(settings.masters[0], settings.marathon_heap)
 
     def delete(session: zookeeper.Session, _: tuple[bytes, bytes]) -> None:
         if lost := old_versions.lost_deployments(session, list_running):
@@ -48,10 +47,10 @@ def delete_broken_deployments() -> None:
             znodes.delete_unchanged(session, lost)
             print(f"deleted {len(lost)} stored deployments, since {lost[-1].path} lacks its versions", flush=True)
 
-    if is_for_restore or marathon_heap.leads(settings.masters[0], settings.marathon_heap):
+    if is_for_restore or own_marathon.leads(settings.masters[0], settings.marathon_heap):
         in_session(delete)
     if restart_is_due.exists():
-        marathon_heap.restart(settings.marathon_heap, "it still has the deleted deployments in its memory")
+        own_marathon.restart(settings.marathon_heap, "it still has the deleted deployments in its memory")
         restart_is_due.unlink()
 
 

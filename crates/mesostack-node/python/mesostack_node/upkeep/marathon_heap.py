@@ -7,30 +7,16 @@ Java tells the use of its pool for old objects only after a collection of that p
 new objects then still have room for days.
 """
 
-import subprocess
 from typing import Any
 
 from .. import http_client
+from .own_marathon import leads, restart
 from .settings import MarathonHeap
 
 # The percentage from which the restart no longer waits for the end of deployments, since a deployment can last forever.
 _URGENT_PERCENT = 90
 # The names of the pool for old objects, in Java's collectors.
 _OLD_POOLS = ("tenured-gen", "g1-old-gen", "ps-old-gen", "cms-old-gen", "zheap", "zgc-old-generation", "shenandoah")
-
-
-def leads(address: str, settings: MarathonHeap) -> bool:
-    own = f"{address}:{settings.port}"
-    try:
-        return bool(http_client.request(own, "/v2/leader", 10).json()["leader"] == own)
-    except http_client.ERRORS:
-        # `mesostack status` reports a Marathon that does not answer.
-        return False
-
-
-def restart(settings: MarathonHeap, reason: str) -> None:
-    print(f"Marathon restarts, since {reason}", flush=True)
-    subprocess.run(["systemctl", "try-restart", "--no-block", settings.unit], check=True, timeout=60)
 
 
 def restart_if_due(address: str, settings: MarathonHeap) -> None:
