@@ -93,10 +93,20 @@ checks_of_declines() {
     remove web
 }
 
+names_taken_address() {
+    local like machine status=0
+    mapfile -t like < <(cloud listVirtualMachines name=mesos-agent-1 |
+        jq -r '.[].virtualmachine[0] | {zoneid, templateid, serviceofferingid, networkids: .nic[0].networkid} | to_entries[] | "\(.key)=\(.value)"')
+    machine=$(cloud_job deployVirtualMachine name=printer startvm=false ipaddress=172.16.0.102 "${like[@]}") || return
+    ends_with 0 "printer has the address 172.16.0.102 of agent-3" mesostack plan || status=1
+    cloud_job destroyVirtualMachine "id=$machine" expunge=true >/dev/null && return "$status"
+}
+
 part_scaling_decisions() {
     local watcher
     apply_range_beside_gpu never
     log_in
+    check "plan names a machine with the address of a later agent" names_taken_address
     start_watcher
     checks_of_versions_and_quotas
     checks_of_volumes

@@ -11,6 +11,22 @@ use tokio::time::Instant;
 use super::{Constraint, DefinitionKind, DetailedRunSpecs, Marathon, RunSpec};
 use crate::{DiskKind, Error};
 
+/// The fields of a pod whose change replaces its instances.
+const RESTARTING_FIELDS: [&str; 12] = [
+    "/containers",
+    "/environment",
+    "/labels",
+    "/linuxInfo",
+    "/networks",
+    "/role",
+    "/scheduling/backoff",
+    "/scheduling/placement",
+    "/scheduling/upgrade",
+    "/secrets",
+    "/user",
+    "/volumes",
+];
+
 /// The role, the volumes and the versions of an application or a pod.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
@@ -57,16 +73,14 @@ pub struct KnownVersions(BTreeMap<String, Version>);
 struct Version {
     time: Option<Timestamp>,
     wanted: Option<u32>,
-    /// A digest of the fields that the scaling of a pod does not change.
+    /// A digest of the [`RESTARTING_FIELDS`].
     configuration: u64,
 }
 
 impl Version {
     fn of(definition: &Value) -> Self {
-        let fields = definition.as_object().into_iter().flatten();
-        let fields = fields.filter(|(name, _)| !matches!(name.as_str(), "scaling" | "version"));
         let mut digest = DefaultHasher::new();
-        fields.collect::<BTreeMap<_, _>>().hash(&mut digest);
+        RESTARTING_FIELDS.map(|field| definition.pointer(field)).hash(&mut digest);
         Self {
             time: Timestamp::deserialize(&definition["version"]).ok(),
             wanted: u32::deserialize(&definition.get("scaling").unwrap_or(definition)["instances"]).ok(),
@@ -147,4 +161,18 @@ impl DefinitionDetails {
 /// Returns `None` for an application, whose state says which instances are outdated.
 fn path_of_present_pod(spec: &RunSpec) -> Option<String> {
     (spec.kind == DefinitionKind::Pod).then(|| spec.kind.path_of(&spec.id))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_a_change_that_restarts_a_pod_outdates_its_instances() {
+        let digest = |scheduling| Version::of(&json!({ "scheduling": scheduling })).configuration;
+        assert_eq!(digest(json!({})), digest(json!({ "killSelection": "OLDEST_FIRST" })));
+        assert_ne!(digest(json!({})), digest(json!({ "backoff": { "backoff": 2 } })));
+    }
 }

@@ -298,7 +298,7 @@ pub(crate) fn take_back(
         spec.instances.retain(|instance| instance.is_active);
         spec.instances.sort_by_key(|instance| (!instance.is_ready, deactivated.contains(&instance.agent_id)));
         for extra in spec.instances.split_off(spec.instances.len().min(*own as usize)) {
-            details.release_quota(spec);
+            details.release_quota(spec, &extra);
             for agent in agents.iter_mut().filter(|agent| agent.agent.id == extra.agent_id) {
                 give_back(agent, spec, 1);
             }

@@ -113,14 +113,14 @@ pub(crate) async fn settled_workloads(
         answer = nodes.detailed_workloads(masters).await?;
     }
     for job in answer.workloads.run_specs.iter().flatten().filter(|spec| is_job(spec)) {
-        active(job).for_each(|_| answer.details.release_quota(job));
+        active(job).for_each(|one| answer.details.release_quota(job, one));
     }
     // The quota of the instances that are ending after a lowered number is free soon too.
     for spec in
         answer.workloads.run_specs.iter().flatten().filter(|spec| !is_job(spec) && !spec.needs.is_resident)
     {
         let reachable = spec.instances.iter().filter(|instance| !instance.is_unreachable);
-        reachable.skip(spec.wanted as usize).for_each(|_| answer.details.release_quota(spec));
+        reachable.skip(spec.wanted as usize).for_each(|one| answer.details.release_quota(spec, one));
     }
     Some(answer)
 }

@@ -40,10 +40,10 @@ impl Shrinking {
         let run_specs = with_movable_jobs(&load.run_specs);
         // A removal waits for the end of jobs, which frees their quota.
         let mut details = load.details.clone();
-        for job in
-            run_specs.iter().filter(|spec| is_job(spec) && spec.instances.iter().any(|one| one.is_active))
-        {
-            details.release_quota(job);
+        for job in run_specs.iter().filter(|spec| is_job(spec)) {
+            for instance in job.instances.iter().filter(|one| one.is_active) {
+                details.release_quota(job, instance);
+            }
         }
         let rules = details.rules(&situation.desired.spec);
         let layout = Layout::new(&load.capacity.agents, &run_specs, rules);

@@ -544,3 +544,28 @@ fn a_range_that_never_shrinks_still_grows() {
     never().expect("", "stays: shrink_after is \"never\"");
     never().with("/web", 4.0, &[1, 2], 1).expect("+3", "");
 }
+
+#[test]
+fn group_by_divides_the_present_number_after_the_first_new_instance() {
+    let mut case = Case::new(2, "").with("/full", 3.0, &[2], 0).with("/web", 1.0, &[1, 2], 2);
+    case.spec().needs.constraints = constraint("hostname", "GROUP_BY", "2");
+    case.details().wanted_at_launch = ["/web.0", "/web.1"].map(|id| (id.to_owned(), 10)).into();
+    case.expect("", "no new agent would have");
+}
+
+#[test]
+fn the_end_of_a_job_frees_no_quota_for_its_reserved_resources() {
+    let mut case = Case::new(1, "").with("/job", 3.0, &[1], 0);
+    case.details().role = Some("team".to_owned());
+    let job = case.spec().clone();
+    let details = &mut case.load.details;
+    details.quotas.entry("team".to_owned()).or_default().consumed = cpus(3.0);
+    details
+        .agents
+        .entry("agent-1".to_owned())
+        .or_default()
+        .used_reservations
+        .insert("team".to_owned(), cpus(2.0));
+    details.release_quota(&job, &job.instances[0]);
+    assert_eq!(details.quotas["team"].consumed, cpus(2.0));
+}

@@ -51,6 +51,13 @@ impl<'a> Check<'a> {
         *self.instances_by_value.entry(value).or_default() += 1;
     }
 
+    /// Lowers the number that `GROUP_BY` divides.
+    pub(super) fn limit_instances(&mut self, most: u32) {
+        if let Operator::GroupBy { instances, .. } = &mut self.operator {
+            *instances = most.min(*instances);
+        }
+    }
+
     pub(super) fn remove_instance(&mut self, value: Option<&'a str>) {
         if let Some(count @ 2..) = self.instances_by_value.remove(&value) {
             self.instances_by_value.insert(value, count - 1);

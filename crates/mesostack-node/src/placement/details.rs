@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mesos::{AgentDetails, DefinitionDetails, Quota, RunSpec};
+use mesos::{AgentDetails, DefinitionDetails, Instance, Quota, RunSpec};
 use mesostack_config::{ProgramFlags, Spec};
 
 use super::{UNRESERVED, quotas::top_level};
@@ -73,11 +73,15 @@ impl Details {
         self.agents.get(id).cloned().unwrap_or_default()
     }
 
-    /// Takes one instance out of the consumed quota of its role.
-    pub fn release_quota(&mut self, spec: &RunSpec) {
-        let role = top_level(self.role_of(spec)).to_owned();
+    /// Takes one instance out of the consumed quota of its role. Reserved resources stay consumed.
+    pub fn release_quota(&mut self, spec: &RunSpec, instance: &Instance) {
+        let role = self.role_of(spec);
+        let reserved =
+            self.agents.get(&instance.agent_id).and_then(|agent| agent.used_reservations.get(role));
+        let unreserved = spec.needs.amounts - reserved.copied().unwrap_or_default();
+        let role = top_level(role).to_owned();
         if let Some(quota) = self.quotas.get_mut(&role) {
-            quota.consumed = quota.consumed - spec.needs.amounts;
+            quota.consumed = quota.consumed - unreserved;
         }
     }
 }

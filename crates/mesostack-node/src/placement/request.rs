@@ -107,6 +107,14 @@ impl<'a> Request<'a> {
         }
     }
 
+    /// Adds a planned instance. Marathon can then take the number of instances from the present version.
+    pub(super) fn add_new_instance(&mut self, on: &Offer<'a>) {
+        self.add_instance(on);
+        for check in &mut self.checks {
+            check.limit_instances(self.spec.wanted);
+        }
+    }
+
     pub(super) fn remove_instance(&mut self, on: &Offer<'a>) {
         for check in &mut self.checks {
             check.remove_instance(on.field(check.field));

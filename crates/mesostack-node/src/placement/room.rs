@@ -75,7 +75,7 @@ impl<'a> Room<'a> {
             self.open.iter_mut().find(|offer| offer.fits(request, allowance) && is_chosen(offer.agent));
         let Some(offer) = found else { return false };
         self.quotas.consume(request.role, Arc::make_mut(offer).take(request));
-        request.add_instance(offer);
+        request.add_new_instance(offer);
         true
     }
 
