@@ -50,7 +50,9 @@ impl Desired {
                 let has_no_data_disk = agents().all(|agent| agent.data_disk.is_none());
                 let disk = agents()
                     .find_map(|agent| observed.mounted_data_disk(&host_name_of(&self.spec, agent.name)));
-                let data_disk = disk.and_then(|disk| DiskSize::from_gib(disk.size_gib));
+                // The size of lost disks is unknown. No disk is created for a group that the file lacks.
+                let size = DiskSize::from_gib(disk.map_or(1, |disk| disk.size_gib));
+                let data_disk = size.filter(|_| disk.is_some() || !has_no_data_disk);
                 spec.cluster.groups.push(AgentGroup {
                     data_disk,
                     has_no_data_disk,

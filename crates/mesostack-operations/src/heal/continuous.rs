@@ -106,9 +106,9 @@ impl Healer<'_> {
             event.show(&self.operation)?;
             *shown = state;
         }
-        if matches!(event, HealEvent::Healthy)
-            && (is_new || self.volumes_due.is_some_and(|due| due <= Instant::now()))
-        {
+        let has_recovered = is_new && matches!(event, HealEvent::Healthy);
+        let is_due = self.volumes_due.is_some_and(|due| due <= Instant::now());
+        if has_recovered || is_due && can_list_volumes(&finding.status) {
             self.show_lost_volumes().await?;
         }
         // A repair can bring room back. A node that is given up must not end the scaling, although its repair is tried again and again.
