@@ -9,7 +9,7 @@ use super::call::{View, format_time, merge_objects};
 use super::response_fields::ResponseFields;
 use super::{AcceptedJob, Call, Command, CommonParameters, Entity, JobKind, Listing, Parameter};
 use crate::error::ApiError;
-use crate::model::{Account, AccountState, MachineState, RESOURCE_TYPES, Resource};
+use crate::model::{Account, AccountState, ApiKeyAccess, MachineState, RESOURCE_TYPES, Resource};
 use crate::queues::OperationQueue;
 
 pub(super) const COMMANDS: &[Command] = &[
@@ -55,6 +55,8 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::text("account"),
             Parameter::id("domainid", Entity::Domain),
             Parameter::text("newname"),
+            Parameter::text("apikeyaccess")
+                .with_description("Enabled, Disabled or Inherit (root admins only)"),
             Parameter::text("networkdomain"),
             Parameter::id("roleid", Entity::Role),
         ],
@@ -246,6 +248,7 @@ fn create(call: &mut Call<'_>) -> Result<Value, ApiError> {
     let kind = requested_kind(call, 0)?;
     let user = super::user::from_arguments(call, domain)?;
     let account = Account {
+        api_key_access: ApiKeyAccess::Inherit,
         number: call.model.next_number(),
         id: call.model.next_id(),
         name,
@@ -294,12 +297,14 @@ fn update(call: &mut Call<'_>) -> Result<Value, ApiError> {
     if let Some(name) = name.filter(|name| !name.eq_ignore_ascii_case(&account.name)) {
         check_name_is_free(call, account.domain, name)?;
     }
+    let access = super::user::requested_key_access(call)?;
     let domain = call.arguments.changed_network_domain(account.network_domain.as_ref())?;
     let account = call.model.accounts.edit(id).ok_or_else(not_found)?;
     if let Some(name) = name {
         name.clone_into(&mut account.name);
     }
     account.network_domain = domain;
+    account.api_key_access = access.unwrap_or(account.api_key_access);
     (account.root_admin, account.domain_admin) = (kind == 1, kind == 2);
     answer(call, id)
 }
@@ -422,7 +427,7 @@ fn view(view: View<'_>, account: &Account) -> Value {
             "user": account.users.iter().map(|user| super::user::view(view, account, user)).collect::<Vec<_>>(),
             "isdefault": false,
             "groups": [],
-            "apikeyaccess": view.root_admin.then_some("INHERIT"),
+            "apikeyaccess": view.root_admin.then_some(account.api_key_access),
         }),
         role(view, account),
         machine_counts(view, account.id),

@@ -159,7 +159,7 @@ fn list_capabilities(call: &Call<'_>) -> Result<Value, ApiError> {
         "instancesdisksstatsretentiontime": 720,
         "sharedfsvmmincpucount": 2,
         "sharedfsvmminramsize": 1024,
-        "instanceleaseenabled": false,
+        "instanceleaseenabled": call.model.has_leases(),
         "extensionspath": admin.then_some("/usr/share/cloudstack-management/extensions"),
         "additionalconfigenabled": false,
     });

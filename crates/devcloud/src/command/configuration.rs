@@ -157,6 +157,16 @@ const SETTINGS: &[ConfigurationKey] = &[
         "86400",
         |settings| Some(settings.config.expunge_delay.as_secs().to_string()),
     ),
+    ConfigurationKey {
+        name: Model::LEASES,
+        group: "Compute",
+        component: "VMLeaseManager",
+        display_text: "Instance lease enabled",
+        description: "Allows leases, at whose end machines are stopped or destroyed",
+        default: "false",
+        kind: Kind::Switch,
+        value: |_| Some("false".to_owned()),
+    },
     number(
         "job.expire.minutes",
         "Miscellaneous",

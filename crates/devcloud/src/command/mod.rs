@@ -27,6 +27,7 @@ mod instance_group;
 mod ip_forwarding_rule;
 mod iso;
 mod key_pair;
+mod lease;
 mod listing;
 mod load_balancer_member;
 mod load_balancer_policy;

@@ -5,7 +5,7 @@ use uuid::Uuid;
 
 use super::call::{format_time, merge_objects};
 use super::response_fields::ResponseFields;
-use super::{Call, Command, CommonParameters, Entity, Listing, Parameter};
+use super::{Call, Command, CommonParameters, Entity, Listing, Parameter, lease};
 use crate::error::ApiError;
 use crate::model::{DiskOffering, Entity as _, QEMU_HOST_TAG, ServiceOffering, Size, SizeBounds};
 
@@ -50,6 +50,9 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::long("rootdisksize").with_description("GiB"),
             Parameter::boolean("dynamicscalingenabled"),
             Parameter::boolean("offerha"),
+            lease::DURATION,
+            lease::ACTION,
+            Parameter::boolean("isvolatile"),
             Parameter::text("hosttags").with_description("only qemu: runs the machines under QEMU"),
             Parameter::text("storagetype"),
             Parameter::text("provisioningtype"),
@@ -146,7 +149,7 @@ const SERVICE_OFFERING: ResponseFields = ResponseFields::of(&[
     &["provisioningtype", "offerha", "limitcpuuse", "isvolatile", "issystem", "defaultuse", "iscustomized"],
     &["rootdisksize", "dynamicscalingenabled", "diskofferingstrictness", "diskofferingid"],
     &["diskofferingname", "diskofferingdisplaytext", "encryptroot", "hasannotations", "hosttags"],
-    &["serviceofferingdetails"],
+    &["serviceofferingdetails", "leaseduration", "leaseexpiryaction"],
 ]);
 
 const DISK_OFFERING: ResponseFields = ResponseFields::of(&[
@@ -269,6 +272,8 @@ fn create_service_offering(call: &mut Call<'_>) -> Result<Value, ApiError> {
         qemu,
         dynamically_scalable: arguments.boolean("dynamicscalingenabled") == Some(true),
         offers_ha: arguments.boolean("offerha") == Some(true),
+        volatile: arguments.boolean("isvolatile") == Some(true),
+        lease: lease::requested_terms(call, None)?,
         active: true,
         created: call.now,
     };
@@ -345,7 +350,9 @@ fn service_offering_view(offering: &ServiceOffering) -> Value {
         "provisioningtype": "thin",
         "offerha": offering.offers_ha,
         "limitcpuuse": false,
-        "isvolatile": false,
+        "isvolatile": offering.volatile,
+        "leaseduration": offering.lease.map(|lease| lease.days),
+        "leaseexpiryaction": offering.lease.map(|lease| lease.action),
         "issystem": false,
         "defaultuse": false,
         "iscustomized": size.is_none(),

@@ -10,7 +10,7 @@ use super::call::{View, format_time, merge_objects};
 use super::response_fields::ResponseFields;
 use super::{AcceptedJob, Call, Command, CommonParameters, Entity, JobKind, Listing, Parameter};
 use crate::error::ApiError;
-use crate::model::{Account, AccountState, Model, Project, Resource};
+use crate::model::{Account, AccountState, ApiKeyAccess, Model, Project, Resource};
 use crate::queues::OperationQueue;
 
 pub(super) const COMMANDS: &[Command] = &[
@@ -143,6 +143,7 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let number = call.model.next_number();
     let (id, account) = (call.model.next_id(), call.model.next_id());
     let own_account = Account {
+        api_key_access: ApiKeyAccess::Inherit,
         number: call.model.next_number(),
         id: account,
         name: format!("PrjAcct-{name}-{number}"),

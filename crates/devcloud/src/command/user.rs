@@ -8,7 +8,7 @@ use super::call::{View, format_time, merge_objects};
 use super::response_fields::ResponseFields;
 use super::{AcceptedJob, Call, Command, CommonParameters, Entity, JobKind, Listing, Parameter};
 use crate::error::ApiError;
-use crate::model::{Account, AccountState, User};
+use crate::model::{Account, AccountState, ApiKeyAccess, User};
 use crate::queues::OperationQueue;
 
 pub(super) const COMMANDS: &[Command] = &[
@@ -73,6 +73,8 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::text("timezone"),
             Parameter::text("userapikey"),
             Parameter::text("usersecretkey"),
+            Parameter::text("apikeyaccess")
+                .with_description("Enabled, Disabled or Inherit (root admins only)"),
         ],
         update,
     )
@@ -139,9 +141,9 @@ fn list(call: &Call<'_>) -> Result<Listing, ApiError> {
                 && call.keyword_matches(&[&user.name, &user.email])
                 && arguments.integer("accounttype").is_none_or(|kind| kind == account.kind())
         });
-    let access = json!({ "apikeyaccess": call.caller.root_admin.then_some("INHERIT") });
     Listing::of("user", arguments, found, |(account, user)| {
-        merge_objects([view(call.view(), account, user), access.clone()])
+        let access = json!({ "apikeyaccess": call.caller.root_admin.then_some(user.api_key_access) });
+        merge_objects([view(call.view(), account, user), access])
     })
 }
 
@@ -167,8 +169,9 @@ fn requested_user(call: &Call<'_>) -> Result<Uuid, ApiError> {
 }
 
 fn get_keys(call: &Call<'_>) -> Result<Value, ApiError> {
-    let mut response = keys(call.model.user(requested_user(call)?).ok_or_else(not_found)?.1)?;
-    response["userkeys"]["apikeyaccess"] = json!(true);
+    let (account, user) = call.model.user(requested_user(call)?).ok_or_else(not_found)?;
+    let mut response = keys(user)?;
+    response["userkeys"]["apikeyaccess"] = json!(user.may_use_keys(account));
     Ok(response)
 }
 
@@ -195,6 +198,7 @@ pub(super) fn from_arguments(call: &mut Call<'_>, domain: Option<Uuid>) -> Resul
     check_name_is_free(call, domain, &name)?;
     let text = |name: &'static str| arguments.required_text(name).map(str::to_owned);
     Ok(User {
+        api_key_access: ApiKeyAccess::Inherit,
         id: call.model.next_id(),
         name,
         first_name: text("firstname")?,
@@ -241,6 +245,13 @@ fn answer(call: &Call<'_>, id: Uuid) -> Result<Value, ApiError> {
     Ok(json!({ "user": view(call.view(), account, user) }))
 }
 
+/// Parses `apikeyaccess`, which only root admins may set.
+pub(super) fn requested_key_access(call: &Call<'_>) -> Result<Option<ApiKeyAccess>, ApiError> {
+    let word = call.arguments.text("apikeyaccess").filter(|_| call.caller.root_admin);
+    let access = word.map(|word| serde_json::from_value(json!(word.to_uppercase()))).transpose();
+    access.map_err(|_| ApiError::invalid("apikeyaccess has to be Enabled, Disabled or Inherit"))
+}
+
 fn update(call: &mut Call<'_>) -> Result<Value, ApiError> {
     let id = requested_user(call)?;
     let arguments = call.arguments;
@@ -265,6 +276,7 @@ fn update(call: &mut Call<'_>) -> Result<Value, ApiError> {
         }
         _ => {}
     }
+    let access = requested_key_access(call)?;
     let user = call.model.edit_user(id).ok_or_else(not_found)?;
     for (field, name) in [
         (&mut user.name, "username"),
@@ -277,6 +289,7 @@ fn update(call: &mut Call<'_>) -> Result<Value, ApiError> {
         }
     }
     let text = |name: &str| arguments.text(name).map(str::to_owned);
+    user.api_key_access = access.unwrap_or(user.api_key_access);
     user.timezone = text("timezone").or(user.timezone.take());
     user.api_key = text("userapikey").or(user.api_key.take());
     if let Some(secret) = text("usersecretkey") {

@@ -215,6 +215,7 @@ fn authenticate(
     }
     let (caller, secret) = core.read(|model| {
         let found = model.users().find(|(_, user)| user.api_key.as_deref() == Some(api_key));
+        let found = found.filter(|(account, user)| user.may_use_keys(account));
         let (account, user) = found.filter(|found| session::may_call(*found)).ok_or_else(unverified)?;
         Ok::<_, ApiError>((session::as_caller(account, user), user.secret_key.clone()))
     })?;

@@ -34,6 +34,8 @@ pub(crate) struct Account {
     pub(crate) project: Option<Uuid>,
     #[serde(default, deserialize_with = "NetworkDomain::optional_from_records")]
     pub(crate) network_domain: Option<NetworkDomain>,
+    #[serde(default)]
+    pub(crate) api_key_access: ApiKeyAccess,
     pub(crate) created: Timestamp,
     /// Limits set by `updateResourceLimit`, by the number of the resource type.
     pub(crate) limits: BTreeMap<u8, i64>,
@@ -58,10 +60,32 @@ pub(crate) struct User {
     #[serde(default)]
     pub(crate) created: Option<Timestamp>,
     pub(crate) api_key: Option<String>,
+    #[serde(default)]
+    pub(crate) api_key_access: ApiKeyAccess,
     #[serde(with = "secret")]
     pub(crate) secret_key: SecretString,
     #[serde(with = "secret")]
     pub(crate) password: SecretString,
+}
+
+/// Permission of an account or a user to call with API keys.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "UPPERCASE")]
+pub(crate) enum ApiKeyAccess {
+    #[default]
+    Inherit,
+    Enabled,
+    Disabled,
+}
+
+impl User {
+    /// Returns true if the user may call with API keys. The user's own permission comes before the account's.
+    pub(crate) fn may_use_keys(&self, account: &Account) -> bool {
+        match self.api_key_access {
+            ApiKeyAccess::Inherit => account.api_key_access != ApiKeyAccess::Disabled,
+            own => own == ApiKeyAccess::Enabled,
+        }
+    }
 }
 
 /// State of an account or a user.

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::{Model, VirtualMachine, entity};
+use super::{LeaseTerms, Model, VirtualMachine, entity};
 
 /// Host tag of service offerings whose machines run under QEMU.
 pub(crate) const QEMU_HOST_TAG: &str = "qemu";
@@ -31,6 +31,11 @@ pub(crate) struct ServiceOffering {
     pub(crate) qemu: bool,
     pub(crate) dynamically_scalable: bool,
     pub(crate) offers_ha: bool,
+    /// True if a reboot replaces the root disk.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) volatile: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) lease: Option<LeaseTerms>,
     pub(crate) active: bool,
     pub(crate) created: Timestamp,
 }

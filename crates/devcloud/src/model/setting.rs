@@ -49,6 +49,14 @@ impl Model {
         self.settings.iter().any(|setting| setting.name == Self::EXTERNAL_DNS && setting.value == "true")
     }
 
+    /// Name of the setting with which machines can have leases.
+    pub(crate) const LEASES: &str = "instance.lease.enabled";
+
+    /// Returns true if machines can have leases.
+    pub(crate) fn has_leases(&self) -> bool {
+        self.settings.iter().any(|setting| setting.name == Self::LEASES && setting.value == "true")
+    }
+
     /// Name of the setting with the MTU of guest networks.
     pub(crate) const GUEST_MTU: &str = "vr.private.interface.max.mtu";
 

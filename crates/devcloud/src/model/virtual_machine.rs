@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::{Key, Size, entity};
+use super::{Key, Lease, Size, entity};
 use crate::driver::{MacAddress, Password};
 
 /// Virtual machine, from its deployment until it is expunged.
@@ -60,6 +60,8 @@ pub(crate) struct VirtualMachine {
     #[serde(default)]
     pub(crate) password_due: bool,
     pub(crate) delete_protection: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) lease: Option<Lease>,
     pub(crate) dynamically_scalable: bool,
     /// True if only root admins see the machine.
     #[serde(default)]

@@ -140,6 +140,15 @@ entity!(Volume, "volume", keys: |volume| {
 });
 
 impl Model {
+    /// Detaches all data disks of a machine.
+    pub(crate) fn detach_data_disks(&mut self, machine: Uuid) {
+        for disk in self.volumes.ids_where(|disk| disk.is_data_of(machine)) {
+            if let Some(disk) = self.volumes.edit(disk) {
+                disk.detach();
+            }
+        }
+    }
+
     /// Sets the activity of a volume, if the volume still exists.
     pub(crate) fn set_volume_activity(&mut self, id: Uuid, activity: Option<VolumeActivity>) {
         if let Some(volume) = self.volumes.edit(id) {

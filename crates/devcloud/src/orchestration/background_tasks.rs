@@ -1,4 +1,4 @@
-//! Background tasks of a zone: noticing machines that stopped by themselves, stopping unmanaged ones,
+//! Background tasks of a zone: noticing machines that stopped by themselves, stopping unmanaged ones, ending leases,
 //! expunging destroyed ones, stopping idle routers, taking snapshots, and removing old jobs and unused storage.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,6 +36,7 @@ impl Core {
         for result in [
             self.notice_stopped_machines().await,
             self.stop_unmanaged_machines().await,
+            self.end_leases().await,
             self.expunge_destroyed_machines().await,
             self.stop_idle_routers(&mut idle).await,
             self.remove_failed_snapshots().await,

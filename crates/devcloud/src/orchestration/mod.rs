@@ -7,6 +7,7 @@
 mod account;
 mod background_tasks;
 mod data_disk;
+mod lease;
 mod machine;
 mod recovery;
 pub(crate) mod router;

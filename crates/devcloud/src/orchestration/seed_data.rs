@@ -9,8 +9,8 @@ use uuid::Uuid;
 
 use crate::error::ApiError;
 use crate::model::{
-    Account, AccountState, AclList, AclRule, AddressState, Direction, DiskOffering, Model, NetworkOffering,
-    PublicIpAddress, Service, ServiceOffering, Size, User,
+    Account, AccountState, AclList, AclRule, AddressState, ApiKeyAccess, Direction, DiskOffering, Model,
+    NetworkOffering, PublicIpAddress, Service, ServiceOffering, Size, User,
 };
 use crate::zone_core::Core;
 
@@ -99,6 +99,8 @@ fn seed_offerings(
                     qemu: false,
                     dynamically_scalable: false,
                     offers_ha: false,
+                    volatile: false,
+                    lease: None,
                     active: true,
                     created: now,
                 };
@@ -267,6 +269,7 @@ fn seed_acl_lists(model: &mut Model, own_id: impl Fn(&str, &str) -> Uuid) {
 
 fn seed_account(model: &mut Model, name: &str, root_admin: bool, now: Timestamp) {
     let account = Account {
+        api_key_access: ApiKeyAccess::Inherit,
         number: model.next_number(),
         id: model.next_id(),
         name: name.to_owned(),
@@ -280,6 +283,7 @@ fn seed_account(model: &mut Model, name: &str, root_admin: bool, now: Timestamp)
         created: now,
         limits: BTreeMap::new(),
         users: vec![User {
+            api_key_access: ApiKeyAccess::Inherit,
             id: model.next_id(),
             name: name.to_owned(),
             first_name: name.to_owned(),

@@ -7,7 +7,7 @@ use super::deploy::requested_keys;
 use super::host_name::check_unique_name;
 use super::size::wanted_size;
 use super::{user_data, view};
-use crate::command::{AcceptedJob, Call};
+use crate::command::{AcceptedJob, Call, lease};
 use crate::driver::HostName;
 use crate::error::ApiError;
 use crate::model::{MachineState, Model, Resource, VirtualMachine};
@@ -57,6 +57,7 @@ pub(super) fn update(call: &mut Call<'_>) -> Result<Value, ApiError> {
             check_unique_name(call, network, name, Some(id))?;
         }
     }
+    let lease = lease::updated(call, machine)?;
     let new_user_data_requested =
         arguments.text("userdata").is_some() || arguments.id("userdataid").is_some();
     let new_user_data =
@@ -91,6 +92,7 @@ pub(super) fn update(call: &mut Call<'_>) -> Result<Value, ApiError> {
     if let Some(scalable) = arguments.boolean("isdynamicallyscalable") {
         machine.dynamically_scalable = scalable;
     }
+    machine.lease = lease;
     machine.ha = arguments.boolean("haenable").unwrap_or(machine.ha);
     machine.os_type = arguments.id("ostypeid").or(machine.os_type);
     if arguments.boolean("cleanupdetails") == Some(true) {

@@ -11,7 +11,7 @@ use super::lifecycle::wanted_host;
 use super::size::wanted_size;
 use super::{MACHINE, disks, password, user_data};
 use crate::command::{
-    AcceptedJob, Call, Command, Entity, EventRecorder, JobKind, Parameter, affinity_group, network,
+    AcceptedJob, Call, Command, Entity, EventRecorder, JobKind, Parameter, affinity_group, lease, network,
     network_offering,
 };
 use crate::driver::{HostName, MacAddress};
@@ -62,6 +62,8 @@ pub(in crate::command) const COMMANDS: &[Command] = &[Command::job(
             "data disks, each with diskofferingid, optional deviceid, and size if the offering is customized",
         ),
         Parameter::boolean("dynamicscalingenabled"),
+        lease::DURATION,
+        lease::ACTION,
         Parameter::id("hostid", Entity::Infrastructure),
         Parameter::id("podid", Entity::Infrastructure),
         Parameter::id("clusterid", Entity::Infrastructure),
@@ -103,6 +105,8 @@ fn deploy(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     }
     let offering = arguments.required_id("serviceofferingid")?;
     let (size, own_size) = wanted_size(call, offering, None)?;
+    let offered_lease = call.model.service_offerings.get(offering).and_then(|offering| offering.lease);
+    let lease = lease::requested_terms(call, offered_lease)?.map(|terms| terms.beginning(call.now));
     let template = requested_template(call, account)?;
     let from_iso = template.format == Format::Iso;
     let bytes = disks::root_disk_size(call, offering, &template)?;
@@ -196,6 +200,7 @@ fn deploy(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
         group: arguments.text("group").map(str::to_owned),
         password_due: password.is_some(),
         password,
+        lease,
         delete_protection: false,
         dynamically_scalable: arguments.boolean("dynamicscalingenabled") == Some(true),
         hidden: call.caller.root_admin && arguments.boolean("displayvm") == Some(false),

@@ -49,8 +49,16 @@ pub(super) fn stop(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
 pub(super) fn reboot(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let id = call.arguments.required_id("id")?;
     let how = if call.arguments.boolean("forced") == Some(true) { Stop::Forced } else { Stop::Orderly };
+    let running =
+        call.model.virtual_machines.get(id).filter(|machine| machine.state == MachineState::Running);
+    let offering = running.and_then(|machine| call.model.service_offerings.get(machine.offering));
+    let is_volatile = offering.is_some_and(|offering| offering.volatile);
     Ok(AcceptedJob::new(instance(id), OperationQueue::Machine(id), move |job| async move {
-        job.core.reboot_machine(id, how).await?;
+        if is_volatile {
+            job.core.restore_machine(id, None, None).await?;
+        } else {
+            job.core.reboot_machine(id, how).await?;
+        }
         job.machine_answer(id)
     }))
 }
@@ -105,11 +113,7 @@ pub(super) fn destroy(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
                     }
                 }
                 // CloudStack detaches the other data disks at once, so that they can serve another machine.
-                for disk in model.volumes.ids_where(|disk| disk.is_data_of(id)) {
-                    if let Some(disk) = model.volumes.edit(disk) {
-                        disk.detach();
-                    }
-                }
+                model.detach_data_disks(id);
                 Ok(layers)
             })
             .await?;

@@ -8,7 +8,7 @@ use crate::command::call::{View, format_time, merge_objects, without_fields};
 use crate::command::infrastructure::matches_only_instance;
 use crate::command::network_view::vlan;
 use crate::command::response_fields::{OWNER_FIELDS, ResponseFields, ZONE_FIELDS};
-use crate::command::{Call, Listing};
+use crate::command::{Call, Listing, lease};
 use crate::error::ApiError;
 use crate::model::{MachineState, Nic, VirtualMachine};
 
@@ -32,6 +32,7 @@ pub(in crate::command) const MACHINE: ResponseFields = ResponseFields::of(&[
         "serviceofferingid",
         "serviceofferingname",
     ],
+    &["leaseexpirydate", "leaseexpiryaction"],
     &["cpunumber", "cpuspeed", "memory", "guestosid", "ostypeid", "osdisplayname", "rootdeviceid"],
     &["rootdevicetype", "securitygroup", "nic", "hypervisor", "ipaddress", "details", "keypairs"],
     &["affinitygroup", "isdynamicallyscalable", "deleteprotection", "pooltype", "displayvm", "boottype"],
@@ -125,7 +126,8 @@ pub(super) fn list(call: &Call<'_>) -> Result<Listing, ApiError> {
             && arguments.id("userdataid").is_none_or(|data| machine.user_data_id == Some(data))
             && arguments.text("keypair").is_none_or(|name| machine.key_pairs.iter().any(|pair| pair == name))
             && call.text_matches("arch", "x86_64")
-            && ["gpuenabled", "isvnf", "leased"].iter().all(|what| arguments.boolean(what) != Some(true))
+            && (arguments.boolean("leased") != Some(true) || machine.lease.is_some())
+            && ["gpuenabled", "isvnf"].iter().all(|what| arguments.boolean(what) != Some(true))
             && arguments.boolean("forvirtualnetwork") != Some(false)
             && arguments
                 .text("hypervisor")
@@ -212,7 +214,6 @@ pub(crate) fn view(view: View<'_>, machine: &VirtualMachine) -> Value {
     let size = view.model.size_of(machine);
     let os_type = machine.os_type.or(template.map(|template| template.os_type));
     let os_type = os_type.and_then(|os_type| catalogue.os_type(os_type));
-    let running = machine.state == MachineState::Running;
     let iso = machine.isos.first().and_then(|iso| view.model.templates.get(*iso));
     let group = view.model.group_of(machine);
     let user_data = machine.user_data_id.and_then(|id| view.model.user_data.get(id));
@@ -245,7 +246,7 @@ pub(crate) fn view(view: View<'_>, machine: &VirtualMachine) -> Value {
             "groupid": group.map(|group| group.id),
             "userdataid": user_data.map(|data| data.id),
             "userdataname": user_data.map(|data| &data.name),
-            "hostcontrolstate": running.then_some("Enabled"),
+            "hostcontrolstate": machine.state.is_up().then_some("Enabled"),
             "templateid": machine.template,
             "templatename": template.map(|template| &template.name),
             "templatedisplaytext": template.map(|template| &template.display_text),
@@ -293,6 +294,7 @@ pub(crate) fn view(view: View<'_>, machine: &VirtualMachine) -> Value {
             "jobstatus": job.map(|_| 0),
         }),
         view.zone(),
+        lease::view(view.model, machine),
         view.ownership(machine.account),
         admin,
     ])

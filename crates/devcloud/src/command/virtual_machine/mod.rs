@@ -22,7 +22,7 @@ pub(crate) use self::list::view;
 pub(crate) use self::user_data::GET_LIMIT as USER_DATA_GET_LIMIT;
 use self::user_data::USER_DATA;
 pub(super) use self::user_data::parse as parse_user_data;
-use super::{Command, CommonParameters, Entity, JobContext, JobKind, Parameter};
+use super::{Command, CommonParameters, Entity, JobContext, JobKind, Parameter, lease};
 use crate::error::ApiError;
 
 pub(super) const COMMANDS: &[Command] = &[
@@ -61,7 +61,7 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::boolean("forvirtualnetwork"),
             Parameter::boolean("gpuenabled").with_description("matches nothing: no graphics cards"),
             Parameter::boolean("isvnf").with_description("matches nothing: no network appliances"),
-            Parameter::boolean("leased").with_description("matches nothing: no leases"),
+            Parameter::boolean("leased"),
             Parameter::boolean("retrieveonlyresourcecount"),
         ],
         list::list,
@@ -147,6 +147,8 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::map("details"),
             Parameter::boolean("cleanupdetails"),
             Parameter::boolean("deleteprotection"),
+            lease::DURATION,
+            lease::ACTION,
             Parameter::boolean("isdynamicallyscalable"),
             Parameter::boolean("haenable"),
             Parameter::boolean("displayvm")
