@@ -118,6 +118,9 @@ pub enum Error {
     },
 }
 
+/// Part of the text with which the server refuses a command to keys that it knows.
+const COMMAND_DENIED: &str = "is not available for user";
+
 /// Refusal by the API.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ApiError {
@@ -146,8 +149,8 @@ impl fmt::Display for ApiError {
             write!(f, "/{cs_code}")?;
         }
         write!(f, ": {}", self.text)?;
-        if self.code == 401 {
-            f.write_str(" (wrong key, clock wrong by some minutes, or command unknown to this server)")?;
+        if self.code == 401 && !self.text.contains(COMMAND_DENIED) {
+            f.write_str(" (wrong key, API-key access turned off, clock wrong by some minutes, or command unknown to this server)")?;
         }
         Ok(())
     }
@@ -283,6 +286,12 @@ impl Error {
         self.code() == Some(401)
     }
 
+    /// Returns true when the server knows the keys, and does not allow them this command (432, or 401 with such a text).
+    #[must_use]
+    pub fn is_command_denied(&self) -> bool {
+        self.code() == Some(432) || (self.is_unauthorized() && self.text_contains(&[COMMAND_DENIED]))
+    }
+
     /// Returns true when the caller has no permission: for this resource (531), for this command (432), or as found
     /// by the job (530).
     #[must_use]
@@ -317,6 +326,15 @@ impl Error {
     #[must_use]
     pub fn is_capacity(&self) -> bool {
         matches!(self.code(), Some(533 | 534))
+    }
+
+    /// Returns true when the cloud has found no host with storage for a virtual machine.
+    ///
+    /// The code is 533, or 530 if other virtual machines have filled the host that the cloud had chosen first.
+    #[must_use]
+    pub fn is_without_host(&self) -> bool {
+        matches!(self.code(), Some(530 | 533))
+            && self.text_contains(&["unable to create a deployment", "no destination found"])
     }
 
     /// Returns true when another resource still uses this one (536; 431 for a template that virtual machines use).

@@ -4,7 +4,17 @@ use std::collections::BTreeMap;
 
 use crate::command::command;
 use crate::id::Id;
-use crate::lenient::reply_struct;
+use crate::lenient::{TextList, reply_struct, word_enum};
+
+word_enum! {
+    /// Action of the cloud at the end of a virtual machine's lease.
+    LeaseAction {
+        /// Stops the virtual machine.
+        Stop = "STOP",
+        /// Destroys the virtual machine, unless it has delete protection.
+        Destroy = "DESTROY",
+    }
+}
 
 reply_struct! {
     /// Processors, memory and root disk of virtual machines.
@@ -37,6 +47,16 @@ reply_struct! {
         "hosttags" host_tags: Option<String>,
         /// Id of the disk offering of the root disk.
         "diskofferingid" disk_offering_id: Option<Id>,
+        /// `shared` or `local`.
+        "storagetype" storage_type: String,
+        /// True when `rebootVirtualMachine` replaces the root disk.
+        "isvolatile" is_volatile: bool,
+        /// Ids of the zones that have the offering; empty for all zones.
+        "zoneid" zone_ids: TextList,
+        /// Days from a deployment to the end of its lease; absent without a lease, and before 4.21.
+        "leaseduration" lease_duration: Option<i64>,
+        /// Action at the end of the lease.
+        "leaseexpiryaction" lease_expiry_action: LeaseAction,
     }
 }
 

@@ -31,6 +31,18 @@ word_enum! {
     }
 }
 
+word_enum! {
+    /// Treatment of a deployment's user-data by a template with linked user-data.
+    UserDataPolicy {
+        /// The deployment's user-data replaces the template's.
+        AllowOverride = "ALLOWOVERRIDE",
+        /// The deployment's user-data is appended to the template's.
+        Append = "APPEND",
+        /// A deployment with user-data is refused.
+        DenyOverride = "DENYOVERRIDE",
+    }
+}
+
 reply_struct! {
     /// A template in a zone. A template in several zones is listed once for each zone.
     Template {
@@ -82,6 +94,8 @@ reply_struct! {
         "details" details: BTreeMap<String, String>,
         /// Id of the source template, when the template was created from the disk of a virtual machine.
         "sourcetemplateid" source_template_id: Option<Id>,
+        /// Policy of the linked user-data; empty without such user-data.
+        "userdatapolicy" user_data_policy: UserDataPolicy,
         /// Checksum.
         "checksum" checksum: Option<String>,
         /// Tags of the template.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use super::affinity_group::AffinityGroup;
+use super::service_offering::LeaseAction;
 use super::tag::Tag;
 use crate::command::command;
 use crate::id::Id;
@@ -100,6 +101,10 @@ reply_struct! {
         "password" password: Option<Secret>,
         /// True when the server refuses to destroy the virtual machine.
         "deleteprotection" delete_protection: bool,
+        /// End of the lease; absent without a lease, and after the lease's action.
+        "leaseexpirydate" lease_expiry_date: Option<jiff::Timestamp>,
+        /// Action at the end of the lease.
+        "leaseexpiryaction" lease_expiry_action: LeaseAction,
         /// Id of the job that works on the virtual machine.
         "jobid" job_id: Option<crate::id::JobId>,
         /// Name of the account.

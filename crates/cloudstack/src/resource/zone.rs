@@ -18,6 +18,8 @@ reply_struct! {
         "allocationstate" allocation_state: String,
         /// True when the zone uses security groups.
         "securitygroupsenabled" security_groups_enabled: bool,
+        /// True when disks may be on the local storage of hosts.
+        "localstorageenabled" local_storage_enabled: Option<bool>,
         /// Tags of the zone.
         "tags" tags: Vec<Tag>,
     }
