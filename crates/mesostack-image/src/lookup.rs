@@ -8,7 +8,8 @@ use cloudstack::{
     },
 };
 use mesostack_cluster::{
-    BuildDisk, NamedResource, Obstacle, OfferedSizes, ResourceRef, find_base, find_offering, find_suitable,
+    BuildDisk, Hazard, NamedResource, Obstacle, OfferedSizes, ResourceRef, Site, find_base, find_offering,
+    find_suitable,
     networks::image_build::{self, BuildNetwork},
     resource_ref,
     templates::is_simulator,
@@ -77,8 +78,8 @@ pub(super) async fn look_up(client: &Client, spec: &Spec) -> Result<BuildInputs>
 
     let mut obstacles = Obstacles::default();
     let wanted = &spec.cloud.zone;
-    let zone = match (zones, zone_in_templates(wanted, &templates)) {
-        (Some(zones), _) => obstacles.record(find_zone(wanted, &zones, ZoneNeeds::IsolatedNetworks)),
+    let zone = match (&zones, zone_in_templates(wanted, &templates)) {
+        (Some(zones), _) => obstacles.record(find_zone(wanted, zones, ZoneNeeds::IsolatedNetworks)),
         (None, Some(zone)) => Some(zone),
         (None, None) => {
             let zones = client.list(&ListZones::new()).await.map_err(failed)?;
@@ -94,6 +95,13 @@ pub(super) async fn look_up(client: &Client, spec: &Spec) -> Result<BuildInputs>
     let ready = templates.iter().filter(|it| it.is_ready && in_zone(&it.zone_id));
     let base = obstacles.record(find_base(&image.base, ready)).cloned();
     let build = offering.as_ref().zip(base.as_ref());
+    if let Some((offering, base)) = build {
+        let zones = zones.as_deref().unwrap_or_default();
+        let site = Site { zone: zone.as_ref().map(|zone| &zone.id), zones, hypervisor: None };
+        // A lease is harmful in a short build too: the image passes the lease of the build's machine on to all nodes.
+        obstacles.record_hazards("image.offering", &Hazard::of_offering(offering, site));
+        obstacles.record_hazards("image.base", &Hazard::of_base(base, &templates));
+    }
     let disk = build
         .and_then(|(offering, base)| obstacles.record(BuildDisk::choose(spec, offering, base, &offerings)));
     if image.access == BuildAccess::None
@@ -133,6 +141,11 @@ fn restart_obstacle(offering: &ServiceOffering, base: &Template) -> Option<Obsta
 struct Obstacles(Vec<Obstacle>);
 
 impl Obstacles {
+    fn record_hazards(&mut self, key: &str, hazards: &[Hazard]) {
+        self.0
+            .extend(hazards.iter().filter(|hazard| hazard.is_unusable()).map(|hazard| hazard.obstacle(key)));
+    }
+
     fn record<T>(&mut self, outcome: std::result::Result<T, Obstacle>) -> Option<T> {
         outcome.map_err(|obstacle| self.0.push(obstacle)).ok()
     }

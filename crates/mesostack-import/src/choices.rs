@@ -6,8 +6,8 @@ use cloudstack::{
 };
 pub use mesostack_cluster::is_network_of;
 use mesostack_cluster::{
-    ISOLATED_SERVICES, Record, TIER_SERVICES, fitting_offerings, network_offering_problem, network_problem,
-    offering_size, resource_ref, tags_of, templates::is_own_image, zone_problem,
+    Hazard, ISOLATED_SERVICES, Record, TIER_SERVICES, fitting_offerings, network_offering_problem,
+    network_problem, offering_size, resource_ref, tags_of, templates::is_own_image, zone_problem,
 };
 use mesostack_config::{self as config, login_of};
 use mesostack_image::Release;
@@ -20,6 +20,13 @@ pub struct Choice {
     pub name: String,
     /// Details, such as the size of an offering.
     pub details: String,
+}
+
+impl Choice {
+    /// Returns the id in the cloud.
+    pub fn id(&self) -> &Id {
+        &self.id
+    }
 }
 
 /// The possible values of a key.
@@ -145,7 +152,7 @@ pub fn service_offerings(key: &'static str, offerings: &[ServiceOffering]) -> Qu
     Question { key, kind: "service offering", has_best: !choices.is_empty(), choices }
 }
 
-/// Lists the ready templates of a zone that look like a release of Debian or Ubuntu with packages for Mesos.
+/// Lists the usable templates of a zone that look like a release of Debian or Ubuntu with packages for Mesos.
 pub fn base_templates(templates: &[Template], zone: &str) -> Question {
     let here = templates.iter().filter(|template| {
         let place = resource_ref(&template.zone_id, &template.zone_name);
@@ -154,7 +161,9 @@ pub fn base_templates(templates: &[Template], zone: &str) -> Question {
     let mut known = here
         .filter_map(|template| {
             let release = Release::of(&template.name).or_else(|| Release::of(&template.os_type_name))?;
-            Some((rank(release)?, template))
+            let hazards = Hazard::of_base(template, templates);
+            let rank = (hazards.len(), rank(release)?);
+            (!hazards.iter().any(Hazard::is_unusable)).then_some((rank, template))
         })
         .collect::<Vec<_>>();
     known.sort_by_key(|(rank, template)| (*rank, std::cmp::Reverse(template.created)));
@@ -210,6 +219,7 @@ mod tests {
             template("Windows", json!({ "ostypename": "Windows 10" })),
             template("cloud image", json!({ "ostypename": "Ubuntu 24.04 LTS" })),
             template("debian-trixie", json!({})),
+            template("Debian 12 closed", json!({ "userdatapolicy": "DENYOVERRIDE" })),
         ];
         let mut question = base_templates(&templates, "zone-1");
         assert_eq!(question.choices.last().map(|choice| choice.name.as_str()), Some("debian-trixie"));
@@ -244,6 +254,10 @@ mod tests {
         offerings.push(offering("t1.medium", 1024, false));
         assert_eq!(first(&offerings).as_deref(), Some("t1.medium"));
         assert!(service_offerings("image.offering", &offerings).find("OWN").is_none());
+        offerings[4].lease_duration = Some(7);
+        offerings[3].is_volatile = true;
+        assert_eq!(first(&offerings).as_deref(), Some("large"));
+        assert_eq!(first(&offerings[4..]), None);
     }
 
     #[test]

@@ -16,6 +16,7 @@ mod inventory;
 mod journal;
 mod kept_secrets;
 pub mod logins;
+mod machine_leases;
 mod missed_changes;
 mod node_images;
 mod node_requests;
@@ -61,6 +62,7 @@ pub use self::{
     health::{HEALTH_INTERVAL, HEALTH_TIMEOUT, KnownCloud},
     inventory::Inventory,
     journal::Journal,
+    machine_leases::lease_problems,
     node_images::{NodeImage, image_problem},
     node_requests::Services,
     remark::Remark,

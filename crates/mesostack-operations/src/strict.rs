@@ -7,6 +7,9 @@ use serde::Serialize;
 
 use crate::Inventory;
 
+/// The days before the end of a machine's lease from which the check fails.
+const LEASE_WARNING_DAYS: i64 = 30;
+
 /// The findings that decide the exit code of `status`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Strictness {
@@ -76,6 +79,7 @@ pub enum ReasonKind {
     Application,
     Restore,
     Storage,
+    Machine,
 }
 
 impl Verdict {
@@ -129,6 +133,7 @@ fn kind_of(cause: &Cause) -> Option<ReasonKind> {
         | Cause::ManyVersions { .. }
         | Cause::UpkeepStopped { .. }
         | Cause::NoUpkeep { .. } => Some(ReasonKind::Storage),
+        Cause::LeasesEnd { days_left: ..LEASE_WARNING_DAYS, .. } => Some(ReasonKind::Machine),
         _ => None,
     }
 }
@@ -218,7 +223,15 @@ mod tests {
         assert_eq!(kinds(Readings { applications: Some(&[starting]), ..good }), [ReasonKind::Application]);
         let of_ingress =
             Cause::IngressCertificateExpires { name: String::new(), number: None, seconds_left: -1 };
+        let lease = |days_left| Cause::LeasesEnd {
+            nodes: Vec::new(),
+            destroys: true,
+            first_end: String::new(),
+            days_left,
+        };
         for (cause, kind) in [
+            (lease(29), Some(ReasonKind::Machine)),
+            (lease(30), None),
             (Cause::SnapshotOverdue(None), Some(ReasonKind::Snapshot)),
             (Cause::SnapshotFailed(String::new()), Some(ReasonKind::Snapshot)),
             (Cause::SnapshotPolicyMissing, Some(ReasonKind::Snapshot)),

@@ -15,7 +15,7 @@ use crate::{
     record::templates::{
         is_simulator, is_unmanaged, lacks_wireguard, marathon_version, simulated_zone_help, task_features,
     },
-    state::{Catalogue, Observed, Obstacle, OfferedSizes, ResourceRef, Size},
+    state::{Catalogue, Hazard, Observed, Obstacle, OfferedSizes, ResourceRef, Site, Size},
 };
 
 /// The cloud as `validate` reads it.
@@ -65,7 +65,17 @@ pub(crate) async fn read_for_validation(
     if let Some(name) = build_network_name(spec) {
         catalogue.look_up_build_network(name, &networks);
     }
-    let observed = Observed::read_details(client, desired, existing, &made_from).await?;
+    let mut observed = Observed::read_details(client, desired, existing, &made_from).await?;
+    if let Some(offering) = build_offering {
+        let site =
+            Site { zone: catalogue.zone.as_ref().map(|zone| &zone.id), zones: &zones, hypervisor: None };
+        observed.add_hazards("image.offering", Hazard::of_offering(offering, site));
+    }
+    if let Some(base) = base {
+        observed.add_hazards("image.base", Hazard::of_base(base, templates));
+    }
+    let unusable = observed.hazards.iter().filter(|(_, hazard)| hazard.is_unusable());
+    catalogue.problems.extend(unusable.map(|(key, hazard)| hazard.obstacle(key)));
     let mut remarks = Vec::new();
     // An existing network serves its cluster, as an adopted one does with a second address.
     let is_named = |offering: &NetworkOffering| {

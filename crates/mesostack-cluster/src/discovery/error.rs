@@ -2,16 +2,15 @@
 
 use miette::Diagnostic;
 
+use crate::engine::KEYS_ADVICE;
+
 /// An error while reading the cluster's state from the cloud.
 #[derive(Debug, thiserror::Error, Diagnostic)]
 #[non_exhaustive]
 pub enum Error {
     /// The cloud rejects the API keys.
     #[error("the cloud rejects the API keys: {0}")]
-    #[diagnostic(
-        code(mesostack::cluster::keys),
-        help("compare the keys with those on the cloud's user page, and check this machine's clock")
-    )]
+    #[diagnostic(code(mesostack::cluster::keys), help("{}", KEYS_ADVICE))]
     KeysRejected(#[source] cloudstack::Error),
     /// A list call failed.
     #[error("could not read the cluster's state from the cloud: {0}")]
@@ -28,6 +27,10 @@ pub enum Error {
 
 impl From<cloudstack::Error> for Error {
     fn from(error: cloudstack::Error) -> Self {
-        if error.is_unauthorized() { Self::KeysRejected(error) } else { Self::ListFailed(error) }
+        if error.is_unauthorized() && !error.is_command_denied() {
+            Self::KeysRejected(error)
+        } else {
+            Self::ListFailed(error)
+        }
     }
 }

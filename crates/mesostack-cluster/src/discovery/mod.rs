@@ -14,6 +14,7 @@
 //! - Snapshot policies take one more call, and another three if a policy is missing.
 //! - A given public address takes up to two more calls while the cluster does not have it.
 //! - A tier has no egress rules, and takes up to three more calls: for VPCs, for ACL lists and for the server's version.
+//! - An offering with local storage takes one more call, for the zones.
 //! - Redundant routers take one more call, for the server's version.
 //!
 //! A cluster that does not exist takes 8 calls, with the limits. No resource is requested on its own.
@@ -25,6 +26,7 @@ mod catalogue;
 mod data_disks;
 mod error;
 mod given_address;
+mod hazards;
 mod key_pairs;
 mod network;
 mod network_contents;
@@ -158,6 +160,7 @@ impl Observed {
             observed.is_simulated = candidates.any(|template| is_simulator(&template.hypervisor));
         }
         observed.catalogue = catalogue;
+        observed.read_hazards(client, spec, made_from).await?;
         let names = &observed.surroundings.machine_names;
         let has_names_of_nodes = names.iter().any(|name| identity::is_node_name(desired.cluster(), name));
         if observed.network.is_some() || has_names_of_nodes || !observed.networks_of_same_name.is_empty() {

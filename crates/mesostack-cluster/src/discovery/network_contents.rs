@@ -12,7 +12,7 @@ use crate::{
     convert,
     desired::Desired,
     record::templates::is_simulator,
-    state::{LoadBalancerRule, Observed, OpenPortRange, RulesBeingRemoved, UnresolvedChange},
+    state::{LoadBalancerRule, MachineLease, Observed, OpenPortRange, RulesBeingRemoved, UnresolvedChange},
 };
 
 impl Observed {
@@ -118,6 +118,12 @@ impl Observed {
         let protected = machines.iter().filter(|machine| machine.delete_protection);
         self.protected_machines = protected.map(|machine| machine.id.clone()).collect();
         removed::take(&mut machines, forwards, network, &mut self.removed);
+        let leases = machines.iter().filter_map(|machine| {
+            let lease =
+                MachineLease { end: machine.lease_expiry_date?, action: machine.lease_expiry_action.clone() };
+            Some((machine.id.clone(), lease))
+        });
+        self.machine_leases = leases.collect();
         self.is_simulated = machines.iter().any(|machine| is_simulator(&machine.hypervisor));
         self.machines = convert::virtual_machines(machines, network);
     }

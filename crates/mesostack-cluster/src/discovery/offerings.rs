@@ -5,7 +5,7 @@ use mesostack_config::DEFAULT_OFFERING;
 use mesostack_messages::counted;
 
 use super::{find_only, resource_ref};
-use crate::state::{Obstacle, ResourceRef};
+use crate::state::{Hazard, Obstacle, ResourceRef, Site};
 
 /// Memory in MiB that ZooKeeper, Mesos and Marathon need together.
 const ENOUGH_MEMORY: u64 = 2048;
@@ -40,15 +40,24 @@ pub fn find_offering(
     })
 }
 
-/// Lists the offerings with a fixed size. The best is the default offering, or else the smallest that is enough.
+/// Lists the usable offerings with a fixed size. The best is the default offering, or else the smallest that is enough. Offerings
+/// with a hazard are last.
 pub fn fitting_offerings(offerings: &[ServiceOffering]) -> Vec<&ServiceOffering> {
     let mut fixed = offerings.iter().filter(|offering| !offering.is_customized).collect::<Vec<_>>();
+    let hazards = |offering: &ServiceOffering| Hazard::of_offering(offering, Site::default());
+    fixed.retain(|offering| !hazards(offering).iter().any(Hazard::is_unusable));
     fixed.sort_by_key(|offering| {
         let memory = offering.memory.unwrap_or_default();
         let is_small = memory < ENOUGH_MEMORY;
         // Of those that are too small, the largest is the best.
         let size = if is_small { u64::MAX - memory } else { memory };
-        (!offering.name.eq_ignore_ascii_case(DEFAULT_OFFERING), is_small, size, offering.cpu_number)
+        (
+            hazards(offering).len(),
+            !offering.name.eq_ignore_ascii_case(DEFAULT_OFFERING),
+            is_small,
+            size,
+            offering.cpu_number,
+        )
     });
     fixed
 }

@@ -52,7 +52,7 @@ pub use self::{
     create_once::accept_not_found,
     error::{DetachedJob, StepError},
     limits::Limits,
-    refusal::refusal_advice,
+    refusal::{KEYS_ADVICE, refusal_advice},
 };
 
 /// The timeout of a job while the network's queue is stalled.
@@ -241,6 +241,11 @@ impl Engine {
             self.network_queue_stalled.store(stalled, Ordering::Relaxed);
         }
         result
+    }
+
+    /// Returns a machine, if it can be listed. Requests at the same time share one call.
+    pub(super) async fn poll_machine(&self, id: &Id) -> Option<VirtualMachine> {
+        self.vm_status_batch.machine(&self.client, id).await
     }
 
     /// Runs a machine's job, and returns the machine. `is_done` says in which states the job has reached its goal; `machine_id` is

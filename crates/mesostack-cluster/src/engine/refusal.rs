@@ -2,6 +2,12 @@
 
 use cloudstack::Error;
 
+/// The next steps after rejected API keys. CloudStack gives the same answer for all these causes.
+pub const KEYS_ADVICE: &str = "compare the keys with your user page in the cloud, and check the clock of this machine. If both are \
+    right, ask the cloud's administrator whether API-key access is turned off for the user, the account or the domain \
+    (`api.key.access`), whether the user or the account is disabled or locked, whether the keys have expired, and whether \
+    `api.allowed.source.cidr.list` admits this machine";
+
 /// Returns the cause of a refusal with the next step. Returns `None` for other errors, and where the cloud's text is all that is
 /// known.
 pub fn refusal_advice(error: &Error) -> Option<String> {
@@ -17,6 +23,16 @@ pub fn refusal_advice(error: &Error) -> Option<String> {
         }
         _ if error.is_limit() => {
             "a limit of the account or of its domain is too low: ask an administrator to raise the limit"
+        }
+        _ if error.is_command_denied() => {
+            "the cloud forbids the call: `mesostack doctor` checks the account's role. From CloudStack 4.23 on, API keys can also \
+             have rules of their own, such as only to list: use keys that may send this command"
+        }
+        _ if error.is_unauthorized() => KEYS_ADVICE,
+        _ if error.is_without_host() => {
+            "the zone has no host or no storage with enough room: lower the number of agents, choose a smaller offering, remove \
+             other machines, or ask the cloud's administrator for room. Only hosts count that have the tags, the GPU, the \
+             architecture and the boot type of the offering and the template"
         }
         _ if error.is_forbidden() => {
             "the cloud forbids the call: `mesostack doctor` checks the account's role. An administrator may also have disabled \
@@ -39,4 +55,29 @@ pub fn refusal_advice(error: &Error) -> Option<String> {
         _ => return None,
     };
     Some(advice.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use cloudstack::ApiError;
+
+    use super::*;
+
+    #[test]
+    fn keys_that_lack_a_command_are_not_called_wrong() {
+        let text =
+            "The given command 'createAffinityGroup' either does not exist, is not available for user.";
+        for code in [401, 432] {
+            let error = Error::Api(ApiError {
+                command: "createAffinityGroup".to_owned(),
+                code,
+                cs_code: None,
+                text: text.to_owned(),
+                http_status: code,
+                ids: Vec::new(),
+            });
+            assert!(refusal_advice(&error).unwrap().contains("only to list"));
+            assert!(!error.to_string().contains("wrong key"), "{error}");
+        }
+    }
 }

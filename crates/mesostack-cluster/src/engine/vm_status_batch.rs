@@ -63,7 +63,7 @@ impl VmStatusBatch {
     }
 
     /// Returns a machine, if it exists and can be listed.
-    async fn machine(&self, client: &Client, id: &Id) -> Option<VirtualMachine> {
+    pub(super) async fn machine(&self, client: &Client, id: &Id) -> Option<VirtualMachine> {
         let answer = {
             let mut batch = self.0.lock().unwrap_or_else(PoisonError::into_inner);
             let batch = batch.get_or_insert_with(|| PendingBatch {

@@ -10,7 +10,7 @@ use mesostack_node::quote;
 use crate::{
     moves::{InstanceLoss, RunningJob, job_timeout_text},
     plan::MachineDifference,
-    state::{Obstacle, OpenPortRange, ResourceRef, Snapshot, join_first_few},
+    state::{Hazard, Obstacle, OpenPortRange, ResourceRef, Snapshot, join_first_few},
     steps::smaller_disk_remark,
 };
 
@@ -55,6 +55,9 @@ pub(crate) enum Remark<'a> {
     },
     NewMachine {
         difference: &'a MachineDifference,
+    },
+    Hazard {
+        hazard: &'a Hazard,
     },
     LowMemory {
         key: String,
@@ -200,6 +203,7 @@ impl fmt::Display for Remark<'_> {
                 image.name, image.id
             ),
             Self::NewMachine { difference } => write!(f, "{difference}"),
+            Self::Hazard { hazard } => write!(f, "{hazard}; {}", hazard.help()),
             Self::LowMemory { key, role, mib, problem } => {
                 write!(f, "`{key}` gives {}s only {mib}MB of memory: {problem}", role.name())
             }

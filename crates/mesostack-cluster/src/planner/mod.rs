@@ -33,6 +33,7 @@ mod firewall;
 mod former_masters;
 mod future_agents;
 mod given_address;
+mod hazards;
 mod hosts;
 mod image_builds;
 mod insertions;
@@ -137,6 +138,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     obstacles.extend(missing_certificate(desired));
     network::check_taken(desired, observed, &machines, &mut obstacles);
     check_catalogue(observed, &machines, &mut obstacles);
+    obstacles.extend(hazards::obstacles(desired, observed, &machines.to_create));
     root_disks::check(&machines.to_create, &observed.catalogue, &mut obstacles);
     let needs = limits::Needs::of(observed, &machines.to_create).with_data_disks(
         desired,
@@ -209,6 +211,7 @@ fn add_remarks(desired: &Desired, observed: &Observed, machines: &MachineChanges
     if desired.spec.cluster.anti_affinity == AntiAffinity::Strict {
         plan.remarks.extend(observed.masters_on_one_host(desired.cluster()));
     }
+    hazards::add_remarks(desired, observed, &machines.to_create, plan);
     machine_sizes::add_memory_remarks(desired, &observed.catalogue, plan);
     for difference in &machine_sizes::unlike_other_nodes(desired, observed, &machines.to_create) {
         plan.add_remark(Remark::NewMachine { difference });

@@ -4,7 +4,7 @@ use std::fmt;
 
 use mesostack_config::{NodeName, majority};
 
-use super::{data_disks, keys, protection_obstacle, root_disks};
+use super::{data_disks, hazards, keys, protection_obstacle, root_disks};
 use crate::{
     desired::{Desired, WantedMachine},
     state::{Observed, Obstacle},
@@ -19,6 +19,7 @@ pub fn replacement_obstacles(desired: &Desired, observed: &Observed, host_names:
             .any(|wanted| problem.path == keys::IMAGE_NAME || wanted.offering_path == problem.path.as_str())
     };
     let mut obstacles = observed.catalogue.problems.iter().filter(is_needed).cloned().collect::<Vec<_>>();
+    obstacles.extend(hazards::obstacles(desired, observed, &replaced));
     root_disks::check(&replaced, &observed.catalogue, &mut obstacles);
     data_disks::check(desired, observed, &replaced, &mut obstacles);
     obstacles.extend(protection_obstacle(observed, host_names));

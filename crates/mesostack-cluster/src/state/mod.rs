@@ -7,6 +7,7 @@ mod cluster_state;
 mod data_disks;
 mod first_few;
 mod given_address;
+pub(crate) mod hazards;
 pub(crate) mod identity;
 pub(crate) mod name_index;
 pub(crate) mod names;
@@ -27,6 +28,7 @@ pub use self::{
     cluster_state::ClusterState,
     data_disks::{DataDisk, DataDisks, DiskOfferingChoice},
     given_address::GivenAddress,
+    hazards::{Hazard, MachineLease, Severity, Site},
     name_index::{HasName, NameIndex},
     observed::{
         AffinityGroup, Catalogue, EgressRule, FirewallRule, LoadBalancerRule, MachineState, Network,

@@ -11,8 +11,8 @@ use mesostack_config::{NodeName, Role, TaskFeatures};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Allowance, ChangesOfOthers, DataDisks, GivenAddress, HasName, NameIndex, Obstacle, OfferedSizes,
-    OpenPortRange, RecordCopy, Removed, Size, Snapshots, Tier, UserResources,
+    Allowance, ChangesOfOthers, DataDisks, GivenAddress, HasName, Hazard, MachineLease, NameIndex, Obstacle,
+    OfferedSizes, OpenPortRange, RecordCopy, Removed, Size, Snapshots, Tier, UserResources,
 };
 
 /// The cluster's existing resources, and the offerings and templates that new ones are created from.
@@ -52,6 +52,8 @@ pub struct Observed {
     pub machines: NameIndex<VirtualMachine>,
     /// Virtual machines that CloudStack refuses to destroy, since they have delete protection.
     pub protected_machines: BTreeSet<Id>,
+    /// The leases of virtual machines, by the machines' ids.
+    pub machine_leases: BTreeMap<Id, MachineLease>,
     /// The remains of removed machines and clusters. They are not among the machines and their rules.
     pub removed: Removed,
     /// True if the virtual machines are simulated, or would be. What answers at the cluster's addresses is then
@@ -65,6 +67,8 @@ pub struct Observed {
     pub data_disks: DataDisks,
     pub snapshots: Snapshots,
     pub catalogue: Catalogue,
+    /// Hazards of the offerings and templates, each with the key of the file that names the resource.
+    pub hazards: Vec<(String, Hazard)>,
     /// Limits of the account; empty if the plan adds nothing, because they are not requested then.
     pub allowance: Allowance,
 }

@@ -189,6 +189,13 @@ pub enum Cause {
         days: i64,
         nodes: Vec<String>,
     },
+    /// The machines of these nodes have leases, at whose end the cloud destroys or stops them.
+    LeasesEnd {
+        nodes: Vec<String>,
+        destroys: bool,
+        first_end: String,
+        days_left: i64,
+    },
     /// The release of these nodes gets no security updates after a day that has passed or is near.
     SupportEnds {
         release: String,
@@ -248,9 +255,12 @@ impl Cause {
     pub(super) fn about(&self) -> &'static str {
         use Cause::*;
         match self {
-            MachineStopped | MachineMissing | SetUpUnfinished | AllServicesSilent | NoMasterReached(_) => {
-                "machine"
-            }
+            MachineStopped
+            | MachineMissing
+            | SetUpUnfinished
+            | AllServicesSilent
+            | NoMasterReached(_)
+            | LeasesEnd { .. } => "machine",
             ZooKeeperSilent(_)
             | ZooKeeperDown(_)
             | ZooKeeperWithoutQuorum

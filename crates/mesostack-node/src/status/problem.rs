@@ -55,6 +55,11 @@ impl fmt::Display for Problem {
         let node = self.subject();
         match &self.cause {
             Cause::MachineStopped => write!(f, "{node} is stopped"),
+            Cause::LeasesEnd { nodes, destroys, first_end, .. } => {
+                let verb = if *destroys { "destroys" } else { "stops" };
+                let nodes = first_few(nodes, MAX_NAMES);
+                write!(f, "the cloud {verb} {nodes} at the end of each machine's lease, first at {first_end}")
+            }
             Cause::SupportEnds { release, last_day, has_ended, nodes } => {
                 let verb = if *has_ended { "ended" } else { "ends" };
                 write!(

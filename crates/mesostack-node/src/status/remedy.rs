@@ -25,6 +25,12 @@ pub enum Remedy<'a> {
     )]
     BuildOnNewRelease,
 
+    #[error(
+        "remove each machine's lease in CloudStack before it ends (`updateVirtualMachine` with `leaseduration=-1`), and name offerings \
+         without a lease in the file"
+    )]
+    RemoveLeases,
+
     #[error("`mesostack start` starts the cluster")]
     StartCluster,
 
@@ -338,6 +344,7 @@ impl<'a> Remedy<'a> {
         let is_master = problem.node_name().is_some_and(|name| name.role == Role::Master);
         match &problem.cause {
             Cause::MachineStopped => Self::StartMachine,
+            Cause::LeasesEnd { .. } => Self::RemoveLeases,
             Cause::SupportEnds { .. } => Self::BuildOnNewRelease,
             Cause::OldImage { .. } => Self::BuildNewImage,
             Cause::ClusterStopped { running: 0, .. } => Self::StartCluster,
@@ -435,6 +442,7 @@ impl<'a> Remedy<'a> {
             | Self::WaitForCopy
             | Self::CheckAgents
             | Self::ReadSnapshotEvents
+            | Self::RemoveLeases
             | Self::RemoveStuckSnapshot => Vec::new(),
             Self::RepeatChange { command } => vec![AnyChangeWith { command }],
             Self::ContinueSetUp
@@ -557,6 +565,7 @@ mod tests {
             Remedy::AttachDisk,
             Remedy::ReadSnapshotEvents,
             Remedy::RemoveStuckSnapshot,
+            Remedy::RemoveLeases,
             Remedy::SetSnapshotPolicy,
             Remedy::CheckSnapshotPolicy,
             Remedy::ShowDiskUse { node },

@@ -29,6 +29,7 @@ mod failed_machines;
 mod few_hosts;
 mod firewalls;
 mod given_address;
+mod hazards;
 mod heal;
 mod ingress;
 mod late_lists;

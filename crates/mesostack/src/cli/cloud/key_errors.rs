@@ -4,7 +4,7 @@
 use std::error::Error;
 
 use cloudstack::credentials;
-use mesostack_cluster::Unfinished;
+use mesostack_cluster::{Unfinished, lease::LeaseError, refusal_advice};
 use mesostack_config::{Credentials, Document, Mistake};
 
 use super::connection_errors::explain;
@@ -54,13 +54,17 @@ fn problem(complaint: &miette::Report, document: &Document) -> Option<Mistake> {
              docs/reference/settings.md describes them",
         ));
     }
-    let refused = cause::<cloudstack::Error>(complaint).filter(|error| error.is_unauthorized())?;
-    let problem = document.source.problem(path, format!("the cloud does not accept the API keys: {refused}"));
-    Some(
-        problem
-            .label("source of the keys")
-            .help("compare the keys with your user page in the cloud, and check the clock of this machine"),
-    )
+    let refused = cause::<cloudstack::Error>(complaint)?;
+    // The lease is the first change of a run, so keys that may only list fail there.
+    let is_first_change = cause::<LeaseError>(complaint).is_some();
+    let message = if refused.is_command_denied() && (refused.is_unauthorized() || is_first_change) {
+        format!("the cloud knows the API keys, but does not allow them a command: {refused}")
+    } else if refused.is_unauthorized() {
+        format!("the cloud does not accept the API keys: {refused}")
+    } else {
+        return None;
+    };
+    Some(document.source.problem(path, message).label("source of the keys").help(refusal_advice(refused)?))
 }
 
 /// Returns the path of the value that names the source of the API keys, or of its section.

@@ -15,7 +15,7 @@ use mesostack_node::{
 use mesostack_operations::{
     Inventory, KnownCloud, NodeImage,
     heal::explain_refused_advice,
-    image_problem, no_snapshots_note, read_snapshot_health,
+    image_problem, lease_problems, no_snapshots_note, read_snapshot_health,
     strict::{Strictness, Unchecked},
 };
 use serde::Serialize;
@@ -335,6 +335,7 @@ impl<'a> HealthReader<'a> {
         warnings.extend(inventory.unfinished_app_restore());
         warnings.extend(self.images.iter().filter_map(|image| image.age_problem(now)));
         warnings.extend(self.images.iter().filter_map(|image| image.support_problem(now)));
+        warnings.extend(lease_problems(inventory.desired.cluster(), inventory.observed, now));
         warnings.extend(image_problem(inventory.desired.cluster(), inventory.observed));
         for host_name in &status.unexpected_agents {
             warnings.push(Problem { node: None, cause: Cause::UnexpectedAgent(host_name.clone()) });

@@ -36,13 +36,18 @@ const CONCURRENT_NODES: usize = 64;
 /// Largest number of nodes that the text of a remark names.
 const MAX_NAMES: usize = 10;
 
+/// The warning for a cluster in a VPC. The router accepts the port for itself, so no ACL list applies, and users may not read the setting.
+const ROUTER_STATISTICS: &str = "with CloudStack's stock settings, the VPC's router shows its load balancer's statistics to everyone, \
+    at port 8081 of the VPC's source NAT address and with a publicly known login. Only the cloud's administrator can close the page: \
+    ask whether `network.loadbalancer.haproxy.stats.visibility` is `disabled`";
+
 /// Result of an audit.
 #[derive(Serialize)]
 struct Audit {
     protected: bool,
     nodes: usize,
     problems: Vec<Weakness>,
-    /// Open znodes of users, and routes that serve more than their labels suggest. The user can have meant that, so they do not change the exit code.
+    /// The statistics of a VPC's router, open znodes of users, and routes that serve more than their labels suggest. The user can have meant that, so they do not change the exit code.
     warnings: Vec<String>,
     /// Outdated software on nodes. The remarks do not change the exit code.
     remarks: Vec<Remark>,
@@ -134,6 +139,9 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
         }));
     }
     let mut warnings = Vec::new();
+    if observed.network.as_ref().is_some_and(|network| network.tier.is_some()) {
+        warnings.push(ROUTER_STATISTICS.to_owned());
+    }
     if !open_znodes.is_empty() {
         warnings.push(format!(
             "every task can write to these znodes of your own programs: {}. `mesostack ssh master-1 -- sudo {ZNODE_COMMAND} PATH` \

@@ -188,6 +188,13 @@ pub(super) fn names(validation: &Validation) -> Vec<Check> {
         if problems.is_empty() && topic == PLAN && validation.problems.iter().any(stops_plan) {
             return Check::not_checked(topic, "the failed checks above come first");
         }
+        let mut hazards = validation.observed.hazards.iter();
+        if problems.is_empty()
+            && let Some((_, hazard)) =
+                hazards.find(|(key, hazard)| self::topic(&hazard.obstacle(key)) == topic)
+        {
+            return Check::warning(topic, hazard.to_string(), hazard.help());
+        }
         judge(topic, fine, &problems)
     };
     TOPICS.into_iter().map(check).collect()

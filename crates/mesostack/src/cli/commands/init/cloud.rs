@@ -6,7 +6,7 @@ use cloudstack::{
     Client, is_same_name,
     resource::{
         ListNetworkOfferings, ListNetworks, ListServiceOfferings, ListSshKeyPairs, ListTemplates, ListVpcs,
-        ListZones, Template, TemplateFilter,
+        ListZones, Template, TemplateFilter, Zone,
     },
 };
 use mesostack_config::{CustomSize, login_of};
@@ -15,7 +15,7 @@ use toml::Value;
 
 use super::{
     access::{allow, choose_key_pair},
-    cloud_document,
+    cloud_document, hazards,
     interview::Interview,
     network::{self, Account},
     own_address::own_address,
@@ -77,8 +77,8 @@ pub(super) async fn complete(interview: &mut Interview<'_>, path: &Path) -> miet
             }
         }
         interview.proposal.forget_missing("cloud.api_url");
-        let zone = choose_zone(interview, found).await?;
-        choose_rest(interview, client).await?;
+        let zone = choose_zone(interview, &zones(found)).await?;
+        choose_rest(interview, client, found).await?;
         own = own_address(client.endpoint(), &zone).await;
     }
     interview.ask_number("cluster.masters", "Number of masters", 3).await?;
@@ -90,7 +90,7 @@ pub(super) async fn complete(interview: &mut Interview<'_>, path: &Path) -> miet
 /// The reason why the cloud could not be asked.
 struct CloudFailure {
     cause: String,
-    /// Advice, if no CloudStack answers at the address.
+    /// Advice, if no CloudStack answers at the address, or if it refuses the call.
     help: Option<String>,
 }
 
@@ -103,17 +103,18 @@ fn describe(run: &Run, error: &miette::Report) -> CloudFailure {
         return CloudFailure { cause, help: Some(why.help) };
     }
     let causes = error.chain().map(ToString::to_string).collect::<Vec<_>>();
-    CloudFailure { cause: causes.join(": "), help: None }
+    let help = cause::<cloudstack::Error>(error).and_then(mesostack_cluster::refusal_advice);
+    CloudFailure { cause: causes.join(": "), help }
 }
 
 /// Connects to the cloud and lists its zones.
-async fn open(interview: &Interview<'_>, path: &Path) -> miette::Result<(Client, Question)> {
+async fn open(interview: &Interview<'_>, path: &Path) -> miette::Result<(Client, Vec<Zone>)> {
     let document = cloud_document(&interview.proposal, path)?;
     let run = interview.run;
     run.within(TIMEOUT, async {
         let client = connect(run, &document).await?;
         let found = client.list(&ListZones::new()).await.context("could not list the zones")?;
-        Ok((client, zones(&found)))
+        Ok((client, found))
     })
     .await
 }
@@ -127,7 +128,7 @@ async fn choose_zone(interview: &mut Interview<'_>, found: &Question) -> miette:
     Err(UserError::new(message, "a cluster needs a zone of type Advanced without security groups").into())
 }
 
-async fn choose_rest(interview: &mut Interview<'_>, client: &Client) -> miette::Result<()> {
+async fn choose_rest(interview: &mut Interview<'_>, client: &Client, zones: &[Zone]) -> miette::Result<()> {
     let zone = interview.proposal.text("cloud.zone").unwrap_or_default().to_owned();
     let run = interview.run;
     let lists = run.within(TIMEOUT, async {
@@ -170,6 +171,7 @@ async fn choose_rest(interview: &mut Interview<'_>, client: &Client) -> miette::
             interview.chosen.push(text);
         }
     }
+    hazards::check_base(interview, &templates)?;
     name_unusable_base(interview, &templates, &bases);
     name_image(interview, &templates);
     choose_base(interview, &bases).await?;
@@ -190,12 +192,18 @@ async fn choose_rest(interview: &mut Interview<'_>, client: &Client) -> miette::
                 }
             }
         }
+        let usable = hazards::usable_offerings(interview, key, &offerings, zones, &templates)?;
         // The choices have no custom offerings.
         let has_size = interview.proposal.get(&key.replace("offering", "processors")).is_some();
         if has_size && interview.proposal.get(key).is_some() {
             continue;
         }
-        interview.choose(&service_offerings(key, &offerings)).await?;
+        if let Some((choice, _)) = interview.choose(&service_offerings(key, &usable)).await?
+            && offerings.iter().filter(|other| is_same_name(&other.name, &choice.name)).count() > 1
+        {
+            // Other commands would find an unusable offering of that name too.
+            interview.proposal.set(key, choice.id().as_str());
+        }
     }
     network::choose(interview, Account { networks: &existing, vpcs: &vpcs, offerings: &networks }).await?;
     let has_network = |name: &str| existing.iter().any(|network| network.name == name || network.id == *name);

@@ -3,6 +3,7 @@
 mod access;
 mod cloud;
 mod connection;
+mod hazards;
 mod interview;
 mod network;
 mod own_address;

@@ -1,0 +1,56 @@
+//! Finds the hazards of the offerings and the image that nodes are created from.
+
+use cloudstack::{
+    Client,
+    resource::{ListZones, ServiceOffering},
+};
+use mesostack_config::Spec;
+
+use super::{Error, TemplatesAndOfferings, list_all};
+use crate::state::{Hazard, Observed, Site, hazards::has_local_storage};
+
+impl Observed {
+    /// Notes the hazards of what was looked up. Lists the zones only for an offering with local storage.
+    pub(super) async fn read_hazards(
+        &mut self,
+        client: &Client,
+        spec: &Spec,
+        made_from: &TemplatesAndOfferings,
+    ) -> Result<(), Error> {
+        let offerings = self.node_offerings(spec, &made_from.offerings);
+        let needs_zones = offerings.iter().any(|(_, offering)| has_local_storage(offering));
+        let zones = if needs_zones { list_all(client, ListZones::new()).await? } else { Vec::new() };
+        let image = self.catalogue.template.as_ref();
+        let image =
+            image.and_then(|image| made_from.templates.iter().find(|template| template.id == image.id));
+        let zone = self.catalogue.zone.as_ref().map(|zone| zone.id.clone());
+        let hypervisor = image.map(|image| image.hypervisor.as_str());
+        let site = Site { zone: zone.as_ref(), zones: &zones, hypervisor };
+        for (key, offering) in offerings {
+            self.add_hazards(&key, Hazard::of_offering(offering, site));
+        }
+        self.add_hazards("image.name", image.map(Hazard::of_template).unwrap_or_default());
+        Ok(())
+    }
+
+    pub(super) fn add_hazards(&mut self, key: &str, hazards: Vec<Hazard>) {
+        self.hazards.extend(hazards.into_iter().map(|hazard| (key.to_owned(), hazard)));
+    }
+
+    /// Lists the offerings of nodes that were found, each with its key in the file.
+    fn node_offerings<'a>(
+        &self,
+        spec: &Spec,
+        all: &'a [ServiceOffering],
+    ) -> Vec<(String, &'a ServiceOffering)> {
+        let find = |key: &str, wanted: &str| {
+            let id = &self.catalogue.offerings.get(wanted)?.id;
+            Some((key.to_owned(), all.iter().find(|offering| offering.id == *id)?))
+        };
+        let mut found = Vec::from_iter(find("cluster.master_offering", &spec.cluster.master_offering));
+        for (key, wanted) in spec.cluster.agent_offerings() {
+            found.extend(find(&key, wanted));
+        }
+        found
+    }
+}

@@ -1,0 +1,300 @@
+//! Properties of offerings and templates with which a machine fails, vanishes or misses its user-data.
+//!
+//! docs/reference/offerings-and-templates.md lists them, with the fields that cannot be judged from a list call.
+
+use std::fmt;
+
+use cloudstack::{
+    Id,
+    resource::{LeaseAction, ServiceOffering, Template, UserDataPolicy, Zone},
+};
+use jiff::Timestamp;
+use mesostack_messages::counted;
+
+use super::Obstacle;
+
+/// The lease of an existing machine.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MachineLease {
+    pub end: Timestamp,
+    pub action: LeaseAction,
+}
+
+/// The place of new machines. An unknown fact causes no hazard.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Site<'a> {
+    pub zone: Option<&'a Id>,
+    /// The cloud's zones, if they were listed.
+    pub zones: &'a [Zone],
+    pub hypervisor: Option<&'a str>,
+}
+
+/// The consequence of a hazard for commands that create machines.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Severity {
+    /// The machines work, so commands only name the hazard.
+    Remark,
+    /// The machines can work for a while. Only repairs and scaling create them, since a missing node is worse.
+    OnlyRepairs,
+    /// The cloud refuses the machines.
+    Refused,
+}
+
+/// A harmful property of the offering or the template with this name.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Hazard {
+    name: String,
+    property: Property,
+    pub severity: Severity,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Property {
+    Lease {
+        days: u64,
+        action: LeaseAction,
+    },
+    Volatile,
+    OtherZones,
+    LocalStorage,
+    Encryption {
+        hypervisor: String,
+    },
+    DeniesUserData,
+    AppendsUserData,
+    /// CloudStack copies a machine's details to a template of its disk, and from there to new machines.
+    InheritedLease {
+        end: String,
+    },
+    System,
+    Uefi,
+}
+
+impl Hazard {
+    /// Lists the hazards of a service offering.
+    pub fn of_offering(offering: &ServiceOffering, site: Site<'_>) -> Vec<Self> {
+        let mut found = Vec::new();
+        let mut add =
+            |property, severity| found.push(Self { name: offering.name.clone(), property, severity });
+        let zones = &offering.zone_ids.0;
+        if !zones.is_empty() && site.zone.is_some_and(|own| zones.iter().all(|zone| zone != own.as_str())) {
+            add(Property::OtherZones, Severity::Refused);
+        }
+        let zone = site.zones.iter().find(|zone| Some(&zone.id) == site.zone);
+        if has_local_storage(offering) && zone.is_some_and(|zone| zone.local_storage_enabled == Some(false)) {
+            add(Property::LocalStorage, Severity::Refused);
+        }
+        if let Some(hypervisor) = site.hypervisor
+            && offering.encrypts_root
+            && hypervisor != "KVM"
+        {
+            add(Property::Encryption { hypervisor: hypervisor.to_owned() }, Severity::Refused);
+        }
+        if let Some(days @ 1..) = offering.lease_duration {
+            let action = offering.lease_expiry_action.clone();
+            add(Property::Lease { days: days.unsigned_abs(), action }, Severity::OnlyRepairs);
+        }
+        if offering.is_volatile {
+            add(Property::Volatile, Severity::Remark);
+        }
+        found
+    }
+
+    /// Lists the hazards of a template.
+    pub fn of_template(template: &Template) -> Vec<Self> {
+        let mut found = Vec::new();
+        let mut add =
+            |property, severity| found.push(Self { name: template.name.clone(), property, severity });
+        if template.template_type == "SYSTEM" {
+            add(Property::System, Severity::Refused);
+        }
+        match template.user_data_policy {
+            UserDataPolicy::DenyOverride => add(Property::DeniesUserData, Severity::Refused),
+            UserDataPolicy::Append => add(Property::AppendsUserData, Severity::OnlyRepairs),
+            _ => {}
+        }
+        if let Some(end) = template.details.get("leaseexpirydate")
+            && template.details.get("leaseactionexecution").is_some_and(|state| state == "PENDING")
+        {
+            add(Property::InheritedLease { end: end.clone() }, Severity::OnlyRepairs);
+        }
+        if template.details.contains_key("UEFI") {
+            add(Property::Uefi, Severity::Remark);
+        }
+        found
+    }
+
+    /// Lists the hazards of an image's base.
+    ///
+    /// CloudStack joins two cloud-configs as texts, which is no valid YAML with ours. It keeps a linked script apart, and users may
+    /// not read which kind is linked. So appended user-data is accepted if the account has a template that was made from this base.
+    pub fn of_base(base: &Template, templates: &[Template]) -> Vec<Self> {
+        // Only the owner sees a template's status.
+        let is_built =
+            |image: &Template| image.status.is_some() && image.source_template_id.as_ref() == Some(&base.id);
+        let mut found = Self::of_template(base);
+        for hazard in &mut found {
+            if hazard.property == Property::AppendsUserData && templates.iter().any(is_built) {
+                hazard.severity = Severity::Remark;
+            }
+        }
+        found
+    }
+
+    /// Returns true if neither a new cluster nor an image may be made with the resource.
+    pub fn is_unusable(&self) -> bool {
+        self.severity > Severity::Remark
+    }
+
+    /// Describes the hazard as a problem of the key that names the resource.
+    pub fn obstacle(&self, key: &str) -> Obstacle {
+        Obstacle::new(key, self.to_string()).with_help(self.help())
+    }
+
+    /// Returns the next step.
+    pub fn help(&self) -> &'static str {
+        match self.property {
+            Property::Lease { .. } => {
+                "choose an offering without a lease, or ask the cloud's administrator for one"
+            }
+            Property::Volatile => {
+                "choose another offering, or restart nodes only from within, or by a stop and a start"
+            }
+            Property::OtherZones => "choose an offering of this zone",
+            Property::LocalStorage => "choose an offering with shared storage",
+            Property::Encryption { .. } => "choose an offering without encryption",
+            Property::DeniesUserData | Property::AppendsUserData => {
+                "choose another template, or let its owner remove the link: `linkUserDataToTemplate` without `userdataid`"
+            }
+            Property::InheritedLease { .. } => {
+                "choose another template, or let its owner remove the template's three settings that begin with `lease`"
+            }
+            Property::System => "choose another template",
+            Property::Uefi => "if the zone has too few such hosts, choose a base without the setting `UEFI`",
+        }
+    }
+}
+
+/// Returns true if the offering's root disks are on the hosts' own storage.
+pub(crate) fn has_local_storage(offering: &ServiceOffering) -> bool {
+    offering.storage_type == "local"
+}
+
+impl fmt::Display for Hazard {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let name = &self.name;
+        match &self.property {
+            Property::Lease { days, action } => {
+                let verb = if *action == LeaseAction::Stop { "stops" } else { "destroys" };
+                let days = counted(days, "day");
+                write!(f, "the offering {name} has a lease: the cloud {verb} each machine after {days}")
+            }
+            Property::Volatile => {
+                write!(
+                    f,
+                    "the offering {name} is volatile: a reboot in CloudStack erases a machine's root disk"
+                )
+            }
+            Property::OtherZones => write!(f, "the offering {name} is only for other zones"),
+            Property::LocalStorage => {
+                write!(f, "the offering {name} needs local storage, which the zone has turned off")
+            }
+            Property::Encryption { hypervisor } => {
+                write!(
+                    f,
+                    "the offering {name} encrypts root disks, which needs KVM, and the image is for {hypervisor}"
+                )
+            }
+            Property::DeniesUserData => write!(
+                f,
+                "the template {name} has linked user-data with the policy DENYOVERRIDE: the cloud refuses the user-data with a \
+                 machine's keys"
+            ),
+            Property::AppendsUserData => write!(
+                f,
+                "the template {name} has linked user-data with the policy APPEND: if that is a cloud-config, a machine cannot read \
+                 the user-data with its keys"
+            ),
+            Property::InheritedLease { end } => write!(
+                f,
+                "the template {name} was made from a machine with a lease: each new machine gets that lease, which ends at {end} UTC"
+            ),
+            Property::System => write!(f, "the template {name} is only for the cloud's system VMs"),
+            Property::Uefi => {
+                write!(f, "the template {name} boots with UEFI: its machines start only on hosts with UEFI")
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{from_value, json};
+
+    use super::{Severity::*, *};
+
+    fn severities(hazards: &[Hazard]) -> Vec<Severity> {
+        hazards.iter().map(|hazard| hazard.severity).collect()
+    }
+
+    #[test]
+    fn an_offering_is_judged_for_its_zone_and_hypervisor() {
+        let zones: Vec<Zone> = from_value(json!([
+            { "id": "a", "localstorageenabled": false },
+            { "id": "b", "localstorageenabled": true },
+        ]))
+        .unwrap();
+        let a = Site { zone: Some(&zones[0].id), zones: &zones, hypervisor: Some("VMware") };
+        let b = Site { zone: Some(&zones[1].id), zones: &zones, hypervisor: Some("KVM") };
+        for (fields, in_a, elsewhere) in [
+            (
+                json!({ "leaseduration": 7, "leaseexpiryaction": "STOP" }),
+                Some(OnlyRepairs),
+                Some(OnlyRepairs),
+            ),
+            (json!({ "leaseduration": -1, "storagetype": "shared", "zoneid": "" }), None, None),
+            (json!({ "isvolatile": true }), Some(Remark), Some(Remark)),
+            (json!({ "zoneid": "c,b" }), Some(Refused), None),
+            (json!({ "storagetype": "local" }), Some(Refused), None),
+            (json!({ "encryptroot": true }), Some(Refused), None),
+        ] {
+            let offering = from_value(fields.clone()).unwrap();
+            for (site, expected) in [(a, in_a), (b, elsewhere), (Site::default(), elsewhere)] {
+                assert_eq!(
+                    severities(&Hazard::of_offering(&offering, site)),
+                    expected.as_slice(),
+                    "{fields}"
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn a_template_is_judged_by_its_user_data_type_and_details() {
+        let leased = |state| json!({ "details": { "leaseexpirydate": "2027-01-09 12:00:00", "leaseactionexecution": state } });
+        for (fields, expected) in [
+            (json!({ "userdatapolicy": "ALLOWOVERRIDE", "templatetype": "USER" }), None),
+            (json!({ "userdatapolicy": "APPEND" }), Some(OnlyRepairs)),
+            (json!({ "userdatapolicy": "DENYOVERRIDE" }), Some(Refused)),
+            (json!({ "templatetype": "SYSTEM" }), Some(Refused)),
+            (json!({ "details": { "UEFI": "SECURE" } }), Some(Remark)),
+            (leased("PENDING"), Some(OnlyRepairs)),
+            (leased("DISABLED"), None),
+        ] {
+            let template = from_value(fields.clone()).unwrap();
+            assert_eq!(severities(&Hazard::of_template(&template)), expected.as_slice(), "{fields}");
+        }
+    }
+
+    #[test]
+    fn a_base_that_appends_is_accepted_after_a_build_of_the_account() {
+        let templates: Vec<Template> = from_value(json!([
+            { "id": "base", "userdatapolicy": "APPEND" },
+            { "id": "of others", "sourcetemplateid": "base" },
+            { "id": "own", "sourcetemplateid": "base", "status": "Download Complete" },
+        ]))
+        .unwrap();
+        assert_eq!(severities(&Hazard::of_base(&templates[0], &templates[..2])), [OnlyRepairs]);
+        assert_eq!(severities(&Hazard::of_base(&templates[0], &templates)), [Remark]);
+    }
+}

@@ -1,0 +1,176 @@
+//! Offerings and templates with which machines fail, vanish or miss their user-data, and keys that may not be used.
+
+use std::{sync::Arc, time::Duration};
+
+use cloudstack::{
+    Effect,
+    resource::{ListVirtualMachines, VirtualMachineState},
+};
+use devcloud::faults::FaultyTransport;
+use mesostack_cluster::{Plan, validate};
+use mesostack_operations::lease_problems;
+use miette::Diagnostic as _;
+use serde_json::Value;
+
+use crate::{
+    rewritten_replies::RewrittenReplies,
+    test_cluster::{Request, TestCluster, file, stock_settings},
+};
+
+async fn as_admin(cluster: &TestCluster, command: &str, parameters: &[(&str, &str)]) -> Value {
+    cluster.client_for_account("admin").raw(command, Effect::Write, parameters).await.expect(command)
+}
+
+/// Opens a zone with the offering `special`, which has these properties.
+async fn zone(properties: &[(&str, &str)]) -> TestCluster {
+    let cluster = TestCluster::for_operations(stock_settings()).await;
+    as_admin(&cluster, "updateConfiguration", &[("name", "instance.lease.enabled"), ("value", "true")]).await;
+    let size = [("name", "special"), ("cpunumber", "2"), ("memory", "4096")];
+    cluster.create_service_offering(&[&size[..], properties].concat()).await;
+    cluster
+}
+
+fn special(agents: u16) -> String {
+    file(1, agents) + "agent_offering = 'special'\n"
+}
+
+async fn plan_of(cluster: &TestCluster, request: impl Into<Request>) -> Plan {
+    cluster.plan(&cluster.client(), request).await.0
+}
+
+#[track_caller]
+fn assert_refused(plan: &Plan, key: &str, words: &str) {
+    let is_named =
+        plan.obstacles.iter().any(|obstacle| obstacle.path == key && obstacle.message.contains(words));
+    assert!(is_named && plan.steps.is_empty(), "{:?}", plan.obstacles);
+}
+
+/// Creates a cluster whose two agents have a lease of a week, as a release did that ignored leases.
+async fn leased_cluster(action: &str) -> TestCluster {
+    let cluster = zone(&[("leaseduration", "7"), ("leaseexpiryaction", action)]).await;
+    let zone = FaultyTransport::new(&cluster.zone);
+    let unaware =
+        RewrittenReplies { zone, command: "listServiceOfferings", words: ("leaseduration", "unknown") };
+    cluster.apply_over(cluster.client_over(Arc::new(unaware)), special(2)).await.expect("a cluster");
+    cluster
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_offering_with_a_lease_is_refused_for_a_new_cluster_and_for_a_build() {
+    let cluster = zone(&[("leaseduration", "7"), ("leaseexpiryaction", "DESTROY")]).await;
+    assert_refused(
+        &plan_of(&cluster, special(1)).await,
+        "cluster.agent_offering",
+        "destroys each machine after 7 days",
+    );
+    let file = special(1).replace("[image]", "[image]\noffering = 'special'");
+    let problems = validate(&cluster.client(), &cluster.desired(file)).await.expect("an answer").problems;
+    let keys = problems
+        .iter()
+        .filter(|problem| problem.message.contains("has a lease"))
+        .map(|problem| &problem.path);
+    assert_eq!(keys.collect::<Vec<_>>(), ["cluster.agent_offering", "image.offering"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_cluster_with_leases_is_planned_and_repaired_but_gets_no_further_such_machine() {
+    let cluster = leased_cluster("DESTROY").await;
+    let plan = plan_of(&cluster, special(2)).await;
+    assert!(
+        plan.obstacles.is_empty() && plan.remarks.iter().any(|remark| remark.contains("has a lease")),
+        "{plan}"
+    );
+    assert_refused(&plan_of(&cluster, special(3)).await, "cluster.agent_offering", "has a lease");
+    assert_refused(
+        &plan_of(&cluster, Request::replacing(special(2), "agent-1")).await,
+        "cluster.agent_offering",
+        "has a lease",
+    );
+    cluster.destroy_machine("mesos-agent-1").await;
+    assert!(cluster.heal(&special(2)).await.healthy);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_lease_is_named_until_it_is_removed_and_only_then_the_machine_stays() {
+    for (action, verb) in [("DESTROY", "destroys"), ("STOP", "stops")] {
+        let cluster = leased_cluster(action).await;
+        let client = cluster.client();
+        let kept = cluster.machine("mesos-agent-1").await;
+        let removal = [("id", kept.as_str()), ("leaseduration", "-1")];
+        client.raw("updateVirtualMachine", Effect::Write, &removal).await.expect("no lease");
+        let (_, _, observed) = cluster.plan(&client, special(2)).await;
+        let problems = lease_problems("mesos", &observed, cluster.zone.now());
+        assert_eq!(problems.len(), 1);
+        assert!(
+            problems[0].to_string().starts_with(&format!("the cloud {verb} agent-2 at")),
+            "{}",
+            problems[0]
+        );
+        assert!(problems[0].next_step().contains("leaseduration=-1"));
+
+        cluster.zone.advance_clock(Duration::from_secs(8 * 86_400), false).await.expect("a later time");
+        let running = ListVirtualMachines::new().state(VirtualMachineState::Running);
+        let running = client.list(&running).await.expect("a list");
+        assert!(running.len() == 2 && running.iter().all(|machine| machine.name != "mesos-agent-2"));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_volatile_offering_is_only_named() {
+    let cluster = zone(&[("isvolatile", "true")]).await;
+    assert!(plan_of(&cluster, special(1)).await.remarks.iter().any(|remark| remark.contains("is volatile")));
+    cluster.apply(special(1)).await;
+    let before = cluster.root_disk("mesos-agent-1").await;
+    as_admin(&cluster, "rebootVirtualMachine", &[("id", cluster.machine("mesos-agent-1").await.as_str())])
+        .await;
+    tokio::time::sleep(Duration::from_secs(600)).await;
+    assert_ne!(cluster.root_disk("mesos-agent-1").await, before);
+}
+
+#[tokio::test(start_paused = true)]
+async fn local_storage_is_refused_in_a_zone_without_it() {
+    let cluster = TestCluster::new().await;
+    let zone = FaultyTransport::new(&cluster.zone);
+    let local = RewrittenReplies { zone, command: "listServiceOfferings", words: ("shared", "local") };
+    let (plan, ..) = cluster.plan(&cluster.client_over(Arc::new(local)), file(1, 0)).await;
+    assert_refused(&plan, "cluster.master_offering", "needs local storage");
+}
+
+#[tokio::test(start_paused = true)]
+async fn linked_user_data_prevents_new_machines_unless_ours_replaces_it() {
+    let cluster = zone(&[]).await;
+    cluster.apply(file(1, 1)).await;
+    let client = cluster.client();
+    let image = cluster.plan(&client, file(1, 1)).await.2.catalogue.template.expect("an image").id;
+    let data = [("name", "theirs"), ("userdata", "I2Nsb3VkLWNvbmZpZwo=")];
+    client.raw("registerUserData", Effect::Write, &data).await.expect("user-data");
+    let listed = client.raw("listUserData", Effect::Read, &[]).await.expect("a list");
+    let data = listed["userdata"][0]["id"].as_str().expect("an id");
+    let link = async |policy| {
+        let parameters = [("templateid", image.as_str()), ("userdataid", data), ("userdatapolicy", policy)];
+        client.raw("linkUserDataToTemplate", Effect::Write, &parameters).await.expect("a link");
+    };
+    for policy in ["DENYOVERRIDE", "APPEND"] {
+        link(policy).await;
+        assert_refused(&plan_of(&cluster, file(1, 2)).await, "image.name", policy);
+        assert_eq!(plan_of(&cluster, file(1, 1)).await.obstacles, []);
+    }
+    link("ALLOWOVERRIDE").await;
+    cluster.apply(file(1, 2)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn access_that_is_turned_off_is_named_as_a_cause_of_rejected_keys() {
+    let cluster = TestCluster::new().await;
+    let users = cluster.client().raw("listUsers", Effect::Read, &[]).await.expect("a list");
+    let id = |field: &str| ("id", users["user"][0][field].as_str().expect("an id"));
+    let desired = cluster.desired(file(1, 1));
+    as_admin(&cluster, "updateAccount", &[id("accountid"), ("apikeyaccess", "Disabled")]).await;
+    let error = validate(&cluster.client(), &desired).await.expect_err("no access");
+    assert!(
+        error.help().is_some_and(|help| help.to_string().contains("API-key access is turned off")),
+        "{error}"
+    );
+    as_admin(&cluster, "updateUser", &[id("id"), ("apikeyaccess", "Enabled")]).await;
+    validate(&cluster.client(), &desired).await.expect("the user's own access");
+}
