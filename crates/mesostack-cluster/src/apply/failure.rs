@@ -35,7 +35,8 @@ impl Failure {
             StepError::NotReinstalled { source, .. } => refusal_advice(source),
             StepError::NoHostForMaster { .. } => Some(
                 "`anti_affinity = \"non-strict\"` in [cluster] lets masters share a host, but those masters fail together \
-                 if the host fails. Add that setting, or get more hosts"
+                 if the host fails. Add that setting, choose a smaller `master_offering`, or ask the cloud's administrator for \
+                 room on more hosts"
                     .to_owned(),
             ),
             _ => None,

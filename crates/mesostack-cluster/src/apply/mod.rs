@@ -4,6 +4,7 @@
 //! the imports within `cluster`: `state` ← `engine` ← `steps` ← `planner` ← `apply`.
 
 mod failure;
+mod masters_first;
 
 use std::{
     collections::BTreeMap,
@@ -22,6 +23,7 @@ use serde::Serialize;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
+use self::masters_first::HostWait;
 use crate::{
     desired::Desired,
     engine::{
@@ -99,7 +101,8 @@ pub async fn apply(plan: &Plan, context: &Context) -> Result<Applied, Unfinished
         once_over: step.once_over.clone(),
         group: step.action.concurrency_group(),
     });
-    let tasks = tasks.collect::<Vec<_>>();
+    let mut tasks = tasks.collect::<Vec<_>>();
+    let waits = masters_first::add_waits(plan, &mut tasks);
     let options = scheduler::RunOptions {
         limit: |group| run.engine().concurrency_limit(group),
         slots_added: &run.engine().slots_added,
@@ -107,7 +110,7 @@ pub async fn apply(plan: &Plan, context: &Context) -> Result<Applied, Unfinished
         grace: context.limits.grace,
     };
     let outcomes = tokio::select! {
-        outcomes = scheduler::run(&tasks, options, |at| run.run_step(at)) => outcomes,
+        outcomes = scheduler::run(&tasks, options, |at| run.run_task(at, &waits)) => outcomes,
         never = run.watch_for_stop() => match never {},
     };
     run.summarize(outcomes)?;
@@ -175,6 +178,18 @@ impl<'a> Run<'a> {
 
     fn engine(&self) -> &Engine {
         &self.steps.engine
+    }
+
+    /// Runs a step, or one of the waits that follow the steps among the scheduler's tasks.
+    async fn run_task(&self, at: usize, waits: &[HostWait<'_>]) -> Result<(), StepError> {
+        let Some(wait) = at.checked_sub(self.plan.steps.len()).map(|number| &waits[number]) else {
+            let own = waits.iter().find(|wait| wait.start == at);
+            let _ends_wait = own.map(|wait| wait.start_ended.clone().drop_guard());
+            return Box::pin(self.run_step(at)).await;
+        };
+        let waiting = wait.start_ended.run_until_cancelled(self.steps.await_host(wait.host_name));
+        self.engine().stop_token.run_until_cancelled(waiting).await;
+        Ok(())
     }
 
     /// Runs one step, and emits its events.

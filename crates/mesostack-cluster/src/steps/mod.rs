@@ -56,6 +56,7 @@ mod machines {
     mod deployment;
     mod disk_copies;
     mod first_start;
+    mod host_choice;
     mod reinstall;
     pub(super) mod remove_machine;
     pub(super) mod restore_disk;

@@ -1,10 +1,16 @@
-//! Zones with fewer hosts than masters.
+//! Zones with fewer hosts than masters, or with little room.
+
+use std::time::Duration;
 
 use cloudstack::resource::ListAffinityGroups;
-use devcloud::ZoneConfig;
+use devcloud::{
+    ZoneConfig,
+    faults::{Faults, JobFault, When},
+    simulator::{Capacity, Latencies},
+};
 use miette::Diagnostic as _;
 
-use crate::test_cluster::{Request, TestCluster, file, stock_settings};
+use crate::test_cluster::{Request, TestCluster, file, file_with_bastion, stock_settings};
 
 async fn zone_with_hosts(hosts: u32) -> TestCluster {
     TestCluster::with(ZoneConfig { hosts, ..stock_settings() }).await
@@ -71,4 +77,32 @@ async fn the_repair_of_an_agent_leaves_the_group_of_the_masters() {
     cluster.destroy_machine("mesos-agent-1").await;
     assert!(cluster.heal(&format!("{}anti_affinity = 'none'\n", file(3, 1))).await.healthy);
     assert_eq!(groups(&cluster).await, ["host anti-affinity: 3"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn agents_do_not_take_the_room_of_a_master_whose_start_is_late() {
+    for file in [file(3, 8), file_with_bastion(3, 8)] {
+        let capacity = Capacity { machines: Some(6), ..Capacity::default() };
+        let cluster = TestCluster::with_simulator(stock_settings(), Latencies::default(), capacity).await;
+        let late = JobFault::Slow(Duration::from_secs(20).into());
+        cluster.zone.set_faults(&Faults::seeded(1).job("startVirtualMachine", When::nth(3), late));
+        let failed = cluster.apply_over(cluster.client(), &file).await.expect_err("too little room");
+        assert!(failed.missing.iter().all(|missing| missing.node.contains("agent")), "{:?}", failed.missing);
+        assert!(failed.help().is_some_and(|help| help.to_string().contains("lower the number of agents")));
+        assert_eq!(cluster.nodes.change_counts().len(), 6, "the machines that fit are set up");
+    }
+}
+
+/// CloudStack answers so if other machines have filled the host that it had chosen first.
+#[tokio::test(start_paused = true)]
+async fn an_internal_error_about_the_deployment_is_explained_as_lack_of_room() {
+    let cluster = zone_with_hosts(3).await;
+    let full = JobFault::fail(
+        530,
+        "Unable to start a VM [1] due to [Unable to create a deployment for VM instance {}].",
+    );
+    cluster.zone.set_faults(&Faults::seeded(1).job("startVirtualMachine", When::Always, full));
+    let failed = cluster.apply_over(cluster.client(), &file(3, 1)).await.expect_err("no room");
+    let help = failed.help().expect("advice").to_string();
+    assert!(help.contains("anti_affinity") && help.contains("enough room"), "{help}");
 }

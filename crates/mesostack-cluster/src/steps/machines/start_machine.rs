@@ -88,20 +88,16 @@ impl From<cloudstack::Error> for NotStarted {
     }
 }
 
-/// Returns true if a start failed for lack of capacity, and CloudStack says that affinity groups took part.
-fn is_about_affinity(error: &cloudstack::Error) -> bool {
-    error.code() == Some(533) && error.to_string().contains("affinity")
-}
-
 impl RunContext<'_> {
     /// Starts a machine, or waits until it runs. Returns how often it was recreated, if it was.
     pub(super) async fn start_machine(&self, work: &Work, host_name: &str) -> StepResult {
         let started = self.start_or_recreate(work, host_name).await;
         self.known().recreating.remove(host_name);
         let needs_own_host = self.desired.spec.cluster.anti_affinity == AntiAffinity::Strict
+            && self.desired.spec.cluster.masters > 1
             && self.desired.machine(host_name).is_some_and(|wanted| wanted.is_master());
         started.map_err(|error| match error {
-            StepError::Cloud(source) if needs_own_host && is_about_affinity(&source) => {
+            StepError::Cloud(source) if needs_own_host && source.is_without_host() => {
                 StepError::NoHostForMaster { host_name: host_name.to_owned(), source: Box::new(source) }
             }
             other => other,
@@ -160,6 +156,7 @@ impl RunContext<'_> {
                     self.engine.release_slot_and_wait_before_retry(work, error, pause).await?;
                 }
                 (MachineState::Failed, _) => return Err(NotStarted::InErrorState(error.into())),
+                (MachineState::Stopped, _) if error.is_without_host() => return Err(error.into()),
                 // The start may have been refused because the machine runs, and lists may not show that yet.
                 (MachineState::Stopped, _) if self.poll_until_running(work, &id).await? => return Ok(()),
                 _ => return Err(error.into()),
