@@ -46,8 +46,9 @@ pub use credentials::BasicCredentials;
 pub use error::{Error, Peer, Service};
 pub use marathon::{
     ChangeReply, Conflict, Constraint, CountedQueue, DefinitionDetails, DefinitionKind, DetailedRunSpecs,
-    FailedTask, Health, IgnoredField, Instance, InstanceVolume, KnownVersions, LocalVolume, Marathon,
-    MarathonInfo, Needs, Ping, Queue, QueueEntry, RunSpec, StoredDefinitions, TaskFailure, VolumeNeeds,
+    FailedTask, FieldShape, Health, IgnoredField, Instance, InstanceVolume, KnownVersions, LocalVolume,
+    Marathon, MarathonInfo, Needs, Ping, Queue, QueueEntry, RunSpec, ScalarType, StoredDefinitions,
+    TaskFailure, VolumeNeeds,
 };
 pub use master::{
     AgentCapacity, AgentDetails, AgentList, AgentResources, AgentSummary, AgentVolumes, Capacity,

@@ -28,7 +28,7 @@ pub use self::failed_task::FailedTask;
 pub use self::needs::Needs;
 pub use self::queue::{Constraint, CountedQueue, Queue, QueueEntry};
 pub use self::run_specs::{DetailedRunSpecs, Health, Instance, RunSpec, TaskFailure};
-pub use self::stored::{Conflict, IgnoredField, StoredDefinitions};
+pub use self::stored::{Conflict, FieldShape, IgnoredField, ScalarType, StoredDefinitions};
 pub use self::volumes::{InstanceVolume, LocalVolume};
 
 /// A client for one Marathon instance.

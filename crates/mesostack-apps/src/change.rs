@@ -226,6 +226,18 @@ impl Client {
         read.map(cleaned).context(format!("could not read the definition of {}", of.id))
     }
 
+    /// Returns the present definition without Marathon's defaults, and the fields that its deployment would change.
+    ///
+    /// # Errors
+    /// Marathon does not answer.
+    pub async fn short_definition(&self, of: &RunSpec) -> Result<(Value, Vec<Difference>)> {
+        let (stored, whole) = tokio::try_join!(self.stored(), self.definition(of))?;
+        let json = stored.without_defaults(of.kind, &whole);
+        let request = MarathonCall::Put(Definition { kind: of.kind, id: of.id.clone(), json: json.clone() });
+        let changes = PlannedCalls::of(&stored, vec![request]).changes;
+        Ok((json, changes.into_iter().flat_map(|change| change.differences).collect()))
+    }
+
     /// Lists the versions, the newest first. Each has the present number of instances.
     ///
     /// The list ends with the first version for which `is_last` is true. Its second argument is the newest version.

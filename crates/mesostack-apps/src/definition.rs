@@ -1,10 +1,7 @@
-//! Files with Marathon's definitions: their reading, and the checks that Marathon does not make.
-
-use std::{collections::BTreeSet, path::PathBuf};
+//! Marathon's definitions, and the checks that Marathon does not make.
 
 use mesos::{Constraint, DefinitionKind, IgnoredField};
-use mesostack_config::{most_similar, read_text};
-use mesostack_messages::UserError;
+use mesostack_config::most_similar;
 use mesostack_node::{
     marathon_definition::{cleaned, is_id},
     one_line,
@@ -26,105 +23,44 @@ pub struct Definition {
     pub json: Value,
 }
 
-/// Reads files that each have a definition, or a list of definitions. `-` is standard input.
-///
-/// A group's pods follow the group as definitions of their own, since Marathon ignores them in a group.
-///
-/// # Errors
-/// A file cannot be read, has no definition, or has one that would stop Marathon. An id is there twice.
-pub fn read_definitions(paths: &[PathBuf]) -> Result<Vec<Definition>, UserError> {
-    let mut all = Vec::new();
-    for path in paths {
-        let name = path.display();
-        let text = read_text(if path.as_os_str() == "-" { "/dev/stdin".as_ref() } else { path.as_path() })
-            .map_err(|error| {
-                UserError::new(
-                    format!("cannot read {name}"),
-                    "name a file with a definition in Marathon's JSON",
-                )
-                .caused_by(error)
-            })?;
-        all.extend(
-            parse(&text)
-                .map_err(|Defect { problem, help }| UserError::new(format!("{name}: {problem}"), help))?,
-        );
-    }
-    let members = all.iter().flat_map(Definition::members).collect::<Vec<_>>();
-    for group in all.iter().filter(|one| one.kind == DefinitionKind::Group) {
-        if let Some(lost) = members.iter().find(|one| group.removes(one.kind, &one.id)) {
-            let message =
-                format!("{} would be removed again, since the group {} does not list it", lost.id, group.id);
-            return Err(UserError::new(message, "move its definition into that of the group"));
-        }
-    }
-    let mut ids = BTreeSet::new();
-    match members.iter().find(|one| !ids.insert(one.id.clone())) {
-        Some(twice) => {
-            Err(UserError::new(format!("{} is defined twice", twice.id), "give each definition its own id"))
-        }
-        None => Ok(all),
-    }
-}
-
-/// A problem of a file, and what to do about it.
+/// A problem of a definition, and what to do about it.
 #[derive(Debug)]
 pub(super) struct Defect {
+    /// The path of the field in the definition, such as `/apps/0/id`.
+    pub(super) field: String,
     pub(super) problem: String,
     pub(super) help: &'static str,
 }
 
-fn parse(text: &str) -> Result<Vec<Definition>, Defect> {
-    let mut json: Value = serde_json::from_str(text).map_err(|error| {
-        let help = if text.contains(['“', '”', '„']) {
-            "replace the typographic quotes by plain ones"
-        } else {
-            "JSON needs double quotes, and has no comments and no comma before a closing bracket"
-        };
-        Defect { problem: format!("this is not JSON: {error}"), help }
-    })?;
-    // Marathon's replies have the definitions below these keys.
-    if json.get("id").is_none()
-        && let Some(key) = ["app", "apps"].into_iter().find(|key| json.get(key).is_some())
-    {
-        json = json[key].take();
-    }
-    let mut definitions = Vec::new();
-    for one in if let Value::Array(list) = json { list } else { vec![json] } {
-        let mut pods = Vec::new();
-        let kind = if one.get("containers").is_some() {
-            DefinitionKind::Pod
-        } else if ["apps", "groups", "pods"].iter().any(|key| one.get(key).is_some()) {
-            DefinitionKind::Group
-        } else {
-            DefinitionKind::App
-        };
-        definitions.push(Definition::read(kind, one, "", &mut pods)?);
-        definitions.extend(pods);
-    }
-    if definitions.is_empty() {
-        Err(Defect {
-            problem: "the list has no definition".to_owned(),
-            help: "add an application, a pod or a group",
-        })
-    } else {
-        Ok(definitions)
-    }
+/// Makes an id absolute. The result is empty for the group `/`.
+pub(super) fn id_in_group(group: &str, given: &str) -> String {
+    let id = if given.starts_with('/') { given.to_owned() } else { format!("{group}/{given}") };
+    id.trim_end_matches('/').to_owned()
 }
 
 impl Definition {
     /// Checks a definition, and makes its ids absolute. Moves the pods of a group to `pods`.
-    fn read(kind: DefinitionKind, json: Value, parent: &str, pods: &mut Vec<Self>) -> Result<Self, Defect> {
+    pub(super) fn read(
+        kind: DefinitionKind,
+        json: Value,
+        parent: &str,
+        pods: &mut Vec<Self>,
+    ) -> Result<Self, Defect> {
         let given = json["id"].as_str().ok_or(Defect {
+            field: "/id".to_owned(),
             problem: "a definition has no id".to_owned(),
             help: "add a field such as \"id\": \"/web\"",
         })?;
-        let id = if given.starts_with('/') { given.to_owned() } else { format!("{parent}/{given}") };
-        let id = id.trim_end_matches('/').to_owned();
+        let id = id_in_group(parent, given);
         let is_root = kind == DefinitionKind::Group && given == "/";
         if !is_root && (!is_id(&id) || id.split('/').any(|part| part.starts_with('.'))) {
             let help =
                 "an id has lower-case letters, digits, hyphens and dots, and slashes between its groups";
-            return Err(Defect { problem: format!("`{}` is no id", one_line(given)), help });
+            return Err(Defect {
+                field: "/id".to_owned(),
+                problem: format!("`{}` is no id", one_line(given)),
+                help,
+            });
         }
         let mut json = cleaned(json);
         if kind == DefinitionKind::Group {
@@ -141,6 +77,7 @@ impl Definition {
     fn check_volumes_label(&self) -> Result<(), Defect> {
         match self.json["labels"].get(VOLUMES_LABEL) {
             Some(value) if value != CACHE => Err(Defect {
+                field: format!("/labels/{VOLUMES_LABEL}"),
                 problem: format!("the label {VOLUMES_LABEL} of {} has the unknown value {value}", self.id),
                 help: "write \"cache\" for volumes that need no copy, or remove the label",
             }),
@@ -156,8 +93,9 @@ impl Definition {
             let Some(Value::Array(list)) = json.as_object_mut().and_then(|fields| fields.get_mut(key)) else {
                 continue;
             };
-            for member in std::mem::take(list) {
-                let member = Self::read(of_member, member, id, pods)?;
+            for (at, member) in std::mem::take(list).into_iter().enumerate() {
+                let member = Self::read(of_member, member, id, pods)
+                    .map_err(|defect| Defect { field: format!("/{key}/{at}{}", defect.field), ..defect })?;
                 if of_member == DefinitionKind::Pod { pods.push(member) } else { list.push(member.json) }
             }
         }
@@ -173,6 +111,7 @@ impl Definition {
         let mut endpoints = list("containers").filter_map(|one| one["endpoints"].as_array()).flatten();
         let Some(endpoint) = endpoints.find(|one| one["containerPort"].is_null()) else { return Ok(()) };
         Err(Defect {
+            field: "/containers".to_owned(),
             problem: format!(
                 "the endpoint {} of {} has neither the host's network nor a containerPort, so Marathon would launch nothing any more",
                 endpoint["name"], self.id
@@ -193,7 +132,13 @@ impl Definition {
                 "a constraint GROUP_BY of {} has no number, so Marathon would launch nothing any more",
                 self.id
             );
+            let field = if self.kind == DefinitionKind::Pod {
+                "/scheduling/placement/constraints"
+            } else {
+                "/constraints"
+            };
             return Err(Defect {
+                field: field.to_owned(),
                 problem,
                 help: "write the number of groups, as in [\"hostname\", \"GROUP_BY\", \"3\"]",
             });
@@ -203,12 +148,17 @@ impl Definition {
                 "the `check` of {} has `argv`, so Marathon could not list any application any more",
                 self.id
             );
-            return Err(Defect { problem, help: "write the command of the check as {\"shell\": \"…\"}" });
+            return Err(Defect {
+                field: "/check/exec/command/argv".to_owned(),
+                problem,
+                help: "write the command of the check as {\"shell\": \"…\"}",
+            });
         }
         self.check_endpoints()?;
         match self.json.to_string().len() {
             0..=MAX_SIZE => Ok(()),
             size => Err(Defect {
+                field: "/id".to_owned(),
                 problem: format!("{} has {size} bytes, and Marathon stores at most {MAX_SIZE}", self.id),
                 help: "let the task fetch large files, or deploy a group in parts",
             }),
@@ -231,7 +181,7 @@ impl Definition {
     }
 
     /// Returns true if Marathon removes an application or a pod when it gets this definition.
-    fn removes(&self, kind: DefinitionKind, id: &str) -> bool {
+    pub(super) fn removes(&self, kind: DefinitionKind, id: &str) -> bool {
         if self.kind != DefinitionKind::Group {
             return false;
         }
@@ -296,6 +246,11 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::files::{DefinitionFiles, FileError, Variables};
+
+    fn parse(text: &str) -> Result<Vec<Definition>, FileError> {
+        DefinitionFiles::of_text("web.json", text, &Variables::default()).map(|files| files.definitions)
+    }
 
     fn one(json: &Value) -> Definition {
         parse(&json.to_string()).unwrap().remove(0)
@@ -371,7 +326,7 @@ mod tests {
             ("[]".to_owned(), "no definition"),
             ("{“id”: 1}".to_owned(), "line 1"),
         ] {
-            assert!(parse(&text).unwrap_err().problem.contains(problem), "{problem}");
+            assert!(parse(&text).unwrap_err().to_string().contains(problem), "{problem}");
         }
         assert_eq!(
             one(&json!({ "app": { "id": "a", "constraints": [["hostname", "GROUP_BY", "3"]] } })).id,

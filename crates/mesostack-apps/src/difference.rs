@@ -69,10 +69,15 @@ impl Difference {
 
 impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let shown = |value: &Option<Value>| {
-            value.as_ref().map_or("(not set)".to_owned(), |value| one_line(&value.to_string()))
+        let [from, to] = [&self.from, &self.to]
+            .map(|value| value.as_ref().map_or("(not set)".to_owned(), Value::to_string));
+        // The line has only the beginning of a long text.
+        let common = from.chars().zip(to.chars()).take_while(|(one, other)| one == other).count();
+        let shown = |text: &str| match common {
+            0..=200 => one_line(text),
+            _ => format!("…{}", one_line(&String::from_iter(text.chars().skip(common - 40)))),
         };
-        write!(f, "{}: {} → {}", one_line(&self.field), shown(&self.from), shown(&self.to))
+        write!(f, "{}: {} → {}", one_line(&self.field), shown(&from), shown(&to))
     }
 }
 
@@ -84,6 +89,13 @@ mod tests {
 
     fn lines(present: &Value, wanted: &Value) -> Vec<String> {
         differences(present, wanted).iter().map(ToString::to_string).collect()
+    }
+
+    #[test]
+    fn a_change_at_the_end_of_a_long_text_is_shown() {
+        let with = |end: &str| json!({ "cmd": "x".repeat(999) + end });
+        let line = differences(&with("old"), &with("new"))[0].to_string();
+        assert!(line.contains("old") && line.contains("new"), "{line}");
     }
 
     #[test]

@@ -3,7 +3,7 @@
 //! The module [`verify`] checks a cluster with small applications.
 //! This crate needs only connections to nodes. It knows neither CloudStack's API nor plans.
 //!
-//! `definition`, `difference`, `planned` and `deployment` decide without a request. Requests to Marathon go through a master's gateway.
+//! `files`, `definition`, `difference`, `planned` and `deployment` decide without a request. Requests to Marathon go through a master's gateway.
 
 mod agent_needs;
 mod change;
@@ -12,10 +12,13 @@ mod definition;
 mod deployment;
 mod difference;
 mod exec;
+mod files;
 mod gateway_login;
 mod job;
 mod logs;
 mod planned;
+mod refusal;
+mod released_names;
 mod requests;
 mod rotated_output;
 mod schedules;
@@ -35,14 +38,17 @@ pub use mesostack_backup as backup;
 pub use self::{
     change::Version,
     client::{Client, absolute},
-    definition::{Definition, read_definitions},
+    definition::Definition,
     deployment::{DeploymentState, Observations},
     difference::Difference,
     exec::exec_command,
+    files::{DefinitionFiles, FileError, Variables, yaml_text},
     gateway_login::GatewayLogin,
     job::{Job, JobOutput, JobState},
     logs::{FollowedReaders, Line, LogReader, Stream},
     planned::{Action, Change, PlannedCalls},
+    refusal::Refusal,
+    released_names::read_definitions,
     schedules::{Activity, refuse_schedule},
     tasks::Task,
     usage::TaskUsage,

@@ -6,7 +6,7 @@ use mesostack_node::{marathon_definition::cleaned, one_line};
 use miette::Result;
 use serde_json::Value;
 
-use super::{Action, Change, Client, Definition, PlannedCalls, client::soon};
+use super::{Action, Change, Client, Definition, PlannedCalls, Refusal, client::soon};
 
 #[derive(Debug)]
 pub(super) enum MarathonCall {
@@ -49,11 +49,11 @@ impl Client {
                 all.iter().filter(|one| one.kind == kind).map(|one| (&one.id, one.json.clone())).unzip();
             let refused = self.gateway.marathon.validate(kind, &json, soon()).await;
             if let Some((at, reason)) = refused.context("could not let Marathon check the definitions")? {
-                return Err(refusal(ids[at], &reason).into());
+                return Err(Refusal::new(ids[at], &reason).into());
             }
         }
         if let Some(conflict) = planned.conflicts.iter().find(|one| !(force && one.yields_to_force)) {
-            return Err(refusal(&conflict.id, &one_line(&conflict.reason)).into());
+            return Err(Refusal::new(&conflict.id, &one_line(&conflict.reason)).into());
         }
         self.check_agents(planned).await?;
         self.ids_to_force(planned, force).await.map(drop)
@@ -155,21 +155,6 @@ fn ids_to_force(
         forced.extend(ids);
     }
     Ok(forced)
-}
-
-fn refusal(id: &str, reason: &str) -> UserError {
-    let advice = match reason {
-        _ if reason.contains("Feature secrets is not enabled") => {
-            "Remove `secrets`, and what refers to that field. `mesostack secrets set NAME --user USER` gives tasks with this `user` \
-             the file /etc/task-secrets/USER/NAME; a container with an image needs a volume with the `hostPath` /etc/task-secrets/USER"
-        }
-        _ if reason.contains("enforceRole cannot be modified") => {
-            "Marathon 1.11 also says this for every definition of an inner group that exists already. Deploy the applications as \
-                 a list, without their groups"
-        }
-        _ => "Correct the definition",
-    };
-    UserError::new(format!("Marathon refuses {id}: {reason}"), format!("nothing has been changed. {advice}"))
 }
 
 fn locked(id: &str) -> UserError {

@@ -8,7 +8,7 @@
 use std::{io, sync::Arc, time::Duration};
 
 use mesos::{Address, BasicCredentials, Connect, Marathon, Stream, TcpConnect};
-use mesostack_apps::{Client, PlannedCalls, read_definitions};
+use mesostack_apps::{Client, PlannedCalls, read_definitions, yaml_text};
 use mesostack_node::SshNodes;
 use miette::{IntoDiagnostic, Result, bail};
 use serde_json::{Value, json};
@@ -57,6 +57,12 @@ async fn run(arguments: &[&str]) -> Result<Value> {
             marathon.scale((of.kind, id), instances.parse().into_diagnostic()?, true, deadline).await
         }
         ["role", id, role] => marathon.update_apps(&[json!({ "id": id, "role": role })], deadline).await,
+        ["print", id] => {
+            let (definition, differences) = client.short_definition(&client.find(id).await?).await?;
+            return Ok(
+                json!({ "text": yaml_text(&definition), "definition": definition, "differences": differences }),
+            );
+        }
         _ => return ask_and_send(&client, command).await,
     };
     Ok(json!({ "reply": format!("{:?}", reply.into_diagnostic()?) }))

@@ -68,6 +68,9 @@ part_definitions() {
     check "resourceLimits without limits are refused" deploy_refuses resourceLimits.cpus '.resourceLimits.cpus = 2'
     check "a relative URI is refused" deploy_refuses "relative path app.tar.gz" '.fetch = [{uri: "app.tar.gz"}]'
     check "a port that no agent offers is refused" deploy_refuses "ports 31000 to 32000" '.requirePorts = true | .ports = [5432]'
+    check "a number as a text" deploy_refuses "refused.json, line 4: Marathon refuses /refused: /cpus has to be a number" '.cpus = "0.5"'
+    check "a role of DC/OS" deploy_refuses "the ingress routes to every agent" '.acceptedResourceRoles = ["slave_public"]'
+    check "a field in a list" deploy_refuses "line 8: Marathon refuses" '.healthChecks = [{protocol: "WEB"}]'
     check "a list with a refused definition" deploy_refuses "refuses /second" '[., .id = "second" | .env.A = (if .id == "second" then 1 else "1" end)]'
     check "nothing of that list is sent" ends_with 1 "refuses /second" mesostack apps deploy refused.json
     check "Marathon has no application" ends_with 0 "no applications" mesostack apps

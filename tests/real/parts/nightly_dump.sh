@@ -1,6 +1,10 @@
 # The guide's nightly dump with restic, and its way back into a new cluster. Needs a zone without a cluster.
 # shellcheck shell=bash disable=SC2154,SC2034 # the other files set and read the variables
 
+print_and_deploy() {
+    mesostack apps --login-file ci.login show "/shop/$1" --yaml | tee printed.yaml && mesostack apps --login-file ci.login deploy printed.yaml
+}
+
 # Starts an SFTP server at which Debian's user `backup` has a folder. The folder ends with the server's mount namespace.
 start_sftp_server() {
     ssh-keygen -q -t ed25519 -N '' -f sftp-server-key
@@ -19,22 +23,27 @@ task_of_shop_has() {
 }
 
 dumps_by_itself() {
-    jq '.labels.MESOSTACK_SCHEDULE = "* * * * *"' dump.json | mesostack apps deploy - &&
+    changed_definition dump '.labels.MESOSTACK_SCHEDULE = "* * * * *"' | mesostack apps deploy - &&
         within 240 schedule_is dump 'any(.runs[]; .state == "succeeded" and (.manual | not))' &&
-        mesostack apps deploy dump.json && within 120 schedule_is dump '.runs[0].ended_at'
+        mesostack apps deploy dump.yaml && within 120 schedule_is dump '.runs[0].ended_at'
 }
 
 dumps_the_shop() {
     need "the database" shop_block 2
     need "the code" shop_block 3
-    cp shop-1.tar.gz served/
+    cp shop-1.tar.gz served/ && cp shop-1.tar.gz served/shop-2.tar.gz
     need "the migration and the deployment" shop_block 4
     rm -f sftp-*
     need "the key and the password" shop_block 6
     start_sftp_server
     need "the secrets and the definition" shop_block 7
     need "the first dump" ends_with 0 "snapshot" shop_block 8
-    need "a second product" mesostack apps run web.json -- python3 shop.py migrate
+    need "a second product" mesostack apps run web.yaml --var version=1 -- python3 shop.py migrate
+    need "a login for deployments" mesostack credentials add ci --kind deploy --group /shop --login-file ci.login --yes
+    MESOSTACK_LOGIN_FILE=ci.login check "that login deploys the next version" ends_with 0 shop-2.tar.gz shop_block 5
+    for name in db web dump; do
+        check "that login prints $name, and deploys it without a change" ends_with 0 "/shop/$name: no changes" print_and_deploy "$name"
+    done
     check "a dump at a due time" dumps_by_itself
     need "the database stops" mesostack apps scale /shop/db 0 --yes
     check "a dump without the database fails" ends_with 1 "failed with 1" mesostack apps start /shop/dump

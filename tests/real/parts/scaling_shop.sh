@@ -2,13 +2,13 @@
 # Beside the database, there is room for one web server. Each agent of the range has room for two.
 # shellcheck shell=bash disable=SC2154,SC2034 # the other files set and read the variables
 
-change_shop() { jq "$1" web.json >changed.json && mv changed.json web.json && mesostack apps deploy web.json; }
+change_shop() { changed_definition web "$1" | mesostack apps deploy -; }
 count_products() { routed shop.example.org | grep -oE '^[0-9]+'; }
 destroy_range() { for agent in $(mesostack output --json | jq -r '.agents[1:][].name'); do destroy_machine "$agent" || return; done; }
 
 deploy_product_schedule() {
-    jq '{id: "/shop/products", user, fetch, env, cpus: 0.05, mem: 64, cmd: "python3 shop.py migrate && sleep 20",
-        labels: {MESOSTACK_SCHEDULE: "* * * * *"}}' web.json | mesostack apps deploy -
+    changed_definition web '{id: "/shop/products", user, fetch, env, cpus: 0.05, mem: 64, cmd: "python3 shop.py migrate && sleep 20",
+        labels: {MESOSTACK_SCHEDULE: "* * * * *"}}' | mesostack apps deploy -
 }
 
 part_scaling_shop() {
@@ -31,7 +31,7 @@ part_scaling_shop() {
         change_shop '.instances = 1 | .cpus = 0.45 | del(.constraints, .labels.HAPROXY_0_REDIRECT_TO_HTTPS)'
     check "five web servers" change_shop '.instances = 5'
     check "the range has grown, and all agents are full" within 400 has_settled_at 3
-    check "a new version" shop_block 5
+    check "a new version" change_shop '.fetch[0].uri |= sub("shop-1"; "shop-2")'
     check "two web servers" change_shop '.instances = 2'
     poll_seconds=10 check "the range shrinks to its minimum" within 900 has_settled_at 2
     need "the schedule is paused" mesostack apps pause /shop/products

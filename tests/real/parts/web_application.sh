@@ -13,7 +13,7 @@ masters_agree() {
     done | sort | uniq -c | grep -E "^ *$# .*Pebble"
 }
 
-ci_job() { mesostack apps --login-file ci.login run web.json "$@"; }
+ci_job() { mesostack apps --login-file ci.login run web.yaml --var version=1 "$@"; }
 runs_sleep() { pgrep -xf "sleep $1" >/dev/null; }
 has_no_sleep() { ! runs_sleep "$1"; }
 restart_marathons_leader() { marathon /v2/leader -X DELETE; }
@@ -41,7 +41,7 @@ refuses_a_second_task() {
 # ends_job SIGNAL STATUS SECONDS: sends a signal to a job's client. Succeeds if the client has this exit status, and the job ends in time.
 ends_job() {
     local job
-    env --default-signal=INT "$program" apps --login-file ci.login run web.json --deadline 40s -- sleep "9$2" &
+    env --default-signal=INT "$program" apps --login-file ci.login run web.yaml --var version=1 --deadline 40s -- sleep "9$2" &
     job=$!
     within 35 runs_sleep "9$2" && kill "-$1" "$job"
     wait "$job"
@@ -115,9 +115,9 @@ deploys_the_shop() {
     check "the metrics have both" has_certificate_metrics
     check "another user cannot read the secret" ends_with 1 "Permission denied" mesostack apps exec /broken -- cat /etc/task-secrets/shop/db-password
     need "a login for deployments" mesostack credentials add ci --kind deploy --group /shop --login-file ci.login --yes
-    jq '.user = "stranger"' web.json >stranger.json
+    changed_definition web '.user = "stranger"' >stranger.json
     check "deploy refuses an unknown user" ends_with 1 "the agents lack its user stranger" mesostack apps --login-file ci.login deploy stranger.json
-    jq '.secrets = {a: {source: "a"}} | .env.A = {secret: "a"}' web.json >secrets.json
+    changed_definition web '.secrets = {a: {source: "a"}} | .env.A = {secret: "a"}' >secrets.json
     check "deploy says what to write instead of secrets" ends_with 1 "mesostack secrets set" mesostack apps deploy secrets.json
 }
 

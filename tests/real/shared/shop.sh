@@ -11,6 +11,8 @@ write_shop_file() {
 }
 
 shop_block() { run_block "$(guide_block "$1" web-application | sed "s|https://files.example.org|http://$servers|; s|backup.example.org|$servers|g")"; }
+# changed_definition NAME CHANGE: prints a deployed definition of the shop, with a change in the language of jq.
+changed_definition() { mesostack apps show "/shop/$1" --yaml --json | jq "$2"; }
 at_servers() { ip netns exec "$namespace" "$@"; }
 
 # Starts the ACME authority pebble, with a name server for which broken.example.org is not the cluster.

@@ -4,8 +4,10 @@
 //! `tests/real/parts/definitions` compares the prediction with the real Marathon.
 
 mod conflicts;
+mod field_shape;
 mod normal_form;
 mod schema;
+mod short_form;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,6 +16,7 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 pub use self::conflicts::Conflict;
+pub use self::field_shape::{FieldShape, ScalarType};
 use self::normal_form::{
     entries, entries_mut, normal_form, persistent_volumes, set_default, uses_host_network,
 };

@@ -1,7 +1,7 @@
 use std::io::Write;
 
 use super::*;
-use crate::read_definitions;
+use crate::{DefinitionFiles, Variables, read_definitions, yaml_text};
 
 fn plan(before: &StoredDefinitions, file: &Value) -> PlannedCalls {
     let mut written = tempfile::NamedTempFile::new().unwrap();
@@ -67,4 +67,25 @@ fn executor_resources_get_a_remark_where_marathon_drops_them() {
     let remarks = |file: &Value| plan(&with_apps(&[]), file).changes.remove(0).remarks;
     assert!(remarks(&app)[0].contains("executorResources"));
     assert_eq!(remarks(&json!({ "id": "/shop", "apps": [app] })), [""; 0]);
+}
+
+#[test]
+fn a_definition_of_the_real_marathon_means_the_same_as_yaml_without_its_defaults() {
+    for line in include_str!("recorded.jsonl").lines() {
+        let pair: Value = serde_json::from_str(line).unwrap();
+        let stored = StoredDefinitions::of(&pair["settings"], &pair["root"], &[], &[]);
+        for (kind, list) in [(DefinitionKind::App, "apps"), (DefinitionKind::Pod, "pods")] {
+            let after = |json: &Value| {
+                let mut after = stored.clone();
+                after.put(kind, json);
+                after.get(kind, json["id"].as_str().unwrap()).cloned()
+            };
+            for whole in pair[list].as_array().unwrap() {
+                let text = yaml_text(&stored.without_defaults(kind, whole));
+                assert!(text.starts_with("id: ") && !text.contains("YOUNGEST_FIRST"), "{text}");
+                let files = DefinitionFiles::of_text("web.yaml", &text, &Variables::default()).unwrap();
+                assert_eq!(after(&files.definitions[0].json), after(whole), "{text}");
+            }
+        }
+    }
 }

@@ -32,7 +32,7 @@ pub(crate) fn check_labels(Definition { kind, id, json }: &Definition) -> Result
                 one_line(name)
             );
             let help = "correct the label's name. A time zone is a part of the schedule, as in \"CRON_TZ=Europe/Berlin @daily\"";
-            return Err(Defect { problem, help });
+            return Err(Defect { field: format!("/labels/{name}"), problem, help });
         }
     }
     if !has_schedule(json) {
@@ -40,11 +40,15 @@ pub(crate) fn check_labels(Definition { kind, id, json }: &Definition) -> Result
     }
     if *kind != DefinitionKind::App {
         let problem = format!("the {} {id} has the label {SCHEDULE_LABEL}", kind.name());
-        return Err(Defect { problem, help: "only an application can run on a schedule" });
+        return Err(Defect {
+            field: format!("/labels/{SCHEDULE_LABEL}"),
+            problem,
+            help: "only an application can run on a schedule",
+        });
     }
     if json["instances"].as_u64() > Some(1) {
         let problem = format!("the schedule {id} has several instances, but a run is one task");
-        return Err(Defect { problem, help: "remove `instances`" });
+        return Err(Defect { field: "/instances".to_owned(), problem, help: "remove `instances`" });
     }
     Ok(())
 }

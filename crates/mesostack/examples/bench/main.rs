@@ -5,6 +5,7 @@
 #![expect(clippy::print_stdout, reason = "the program prints tables")]
 
 mod counts;
+mod definitions;
 mod large;
 mod process;
 mod program;
@@ -23,7 +24,9 @@ fn main() -> Outcome {
     let arguments = std::env::args().skip(1).collect::<Vec<_>>();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         [program::ZONE] => program::serve_zone(),
-        [] => ["counts", "speed", "large", "upgrade", "scaling", "own"].into_iter().try_for_each(run),
+        [] => ["counts", "speed", "large", "upgrade", "scaling", "definitions", "own"]
+            .into_iter()
+            .try_for_each(run),
         ref some => some.iter().copied().try_for_each(run),
     }
 }
@@ -35,8 +38,12 @@ fn run(which: &str) -> Outcome {
         "large" => simulated(large::run()),
         "upgrade" => simulated(upgrade::run()),
         "scaling" => simulated(scaling::run()),
+        "definitions" => definitions::run(),
         "own" => program::run(),
-        other => Err(format!("there is no part {other}: counts, speed, large, upgrade, scaling, own").into()),
+        other => {
+            Err(format!("there is no part {other}: counts, speed, large, upgrade, scaling, definitions, own")
+                .into())
+        }
     }
 }
 

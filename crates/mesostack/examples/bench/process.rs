@@ -47,3 +47,21 @@ fn nanoseconds(path: &str) -> Outcome<Duration> {
     let first = text.split_whitespace().next().ok_or("an empty schedstat")?;
     Ok(Duration::from_nanos(first.parse()?))
 }
+
+/// Returns the median processor time of five runs.
+pub(crate) fn median_time<T>(work: impl Fn() -> T) -> Outcome<Duration> {
+    const REPETITIONS: usize = 5;
+    // The kernel updates a thread's time only at its ticks, and when the thread gives up the processor.
+    let exact_time = || {
+        std::thread::yield_now();
+        thread_time()
+    };
+    let mut times = [Duration::ZERO; REPETITIONS];
+    for time in &mut times {
+        let started = exact_time()?;
+        std::hint::black_box(work());
+        *time = exact_time()?.saturating_sub(started);
+    }
+    times.sort_unstable();
+    Ok(times[REPETITIONS / 2])
+}

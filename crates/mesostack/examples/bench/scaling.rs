@@ -1,6 +1,6 @@
 //! The processor time of one decision about the number of agents.
 
-use std::{collections::BTreeMap, hint::black_box, thread, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
 use jiff::Timestamp;
 use mesos::{
@@ -13,7 +13,7 @@ use mesostack_node::{AGENT_PORT, Load, placement::Details};
 
 use crate::{
     Outcome,
-    process::thread_time,
+    process::median_time,
     rehearsal::{Rehearsal, file},
     table::{head, row},
     times::Times,
@@ -22,7 +22,6 @@ use crate::{
 const APPLICATIONS_FOR_AGENT: usize = 10;
 /// The running instances of each application. Each takes one processor and one port.
 const INSTANCES: u32 = 2;
-const REPETITIONS: usize = 5;
 const NOW: Timestamp = Timestamp::constant(1_800_000_000, 0);
 
 struct Case {
@@ -56,7 +55,7 @@ pub(crate) async fn run() -> Outcome {
             let situation =
                 Situation { desired, observed, load: Some(&load), unneeded_for: &BTreeMap::new(), now: NOW };
             let decision = decide(&situation);
-            let took = median_time(&situation)?;
+            let took = median_time(|| decide(&situation))?;
             let result = match &decision.change {
                 Some(SizeChange::Add(added)) => format!("{} new agents", added.len()),
                 _ => format!("{} unneeded agents", decision.unneeded.len()),
@@ -66,22 +65,6 @@ pub(crate) async fn run() -> Outcome {
         }
     }
     Ok(())
-}
-
-fn median_time(situation: &Situation<'_>) -> Outcome<Duration> {
-    // The kernel updates a thread's time only at its ticks, and when the thread gives up the processor.
-    let exact_time = || {
-        thread::yield_now();
-        thread_time()
-    };
-    let mut times = [Duration::ZERO; REPETITIONS];
-    for time in &mut times {
-        let started = exact_time()?;
-        black_box(decide(situation));
-        *time = exact_time()?.saturating_sub(started);
-    }
-    times.sort_unstable();
-    Ok(times[REPETITIONS / 2])
 }
 
 impl Case {

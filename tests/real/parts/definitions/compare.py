@@ -24,7 +24,7 @@ EDITS_OF_A_FILE = 20
 # Refusals that depend on other definitions. mesostack predicts them without Marathon, so they are recorded.
 CONFLICTS = re.compile("cyclic|the same id|child of group|Persistent volumes can not|Services with persistent|cannot be updated")
 # The refusals with which mesostack protects Marathon, although Marathon accepts the definition.
-OWN_REFUSALS = re.compile("would be removed again|could not list any application")
+OWN_REFUSALS = re.compile("would be removed again|could not list any application|nor a containerPort")
 # Marathon 1.11 refuses a group's definition with this text once an inner group exists.
 INNER_GROUP_EXISTS = "/groups(0)/enforceRole"
 
@@ -110,7 +110,24 @@ class Test:
         if not refusal:
             again, _ = self.run_deploy(file, lambda _: False)
             require("changes" in again and not ids(again, lambda one: one["action"] != "none"), f"the same file again: {again}")
+        for name in set(changed) & set(after.run_specs()):
+            self.print_and_deploy(name)
         return True
+
+    def print_and_deploy(self, name: str) -> None:
+        """Checks that the printed YAML has no changes, both by its plan and when Marathon gets it."""
+        printed, before = self.run("print", name)[0], self.stored()
+        if printed["differences"]:
+            self.counts["print: with a warning"] += 1
+            return
+        with tempfile.NamedTemporaryFile("w", suffix=".yaml") as written:
+            written.write(printed["text"])
+            written.flush()
+            plan, _ = self.run("deploy", written.name, answer=lambda _: False)
+        require("changes" in plan and not ids(plan, lambda one: one["action"] != "none"), f"{printed['text']} gives {plan}")
+        refusal = self.marathon.put(printed["definition"])
+        require(not refusal and not before.changed_in(self.stored()), f"{printed['text']} is a change for Marathon: {refusal}")
+        self.counts["print: no changes"] += 1
 
     def change(self, command: list[str], wanted: Callable[[Json], Json], restarts: bool | None) -> bool:
         """Checks that a command gives the id in `command[1]` the wanted definition. Returns false if it is refused."""
@@ -120,9 +137,8 @@ class Test:
         if "error" in plan:
             self.counts[f"{command[0]}: refused"] += 1
             require(after == before, f"{command} is refused, and has changed a definition")
-            require(
-                re.search("only have one instance|no earlier|acceptedResourceRoles|cycle", plan["error"]), f"{command}: {plan}"
-            )
+            reasons = "only have one instance|no earlier|acceptedResourceRoles|cycle|nor a containerPort"
+            require(re.search(reasons, plan["error"]), f"{command}: {plan}")
             return False
         self.counts[command[0]] += 1
         require("error" not in result, f"{command}: Marathon refuses what the plan accepts: {result}")

@@ -4,7 +4,8 @@
 //!
 //! | value | meaning |
 //! | --- | --- |
-//! | `null` | a field without a default |
+//! | `null` | a field without a default that has a text, or lists or objects of texts |
+//! | `"#number"`, `"#boolean"`, `"#any"` | a field of that type without a default |
 //! | `{}` | a map with keys that the user chooses |
 //! | `[X]` | a list of X |
 //! | `"#name"` | the entry with that name at the top of the file |
@@ -17,14 +18,14 @@ use serde_json::{Map, Value};
 
 use crate::DefinitionKind;
 
-static SCHEMA: LazyLock<Value> =
+pub(super) static SCHEMA: LazyLock<Value> =
     LazyLock::new(|| serde_json::from_str(include_str!("schema.json")).unwrap_or_default());
 
 /// Lists in which neither the order nor a repetition counts.
 const SETS: [&str; 5] =
     ["acceptedResourceRoles", "constraints", "dependencies", "healthChecks", "httpStatusCodesForReady"];
 /// Lists that get a default entry if they are omitted, and not if they are empty.
-const MAY_BE_EMPTY: [&str; 3] = ["portDefinitions", "portMappings", "ports"];
+pub(super) const MAY_BE_EMPTY: [&str; 3] = ["portDefinitions", "portMappings", "ports"];
 
 /// A field of a definition that Marathon accepts and does not store.
 #[derive(Debug, Clone, PartialEq, Eq)]

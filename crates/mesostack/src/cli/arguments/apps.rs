@@ -14,13 +14,15 @@ pub(crate) enum Apps {
     List,
     /// Create or change applications, pods and groups
     ///
-    /// Shows what changes, follows the deployment, and prints the addresses. A file has a definition in Marathon's JSON, or a
-    /// list of definitions. It asks for confirmation only if a group's definition removes applications. Exits with 3 if the
+    /// Shows what changes, follows the deployment, and prints the addresses. A file has one or more of Marathon's definitions,
+    /// in YAML or JSON. It asks for confirmation only if a group's definition removes applications. Exits with 3 if the
     /// applications do not become healthy.
     Deploy {
         /// Files with definitions; - is standard input
         #[arg(required = true, value_name = "FILE")]
         files: Vec<PathBuf>,
+        #[command(flatten)]
+        variables: VariableOptions,
         /// Allow a group's definition to remove applications with persistent volumes
         #[arg(long)]
         destroy_volumes: bool,
@@ -34,9 +36,12 @@ pub(crate) enum Apps {
     Show {
         /// The id, such as web or /shop/web
         id: String,
-        /// Print only the definition, as `deploy` takes it
+        /// Print only the definition, as JSON with all fields
         #[arg(long)]
         definition: bool,
+        /// Print only the definition, as YAML without Marathon's defaults
+        #[arg(long)]
+        yaml: bool,
     },
     /// Print stdout and stderr of the tasks
     ///
@@ -66,6 +71,8 @@ pub(crate) enum Apps {
         /// File with the definition of an application; - is standard input
         #[arg(value_name = "FILE")]
         definition: PathBuf,
+        #[command(flatten)]
+        variables: VariableOptions,
         /// The id of the application, if the file has several
         #[arg(long)]
         id: Option<String>,
@@ -136,6 +143,17 @@ pub(crate) enum Apps {
         #[command(flatten)]
         options: ChangeOptions,
     },
+}
+
+/// Options of the subcommands that read definitions.
+#[derive(Args, Debug)]
+pub(crate) struct VariableOptions {
+    /// The value of `${var.NAME}` in the definitions; can be repeated
+    #[arg(long = "var", value_name = "NAME=VALUE")]
+    pub(crate) assignments: Vec<String>,
+    /// A file with a line `NAME: VALUE` for each variable; later files and --var replace its values
+    #[arg(long = "var-file", value_name = "FILE")]
+    pub(crate) variable_files: Vec<PathBuf>,
 }
 
 /// Options of the subcommands that change something.

@@ -21,7 +21,8 @@ use std::{
 
 use mesos::RunSpec;
 use mesostack_apps::{
-    Activity, Client, GatewayLogin, Job, PlannedCalls, Task, exec_command, read_definitions, refuse_schedule,
+    Activity, Client, DefinitionFiles, FileError, GatewayLogin, Job, PlannedCalls, Task, Variables,
+    exec_command, refuse_schedule,
 };
 use mesostack_cluster::Observed;
 
@@ -56,36 +57,35 @@ pub(super) async fn apps(
     login_file: Option<&Path>,
     command: Option<Apps>,
 ) -> miette::Result<Exit> {
-    let definitions = match &command {
-        Some(Apps::Deploy { files, .. }) => read_definitions(files)?,
-        Some(Apps::Run { definition, .. }) => read_definitions(std::slice::from_ref(definition))?,
-        _ => Vec::new(),
-    };
+    let command = command.unwrap_or(Apps::List);
+    let files = read_files(&command)?;
+    for warning in &files.warnings {
+        run.warn(warning.clone());
+    }
     let mut opened = match login::given(login_file)? {
-        Some(_) if matches!(command, Some(Apps::Exec { .. })) && run.lacks_default_file() => {
+        Some(_) if matches!(command, Apps::Exec { .. }) && run.lacks_default_file() => {
             return Err(needs_operator().into());
         }
-        Some(login) if !matches!(command, Some(Apps::Exec { .. })) => {
-            run.within(TIMEOUT, log_in(&login)).await?
-        }
+        Some(login) if !matches!(command, Apps::Exec { .. }) => run.within(TIMEOUT, log_in(&login)).await?,
         _ => run.within(TIMEOUT, open(run)).await?,
     };
     let client = &opened.client;
     let find = async |id: &str| run.within(TIMEOUT, client.find(id)).await;
-    let command = command.unwrap_or(Apps::List);
     let options = match command {
         Apps::List => return list::list(run, &opened).await,
-        Apps::Show { id, definition: true } => {
+        Apps::Show { id, yaml: true, .. } => return show::show_yaml(run, client, &find(&id).await?).await,
+        Apps::Show { id, definition: true, .. } => {
             return show::show_definition(run, client, &find(&id).await?).await;
         }
-        Apps::Show { id, definition: false } => return show::show(run, &opened, &find(&id).await?).await,
+        Apps::Show { id, .. } => return show::show(run, &opened, &find(&id).await?).await,
         Apps::Logs(arguments) => {
             let of = find(&arguments.id).await?;
             return logs::logs(run, &mut opened.client, &of, &arguments).await;
         }
         Apps::Run { id, command, .. } => {
-            let job = Job::new(&definitions, id.as_deref(), &command, job::time_limit(run))?;
-            return job::run_job(run, &mut opened.client, job).await;
+            let job = Job::new(&files.definitions, id.as_deref(), &command, job::time_limit(run))?;
+            let ended = job::run_job(run, &mut opened.client, job).await;
+            return ended.map_err(|error| files.with_line_of_job(error, id.as_deref()));
         }
         Apps::Start { id } => {
             let of = find(&id).await?;
@@ -118,9 +118,10 @@ pub(super) async fn apps(
             Apps::Rollback { id, to, .. } => {
                 client.plan_rollback(&client.find(id).await?, to.as_deref()).await
             }
-            _ => client.plan_deployment(definitions.clone(), *has_ingress).await,
+            _ => client.plan_deployment(files.definitions.clone(), *has_ingress).await,
         }?;
-        client.check(&planned, options.force).await.map(|()| planned)
+        client.check(&planned, options.force).await.map_err(|error| files.with_line(error))?;
+        Ok(planned)
     };
     let destroy_volumes = matches!(
         command,
@@ -128,6 +129,15 @@ pub(super) async fn apps(
     );
     let rolls_back = matches!(command, Apps::Deploy { rollback_on_failure: true, .. });
     change::carry_out(run, &mut opened, plan, options, Allowed { destroy_volumes, rolls_back }).await
+}
+
+fn read_files(command: &Apps) -> Result<DefinitionFiles, FileError> {
+    let (paths, options) = match command {
+        Apps::Deploy { files, variables, .. } => (&files[..], variables),
+        Apps::Run { definition, variables, .. } => (std::slice::from_ref(definition), variables),
+        _ => return Ok(DefinitionFiles::default()),
+    };
+    DefinitionFiles::read(paths, &Variables::read(&options.variable_files, &options.assignments)?)
 }
 
 async fn open(run: &Run) -> miette::Result<Opened> {

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use mesos::RunSpec;
-use mesostack_apps::{Client, Task, Version};
+use mesostack_apps::{Client, Task, Version, yaml_text};
 use mesostack_messages::first_few;
 use serde_json::json;
 
@@ -16,6 +16,15 @@ const MAX_EARLIER: usize = 5;
 pub(super) async fn show_definition(run: &Run, client: &Client, of: &RunSpec) -> miette::Result<Exit> {
     let definition = run.within(TIMEOUT, client.definition(of)).await?;
     run.print_answer(&definition, || format!("{definition:#}"))?;
+    Ok(Exit::Done)
+}
+
+pub(super) async fn show_yaml(run: &Run, client: &Client, of: &RunSpec) -> miette::Result<Exit> {
+    let (definition, differences) = run.within(TIMEOUT, client.short_definition(of)).await?;
+    run.print_answer(&definition, || yaml_text(&definition))?;
+    for difference in differences {
+        run.warn(format!("if this definition is deployed by itself, Marathon changes {difference}"));
+    }
     Ok(Exit::Done)
 }
 

@@ -1,0 +1,102 @@
+//! The values of `--var` and `--var-file`.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::PathBuf,
+};
+
+use mesostack_config::most_similar;
+use mesostack_messages::first_few;
+use secrecy::{ExposeSecret as _, SecretString};
+
+use super::{Content, FileError, Mistake, Source, tree::Field};
+
+const FILE_HELP: &str =
+    "a file of variables is YAML or JSON, with a line such as `version: 1.10` for each variable";
+const NAME_HELP: &str = "the name of a variable has ASCII letters, digits, `_` and `-`";
+
+/// The variables of a command. Each value is the text that was typed.
+#[derive(Debug, Default)]
+pub struct Variables {
+    values: BTreeMap<String, SecretString>,
+    of_command_line: BTreeSet<String>,
+}
+
+impl Variables {
+    /// Reads the files, and then the assignments `NAME=VALUE`. A later value replaces an earlier one.
+    ///
+    /// # Errors
+    /// A file cannot be read, or a variable lacks a valid name or a single value. No error shows a value.
+    pub fn read(files: &[PathBuf], assignments: &[String]) -> Result<Self, FileError> {
+        let mut variables = Self::default();
+        for path in files {
+            let source = Source::read(path, FILE_HELP).map_err(FileError::without_excerpt)?;
+            variables
+                .add_file(&source)
+                .map_err(|mistake| FileError::in_file(&source, mistake).without_excerpt())?;
+        }
+        for assignment in assignments {
+            let Some((name, value)) = assignment.split_once('=').filter(|(name, _)| is_name(name)) else {
+                let help = format!("write --var version=1.10, or --var-file for a file; {NAME_HELP}");
+                return Err(FileError::new("a value of --var is not NAME=VALUE".to_owned(), &help));
+            };
+            variables.values.insert(name.to_owned(), value.into());
+            variables.of_command_line.insert(name.to_owned());
+        }
+        Ok(variables)
+    }
+
+    fn add_file(&mut self, source: &Source) -> Result<(), Mistake> {
+        for document in &source.documents {
+            let Content::Object(fields) = &*document.content else {
+                return Err(Mistake::new(document.span.clone(), "this is not `NAME: VALUE`", FILE_HELP));
+            };
+            for Field { name, name_span, value } in fields {
+                let wrong = |problem: String, help| Err(Mistake::new(name_span.clone(), problem, help));
+                match &*value.content {
+                    _ if !is_name(name) => {
+                        return wrong("this is no name of a variable".to_owned(), NAME_HELP);
+                    }
+                    _ if value.is_null() => {
+                        return wrong(format!("`{name}` has no value"), "write \"\" for an empty text");
+                    }
+                    Content::Scalar(text, _) => self.values.insert(name.clone(), text.as_str().into()),
+                    _ => {
+                        return wrong(
+                            format!("`{name}` is a list or an object"),
+                            "give each text or number its own variable",
+                        );
+                    }
+                };
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.values.is_empty()
+    }
+
+    pub(super) fn get(&self, name: &str) -> Option<&str> {
+        self.values.get(name).map(SecretString::expose_secret)
+    }
+
+    pub(super) fn most_similar(&self, name: &str) -> Option<&str> {
+        most_similar(name, &Vec::from_iter(self.values.keys().map(String::as_str)))
+    }
+
+    /// Refuses an unused `--var`. Returns a warning for the unused variables of files, which can serve other definitions too.
+    pub(super) fn check_unused(&self, used: &BTreeSet<String>) -> Result<Option<String>, FileError> {
+        if let Some(name) = self.of_command_line.difference(used).next() {
+            let help = format!("write ${{var.{name}}} in a definition, or leave out that --var");
+            return Err(FileError::new(format!("no definition uses the variable `{name}`"), &help));
+        }
+        let unused = Vec::from_iter(self.values.keys().filter(|name| !used.contains(*name)).cloned());
+        Ok((!unused.is_empty())
+            .then(|| format!("no definition uses these variables of --var-file: {}", first_few(&unused, 20))))
+    }
+}
+
+fn is_name(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(&byte))
+}
