@@ -159,7 +159,15 @@ fn encode(config: &Value) -> Result<Packed, TooLong> {
     }
     let mut packer = GzEncoder::new(Vec::new(), Compression::best());
     // Writing to memory cannot fail.
-    let packed = packer.write_all(&text).and_then(|()| packer.finish()).unwrap_or_default();
+    let mut packed = packer.write_all(&text).and_then(|()| packer.finish()).unwrap_or_default();
+    // Zopfli saves a few percent more, and takes about a hundred times as long.
+    if (LIMIT + 1..LIMIT + LIMIT / 10).contains(&packed.len()) {
+        let mut smaller = Vec::new();
+        if zopfli::compress(zopfli::Options::default(), zopfli::Format::Gzip, &text[..], &mut smaller).is_ok()
+        {
+            packed = smaller;
+        }
+    }
     if packed.len() <= LIMIT { Ok(Zeroizing::new(packed)) } else { Err(TooLong { size: packed.len() }) }
 }
 

@@ -283,7 +283,7 @@ async fn a_build_without_ssh_has_the_room_of_the_guide_for_the_users_files() {
     let text = "cloud.zone = 'z'\naccess.allow = ['192.0.2.1']\n[tasks]";
     let mut recipe =
         Recipe::of_spec(&Spec::parse(text, "mesostack.toml", Path::new("/")).unwrap().0, None).await.unwrap();
-    let incompressible = (0_u8..=u8::MAX).flat_map(|at| Sha256::digest([at])).take(3000);
+    let incompressible = (0_u8..=u8::MAX).flat_map(|at| Sha256::digest([at])).take(4000);
     recipe.files.push(File { path: "/own".into(), mode: 0o644, contents: incompressible.collect() });
     crate::build::check_user_data("mesos", &recipe).unwrap();
 }
