@@ -24,8 +24,8 @@ updates_without_sources() {
     check "doctor needs no source" ends_with 0 "the image $first keeps them" mesostack doctor
     # This package takes the place of the month's updates.
     add_to_image 'install = ["hello"]'
-    copy_to_cron
-    check "the monthly entry sends no mail, and the application keeps answering" fails_no_request "the monthly entry" prints "" cron_entry upgrade
+    ssh-keygen -y -f key >key.pub && copy_to_cron
+    check "the monthly entry upgrades, and the application keeps answering" fails_no_request "the monthly entry" ends_with 0 "4 nodes upgraded" cron_entry upgrade
     check "the masters have the new image" in_machine master-3 hello
     check "all nodes have that image" mesostack upgrade --dry-run
     check "that image has the same files" prints "$kept" kept_on master-1
@@ -60,7 +60,8 @@ part_kept_packages() {
     need "the first build" measured "the first build" image build
     need "apply" mesostack apply --yes
     note "the kept files: $(in_machine master-1 du -sm /usr/share/mesostack/packages)"
-    check "the image lacks the registry's login" prints "" in_machine agent-1 grep -rlF "$(jq -r '.auths[].auth' docker.json)" /etc /root /home /var /usr/share/mesostack -D skip -s --exclude-dir=vfs
+    # The brackets keep the pattern from finding itself in the journal's entry of this command.
+    check "the image lacks the registry's login" prints "" in_machine agent-1 grep -rl "$(jq -r '.auths[].auth | "[\(.[:1])]\(.[1:])"' docker.json)" /etc /root /home /var /usr/share/mesostack -D skip -s --exclude-dir=vfs
     log_in
     public=$(mesostack output --json | jq -r .public_ip)
     # shellcheck disable=SC2016 # the task expands it

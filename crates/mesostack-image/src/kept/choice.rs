@@ -55,7 +55,7 @@ impl Wanted {
 
     pub(super) fn present_folder(&self) -> Option<KeptCopy> {
         let Self::Folder(folder) = self else { return None };
-        Some(KeptCopy::new(&folder.checksums(), &self.folder_name()?))
+        Some(KeptCopy::new(&folder.checksums_of_packages(), &self.folder_name()?))
     }
 
     /// Chooses the image for a build. Files on this computer need no image.

@@ -94,6 +94,13 @@ impl Folder {
     pub(crate) fn checksums(&self) -> String {
         self.files.iter().map(|(name, sum)| format!("{sum}  {name}\n")).collect()
     }
+
+    /// Returns that list without sources.txt, which an export adds to the files of a folder that lacked it.
+    pub(super) fn checksums_of_packages(&self) -> String {
+        let mut packages = self.clone();
+        packages.files.remove(SOURCES);
+        packages.checksums()
+    }
 }
 
 fn is_part(name: &str) -> bool {

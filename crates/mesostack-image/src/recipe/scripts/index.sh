@@ -28,4 +28,7 @@ for _ in 1 2 3; do
     turn_off_failed_sources "$said"
     refresh_lists 2 && exit
 done
+if grep -qE '^E: .*( a Release file| is expired)' "$workshop/last-attempt.log"; then
+    INSTEAD='A distribution removes a release after the end of its support: then set image.base to a newer release'
+fi
 fail "the build machine gets no package lists: $reason"

@@ -4,6 +4,7 @@ lacks_only_unneeded_lists() {
     # After an error about one source, apt names the failed downloads of other sources only in its lines with `Err:`.
     awk '/^(Get|Hit):[0-9]+ .*Release/ { has_answer = 1 }
         /^Err:.*-security[ \/]/ { is_needed = 1 }
+        /^Err:.*-updates[ \/]/ { getline cause; if (cause !~ / 404 /) is_needed = 1 }
         !/^E: / || /^E: Some index files/ { next }
         !/^E: (The repository|Repository|Failed to fetch|Release file for) / || /-security[ \/]/ { is_needed = 1 }
         /-updates[ \/]/ && !/ a Release file| 404 / { is_needed = 1 }

@@ -55,6 +55,7 @@ fn only_the_loss_of_the_distribution_or_its_security_updates_fails_a_build_and_t
         let sources = SOURCES.replace("ADDRESS", &server.address().to_string());
         let built = sandbox::run(&sources, &steps);
         assert_eq!(built.is_ok(), works, "{suites:?}: {built:?}");
+        assert!(works || format!("{built:?}").contains("the end of its support"), "{built:?}");
         let metrics = format!(
             "{sources}echo 'Acquire::Retries 0;' >apt.conf; set +e -- --refresh; waiting_updates() {{ :; }}\n{UNNEEDED_SOURCES}{}",
             include_str!("../scripts/update-metrics.sh")
@@ -83,5 +84,23 @@ fn a_build_warns_from_half_a_year_before_the_end_of_free_security_updates() {
         let script = script(&[], &["exec 2>&1", SUPPORT, include_str!("../scripts/release.sh")]);
         let said = sandbox::run(&setting, &[Step { name: "release", kind: "release", script }]).unwrap();
         assert!(said.contains(warning) && said.is_empty() == warning.is_empty(), "{days}: {said}");
+    }
+}
+
+#[test]
+fn updates_that_are_away_for_a_moment_are_needed_beside_a_vanished_source() {
+    for (status, is_unneeded) in [("503  Away", false), ("404  Not Found", true)] {
+        let said = format!(
+            "Hit:1 http://a one InRelease\nErr:2 http://a one-updates InRelease\n  {status}\n\
+             E: The repository 'http://a one-backports Release' does not have a Release file."
+        );
+        let script = format!(
+            "apt-cache() {{ echo 'base-files | 1 | http://a one/main amd64 Packages'; }}\n\
+             {UNNEEDED_SOURCES}lacks_only_unneeded_lists \"$0\""
+        );
+        assert_eq!(
+            Command::new("bash").args(["-c", &script, &said]).status().unwrap().success(),
+            is_unneeded
+        );
     }
 }

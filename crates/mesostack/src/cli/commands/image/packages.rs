@@ -2,7 +2,7 @@
 
 use std::{path::Path, sync::Arc, time::Duration};
 
-use mesostack_config::{Document, lengthened};
+use mesostack_config::{BuildAccess, Document, lengthened};
 use mesostack_image::{
     Builder, Error,
     build::{Exported, Options, Ssh},
@@ -42,6 +42,9 @@ pub(super) async fn packages(run: &Run, arguments: &ImagePackages) -> miette::Re
             Box::pin(async { download(&document.spec, platform, target).await.context(FAILURE) });
         run.within(DOWNLOAD_TIMEOUT, downloading).await?
     };
+    if document.spec.image.access == BuildAccess::None {
+        run.warn("a build copies a folder over SSH, so a build from this folder needs another `image.access` than \"none\"");
+    }
     let left = exported.as_ref().and_then(|one| one.leftovers.as_ref());
     if let Some(left) = left {
         run.warn(format!("a temporary resource could not be removed: {left}"));

@@ -30,7 +30,7 @@ pub(crate) use size::size;
 pub(crate) enum OutputMode {
     /// No progress: `--quiet`.
     Quiet,
-    /// No progress, but warnings: `backup --quiet`. They say what the file lacks or who cannot decrypt it, so cron has to mail them.
+    /// No progress, but warnings: `--quiet` where cron and CI have to pass them on, such as a deleted last copy or an unsaved volume.
     Warnings,
     /// A tree on the terminal, drawn again at each change.
     Live,
