@@ -15,6 +15,12 @@ use crate::{
     test_cluster::{Request, TestCluster, file, stock_settings},
 };
 
+/// Opens a zone whose machines get their hosts at once, and then take a minute to start.
+async fn zone_with_slow_starts() -> TestCluster {
+    let latencies = Latencies { start: Duration::from_secs(60).into(), ..Latencies::default() };
+    TestCluster::with_simulator(stock_settings(), latencies, Capacity::default()).await
+}
+
 /// A configuration file with short deadlines.
 fn file_with_short_deadlines(masters: u16, agents: u16) -> String {
     file(masters, agents) + "[deadlines]\nrecord = \"20s\"\nmachine = \"30s\"\nnetwork = \"60s\"\n"
@@ -148,9 +154,7 @@ async fn the_work_of_a_hanging_job_is_found_done() {
 
 #[tokio::test(start_paused = true)]
 async fn a_stopped_run_reports_running_steps_and_unfinished_jobs() {
-    let cluster = TestCluster::new().await;
-    let slow = JobFault::Slow(Duration::from_secs(60).into());
-    cluster.zone.set_faults(&Faults::seeded(1).job("startVirtualMachine", When::Always, slow));
+    let cluster = zone_with_slow_starts().await;
     let client = cluster.client();
     let (plan, desired, observed) = cluster.plan(&client, &file(3, 2)).await;
     let recorded = Arc::new(RecordedEvents::default());
@@ -174,7 +178,6 @@ async fn a_stopped_run_reports_running_steps_and_unfinished_jobs() {
     left.sort();
     assert_eq!(left, running);
     assert!(unfinished.to_string().contains("startVirtualMachine, job "), "{unfinished}");
-    cluster.zone.set_faults(&Faults::default());
     cluster.apply(&file(3, 2)).await;
     cluster.assert_complete(&file(3, 2)).await;
 }
@@ -200,9 +203,7 @@ async fn a_stopped_run_makes_no_further_attempt() {
 
 #[tokio::test(start_paused = true)]
 async fn a_run_past_its_deadline_is_finished_by_the_next() {
-    let cluster = TestCluster::new().await;
-    let slow = JobFault::Slow(Duration::from_secs(60).into());
-    cluster.zone.set_faults(&Faults::seeded(1).job("startVirtualMachine", When::Always, slow));
+    let cluster = zone_with_slow_starts().await;
     let client = cluster.client();
     let (plan, desired, observed) = cluster.plan(&client, &file(1, 1)).await;
     let recorded = Arc::new(RecordedEvents::default());
@@ -215,7 +216,6 @@ async fn a_run_past_its_deadline_is_finished_by_the_next() {
     assert_eq!(unfinished.detached.len(), 2, "{unfinished}");
     let late = |event: &Event| matches!(event, Event::Stopping { why: StopReason::DeadlinePassed, .. });
     assert!(recorded.0.lock().expect("over").iter().any(late));
-    cluster.zone.set_faults(&Faults::default());
     cluster.apply(&file(1, 1)).await;
     cluster.assert_complete(&file(1, 1)).await;
 }

@@ -22,6 +22,8 @@ use crate::{
     state::{MachineState, NetworkState},
 };
 
+/// The pause before the first list of the network. A router takes longer than that to start.
+const FIRST_POLL_AFTER: Duration = Duration::from_secs(1);
 /// The shortest pause before a list of the network. It grows to a second for each minute that the router has taken.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The time in which the first start has to reach the router. A job that fails or hangs before holds up the others this long.
@@ -85,7 +87,7 @@ impl RunContext<'_> {
             Ok(Check::Again { pause, waits_for: "the network's router to start".to_owned(), deadline })
         };
         let wait = self.wait(work, None);
-        wait.pause(POLL_INTERVAL).await?;
+        wait.pause(FIRST_POLL_AFTER).await?;
         wait.until(check).await
     }
 }

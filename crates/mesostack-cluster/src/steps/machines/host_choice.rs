@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::RunContext;
 use crate::state::MachineState;
 
-/// The shortest pause before a list of the machine. It grows to a quarter of the time waited.
+/// The shortest pause between two lists of the machine. It grows to a quarter of the time waited.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The longest wait after the router's start. A job that hangs holds up other machines this long.
 const HOST_CHOSEN_WITHIN: Duration = Duration::from_secs(60);
@@ -29,11 +29,12 @@ impl RunContext<'_> {
         let began = Instant::now();
         let polls = async {
             loop {
-                sleep(POLL_INTERVAL.max(began.elapsed() / 4)).await;
-                let Ok(id) = self.machine_id(host_name) else { continue };
-                if self.engine.poll_machine(&id).await.as_ref().is_some_and(has_host) {
+                if let Ok(id) = self.machine_id(host_name)
+                    && self.engine.poll_machine(&id).await.as_ref().is_some_and(has_host)
+                {
                     break;
                 }
+                sleep(POLL_INTERVAL.max(began.elapsed() / 4)).await;
             }
         };
         if timeout(lengthened(HOST_CHOSEN_WITHIN), polls).await.is_err() {
