@@ -30,8 +30,8 @@ static OTHER_FORMS: LazyLock<[(Regex, &str); 7]> = LazyLock::new(|| {
     [
         (r"^\+", ""),
         ("µ", "u"),
-        // 1,5h
-        (r"(\d),(\d)", "${1}.${2}"),
+        // 1,5h, but not 3,600s, where the comma can separate thousands
+        (r"(\d),((?:\d{1,2}|\d{4,})(?:\D|$))", "${1}.${2}"),
         // 1 hour, 30 minutes
         (r"([a-z]),\s", "${1}"),
         // 3 600 s

@@ -83,6 +83,11 @@ impl FileError {
         let line = &source.text[line];
         if line.contains(TYPOGRAPHIC_QUOTES) {
             mistake.help = "replace the typographic quotes by plain ones".to_owned();
+        } else if line.starts_with("```") {
+            mistake.help = "remove the lines with ```, which belong to Markdown".to_owned();
+        } else if source.text.contains(":\u{a0}") {
+            mistake.help =
+                "the file has a no-break space after a `:`; replace it by a plain space".to_owned();
         } else if PLACEHOLDER.find_iter(line).any(|found| found.range().contains(&at)) {
             mistake.help =
                 "between braces or brackets, write the placeholder in quotes; it can still give a number"

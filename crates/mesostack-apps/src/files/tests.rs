@@ -90,7 +90,9 @@ fn a_file_of_variables_keeps_its_texts_and_shows_none_in_an_error() {
 
 #[test]
 fn each_mistake_has_its_line_and_its_cause() {
-    let cases: [(&str, &[&str], &str); 25] = [
+    let cases: [(&str, &[&str], &str); 27] = [
+        ("\n```yaml\nid: a", &[], "Markdown"),
+        ("id:\u{a0}a\nmem: 1", &[], "no-break"),
         ("apps: []\nid: /${var.stage}", &["stage="], "no variable is empty"),
         ("healthChecks:\n- path:/health\nid: a", &[], "a space after"),
         ("id: a\ncmd: ${var.version} $HOME", &["verison=1"], "The command has `verison`"),

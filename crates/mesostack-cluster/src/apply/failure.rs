@@ -36,7 +36,7 @@ impl Failure {
             StepError::NoHostForMaster { .. } => Some(
                 "`anti_affinity = \"non-strict\"` in [cluster] lets masters share a host, but those masters fail together \
                  if the host fails. Add that setting, choose a smaller `master_offering`, or ask the cloud's administrator for \
-                 room on more hosts"
+                 room on more hosts. The cloud gives the same answer if the network's router has failed"
                     .to_owned(),
             ),
             _ => None,

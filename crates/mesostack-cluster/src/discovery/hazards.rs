@@ -29,7 +29,13 @@ impl Observed {
         for (key, offering) in offerings {
             self.add_hazards(&key, Hazard::of_offering(offering, site));
         }
-        self.add_hazards("image.name", image.map(Hazard::of_template).unwrap_or_default());
+        if let Some(image) = image {
+            let is_used = self.machines.iter().any(|machine| machine.template.id == image.id);
+            self.add_hazards(
+                "image.name",
+                if is_used { Hazard::of_used_template(image) } else { Hazard::of_template(image) },
+            );
+        }
         Ok(())
     }
 

@@ -32,7 +32,8 @@ pub fn refusal_advice(error: &Error) -> Option<String> {
         _ if error.is_without_host() => {
             "the zone has no host or no storage with enough room: lower the number of agents, choose a smaller offering, remove \
              other machines, or ask the cloud's administrator for room. Only hosts count that have the tags, the GPU, the \
-             architecture and the boot type of the offering and the template"
+             architecture and the boot type of the offering and the template. The cloud gives the same answer if the \
+             network's router has failed"
         }
         _ if error.is_forbidden() => {
             "the cloud forbids the call: `mesostack doctor` checks the account's role. An administrator may also have disabled \

@@ -25,6 +25,9 @@ pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<
     );
     let Some(network) = observed.present_network() else {
         obstacles.extend(observed.networks_of_same_name.first().map(|id| taken_name(desired, observed, id)));
+        if let Some(proxy) = desired.spec.unreachable_proxy() {
+            obstacles.push(Obstacle::new(proxy.path, proxy.message).with_help(proxy.help));
+        }
         return;
     };
     if !network.reference.matches(&wanted.name) {

@@ -132,9 +132,14 @@ impl Hazard {
         // Only the owner sees a template's status.
         let is_built =
             |image: &Template| image.status.is_some() && image.source_template_id.as_ref() == Some(&base.id);
-        let mut found = Self::of_template(base);
+        if templates.iter().any(is_built) { Self::of_used_template(base) } else { Self::of_template(base) }
+    }
+
+    /// Lists the hazards of a template whose machines have read their user-data before.
+    pub(crate) fn of_used_template(template: &Template) -> Vec<Self> {
+        let mut found = Self::of_template(template);
         for hazard in &mut found {
-            if hazard.property == Property::AppendsUserData && templates.iter().any(is_built) {
+            if hazard.property == Property::AppendsUserData {
                 hazard.severity = Severity::Remark;
             }
         }

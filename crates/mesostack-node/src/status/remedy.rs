@@ -27,7 +27,7 @@ pub enum Remedy<'a> {
 
     #[error(
         "remove each machine's lease in CloudStack before it ends (`updateVirtualMachine` with `leaseduration=-1`), and name offerings \
-         without a lease in the file"
+         without a lease in the file. If the image has settings that begin with `lease`, remove those too"
     )]
     RemoveLeases,
 

@@ -139,7 +139,6 @@ async fn local_storage_is_refused_in_a_zone_without_it() {
 #[tokio::test(start_paused = true)]
 async fn linked_user_data_prevents_new_machines_unless_ours_replaces_it() {
     let cluster = zone(&[]).await;
-    cluster.apply(file(1, 1)).await;
     let client = cluster.client();
     let image = cluster.plan(&client, file(1, 1)).await.2.catalogue.template.expect("an image").id;
     let data = [("name", "theirs"), ("userdata", "I2Nsb3VkLWNvbmZpZwo=")];
@@ -153,10 +152,25 @@ async fn linked_user_data_prevents_new_machines_unless_ours_replaces_it() {
     for policy in ["DENYOVERRIDE", "APPEND"] {
         link(policy).await;
         assert_refused(&plan_of(&cluster, file(1, 2)).await, "image.name", policy);
-        assert_eq!(plan_of(&cluster, file(1, 1)).await.obstacles, []);
     }
     link("ALLOWOVERRIDE").await;
-    cluster.apply(file(1, 2)).await;
+    cluster.apply(file(1, 1)).await;
+    link("DENYOVERRIDE").await;
+    assert_refused(&plan_of(&cluster, file(1, 2)).await, "image.name", "DENYOVERRIDE");
+    assert_eq!(plan_of(&cluster, file(1, 1)).await.obstacles, []);
+    // An appended script works, and a cluster of an earlier release can have one.
+    link("APPEND").await;
+    let plan = plan_of(&cluster, file(1, 2)).await;
+    assert!(plan.obstacles.is_empty() && plan.remarks.concat().contains("APPEND"), "{plan}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_proxy_in_the_range_is_refused_only_for_a_new_network() {
+    let cluster = TestCluster::new().await;
+    let with_proxy = || file(1, 1) + "[network]\nproxy = 'http://172.16.0.9:3128'\n";
+    assert_refused(&plan_of(&cluster, with_proxy()).await, "network.proxy", "network.range");
+    cluster.apply(file(1, 1)).await;
+    assert_eq!(plan_of(&cluster, with_proxy()).await.obstacles, []);
 }
 
 #[tokio::test(start_paused = true)]

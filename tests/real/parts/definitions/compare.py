@@ -174,7 +174,11 @@ class Test:
         names = sorted(listed if is_pod else listed["versions"], reverse=True)
         versions = [sorted_sets(without_state(self.marathon.get(f"{base}/{version}"))) for version in names]
         self.change(["rollback", name], lambda _: next(one for one in versions if one != versions[0]), None)
+        # A move only adds to running instances, so it lacks the check for a pod whose first instance stops all launches.
+        scaling, _ = self.run("scale", name, "1", answer=lambda _: False)
         for command in random.sample(["scale", "move"], 2):
+            if command == "move" and OWN_REFUSALS.search(scaling.get("error", "")):
+                continue
             if self.change([command, name, "1"], with_instances(1), False):
                 self.change([command, name, "0"], with_instances(0), False)
         self.change(["restart", name], lambda one: one, True)

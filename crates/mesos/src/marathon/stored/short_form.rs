@@ -20,9 +20,10 @@ const UNSHORTENED: [&str; 9] = [
     "upgradeStrategy",
 ];
 /// The objects and the names of the fields whose defaults are objects, or depend on other fields.
-const COMPLETED: [(&str, &str); 10] = [
+const COMPLETED: [(&str, &str); 11] = [
     ("", "executorResources"),
     ("", "networks"),
+    ("", "residency"),
     ("", "scaling"),
     ("", "scheduling"),
     ("", "unreachableStrategy"),

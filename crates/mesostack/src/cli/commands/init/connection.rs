@@ -84,7 +84,11 @@ pub(super) async fn ask(
         let cause =
             match interview.run.until_interrupted(timeout(lengthened(TIMEOUT), client.list(&zones))).await? {
                 Ok(Err(error)) if error.is_unauthorized() && asks_for_keys => {
-                    keys = ask_keys(interview, "The cloud does not accept these keys.\n").await?;
+                    let problem = format!(
+                        "The cloud does not accept these keys.\nNext: {}\n",
+                        mesostack_cluster::KEYS_ADVICE
+                    );
+                    keys = ask_keys(interview, &problem).await?;
                     continue;
                 }
                 Ok(Err(error)) => explain(&error, &url).map(|why| format!("{}; {}", why.message, why.help)),
