@@ -46,7 +46,7 @@ pub struct FileError {
     excerpt: Option<Box<Excerpt>>,
 }
 
-/// One line of a file.
+/// The line of a file that an error shows.
 #[derive(Debug)]
 struct Excerpt {
     file: String,

@@ -1,4 +1,4 @@
-//! One script of the recipe.
+//! A step of the recipe, with its script.
 
 use super::additions;
 
