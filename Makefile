@@ -3,9 +3,9 @@
 # make test       everything that CI runs
 # make test-long  the same with all kill points, more steps on machines, and the slow tests of devcloud
 # make test-real PACKAGES=DIR
-#                 applications and day-two commands with real Mesos and Marathon: docs/reference/real-programs.md
+#                 applications and day-two commands with real Mesos and Marathon: docs/contributing/real-programs.md
 # make test-cloud a cluster's life on the CloudStack whose keys are in the environment, with real nodes if PARTS=nodes:
-#                 docs/reference/real-cloudstack.md
+#                 docs/contributing/real-cloudstack.md
 # make check      formatting, lints and unit tests: quick, for every change
 # make one IN=config NAME=ports
 #                 the unit tests of one crate whose names contain NAME: for every edit

@@ -122,6 +122,7 @@ part "formatting" cargo fmt --all --check
 part "scripts" scripts/lint-scripts.sh
 part "the goals of faults" python3 -B -m unittest discover --quiet --start-directory tests/faults
 part "the verdict of aging" python3 -B -m unittest discover --quiet --start-directory tests/real/parts/aging --top-level-directory tests/real/parts
+part "the links and marks of pages" python3 -B -m unittest discover --quiet --start-directory tests/manual
 part "clippy" cargo clippy --locked --workspace --all-targets -- -D warnings
 if part "build" build; then
     [ "$mode" != long ] || part "the last release compiles" last_release

@@ -40,7 +40,7 @@ remove_loopback_namespace() {
 # Ends nextest, which ends its tests.
 stop_jobs() {
     local job
-    for job in $(jobs -p); do pkill -TERM -P "$job"; done
+    for job in $(jobs -p); do ps -o pid= --ppid "$job" | xargs -r kill; done
     wait
 }
 

@@ -39,7 +39,7 @@ select_tests() {
         'binary(=sshd) or test(/^(tests::reaching|recipe::tests::sshd)::/) or (binary(=command_line) and test(/^(nodes|public_keys)::/))' test -x /usr/sbin/sshd
     need haproxy "no HAProxy; $setup" 'binary(=gateway)' test -x /usr/sbin/haproxy
     need zookeeper "no Java or no ZooKeeper; $setup" 'binary(=zookeeper) or binary(=rehearsal)' has_zookeeper
-    need python "no Python; $setup" 'test(/ingress/) or test(/^volume_files::tests::as_root::/) or test(/^job_output::/) or test(/^three_masters_survive/) or binary(=end_to_end)' has python3
+    need python "no Python; $setup" 'test(/ingress/) or test(/^volume_files::tests::as_root::/) or test(/^job_output::/) or test(/^pages::/) or test(/^three_masters_survive/) or binary(=end_to_end)' has python3
     need age "no age; $setup" 'test(/^backup_inputs::/)' has age ssh-keygen
     need gpg "no gpg; $setup" 'test(/^recipe::tests::(clusterd::|kept_packages::|only_a_single_valid_key)/) or test(/^package_source::/)' has gpg
     need sandbox "image scripts need root on Debian or Ubuntu" 'test(/^recipe::tests::(clusterd|kept_packages|old_bases|seal|sshd|tasks|updates_and_proxy)::/)' has_sandbox

@@ -1,7 +1,7 @@
 """Runs the conformance suite, a cluster's life and its snapshots on a CloudStack: in_new_accounts.py [PART…]
 
 Each part gets an account of its own, which is deleted afterwards with everything in it.
-docs/reference/real-cloudstack.md describes the parts and the variables.
+docs/contributing/real-cloudstack.md describes the parts and the variables.
 """
 
 import os

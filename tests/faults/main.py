@@ -1,7 +1,7 @@
 """Applies seeded faults to the cluster of mesostack.toml in the current folder, while clients send requests and write rows.
 
 The cluster has to be in a devcloud zone of this host, with 3 masters, 3 agents, [ingress] and protection. The exit status is 1
-if a goal is missed. docs/reference/real-programs.md describes the faults and the goals.
+if a goal is missed. docs/contributing/real-programs.md describes the faults and the goals.
 """
 
 import argparse

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs applications and the day-two commands on a cluster with real Mesos and Marathon: run.sh PACKAGES [PART…]
-# docs/reference/real-programs.md describes the packages, the parts and the variables.
+# docs/contributing/real-programs.md describes the packages, the parts and the variables.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 
@@ -28,7 +28,7 @@ declare -A aliases=([data]=data_disks [remarks]='service_ports unusual_applicati
 parts=()
 for given in "$@"; do
     for part in ${aliases[$given]:-$given}; do
-        declare -F "part_$part" >/dev/null || { echo "there is no part $part: see docs/reference/real-programs.md" >&2 && exit 64; }
+        declare -F "part_$part" >/dev/null || { echo "there is no part $part: see docs/contributing/real-programs.md" >&2 && exit 64; }
         parts+=("$part")
     done
 done

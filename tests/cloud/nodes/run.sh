@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs a part with real nodes in the account whose keys are in the environment, or continues that part: run.sh PART
-# docs/reference/real-cloudstack.md describes the parts and the variables.
+# docs/contributing/real-cloudstack.md describes the parts and the variables.
 # shellcheck disable=SC2034 # the other files read the variables
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -11,7 +11,7 @@ for file in "$here"/../../real/shared/{checks,images,nodes,routes}.sh \
     . "$file"
 done
 
-refuse() { echo "$1: see docs/reference/real-cloudstack.md" >&2 && exit 64; }
+refuse() { echo "$1: see docs/contributing/real-cloudstack.md" >&2 && exit 64; }
 
 require() {
     local variable

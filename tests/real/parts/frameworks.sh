@@ -11,14 +11,14 @@ fetch_frameworks() {
         tar -C fetched -cf - pyspark | gzip -1 >spark.tgz
 }
 
-# job_block: prints the guide's job, with the library that use_apache_library has copied.
-job_block() { guide_block 3 | sed "s|/usr/lib/libmesos.so|${libmesos:-&}|"; }
+# spark_job [OPTION…]: runs the guide's job, with the library that use_apache_library has copied.
+spark_job() { guide frameworks job --replace /usr/lib/libmesos.so "${libmesos:-/usr/lib/libmesos.so}" "$@"; }
 
 # The guide's job waits for a file before it computes, and the file appears when Spark has registered with the next leader.
 spark_outlasts_leader() {
     mesostack ssh agent-1 -- "rm -f go; sed '/^    partitions = /i\\    while not __import__(\"os\").path.exists(\"go\"): __import__(\"time\").sleep(1)' \
         /opt/spark/examples/src/main/python/pi.py >late.py" </dev/null
-    run_block "$(job_block | sed 's|/opt/spark/examples/.*pi.py|late.py|')" >spark.txt 2>&1 &
+    spark_job --replace /opt/spark/examples/src/main/python/pi.py late.py >spark.txt 2>&1 &
     local job=$! status=0
     within 120 grep -qs 'Framework registered with' spark.txt && change_leader &&
         within 90 awk '/Framework (re)?registered with/ { seen++ } END { exit seen < 2 }' spark.txt || status=1
@@ -55,16 +55,16 @@ use_apache_library() {
 part_frameworks() {
     local id libmesos=''
     need "Spark and pymesos from PyPI" fetch_frameworks
-    need "the guide puts Spark on the agents" run_block "$(guide_block 1)"
-    need "the guide makes a login" run_block "$(guide_block 2) >/dev/null"
+    need "the guide puts Spark on the agents" guide frameworks install
+    need "the guide makes a login" guide frameworks login
     if is_clusterd; then
-        check "ClusterD's library fails as the guide says" ends_with 1 UnsatisfiedLinkError run_block "$(job_block)"
+        check "ClusterD's library fails as the guide says" ends_with 1 UnsatisfiedLinkError spark_job
         [ -z "${LIBMESOS:-}" ] || need "Apache's library is on the agent" use_apache_library
     fi
     if is_clusterd && [ -z "$libmesos" ]; then
         note "Spark was left out: with ClusterD, it needs the variable LIBMESOS"
     else
-        check "the guide's job" ends_with 0 "Pi is roughly 3.1" run_block "$(job_block)"
+        check "the guide's job" ends_with 0 "Pi is roughly 3.1" spark_job
         check "Spark outlasts a change of leader" spark_outlasts_leader
     fi
     need "the cluster is healthy" mesostack status --wait-healthy 3m

@@ -71,7 +71,7 @@ part_kept_packages() {
     updates_without_sources
     need "a backup" mesostack backup kept.tar.gz
     need "destroy" mesostack destroy --yes
-    need "the guide's folder" ends_with 0 "$(grep '^To build from it' "$here/../../docs/guides/packages.md")" run_block "$(guide_block 1 packages)"
+    need "the guide's folder" ends_with 0 "$(grep '^To build from it' "$here/../../docs/guides/packages.md")" guide packages folder
     check "that command leaves no machine" has_no_machines
     check "image delete names the last copy" ends_with 0 "last copy of marathon.tar" mesostack image delete mesos --yes --quiet
     restores_in_other_account
@@ -82,7 +82,7 @@ part_kept_packages() {
 download_without_cloud() (
     mkdir -p offline && cp -r docker.json certificates offline/ && cd offline &&
         sed 's/^command = .*/command = ["false"]/' ../mesostack.toml >mesostack.toml &&
-        SSL_CERT_FILE=$PWD/certificates/ca.crt run_block "$(guide_block 2 packages)" && mv packages ../downloaded
+        SSL_CERT_FILE=$PWD/certificates/ca.crt guide packages download && mv packages ../downloaded
 )
 
 # pin_files_of FOLDER: names the folder's package by its checksum, and its container image by its digest.

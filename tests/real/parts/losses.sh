@@ -147,10 +147,10 @@ creates_shop_for_losses() {
     need "apply" mesostack apply --yes
     public=$(mesostack output --json | jq -r .public_ip)
     certificate_life=864000 need "pebble" start_pebble
-    need "the database" shop_block 2
-    need "the code" shop_block 3
+    need "the database" guide web-application database
+    need "the code" guide web-application code
     cp shop-1.tar.gz served/
-    need "the migration and the deployment" shop_block 4
+    need "the migration and the deployment" guide web-application deploy
     need "the shop answers" within 90 shop_has 1
     need "a login for deployments" mesostack credentials add ci --kind deploy --group /shop --login-file ci.login --yes
     need "a table" sql 'create table orders (number bigint)'

@@ -29,18 +29,18 @@ dumps_by_itself() {
 }
 
 dumps_the_shop() {
-    need "the database" shop_block 2
-    need "the code" shop_block 3
+    need "the database" guide web-application database
+    need "the code" guide web-application code
     cp shop-1.tar.gz served/ && cp shop-1.tar.gz served/shop-2.tar.gz
-    need "the migration and the deployment" shop_block 4
+    need "the migration and the deployment" guide web-application deploy
     rm -f sftp-*
-    need "the key and the password" shop_block 6
+    need "the key and the password" guide web-application dump-key
     start_sftp_server
-    need "the secrets and the definition" shop_block 7
-    need "the first dump" ends_with 0 "snapshot" shop_block 8
+    need "the secrets and the definition" guide web-application dump-definition
+    need "the first dump" ends_with 0 "snapshot" guide web-application first-dump
     need "a second product" mesostack apps run web.yaml --var version=1 -- python3 shop.py migrate
     need "a login for deployments" mesostack credentials add ci --kind deploy --group /shop --login-file ci.login --yes
-    MESOSTACK_LOGIN_FILE=ci.login check "that login deploys the next version" ends_with 0 shop-2.tar.gz shop_block 5
+    MESOSTACK_LOGIN_FILE=ci.login check "that login deploys the next version" ends_with 0 shop-2.tar.gz guide web-application next-version
     for name in db web dump; do
         check "that login prints $name, and deploys it without a change" ends_with 0 "/shop/$name: no changes" print_and_deploy "$name"
     done
@@ -57,9 +57,9 @@ part_nightly_dump() {
     dumps_the_shop
     need "the cluster and its disks are lost" mesostack destroy --yes --delete-data-disks --destroy-volumes --delete-snapshots
     need "a new cluster" mesostack apply --yes
-    need "an empty database" shop_block 2
-    need "the secrets and the definition" shop_block 7
-    need "the way back" shop_block 9
+    need "an empty database" guide web-application database
+    need "the secrets and the definition" guide web-application dump-definition
+    need "the way back" guide web-application load-dump
     check "the shop has both products" within 60 task_of_shop_has 2
     check "the new cluster dumps too" mesostack apps start /shop/dump
     [ -n "${KEEP:-}" ] || check "destroy" mesostack destroy --yes --delete-data-disks --destroy-volumes

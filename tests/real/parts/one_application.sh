@@ -70,7 +70,7 @@ prepare_cluster_for_one() {
     write_file 1 2 'agent_data_disk = "4GB"' '[mesos.agent]' 'resources = { cpus = 4, mem = "2GB" }' \
         '[tasks]' 'limits = false' 'docker = false' 'users = ["shop", "db"]'
     sed -i "/^\[image\]\$/r /dev/stdin" mesostack.toml < <(grep -E '^(install|scripts) = ' "$here/../../docs/guides/web-application.md")
-    shop_block 1
+    guide web-application prepare
     need "image build" build_image "$program"
     [ ! -e one.applied ] || need "the earlier applications are removed" clear_group_one
     need "apply" mesostack apply --yes --delete-data-disks

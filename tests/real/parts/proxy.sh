@@ -3,7 +3,7 @@
 
 # start_proxy PASSWORD: runs tinyproxy beside the zone's other servers. Its log is proxy.log.
 start_proxy() {
-    pkill --ns "$(ip netns pids "$namespace" | head -n 1)" --nslist net -KILL -x tinyproxy || true
+    stop_server tinyproxy
     printf '%s\n' 'Port 3128' "Listen $servers" "Allow 198.18.$number.0/24" "BasicAuth tester $1" 'MaxClients 200' >proxy.conf
     (umask 077 && echo "tester:$1" >proxy.login)
     echo "nameserver 198.18.$number.1" >proxy-resolv.conf

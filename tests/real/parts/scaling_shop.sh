@@ -20,11 +20,11 @@ part_scaling_shop() {
     need "apply" mesostack apply --yes
     log_in
     public=$(mesostack output --json | jq -r .public_ip)
-    need "the database" shop_block 2
+    need "the database" guide web-application database
     need "the database is on the data disk" prints agent-1 agent_of /shop/db
-    need "the code" shop_block 3
+    need "the code" guide web-application code
     cp shop-1.tar.gz served/ && cp shop-1.tar.gz served/shop-2.tar.gz
-    need "the migration and the deployment" shop_block 4
+    need "the migration and the deployment" guide web-application deploy
     need "a run each minute" deploy_product_schedule
     start_watcher
     need "a larger web server that may use more than two agents" \

@@ -28,21 +28,21 @@ part_stop() {
     log_in
     public=$(mesostack output --json | jq -r .public_ip)
     need "pebble" start_pebble
-    need "the database" shop_block 2
-    shop_block 3 && cp shop-1.tar.gz served/
-    need "the shop" shop_block 4
+    need "the database" guide web-application database
+    guide web-application code && cp shop-1.tar.gz served/
+    need "the shop" guide web-application deploy
     need "the shop answers" within 90 shop_has 1
     at_first=$(identities)
     "$program" heal --watch --yes >heal.log 2>&1 &
     healer=$!
-    check "stop" run_block "$(guide_block 1 stopping)"
+    check "stop" guide stopping stop
     check "status says so" ends_with 3 "stopped on purpose" mesostack status
     check "apply is refused" ends_with 1 "mesostack start" mesostack apply --yes
     check "apps is refused" ends_with 1 "mesostack start" mesostack apps
     sleep 90
     check "all machines are still stopped after the failover timeout" prints Stopped machine_states
     check "heal --watch knows why" grep "stopped on purpose" heal.log
-    check "start" run_block "$(guide_block 2 stopping)"
+    check "start" guide stopping start
     kill "$healer"
     wait "$healer" || true
     need "the same framework, applications and data" is_as_before

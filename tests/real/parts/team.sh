@@ -1,12 +1,8 @@
 # The guide for teams, with three home folders: the operators ada and bob, and a CI job.
 # shellcheck shell=bash disable=SC2154,SC2034 # the other files set and read the variables
 
-# team_block NUMBER: runs a block of the guide, and answers its questions.
-team_block() {
-    # shellcheck disable=SC2016 # the block's shell expands them
-    local confirming='mesostack() { echo "\$ mesostack $*"; case "$*" in apply | rotate* | "credentials add"*) set -- "$@" --yes ;; esac; "$0" "$@"; }'
-    bash -eu -c "$confirming; $(guide_block "$1" team)" "$program" </dev/null
-}
+# end_children_of PROCESS: fails if the process has none.
+end_children_of() { ps -o pid= --ppid "$1" | xargs kill; }
 
 # list_operators NAME…: changes the team's file, and gives bob the files of the team's repository.
 list_operators() {
@@ -115,8 +111,8 @@ adds_an_operator() {
         ends_with 1 "health is unknown" mesostack heal --yes
     list_operators ada bob
     check "bob cannot add himself" is_refused as bob mesostack apply --yes
-    need "ada adds bob, and no service restarts" restarts_only none as ada team_block 1
-    check "bob has a healthy cluster and no changes" as bob team_block 2
+    need "ada adds bob, and no service restarts" restarts_only none as ada guide team add-operator
+    check "bob has a healthy cluster and no changes" as bob guide team second-operator
     check "ada has no changes" ends_with 0 "no changes" as ada mesostack plan
     check "bob's key can be in ssh-agent" with_key_in_agent ssh agent-1 -- true
     check "bob's apps, without packages and certificates" ends_with 0 /web as bob mesostack apps
@@ -133,7 +129,7 @@ adds_an_operator() {
 }
 
 deploys_from_ci() {
-    need "a login for deployments" as bob team_block 3
+    need "a login for deployments" as bob guide team ci-login
     need "a read-only login" as bob mesostack credentials add viewer --login-file viewer.login --curl viewer.curl --yes
     mv homes/bob/{ci,viewer}.login homes/ci/
     write_team_shop /bank/web secret
@@ -143,13 +139,13 @@ deploys_from_ci() {
     write_team_shop /shop/web first
     need "CI deploys with its file" ends_with 0 http://shop.example/ ci_apps deploy shop.json
     write_team_shop /shop/web second
-    check "CI deploys, reads logs and rolls back" ends_with 0 "stdout | second" as ci team_block 4
+    check "CI deploys, reads logs and rolls back" ends_with 0 "stdout | second" as ci guide team ci-deploy
     check "the earlier version answers" within 20 shop_says first
     check "variables work like the file" ends_with 0 "2 of 2" with_variables as ci mesostack apps scale /shop/web 2
     jq '.id = "/shop/pod"' "$here/shared/applications/pod.json" >homes/ci/pod.json
     check "CI deploys a pod" ci_apps deploy pod.json
     check "CI reads the pod's logs" ends_with 0 '"GET / HTTP/1.1" 200' ci_apps logs /shop/pod --task server -n 3
-    check "changes names the login" ends_with 0 "ci done marathon: POST /v2/pods, creates /shop/pod" as bob team_block 5
+    check "changes names the login" ends_with 0 "ci done marathon: POST /v2/pods, creates /shop/pod" as bob guide team changes
     check "CI cannot exec" ends_with 1 "needs SSH" ci_apps exec /shop/web
     login=viewer check "the read-only login shows" ends_with 0 running ci_apps show /bank/web
     check "the read-only login sees few flags of an agent" has_few_flags
@@ -175,11 +171,11 @@ removes_an_operator() {
     in_machine agent-1 systemctl stop ssh
     check "the removal misses an agent" ends_with 1 agent-1 as bob mesostack apply --yes
     check "ada's open connection has ended" within 10 has_ended "$connection"
-    check "bob's connection is still open" pkill -P "$own"
+    check "bob's connection is still open" end_children_of "$own"
     check "status names the agent" ends_with 0 "agent-1 has missed a change of the operators" as bob mesostack status
     in_machine agent-1 systemctl start ssh
     check "audit names the agent and the key" ends_with 3 "does not list: ada" as bob mesostack audit
-    need "bob removes ada and renews the secrets" as bob fails_no_request "apply and rotate --revoke" team_block 6
+    need "bob removes ada and renews the secrets" as bob fails_no_request "apply and rotate --revoke" guide team remove-operator
     as bob log_in
     check "ada's status is refused" is_refused as ada mesostack status
     check "ada's ssh is refused" is_refused as ada mesostack ssh agent-1 -- true

@@ -7,7 +7,7 @@ node_metrics() { curl --noproxy '*' --config cluster.curl -fsS "https://$public:
 node_has_metric() { node_metrics "$1" | grep -E "$2"; }
 boots() { in_machine master-1 cat /etc/machine-id && in_machine agent-1 cat /etc/machine-id; }
 image_count() { mesostack image list --json | jq length; }
-monthly() { run_block "$(guide_block 1 updates)"; }
+monthly() { guide updates monthly; }
 
 make_image_old() {
     local node

@@ -40,7 +40,7 @@ follow_advice_for() {
     echo "$advice"
     restore=$(cut -d '`' -f 4 <<<"$advice")
     marathon "$(cut -d '`' -f 2 <<<"$advice" | cut -d ' ' -f 2)" -X DELETE && within 120 keeper_runs "$1" &&
-        { [ -z "$restore" ] || run_block "$restore --yes"; }
+        { [ -z "$restore" ] || eval "$restore --yes"; }
 }
 
 # The released program makes a Marathon without the plugin. The application has more instances than agents with data disks.

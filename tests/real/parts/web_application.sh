@@ -103,12 +103,12 @@ has_certificate_metrics() {
 }
 
 deploys_the_shop() {
-    need "the database" shop_block 2
-    need "the code" shop_block 3
+    need "the database" guide web-application database
+    need "the code" guide web-application code
     cp shop-1.tar.gz served/ && cp shop-1.tar.gz served/shop-2.tar.gz
     jq -n '{id: "/broken", cmd: "exec sleep 9999", cpus: 0.01, mem: 32, labels: {HAPROXY_GROUP: "external", HAPROXY_0_VHOST: "broken.example.org"}}' >broken.json
     need "an application whose name leads elsewhere" mesostack apps deploy broken.json
-    need "the migration and the deployment" ends_with 0 "added tea" shop_block 4
+    need "the migration and the deployment" ends_with 0 "added tea" guide web-application deploy
     need "the shop answers with pebble's certificate" within 90 shop_has 1
     check "all masters serve that certificate" within 20 masters_agree master-{1,2,3}
     check "status names the failing name" within 60 ends_with 0 "certificate for broken.example.org fails" mesostack status
@@ -133,7 +133,7 @@ part_web_application() {
     rm -f stop
     send_requests >requests.txt &
     requests=$!
-    check "the next version" with_requests deployment 0 shop_block 5
+    check "the next version" with_requests deployment 0 guide web-application next-version
     check "a migration runs once through a change of each leader" with_requests "new leaders" 0 migrates_once_through_new_leaders
     check "a second task of a job does not run its command" refuses_a_second_task
     check "Ctrl-C ends a job" ends_job INT 130 10
@@ -157,7 +157,7 @@ part_web_application() {
     check "no request got a wrong certificate" says_not ' 60' cat requests.txt
     check "no certificate was ordered early" has_no_early_order
     note "pebble has issued $(issued) certificates, and refused $(grep -c 'set INVALID by completed challenge' pebble.log || true) orders"
-    pkill --ns "$(ip netns pids "$namespace" | head -n 1)" --nslist net -x pebble
+    stop_server pebble
     check "status warns of a certificate that is not renewed" within "$certificate_life" ends_with 0 "certificate for shop.example.org expires within a day" mesostack status
     destroy_machine master-2 && destroy_machine master-3
     check "recover" mesostack recover --yes

@@ -83,7 +83,7 @@ in_base_machine() { mesostack zone exec --name "$zone" base -- "$@"; }
 make_base() {
     local zone_id network machine template os_type script
     ! first_id ".name == \"$1\"" listTemplates templatefilter=self >/dev/null || return 0
-    script=$("base_${1//[-.]/_}") || { echo "there is no base $1: see docs/reference/real-programs.md" >&2 && return 1; }
+    script=$("base_${1//[-.]/_}") || { echo "there is no base $1: see docs/contributing/real-programs.md" >&2 && return 1; }
     zone_id=$(first_id true listZones) &&
         read -r template os_type < <(cloud listTemplates templatefilter=featured |
             jq -r '.[].template[] | select(.name == "Debian 12") | "\(.id) \(.ostypeid)"') &&

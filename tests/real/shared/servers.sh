@@ -38,6 +38,14 @@ stop_servers() {
     ip netns delete "$namespace"
 }
 
+# stop_server NAME: ends the processes with this name that `serve` has started.
+stop_server() {
+    local process
+    for process in $(ip netns pids "$namespace"); do
+        [ "$(ps -o comm= -p "$process")" != "$1" ] || kill -KILL "$process" || true
+    done
+}
+
 serve() { ip netns exec "$namespace" setsid --fork "$@" </dev/null >>servers.log 2>&1; }
 
 # serve_registry ADDRESS SETTING: both registries have the same images.

@@ -7,10 +7,9 @@ write_shop_file() {
         '[tasks]' 'limits = false' 'docker = false' 'users = ["shop", "db"]' '[ingress]' "allow = [\"198.18.$number.1\", \"$servers\"]" \
         "acme_directory = \"https://$servers:14000/dir\"" 'acme_mail = "team@example.org"' "${@:2}"
     sed -i "/^\[image\]\$/r /dev/stdin" mesostack.toml < <(grep -E '^(install|scripts) = ' "$here/../../docs/guides/web-application.md")
-    shop_block 1
+    guide web-application prepare
 }
 
-shop_block() { run_block "$(guide_block "$1" web-application | sed "s|https://files.example.org|http://$servers|; s|backup.example.org|$servers|g")"; }
 # changed_definition NAME CHANGE: prints a deployed definition of the shop, with a change in the language of jq.
 changed_definition() { mesostack apps show "/shop/$1" --yaml --json | jq "$2"; }
 at_servers() { ip netns exec "$namespace" "$@"; }

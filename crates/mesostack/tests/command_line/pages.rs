@@ -1,13 +1,7 @@
-//! The shell commands of the documentation, run word for word in one simulated zone. The rehearsal on real machines runs those
-//! of docs/start/first-cluster.md.
-//!
-//! A block that begins with ```` ```sh ```` is run. The rehearsal runs those with ```` ```sh machines ````, and tests/real those with ```` ```sh real ````.
-//! One that needs the internet, a real machine or a clone begins with
-//! ```` ```sh not-tested ````.
+//! The blocks of the manual that need no nodes, run in a simulated zone. docs/contributing/manual.md describes their marks.
 
 use std::{
     fs,
-    os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
     process::Command,
 };
@@ -21,72 +15,32 @@ use tokio::runtime::Runtime;
 
 use super::test_zone::TestZone;
 
-/// Number of blocks that are not run. A new one needs a reason.
-const NOT_TESTED: usize = 13;
-
-/// Words that begin a line of commands.
-const PROGRAMS: [&str; 8] = ["mesostack", "cargo", "apt", "make", "curl", "export", "tar", "$"];
-
-/// A block of a page: its language, with marks, and its text.
-struct Block {
-    language: String,
-    text: String,
+fn repository() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }
 
-fn blocks(page: &str) -> Vec<Block> {
-    let mut blocks = Vec::new();
-    let mut lines = page.lines();
-    while let Some(fence) = lines.find_map(|line| line.strip_prefix("```")) {
-        let text = lines.by_ref().take_while(|line| *line != "```").map(|line| format!("{line}\n"));
-        blocks.push(Block { language: fence.to_owned(), text: text.collect() });
-    }
-    blocks
-}
-
-/// Returns the pages with their names.
-fn pages() -> Vec<(String, String)> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let folders = ["", "start", "guides", "reference", "devcloud"].map(|part| root.join("docs").join(part));
-    let found = folders.iter().flat_map(|folder| fs::read_dir(folder).unwrap());
-    let found = found.map(|entry| entry.unwrap().path());
-    let mut found = found.chain([root.join("README.md")]).collect::<Vec<_>>();
-    found.retain(|path| path.extension().is_some_and(|extension| extension == "md"));
-    found.sort();
-    let name = |path: &PathBuf| path.file_name().unwrap().to_str().unwrap().to_owned();
-    found.iter().map(|path| (name(path), fs::read_to_string(path).unwrap())).collect()
+/// Lists the pages in a folder and its subfolders.
+fn pages(folder: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+    let files = entries.flat_map(|path| if path.is_dir() { pages(&path) } else { vec![path] });
+    files.filter(|path| path.extension().is_some_and(|extension| extension == "md")).collect()
 }
 
 #[test]
-fn every_block_of_commands_runs_or_says_that_it_does_not() {
-    let zone = TestZone::at(Limits::CLOUDSTACK, 19);
-    let (mut tested, mut not_tested) = (0, Vec::new());
-    for (name, page) in pages().iter().filter(|(name, _)| name != "first-cluster.md") {
-        let blocks = blocks(page);
-        let has_commands = |block: &Block| ["sh", "console"].contains(&block.language.as_str());
-        let reader = blocks.iter().any(has_commands).then(|| Reader::of(name, &zone));
-        for Block { language, text } in blocks {
-            match language.as_str() {
-                "sh" => reader.as_ref().unwrap().run(name, &text),
-                "console" => {
-                    let commands = text.lines().filter_map(|line| line.strip_prefix("$ "));
-                    commands.for_each(|command| reader.as_ref().unwrap().run(name, command));
-                }
-                "sh not-tested" => {
-                    not_tested.push(format!("{name}: {}", text.lines().next().unwrap_or_default()));
-                    continue;
-                }
-                "" => {
-                    let first = text.split_whitespace().next().unwrap_or_default();
-                    assert!(!PROGRAMS.contains(&first), "{name}: begin this block with ```sh:\n{text}");
-                    continue;
-                }
-                _ => continue,
-            }
+fn each_command_prints_what_its_page_shows() {
+    let mut tested = 0;
+    for page in pages(&repository().join("docs")) {
+        let text = fs::read_to_string(&page).unwrap();
+        if ["```sh\n", "```console\n", "```sh simulator", "```console simulator"]
+            .iter()
+            .any(|fence| text.contains(fence))
+        {
+            let zone = TestZone::at(Limits::CLOUDSTACK, 19);
+            Reader::of(page.file_name().unwrap().to_str().unwrap(), &zone).run(&page, &zone);
             tested += 1;
         }
     }
-    assert_eq!(not_tested.len(), NOT_TESTED, "{not_tested:#?}");
-    assert!(tested >= 5, "{tested}");
+    assert!(tested >= 3, "{tested}");
 }
 
 /// A reader of a page, with a home and the files that the page begins with.
@@ -101,9 +55,6 @@ impl Reader {
         let mut variables = vec![("CLOUDSTACK_API_URL", zone.url.clone())];
         variables.extend(zone.variables());
         let reader = Self { home, variables };
-        reader.write("bin/mesostack", &program());
-        let executable = fs::Permissions::from_mode(0o755);
-        fs::set_permissions(reader.home.path().join("bin/mesostack"), executable).unwrap();
         let file = "[cloud]\nzone = \"devcloud\"\n[access]\nallow = [\"192.0.2.1\"]\n[cluster]\nmasters = 1\nagents = 1\n";
         match page {
             "adopting.md" => {
@@ -112,7 +63,7 @@ impl Reader {
                 reader.build_foreign_cluster(&zone.client());
             }
             "coming-from-packer-and-terraform.md" => {
-                let example = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/from-2015");
+                let example = repository().join("examples/from-2015");
                 for name in ["mesostack.json", "mesostack.tf"] {
                     reader.write(name, &fs::read_to_string(example.join(name)).unwrap());
                 }
@@ -128,21 +79,27 @@ impl Reader {
         fs::write(path, text).unwrap();
     }
 
-    fn run(&self, page: &str, script: &str) {
+    fn run(&self, page: &Path, zone: &TestZone) {
+        let programs = Path::new(env!("CARGO_BIN_EXE_mesostack")).parent().unwrap();
         let home = self.home.path();
         let path = std::env::var("PATH").unwrap_or_default();
-        let output = Command::new("sh")
-            .args(["-euc", script])
+        let output = Command::new("python3")
+            .arg("-B")
+            .arg(repository().join("tests/manual/run_page.py"))
+            .arg(page)
+            .arg("simulator")
+            .args(["--replace", "zone-1", "devcloud"])
+            .args(["--replace", "https://cloud.example.org", zone.url.trim_end_matches("/client/api")])
             .current_dir(home)
             .env_clear()
             .env("HOME", home)
             .env("TERM", "dumb")
-            .env("PATH", format!("{}:{path}", home.join("bin").display()))
+            .env("PATH", format!("{}:{path}", programs.display()))
             .envs(self.variables.iter().map(|(name, value)| (name, value)))
             .output()
             .unwrap();
         let texts = [&output.stdout, &output.stderr].map(|text| String::from_utf8_lossy(text).into_owned());
-        assert!(output.status.success(), "{page}: {script}\n{}\n{}", texts[0], texts[1]);
+        assert!(output.status.success(), "{}\n{}", texts[0], texts[1]);
     }
 
     /// Makes a cluster as Terraform's provider does, with a public address beside the source NAT address. Writes its state
@@ -231,12 +188,4 @@ fn state_file(network: &str, machines: [(&str, String); 2]) -> Value {
     let machines = machines.iter().map(|(name, id)| resource("cloudstack_instance", name, id));
     let resources = [resource("cloudstack_network", "subnet01", network)].into_iter().chain(machines);
     json!({ "version": 4, "terraform_version": "1.11.0", "resources": resources.collect::<Vec<_>>() })
-}
-
-/// The program, with a reader who answers yes where it asks.
-fn program() -> String {
-    let program = env!("CARGO_BIN_EXE_mesostack");
-    format!(
-        "#!/bin/sh\ncase \"$*\" in\n*--dry-run*) ;;\nadopt* | apply*) set -- \"$@\" --yes ;;\nesac\nexec '{program}' \"$@\"\n"
-    )
 }

@@ -1,29 +1,27 @@
-//! The page docs/start/first-cluster.md, run word for word: its file, and every block of shell commands. Blocks of other pages that
-//! begin with ```` ```sh machines ```` follow.
+//! The page docs/start/first-cluster.md, run word for word, and then the blocks of other pages that have the mark `machines`.
 
 use std::{path::Path, process::Command, time::Instant};
 
 use crate::{
     rehearsal::{IMAGE_FILES, Rehearsal, program},
-    zone::{HOST_NETWORK, ZONE},
+    zone::{API_PORT, HOST_NETWORK, ZONE},
 };
 
 pub(crate) const PAGE: &str = include_str!("../../../../docs/start/first-cluster.md");
+const TUTORIAL: &str = "start/first-cluster.md";
 
 /// Other pages with commands for a running cluster.
-const OTHER_PAGES: [&str; 6] = [
-    include_str!("../../../../docs/guides/deploying.md"),
-    include_str!("../../../../docs/guides/security.md"),
-    include_str!("../../../../docs/guides/secrets.md"),
-    include_str!("../../../../docs/guides/schedules.md"),
-    include_str!("../../../../docs/guides/heal.md"),
-    include_str!("../../../../docs/guides/backup.md"),
+const OTHER_PAGES: &[&str] = &[
+    "guides/deploying.md",
+    "guides/security.md",
+    "guides/secrets.md",
+    "guides/schedules.md",
+    "guides/heal.md",
+    "guides/backup.md",
 ];
 
 /// The name of the page's image.
 pub(crate) const IMAGE: &str = "mesos";
-/// The heading that follows the build of the image.
-const CLUSTER_HEADING: &str = "## 4. The cluster";
 
 /// Returns the configuration file of the page, with stand-ins as packages.
 pub(crate) fn file() -> String {
@@ -40,50 +38,59 @@ pub(crate) fn fill_in(text: &str) -> String {
     text.replace("zone-1", ZONE).replace("203.0.113.0/24", HOST_NETWORK)
 }
 
-/// Runs the blocks of shell commands up to the build of the image.
+/// Runs the blocks up to the build of the image.
 pub(crate) fn run_image_commands(rehearsal: &Rehearsal) {
-    let (before, _) = PAGE.split_once(CLUSTER_HEADING).expect("the page has the heading");
-    for block in blocks(before, "sh") {
-        run(rehearsal, &fill_in(&block));
-    }
+    run_page(rehearsal, TUTORIAL, &["image"]);
 }
 
 /// Runs all later blocks. The cluster's address is known after the first of them.
 pub(crate) fn run_cluster_commands(rehearsal: &Rehearsal) {
-    let (_, after) = PAGE.split_once(CLUSTER_HEADING).expect("the page has the heading");
-    let first = blocks(after, "sh");
-    assert!(first.len() >= 4, "the page has its commands in blocks: {first:?}");
-    let others = OTHER_PAGES.map(|page| blocks(page, "sh machines"));
-    assert!(others.iter().all(|blocks| !blocks.is_empty()), "each page has commands: {others:?}");
-    for block in first.into_iter().chain(others.into_iter().flatten()) {
-        let mut script = fill_in(&block);
-        if script.contains("198.51.100.10") {
-            let output = rehearsal.ask(&["output"]);
-            let address = output["public_ip"].as_str().expect("an address");
-            script = script.replace("198.51.100.10", address);
-        }
-        run(rehearsal, &script);
+    run_page(rehearsal, TUTORIAL, &["cluster"]);
+    let output = rehearsal.ask(&["output"]);
+    let address = output["public_ip"].as_str().expect("an address");
+    run_page(rehearsal, TUTORIAL, &["use", "--replace", "198.51.100.10", address]);
+    for page in OTHER_PAGES {
+        run_page(rehearsal, page, &["--replace", "198.51.100.10", address]);
     }
 }
 
-/// Runs a block of commands, which must succeed.
+/// Runs blocks of a page, which must print what the page shows.
+fn run_page(rehearsal: &Rehearsal, page: &str, options: &[&str]) {
+    let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let mut command = Command::new("python3");
+    command
+        .arg("-B")
+        .arg(repository.join("tests/manual/run_page.py"))
+        .arg(repository.join("docs").join(page))
+        .arg("machines")
+        .args(options)
+        .args(["--replace", "zone-1", ZONE])
+        .args(["--replace", "203.0.113.0/24", HOST_NETWORK])
+        .args(["--replace", "https://cloud.example.org", &format!("http://127.0.0.1:{API_PORT}")]);
+    run_as_reader(rehearsal, page, &mut command);
+}
+
+/// Runs a script, which must succeed.
 pub(crate) fn run(rehearsal: &Rehearsal, script: &str) {
+    run_as_reader(rehearsal, script, Command::new("sh").args(["-euc", script]));
+}
+
+fn run_as_reader(rehearsal: &Rehearsal, title: &str, command: &mut Command) {
     let folder = program().parent().map(Path::to_owned).expect("a folder");
     let path = std::env::var("PATH").unwrap_or_default();
     let started = Instant::now();
-    let output = Command::new("sh")
-        .args(["-euc", script])
+    let output = command
         .current_dir(rehearsal.folder())
         .env("HOME", rehearsal.folder())
         .env("PATH", format!("{}:{path}", folder.display()))
         .env_remove("CLOUDSTACK_API_KEY")
         .envs(rehearsal.variables.iter().cloned())
         .output()
-        .expect("a shell");
-    rehearsal.print_step(started.elapsed(), script);
+        .expect("a shell and Python");
+    rehearsal.print_step(started.elapsed(), title);
     assert!(
         output.status.success(),
-        "{script}ended with {}\n{}\n{}",
+        "{title} ended with {}\n{}\n{}",
         output.status,
         String::from_utf8_lossy(&output.stdout),
         String::from_utf8_lossy(&output.stderr),

@@ -9,7 +9,7 @@ use crate::{
 };
 
 pub(crate) const ZONE: &str = "e2e-clusters";
-const API_PORT: &str = "8887";
+pub(crate) const API_PORT: &str = "8887";
 const PUBLIC_RANGE: &str = "198.18.7.0/24";
 /// The network of this host, as the zone sees it.
 pub(crate) const HOST_NETWORK: &str = "198.18.7.1/32";

@@ -1,6 +1,7 @@
 """Compares the plans of `mesostack apps` with what a real Marathon does, for known and for random definitions.
 
-docs/reference/real-programs.md lists the properties. Marathon has to have the role `marathon`, and to answer HTTP on 127.0.0.1.
+docs/contributing/real-programs.md lists the properties.
+Marathon has to have the role `marathon`, and to answer HTTP on 127.0.0.1.
 """
 
 from __future__ import annotations
