@@ -12,6 +12,7 @@ take_from_folder() { sed -i "s|^packages = .*|packages = { folder = \"$1\" }|" m
 kept_on() { in_machine "$1" cat /etc/mesostack/manifest.json | jq -ce '.kept | select(length == 2)'; }
 newest_image() { mesostack image list --json | jq -er '.[0].id'; }
 has_no_machines() { cloud listVirtualMachines | jq -e '.[].count == null'; }
+prunes_no_last_copy() { guide images prune >prune.txt && says_not "last copy" cat prune.txt; }
 
 # measured WHAT ARGUMENT…: runs mesostack, and notes its time and its largest memory.
 measured() { command time -o measured.txt -f '%e s, %M kB' "$program" "${@:2}" && note "$1: $(cat measured.txt)"; }
@@ -26,10 +27,10 @@ updates_without_sources() {
     add_to_image 'install = ["hello"]'
     ssh-keygen -y -f key >key.pub && copy_to_cron
     check "the monthly entry upgrades, and the application keeps answering" fails_no_request "the monthly entry" ends_with 0 "4 nodes upgraded" cron_entry upgrade
-    check "the masters have the new image" in_machine master-3 hello
+    check "the masters have the new image" guide images added
     check "all nodes have that image" mesostack upgrade --dry-run
     check "that image has the same files" prints "$kept" kept_on master-1
-    check "prune deletes no last copy" says_not "last copy" mesostack image prune --keep 1 --yes
+    check "prune deletes no last copy" prunes_no_last_copy
     in_machine master-1 sed -i '/,bookworm,/s/,202[6-9]-/,2020-/g' /usr/share/distro-info/debian.csv
     in_machine master-2 sed -i '/,bookworm,/s/,202[6-9]-/,2020-/g' /usr/share/distro-info/debian.csv
     check "status names the end of the support" ends_with 0 "has Debian 12, whose support ended on 2020-" mesostack status
@@ -57,7 +58,7 @@ part_kept_packages() {
     need "the packages have ClusterD's layout" is_clusterd
     write_kept_file 3
     add_to_image 'registry_logins = "docker.json"'
-    need "the first build" measured "the first build" image build
+    need "the first build" guide images build
     need "apply" mesostack apply --yes
     note "the kept files: $(in_machine master-1 du -sm /usr/share/mesostack/packages)"
     # The brackets keep the pattern from finding itself in the journal's entry of this command.
@@ -71,7 +72,7 @@ part_kept_packages() {
     updates_without_sources
     need "a backup" mesostack backup kept.tar.gz
     need "destroy" mesostack destroy --yes
-    need "the guide's folder" ends_with 0 "$(grep '^To build from it' "$here/../../docs/guides/packages.md")" guide packages folder
+    need "the guide's folder" guide packages folder
     check "that command leaves no machine" has_no_machines
     check "image delete names the last copy" ends_with 0 "last copy of marathon.tar" mesostack image delete mesos --yes --quiet
     restores_in_other_account

@@ -1,19 +1,21 @@
 //! The blocks of the manual that need no nodes, run in a simulated zone. docs/contributing/manual.md describes their marks.
 
+mod terraform;
+
 use std::{
     fs,
     path::{Path, PathBuf},
     process::Command,
 };
 
-use cloudstack::{Client, Effect};
 use devcloud::Limits;
-use remote::{HostKeyPair, Identity};
-use serde_json::{Value, json};
 use tempfile::TempDir;
-use tokio::runtime::Runtime;
 
-use super::test_zone::TestZone;
+use super::{mesostack, run, terminal::create_vpc_and_network, test_zone::TestZone, zone::free_port};
+
+/// A file with the default numbers of nodes, and with a template that a simulated zone accepts as an image.
+const FILE_WITH_IMAGE: &str = "[cloud]\nzone = \"devcloud\"\n[access]\nallow = [\"192.0.2.1\"]\n\
+                               [cluster]\nmasters = 3\nagents = 3\n[image]\nname = \"Debian 12\"\n";
 
 fn repository() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
@@ -35,8 +37,12 @@ fn each_command_prints_what_its_page_shows() {
             .iter()
             .any(|fence| text.contains(fence))
         {
-            let zone = TestZone::at(Limits::CLOUDSTACK, 19);
-            Reader::of(page.file_name().unwrap().to_str().unwrap(), &zone).run(&page, &zone);
+            let name = page.file_name().unwrap().to_str().unwrap();
+            let zone = match name {
+                "stock-accounts.md" => TestZone::without_expunge(),
+                _ => TestZone::at(Limits::CLOUDSTACK, 19),
+            };
+            Reader::of(name, &zone).run(&page, &zone);
             tested += 1;
         }
     }
@@ -60,7 +66,7 @@ impl Reader {
             "adopting.md" => {
                 reader
                     .write("mesostack.toml", &file.replace("[cluster]", "key_pair = \"ubuntu\"\n[cluster]"));
-                reader.build_foreign_cluster(&zone.client());
+                terraform::create_cluster(&reader, zone);
             }
             "coming-from-packer-and-terraform.md" => {
                 let example = repository().join("examples/from-2015");
@@ -68,9 +74,27 @@ impl Reader {
                     reader.write(name, &fs::read_to_string(example.join(name)).unwrap());
                 }
             }
+            "changes-of-others.md" => {
+                reader.create_cluster();
+                terraform::delete_tags(zone);
+            }
+            "networks.md" => {
+                reader.write("mesostack.toml", FILE_WITH_IMAGE);
+                create_vpc_and_network(zone);
+            }
+            "sizes.md" => reader.write("mesostack.toml", FILE_WITH_IMAGE),
+            "stock-accounts.md" => reader.create_cluster(),
             _ => reader.write("mesostack.toml", file),
         }
         reader
+    }
+
+    fn create_cluster(&self) {
+        self.write("mesostack.toml", FILE_WITH_IMAGE);
+        let mut command = mesostack(self.home.path());
+        command.envs(self.variables.iter().cloned());
+        let (code, _, errors) = run(command.args(["apply", "--only", "infrastructure", "--yes"]));
+        assert_eq!(code, 0, "{errors}");
     }
 
     fn write(&self, name: &str, text: &str) {
@@ -83,6 +107,9 @@ impl Reader {
         let programs = Path::new(env!("CARGO_BIN_EXE_mesostack")).parent().unwrap();
         let home = self.home.path();
         let path = std::env::var("PATH").unwrap_or_default();
+        // devcloud's pages start a zone themselves, which must not meet another zone of this host.
+        let own_zone = format!("test-page-{}", std::process::id());
+        let own_port = free_port().to_string();
         let output = Command::new("python3")
             .arg("-B")
             .arg(repository().join("tests/manual/run_page.py"))
@@ -90,6 +117,8 @@ impl Reader {
             .arg("simulator")
             .args(["--replace", "zone-1", "devcloud"])
             .args(["--replace", "https://cloud.example.org", zone.url.trim_end_matches("/client/api")])
+            .args(["--replace", "8881", own_port.as_str()])
+            .args(["--replace", "my-zone", own_zone.as_str()])
             .current_dir(home)
             .env_clear()
             .env("HOME", home)
@@ -98,94 +127,8 @@ impl Reader {
             .envs(self.variables.iter().map(|(name, value)| (name, value)))
             .output()
             .unwrap();
+        run(mesostack(home).args(["zone", "down", "--name", own_zone.as_str()]));
         let texts = [&output.stdout, &output.stderr].map(|text| String::from_utf8_lossy(text).into_owned());
         assert!(output.status.success(), "{}\n{}", texts[0], texts[1]);
     }
-
-    /// Makes a cluster as Terraform's provider does, with a public address beside the source NAT address. Writes its state
-    /// file, its key and its host keys.
-    fn build_foreign_cluster(&self, client: &Client) {
-        let runtime = Runtime::new().unwrap();
-        let call = |command: &str, parameters: &[(&str, &str)]| {
-            let effect = if command.starts_with("list") { Effect::Read } else { Effect::Write };
-            runtime.block_on(client.raw(command, effect, parameters)).unwrap()
-        };
-        let create = |command: &str, parameters: &[(&str, &str)]| {
-            let accepted = call(command, parameters);
-            let job = accepted["jobid"].as_str().unwrap().to_owned();
-            while call("queryAsyncJobResult", &[("jobid", &job)])["jobstatus"] == 0 {
-                std::thread::sleep(std::time::Duration::from_millis(5));
-            }
-            accepted["id"].as_str().unwrap().to_owned()
-        };
-        let find = |command: &str, kind: &str, name: &str| {
-            let found = call(command, &[("templatefilter", "executable")]);
-            let found = found[kind].as_array().unwrap().iter().find(|one| one["name"] == name).unwrap();
-            found["id"].as_str().unwrap().to_owned()
-        };
-        let key = Identity::generate();
-        fs::create_dir(self.home.path().join(".ssh")).unwrap();
-        key.save_new(&self.home.path().join(".ssh/mesostack")).unwrap();
-        call("registerSSHKeyPair", &[("name", "ubuntu"), ("publickey", &key.public_openssh())]);
-        let zone = find("listZones", "zone", "devcloud");
-        let offering = "DefaultIsolatedNetworkOfferingWithSourceNatService";
-        let offering = find("listNetworkOfferings", "networkoffering", offering);
-        let size = find("listServiceOfferings", "serviceoffering", "t1.medium");
-        let template = find("listTemplates", "template", "Debian 12");
-        let wanted = [
-            ("name", "subnet01"),
-            ("displaytext", "subnet01"),
-            ("gateway", "172.16.0.1"),
-            ("netmask", "255.255.255.0"),
-            ("networkofferingid", &offering),
-            ("zoneid", &zone),
-        ];
-        let network = call("createNetwork", &wanted)["network"]["id"].as_str().unwrap().to_owned();
-        let machines = [("master-0", "1222", "172.16.0.20"), ("slave-0", "2222", "172.16.0.30")].map(
-            |(name, port, at)| {
-                let wanted = [
-                    ("name", name),
-                    ("networkids", &network),
-                    ("serviceofferingid", &size),
-                    ("templateid", &template),
-                    ("zoneid", &zone),
-                    ("keypair", "ubuntu"),
-                    ("ipaddress", at),
-                ];
-                (name, port, create("deployVirtualMachine", &wanted))
-            },
-        );
-        let address = create("associateIpAddress", &[("networkid", &network)]);
-        let addresses = call("listPublicIpAddresses", &[("id", &address)]);
-        let public = addresses["publicipaddress"][0]["ipaddress"].as_str().unwrap().to_owned();
-        let mut known_hosts = String::new();
-        for (_, port, machine) in &machines {
-            let rule = [("ipaddressid", address.as_str()), ("protocol", "tcp")];
-            create("createFirewallRule", &[&rule[..], &[("startport", port), ("endport", port)]].concat());
-            let forward = [
-                ("publicport", *port),
-                ("privateport", "22"),
-                ("virtualmachineid", machine),
-                ("openfirewall", "false"),
-            ];
-            create("createPortForwardingRule", &[&rule[..], &forward].concat());
-            known_hosts.push_str(&format!("[{public}]:{port} {}\n", HostKeyPair::generate().public));
-        }
-        self.write(".ssh/known_hosts", &known_hosts);
-        self.write(
-            "terraform.tfstate",
-            &state_file(&network, machines.map(|(name, _, id)| (name, id))).to_string(),
-        );
-    }
-}
-
-/// Terraform's state, without most attributes.
-fn state_file(network: &str, machines: [(&str, String); 2]) -> Value {
-    let resource = |kind: &str, name: &str, id: &str| {
-        let instances = [json!({ "schema_version": 0, "attributes": { "id": id } })];
-        json!({ "mode": "managed", "type": kind, "name": name, "instances": instances })
-    };
-    let machines = machines.iter().map(|(name, id)| resource("cloudstack_instance", name, id));
-    let resources = [resource("cloudstack_network", "subnet01", network)].into_iter().chain(machines);
-    json!({ "version": 4, "terraform_version": "1.11.0", "resources": resources.collect::<Vec<_>>() })
 }

@@ -3,7 +3,7 @@
 use std::{fs, path::Path};
 
 use crate::{
-    first_cluster::{IMAGE, blocks, fill_in, run},
+    first_cluster::{IMAGE, fill_in, run},
     rehearsal::{IMAGE_FILES, Rehearsal},
 };
 
@@ -49,9 +49,10 @@ pub(crate) fn run_all_commands(rehearsal: &Rehearsal, image: FirstImage) {
     let settings = format!(
         "--set image.packages=standin --set cluster.agents=2 --set cluster.agent_data_disk=2GB --set 'image.files={IMAGE_FILES}'"
     );
-    let commands = fill_in(&[blocks(PAGE, "sh"), blocks(PAGE, "sh machines")].concat().concat());
-    let lines: Vec<_> = commands.lines().collect();
-    let [init, build, apply] = lines[..] else { panic!("the page has three commands: {commands}") };
+    let page = fill_in(PAGE);
+    let commands = page.lines().filter_map(|line| line.strip_prefix("$ "));
+    let lines: Vec<_> = commands.filter(|command| command.starts_with("mesostack ")).collect();
+    let [init, build, apply] = lines[..] else { panic!("the page has three commands: {lines:?}") };
     let init = init.replace("mesostack init", &format!("mesostack init {settings}{open}"));
     match image {
         FirstImage::Own => {
