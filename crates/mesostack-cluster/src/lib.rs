@@ -38,10 +38,10 @@ mod test_model;
 
 pub(crate) use self::record::{add_deleted_tags, data_disks, host_name_of, left_by};
 pub use self::{
-    apply::{Applied, Context, Failure, MissingNode, Unfinished, apply},
+    apply::{Applied, Context, Failure, MissingNode, Unfinished, apply, apply_confirmed},
     desired::{
-        ClusterRestore, Desired, DiskSource, MoveOptions, OperatorKey, RequestedChanges, Restore,
-        WantedLoadBalancerRule, WantedMachine,
+        ClusterChange, ClusterRestore, Desired, DiskSource, MoveOptions, OperatorKey, Request,
+        RequestedChanges, Restore, WantedLoadBalancerRule, WantedMachine,
         operator_key::{find_key, find_or_make_key},
     },
     discovery::{
@@ -50,7 +50,8 @@ pub use self::{
     },
     engine::{DetachedJob, KEYS_ADVICE, Limits, StepError, accept_not_found, refusal_advice},
     inspection::{
-        inspect_account, inspect_nodes, inspect_stop,
+        Draft, ExistingSnapshots, Findings, PlanOptions, Requester, SecretCounts, Volumes, inspect_account,
+        inspect_effects, inspect_nodes, inspect_record, inspect_replacements, inspect_stop,
         released_names::inspect,
         validation::{Validation, validate},
     },
@@ -68,13 +69,12 @@ pub use self::{
         after_masters_removal, encryption_obstacle, has_lost_masters,
         limits::{Needs, check as check_limits},
         plan, plan_adoption, plan_agent_replacements, plan_app_restore_record, plan_backup_snapshots,
-        plan_declines, plan_destruction, plan_disk_restores, plan_growth_results, plan_keeping_agents,
-        plan_keeping_marathon, plan_marathon, plan_masters_removal, plan_policies_pause,
-        plan_policies_return, plan_record_repair, plan_recovery_end, plan_restored_mark, plan_spreading,
-        plan_start, plan_stop, plan_temporary_disk, plan_temporary_disk_attachment,
-        plan_temporary_disks_release, plan_upgrade_tags, planned_machine_differences, replacement_obstacles,
-        replacement_refusal, spread_after_replacement, stop_obstacle, temporary_disk_obstacles,
-        upgrade_target_remark,
+        plan_declines, plan_destruction, plan_growth_results, plan_keeping_agents, plan_keeping_marathon,
+        plan_marathon, plan_masters_removal, plan_policies_pause, plan_policies_return, plan_record_repair,
+        plan_recovery_end, plan_request, plan_restored_mark, plan_spreading, plan_start, plan_stop,
+        plan_temporary_disk, plan_temporary_disk_attachment, plan_temporary_disks_release, plan_upgrade_tags,
+        planned_machine_differences, replacement_obstacles, replacement_refusal, stop_obstacle,
+        temporary_disk_obstacles, upgrade_target_remark,
     },
     record::{
         OperatorList, Record, Soak,
@@ -89,9 +89,10 @@ pub use self::{
         DataDisks, DiskOfferingChoice, EgressRule, FirewallRule, GivenAddress, HasName, Hazard,
         LimitedResource, LoadBalancerRule, MachineLease, MachineState, NameIndex, Network, NetworkState,
         Observed, Obstacle, OfferedSizes, OpenPortRange, PersistentVolume, PortForwardingRule, PublicAddress,
-        Quota, RecordCopy, Removed, ResourceRef, RulesBeingRemoved, Severity, Site, Size, Snapshot,
+        Quota, Reading, RecordCopy, Removed, ResourceRef, RulesBeingRemoved, Severity, Site, Size, Snapshot,
         SnapshotOrigin, Snapshots, TemporaryDisk, Tier, UserResources, VirtualMachine, VolumeLoss,
         VolumesAtRisk,
+        hazards::has_local_storage,
         names::{NamedResource, find_base, find_suitable, resource_ref},
         obstacles_error,
         open_ports::missing as missing_ports,

@@ -2,55 +2,28 @@
 
 use std::time::Duration;
 
-use cloudstack::resource::ListCapabilities;
-use mesostack_cluster::{
-    Action, Applied, CleanUp, Effect, Observed, SavedPlan, plan_destruction, spread_after_replacement,
-};
+use futures::FutureExt;
+use mesostack_cluster::{Applied, ClusterChange, PlanOptions, Request, SavedPlan, Volumes, lease};
 use mesostack_config::lengthened;
-use mesostack_messages::{ErrorContext, UserError, events::Event};
+use mesostack_messages::events::Event;
 use miette::Result;
 use tokio::time::Instant;
 
 use super::{
     OBSERVE_TIMEOUT, Operation, Planned, Remark,
     change::{
-        Confirmed, Proposal, Volumes,
+        Confirmed, Proposal,
         permit::{self, Permit},
     },
-    check_obstacles, kept_secrets,
+    check_obstacles,
 };
 
-pub use crate::released_names::{apply, apply_plan, apply_with_snapshots};
+pub use crate::released_names::{
+    ApplyRequest, Snapshots, apply, apply_or_destroy, apply_plan, apply_with_snapshots, preview,
+};
 
 /// Time limit for the masters to return the address that this run connects from.
 const CALLER_ADDRESS_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// The plan that a command asks for. The operation's changes name the nodes to remove or replace.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct ApplyRequest<'a> {
-    /// True to destroy the cluster, and false to make it match the file.
-    pub destroys: bool,
-    /// True if the persistent volumes that the plan names may be destroyed.
-    pub destroy_volumes: bool,
-    /// True to leave out the steps on nodes.
-    pub only_infrastructure: bool,
-    /// A saved plan that the whole plan has to equal.
-    pub saved: Option<&'a SavedPlan>,
-}
-
-impl ApplyRequest<'_> {
-    fn volumes(self) -> Volumes {
-        if self.destroy_volumes { Volumes::MayBeDestroyed } else { Volumes::MustStay }
-    }
-}
-
-/// The user's decision about the existing snapshots of data disks.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Snapshots {
-    Keep,
-    /// [`Plan::delete_snapshots`](mesostack_cluster::Plan::delete_snapshots) chooses the snapshots to delete.
-    Delete,
-}
 
 /// The end of a command.
 #[derive(Clone, Debug)]
@@ -62,86 +35,37 @@ pub struct ApplyOutcome {
     pub applied: Option<Applied>,
 }
 
-/// Returns the plan that [`apply_or_destroy`] would carry out. Changes nothing, and needs no lease.
+/// Returns the plan that [`change_cluster`] would carry out. Changes nothing, and needs no lease.
 ///
 /// # Errors
 /// The cloud cannot be read, or the saved plan is not current.
-pub async fn preview(operation: &Operation<'_>, request: ApplyRequest<'_>) -> Result<Planned> {
-    let mut planned = inspected_plan(operation, request).await?;
-    name_last_copies(&mut planned);
+pub async fn plan_change(
+    operation: &Operation<'_>,
+    change: ClusterChange,
+    options: PlanOptions<'_>,
+) -> Result<Planned> {
+    let desired = operation.desired.clone().with_request(Request::Change(change));
+    let mut planned = operation.plan(&desired, None).boxed_local().await?;
+    planned.draft().complete(operation, options).boxed_local().await?;
     Ok(planned)
 }
 
-fn name_last_copies(Planned { plan, observed, .. }: &mut Planned) {
-    let texts = plan.last_copies(observed);
-    plan.remarks.extend(texts);
-}
-
-/// Makes the requested plan, adds what only the nodes know, and compares the plan with the saved plan of the request.
-async fn inspected_plan(operation: &Operation<'_>, request: ApplyRequest<'_>) -> Result<Planned> {
-    let mut planned = if request.destroys {
-        Box::pin(plan_to_destroy(operation)).await?
-    } else {
-        Box::pin(plan_to_match_file(operation)).await?
-    };
-    // A saved plan has all steps, so the comparison comes before any step is left out.
-    if let Some(saved) = request.saved {
-        operation.inspect(&mut planned, request.volumes()).await?;
-        check_saved_plan(operation, saved, &planned)?;
+/// Returns the plan of `apply` as `mesostack plan` shows it: with warnings of lost access and of another run.
+///
+/// # Errors
+/// The cloud cannot be read.
+pub async fn plan_with_warnings(operation: &Operation<'_>, options: PlanOptions<'_>) -> Result<Planned> {
+    let lease = lease::current(&operation.client, operation.desired.cluster());
+    let (planned, other_run) = tokio::join!(plan_change(operation, ClusterChange::Apply, options), lease);
+    let mut planned = planned?;
+    if let Some(warning) = lock_out_warning(operation, &planned).await? {
+        planned.add_warning(&warning);
     }
-    if request.only_infrastructure {
-        planned.plan = planned.plan.infrastructure_only();
-    }
-    if let Some(saved) = request.saved {
-        let remark = saved.remark_on_updates(&saved_plan(operation, &planned)?);
-        planned.plan.remarks.extend(remark);
-    } else {
-        operation.inspect(&mut planned, request.volumes()).await?;
-    }
-    if planned.plan.steps.iter().any(|step| step.action.effect() == Effect::DeletesDisk) {
-        operation.read(planned.observed.read_snapshots_before_deletion(&operation.client)).await?;
+    // Without the permission to see the lease, the plan is right all the same.
+    if let Ok(Some(held)) = other_run {
+        planned.add_warning(&Remark::OtherRun(held));
     }
     Ok(planned)
-}
-
-async fn plan_to_destroy(operation: &Operation<'_>) -> Result<Planned> {
-    // Resources of a cluster can be left without its network.
-    let mut observed = operation.observe_existing().await?;
-    operation.read(observed.read_policies(&operation.client, &operation.desired)).await?;
-    operation.expect_leftover_groups();
-    let mut plan = plan_destruction(&operation.desired, &observed);
-    if plan.steps.iter().any(|step| matches!(step.action, Action::DeleteNetwork(_))) {
-        let command = ListCapabilities::new();
-        let asking = async { Ok(operation.client.call(&command).await) };
-        // Without an answer, the steps find out what the account may do.
-        let answer = operation.cancellable(OBSERVE_TIMEOUT, asking).await?;
-        if answer.is_ok_and(|capabilities| !capabilities.allow_user_expunge_recover_vm) {
-            plan.describe_without_expunge(&observed);
-        }
-    }
-    Ok(Planned::new(&operation.desired, observed, plan))
-}
-
-async fn plan_to_match_file(operation: &Operation<'_>) -> Result<Planned> {
-    let is_apply = operation.desired.changes.replace.is_empty();
-    let desired = if is_apply { &operation.desired.with_ranges_of_file() } else { &operation.desired };
-    let mut planned = operation.plan(desired, None).await?;
-    spread_after_replacement(&planned.desired, &planned.observed, &mut planned.plan);
-    if is_apply {
-        planned.plan.apply_prevent_destroy(&planned.desired, &planned.observed);
-    }
-    Ok(planned)
-}
-
-/// Checks that a saved plan equals the new plan, and may be applied without a question.
-fn check_saved_plan(operation: &Operation<'_>, saved: &SavedPlan, planned: &Planned) -> Result<()> {
-    check_obstacles(&planned.plan.obstacles, &operation.source)?;
-    saved.check_current(&saved_plan(operation, planned)?)?;
-    if planned.removes_key_in_use() {
-        let help = "let an operator who stays apply the plan, or run `mesostack apply` without a saved plan, which asks first";
-        return Err(UserError::new("after this plan, the nodes would refuse your SSH key", help).into());
-    }
-    Ok(())
 }
 
 /// Makes a saved plan, which includes the desired and the observed state.
@@ -149,61 +73,25 @@ fn check_saved_plan(operation: &Operation<'_>, saved: &SavedPlan, planned: &Plan
 /// # Errors
 /// The plan cannot be written as JSON.
 pub fn saved_plan(operation: &Operation<'_>, planned: &Planned) -> Result<SavedPlan> {
-    let mut cloud = operation.client.endpoint().clone();
-    // An address from the environment or a profile can contain secrets.
-    let _ = cloud.set_username("");
-    let _ = cloud.set_password(None);
-    cloud.set_query(None);
-    let Planned { desired, observed, plan, .. } = planned;
-    SavedPlan::of(plan, desired, observed, cloud.as_str()).context("could not save the plan")
+    operation.saved_plan(&planned.plan, &planned.desired, &planned.observed)
 }
 
-/// Shows the plan of [`preview`], asks the user, and carries the plan out. Returns `None` if the user does not want that.
+/// Shows the plan of [`plan_change`], asks the user, and carries the plan out. Returns `None` if the user does not want that.
 ///
 /// # Errors
 /// The plan was refused, or did not finish. The next apply continues it.
-pub async fn apply_or_destroy(
+pub async fn change_cluster(
     operation: &Operation<'_>,
-    request: ApplyRequest<'_>,
-    snapshots: Snapshots,
+    change: ClusterChange,
+    options: PlanOptions<'_>,
 ) -> Result<Option<ApplyOutcome>> {
-    let question = if request.destroys { "Destroy all of this?" } else { "Apply this plan?" };
-    let make_plan = async |operation: &Operation<'_>| {
-        let mut planned = inspected_plan(operation, request).await?;
-        let Planned { desired, observed, plan, .. } = &mut planned;
-        if snapshots == Snapshots::Delete {
-            operation.read(observed.read_snapshots(&operation.client)).await?;
-            let clean_up = if request.destroys { CleanUp::Destroy } else { CleanUp::Apply };
-            plan.delete_snapshots(desired, observed, clean_up);
-        } else if request.destroys && desired.spec.cluster.has_data_disks() {
-            operation.read(observed.read_snapshots(&operation.client)).await?;
-            plan.remark_on_kept_snapshots(observed);
-        }
-        if request.destroys
-            && let Some(remark) = ending_secrets(operation, observed).await
-        {
-            planned.add_remark(&remark);
-        }
-        name_last_copies(&mut planned);
-        Ok(planned)
+    let (permit, question) = match change {
+        ClusterChange::Apply => (&permit::APPLY, "Apply this plan?"),
+        ClusterChange::Replace => (&permit::NEW_MACHINES, "Apply this plan?"),
+        ClusterChange::Destroy => (&permit::DESTROY, "Destroy all of this?"),
     };
-    let permit = if request.destroys {
-        &permit::DESTROY
-    } else if operation.desired.changes.replace.is_empty() {
-        &permit::APPLY
-    } else {
-        &permit::NEW_MACHINES
-    };
-    run_plan(operation, permit, question, make_plan).await
-}
-
-/// Says how many secrets and logins end with the cluster, if it has ever had any.
-async fn ending_secrets(operation: &Operation<'_>, observed: &Observed) -> Option<Remark> {
-    if !observed.protection().is_some_and(kept_secrets::has_had_any) {
-        return None;
-    }
-    let answers = Box::pin(kept_secrets::read(operation, observed)).await.unwrap_or_default();
-    Some(Remark::SecretsEnd { counts: answers.newest.map(|secrets| secrets.counts_text()) })
+    run_plan(operation, permit, question, async |operation| plan_change(operation, change, options).await)
+        .await
 }
 
 /// Shows the plan that `make_plan` returns, asks the user, and carries the plan out. The plan may only write tags.
@@ -231,11 +119,11 @@ pub(crate) async fn run_plan(
             if planned.plan.obstacles.is_empty() {
                 let harms = operation.check_permit(permit, &planned).await?;
                 if let Some(warning) = harms.warning() {
-                    planned.add_remark(&warning);
+                    planned.add_warning(&warning);
                 }
             }
             if let Some(warning) = lock_out_warning(operation, &planned).await? {
-                planned.add_remark(&warning);
+                planned.add_warning(&warning);
             }
             return Ok(Proposal::Done(ApplyOutcome { planned, applied: None }));
         }
@@ -261,7 +149,7 @@ async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned) -> Result<Ap
     if operation.command.waits_for_answers() {
         // The cluster has gone on while the question was open.
         let mut inspected_again = planned.clone();
-        operation.inspect(&mut inspected_again, Volumes::MustStay).await?;
+        inspected_again.draft().inspect(operation, Volumes::MustStay).await?;
         check_obstacles(&inspected_again.plan.obstacles, &operation.source)?;
         planned.plan.volume_loss.check_covers(inspected_again.plan.volume_loss)?;
     }
@@ -274,8 +162,8 @@ async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned) -> Result<Ap
 ///
 /// # Errors
 /// The run was interrupted.
-pub async fn lock_out_warning(operation: &Operation<'_>, planned: &Planned) -> Result<Option<Remark>> {
-    if planned.removes_key_in_use() {
+async fn lock_out_warning(operation: &Operation<'_>, planned: &Planned) -> Result<Option<Remark>> {
+    if planned.plan.removes_key_in_use(&planned.desired, &planned.observed) {
         return Ok(Some(Remark::KeyLockedOut));
     }
     if !planned.plan.closes_ports() {

@@ -106,22 +106,20 @@ pub(super) fn load(backup: &Path) -> Result<Option<Secrets>> {
 /// Begins a plan that creates all masters, and gives these masters the `kept` secrets. Returns the plan for the rest.
 pub(super) async fn give_to_new_masters(
     confirmed: &Confirmed<'_>,
-    mut planned: Planned,
+    planned: Planned,
     kept: Option<&Secrets>,
 ) -> Result<Planned> {
     let Some(secrets) = kept else { return Ok(planned) };
     let operation = confirmed.operation;
     // A set-up makes new secrets unless a master has some. So the machines start first, and are set up afterwards.
-    let mut desired = planned.desired.clone();
+    let desired = planned.desired.for_later_plans();
     let image = planned.observed.catalogue.template.clone();
-    planned.plan = planned.plan.infrastructure_only();
-    let applied = confirmed.apply(planned).await;
+    let applied = confirmed.apply(planned.infrastructure_part()).await;
     // The next plan has the steps that have failed, and reports their errors. It does not know the disks of a restore.
     if desired.restore().cluster.is_some() {
         applied?;
     }
-    desired.restore_mut().disks.clear();
-    planned = operation.plan(&desired, image).await?;
+    let planned = operation.plan(&desired, image).await?;
     confirmed.with_journal(async |_| deliver(operation, &planned.observed, secrets).await).await?;
     Ok(planned)
 }

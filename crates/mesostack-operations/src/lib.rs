@@ -25,9 +25,9 @@ mod public_groups;
 pub mod recover;
 mod released_names;
 mod remark;
-pub mod renew;
 mod repairs;
 pub mod restore;
+pub mod revoke;
 mod saved_volumes;
 mod snapshot_health;
 pub mod stop;
@@ -55,7 +55,6 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::repairs::Repairs;
 pub use self::{
     change::{Planned, Refusal, allowed_networks_hint, check_obstacles, connection_hint, release_lease},
     error::{DeadlinePassed, Interrupted, SimulatedMachines, check_machines_are_real},
@@ -65,11 +64,12 @@ pub use self::{
     machine_leases::lease_problems,
     node_images::{NodeImage, image_problem},
     node_requests::Services,
-    remark::Remark,
+    released_names::renew,
     saved_volumes::no_snapshots_note,
     snapshot_health::read_snapshot_health,
     time::{CONFIRMATION_TIMEOUT, OBSERVE_TIMEOUT, TimeBudget, cancellable},
 };
+pub(crate) use self::{remark::Remark, repairs::Repairs};
 
 /// The command that runs an operation. It connects to the nodes, and talks to the user.
 #[async_trait(?Send)]

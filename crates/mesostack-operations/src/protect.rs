@@ -190,7 +190,7 @@ pub(super) async fn checked(
     mut planned: Planned,
     change: Change,
 ) -> Result<Planned> {
-    operation.inspect_limits(&mut planned).await?;
+    planned.draft().inspect_limits(operation).await?;
     let Planned { desired, observed, plan, .. } = &planned;
     if !plan.obstacles.is_empty() && plan.obstacles.iter().all(|obstacle| obstacle.is_limit) {
         let present = observed.machines.iter().filter(|machine| machine.state.is_usable());

@@ -1,25 +1,75 @@
 //! The released forms of operations, for programs written for earlier releases. mesostack itself calls none of them.
 
-use std::time::Duration;
-
 use mesostack_backup::Keys;
-use mesostack_cluster::{Applied, Observed, Plan};
+use mesostack_cluster::{Applied, ClusterChange, Observed, Plan, PlanOptions, SavedPlan, Volumes};
 use mesostack_config::NodeName;
 use mesostack_timeline::Estimate;
 use miette::Result;
-use tokio::time::Instant;
 
 use crate::{
     Operation, Planned,
-    apply::{ApplyOutcome, ApplyRequest, Snapshots, apply_or_destroy, run_plan},
+    apply::{ApplyOutcome, change_cluster, plan_change, run_plan},
     backup::{BackupRequest, DiskSnapshots, Written, take_backup},
     change::{Confirmed, permit},
     restore::{
         DiskChoice, RestoreRequest, Restored, RestoredDisk, UnknownVolumes, restore_data_disk,
         restore_zookeeper,
     },
-    upgrade::{self, Rounds, Upgrade, UpgradeOverview, Upgraded, rounds::Reading},
 };
+
+pub use mesostack_cluster::ExistingSnapshots as Snapshots;
+
+/// The earlier name of [`revoke`](crate::revoke).
+pub mod renew {
+    pub use crate::revoke::{Revocation as Renewal, revoke as renew};
+}
+
+/// The plan that a command asks for. The operation's changes name the nodes to remove or replace.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct ApplyRequest<'a> {
+    /// True to destroy the cluster, and false to make it match the file.
+    pub destroys: bool,
+    /// True if the persistent volumes that the plan names may be destroyed.
+    pub destroy_volumes: bool,
+    /// True to leave out the steps on nodes.
+    pub only_infrastructure: bool,
+    /// A saved plan that the whole plan has to equal.
+    pub saved: Option<&'a SavedPlan>,
+}
+
+impl<'a> ApplyRequest<'a> {
+    fn change(self, operation: &Operation<'_>) -> ClusterChange {
+        if self.destroys {
+            ClusterChange::Destroy
+        } else if operation.desired.changes.replace.is_empty() {
+            ClusterChange::Apply
+        } else {
+            ClusterChange::Replace
+        }
+    }
+
+    fn options(self, snapshots: Snapshots) -> PlanOptions<'a> {
+        let Self { destroy_volumes, only_infrastructure, saved, .. } = self;
+        PlanOptions { volumes: Volumes::of_option(destroy_volumes), snapshots, only_infrastructure, saved }
+    }
+}
+
+/// Returns the plan that [`apply`] would carry out. Changes nothing, and needs no lease.
+///
+/// # Errors
+/// The cloud cannot be read, or the saved plan is not current.
+pub async fn preview(operation: &Operation<'_>, request: ApplyRequest<'_>) -> Result<Planned> {
+    plan_change(operation, request.change(operation), request.options(Snapshots::Keep)).await
+}
+
+/// Calls [`change_cluster`].
+pub async fn apply_or_destroy(
+    operation: &Operation<'_>,
+    request: ApplyRequest<'_>,
+    snapshots: Snapshots,
+) -> Result<Option<ApplyOutcome>> {
+    change_cluster(operation, request.change(operation), request.options(snapshots)).await
+}
 
 /// Shows the plan, asks the user, and carries the plan out. Deletes no snapshots. Returns `None` if the user does not want that.
 ///
@@ -35,8 +85,7 @@ pub async fn apply_with_snapshots(
     request: ApplyRequest<'_>,
     deletes: bool,
 ) -> Result<Option<ApplyOutcome>> {
-    let snapshots = if deletes { Snapshots::Delete } else { Snapshots::Keep };
-    apply_or_destroy(operation, request, snapshots).await
+    apply_or_destroy(operation, request, Snapshots::of_option(deletes)).await
 }
 
 /// Works like [`apply`], with the plan that `make_plan` returns while the operation has the lease.
@@ -108,32 +157,6 @@ impl Operation<'_> {
     ) -> Result<Applied> {
         let planned = Planned { estimate, ..Planned::new(&self.desired, observed, plan.clone()) };
         Confirmed::by_other_program(self, plan).apply_with_extra_agents(planned).await
-    }
-}
-
-impl<C: upgrade::Command> Rounds<'_, C> {
-    /// Reads the state of the cloud, and finds what is left to do.
-    ///
-    /// # Errors
-    /// The state could not be read, or there is nothing to upgrade or no image.
-    pub async fn observe(&self, deadline: Instant) -> Result<(Observed, Plan, Upgrade), C::Error> {
-        let Reading { observed, plan, upgrade } = self.observe_and_inspect(deadline, &mut None).await?;
-        Ok((observed, plan, upgrade))
-    }
-
-    /// Replaces all nodes from another image. Returns `None` if the user does not want that.
-    ///
-    /// # Errors
-    /// A node could not be replaced, or the cluster did not stay healthy. Another upgrade continues from there.
-    pub async fn run(&self, observe_timeout: Duration) -> Result<Option<Upgraded>, C::Error> {
-        let mut labels = None;
-        let first = self.observe_and_inspect(self.command.deadline(observe_timeout), &mut labels).await?;
-        let overview = UpgradeOverview { upgrade: &first.upgrade, plan: &first.plan };
-        if !overview.is_empty() && !self.command.confirm(&overview).await? {
-            return Ok(None);
-        }
-        first.plan.volume_loss.check().map_err(upgrade::Error::from)?;
-        self.carry_out(observe_timeout, first, labels).await.map(Some)
     }
 }
 

@@ -1,12 +1,12 @@
-//! The remarks that commands add to plans. The planner has its own remarks.
+//! The warnings that follow the remarks of a finished plan. They are about the run that shows the plan.
 
 use std::{fmt, net::Ipv4Addr};
 
 use mesostack_cluster::lease::{self, HeldLease};
 
-/// A remark of a command on its plan.
+/// A warning of a command about its plan.
 #[derive(Clone, Debug)]
-pub enum Remark {
+pub(crate) enum Remark {
     /// The plan has harms that a person may confirm.
     OutdatedFile {
         /// The indented lines of the steps, each after a line break.
@@ -16,11 +16,6 @@ pub enum Remark {
     KeyLockedOut,
     /// The plan closes the ports for the address of this run.
     AddressLockedOut { address: Ipv4Addr },
-    /// The plan destroys a cluster that has had named logins or secrets of applications.
-    SecretsEnd {
-        /// The numbers of both, as text. `None` if no master has answered.
-        counts: Option<String>,
-    },
     /// Another run has the lease.
     OtherRun(HeldLease),
 }
@@ -40,15 +35,6 @@ impl fmt::Display for Remark {
                 "after this, the cluster cannot be reached from here: access.allow does not include {address}, \
                  the address of this run"
             ),
-            Self::SecretsEnd { counts } => {
-                let counts = counts
-                    .as_deref()
-                    .unwrap_or("all named logins and secrets of applications (no master says how many)");
-                write!(
-                    f,
-                    "! {counts}, and the certificate authority end with the cluster. Only a file of `mesostack backup` keeps them"
-                )
-            }
             Self::OtherRun(held) => write!(
                 f,
                 "{} (process {}) has been working on this cluster since {}; the plan can change",

@@ -5,7 +5,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use mesostack_cluster::Observed;
+use mesostack_cluster::{Observed, Request};
 use mesostack_messages::{UserError, events::Listener};
 use mesostack_node::NodeEndpoint;
 use miette::Result;
@@ -41,14 +41,14 @@ pub(super) async fn are_missing(operation: &Operation<'_>, observed: &Observed) 
 
 /// Changes the rights, and then writes the tag. `unchanged` is the cluster's plan, which has no steps.
 pub(super) async fn require_and_record(confirmed: &Confirmed<'_>, unchanged: Planned) -> Result<()> {
-    let Planned { mut desired, observed, .. } = unchanged;
+    let Planned { desired, observed, .. } = unchanged;
     confirmed
         .with_journal(async |listener| require(confirmed.operation, &observed, listener, "").await)
         .await?;
     if observed.requires_zookeeper_logins() {
         return Ok(());
     }
-    desired.record_zookeeper_logins();
+    let desired = desired.with_request(Request::RecordZooKeeperLogins);
     confirmed.apply(Planned::with_image(&desired, observed, None)).await.map(drop)
 }
 

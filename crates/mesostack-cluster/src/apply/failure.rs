@@ -8,6 +8,7 @@ use serde::{Serialize, Serializer};
 
 use crate::{
     engine::{DetachedJob, StepError, refusal_advice},
+    plan::Plan,
     state::join_first_few,
 };
 
@@ -108,14 +109,13 @@ impl Unfinished {
         self.failures.iter().find(is_limit)?.advice()
     }
 
-    /// Returns the first error because of which a node is missing.
-    pub fn error_of(&self, host_name: &str) -> Option<&StepError> {
-        let missing = self.missing.iter().find(|missing| missing.node == host_name)?;
+    /// Returns the first error because of which a node is missing after the run of `plan`.
+    pub fn error_of(&self, plan: &Plan, host_name: &str) -> Option<&StepError> {
+        let own_steps = plan.steps.iter().filter(|step| step.action.host_name() == Some(host_name));
+        let own_steps = own_steps.map(|step| step.action.name()).collect::<BTreeSet<_>>();
         let is_cause = |failure: &&Failure| match &failure.error {
-            StepError::Unhealthy { lacking, .. } => {
-                lacking.iter().any(|(node, why)| *node == missing.node && *why == missing.why)
-            }
-            _ => failure.to_string() == missing.why,
+            StepError::Unhealthy { lacking, .. } => lacking.iter().any(|(node, _)| node == host_name),
+            _ => own_steps.contains(&failure.step),
         };
         self.failures.iter().find(is_cause).map(|failure| &failure.error)
     }

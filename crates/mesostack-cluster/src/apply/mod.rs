@@ -33,7 +33,7 @@ use crate::{
         scheduler::{self, Ending},
     },
     plan::Plan,
-    state::Observed,
+    state::{Observed, VolumeLoss},
     steps::{Action, Phase, RunContext},
 };
 
@@ -84,9 +84,21 @@ pub struct Applied {
 /// # Errors
 /// [`Unfinished`] if a step failed or the run was stopped. Finished steps stay done, and the next run continues from there.
 pub async fn apply(plan: &Plan, context: &Context) -> Result<Applied, Unfinished> {
+    apply_confirmed(plan, context, &plan.volume_loss).await
+}
+
+/// Carries out any plan of a command. `volume_loss` has the volumes that the user has given up with the command's first plan.
+///
+/// # Errors
+/// See [`apply`].
+pub async fn apply_confirmed(
+    plan: &Plan,
+    context: &Context,
+    volume_loss: &VolumeLoss,
+) -> Result<Applied, Unfinished> {
     let started_at = Instant::now();
     let before = context.client.counts();
-    let run = Run::new(plan, context);
+    let run = Run::new(plan, context, volume_loss);
     let concurrency_groups = context.limits.group_limits();
     run.engine().emit(Event::Graph { concurrency_groups, steps: plan.graph() });
     let work = Work::new("check the limits");
@@ -145,7 +157,7 @@ struct PhaseProgress {
 }
 
 impl<'a> Run<'a> {
-    fn new(plan: &'a Plan, context: &'a Context) -> Self {
+    fn new(plan: &'a Plan, context: &'a Context, volume_loss: &'a VolumeLoss) -> Self {
         let actions = || plan.steps.iter().map(|step| &step.action);
         let machine_jobs =
             if actions().any(Action::creates_machine) { InitialLimit::Low } else { InitialLimit::Maximum };
@@ -168,7 +180,7 @@ impl<'a> Run<'a> {
                 &context.observed,
                 context.nodes.as_deref(),
                 actions(),
-                &plan.volume_loss,
+                volume_loss,
             ),
             phases: Mutex::default(),
             running_work: Arc::default(),

@@ -22,7 +22,8 @@ impl Desired {
             Some(source) => source.existing_disk(),
             None => observed.data_disks.by_agent.get(host_name).map(|disk| &disk.reference),
         };
-        disk.and_then(|disk| observed.snapshots.policies.get(&disk.id)).map_or(&[], Vec::as_slice)
+        // `Observed::read` leaves the policies unread only if the file has none, or if there is no disk.
+        disk.and_then(|disk| observed.snapshots.policies_of(disk)).unwrap_or_default()
     }
 
     /// Lists the file's snapshot policies that an agent's present or next disk lacks. A policy of others is never overwritten.

@@ -3,10 +3,7 @@
 use mesostack_config::{AgentGroup, DiskSize, Spec};
 use mesostack_node::host_name_of;
 
-use super::{
-    Desired,
-    ranges::{Resize, Sizes},
-};
+use super::Desired;
 use crate::{
     record::{NodeState, RecordedNode},
     state::Observed,
@@ -83,8 +80,7 @@ impl Desired {
     }
 
     fn with_recorded_spec(&self, spec: &Spec) -> Self {
-        let mut moves = self.moves.clone();
-        moves.sizes = Sizes::Recorded(Resize::default());
-        Self::of(spec, self.key.clone()).with_changes(self.changes.clone()).with_moves(moves)
+        let recorded = Self::of(spec, self.key.clone());
+        Self { changes: self.changes.clone(), moves: self.moves.clone(), ..recorded }.with_recorded_sizes()
     }
 }

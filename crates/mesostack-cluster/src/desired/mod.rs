@@ -14,6 +14,7 @@ pub(crate) mod operator_key;
 mod operators;
 mod ranges;
 mod reinstall;
+mod request;
 mod restore;
 mod rotation;
 mod sizes;
@@ -37,6 +38,7 @@ pub use self::{
     moves::MoveOptions,
     needs::Needs,
     ranges::Resize,
+    request::{ClusterChange, Request},
     restore::{ClusterRestore, DiskSource, Restore},
 };
 
@@ -262,16 +264,11 @@ impl Desired {
         }
     }
 
-    /// Lets the plan write the tag which says that ZooKeeper refuses the writes of clients without a login.
-    pub fn record_zookeeper_logins(&mut self) {
-        self.moves.records_zookeeper_logins = true;
-    }
-
     /// Returns true if the plan records that ZooKeeper refuses the writes of clients without a login.
     pub(crate) fn adds_zookeeper_logins(&self, observed: &Observed) -> bool {
         let authenticates =
             self.protection(observed).is_some_and(|protection| protection.required.authentication);
-        self.moves.records_zookeeper_logins || (observed.is_new_cluster() && authenticates)
+        *self.request() == Request::RecordZooKeeperLogins || (observed.is_new_cluster() && authenticates)
     }
 
     /// Returns true if nodes were set up and there are no masters any more. New masters make new passwords, so the agents have

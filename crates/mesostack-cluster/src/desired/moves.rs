@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mesostack_config::{Node, NodeName, Role};
 
-use super::{Desired, Restore, ranges::Sizes};
+use super::{Desired, request::PrivateFields};
 use crate::state::{Observed, OpenPortRange};
 
 /// The ways in which a command keeps applications in service while agents leave.
@@ -16,29 +16,14 @@ pub struct MoveOptions {
     pub allows_outage: bool,
     /// The extra agents at present, by number, each with its group.
     extra_agents: BTreeMap<u16, Option<String>>,
-    /// True if the command has no option `--surge`, so that its plans must not advise that option.
-    lacks_surge_option: bool,
-    /// The value of [`Desired::restore`]. Released code names all fields of `Desired`, so that struct can get no field for it.
-    pub(super) restore: Restore,
-    /// The source of the groups' sizes, which is here for the same reason.
-    pub(super) sizes: Sizes,
-    /// The request of [`Desired::record_zookeeper_logins`], which is here for the same reason.
-    pub(super) records_zookeeper_logins: bool,
+    /// No option of moves. [`Desired::set_moves`] keeps this value.
+    pub(super) of_desired: PrivateFields,
 }
 
 impl MoveOptions {
     /// Creates the options of a command that has no extra agents yet.
     pub fn new(surge: bool, allows_outage: bool) -> Self {
         Self { surge, allows_outage, ..Self::default() }
-    }
-
-    /// Records that the command has no option `--surge`.
-    pub fn omit_surge_advice(&mut self) {
-        self.lacks_surge_option = true;
-    }
-
-    pub(crate) fn has_surge_option(&self) -> bool {
-        !self.lacks_surge_option
     }
 
     /// Lists the numbers of the extra agents, with their groups.
@@ -59,8 +44,14 @@ impl MoveOptions {
 impl Desired {
     /// Adds the options for agents that leave.
     #[must_use]
-    pub fn with_moves(self, moves: MoveOptions) -> Self {
-        Self { moves, ..self }
+    pub fn with_moves(mut self, moves: MoveOptions) -> Self {
+        self.set_moves(moves);
+        self
+    }
+
+    /// Sets the options for agents that leave. The request stays as it is.
+    pub fn set_moves(&mut self, moves: MoveOptions) {
+        self.moves = MoveOptions { of_desired: std::mem::take(&mut self.moves.of_desired), ..moves };
     }
 
     /// Returns the cluster with these agents beside the file's.

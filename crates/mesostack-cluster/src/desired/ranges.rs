@@ -4,20 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mesostack_config::{AgentRanges, NodeName, Role};
 
-use super::{Desired, RequestedChanges};
+use super::{Desired, Request, RequestedChanges};
 use crate::state::Observed;
-
-/// The source of the groups' sizes.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) enum Sizes {
-    /// The applied ranges, and the file's numbers or ranges for the other groups.
-    #[default]
-    AppliedRanges,
-    /// The file, whose ranges become the applied ranges.
-    File,
-    /// The numbers of the recorded agents, with this change.
-    Recorded(Resize),
-}
 
 /// The agents that a step of scaling adds or removes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -38,24 +26,21 @@ impl Desired {
     /// Returns the cluster with the file's ranges in place of the applied ranges, as `apply` makes it.
     #[must_use]
     pub fn with_ranges_of_file(&self) -> Self {
-        let mut desired = self.clone();
-        desired.moves.sizes = Sizes::File;
-        desired
+        self.clone().with_request(Request::MatchFileAndRanges)
     }
 
     /// Returns the existing cluster with more or fewer agents. Its plan changes no other node.
     #[must_use]
     pub fn resized(&self, observed: &Observed, resize: Resize) -> Self {
         let only = Some(resize.agents().collect());
-        let mut desired =
+        let desired =
             self.existing(observed).with_changes(RequestedChanges { only, ..RequestedChanges::default() });
-        desired.moves.sizes = Sizes::Recorded(resize);
-        desired.with_existing_agents(observed)
+        desired.with_request(Request::Scale(resize)).with_existing_agents(observed)
     }
 
-    /// Returns true if this command records the file's ranges. The restore of a lost cluster has only the file to go by.
+    /// Returns true if this command records the file's ranges.
     pub(crate) fn applies_ranges(&self) -> bool {
-        self.moves.sizes == Sizes::File || self.restore().cluster.is_some()
+        self.request().applies_ranges()
     }
 
     /// Returns the ranges that the cluster has after this command.
@@ -64,9 +49,9 @@ impl Desired {
     }
 
     pub(crate) fn resize(&self) -> Option<&Resize> {
-        match &self.moves.sizes {
-            Sizes::Recorded(resize) => Some(resize),
-            Sizes::AppliedRanges | Sizes::File => None,
+        match self.request() {
+            Request::Scale(resize) => Some(resize),
+            _ => None,
         }
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use mesostack_config::Role;
 use serde::Serialize;
 
-use super::{Desired, Needs};
+use super::{Desired, Needs, Request};
 use crate::{
     record::{RecordedNode, data_disks::name_of_copy},
     state::{Allowance, LimitedResource, Observed, ResourceRef, Snapshot},
@@ -108,12 +108,13 @@ impl Restore {
 impl Desired {
     /// Returns what the running command restores.
     pub fn restore(&self) -> &Restore {
-        &self.moves.restore
-    }
-
-    /// Returns the request of the restore, for the command that makes that request.
-    pub fn restore_mut(&mut self) -> &mut Restore {
-        &mut self.moves.restore
+        static NOTHING: Restore = Restore { cluster: None, disks: BTreeMap::new(), agent_id: None };
+        match self.request() {
+            Request::RestoreDisk { restore, .. }
+            | Request::RestoreCluster(restore)
+            | Request::SetUpRestoredCluster(restore) => restore,
+            _ => &NOTHING,
+        }
     }
 
     /// Lists the agents that the cloud or the restored backup knows, by their numbers.

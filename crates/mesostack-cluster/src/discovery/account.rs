@@ -15,7 +15,7 @@ const MAX_DOMAINS: usize = 16;
 impl Observed {
     /// Reads the limits, unless they were read with the cluster.
     pub async fn read_limits(&mut self, client: &Client) -> Result<(), Error> {
-        if self.allowance == Allowance::default() {
+        if !self.allowance.was_read() {
             self.allowance = read_allowance(client).await?.allowance;
         }
         Ok(())

@@ -36,12 +36,12 @@ impl Snapshots {
 
     /// Returns true if mesostack has set a policy of the disk.
     pub fn has_own_policy(&self, disk: &DataDisk) -> bool {
-        self.policies_of(disk).iter().any(|policy| policy.own_since.is_some())
+        self.known_own_policies(disk).next().is_some()
     }
 
     /// Returns the shortest interval of the disk's policies, including those of others.
     pub fn shortest_interval(&self, disk: &DataDisk) -> Option<SnapshotInterval> {
-        self.policies_of(disk).iter().map(|policy| policy.interval).min()
+        self.policies_of(&disk.reference)?.iter().map(|policy| policy.interval).min()
     }
 }
 

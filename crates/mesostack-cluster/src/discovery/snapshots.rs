@@ -14,7 +14,7 @@ use super::{list_all, read_allowance, snapshot_locations::of_zone};
 use crate::{
     desired::Desired,
     record::{TagKind, app_restore::source_of_temporary_disk, data_disks, snapshots},
-    state::{DataDisk, Observed, Snapshot, SnapshotPolicy, Snapshots, TemporaryDisk, identity},
+    state::{DataDisk, Observed, Reading, Snapshot, SnapshotPolicy, Snapshots, TemporaryDisk, identity},
 };
 
 impl Snapshots {
@@ -49,13 +49,13 @@ impl Observed {
     /// # Errors
     /// A call fails.
     pub async fn read_snapshots(&mut self, client: &Client) -> Result<(), Error> {
-        if self.snapshots.read_at.is_some() {
+        if self.snapshots.listed_at != Reading::NotRead {
             return Ok(());
         }
         let Some(zone) = self.cluster_zone().map(|zone| zone.id.clone()) else { return Ok(()) };
         // A filter by the zone would hide the snapshots on S3 and Swift.
         match client.list(&ListSnapshots::new()).await {
-            Err(error) if error.is_forbidden() => self.snapshots.is_forbidden = true,
+            Err(error) if error.is_forbidden() => self.snapshots.listed_at = Reading::Forbidden,
             listed => {
                 let listed = listed?;
                 let mut volumes = Vec::new();
@@ -64,9 +64,9 @@ impl Observed {
                 }
                 self.add_snapshots(of_zone(&listed, &zone, &volumes), client.now());
                 Box::pin(self.read_snapshot_locations(client)).await?;
+                self.snapshots.listed_at = Reading::Known(client.now());
             }
         }
-        self.snapshots.read_at = Some(client.now());
         Ok(())
     }
 
@@ -106,7 +106,10 @@ impl Observed {
             return Ok(());
         }
         match self.read_all_policies(client).await {
-            Err(error) if error.is_forbidden() && desired.spec.snapshots.is_empty() => Ok(()),
+            Err(error) if error.is_forbidden() && desired.spec.snapshots.is_empty() => {
+                self.snapshots.policies = Reading::Forbidden;
+                Ok(())
+            }
             read => read,
         }
     }
@@ -125,14 +128,11 @@ impl Observed {
             }
             listed => listed?,
         };
-        self.snapshots.policies.clear();
+        let mut by_disk = BTreeMap::<_, Vec<_>>::new();
         for policy in listed {
-            self.snapshots
-                .policies
-                .entry(policy.volume_id.clone())
-                .or_default()
-                .extend(SnapshotPolicy::of(&policy));
+            by_disk.entry(policy.volume_id.clone()).or_default().extend(SnapshotPolicy::of(&policy));
         }
+        self.snapshots.policies = Reading::Known(by_disk);
         Ok(())
     }
 
@@ -142,7 +142,7 @@ impl Observed {
     /// A call fails.
     pub async fn read_snapshot_limits(&mut self, client: &Client) -> Result<(), Error> {
         let (limits, ()) = futures::try_join!(read_allowance(client), self.read_snapshots(client))?;
-        self.snapshots.limits = limits;
+        self.snapshots.limits = Reading::Known(limits);
         self.snapshots.needs_stopped_machines = self.snapshots.is_kvm
             && client.call(&ListCapabilities::new()).await?.kvm_snapshot_enabled == Some(false);
         Ok(())

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use mesostack_config::{Node, Role};
 use mesostack_node::{DetailedWorkloads, Nodes, Workloads};
 
-use super::jobs::add_running_jobs;
+use super::{Findings, jobs::remark_on_jobs};
 use crate::{
     desired::Desired,
     moves::{Jobs, Layout, LossCause, address_of, empty_copy, settled_workloads, take_back},
@@ -16,8 +16,8 @@ use crate::{
 };
 
 impl Plan {
-    /// Turns the losses for lack of room into remarks, which do not advise `--surge`. Commands without that option call this.
-    pub fn remove_surge_advice(&mut self) {
+    /// Turns the losses for lack of room into remarks, which do not advise `--surge`.
+    pub(super) fn remove_surge_advice(&mut self) {
         let without_room =
             self.service.instance_losses.extract_if(.., |loss| loss.cause == LossCause::NoRoom);
         for loss in without_room.collect::<Vec<_>>() {
@@ -33,6 +33,7 @@ pub(super) async fn inspect_service(
     observed: &Observed,
     nodes: &dyn Nodes,
     later: &[String],
+    findings: &mut Findings,
 ) {
     let desired = &desired.with_existing_agents(observed);
     let LeavingAgents { mut removed, replaced } = leaving_agents(plan, desired, observed, later);
@@ -50,7 +51,9 @@ pub(super) async fn inspect_service(
     }
     let mut answer = settled_workloads(nodes, &desired.running_masters(observed)).await;
     if let Some(DetailedWorkloads { workloads, .. }) = &mut answer {
-        add_running_jobs(plan, &Jobs::take_from(workloads), &[&removed[..], &replaced].concat());
+        findings.remark_on_jobs =
+            remark_on_jobs(&Jobs::take_from(workloads), &[&removed[..], &replaced].concat());
+        plan.remarks.extend(findings.remark_on_jobs.clone());
     }
     let Some(DetailedWorkloads {
         workloads: Workloads { mut capacity, run_specs: Some(mut run_specs) },
@@ -97,7 +100,8 @@ pub(super) async fn inspect_service(
             .iter()
             .map(|(application, agents)| UnmovableTasks { application, agents })
             .collect();
-        let can_add_surge = !replaced.is_empty() && !desired.moves.surge && desired.moves.has_surge_option();
+        let can_add_surge =
+            !replaced.is_empty() && !desired.moves.surge && desired.request().has_surge_option();
         plan.obstacles.push(RoomObstacle::NoRoom { unmovable, can_add_surge }.into());
     }
 }

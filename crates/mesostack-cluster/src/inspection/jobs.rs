@@ -20,16 +20,14 @@ pub async fn inspect_stop(plan: &mut Plan, desired: &Desired, observed: &Observe
     if let Some(agents) = agents
         && let Some(mut workloads) = nodes.workloads(&desired.running_masters(observed)).await
     {
-        add_running_jobs(plan, &Jobs::take_from(&mut workloads), &agents);
+        plan.remarks.extend(remark_on_jobs(&Jobs::take_from(&mut workloads), &agents));
     }
 }
 
-/// Adds a remark if jobs depend on the agents that the command drains.
-pub(super) fn add_running_jobs(plan: &mut Plan, jobs: &Jobs, agents: &[Node]) {
+/// Returns a remark if jobs depend on the agents that the command drains.
+pub(super) fn remark_on_jobs(jobs: &Jobs, agents: &[Node]) -> Option<String> {
     let awaited =
         jobs.running.iter().filter(|job| agents.iter().any(|agent| jobs.depends_on(job, agent.address)));
     let jobs = awaited.collect::<Vec<_>>();
-    if !jobs.is_empty() {
-        plan.add_remark(Remark::RunningJobs { jobs });
-    }
+    (!jobs.is_empty()).then(|| Remark::RunningJobs { jobs }.to_string())
 }

@@ -2,6 +2,7 @@
 //! effects decide how many machines the command needs, so the last check of the account's limits is here too.
 
 mod account;
+mod draft;
 mod instances;
 mod jobs;
 mod marathon;
@@ -14,42 +15,79 @@ use crate::{
     desired::Desired,
     inspection::instances::inspect_service,
     plan::{MachineDifference, Plan},
-    planner::new_id_reason,
+    planner::{new_id_reason, replacement_obstacles},
     state::Observed,
     steps::Action,
     storage::{lost_disks::LostDisk, volumes::VolumeSearch},
 };
 
-pub use self::{account::inspect_account, jobs::inspect_stop};
+pub use self::{
+    account::inspect_account,
+    draft::{Draft, ExistingSnapshots, PlanOptions, Requester, SecretCounts, Volumes},
+    jobs::inspect_stop,
+};
+
+/// The answers of the nodes that are needed apart from the plan's texts.
+#[derive(Debug, Default)]
+pub struct Findings {
+    lost_disks: Vec<LostDisk>,
+    /// The remark on the running jobs that the command waits for.
+    pub remark_on_jobs: Option<String>,
+}
+
+/// Adds the obstacles of a deleted or unreadable record, unless the plan has them.
+pub fn inspect_record(plan: &mut Plan, observed: &Observed) {
+    let mut obstacles = observed.record_obstacles();
+    obstacles.retain(|obstacle| !plan.obstacles.contains(obstacle));
+    plan.obstacles.extend(obstacles);
+}
+
+/// Adds the reasons why the cloud cannot replace the machines `later`, which the command replaces after the plan.
+pub fn inspect_replacements(plan: &mut Plan, desired: &Desired, observed: &Observed, later: &[String]) {
+    plan.obstacles.extend(replacement_obstacles(&desired.with_existing_agents(observed), observed, later));
+}
+
+/// Works like [`inspect_nodes`], and records whether the user allows the loss of the volumes that it finds.
+pub async fn inspect_effects(
+    plan: &mut Plan,
+    desired: &Desired,
+    observed: &Observed,
+    nodes: Option<&dyn Nodes>,
+    later: &[String],
+    volumes: Volumes,
+) -> Findings {
+    let findings = inspect_nodes(plan, desired, observed, nodes, later).await;
+    plan.volume_loss.is_allowed = volumes == Volumes::MayBeDestroyed;
+    findings
+}
 
 /// Asks the nodes about the effects of a plan, and adds them to it. Nothing can be checked without `nodes`.
 ///
 /// `later` has the machines that the command replaces after the plan. Nodes are asked only if the plan can have such effects.
-/// Returns the lost data disks, for [`MachineDifference::name_lost_volumes`].
 pub async fn inspect_nodes(
     plan: &mut Plan,
     desired: &Desired,
     observed: &Observed,
     nodes: Option<&dyn Nodes>,
     later: &[String],
-) -> Vec<LostDisk> {
-    let lost_disks = match nodes {
-        Some(nodes) => LostDisk::find_all(desired, observed, nodes).await,
-        None => Vec::new(),
-    };
-    name_lost_volumes(plan, &lost_disks);
+) -> Findings {
+    let mut findings = Findings::default();
+    if let Some(nodes) = nodes {
+        findings.lost_disks = LostDisk::find_all(desired, observed, nodes).await;
+    }
+    name_lost_volumes(plan, &findings.lost_disks);
     if !plan.obstacles.is_empty() {
-        return lost_disks;
+        return findings;
     }
     inspect_volumes(plan, desired, observed, nodes, later).await;
     if let Some(nodes) = nodes {
         marathon::inspect(plan, desired, observed, nodes, later).await;
-        inspect_service(plan, desired, observed, nodes, later).await;
+        inspect_service(plan, desired, observed, nodes, later, &mut findings).await;
     }
     if !plan.obstacles.is_empty() {
         plan.steps.clear();
     }
-    lost_disks
+    findings
 }
 
 /// Adds the persistent volumes that the command destroys to the plan.

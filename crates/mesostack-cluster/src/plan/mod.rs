@@ -14,9 +14,10 @@ use mesostack_node::RoleChange;
 use serde::Serialize;
 
 use crate::{
+    desired::Desired,
     moves::{InstanceLoss, LossCause},
-    state::{Obstacle, VolumeLoss},
-    steps::{Action, DeleteNetwork, Destroy, Discard, Phase, RuleLabel, Sign},
+    state::{Observed, Obstacle, VolumeLoss},
+    steps::{Action, Destroy, Discard, Phase, RuleLabel, Sign},
 };
 
 pub use self::machine_difference::MachineDifference;
@@ -105,18 +106,9 @@ impl Step {
 
     fn line_without_reason(&self) -> Option<(Sign, String)> {
         match &self.action {
-            Action::DeleteNetwork(deletion) if self.leaves_network() => Some(deletion.line_if_left()),
+            Action::DeleteNetwork(deletion) if deletion.leaves_network => Some(deletion.line_if_left()),
             action => action.line(),
         }
-    }
-
-    /// Records that the deletion of a network will leave the network. The released struct has only `reason` for that fact.
-    pub(crate) fn set_leaves_network(&mut self) {
-        self.reason = Some(DeleteNetwork::MAY_NOT_EXPUNGE.to_owned());
-    }
-
-    fn leaves_network(&self) -> bool {
-        self.reason.as_deref() == Some(DeleteNetwork::MAY_NOT_EXPUNGE)
     }
 }
 
@@ -247,6 +239,12 @@ impl Plan {
             Action::ProvideAclList(step) => step.tier.is_some(),
             _ => false,
         })
+    }
+
+    /// Returns true if the nodes refuse the key in use after this plan.
+    pub fn removes_key_in_use(&self, desired: &Desired, observed: &Observed) -> bool {
+        self.steps.iter().any(|step| matches!(step.action, Action::AdmitOperators(_)))
+            && desired.lacks_key_in_use(observed)
     }
 
     /// Returns true if the plan has steps on nodes, which [`Self::infrastructure_only`] leaves out.

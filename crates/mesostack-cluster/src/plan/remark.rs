@@ -143,6 +143,10 @@ pub(crate) enum Remark<'a> {
         agent: &'a str,
         snapshot: &'a Snapshot,
     },
+    SecretsEnd {
+        /// The numbers of named logins and of secrets, as text. `None` if no master has answered.
+        counts: Option<String>,
+    },
     StepsAddedToSavedPlan {
         steps: Vec<&'a str>,
     },
@@ -325,6 +329,15 @@ impl fmt::Display for Remark<'_> {
                 snapshot.id,
                 snapshot.time()
             ),
+            Self::SecretsEnd { counts } => {
+                let counts = counts
+                    .as_deref()
+                    .unwrap_or("all named logins and secrets of applications (no master says how many)");
+                write!(
+                    f,
+                    "! {counts}, and the certificate authority end with the cluster. Only a file of `mesostack backup` keeps them"
+                )
+            }
             Self::StepsAddedToSavedPlan { steps } => write!(
                 f,
                 "this version of mesostack updates the cluster, and adds these steps to the saved plan: \

@@ -38,7 +38,7 @@ pub(crate) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<
 
 /// Reports the groups whose agents the command would remove although their ranges stay.
 fn check_groups_of_ranges(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Obstacle>) {
-    if desired.changes.only.is_some() || desired.resize().is_some() {
+    if desired.changes.only.is_some() || desired.has_recorded_sizes() {
         return;
     }
     for group in desired.agent_ranges(observed).keys().flatten() {

@@ -56,13 +56,14 @@ pub fn plan_policies_pause(desired: &Desired, observed: &Observed, snapshots: &[
     plan
 }
 
-/// Plans to set the policies that the cluster's record has, and that a mounted disk lacks.
+/// Plans to set the policies that the cluster's record has, and that a mounted disk is known to lack.
 pub fn plan_policies_return(desired: &Desired, observed: &Observed) -> Plan {
     let mut plan = empty_plan(desired, observed);
     for agent in desired.machines.iter().map(|wanted| &wanted.host_name) {
         let Some(disk) = observed.mounted_data_disk(agent).filter(|disk| !disk.is_new) else { continue };
+        let Some(present) = observed.snapshots.policies_of(&disk.reference) else { continue };
         for (interval, keep) in observed.record().policies().unwrap_or_default() {
-            if observed.snapshots.policies_of(disk).iter().all(|policy| policy.interval != interval) {
+            if present.iter().all(|policy| policy.interval != interval) {
                 plan.add(SetSnapshotPolicy { agent: agent.clone(), interval, keep, kept: None }, [], []);
             }
         }

@@ -8,36 +8,34 @@ use crate::{
     steps::{Action, AllowDestruction, PreventDestruction},
 };
 
-impl Plan {
-    /// Adds the step that turns `cluster.prevent_destroy` on or off as the file says. Only the plan of `apply` gets this step.
-    pub fn apply_prevent_destroy(&mut self, desired: &Desired, observed: &Observed) {
-        let is_wanted = desired.spec.prevents_destroy == Some(true);
-        if is_wanted == observed.record().has(TagKind::PreventsDestroy) {
-            return;
-        }
-        // The way back for a lost cluster begins with `destroy`. New masters with an empty Marathon must not come first.
-        let has_no_master = desired.masters().all(|master| observed.machine(&master.host_name).is_none());
-        let can_write = observed.state() == ClusterState::InService && observed.record_obstacles().is_empty();
-        if desired.spec.prevents_destroy == Some(false)
-            && can_write
-            && (has_no_master || !self.obstacles.is_empty())
-        {
-            *self = super::empty_plan(desired, observed);
-            self.add_unresolved(
-                "the rest of the cluster",
-                "this run only turns prevent_destroy off; `mesostack plan` then shows what is wrong",
-            );
-        }
-        if !self.obstacles.is_empty() {
-            return;
-        }
-        let first_tags = self.steps.iter().position(|step| matches!(step.action, Action::WriteTags(_)));
-        if is_wanted {
-            self.add(PreventDestruction, first_tags, [])
-        } else {
-            self.add(AllowDestruction, first_tags, [])
-        };
+/// Adds the step that turns `cluster.prevent_destroy` on or off as the file says. Only the plan of `apply` gets this step.
+pub(super) fn add_step(desired: &Desired, observed: &Observed, plan: &mut Plan) {
+    let is_wanted = desired.spec.prevents_destroy == Some(true);
+    if is_wanted == observed.record().has(TagKind::PreventsDestroy) {
+        return;
     }
+    // The way back for a lost cluster begins with `destroy`. New masters with an empty Marathon must not come first.
+    let has_no_master = desired.masters().all(|master| observed.machine(&master.host_name).is_none());
+    let can_write = observed.state() == ClusterState::InService && observed.record_obstacles().is_empty();
+    if desired.spec.prevents_destroy == Some(false)
+        && can_write
+        && (has_no_master || !plan.obstacles.is_empty())
+    {
+        *plan = super::empty_plan(desired, observed);
+        plan.add_unresolved(
+            "the rest of the cluster",
+            "this run only turns prevent_destroy off; `mesostack plan` then shows what is wrong",
+        );
+    }
+    if !plan.obstacles.is_empty() {
+        return;
+    }
+    let first_tags = plan.steps.iter().position(|step| matches!(step.action, Action::WriteTags(_)));
+    if is_wanted {
+        plan.add(PreventDestruction, first_tags, [])
+    } else {
+        plan.add(AllowDestruction, first_tags, [])
+    };
 }
 
 /// Returns the obstacle to the destruction of a protected cluster. An unfinished restore can be removed, since `apply` is refused then.

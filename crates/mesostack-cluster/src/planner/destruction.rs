@@ -32,7 +32,7 @@ pub fn plan_destruction(desired: &Desired, observed: &Observed) -> Plan {
     delete_duplicate_networks(desired, observed, &mut plan);
     for network in &observed.removed.networks {
         let name = format!("{} ({})", network.name, network.id);
-        plan.add(DeleteNetwork { name, network: network.id.clone() }, [], []);
+        plan.add(DeleteNetwork::new(name, network.id.clone()), [], []);
     }
     let tags = observed.record().keys_of_ensemble(desired.cluster());
     let disbanded = (!tags.is_empty()).then(|| plan.add(RemoveMasterTags { tags }, [], []));
@@ -99,16 +99,20 @@ fn check(desired: &Desired, observed: &Observed, unmanaged: &[&VirtualMachine], 
 
 impl Plan {
     /// Makes a plan of [`plan_destruction`] say what stays in an account that may not expunge machines. The steps stay the same.
-    pub fn describe_without_expunge(&mut self, observed: &Observed) {
+    pub(crate) fn describe_without_expunge(&mut self, observed: &Observed) {
         let has_machines = self.steps.iter().any(|step| matches!(step.action, Action::Destroy(_)));
         let own = observed.network.as_ref().map(|network| &network.reference.id);
         let mut remarks = Vec::new();
         for step in &mut self.steps {
-            let Action::DeleteNetwork(DeleteNetwork { name, network }) = &step.action else { continue };
-            if has_machines && own == Some(network) {
+            let Action::DeleteNetwork(DeleteNetwork { name, network, leaves_network }) = &mut step.action
+            else {
+                continue;
+            };
+            if has_machines && own == Some(&*network) {
                 let kept = observed.network_kind().kept_by_network();
                 remarks.push(Remark::NetworkStays { kept });
-                step.set_leaves_network();
+                *leaves_network = true;
+                step.reason = Some("this account may not expunge the destroyed machines in it".to_owned());
             } else if !observed.duplicate_networks.contains(network) {
                 // Users do not see destroyed machines.
                 remarks.push(Remark::NetworkMayStay { name: name.clone() });

@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// Plans the steps to `desired`, including the restore of its disks. Chooses the image as [`plan_keeping_marathon`] does.
-pub fn plan_disk_restores(desired: &Desired, observed: &mut Observed) -> Plan {
+pub(super) fn plan_disk_restores(desired: &Desired, observed: &mut Observed) -> Plan {
     let restore = desired.restore();
     let mut plan = plan_keeping_marathon(desired, observed);
     limits::check(&restore.needs_of_copies(observed), &observed.allowance, &mut plan.obstacles);

@@ -2,7 +2,7 @@
 
 use super::{empty_plan, insertions::Insertions, snapshots::shortages};
 use crate::{
-    desired::Desired,
+    desired::{Desired, Restore},
     plan::Plan,
     record::snapshots::name_for_kept_disk,
     state::{DataDisk, Observed, Obstacle, ResourceRef, Snapshot, SnapshotOrigin},
@@ -48,7 +48,7 @@ impl KeptDiskSnapshot {
     }
 
     /// Makes all steps of a plan wait for the snapshot, or adds the obstacle to the snapshot.
-    pub fn insert_into(&self, plan: &mut Plan, observed: &Observed) {
+    fn insert_into(&self, plan: &mut Plan, observed: &Observed) {
         if let Some(obstacle) = self.obstacle(observed) {
             plan.obstacles.push(obstacle);
             return;
@@ -67,7 +67,7 @@ impl KeptDiskSnapshot {
         if self.find(observed).is_some() {
             return None;
         }
-        if observed.snapshots.is_forbidden {
+        if observed.snapshots.is_forbidden() {
             return Some(refusal(
                 "the account's role may not list snapshots",
                 "ask the cloud's administrator to allow listSnapshots",
@@ -90,6 +90,17 @@ impl KeptDiskSnapshot {
             plan.add(DeleteSnapshot { agent: self.agent.clone(), snapshot: snapshot.clone() }, [], []);
         }
         plan
+    }
+}
+
+/// Makes all steps of a plan wait for the snapshots of the kept disks that return.
+pub(super) fn insert_steps(restore: &Restore, observed: &Observed, plan: &mut Plan) {
+    for (agent, source) in &restore.disks {
+        if let Some(kept) = source.existing_disk()
+            && let Some(snapshot) = KeptDiskSnapshot::needed_for(observed, agent, kept)
+        {
+            snapshot.insert_into(plan, observed);
+        }
     }
 }
 

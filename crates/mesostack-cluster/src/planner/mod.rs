@@ -56,6 +56,7 @@ mod record_repair;
 mod recovery;
 mod removal;
 mod replacement_advice;
+mod request;
 mod root_disks;
 mod rules;
 mod set_up;
@@ -80,7 +81,7 @@ use mesostack_node::{self as node, protection::Protection};
 
 use self::{delete_protection::protection_obstacle, ensemble::EnsembleState};
 use crate::{
-    desired::Desired,
+    desired::{ClusterChange, Desired, Request},
     plan::{MachineDifference, Plan, Remark},
     planner::machines::MachineChanges,
     state::{Observed, Obstacle},
@@ -97,17 +98,17 @@ pub use self::{
     },
     backups::{BackupPlans, plan_backup_snapshots},
     destruction::plan_destruction,
-    disk_restores::plan_disk_restores,
     encryption::encryption_obstacle,
     kept_disk_snapshot::KeptDiskSnapshot,
     marathon::{plan_keeping_marathon, plan_marathon},
-    moves::{plan_spreading, spread_after_replacement},
+    moves::plan_spreading,
     ranges::{plan_declines, plan_growth_results, plan_keeping_agents},
     record_repair::plan_record_repair,
     recovery::{
         after_masters_removal, has_lost_masters, plan_masters_removal, plan_recovery_end, plan_restored_mark,
     },
     replacement_advice::{replacement_obstacles, replacement_refusal},
+    request::plan_request,
     shortage::{LimitHolder, Shortage},
     stop::{StopMode, plan_start, plan_stop, stop_obstacle},
     upgrade_tags::{plan_upgrade_tags, upgrade_target_remark},
@@ -176,8 +177,11 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     plan
 }
 
-/// Lists the differences of new machines that [`plan`] has among its remarks, in the same order.
+/// Lists the differences of new machines that [`plan_request`] has among its remarks, in the same order.
 pub fn planned_machine_differences(desired: &Desired, observed: &Observed) -> Vec<MachineDifference> {
+    if *desired.request() == Request::Change(ClusterChange::Destroy) {
+        return Vec::new();
+    }
     let desired = &desired.with_existing_agents(observed);
     let mut obstacles = observed.record_obstacles();
     if !check_state(observed, &mut obstacles) {
@@ -260,7 +264,7 @@ struct Prerequisites {
 pub(super) fn delete_duplicate_networks(desired: &Desired, observed: &Observed, plan: &mut Plan) {
     for network in &observed.duplicate_networks {
         let name = format!("{} ({network})", desired.spec.network.name);
-        plan.add(DeleteNetwork { name, network: network.clone() }, [], []);
+        plan.add(DeleteNetwork::new(name, network.clone()), [], []);
     }
 }
 

@@ -190,7 +190,7 @@ pub(super) fn removal_steps(
     if let Some(network) = observed.network.as_ref().map(|network| network.reference.clone()) {
         match observed.own_network() {
             None => plan.add(LeaveNetwork { network }, before, disbanded),
-            Some(_) => plan.add(DeleteNetwork { name: network.name, network: network.id }, before, disbanded),
+            Some(_) => plan.add(DeleteNetwork::new(network.name, network.id), before, disbanded),
         };
     }
     let everything = (0..plan.steps.len()).collect::<Vec<_>>();

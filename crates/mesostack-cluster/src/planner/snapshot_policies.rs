@@ -1,7 +1,7 @@
 //! The snapshot policies of data disks. Only the disk that an agent mounts has policies: the cloud would go on taking snapshots
 //! of a kept disk, and would delete the earlier snapshots for them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{data_disks::steps_by_machine, insertions::Insertions, snapshots};
 use crate::{
@@ -91,8 +91,8 @@ fn add_lacking(desired: &Desired, observed: &Observed, plan: &mut Plan) {
                 plan.add_remark(Remark::LaterSnapshotsFail { obstacle });
             }
             // CloudStack accepts a policy while the limit is used up, unless the policy alone exceeds the limit.
-            let owners = &observed.snapshots.limits.owners;
-            let limits = owners.iter().filter_map(|owner| owner.snapshots()).map(|(limit, _)| limit);
+            let owners = observed.snapshots.limits.known().into_iter().flat_map(|limits| &limits.owners);
+            let limits = owners.filter_map(|owner| owner.snapshots()).map(|(limit, _)| limit);
             let lowest_limit = limits.min().unwrap_or(u64::MAX);
             if obstacles.iter().all(|obstacle| obstacle.is_limit) {
                 added.retain(|(step, _)| u64::from(step.keep) <= lowest_limit);
@@ -138,7 +138,7 @@ fn deletion(disk: &DataDisk, policy: &SnapshotPolicy) -> DeleteSnapshotPolicy {
 /// Returns the deletion of mesostack's policy that would delete this snapshot during a copy. CloudStack does not lock a snapshot that it reads.
 pub(super) fn deletion_before_copy(observed: &Observed, snapshot: &Snapshot) -> Option<DeleteSnapshotPolicy> {
     let (_, disk) = observed.all_data_disks().find(|(_, disk)| disk.reference.id == snapshot.volume)?;
-    let mut own = observed.snapshots.policies_of(disk).iter().filter(|policy| policy.own_since.is_some());
+    let mut own = observed.snapshots.known_own_policies(disk);
     own.find(|policy| observed.snapshots.is_rotated_soon(snapshot, policy))
         .map(|policy| deletion(disk, policy))
 }
@@ -149,7 +149,7 @@ pub(super) fn insert_deletions(
     plan: &mut Plan,
     is_obsolete: impl Fn(&str, &DataDisk, &SnapshotPolicy) -> bool,
 ) {
-    if observed.snapshots.policies.is_empty() {
+    if observed.snapshots.policies.known().is_none_or(BTreeMap::is_empty) {
         return;
     }
     let deleted = plan.steps.iter().filter_map(|step| match &step.action {
@@ -160,7 +160,7 @@ pub(super) fn insert_deletions(
     let by_machine = steps_by_machine(plan);
     let mut insertions = Insertions::default();
     for (agent, disk) in observed.all_data_disks().filter(|(_, disk)| !deleted.contains(&disk.reference.id)) {
-        let own = observed.snapshots.policies_of(disk).iter().filter(|policy| policy.own_since.is_some());
+        let own = observed.snapshots.known_own_policies(disk);
         for policy in own.filter(|policy| is_obsolete(agent, disk, policy)) {
             let step = deletion(disk, policy);
             // The agent stays if its drain fails.

@@ -79,7 +79,9 @@ fn disk_gib(desired: &Desired, observed: &Observed, wanted: &WantedMachine) -> O
 
 /// Lists the limits that further snapshots and further secondary storage would exceed.
 pub(super) fn shortages(observed: &Observed, more_snapshots: u64, more_gib: u64) -> Vec<Shortage<'_>> {
-    let AccountLimits { allowance, owners } = &observed.snapshots.limits;
+    let Some(AccountLimits { allowance, owners }) = observed.snapshots.limits.known() else {
+        return Vec::new();
+    };
     let mut shortages = Vec::new();
     for (index, owner) in owners.iter().enumerate() {
         let holder = if index == 0 { LimitHolder::Account } else { LimitHolder::Domain };
@@ -126,7 +128,7 @@ pub(super) fn remark_on_room(
     if observed.snapshots.stay_on_primary_storage() {
         return Some(Remark::SnapshotsOnPrimaryStorage);
     }
-    let owners = observed.snapshots.limits.owners.iter();
+    let owners = observed.snapshots.limits.known()?.owners.iter();
     let limit_gib = owners.filter_map(LimitOwner::secondary_storage_gib).map(|(limit, _)| limit).min()?;
     let sizes = agents.iter().filter_map(|wanted| disk_gib(desired, observed, wanted));
     let needed_gib = sizes.clone().sum::<u64>().saturating_mul(kept).saturating_add(sizes.max()?);
@@ -169,7 +171,7 @@ fn can_have_unknown_volumes(observed: &Observed, snapshot: &Snapshot) -> bool {
 impl Plan {
     /// Adds the deletion of the cluster's own snapshots: of all for [`CleanUp::Destroy`], and for [`CleanUp::Apply`] of the
     /// snapshots of earlier disks, earlier policies and unfinished backups that nothing needs.
-    pub fn delete_snapshots(&mut self, desired: &Desired, observed: &Observed, clean_up: CleanUp) {
+    pub(crate) fn delete_snapshots(&mut self, desired: &Desired, observed: &Observed, clean_up: CleanUp) {
         let mut obsolete = judge(&desired.with_existing_agents(observed), observed, &self.steps);
         obsolete.retain(|judged| clean_up.deletes(judged.reason));
         if obsolete.is_empty() || !self.obstacles.iter().all(is_snapshot_limit) {
@@ -249,7 +251,7 @@ impl Plan {
     }
 
     /// Says how many snapshots outlast the cluster.
-    pub fn remark_on_kept_snapshots(&mut self, observed: &Observed) {
+    pub(crate) fn remark_on_kept_snapshots(&mut self, observed: &Observed) {
         let deleted = self.deleted_data();
         let is_kept = |snapshot: &Snapshot| {
             !deleted.contains(&snapshot.volume)

@@ -2,7 +2,7 @@
 //!
 //! Each resource has a single tag, since `listSnapshots` of CloudStack 4.22 shows only one tag of a snapshot.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use cloudstack::{
     Id, JobLength, TagList,
@@ -67,7 +67,7 @@ pub(crate) fn name_for_backup(host_name: &str, now: Timestamp) -> String {
 pub(crate) fn name_for_kept_disk(host_name: &str, observed: &Observed) -> String {
     let digest = match observed.record().value(TagKind::HostKey, host_name) {
         Some(host_key) => Sha256::digest(host_key),
-        None => Sha256::digest(observed.snapshots.read_at.unwrap_or_default().to_string()),
+        None => Sha256::digest(observed.snapshots.listed_at.known().copied().unwrap_or_default().to_string()),
     };
     format!("{host_name}-kept-disk-{}", hex::encode(&digest[..6]))
 }
@@ -152,12 +152,13 @@ impl Observed {
     pub(crate) fn applied_policies(&self) -> Option<Policies> {
         self.record().policies().or_else(|| {
             let disks = self.data_disks.by_agent.keys().filter_map(|agent| self.mounted_data_disk(agent));
-            let own = disks
-                .flat_map(|disk| self.snapshots.policies_of(disk))
-                .filter(|policy| policy.own_since.is_some());
-            // After an interrupted `apply`, the disks can differ. The highest number is last, and so counts.
-            let sorted = own.map(|policy| (policy.interval, policy.keep)).collect::<BTreeSet<_>>();
-            Some(Policies::from_iter(sorted)).filter(|all| !all.is_empty())
+            // After an interrupted `apply`, the disks can differ. The highest number counts.
+            let mut highest = Policies::new();
+            for policy in disks.flat_map(|disk| self.snapshots.known_own_policies(disk)) {
+                let keep = highest.entry(policy.interval).or_default();
+                *keep = policy.keep.max(*keep);
+            }
+            (!highest.is_empty()).then_some(highest)
         })
     }
 

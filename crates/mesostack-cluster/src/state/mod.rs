@@ -15,6 +15,7 @@ mod observed;
 mod obstacle;
 mod offered_sizes;
 pub(crate) mod open_ports;
+mod reading;
 mod record_copy;
 pub(crate) mod removed;
 pub(crate) mod snapshot_progress;
@@ -38,6 +39,7 @@ pub use self::{
     obstacle::{Obstacle, obstacles_error},
     offered_sizes::OfferedSizes,
     open_ports::OpenPortRange,
+    reading::Reading,
     record_copy::RecordCopy,
     removed::Removed,
     snapshots::{Snapshot, SnapshotOrigin, Snapshots, TemporaryDisk},

@@ -8,9 +8,9 @@ use mesostack_config::SnapshotInterval;
 use mesostack_messages::{counted, time_text};
 use serde::Serialize;
 
-use super::{AccountLimits, DataDisk, snapshot_progress::COPY_TIMEOUT};
+use super::{AccountLimits, DataDisk, Reading, ResourceRef, snapshot_progress::COPY_TIMEOUT};
 
-/// The cloud's means of bringing data disks back. Each part is empty unless the command has needed the part.
+/// The cloud's means of bringing data disks back. The snapshots, the policies and the limits are read only on demand.
 #[derive(Clone, Debug, Default)]
 pub struct Snapshots {
     /// The finished snapshots by the host names of their agents, the newest first.
@@ -25,12 +25,10 @@ pub struct Snapshots {
     pub(crate) booked_gib: u64,
     /// The ids of the snapshots whose backups have not marked them as finished.
     pub(crate) of_unfinished_backups: BTreeSet<Id>,
-    /// The time at which the snapshots were listed.
-    pub read_at: Option<Timestamp>,
-    /// True if the account's role may not list snapshots, so that a disk can have unknown snapshots.
-    pub is_forbidden: bool,
+    /// The time at which the snapshots were listed. Unless it is known, a disk can have snapshots that the fields above lack.
+    pub listed_at: Reading<Timestamp>,
     /// The policies of the cluster's disks, also those of others, by the ids of the disks.
-    pub(crate) policies: BTreeMap<Id, Vec<SnapshotPolicy>>,
+    pub(crate) policies: Reading<BTreeMap<Id, Vec<SnapshotPolicy>>>,
     /// The disks that a restore has replaced, each with the host name of its agent.
     pub former_disks: Vec<(String, DataDisk)>,
     /// The ids of the present disks that were former disks once, and so have been in use before.
@@ -46,7 +44,7 @@ pub struct Snapshots {
     /// True if the cloud takes no snapshots of the disks of running agents.
     pub(crate) needs_stopped_machines: bool,
     /// The account or the project, and the limits of that owner and of its domains.
-    pub(crate) limits: AccountLimits,
+    pub(crate) limits: Reading<AccountLimits>,
 }
 
 /// A disk that exists only so that an agent can read a snapshot.
@@ -108,6 +106,16 @@ pub(crate) struct SnapshotPolicy {
 }
 
 impl Snapshots {
+    /// Returns true if the cloud has listed the snapshots.
+    pub fn are_known(&self) -> bool {
+        self.listed_at.known().is_some()
+    }
+
+    /// Returns true if the account's role may not list snapshots.
+    pub fn is_forbidden(&self) -> bool {
+        self.listed_at == Reading::Forbidden
+    }
+
     /// Lists the snapshots of an agent's present and earlier disks, the newest first.
     pub fn of(&self, host_name: &str) -> &[Snapshot] {
         self.by_agent.get(host_name).map_or(&[], Vec::as_slice)
@@ -121,7 +129,7 @@ impl Snapshots {
 
     /// Returns true if an empty disk for this agent needs the user's decision.
     pub fn may_exist_for(&self, host_name: &str) -> bool {
-        self.is_forbidden || !self.of(host_name).is_empty()
+        self.is_forbidden() || !self.of(host_name).is_empty()
     }
 
     pub(crate) fn location(&self, snapshot: &Snapshot) -> SnapshotLocation {
@@ -137,18 +145,25 @@ impl Snapshots {
     /// Returns true if this policy of the snapshot's disk can delete the snapshot before a copy that begins now has ended.
     pub(crate) fn is_rotated_soon(&self, snapshot: &Snapshot, policy: &SnapshotPolicy) -> bool {
         let lifetime = SignedDuration::from_hours(policy.interval.hours() * i64::from(policy.keep));
-        let is_old = self.read_at.is_none_or(|now| snapshot.created + lifetime <= now + COPY_TIMEOUT);
+        let is_old =
+            self.listed_at.known().is_none_or(|&now| snapshot.created + lifetime <= now + COPY_TIMEOUT);
         // The policy counts each failed attempt as one of its snapshots.
         snapshot.interval == Some(policy.interval) && (is_old || self.failed.contains_key(&snapshot.volume))
     }
 
-    pub(crate) fn policies_of(&self, disk: &DataDisk) -> &[SnapshotPolicy] {
-        self.policies.get(&disk.reference.id).map_or(&[], Vec::as_slice)
+    /// Lists the policies of a disk, also those of others. Returns `None` if the policies are not known.
+    pub(crate) fn policies_of(&self, disk: &ResourceRef) -> Option<&[SnapshotPolicy]> {
+        Some(self.policies.known()?.get(&disk.id).map_or(&[], Vec::as_slice))
+    }
+
+    /// Lists the policies that mesostack is known to have set for a disk.
+    pub(crate) fn known_own_policies(&self, disk: &DataDisk) -> impl Iterator<Item = &SnapshotPolicy> {
+        self.policies_of(&disk.reference).into_iter().flatten().filter(|policy| policy.own_since.is_some())
     }
 
     /// Describes the time and the age of a snapshot.
     pub fn time_and_age(&self, snapshot: &Snapshot) -> String {
-        let age = self.read_at.unwrap_or(snapshot.created).duration_since(snapshot.created);
+        let age = self.listed_at.known().unwrap_or(&snapshot.created).duration_since(snapshot.created);
         let age = match age.as_hours() {
             ..2 => counted(age.as_mins().max(0), "minute"),
             hours @ 2..48 => counted(hours, "hour"),
@@ -160,9 +175,9 @@ impl Snapshots {
     /// Returns true if a policy should have finished a newer snapshot of the disk. The cloud gets half an interval for its copy.
     pub fn is_overdue(&self, host_name: &str, disk: &DataDisk, interval: SnapshotInterval) -> bool {
         let own = self.of(host_name).iter().find(|snapshot| snapshot.volume == disk.reference.id);
-        let policy = self.policies_of(disk).iter().find(|policy| policy.interval == interval);
+        let policy = self.known_own_policies(disk).find(|policy| policy.interval == interval);
         let last = own.map(|snapshot| snapshot.created).max(policy.and_then(|policy| policy.own_since));
-        self.read_at.is_some_and(|now| {
+        self.listed_at.known().is_some_and(|now| {
             last.is_none_or(|last| now.duration_since(last).as_mins() > interval.hours() * 90)
         })
     }

@@ -170,7 +170,7 @@ fn one_of_each() -> Vec<Action> {
         }),
         Action::DeleteKeyPair(DeleteKeyPair { name: text("key"), tag: None }),
         Action::DeleteKeyPair(DeleteKeyPair { name: text("key"), tag: Some(text("old")) }),
-        Action::DeleteNetwork(DeleteNetwork { name: text("mesos"), network: id("1") }),
+        Action::DeleteNetwork(DeleteNetwork::new(text("mesos"), id("1"))),
         Action::JoinNetwork(JoinNetwork { network: named("office") }),
         Action::LeaveNetwork(LeaveNetwork { network: named("office") }),
         Action::ProvideAclList(ProvideAclList { vpc: named("vpc"), tier: None }),

@@ -5,7 +5,7 @@ use mesostack_node::{Cause, Nodes, Problem};
 
 use crate::{
     desired::{Desired, DiskSource, WantedMachine},
-    state::{Observed, PersistentVolume, join_first_few},
+    state::{Observed, PersistentVolume, Reading, join_first_few},
     storage::volumes::VolumeSearch,
 };
 
@@ -46,7 +46,7 @@ impl LostDisk {
 
     /// Lists the lost disks of the cluster's agents, and asks Marathon for their volumes.
     pub async fn find_all(desired: &Desired, observed: &Observed, nodes: &dyn Nodes) -> Vec<Self> {
-        if observed.snapshots.read_at.is_none() {
+        if observed.snapshots.listed_at == Reading::NotRead {
             return Vec::new();
         }
         let desired = &desired.with_existing_agents(observed);

@@ -118,7 +118,7 @@ impl KnownVolume {
             Saving::LeftOut
         } else if !is_on_data_disk {
             Saving::NoSnapshots
-        } else if observed.snapshots.read_at.is_none() || observed.snapshots.is_forbidden {
+        } else if !observed.snapshots.are_known() {
             Saving::Unknown
         } else if snapshot.is_some() {
             Saving::Saved

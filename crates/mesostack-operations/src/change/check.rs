@@ -1,31 +1,19 @@
-//! The inspection and the checks of a plan, before it is applied.
+//! The checks of a plan, before it is applied.
 
-use std::{fmt, sync::Arc, time::Duration};
+use std::{fmt, sync::Arc};
 
-use futures::future::select_ok;
-use mesostack_cluster::{Observed, Obstacle, VolumesAtRisk, inspect_account, inspect_nodes, obstacles_error};
-use mesostack_config::{Source, lengthened};
+use mesostack_cluster::{Observed, Obstacle, Volumes, VolumesAtRisk, obstacles_error};
+use mesostack_config::Source;
 use mesostack_messages::UserError;
-use mesostack_node::{Nodes, RefusedLogin, SimulatedNodes};
+use mesostack_node::{Nodes, SimulatedNodes};
 use miette::Result;
-use tokio::time::Instant;
 
 use super::{
     Planned,
     harm::{Harm, Harms},
     permit::Permit,
 };
-use crate::{Inventory, OBSERVE_TIMEOUT, Operation, check_machines_are_real};
-
-/// Time limit for the login that tries the key in use.
-const LOGIN_TIMEOUT: Duration = Duration::from_secs(8);
-
-/// The user's decision about the persistent volumes that a plan would destroy.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Volumes {
-    MustStay,
-    MayBeDestroyed,
-}
+use crate::{Operation, check_machines_are_real};
 
 /// The reason why an operation does not begin.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -51,45 +39,10 @@ impl fmt::Display for Refusal {
 }
 
 impl Operation<'_> {
-    /// Adds to a plan what only the nodes know, such as the persistent volumes that it destroys.
-    pub(crate) async fn inspect(&self, planned: &mut Planned, volumes: Volumes) -> Result<()> {
-        let Planned { desired, observed, plan, differences, .. } = planned;
-        let nodes = self.any_nodes(observed).ok();
-        let asking = async {
-            let lost_disks = inspect_nodes(plan, desired, observed, nodes.as_deref(), &[]).await;
-            for difference in differences {
-                difference.name_lost_volumes(&lost_disks);
-            }
-            plan.volume_loss.is_allowed = volumes == Volumes::MayBeDestroyed;
-            if let Some(nodes) = nodes.as_deref()
-                && plan.has_steps_on_nodes()
-            {
-                try_key(nodes, Inventory { desired, observed }).await;
-            }
-            Ok(())
-        };
-        self.cancellable(OBSERVE_TIMEOUT, asking).await?;
-        // Nobody could set up the new machines. A node with another host key can still be replaced.
-        if let Some(refused @ RefusedLogin::Key { .. }) = nodes.and_then(|nodes| nodes.refused_login())
-            && planned.plan.has_steps_on_nodes()
-        {
-            return Err(refused.into());
-        }
-        self.inspect_limits(planned).await
-    }
-
-    /// Adds the limits that the plan exceeds with its extra agents, or because the account may not expunge.
-    pub(crate) async fn inspect_limits(&self, planned: &mut Planned) -> Result<()> {
-        let Planned { desired, observed, plan, differences, .. } = planned;
-        let reading = async { Ok(inspect_account(&self.client, plan, desired, observed, &[]).await?) };
-        differences.extend(self.cancellable(OBSERVE_TIMEOUT, reading).await?);
-        Ok(())
-    }
-
     /// Inspects the plan of a command that works on the nodes, and may destroy no persistent volume.
     pub(crate) async fn refusal(&self, planned: &mut Planned) -> Result<Option<Refusal>> {
         check_machines_are_real(&planned.observed)?;
-        self.inspect(planned, Volumes::MustStay).await?;
+        planned.draft().inspect(self, Volumes::MustStay).await?;
         Ok(match planned.plan.obstacles.as_slice() {
             [] => planned.plan.volume_loss.check().err().map(Refusal::Volumes),
             obstacles => Some(Refusal::Obstacles(obstacles.to_vec())),
@@ -135,15 +88,6 @@ impl Operation<'_> {
             return Ok(Arc::new(SimulatedNodes));
         }
         Ok(self.nodes()?)
-    }
-}
-
-/// Logs in to a master of a cluster with operators, so that a refused key is known before the operators or the machines change.
-async fn try_key(nodes: &dyn Nodes, inventory: Inventory<'_>) {
-    let masters = inventory.masters_in_service();
-    let deadline = Instant::now() + lengthened(LOGIN_TIMEOUT);
-    if !masters.is_empty() && !inventory.desired.spec.access.operators.is_empty() {
-        select_ok(masters.iter().map(|at| nodes.wait_until_reachable(at, deadline))).await.ok();
     }
 }
 

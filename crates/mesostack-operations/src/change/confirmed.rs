@@ -44,8 +44,7 @@ impl<'a> Confirmed<'a> {
     pub(crate) async fn apply(&self, planned: Planned) -> Result<Applied> {
         let operation = self.operation;
         self.check(&planned)?;
-        let Planned { desired, observed, mut plan, estimate, .. } = planned;
-        plan.volume_loss = self.consent.volume_loss.clone();
+        let Planned { desired, observed, plan, estimate, .. } = planned;
         let nodes = match operation.any_nodes(&observed) {
             Err(no_key) if plan.needs_key() => return Err(no_key),
             nodes => nodes.ok(),
@@ -68,7 +67,8 @@ impl<'a> Confirmed<'a> {
         if let Some(estimate) = estimate {
             context.listener.on_event(Event::Estimated { takes: estimate.takes, runs: estimate.runs });
         }
-        let applied = cluster::apply(&plan, &context).boxed_local().await;
+        let applied =
+            cluster::apply_confirmed(&plan, &context, &self.consent.volume_loss).boxed_local().await;
         match &applied {
             Err(unfinished) if unfinished.deadline_passed => journal.finish_with(Outcome::DeadlinePassed),
             ended => journal.finish(ended, &operation.stop),

@@ -31,6 +31,7 @@ impl Confirmed<'_> {
         if extra_agents.is_empty() {
             return self.apply(planned).await;
         }
+        let desired = &desired.for_later_plans();
         // All new machines get the image that the user has seen in the plan.
         let image = &observed.catalogue.template;
         let reach =

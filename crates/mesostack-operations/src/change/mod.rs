@@ -16,6 +16,7 @@ mod extra_agents;
 mod harm;
 pub(super) mod permit;
 mod planned;
+mod requester;
 mod step_risks;
 
 use futures::FutureExt;
@@ -29,16 +30,15 @@ use miette::Result;
 use self::{consent::Consent, harm::Harms, permit::Permit};
 use super::{CONFIRMATION_TIMEOUT, Operation};
 
-pub(super) use self::{
-    check::Volumes,
-    confirmed::Confirmed,
-    extra_agents::with_extra_agents,
-    planned::{running_image, use_image},
-};
 pub use self::{
     check::{Refusal, check_obstacles},
     confirmed::{allowed_networks_hint, connection_hint},
     planned::Planned,
+};
+pub(super) use self::{
+    confirmed::Confirmed,
+    extra_agents::with_extra_agents,
+    planned::{running_image, use_image},
 };
 
 /// The result of a command's first half, which changes nothing.

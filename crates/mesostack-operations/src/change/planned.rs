@@ -3,8 +3,8 @@
 use std::{collections::BTreeMap, fmt};
 
 use mesostack_cluster::{
-    Action, Desired, MachineDifference, Observed, Plan, ResourceRef, plan_keeping_marathon,
-    planned_machine_differences,
+    ClusterChange, Desired, Draft, MachineDifference, Observed, Plan, Request, ResourceRef, inspect_record,
+    plan_request, planned_machine_differences,
 };
 use mesostack_config::Role;
 use mesostack_timeline::Estimate;
@@ -34,18 +34,16 @@ impl Planned {
     /// Keeps a plan with the states that it was made from. A record that is deleted or unreadable is an obstacle also where a
     /// command works on the nodes without steps.
     pub fn new(desired: &Desired, observed: Observed, mut plan: Plan) -> Self {
-        let mut obstacles = observed.record_obstacles();
-        obstacles.retain(|obstacle| !plan.obstacles.contains(obstacle));
-        plan.obstacles.extend(obstacles);
+        inspect_record(&mut plan, &observed);
         Self { desired: desired.clone(), observed, plan, estimate: None, differences: Vec::new() }
     }
 
-    /// Plans the steps from `observed` to `desired`. New machines get `image`, or else the image that `desired` names.
+    /// Plans the request of `desired`. New machines get `image`, or else the image that `desired` names.
     ///
     /// In both cases, a new master gets no other version of Marathon than the other masters run.
     pub(crate) fn with_image(desired: &Desired, mut observed: Observed, image: Option<ResourceRef>) -> Self {
         use_image(&mut observed, image);
-        let plan = plan_keeping_marathon(desired, &mut observed);
+        let plan = plan_request(desired, &mut observed);
         let differences = planned_machine_differences(desired, &observed);
         Self { differences, ..Self::new(desired, observed, plan) }
     }
@@ -55,15 +53,21 @@ impl Planned {
         self.differences.iter().map(ToString::to_string).collect()
     }
 
-    /// Adds the text of a remark to the plan.
-    pub fn add_remark(&mut self, remark: &Remark) {
-        self.plan.remarks.push(remark.to_string());
+    /// Lends the plan to the phases that complete it.
+    pub(crate) fn draft(&mut self) -> Draft<'_> {
+        let Self { desired, observed, plan, differences, .. } = self;
+        Draft { desired, observed, plan, differences }
     }
 
-    /// Returns true if the nodes refuse the key in use after this plan.
-    pub(crate) fn removes_key_in_use(&self) -> bool {
-        self.plan.steps.iter().any(|step| matches!(step.action, Action::AdmitOperators(_)))
-            && self.desired.lacks_key_in_use(&self.observed)
+    /// Adds a warning after the plan's remarks, where JSON and released code expect it.
+    pub(crate) fn add_warning(&mut self, warning: &Remark) {
+        self.plan.remarks.push(warning.to_string());
+    }
+
+    /// Returns the part of the plan that needs no node.
+    #[must_use]
+    pub fn infrastructure_part(self) -> Self {
+        Self { plan: self.plan.infrastructure_only(), ..self }
     }
 }
 
@@ -95,9 +99,22 @@ impl Operation<'_> {
         if recorded.spec == self.desired.spec { Ok(observed) } else { self.observe(&recorded).await }
     }
 
-    /// Reads the state of the cloud, and plans the steps to `desired`. See [`Planned::with_image`].
+    /// Reads what a destruction needs. Rules end with their network, and nothing is created.
+    async fn observe_for_destruction(&self) -> Result<Observed> {
+        let mut observed = self.observe_existing().await?;
+        self.read(observed.read_policies(&self.client, &self.desired)).await?;
+        // Resources of a cluster can be left without its network.
+        self.expect_leftover_groups();
+        Ok(observed)
+    }
+
+    /// Reads what the request of `desired` needs of the cloud, and plans that request. See [`Planned::with_image`].
     pub(crate) async fn plan(&self, desired: &Desired, image: Option<ResourceRef>) -> Result<Planned> {
-        Ok(Planned::with_image(desired, self.observe(desired).await?, image))
+        let observed = match desired.request() {
+            Request::Change(ClusterChange::Destroy) => Box::pin(self.observe_for_destruction()).await?,
+            _ => self.observe(desired).await?,
+        };
+        Ok(Planned::with_image(desired, observed, image))
     }
 }
 

@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
-use mesostack_cluster::{Desired, scaling::SizeChange};
+use mesostack_cluster::{
+    Desired,
+    scaling::{Decision, SizeChange},
+};
 use mesostack_config::Document;
 use miette::Result;
 use tokio::time::Instant;
@@ -20,6 +23,34 @@ const MAX_PAUSE: Duration = Duration::from_secs(10 * 60);
 /// Returns the pause after a number of failures in a row.
 fn pause(failures: u32) -> Duration {
     INTERVAL.saturating_mul(2_u32.saturating_pow(failures)).min(MAX_PAUSE)
+}
+
+/// The watcher's need for the present mesostack.toml.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum FileNeed {
+    None,
+    /// A newer file can help, for example with a group that the last file lacks. A file that cannot be read is no error.
+    Helpful,
+    /// A change follows.
+    Required,
+}
+
+impl FileNeed {
+    fn for_repairs(next: &Next) -> Self {
+        match next {
+            Next::Repair(_) => Self::Required,
+            Next::GivenUp(_) => Self::Helpful,
+            Next::Wait(_) | Next::Nothing => Self::None,
+        }
+    }
+
+    fn for_scaling(decision: &Decision) -> Self {
+        match decision.change {
+            Some(_) => Self::Required,
+            None if decision.depends_on_file() => Self::Helpful,
+            None => Self::None,
+        }
+    }
 }
 
 impl Healer<'_> {
@@ -57,9 +88,18 @@ impl Healer<'_> {
         Ok(())
     }
 
-    fn use_file(&mut self, Document { spec, source, .. }: Document) {
+    /// Reads the file again, if it is needed.
+    fn update_file(&mut self, need: FileNeed, read_file: &dyn Fn() -> Result<Document>) -> Result<()> {
+        if need == FileNeed::None {
+            return Ok(());
+        }
+        let Document { spec, source, .. } = match read_file() {
+            Err(_) if need == FileNeed::Helpful => return Ok(()),
+            read => read?,
+        };
         self.operation.desired = Desired::of(&spec, self.operation.desired.key.clone());
         self.operation.source = source;
+        Ok(())
     }
 
     /// Reads the health of the cluster, and makes the next repair. Shows a state only if it differs from the one before.
@@ -71,11 +111,11 @@ impl Healer<'_> {
         read_file: &dyn Fn() -> Result<Document>,
     ) -> Result<Duration> {
         let Examination { finding, next } = self.examine().await?;
+        self.update_file(FileNeed::for_repairs(&next), read_file)?;
 
         let event = match &next {
             Next::Repair(repair) => {
                 shown.clear();
-                self.use_file(read_file()?);
                 self.operation.fetch_missing_certificates().await?;
                 if can_list_volumes(&finding.status) {
                     self.show_lost_volumes().await?;
@@ -84,13 +124,7 @@ impl Healer<'_> {
                 return Ok(INTERVAL);
             }
             Next::Wait(reason) => HealEvent::Waiting { reason },
-            Next::GivenUp(nodes) => {
-                // A newer file can have the group that a repair needs.
-                if let Ok(document) = read_file() {
-                    self.use_file(document);
-                }
-                HealEvent::GivenUp { nodes }
-            }
+            Next::GivenUp(nodes) => HealEvent::GivenUp { nodes },
             Next::Nothing if finding.status.is_stopped() => {
                 HealEvent::Waiting { reason: "the cluster was stopped on purpose" }
             }
@@ -117,17 +151,13 @@ impl Healer<'_> {
             return Ok(INTERVAL);
         }
         let decision = self.watch_size().await?;
+        self.update_file(FileNeed::for_scaling(&decision), read_file)?;
         if decision.change.is_some() {
-            self.use_file(read_file()?);
             let changed = Box::pin(self.change_size()).await;
             if let Some(SizeChange::Remove(_)) = decision.change {
                 self.scaling.note_removal(&changed);
             }
             changed?;
-        } else if decision.depends_on_file()
-            && let Ok(document) = read_file()
-        {
-            self.use_file(document);
         }
         Ok(if decision.change.is_some() || decision.is_early { SHORT_INTERVAL } else { INTERVAL })
     }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mesostack_cluster::{
-    Failure, MachineState, Observed, StepError, Unfinished, plan_growth_results,
+    Failure, MachineState, Observed, Plan, StepError, Unfinished, plan_growth_results,
     scaling::{GrowthFailure, Resize},
 };
 use mesostack_config::{NodeName, Role};
@@ -35,7 +35,9 @@ pub(super) async fn add_agents(
     let mut added = possible_agents(operation, &observed, &needed, &mut results);
     if !added.is_empty() {
         ScalingEvent::Adding { agents: &added.keys().copied().collect() }.show(operation)?;
-        let applied = confirmed.apply(plan(operation, &observed, &added)).await;
+        let planned = plan(operation, &observed, &added);
+        let growth = planned.plan.clone();
+        let applied = confirmed.apply(planned).await;
         let error = match applied {
             Err(error) if was_interrupted(operation, &error) => return Err(error),
             other => other.err(),
@@ -44,7 +46,8 @@ pub(super) async fn add_agents(
         let host_name = |agent: &NodeName| agent.host_name(operation.desired.cluster());
         for (agent, group) in added.iter().filter(|(agent, _)| !observed.is_in_service(&host_name(agent))) {
             if !matches!(results[group], Err(GrowthFailure::NotRegistered(_))) {
-                results.insert(group.clone(), Err(failure_of(&host_name(agent), &observed, error.as_ref())));
+                let failure = failure_of(&host_name(agent), &growth, &observed, error.as_ref());
+                results.insert(group.clone(), Err(failure));
             }
         }
         added.retain(|agent, _| observed.is_in_service(&host_name(agent)));
@@ -107,7 +110,7 @@ fn check(operation: &Operation<'_>, observed: &Observed, agents: &Agents) -> Res
 }
 
 /// Returns why an agent is not in service after the plan that was to add the agent.
-fn failure_of(host_name: &str, observed: &Observed, error: Option<&Report>) -> GrowthFailure {
+fn failure_of(host_name: &str, plan: &Plan, observed: &Observed, error: Option<&Report>) -> GrowthFailure {
     let Some(run) = error.and_then(Report::downcast_ref::<Unfinished>) else {
         let cause = error.map_or_else(|| GrowthObstacle::Blocked.to_string(), ToString::to_string);
         return GrowthFailure::Refused(cause);
@@ -120,7 +123,7 @@ fn failure_of(host_name: &str, observed: &Observed, error: Option<&Report>) -> G
     let is_only_refused = run.failures.iter().all(|failure| matches!(failure.error, StepError::Cloud(_)));
     // A machine can stop by itself after its start.
     let has_started =
-        matches!(run.error_of(host_name), Some(StepError::Node(_) | StepError::Unhealthy { .. }));
+        matches!(run.error_of(plan, host_name), Some(StepError::Node(_) | StepError::Unhealthy { .. }));
     if has_started || is_running && !is_only_refused {
         GrowthFailure::NotRegistered(cause)
     } else {

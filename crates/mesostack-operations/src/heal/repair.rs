@@ -6,7 +6,7 @@ use std::{
 };
 
 use futures::{FutureExt, future::join_all};
-use mesostack_cluster::{Desired, Observed, Plan, RequestedChanges, Unfinished};
+use mesostack_cluster::{Desired, Observed, Plan, Request, RequestedChanges, Unfinished};
 use mesostack_config::{NodeName, Spec, lengthened};
 use mesostack_messages::{ErrorContext, UserError, events::Steps};
 use mesostack_node::{Status, Unit, host_name_of};
@@ -216,12 +216,9 @@ pub(super) fn plan_repair(
         repair.nodes().into_iter().any(|node| unknown_group(&desired.spec, &observed, node).is_some());
     let desired = limited_to(desired, &observed, repair.nodes(), replaced);
     keep_running_image(&mut observed, &desired, repair, status);
-    let mut planned = Planned::with_image(&desired, observed, None);
-    // A machine starts with the configuration that it has.
-    if has_unknown_group && matches!(repair, Repair::Start(_) | Repair::AttachDisks(_)) {
-        planned.plan = planned.plan.infrastructure_only();
-    }
-    planned
+    let only_starts = has_unknown_group && matches!(repair, Repair::Start(_) | Repair::AttachDisks(_));
+    let request = if only_starts { Request::StartMachines } else { Request::MatchFile };
+    Planned::with_image(&desired.with_request(request), observed, None)
 }
 
 /// Returns the group of an agent, if the file lacks that group.

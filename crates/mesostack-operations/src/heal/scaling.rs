@@ -126,14 +126,14 @@ impl Healer<'_> {
 /// Records the declines before the agents that show them are removed. Returns the cluster after that.
 async fn record_declines(
     confirmed: &Confirmed<'_>,
-    mut planned: Planned,
+    Planned { desired, observed, .. }: Planned,
     declines: &[Decline],
 ) -> Result<Observed> {
-    planned.plan = plan_declines(&planned.desired, &planned.observed, declines);
-    if planned.plan.is_empty() {
-        return Ok(planned.observed);
+    let plan = plan_declines(&desired, &observed, declines);
+    if plan.is_empty() {
+        return Ok(observed);
     }
-    confirmed.apply(planned).await?;
+    confirmed.apply(Planned::new(&desired, observed, plan)).await?;
     confirmed.operation.observe_for_repair().await
 }
 
@@ -156,11 +156,11 @@ async fn remove_agents(
 
 async fn keep_agents(
     confirmed: &Confirmed<'_>,
-    mut planned: Planned,
+    Planned { desired, observed, .. }: Planned,
     agents: &BTreeSet<NodeName>,
 ) -> Result<()> {
-    planned.plan = plan_keeping_agents(&planned.desired, &planned.observed, agents);
-    confirmed.apply(planned).await?;
+    let plan = plan_keeping_agents(&desired, &observed, agents);
+    confirmed.apply(Planned::new(&desired, observed, plan)).await?;
     ScalingEvent::Kept { agents }.show(confirmed.operation)
 }
 

@@ -9,7 +9,7 @@ use std::{
 
 use mesostack_backup::{Backup, Filling, Keys, Manifest, RestoreTarget, Summary, compare};
 use mesostack_cluster::{
-    ClusterRestore, Desired, DiskSource, Observed, plan_disk_restores, plan_restored_mark,
+    ClusterRestore, Desired, DiskSource, Observed, Request, Restore, plan_restored_mark,
 };
 use mesostack_config::NodeName;
 use mesostack_messages::UserError;
@@ -134,7 +134,7 @@ async fn propose(
         );
     }
     operation.read(observed.read_snapshots(&operation.client)).await?;
-    let mut desired = with_backup(operation.desired.clone(), manifest, secrets);
+    let desired = with_backup(operation.desired.clone(), manifest, secrets);
     let disks = choice.for_cluster(&desired, &observed, manifest)?;
 
     let has_secrets = secrets.is_some();
@@ -154,9 +154,8 @@ async fn propose(
     let has_only_copies = observed.is_new_cluster() && observed.data_disks.by_agent.keys().all(is_unused);
     let has_all_data = !disks.is_empty() && disks.values().all(|source| *source != DiskSource::Empty);
 
-    desired.restore_mut().disks.clone_from(&disks);
-    let plan = plan_disk_restores(&desired, &mut observed);
-    let planned = Planned::new(&desired, observed, plan);
+    let request = Request::RestoreCluster(Restore { disks: disks.clone(), ..desired.restore().clone() });
+    let planned = Planned::with_image(&desired.with_request(request), observed, None);
     check_obstacles(&planned.plan.obstacles, &operation.source)?;
     show_with_plan(operation, "restore_cluster", &planned, &overview, &text)?;
     Ok(Proposed { planned, has_only_copies, has_all_data })
@@ -170,13 +169,13 @@ fn with_backup(mut desired: Desired, manifest: &Manifest, secrets: Option<&Secre
         .iter()
         .map(|saved| (NodeName::agent(saved.number).host_name(desired.cluster()), saved.group.clone()));
     let backup = format!("{} from {:.0}", manifest.cluster, manifest.created);
-    desired.restore_mut().cluster = Some(ClusterRestore { backup, agents: agents.collect() });
+    let cluster = Some(ClusterRestore { backup, agents: agents.collect() });
     let first = Protection::of_new_cluster(desired.spec.security.measures);
     desired.changes.protection = first.zip(secrets).map(|(first, secrets)| {
         let ChangeCounts { logins, task_secrets } = secrets.changes();
         Protection { logins, task_secrets, ..first }
     });
-    desired
+    desired.with_request(Request::RestoreCluster(Restore { cluster, ..Restore::default() }))
 }
 
 /// A cluster that has the data of the backup.

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::Id;
 use mesostack_cluster::{
-    Desired, DiskSource, Observed, PersistentVolume, RequestedChanges, Restore, VolumeSearch,
-    plan_disk_restores,
+    Desired, DiskSource, Observed, PersistentVolume, Request, RequestedChanges, Restore, VolumeSearch,
+    Volumes,
 };
 use mesostack_config::{NodeName, Role};
 use mesostack_messages::UserError;
@@ -22,7 +22,7 @@ use super::{
 };
 use crate::{
     OBSERVE_TIMEOUT, Operation, Planned,
-    change::{Proposal, Volumes, permit, running_image, use_image},
+    change::{Proposal, permit, running_image},
     check_obstacles,
 };
 
@@ -97,8 +97,7 @@ async fn propose(
     operation.read(observed.read_limits(&operation.client)).await?;
     let changes =
         RequestedChanges { only: Some([node].into()), replace: [node].into(), ..RequestedChanges::default() };
-    let mut desired = operation.desired.existing(&observed).with_changes(changes);
-    desired.moves.omit_surge_advice();
+    let desired = operation.desired.existing(&observed).with_changes(changes);
 
     if desired.machine(&agent).is_none_or(|wanted| desired.data_disk_gib(&wanted.node).is_none()) {
         let help =
@@ -125,23 +124,19 @@ async fn propose(
     let state = state_text(&observed, &source);
 
     let image = running_image(&desired, &observed, Role::Agent, Some(&node.to_string()));
-    use_image(&mut observed, image);
-    let disks = BTreeMap::from([(agent.clone(), source.clone())]);
-    *desired.restore_mut() = Restore { cluster: None, disks, agent_id };
-    let mut plan = plan_disk_restores(&desired, &mut observed);
     let other_copy = match &source {
         DiskSource::Disk(disk) if choice.kept_disk.is_some() => {
             OtherCopy::of_kept_disk(&observed, &agent, disk, unknown)
         }
         _ => OtherCopy::of_source(&observed, &agent, &source),
     };
-    if let OtherCopy::Extra(snapshot) = &other_copy {
-        snapshot.insert_into(&mut plan, &observed);
-    }
-    let plan = if observed.is_simulated { plan.infrastructure_only() } else { plan };
-    let mut planned = Planned::new(&desired, observed, plan);
-    operation.inspect(&mut planned, present_volumes).await?;
-    planned.plan.remove_surge_advice();
+    let disks = BTreeMap::from([(agent.clone(), source.clone())]);
+    let request = Request::RestoreDisk {
+        restore: Restore { cluster: None, disks, agent_id },
+        saves_kept_disk: matches!(other_copy, OtherCopy::Extra(_)),
+    };
+    let mut planned = Planned::with_image(&desired.with_request(request), observed, image);
+    planned.draft().inspect(operation, present_volumes).await?;
     check_obstacles(&planned.plan.obstacles, &operation.source)?;
     if planned.plan.steps.iter().all(|step| !step.action.creates_machine()) {
         return Err(UserError::new(

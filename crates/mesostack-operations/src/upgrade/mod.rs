@@ -12,6 +12,7 @@ mod effects;
 mod error;
 mod marathon;
 mod operation;
+mod released_names;
 pub(crate) mod rounds;
 
 use std::{fmt, net::Ipv4Addr, str::FromStr, time::Duration};
@@ -26,7 +27,8 @@ pub use self::{
     effects::Command,
     error::Error,
     marathon::MarathonChange,
-    operation::{UpgradeRequest, preview, upgrade},
+    operation::{UpgradePreview, UpgradeRequest, plan_upgrade, upgrade},
+    released_names::preview,
     rounds::{Rounds, UpgradeOverview, Upgraded, previous_image},
 };
 

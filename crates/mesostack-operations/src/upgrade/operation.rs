@@ -3,13 +3,16 @@
 use std::{sync::Arc, time::Duration};
 
 use futures::FutureExt;
-use mesostack_cluster::{self as cluster, Desired, Observed, Plan};
+use mesostack_cluster::{self as cluster, Desired, Observed, Plan, Volumes};
 use mesostack_config::NodeName;
 use mesostack_node::{Nodes, host_name_of};
 use miette::{Report, Result, miette};
 use tokio::time::Instant;
 
-use super::{Command, Options, Rounds, Upgrade, UpgradeOverview, Upgraded, rounds::Reading};
+use super::{
+    Command, Options, Rounds, Upgrade, UpgradeOverview, Upgraded,
+    rounds::{Inspected, Labels, Reading},
+};
 use crate::{
     OBSERVE_TIMEOUT, Operation, Planned, cancellable,
     change::{Confirmed, Proposal, permit},
@@ -35,16 +38,14 @@ pub async fn upgrade(operation: &Operation<'_>, request: UpgradeRequest) -> Resu
         operation.expect_leftover_groups();
         let unconfirmed = Upgrading { operation, confirmed: None, request };
         let mut labels = None;
-        let Reading { observed, plan, upgrade } = unconfirmed
-            .rounds()
-            .observe_and_inspect(unconfirmed.deadline(OBSERVE_TIMEOUT), &mut labels)
-            .await?;
+        let Inspected { first: Reading { observed, plan, upgrade }, main_remarks } =
+            unconfirmed.observe_and_inspect(&mut labels).await?;
         let overview = UpgradeOverview { upgrade: &upgrade, plan: &plan };
         // Without nodes to replace, the rounds only finish what an interrupted upgrade has left.
         let question = if overview.is_empty() {
             None
         } else {
-            operation.show("upgrade", &overview, &overview.text(&request.options))?;
+            operation.show("upgrade", &overview, &overview.describe(&request.options, &main_remarks))?;
             Some(QUESTION)
         };
         let planned = Planned::new(&operation.desired, observed, plan);
@@ -57,23 +58,32 @@ pub async fn upgrade(operation: &Operation<'_>, request: UpgradeRequest) -> Resu
     upgrading.await
 }
 
+/// An upgrade that is only shown.
+#[derive(Debug)]
+pub struct UpgradePreview {
+    /// The steps that come first.
+    pub plan: Plan,
+    pub upgrade: Upgrade,
+    /// The description for people.
+    pub text: String,
+}
+
 /// Returns the steps that come first, and the nodes to replace. Changes nothing, and needs no lease.
 ///
 /// # Errors
 /// The state could not be read, or the upgrade would be refused.
-pub async fn preview(operation: &Operation<'_>, request: UpgradeRequest) -> Result<(Plan, Upgrade)> {
+pub async fn plan_upgrade(operation: &Operation<'_>, request: UpgradeRequest) -> Result<UpgradePreview> {
     let unconfirmed = Upgrading { operation, confirmed: None, request };
-    let Reading { observed, plan, upgrade } = unconfirmed
-        .rounds()
-        .observe_and_inspect(unconfirmed.deadline(OBSERVE_TIMEOUT), &mut None)
-        .boxed_local()
-        .await?;
+    let Inspected { first: Reading { observed, plan, upgrade }, main_remarks } =
+        unconfirmed.observe_and_inspect(&mut None).await?;
     let mut planned = Planned::new(&operation.desired, observed, plan);
     let harms = operation.check_permit(&permit::NEW_MACHINES, &planned).await?;
     if let Some(warning) = harms.warning() {
-        planned.add_remark(&warning);
+        planned.add_warning(&warning);
     }
-    Ok((planned.plan, upgrade))
+    let text =
+        UpgradeOverview { upgrade: &upgrade, plan: &planned.plan }.describe(&request.options, &main_remarks);
+    Ok(UpgradePreview { plan: planned.plan, upgrade, text })
 }
 
 /// The driver, as the [`Command`] that [`Rounds`] need.
@@ -87,6 +97,20 @@ impl Upgrading<'_> {
     fn rounds(&self) -> Rounds<'_, Self> {
         let Operation { client, desired, .. } = self.operation;
         Rounds { command: self, client, desired, options: self.request.options }
+    }
+
+    async fn observe_and_inspect(&self, labels: &mut Labels) -> Result<Inspected> {
+        let desired = &self.operation.desired;
+        let volumes = Volumes::of_option(self.request.destroy_volumes);
+        let ask_nodes = async |plan: &mut Plan, observed: &Observed, replaced: &[NodeName]| {
+            let later = replaced.iter().map(|name| host_name_of(&desired.spec, *name)).collect::<Vec<_>>();
+            let nodes = self.operation.any_nodes(observed).ok();
+            Ok(cluster::inspect_effects(plan, desired, observed, nodes.as_deref(), &later, volumes).await)
+        };
+        self.rounds()
+            .observe_and_inspect(self.deadline(OBSERVE_TIMEOUT), labels, ask_nodes)
+            .boxed_local()
+            .await
     }
 }
 
@@ -111,19 +135,6 @@ impl Command for Upgrading<'_> {
 
     fn nodes(&self) -> Result<Arc<dyn Nodes>> {
         Ok(self.operation.nodes()?)
-    }
-
-    async fn inspect(
-        &self,
-        plan: &mut Plan,
-        (desired, observed): (&Desired, &Observed),
-        replaced: &[NodeName],
-    ) -> Result<()> {
-        let later = replaced.iter().map(|name| host_name_of(&desired.spec, *name)).collect::<Vec<_>>();
-        let nodes = self.operation.any_nodes(observed).ok();
-        cluster::inspect_nodes(plan, desired, observed, nodes.as_deref(), &later).await;
-        plan.volume_loss.is_allowed = self.request.destroy_volumes;
-        Ok(())
     }
 
     async fn confirm(&self, _: &UpgradeOverview<'_>) -> Result<bool> {

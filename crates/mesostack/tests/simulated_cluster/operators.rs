@@ -8,7 +8,7 @@ use mesostack_operations::{
     apply::{ApplyRequest, Snapshots, apply_or_destroy, preview, saved_plan},
     logins::LoginChange,
     protect::{Change, protect},
-    renew::renew,
+    revoke::revoke,
 };
 use remote::Identity;
 use secrecy::ExposeSecret;
@@ -134,7 +134,7 @@ async fn a_node_that_has_missed_a_removal_is_named_and_only_apply_brings_an_oper
     assert_eq!(cluster.nodes.operators.lock().unwrap()["agent-1"].len(), 1);
     cluster.assert_complete(&alone).await;
     let command = TestCommand::of(&cluster);
-    let refused = Box::pin(renew(&command.operation(&cluster, cluster.client(), &both))).await.unwrap_err();
+    let refused = Box::pin(revoke(&command.operation(&cluster, cluster.client(), &both))).await.unwrap_err();
     assert!(refused.to_string().contains("in its operators: add eve"), "{refused}");
 }
 
@@ -189,7 +189,7 @@ async fn a_renewal_names_the_password_of_the_proxy_without_showing_it() {
         let cluster = TestCluster::running(&file).await;
         let command = TestCommand::of(&cluster);
         let operation = command.operation(&cluster, cluster.client(), &file);
-        let text = Box::pin(renew(&operation)).await.unwrap().unwrap().text();
+        let text = Box::pin(revoke(&operation)).await.unwrap().unwrap().text();
         assert_eq!(text.contains("the password of the proxy"), !login.is_empty(), "{text}");
         assert!(!text.contains("sesame"), "{text}");
     }
@@ -209,7 +209,7 @@ async fn a_renewal_leaves_no_secret_of_an_interrupted_rotation_either() {
     cluster.nodes.unreachable.lock().unwrap().clear();
     let copied = cluster.secrets().into_iter().collect::<String>();
 
-    let renewal = Box::pin(renew(&operation)).await.unwrap().unwrap();
+    let renewal = Box::pin(revoke(&operation)).await.unwrap().unwrap();
     let protection = cluster.assert_protected(&file(3, 1), "after the renewal").await;
     assert_eq!((protection.generation, protection.logins.frameworks, logins(&cluster).len()), (3, 2, 2));
     let now = cluster.secrets().pop_first().unwrap();

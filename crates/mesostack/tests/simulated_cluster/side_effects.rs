@@ -6,7 +6,7 @@ use mesostack_operations::{
     apply::{ApplyRequest, apply_tags, preview},
     logins::{LoginChange, change_logins},
     protect::{Change, protect},
-    renew::renew,
+    revoke::revoke,
     task_secrets::put_secret,
 };
 
@@ -28,7 +28,7 @@ async fn run(cluster: &TestCluster, command: &str, file: &str) -> miette::Result
             change_logins(operation, &LoginChange::Add(name, LoginKind::Full)).boxed_local().await.map(drop)
         }
         "rotate" => protect(operation, Change::NewPasswords { all: false }).boxed_local().await.map(drop),
-        _ => renew(operation).boxed_local().await.map(drop),
+        _ => revoke(operation).boxed_local().await.map(drop),
     }
 }
 

@@ -5,8 +5,8 @@ use std::{fs, path::Path};
 use regex_lite::Regex;
 
 /// The modules of `mesostack-cluster`. Each may import only earlier ones.
-const ORDER: &str = "state engine record convert desired networks storage moves scaling discovery steps plan planner inspection apply \
-                     saved_plan output lease inventory";
+const ORDER: &str = "state engine record convert desired networks storage moves scaling discovery steps plan planner saved_plan \
+                     inspection apply output lease inventory";
 
 /// Lists the product's source files below `folder`: each with its path, and its text without comments and tests.
 fn sources(folder: &Path) -> Vec<(String, String)> {
@@ -100,6 +100,36 @@ fn the_planner_and_the_image_build_do_not_ask_for_the_kind_of_a_network() {
         ]),
         [] as [String; 0]
     );
+}
+
+#[test]
+fn commands_neither_edit_plans_nor_search_their_remarks() {
+    let edits = Regex::new(concat!(
+        r"(\bplan(\s*\.\w+)+|\.plan|\.moves) =\s|&mut (\w+\.)*plan\.|\bPlan \{\s*\w+:\s[^;]*\.\.",
+        r"|\bplan(\s*\.\w+)+\s*\.(push|extend|insert|append|retain|remove|clear|drain|truncate|pop|\w+_mut)\(",
+        r"|\bplan\s*\.(infrastructure_only|machine_differences|remark_on_jobs|remarks\s*\.(iter|contains))\("
+    ))
+    .expect("a pattern");
+    for example in [
+        "planned.plan = other;",
+        "plan.volume_loss.is_allowed = true;",
+        "take(&mut planned.plan.obstacles)",
+        "Plan { steps: Vec::new(), ..plan }",
+        "plan.remarks.iter().any(is_about_jobs)",
+        "desired.moves = options;",
+    ] {
+        assert!(edits.is_match(example), "the pattern does not find {example}");
+    }
+    let folders = ["../mesostack-operations/src", "../mesostack/src/cli"];
+    let mut uses = Vec::new();
+    for (path, code) in folders.into_iter().flat_map(|folder| sources(Path::new(folder))) {
+        if !path.ends_with("/released_names.rs") {
+            uses.extend(edits.find_iter(&code).map(|found| format!("{path}: {}", found.as_str())));
+        }
+    }
+    // The exceptions are `Planned::add_warning` and `Planned::infrastructure_part`.
+    let exceptions = ["plan.remarks.push(", "plan.infrastructure_only("];
+    assert_eq!(uses, exceptions.map(|text| format!("../mesostack-operations/src/change/planned.rs: {text}")));
 }
 
 #[test]

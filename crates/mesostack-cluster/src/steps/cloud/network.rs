@@ -133,6 +133,9 @@ impl StepKind for CreateNetwork {
 pub struct DeleteNetwork {
     pub name: String,
     pub network: Id,
+    /// True if the plan knows that the network stays, since the account may not expunge the machines in it.
+    #[serde(skip)]
+    pub(crate) leaves_network: bool,
 }
 
 impl StepKind for DeleteNetwork {
@@ -201,9 +204,9 @@ impl StepKind for DeleteNetwork {
 }
 
 impl DeleteNetwork {
-    /// The reason of a step that is known to leave the network.
-    pub(crate) const MAY_NOT_EXPUNGE: &'static str =
-        "this account may not expunge the destroyed machines in it";
+    pub(crate) fn new(name: String, network: Id) -> Self {
+        Self { name, network, leaves_network: false }
+    }
 
     /// Returns the line of a step that is known to leave the network.
     pub(crate) fn line_if_left(&self) -> (Sign, String) {

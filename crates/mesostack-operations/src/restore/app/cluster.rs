@@ -95,11 +95,18 @@ impl<'a> Cluster<'a> {
             .await
     }
 
-    /// Applies a plan, and reads the cloud again.
+    /// Applies a plan that changes tags or disks, and reads the cloud again. The next plan needs these changes.
     pub(super) async fn apply(&mut self, confirmed: &Confirmed<'_>, plan: Plan) -> Result<()> {
         if !plan.is_empty() {
-            confirmed.apply(Planned::new(&self.desired, self.observed.clone(), plan)).boxed_local().await?;
+            self.apply_without_reading(confirmed, plan).await?;
             self.observed = self.operation.observe_existing().await?;
+        }
+        Ok(())
+    }
+
+    async fn apply_without_reading(&self, confirmed: &Confirmed<'_>, plan: Plan) -> Result<()> {
+        if !plan.is_empty() {
+            confirmed.apply(Planned::new(&self.desired, self.observed.clone(), plan)).boxed_local().await?;
         }
         Ok(())
     }
@@ -107,10 +114,7 @@ impl<'a> Cluster<'a> {
     /// Removes the record. The cloud is not read again, so that a finished restore cannot fail afterwards.
     pub(super) async fn end_record(&self, confirmed: &Confirmed<'_>) -> Result<()> {
         let plan = plan_app_restore_record(&self.desired, &self.observed, None);
-        if !plan.is_empty() {
-            confirmed.apply(Planned::new(&self.desired, self.observed.clone(), plan)).boxed_local().await?;
-        }
-        Ok(())
+        self.apply_without_reading(confirmed, plan).await
     }
 
     /// Records the state of the restore.
@@ -125,7 +129,7 @@ impl<'a> Cluster<'a> {
         let resuming = async {
             operation.read(self.observed.read_policies(&operation.client, &self.desired)).await?;
             let plan = plan_policies_return(&self.desired, &self.observed);
-            self.apply(confirmed, plan).await
+            self.apply_without_reading(confirmed, plan).await
         };
         match resuming.await {
             Err(error) if !operation.stop.is_cancelled() => {

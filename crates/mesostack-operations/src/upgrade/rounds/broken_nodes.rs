@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use mesostack_cluster::{self as cluster, MachineState, Observed, Plan, RequestedChanges, VolumeLoss};
+use mesostack_cluster::{self as cluster, MachineState, Observed, RequestedChanges};
 use mesostack_config::{NodeName, Role, lengthened};
 use mesostack_node::host_name_of;
 use tokio::time::Instant;
@@ -59,7 +59,6 @@ impl<C: Command> Rounds<'_, C> {
         observed: &Observed,
         upgrade: &Upgrade,
         broken: &mut Vec<NodeName>,
-        volume_loss: &VolumeLoss,
     ) -> Result<Option<Batch>, C::Error> {
         let Some(first) = broken.first() else { return Ok(None) };
         let most = upgrade.batch_size(&self.options);
@@ -76,7 +75,7 @@ impl<C: Command> Rounds<'_, C> {
         let changes =
             RequestedChanges { replace: nodes(), only: Some(nodes()), ..RequestedChanges::default() };
         let desired = self.desired.existing(observed).with_changes(changes);
-        let plan = Plan { volume_loss: volume_loss.clone(), ..cluster::plan(&desired, observed) };
+        let plan = cluster::plan(&desired, observed);
         if !plan.obstacles.is_empty() {
             broken.clear();
             return Ok(None);

@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use cloudstack::{Client, Id, is_same_name};
 use mesostack_cluster::{
-    self as cluster, Desired, Observed, Plan, RequestedChanges, ResourceRef, VolumeLoss,
+    self as cluster, Desired, Findings, Observed, Plan, RequestedChanges, ResourceRef,
     plan_agent_replacements, plan_upgrade_tags, resources_of_other_frameworks, upgrade_target_remark,
 };
 use mesostack_config::{Node, NodeName, Role, Spec, lengthened};
@@ -23,7 +23,7 @@ use super::{Batch, Command, Error, MarathonChange, Options, Upgrade, list};
 use crate::{HEALTH_INTERVAL, HEALTH_TIMEOUT, Inventory, Planned, Repairs, change::with_extra_agents};
 
 /// The manifests of the images, once they were listed.
-type Labels = Option<BTreeMap<Id, Label>>;
+pub(crate) type Labels = Option<BTreeMap<Id, Label>>;
 
 /// Number of failed checks in a row after which the first agents count as failed.
 const MAX_FAILED_CHECKS: u32 = 3;
@@ -38,8 +38,8 @@ pub struct UpgradeOverview<'a> {
 }
 
 impl UpgradeOverview<'_> {
-    /// Describes the upgrade for people.
-    pub fn text(&self, options: &Options) -> String {
+    /// Describes the upgrade for people. Of a plan without steps, it usually shows only the `main_remarks`.
+    pub(crate) fn describe(&self, options: &Options, main_remarks: &[String]) -> String {
         let mut upgrade = self.upgrade.describe(options);
         for node in self.upgrade.nodes() {
             if let Some(name) = self.plan.names_in_cloud.get(&node.host_name(&self.plan.cluster)) {
@@ -48,9 +48,9 @@ impl UpgradeOverview<'_> {
         }
         if self.plan.is_empty() {
             let remarks = if self.plan.volume_loss.unchecked_agents.is_empty() {
-                self.plan.machine_differences().into_iter().chain(self.plan.remark_on_jobs()).collect()
+                main_remarks
             } else {
-                self.plan.remarks.clone()
+                self.plan.remarks.as_slice()
             };
             let remarks = remarks.iter().map(|remark| format!("  {remark}\n")).collect::<String>();
             format!("{}{remarks}{upgrade}", self.plan.effects())
@@ -71,6 +71,13 @@ pub(crate) struct Reading {
     /// The steps that `apply` would take.
     pub(crate) plan: Plan,
     pub(crate) upgrade: Upgrade,
+}
+
+/// The first reading, whose plan has the effects of the whole upgrade.
+pub(crate) struct Inspected {
+    pub(crate) first: Reading,
+    /// The remarks on new machines and on running jobs.
+    pub(crate) main_remarks: Vec<String>,
 }
 
 /// A finished upgrade.
@@ -111,11 +118,14 @@ pub struct Rounds<'a, C> {
 
 impl<C: Command> Rounds<'_, C> {
     /// Reads the state of the cloud. Adds the effects of the whole upgrade on volumes and applications to its first plan.
+    ///
+    /// `ask_nodes` gets that plan, and the nodes that are replaced after it.
     pub(crate) async fn observe_and_inspect(
         &self,
         deadline: Instant,
         labels: &mut Labels,
-    ) -> Result<Reading, C::Error> {
+        ask_nodes: impl AsyncFnOnce(&mut Plan, &Observed, &[NodeName]) -> Result<Findings, C::Error>,
+    ) -> Result<Inspected, C::Error> {
         let Reading { mut observed, mut plan, upgrade } = self.read_cloud(deadline, labels).await?;
         if !upgrade.masters.is_empty() && self.desired.spec.cluster.masters < 3 {
             return Err(Error::TooFewMasters.into());
@@ -129,14 +139,14 @@ impl<C: Command> Rounds<'_, C> {
         let replaced = upgrade.nodes();
         let later =
             replaced.iter().map(|name| node::host_name_of(&self.desired.spec, *name)).collect::<Vec<_>>();
-        let existing = self.desired.with_existing_agents(&observed);
-        plan.obstacles.extend(cluster::replacement_obstacles(&existing, &observed, &later));
-        let inspecting = self.command.inspect(&mut plan, (self.desired, &observed), &replaced);
-        self.command.read(deadline, inspecting).await?;
+        cluster::inspect_replacements(&mut plan, self.desired, &observed, &later);
+        let findings = self.command.read(deadline, ask_nodes(&mut plan, &observed, &replaced)).await?;
         let limits = cluster::inspect_account(self.client, &mut plan, self.desired, &mut observed, &later);
-        self.command.read(deadline, async { Ok(limits.await?) }).await?;
+        let differences = self.command.read(deadline, async { Ok(limits.await?) }).await?;
         self.command.check(&observed, &plan)?;
-        Ok(Reading { observed, plan, upgrade })
+        let main_remarks =
+            differences.iter().map(ToString::to_string).chain(findings.remark_on_jobs).collect();
+        Ok(Inspected { first: Reading { observed, plan, upgrade }, main_remarks })
     }
 
     /// Reads the state of the cloud, without asking the nodes. Lists the images' manifests once, when masters are left.
@@ -174,24 +184,24 @@ impl<C: Command> Rounds<'_, C> {
         first: Reading,
         labels: Labels,
     ) -> Result<Upgraded, C::Error> {
-        let Plan { volume_loss, service, .. } = first.plan.clone();
-        if service.extra_agents.is_empty() {
-            return self.run_rounds(observe_timeout, &volume_loss, Some(first), labels).await;
+        let extra_agents = first.plan.service.extra_agents.clone();
+        if extra_agents.is_empty() {
+            return self.run_rounds(observe_timeout, Some(first), labels).await;
         }
         // The first repair of the rounds creates or removes the extra agents.
         let reach = async |desired: &Desired| {
-            Rounds { desired, ..*self }.run_rounds(observe_timeout, &volume_loss, None, None).await
+            Rounds { desired, ..*self }.run_rounds(observe_timeout, None, None).await
         };
-        with_extra_agents(self.desired, &service.extra_agents, |text| self.command.note(text), reach).await
+        with_extra_agents(self.desired, &extra_agents, |text| self.command.note(text), reach).await
     }
 
-    /// Runs the rounds. `volume_loss` has the volumes that the user has given up, and `first` a reading that is still current.
+    /// Runs the rounds. `first` is a reading that is still current.
     ///
     /// Each round does the first work of the loop that is due, and the next round reads the cloud again.
     async fn run_rounds(
         &self,
         observe_timeout: Duration,
-        volume_loss: &VolumeLoss,
+
         mut first: Option<Reading>,
         mut labels: Labels,
     ) -> Result<Upgraded, C::Error> {
@@ -202,7 +212,7 @@ impl<C: Command> Rounds<'_, C> {
         let mut has_written_tags = false;
         let mut is_soaked = false;
         loop {
-            let Reading { observed, mut plan, mut upgrade } = match first.take() {
+            let Reading { observed, plan, mut upgrade } = match first.take() {
                 Some(first) => first,
                 None => self.read_cloud(self.command.deadline(observe_timeout), &mut labels).await?,
             };
@@ -210,7 +220,6 @@ impl<C: Command> Rounds<'_, C> {
             if is_soaked {
                 upgrade.unfinished_soak = None;
             }
-            plan.volume_loss = volume_loss.clone();
             if !has_written_tags {
                 has_written_tags = true;
                 let plan = plan_upgrade_tags(self.desired, &observed, upgrade.soak_left(&self.options));
@@ -227,7 +236,7 @@ impl<C: Command> Rounds<'_, C> {
                 Some(broken) => broken,
                 None => broken.insert(self.find_broken_nodes(&observed, &upgrade).await?),
             };
-            if let Some(batch) = self.replace_broken_nodes(&observed, &upgrade, broken, volume_loss).await? {
+            if let Some(batch) = self.replace_broken_nodes(&observed, &upgrade, broken).await? {
                 replaced.extend(batch.nodes.iter().copied());
                 continue;
             }
@@ -252,7 +261,7 @@ impl<C: Command> Rounds<'_, C> {
                 let cluster = self.desired.cluster().to_owned();
                 return Ok(Upgraded { cluster, image: upgrade.image, replaced });
             };
-            self.replace(observed, &upgrade, &batch, volume_loss).await?;
+            self.replace(observed, &upgrade, &batch).await?;
             replaced.extend(batch.nodes.iter().copied());
         }
     }
@@ -293,7 +302,7 @@ impl<C: Command> Rounds<'_, C> {
                 ));
                 let again = Planned::with_image(self.desired, observed, Some(image));
                 observed = again.observed;
-                plan = Plan { volume_loss: plan.volume_loss, ..again.plan };
+                plan = again.plan;
                 self.command.check(&observed, &plan)?;
             } else {
                 self.leave_one_old_marathon(&observed, upgrade, &[]).await?;
@@ -303,13 +312,7 @@ impl<C: Command> Rounds<'_, C> {
     }
 
     /// Gives the nodes new virtual machines.
-    async fn replace(
-        &self,
-        observed: Observed,
-        upgrade: &Upgrade,
-        batch: &Batch,
-        volume_loss: &VolumeLoss,
-    ) -> Result<(), C::Error> {
+    async fn replace(&self, observed: Observed, upgrade: &Upgrade, batch: &Batch) -> Result<(), C::Error> {
         let left = upgrade.masters.len() + upgrade.agents.len();
         self.command.note(&format!("replacing {batch} ({} left)", counted(left, "node")));
         let replace = batch.nodes.iter().copied().collect();
@@ -320,7 +323,6 @@ impl<C: Command> Rounds<'_, C> {
         } else {
             cluster::plan(&desired, &observed)
         };
-        let plan = Plan { volume_loss: volume_loss.clone(), ..plan };
         self.command.check(&observed, &plan)?;
         let replaced = self.command.apply(&desired, observed, &plan).await;
         if replaced.is_err() {

@@ -89,7 +89,7 @@ impl Cluster {
             replace_rules: removals.replace_rules,
             ..RequestedChanges::default()
         };
-        self.desired.moves = removals.moves.into();
+        self.desired.set_moves(removals.moves.into());
         Ok(())
     }
 

@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
-use mesostack_cluster::{Applied, Observed, interface_url};
+use mesostack_cluster::{
+    Applied, ClusterChange, ExistingSnapshots, Observed, PlanOptions, Volumes, interface_url,
+};
 use mesostack_config::{MARATHON_PORT, MESOS_PORT, lengthened};
 use mesostack_messages::counted;
 use mesostack_operations::{
     Planned,
-    apply::{self, Snapshots, apply_or_destroy},
+    apply::{self, change_cluster},
     protect::Change,
     stop,
 };
@@ -51,24 +53,24 @@ pub(super) async fn apply(run: &Run, arguments: Apply) -> miette::Result<Exit> {
     if arguments.secure {
         return protection::change(&terminal, Change::ToFile).await;
     }
-    let request = apply::ApplyRequest {
-        destroy_volumes: arguments.removals.destroy_volumes,
+    let options = PlanOptions {
+        volumes: Volumes::of_option(arguments.removals.destroy_volumes),
+        snapshots: ExistingSnapshots::of_option(arguments.delete_snapshots),
         only_infrastructure: arguments.only.is_some(),
         saved: saved.as_ref(),
-        ..Default::default()
     };
-    let scope = if request.only_infrastructure { Scope::Infrastructure } else { Scope::Cluster };
-    let snapshots = if arguments.delete_snapshots { Snapshots::Delete } else { Snapshots::Keep };
-    let outcome = apply_or_destroy(&terminal.operation("apply"), request, snapshots).await?;
+    let scope = if options.only_infrastructure { Scope::Infrastructure } else { Scope::Cluster };
+    let outcome = change_cluster(&terminal.operation("apply"), ClusterChange::Apply, options).await?;
     print_outcome(&terminal, outcome, scope).await
 }
 
 pub(super) async fn replace(run: &Run, arguments: Replace) -> miette::Result<Exit> {
     let mut terminal = open(run, arguments.options).await?;
     terminal.cluster.desired.changes.replace = [terminal.cluster.parse_node_name(&arguments.node)?].into();
-    terminal.cluster.desired.moves = arguments.moves.into();
-    let request = apply::ApplyRequest { destroy_volumes: arguments.destroy_volumes, ..Default::default() };
-    let outcome = apply_or_destroy(&terminal.operation("replace"), request, Snapshots::Keep).await?;
+    terminal.cluster.desired.set_moves(arguments.moves.into());
+    let options =
+        PlanOptions { volumes: Volumes::of_option(arguments.destroy_volumes), ..PlanOptions::default() };
+    let outcome = change_cluster(&terminal.operation("replace"), ClusterChange::Replace, options).await?;
     print_outcome(&terminal, outcome, Scope::Steps).await
 }
 
@@ -85,13 +87,12 @@ pub(super) async fn start(run: &Run, options: OperationOptions) -> miette::Resul
 pub(super) async fn destroy(run: &Run, arguments: Destroy) -> miette::Result<Exit> {
     let mut terminal = open(run, arguments.options).await?;
     terminal.cluster.desired.changes.delete_data_disks = arguments.delete_data_disks;
-    let request = apply::ApplyRequest {
-        destroys: true,
-        destroy_volumes: arguments.destroy_volumes,
-        ..Default::default()
+    let options = PlanOptions {
+        volumes: Volumes::of_option(arguments.destroy_volumes),
+        snapshots: ExistingSnapshots::of_option(arguments.delete_snapshots),
+        ..PlanOptions::default()
     };
-    let snapshots = if arguments.delete_snapshots { Snapshots::Delete } else { Snapshots::Keep };
-    let outcome = apply_or_destroy(&terminal.operation("destroy"), request, snapshots).await?;
+    let outcome = change_cluster(&terminal.operation("destroy"), ClusterChange::Destroy, options).await?;
     print_outcome(&terminal, outcome, Scope::Steps).await
 }
 

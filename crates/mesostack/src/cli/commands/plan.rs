@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use mesostack_cluster::lease;
-use mesostack_operations::{Command as _, Planned, Remark, apply, check_obstacles};
+use mesostack_cluster::{PlanOptions, Volumes};
+use mesostack_operations::{Command as _, Planned, apply, check_obstacles};
 
 use crate::cli::{
     arguments::{GraphFormat, OperationOptions, Part, Plan, RemovalOptions},
@@ -17,33 +17,20 @@ use crate::cli::{
 const TIMEOUT: Duration = Duration::from_secs(120);
 
 pub(super) async fn plan(run: &Run, arguments: Plan) -> miette::Result<Exit> {
-    let request = apply::ApplyRequest {
-        destroy_volumes: arguments.removals.destroy_volumes,
+    let options = PlanOptions {
+        volumes: Volumes::of_option(arguments.removals.destroy_volumes),
         // `apply FILE` compares the whole plan.
         only_infrastructure: arguments.only.is_some() && arguments.out.is_none(),
-        ..apply::ApplyRequest::default()
+        ..PlanOptions::default()
     };
     let planning = async {
         let mut terminal = Terminal::open(run, OperationOptions::default()).await?;
         terminal.cluster.add_removals(&arguments.removals)?;
-        let operation = terminal.operation("plan");
-        let lease = lease::current(&operation.client, operation.desired.cluster());
-        let (planned, other_run) = tokio::join!(apply::preview(&operation, request), lease);
-        let mut planned = planned?;
-        if let Some(warning) = apply::lock_out_warning(&operation, &planned).await? {
-            planned.add_remark(&warning);
-        }
-        // Without the permission to see the lease, the plan is right all the same.
-        if let Ok(Some(held)) = other_run {
-            planned.add_remark(&Remark::OtherRun(held));
-        }
+        let planned = apply::plan_with_warnings(&terminal.operation("plan"), options).await?;
         Ok((terminal, planned))
     };
     let (terminal, whole) = run.within(TIMEOUT, planning).await?;
-    let mut shown = whole.clone();
-    if arguments.only.is_some() {
-        shown.plan = shown.plan.infrastructure_only();
-    }
+    let shown = if arguments.only.is_some() { whole.clone().infrastructure_part() } else { whole.clone() };
     // Differences that an apply does not resolve count as changes too.
     let exit = Exit::of_preview(!shown.plan.is_empty() || shown.plan.unresolved_drift().next().is_some());
     match arguments.graph {

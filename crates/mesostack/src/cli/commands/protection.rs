@@ -3,7 +3,7 @@
 use mesostack_node::protection::Goal;
 use mesostack_operations::{
     protect::{Change, Protected, protect},
-    renew,
+    revoke,
 };
 use serde_json::json;
 
@@ -24,14 +24,17 @@ pub(super) async fn rotate(run: &Run, arguments: Rotate) -> miette::Result<Exit>
 
 pub(super) async fn revoke(run: &Run, options: OperationOptions) -> miette::Result<Exit> {
     let terminal = Terminal::open(run, options).await?;
-    let Some(renewal) = renew::renew(&terminal.operation("renew")).await? else {
+    let Some(revocation) = revoke::revoke(&terminal.operation("renew")).await? else {
         return Ok(run.unconfirmed());
     };
-    let mut result = json!(renewal);
+    let mut result = json!(revocation);
     result["cluster"] = terminal.cluster.desired.cluster().into();
     result["changed"] = true.into();
     run.print_result(&result, || {
-        format!("The passwords, the named logins and the certificate authority are new.\n{}", renewal.text())
+        format!(
+            "The passwords, the named logins and the certificate authority are new.\n{}",
+            revocation.text()
+        )
     })?;
     Ok(Exit::Done)
 }

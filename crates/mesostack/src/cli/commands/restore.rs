@@ -36,7 +36,7 @@ pub(super) async fn restore(run: &Run, arguments: Restore) -> miette::Result<Exi
 
 async fn disk(run: &Run, arguments: &Restore, choice: &DiskChoice) -> miette::Result<Exit> {
     let mut terminal = Terminal::open(run, arguments.options).await?;
-    terminal.cluster.desired.moves = MoveOptions::new(false, arguments.allow_outage);
+    terminal.cluster.desired.set_moves(MoveOptions::new(false, arguments.allow_outage));
     let node = terminal.cluster.parse_node_name(arguments.disk.as_deref().unwrap_or_default())?;
     let unknown = if arguments.destroy_volumes { UnknownVolumes::Destroy } else { UnknownVolumes::Save };
     let operation = terminal.operation("restore");

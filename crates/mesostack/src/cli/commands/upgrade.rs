@@ -26,13 +26,13 @@ pub(super) async fn upgrade(run: &Run, arguments: arguments::Upgrade) -> miette:
         image => image,
     };
     terminal.cluster.desired.changes.image = image;
-    terminal.cluster.desired.moves = arguments.moves.into();
+    terminal.cluster.desired.set_moves(arguments.moves.into());
     let operation = terminal.operation("upgrade");
     let request = UpgradeRequest { options, destroy_volumes: arguments.destroy_volumes };
     if run.is_dry_run {
-        let (plan, upgrade) = upgrade::preview(&operation, request).await?;
-        let overview = UpgradeOverview { upgrade: &upgrade, plan: &plan };
-        run.print_answer(&overview, || overview.text(&options))?;
+        let preview = upgrade::plan_upgrade(&operation, request).await?;
+        let overview = UpgradeOverview { upgrade: &preview.upgrade, plan: &preview.plan };
+        run.print_answer(&overview, || preview.text.clone())?;
         return Ok(Exit::of_preview(!overview.is_empty()));
     }
     let Some(upgraded) = upgrade::upgrade(&operation, request).await? else { return Ok(Exit::Failed) };

@@ -20,8 +20,8 @@ use mesostack_operations::{
     observe_existing,
     protect::{Change, protect},
     recover::{RecoverRequest, recover, recover_tags},
-    renew::renew,
     restore::{self, AppAction, AppRequest, DiskChoice, RestoreRequest, SavedData},
+    revoke::revoke,
     stop::{start, stop},
     task_secrets::put_secret,
     upgrade::{UpgradeRequest, upgrade},
@@ -95,7 +95,7 @@ impl Program<'_> {
             "repair-tags" => drop(recover_tags(operation).boxed_local().await?),
             "restore" if run.has("--app") => self.restore_app().boxed_local().await?,
             "restore" => self.restore().boxed_local().await?,
-            "rotate" if run.has("--revoke") => drop(renew(operation).boxed_local().await?),
+            "rotate" if run.has("--revoke") => drop(revoke(operation).boxed_local().await?),
             "rotate" => {
                 protect(operation, Change::NewPasswords { all: run.has("--all") }).boxed_local().await?;
             }

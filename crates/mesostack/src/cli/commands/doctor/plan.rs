@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use mesostack_cluster::Obstacle;
+use mesostack_cluster::{ClusterChange, Obstacle, PlanOptions};
 use mesostack_config::lengthened;
-use mesostack_operations::apply::{ApplyRequest, preview};
+use mesostack_operations::apply::plan_change;
 use tokio::time::timeout;
 
 use super::{
@@ -40,6 +40,6 @@ async fn obstacles(run: &Run, cluster: &Cluster) -> miette::Result<Vec<Obstacle>
         time_budget: run.time_budget(),
     };
     let operation = terminal.operation("plan");
-    let planned = preview(&operation, ApplyRequest::default()).await?;
+    let planned = plan_change(&operation, ClusterChange::Apply, PlanOptions::default()).await?;
     Ok(planned.plan.obstacles)
 }

@@ -1,4 +1,4 @@
-//! Replaces every secret of a cluster that a former operator could have copied, as far as mesostack has made the secret.
+//! `mesostack rotate --revoke`: replaces every secret that a former operator could have copied, as far as mesostack has made the secret.
 //!
 //! The named logins and the certificate authority change first, like any change of the logins. All other passwords then change
 //! as with `rotate --all`. A repeated command replaces everything again, since it cannot know who has read the secrets meanwhile.
@@ -26,17 +26,17 @@ const ALL_PASSWORDS: Change = Change::NewPasswords { all: true };
 const EFFECTS: &str = "All passwords, all named logins and the certificate authority change. Masters restart one at a time, and \
                        applications keep answering.";
 
-/// The work that a renewal leaves to people.
+/// The work that a revocation leaves to people.
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
-pub struct Renewal {
+pub struct Revocation {
     /// The clients that need new files, each with the command that writes them.
     pub new_files: Vec<String>,
     /// The secrets that mesostack cannot replace, each with the way to replace it.
     pub not_renewed: Vec<String>,
 }
 
-impl Renewal {
+impl Revocation {
     fn of(spec: &Spec, secrets: &Secrets) -> Self {
         Self { new_files: new_files(spec, secrets), not_renewed: not_renewed(spec, secrets) }
     }
@@ -52,7 +52,7 @@ impl Renewal {
     }
 }
 
-/// Makes the lines of [`Renewal::new_files`].
+/// Makes the lines of [`Revocation::new_files`].
 fn new_files(spec: &Spec, secrets: &Secrets) -> Vec<String> {
     let mut lines = Vec::new();
     for (name, login) in secrets.logins.iter() {
@@ -70,7 +70,7 @@ fn new_files(spec: &Spec, secrets: &Secrets) -> Vec<String> {
     lines
 }
 
-/// Makes the lines of [`Renewal::not_renewed`].
+/// Makes the lines of [`Revocation::not_renewed`].
 fn not_renewed(spec: &Spec, secrets: &Secrets) -> Vec<String> {
     let mut lines = vec![
         "the cloud's API keys: remove the person's user in CloudStack, and regenerate keys that were shared",
@@ -116,22 +116,23 @@ fn not_renewed(spec: &Spec, secrets: &Secrets) -> Vec<String> {
     lines.into_iter().map(str::to_owned).collect()
 }
 
-/// Renews the secrets of a running cluster. Returns `None` if the user does not want that.
+/// Replaces the secrets of a running cluster. Returns `None` if the user does not want that.
 ///
 /// # Errors
-/// The renewal was refused, or did not finish. The same command does all of it again.
-pub async fn renew(operation: &Operation<'_>) -> Result<Option<Renewal>> {
-    let renewing = operation.run(&permit::SECRETS, async |operation| {
+/// The revocation was refused, or did not finish. The same command does all of it again.
+pub async fn revoke(operation: &Operation<'_>) -> Result<Option<Revocation>> {
+    let revoking = operation.run(&permit::SECRETS, async |operation| {
         let mut planned = protect::plan(operation, ALL_PASSWORDS).await?;
         operation.check(&mut planned, APPLY_FIRST).await?;
-        let renewal = Renewal::of(&planned.desired.spec, &logins::read_secrets(operation, &planned).await?);
+        let revocation =
+            Revocation::of(&planned.desired.spec, &logins::read_secrets(operation, &planned).await?);
 
-        let effects = after_plan(&planned.plan, &format!("{EFFECTS}\n{}", renewal.text()));
+        let effects = after_plan(&planned.plan, &format!("{EFFECTS}\n{}", revocation.text()));
         if operation.command.is_dry_run() {
             let fields = json!({
                 "cluster": planned.plan.cluster,
-                "new_files": renewal.new_files,
-                "not_renewed": renewal.not_renewed,
+                "new_files": revocation.new_files,
+                "not_renewed": revocation.not_renewed,
                 "plan": planned.plan,
             });
             operation.show("renewal", &fields, &effects)?;
@@ -140,10 +141,10 @@ pub async fn renew(operation: &Operation<'_>) -> Result<Option<Renewal>> {
         Ok(Proposal::ask(question, planned, async move |confirmed, planned| {
             Box::pin(renew_logins_and_authority(confirmed, planned)).await?;
             Box::pin(renew_passwords(confirmed)).await?;
-            Ok(renewal)
+            Ok(revocation)
         }))
     });
-    renewing.await
+    revoking.await
 }
 
 async fn renew_logins_and_authority(confirmed: &Confirmed<'_>, planned: Planned) -> Result<()> {

@@ -1,0 +1,127 @@
+//! The request that a command gives the planner.
+
+use super::{Desired, Resize, Restore};
+
+/// The kind of plan that a command asks for. [`plan_request`](crate::plan_request) has the phases of each kind.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Request {
+    /// The steps that make the nodes match the file, within the applied ranges. Upgrades, repairs and new passwords use them.
+    #[default]
+    MatchFile,
+    /// The same steps, with the file's ranges in place of the applied ranges.
+    MatchFileAndRanges,
+    /// The whole plan of `apply`, `replace` or `destroy`.
+    Change(ClusterChange),
+    /// Only the steps in the cloud, so that machines start with the configuration that they have.
+    StartMachines,
+    /// A step of scaling. [`Desired::resized`] makes this request.
+    Scale(Resize),
+    /// A new machine with a restored data disk for one agent.
+    RestoreDisk {
+        restore: Restore,
+        /// True if a kept disk gets a snapshot before it returns.
+        saves_kept_disk: bool,
+    },
+    /// The cluster of a backup, with its restored data disks.
+    RestoreCluster(Restore),
+    /// The set-up of such a cluster, after its disks and machines were created.
+    SetUpRestoredCluster(Restore),
+    /// The tag which says that ZooKeeper refuses the writes of clients without a login.
+    RecordZooKeeperLogins,
+}
+
+/// A command that shows one plan of the whole cluster, and carries that plan out.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ClusterChange {
+    Apply,
+    /// New machines for the nodes in [`RequestedChanges::replace`](super::RequestedChanges::replace).
+    Replace,
+    Destroy,
+}
+
+impl Request {
+    /// Returns true if the file's ranges become the applied ranges. The restore of a lost cluster has only the file to go by.
+    pub(super) fn applies_ranges(&self) -> bool {
+        matches!(
+            self,
+            Self::MatchFileAndRanges
+                | Self::Change(ClusterChange::Apply)
+                | Self::RestoreCluster(_)
+                | Self::SetUpRestoredCluster(_)
+        )
+    }
+
+    /// Returns false if the command has no option `--surge`, so that its plans must not advise that option.
+    pub(crate) fn has_surge_option(&self) -> bool {
+        !matches!(self, Self::RestoreDisk { .. })
+    }
+}
+
+/// The private fields of [`Desired`].
+///
+/// Released code names all fields of that struct, so it can get no further field. A type around it would lose these values in
+/// `Desired::existing`, `Context` and `upgrade::Command`, which are released too. So `Desired::moves` stores them, and only this file uses them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct PrivateFields {
+    request: Request,
+    has_recorded_sizes: bool,
+}
+
+impl Desired {
+    pub fn request(&self) -> &Request {
+        &self.moves.of_desired.request
+    }
+
+    /// Sets the kind of plan that the command asks for.
+    #[must_use]
+    pub fn with_request(mut self, request: Request) -> Self {
+        let fields = &mut self.moves.of_desired;
+        fields.has_recorded_sizes &= !request.applies_ranges();
+        fields.request = request;
+        self
+    }
+
+    /// Returns the cluster for a command that plans again after the user's answer. Such plans only make the nodes match the file.
+    #[must_use]
+    pub fn for_later_plans(&self) -> Self {
+        let request = match self.request() {
+            Request::Change(ClusterChange::Apply) => Request::MatchFileAndRanges,
+            Request::Change(ClusterChange::Replace) => Request::MatchFile,
+            Request::RestoreCluster(restore) => Request::SetUpRestoredCluster(Restore {
+                cluster: restore.cluster.clone(),
+                ..Restore::default()
+            }),
+            other => other.clone(),
+        };
+        self.clone().with_request(request)
+    }
+
+    /// Returns true if `spec` has the numbers of the recorded agents, which no range changes.
+    pub(crate) fn has_recorded_sizes(&self) -> bool {
+        self.moves.of_desired.has_recorded_sizes
+    }
+
+    /// Notes that `spec` has the numbers of the recorded agents, and drops a request for other numbers.
+    pub(super) fn with_recorded_sizes(mut self) -> Self {
+        let fields = &mut self.moves.of_desired;
+        fields.has_recorded_sizes = true;
+        if matches!(fields.request, Request::MatchFileAndRanges | Request::Change(_) | Request::Scale(_)) {
+            fields.request = Request::MatchFile;
+        }
+        self
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{MoveOptions, test_model::desired};
+
+    #[test]
+    fn options_for_moves_leave_the_request_as_it_is() {
+        let request = Request::Change(ClusterChange::Apply);
+        let desired = desired(1, 1).with_request(request.clone()).with_moves(MoveOptions::new(true, false));
+        assert!(desired.moves.surge);
+        assert_eq!(*desired.request(), request);
+    }
+}

@@ -1,0 +1,43 @@
+//! The phases of each request that need only the observed cluster. `inspection/draft.rs` has the phases that need further answers.
+
+use super::{
+    destroy_protection, disk_restores::plan_disk_restores, kept_disk_snapshot, moves, plan_destruction,
+    plan_keeping_marathon,
+};
+use crate::{
+    desired::{ClusterChange, Desired, Request},
+    plan::Plan,
+    state::Observed,
+};
+
+/// Plans the [request](Desired::request) of a command. Chooses the image as [`plan_keeping_marathon`] does.
+pub fn plan_request(desired: &Desired, observed: &mut Observed) -> Plan {
+    match desired.request() {
+        Request::MatchFile
+        | Request::MatchFileAndRanges
+        | Request::Scale(_)
+        | Request::SetUpRestoredCluster(_)
+        | Request::RecordZooKeeperLogins => plan_keeping_marathon(desired, observed),
+        Request::StartMachines => plan_keeping_marathon(desired, observed).infrastructure_only(),
+        Request::Change(ClusterChange::Apply) => {
+            let mut plan = plan_keeping_marathon(desired, observed);
+            moves::spread_after_replacement(desired, observed, &mut plan);
+            destroy_protection::add_step(desired, observed, &mut plan);
+            plan
+        }
+        Request::Change(ClusterChange::Replace) => {
+            let mut plan = plan_keeping_marathon(desired, observed);
+            moves::spread_after_replacement(desired, observed, &mut plan);
+            plan
+        }
+        Request::Change(ClusterChange::Destroy) => plan_destruction(desired, observed),
+        Request::RestoreCluster(_) => plan_disk_restores(desired, observed),
+        Request::RestoreDisk { restore, saves_kept_disk } => {
+            let mut plan = plan_disk_restores(desired, observed);
+            if *saves_kept_disk {
+                kept_disk_snapshot::insert_steps(restore, observed, &mut plan);
+            }
+            if observed.is_simulated { plan.infrastructure_only() } else { plan }
+        }
+    }
+}
