@@ -10,7 +10,7 @@ ROOT = Path(__file__).resolve().parents[2]
 MANUAL = sorted(ROOT.glob("docs/**/*.md"))
 PAGES = [*MANUAL, *ROOT.glob("*.md"), ROOT / "bench/README.md"]
 # Number of blocks of commands that no test runs. A new one needs a reason.
-NOT_TESTED = 14
+NOT_TESTED = 12
 PROGRAMS = ("mesostack ", "cargo ", "apt ", "make ", "curl ", "export ", "tar ", "$ ")
 
 
