@@ -10,9 +10,16 @@ use crate::{
 pub(crate) const PAGE: &str = include_str!("../../../../docs/start/first-cluster.md");
 const TUTORIAL: &str = "start/first-cluster.md";
 
-/// Other pages with commands for a running cluster.
+/// Other pages with commands for a running cluster. The first one shows the timeline of the tutorial's `apply`.
 const OTHER_PAGES: &[&str] = &[
+    "guides/timeline.md",
+    "guides/cluster.md",
+    "guides/monitoring.md",
+    "guides/plan.md",
+    "guides/verify.md",
+    "guides/applications.md",
     "guides/deploying.md",
+    "guides/jobs.md",
     "guides/security.md",
     "guides/secrets.md",
     "guides/schedules.md",
