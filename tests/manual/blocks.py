@@ -39,6 +39,8 @@ class Command:
         document = HERE_DOCUMENT.search(self.text)
         if document:
             return self.text.endswith(f"\n{document[1]}")
+        if self.text.startswith("for "):
+            return self.text.endswith("done")
         return not self.text.endswith(("\\", "&&", "|"))
 
 
@@ -53,14 +55,14 @@ def read_blocks(page: str) -> list[Block]:
     return blocks
 
 
-def read_commands(text: str) -> list[Command]:
-    """Splits the text of a `console` block."""
+def read_commands(text: str, prompt: str = "$ ") -> list[Command]:
+    """Splits the text of a block. Lines without the prompt are output."""
     commands: list[Command] = []
     for line in text.splitlines():
         if commands and not commands[-1].is_complete():
             commands[-1].text += f"\n{line}"
-        elif line.startswith("$ "):
-            commands.append(Command(line.removeprefix("$ ")))
+        elif line and line.startswith(prompt):
+            commands.append(Command(line.removeprefix(prompt)))
         elif commands:
             commands[-1].shown.append(line)
         else:

@@ -2,12 +2,13 @@
 
 import re
 
-# The texts that differ from run to run, each with the word that replaces it on both sides. Plain numbers have to be equal.
+# The texts that differ from run to run, each with the word that replaces it on both sides. Counts have to be equal.
 VARYING = [
     (r"\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b", "<id>"),
     (r"\b\d{4}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d(\.\d+)?)?Z?)?", "<date>"),
     (r"\b\d{8}[-T]\d{4,6}Z?\b", "<date>"),
-    (r"\b\d+\.\d+\.\d+\.\d+(/\d+|:\d+)?", "<address>"),
+    # The ports of tasks and of SSH depend on the node. 0.0.0.0/0 and other ports have to be equal.
+    (r"\b[1-9]\d*\.\d+\.\d+\.\d+(/\d+|:(3\d{4}|[12]2\d\d)\b)?", "<address>"),
     (r"\b(master|agent)-\d+(:\d+)?", r"\1-<number>"),
     (r"\b\d\d:\d\d(:\d\d)?\b", "<time>"),
     (r"\b[0-9a-f]{8,}\b", "<id>"),
@@ -26,6 +27,13 @@ def normal_form(text: str) -> str:
     return "\n".join(" ".join(line.split()) for line in text.splitlines())
 
 
+def line_pattern(line: str) -> re.Pattern[str]:
+    pattern = re.escape(line)
+    # A space beside `…` is the end of a word.
+    pattern = pattern.replace(r"\ …", r"(?!\w)…").replace(r"…\ ", r"…(?<!\w)")
+    return re.compile(f"^{pattern.replace('…', '.*')}$", re.MULTILINE)
+
+
 def missing_lines(shown: list[str], printed: str) -> list[str]:
     """Lists the shown lines that the command has not printed in this order. `…` stands for any text within a line."""
     printed = normal_form(printed)
@@ -34,8 +42,7 @@ def missing_lines(shown: list[str], printed: str) -> list[str]:
     for line in normal_form("\n".join(shown)).splitlines():
         if line in ("", "…"):
             continue
-        parts = (re.escape(part.strip()) for part in line.split("…"))
-        found = re.compile(f"^{'.*'.join(parts)}$", re.MULTILINE).search(printed, position)
+        found = line_pattern(line).search(printed, position)
         if found:
             position = found.end()
         else:

@@ -50,8 +50,10 @@ def read_output(command: Command, output: IO[str]) -> str:
 
 def run_commands(commands: list[Command]) -> list[str]:
     """Runs the commands in one shell, and lists the shown lines that they have not printed."""
+    if any(command.runs_until_interrupted() for command in commands[:-1]):
+        raise BlockError("a command that runs until Ctrl-C has to be the last of its block")
     # `timeout` also passes a signal on to all processes of the shell.
-    arguments = ["timeout", "--kill-after=2m", BLOCK_TIMEOUT, "bash", "-uc", shell_script(commands)]
+    arguments = ["timeout", "--kill-after=2m", BLOCK_TIMEOUT, "bash", "-o", "pipefail", "-uc", shell_script(commands)]
     shell = subprocess.Popen(
         arguments, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, encoding="utf-8", errors="replace"
     )
@@ -71,7 +73,7 @@ def run_block(block: Block) -> list[str]:
     if block.language == "console":
         return run_commands(read_commands(block.text))
     if block.language == "sh":
-        return run_commands([Command(block.text.rstrip())])
+        return run_commands(read_commands(block.text, prompt=""))
     if file := re.match(r"(?:#!.*\n)?# ([\w.-]+\.\w+)\n", block.text):
         Path(file[1]).write_text(block.text, encoding="utf-8")
     elif block.language == "toml":

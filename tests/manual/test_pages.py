@@ -58,13 +58,14 @@ class Pages(unittest.TestCase):
         without_test = []
         not_tested = []
         for page in PAGES:
+            names_on_machines = ["image", "cluster", "use"] if page.stem == "first-cluster" else [""]
             for block in read_blocks(page.read_text(encoding="utf-8")):
                 place = f"{page.relative_to(ROOT)}:{block.line}"
                 is_right = {
                     "": not block.text.startswith(PROGRAMS),
                     "not-tested": True,
                     "simulator": page in MANUAL,
-                    "machines": f'/{page.name}"' in on_machines,
+                    "machines": f'/{page.name}"' in on_machines and block.name in names_on_machines,
                     "real": (page.stem, block.name) in real,
                 }
                 if not is_right.get(block.test):

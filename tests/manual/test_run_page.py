@@ -29,6 +29,15 @@ class Comparison(unittest.TestCase):
         for shown in [["2 of 2"], ["healthy"], ["not healthy", "1 of 2"], ["1 of 2", "1 of 2"], ["1 … healthy"]]:
             self.assertEqual(missing_lines(shown, "1 of 2\nnot healthy\n"), shown[-1:])
 
+    def test_parts_of_words_and_other_ports_differ(self) -> None:
+        for shown, printed in [
+            ("… healthy", "unhealthy"),
+            ("1 …", "12 agents"),
+            ("10.0.0.0/8", "0.0.0.0/0"),
+            ("10.0.0.1:8080", "10.0.0.1:5050"),
+        ]:
+            self.assertTrue(missing_lines([shown], printed), shown)
+
 
 class Runs(unittest.TestCase):
     def test_output_belongs_to_its_own_command(self) -> None:
@@ -37,8 +46,11 @@ class Runs(unittest.TestCase):
 
     def test_a_command_needs_its_exit_code(self) -> None:
         self.assertTrue(passes(console("$ (exit 3)  # exits with 3")))
-        for command in ["false", "false && true", "false; true", "true  # exits with 3", "false  # exits with 3"]:
+        for command in ["false", "false && true", "false; true", "false | cat", "true  # exits with 3", "false  # exits with 3"]:
             self.assertFalse(passes(console(f"$ {command}", "$ true")), command)
+
+    def test_each_line_of_a_script_counts(self) -> None:
+        self.assertFalse(passes("```sh\nfalse && true\ntrue\n```\n"))
 
     def test_files_and_long_commands(self) -> None:
         file = "```yaml simulator\n# web.yaml\nid: web\n```\n"
