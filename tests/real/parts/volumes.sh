@@ -57,7 +57,7 @@ keeps_earlier_volumes() {
 }
 
 # Prints the output in data-disks.md for /v/db, without the time.
-line_of_guide() { sed -n 's|^\(the persistent volume data of\) /database\(.* from\) .*|\1 /v/db\2|p' "$here/../../docs/guides/data-disks.md" | grep . || echo "no line"; }
+line_of_guide() { sed -n 's|^\(the persistent volume data of\) /notes\(.* from\) .*|\1 /v/db\2|p' "$here/../../docs/guides/data-disks.md" | grep . || echo "no line"; }
 
 places_volumes() {
     local name plugin=/var/lib/mesostack-volume-placement
