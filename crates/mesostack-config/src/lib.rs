@@ -61,7 +61,6 @@ mod tasks;
 mod tests;
 mod text_file;
 mod times;
-mod units;
 mod unknown_keys;
 mod unreachable_servers;
 mod whole_file;

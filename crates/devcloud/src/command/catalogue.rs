@@ -1,4 +1,4 @@
-//! Fixed facts of the zone: zones, operating systems, hypervisors and capabilities.
+//! Facts of the zone: zones, operating systems, hypervisors and capabilities.
 
 use serde_json::{Value, json};
 
@@ -11,6 +11,7 @@ use crate::{
     catalogue::OsType,
     config::{ImageStore, Networking},
     error::ApiError,
+    model::Model,
 };
 
 pub(super) const COMMANDS: &[Command] = &[
@@ -33,6 +34,29 @@ pub(super) const COMMANDS: &[Command] = &[
     )
     .with_response(&ZONE)
     .with_common_parameters(CommonParameters::Paged),
+    Command::change(
+        "updateZone",
+        "Turns the zone's local storage on or off",
+        &[Parameter::id("id", Entity::Zone).required(), Parameter::boolean("localstorageenabled")],
+        update_zone,
+    )
+    .refusing_parameters(&[
+        "allocationstate",
+        "details",
+        "dhcpprovider",
+        "dns1",
+        "dns2",
+        "dnssearchorder",
+        "domain",
+        "guestcidraddress",
+        "internaldns1",
+        "internaldns2",
+        "ip6dns1",
+        "ip6dns2",
+        "name",
+    ])
+    .with_response(&ZONE)
+    .for_root_admin(),
     Command::list(
         "listRegions",
         "Lists regions: only the region of this zone",
@@ -199,6 +223,13 @@ fn list_zones(call: &Call<'_>) -> Result<Listing, ApiError> {
     Listing::of("zone", call.arguments, found, |()| zone_view(call.view()))
 }
 
+fn update_zone(call: &mut Call<'_>) -> Result<Value, ApiError> {
+    if let Some(enabled) = call.arguments.boolean("localstorageenabled") {
+        call.model.set_setting(Model::LOCAL_STORAGE, enabled.to_string());
+    }
+    Ok(json!({ "zone": zone_view(call.view()) }))
+}
+
 /// The zone's `networktype`.
 fn network_type(networking: Networking) -> &'static str {
     match networking {
@@ -228,7 +259,7 @@ fn zone_view(view: View<'_>) -> Value {
             "allocationstate": "Enabled",
             "zonetoken": catalogue.management_server,
             "dhcpprovider": "VirtualRouter",
-            "localstorageenabled": false,
+            "localstorageenabled": view.model.has_local_storage(),
             "tags": [],
             "allowuserspecifyvrmtu": false,
             "routerprivateinterfacemaxmtu": 1500,

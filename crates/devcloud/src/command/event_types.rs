@@ -298,6 +298,7 @@ const EVENT_TYPES: &[EventType] = &[
     EventType::without_events("updateResourceCount"),
     // Settings and offerings.
     EventType::synchronous("updateConfiguration", "CONFIGURATION.VALUE.EDIT", "None", "updating configuration"),
+    EventType::synchronous("updateZone", "ZONE.EDIT", "Zone", "editing zone"),
     EventType::synchronous("createServiceOffering", "SERVICE.OFFERING.CREATE", "ServiceOffering", "creating service offering"),
     EventType::synchronous("updateServiceOffering", "SERVICE.OFFERING.EDIT", "ServiceOffering", "updating service offering"),
     EventType::synchronous("deleteServiceOffering", "SERVICE.OFFERING.DELETE", "ServiceOffering", "deleting service offering"),

@@ -14,6 +14,7 @@ mod catalogue;
 mod configuration;
 mod console;
 mod definition;
+mod disk_properties;
 mod domain;
 mod egress_firewall_rule;
 mod empty_lists;

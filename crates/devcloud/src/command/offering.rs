@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::call::{format_time, merge_objects};
+use super::disk_properties::{is_local_requested, storage_type};
 use super::response_fields::ResponseFields;
 use super::{Call, Command, CommonParameters, Entity, Listing, Parameter, lease};
 use crate::error::ApiError;
@@ -53,6 +54,7 @@ pub(super) const COMMANDS: &[Command] = &[
             lease::DURATION,
             lease::ACTION,
             Parameter::boolean("isvolatile"),
+            Parameter::boolean("encryptroot").with_description("encrypts nothing, but has the refusals"),
             Parameter::text("hosttags").with_description("only qemu: runs the machines under QEMU"),
             Parameter::text("storagetype"),
             Parameter::text("provisioningtype"),
@@ -62,7 +64,6 @@ pub(super) const COMMANDS: &[Command] = &[
     .refusing_parameters(&[
         "deploymentplanner",
         "domainid",
-        "encryptroot",
         "gpucount",
         "serviceofferingdetails",
         "systemvmtype",
@@ -193,7 +194,7 @@ fn list_service_offerings(call: &Call<'_>) -> Result<Listing, ApiError> {
             && call.name_matches(&offering.name)
             && call.keyword_matches(&[&offering.name, &offering.display_text])
             && arguments.boolean("issystem") != Some(true)
-            && call.text_matches("storagetype", "shared")
+            && call.text_matches("storagetype", storage_type(offering.local))
             && state_matches(call, offering.active)
             && at_least("cpunumber", size.map(|size| size.processors.into()))
             && at_least("cpuspeed", size.map(|size| size.speed_mhz.into()))
@@ -273,6 +274,8 @@ fn create_service_offering(call: &mut Call<'_>) -> Result<Value, ApiError> {
         dynamically_scalable: arguments.boolean("dynamicscalingenabled") == Some(true),
         offers_ha: arguments.boolean("offerha") == Some(true),
         volatile: arguments.boolean("isvolatile") == Some(true),
+        local: is_local_requested(call)?,
+        encrypt_root: arguments.boolean("encryptroot") == Some(true),
         lease: lease::requested_terms(call, None)?,
         active: true,
         created: call.now,
@@ -346,7 +349,7 @@ fn service_offering_view(offering: &ServiceOffering) -> Value {
         })),
         "memory": size.map(|size| size.memory_mib),
         "created": format_time(offering.created),
-        "storagetype": "shared",
+        "storagetype": storage_type(offering.local),
         "provisioningtype": "thin",
         "offerha": offering.offers_ha,
         "limitcpuuse": false,
@@ -363,7 +366,7 @@ fn service_offering_view(offering: &ServiceOffering) -> Value {
         "diskofferingid": offering.disk_offering,
         "diskofferingname": offering.name,
         "diskofferingdisplaytext": offering.display_text,
-        "encryptroot": false,
+        "encryptroot": offering.encrypt_root,
         "hasannotations": false,
     })])
 }
@@ -400,6 +403,7 @@ fn create_disk_offering(call: &mut Call<'_>) -> Result<Value, ApiError> {
         display_text: arguments.text("displaytext").unwrap_or(&name).to_owned(),
         name,
         gigabytes,
+        local: is_local_requested(call)?,
         encrypt: arguments.boolean("encrypt") == Some(true),
         active: true,
         created: call.now,
@@ -438,7 +442,7 @@ fn disk_offering_view(offering: &DiskOffering) -> Value {
         "disksize": offering.gigabytes,
         "created": format_time(offering.created),
         "iscustomized": offering.gigabytes == 0,
-        "storagetype": "shared",
+        "storagetype": storage_type(offering.local),
         "provisioningtype": "thin",
         "displayoffering": true,
         "disksizestrictness": false,

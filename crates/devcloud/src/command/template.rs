@@ -12,7 +12,7 @@ use self::response::view_after_update;
 pub(super) use self::response::{TEMPLATE, view};
 use super::{AcceptedJob, Call, Command, Entity, JobContext, JobKind, Listing, Parameter};
 use crate::error::ApiError;
-use crate::model::{Format, MachineState, Resource, Template, TemplateKind};
+use crate::model::{Format, Lease, MachineState, Resource, Template, TemplateKind, VirtualMachine};
 use crate::queues::OperationQueue;
 
 /// The second hypervisor for which templates can be registered. Only CloudStack's rules for their root disks are imitated.
@@ -262,13 +262,16 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
             volume.name
         )));
     }
+    if call.model.is_encrypted(&volume) {
+        return Err(ApiError::internal("Cannot create templates from encrypted volumes"));
+    }
+    let inherited = inherited_details(machine);
     let machine = machine.id;
-    let keys = ssh_details(call, machine);
     let mut template = new_template(call, account, Format::Qcow2)?;
     let gigabytes = i64::try_from(volume.bytes.div_ceil(1 << 30)).unwrap_or(i64::MAX);
     call.check_limit(account, Resource::SecondaryStorage, gigabytes)?;
     let id = template.id;
-    template.details = keys.into_iter().chain(std::mem::take(&mut template.details)).collect();
+    template.details = inherited.into_iter().chain(std::mem::take(&mut template.details)).collect();
     if let Some(controller) = call.model.templates.get(source).and_then(Template::root_disk_controller) {
         template.for_vmware = true;
         template
@@ -283,11 +286,10 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     Ok(AcceptedJob::creating(id, "Template", OperationQueue::Machine(machine), move |job| capture(job, id)))
 }
 
-/// Details of a machine that its templates keep: the SSH keys.
-fn ssh_details(call: &Call<'_>, machine: Uuid) -> BTreeMap<String, String> {
-    let details = call.model.virtual_machines.get(machine).map(|machine| &machine.details);
-    let keys = details.into_iter().flatten().filter(|(name, _)| name.starts_with("SSH."));
-    keys.map(|(name, value)| (name.clone(), value.clone())).collect()
+/// Details of a machine that its templates keep: the SSH keys and the lease.
+fn inherited_details(machine: &VirtualMachine) -> BTreeMap<String, String> {
+    let keys = machine.details.clone().into_iter().filter(|(name, _)| name.starts_with("SSH."));
+    keys.chain(machine.lease.into_iter().flat_map(Lease::details)).collect()
 }
 
 /// Creates a template from a snapshot. Only records change, because the snapshot already has its layers.

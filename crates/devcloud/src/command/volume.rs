@@ -11,7 +11,8 @@ use self::{
     response::{VOLUME, view},
 };
 use super::{
-    AcceptedJob, Call, Command, Entity, JobKind, Listing, Parameter, infrastructure::matches_only_instance,
+    AcceptedJob, Call, Command, Entity, JobKind, Listing, Parameter, disk_properties,
+    infrastructure::matches_only_instance,
 };
 use crate::{
     error::ApiError,
@@ -39,7 +40,7 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::id("podid", Entity::Infrastructure),
             Parameter::id("clusterid", Entity::Infrastructure),
             Parameter::boolean("displayvolume"),
-            Parameter::boolean("isencrypted").with_description("matches nothing"),
+            Parameter::boolean("isencrypted"),
             Parameter::boolean("listsystemvms"),
             Parameter::boolean("retrieveonlyresourcecount"),
             Parameter::id("zoneid", Entity::Zone),
@@ -160,7 +161,9 @@ fn list(call: &Call<'_>) -> Result<Listing, ApiError> {
             && matches_only_instance(call, "podid", "pod")
             && matches_only_instance(call, "clusterid", "cluster")
             && arguments.boolean("displayvolume") != Some(false)
-            && arguments.boolean("isencrypted") != Some(true)
+            && arguments
+                .boolean("isencrypted")
+                .is_none_or(|wanted| wanted == (volume.ready && call.model.is_encrypted(volume)))
             && arguments.text("storageid").is_none_or(|pool| {
                 volume.ready && pool == call.catalogue().built_in_id("storage pool", "1").to_string()
             })
@@ -205,6 +208,9 @@ pub(super) fn new_data_disk(
     offering: Option<Uuid>,
     bytes: u64,
 ) -> Result<Volume, ApiError> {
+    if let Some(offering) = offering.and_then(|id| call.model.disk_offerings.get(id)) {
+        disk_properties::check_storage(call.model, &offering.name, offering.local)?;
+    }
     call.check_limit(account, Resource::Volumes, 1)?;
     call.check_limit(account, Resource::PrimaryStorage, i64::try_from(bytes >> 30).unwrap_or(i64::MAX))?;
     let number = call.model.next_number();

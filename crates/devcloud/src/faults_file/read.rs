@@ -117,8 +117,7 @@ pub(super) struct Span(pub(super) Duration);
 impl<'de> Deserialize<'de> for Span {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
-        let time = text.parse::<jiff::SignedDuration>().ok().and_then(|time| Duration::try_from(time).ok());
-        time.map(Self).ok_or_else(|| {
+        units::durations::parse_duration(&text).map(Self).ok_or_else(|| {
             D::Error::custom(format!("`{text}` is not a duration such as \"250ms\" or \"2s\""))
         })
     }

@@ -143,11 +143,10 @@ fn require_key<T>(
 
 fn effect_timing(effect: Option<Spanned<String>>, problems: &mut Problems) -> EffectTiming {
     let Some(effect) = effect else { return EffectTiming::After };
-    let late = || effect.get_ref().parse::<jiff::SignedDuration>().ok();
     match effect.get_ref().as_str() {
         "before" => EffectTiming::Before,
         "after" => EffectTiming::After,
-        _ => match late().and_then(|time| Duration::try_from(time).ok()) {
+        text => match units::durations::parse_duration(text) {
             Some(by) => EffectTiming::Late(by),
             None => {
                 let problem =

@@ -165,3 +165,17 @@ fn unreadable_values_are_reported_with_their_position() {
         assert!(found[0].1.contains(said), "{text}: {}", found[0].1);
     }
 }
+
+#[test]
+fn durations_have_the_grammar_of_the_options() {
+    let read = |time: &str| {
+        let text = format!(
+            "[latency]\nstart = '{time}'\n[delays]\nexpunge = '{time}'\n[[call]]\ncommand = '*'\nfault = 'reset'\neffect = '{time}'"
+        );
+        format!("{:?}", FaultsFile::parse(&text).expect(time))
+    };
+    for time in ["0.5d", "12H", "P0DT12H"] {
+        assert_eq!(read(time), read("12h"), "{time}");
+    }
+    assert_ne!(read("0.25d"), read("12h"));
+}

@@ -192,4 +192,12 @@ mod tests {
         let same = configuration("a\n");
         assert_eq!(step(Some(&same), &same), Step::Nothing);
     }
+
+    #[test]
+    fn short_names_are_not_passed_on() {
+        let network = super::super::firewall::tests::network();
+        let servers = NameServers { outside: Ipv4Addr::new(198, 18, 0, 1), only_outside: false };
+        let fixed = Configuration::of(&network, Path::new("/x"), servers, 1500).fixed;
+        assert!(fixed.lines().any(|line| line == "domain-needed"), "{fixed}");
+    }
 }

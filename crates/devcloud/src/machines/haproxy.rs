@@ -198,4 +198,10 @@ mod tests {
             )
         );
     }
+
+    #[test]
+    fn a_change_of_the_rules_sets_no_time_limit_for_older_connections() {
+        let text = configuration(&[balancer()], Path::new("/run/x"));
+        assert!(!text.contains("hard-stop-after"), "{text}");
+    }
 }

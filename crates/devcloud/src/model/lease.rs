@@ -1,5 +1,7 @@
 //! Leases, at whose end the zone stops or destroys a machine.
 
+use std::collections::BTreeMap;
+
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -23,6 +25,27 @@ pub(crate) struct LeaseTerms {
 pub(crate) struct Lease {
     pub(crate) end: Timestamp,
     pub(crate) action: LeaseAction,
+}
+
+impl Lease {
+    /// Returns the details in which CloudStack stores the lease. It copies them to a template, and from there to new machines.
+    pub(crate) fn details(self) -> [(String, String); 3] {
+        let end = self.end.strftime("%Y-%m-%d %H:%M:%S").to_string();
+        let action = if self.action == LeaseAction::Stop { "STOP" } else { "DESTROY" };
+        [
+            ("leaseexpirydate", end.as_str()),
+            ("leaseexpiryaction", action),
+            ("leaseactionexecution", "PENDING"),
+        ]
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+    }
+
+    /// Reads a pending lease from a template's details.
+    pub(crate) fn in_details(details: &BTreeMap<String, String>) -> Option<Self> {
+        let end = format!("{}Z", details.get("leaseexpirydate")?).parse().ok()?;
+        let action = serde_json::from_value(details.get("leaseexpiryaction")?.as_str().into()).ok()?;
+        (details.get("leaseactionexecution")? == "PENDING").then_some(Self { end, action })
+    }
 }
 
 impl LeaseTerms {

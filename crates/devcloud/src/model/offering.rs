@@ -34,6 +34,12 @@ pub(crate) struct ServiceOffering {
     /// True if a reboot replaces the root disk.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) volatile: bool,
+    /// True if root disks need local storage.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) local: bool,
+    /// True if root disks count as encrypted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) encrypt_root: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) lease: Option<LeaseTerms>,
     pub(crate) active: bool,
@@ -68,6 +74,9 @@ pub(crate) struct DiskOffering {
     /// True if new disks do not read as zeros, as encrypted ones do not.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) encrypt: bool,
+    /// True if new disks need local storage.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) local: bool,
     pub(crate) active: bool,
     pub(crate) created: Timestamp,
 }

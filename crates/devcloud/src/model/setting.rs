@@ -57,6 +57,14 @@ impl Model {
         self.settings.iter().any(|setting| setting.name == Self::LEASES && setting.value == "true")
     }
 
+    /// Name of devcloud's own setting that stores the zone's `localstorageenabled`.
+    pub(crate) const LOCAL_STORAGE: &str = "devcloud.local.storage";
+
+    /// Returns true if the zone accepts offerings with local storage.
+    pub(crate) fn has_local_storage(&self) -> bool {
+        self.settings.iter().any(|setting| setting.name == Self::LOCAL_STORAGE && setting.value == "true")
+    }
+
     /// Name of the setting with the MTU of guest networks.
     pub(crate) const GUEST_MTU: &str = "vr.private.interface.max.mtu";
 

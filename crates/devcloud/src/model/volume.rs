@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::{Key, Model, entity};
+use super::{Key, Model, ServiceOffering, entity};
 use crate::{
     driver::{DataDisk, LayerId},
     error::ApiError,
@@ -162,6 +162,19 @@ impl Model {
             .disk_offering
             .and_then(|id| self.disk_offerings.get(id))
             .is_some_and(|offering| offering.encrypt)
+            || self.offering_of_root_disk(volume).is_some_and(|offering| offering.encrypt_root)
+    }
+
+    /// Returns true if the volume's offering has local storage.
+    pub(crate) fn is_local(&self, volume: &Volume) -> bool {
+        volume.disk_offering.and_then(|id| self.disk_offerings.get(id)).is_some_and(|offering| offering.local)
+            || self.offering_of_root_disk(volume).is_some_and(|offering| offering.local)
+    }
+
+    /// Returns the service offering of the machine whose root disk the volume is.
+    pub(crate) fn offering_of_root_disk(&self, volume: &Volume) -> Option<&ServiceOffering> {
+        let machine = volume.virtual_machine.filter(|_| volume.kind == VolumeKind::Root)?;
+        self.service_offerings.get(self.virtual_machines.get(machine)?.offering)
     }
 
     /// Returns the data disks of a machine.

@@ -100,6 +100,8 @@ fn seed_offerings(
                     dynamically_scalable: false,
                     offers_ha: false,
                     volatile: false,
+                    local: false,
+                    encrypt_root: false,
                     lease: None,
                     active: true,
                     created: now,
@@ -125,6 +127,7 @@ fn seed_offerings(
             display_text: display_text.to_owned(),
             gigabytes,
             encrypt: false,
+            local: false,
             active: true,
             created: now,
         };

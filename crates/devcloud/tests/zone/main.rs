@@ -29,6 +29,7 @@ mod machines;
 mod network_lock;
 mod network_offerings;
 mod networks;
+mod offering_properties;
 mod optional_resources;
 mod passwords;
 mod projects;

@@ -1,9 +1,6 @@
 //! Durations and sizes: from common spellings to those of Mesos.
 
-use crate::{
-    durations,
-    units::{Unit, parts, sum},
-};
+use units::{Unit, durations, parts, sum};
 
 /// The units of size, in bytes.
 const SIZES: &[Unit] = &[

@@ -11,15 +11,15 @@ use super::lifecycle::wanted_host;
 use super::size::wanted_size;
 use super::{MACHINE, disks, password, user_data};
 use crate::command::{
-    AcceptedJob, Call, Command, Entity, EventRecorder, JobKind, Parameter, affinity_group, lease, network,
-    network_offering,
+    AcceptedJob, Call, Command, Entity, EventRecorder, JobKind, Parameter, affinity_group, disk_properties,
+    lease, network, network_offering,
 };
 use crate::driver::{HostName, MacAddress};
 use crate::error::ApiError;
 use crate::fault_rules::must_fail;
 use crate::model::{
-    Format, MachineState, Network, Nic, Resource, Template, VirtualMachine, Volume, VolumeKind, first_free,
-    usable,
+    Format, Lease, MachineState, Network, Nic, Resource, Template, VirtualMachine, Volume, VolumeKind,
+    first_free, usable,
 };
 use crate::queues::OperationQueue;
 
@@ -105,9 +105,13 @@ fn deploy(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     }
     let offering = arguments.required_id("serviceofferingid")?;
     let (size, own_size) = wanted_size(call, offering, None)?;
-    let offered_lease = call.model.service_offerings.get(offering).and_then(|offering| offering.lease);
-    let lease = lease::requested_terms(call, offered_lease)?.map(|terms| terms.beginning(call.now));
+    let offered = call.model.service_offerings.get(offering);
+    let terms = lease::requested_terms(call, offered.and_then(|offering| offering.lease))?;
     let template = requested_template(call, account)?;
+    let lease = terms.map(|terms| terms.beginning(call.now)).or_else(|| Lease::in_details(&template.details));
+    if let Some(offered) = offered {
+        disk_properties::check_root_disk(call.model, offered, &template)?;
+    }
     let from_iso = template.format == Format::Iso;
     let bytes = disks::root_disk_size(call, offering, &template)?;
     let user_data = user_data::requested_user_data(call, template.user_data.as_ref())?;

@@ -1,5 +1,6 @@
 //! Virtual machines.
 
+mod appended_user_data;
 mod change;
 pub(crate) mod deploy;
 mod details;

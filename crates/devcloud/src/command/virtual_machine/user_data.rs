@@ -8,6 +8,7 @@ use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use super::appended_user_data;
 use crate::command::registered_user_data::with_values_inserted;
 use crate::command::response_fields::ResponseFields;
 use crate::command::{Call, View};
@@ -74,13 +75,20 @@ pub(super) fn requested_user_data(
             "The template's user-data can't be overridden: leave userdata and userdataid out",
         ));
     }
+    let appends_to = linked
+        .filter(|(_, policy)| policy == "APPEND" && (text.is_some() || own.is_some()))
+        .and_then(|(id, _)| call.model.user_data.get(*id));
+    let with_linked = |data: Option<String>| match (appends_to, data) {
+        (Some(linked), Some(data)) => appended_user_data::join(&linked.data, &data).map(Some),
+        (_, data) => Ok(data),
+    };
     match (text, own) {
         (Some(_), Some(_)) => Err(ApiError::invalid(
             "Both userdata and userdataid inputs are not allowed, please provide only one",
         )),
         (Some(text), None) => {
             let data = parse(text, call.settings.config.user_data_limit)?;
-            Ok(RequestedUserData { data, registered: None, values })
+            Ok(RequestedUserData { data: with_linked(data)?, registered: None, values })
         }
         (None, registered) => {
             let registered = registered.or_else(|| linked.map(|(linked, _)| *linked));
@@ -88,7 +96,7 @@ pub(super) fn requested_user_data(
                 Some(id) => with_values_inserted(call, id, &values)?,
                 None => None,
             };
-            Ok(RequestedUserData { data, registered, values })
+            Ok(RequestedUserData { data: with_linked(data)?, registered, values })
         }
     }
 }

@@ -4,7 +4,7 @@ use uuid::Uuid;
 
 use super::{answer, find, not_found};
 use crate::{
-    command::{AcceptedJob, Call, JobContext},
+    command::{AcceptedJob, Call, JobContext, disk_properties},
     error::ApiError,
     model::{MachineState, Model, VirtualMachine, Volume, VolumeKind},
     queues::OperationQueue,
@@ -85,6 +85,7 @@ fn check_may_attach<'a>(call: &'a Call<'_>, id: Uuid, machine: Uuid) -> Result<&
     if target.account != volume.account {
         return Err(ApiError::permission("The volume and the machine belong to different accounts"));
     }
+    disk_properties::check_attachment(call.model, volume, target)?;
     Ok(target)
 }
 

@@ -3,9 +3,10 @@
 use serde_json::{Value, json};
 
 use crate::command::call::{View, format_time, merge_objects};
+use crate::command::disk_properties::storage_type;
 use crate::command::infrastructure::{CLUSTER, POD, STORAGE};
 use crate::command::response_fields::{OWNER_FIELDS, ResponseFields, ZONE_FIELDS};
-use crate::model::{Format, Volume, VolumeKind};
+use crate::model::{Format, Volume};
 
 /// Response fields of a volume.
 pub(super) const VOLUME: ResponseFields = ResponseFields::of(&[
@@ -37,11 +38,11 @@ pub(super) const VOLUME: ResponseFields = ResponseFields::of(&[
 .with_nested(&[("tags", &crate::command::tag::TAG)]);
 
 /// Location of a volume, for root admins.
-fn location(view: View<'_>) -> Value {
+fn location(view: View<'_>, volume: &Volume) -> Value {
     let catalogue = &view.settings.catalogue;
     json!({
         "displayvolume": true,
-        "storagetype": "shared",
+        "storagetype": storage_type(view.model.is_local(volume)),
         "hypervisor": catalogue.hypervisor,
         "storage": STORAGE,
         "storageid": catalogue.built_in_id("storage pool", "1"),
@@ -60,9 +61,7 @@ pub(super) fn view(view: View<'_>, volume: &Volume) -> Value {
         Some(source) if source.format == Format::Iso => (Some(source), None),
         source => (None, source),
     };
-    let offering = machine
-        .filter(|_| volume.kind == VolumeKind::Root)
-        .and_then(|machine| view.model.service_offerings.get(machine.offering));
+    let offering = view.model.offering_of_root_disk(volume);
     let disk_offering = volume.disk_offering.and_then(|offering| view.model.disk_offerings.get(offering));
     merge_objects([
         json!({
@@ -107,7 +106,7 @@ pub(super) fn view(view: View<'_>, volume: &Volume) -> Value {
             "tags": view.tags(volume.id),
             "hasannotations": false,
         }),
-        if view.root_admin { location(view) } else { Value::Null },
+        if view.root_admin { location(view, volume) } else { Value::Null },
         view.zone(),
         view.ownership(volume.account),
     ])

@@ -1,18 +1,20 @@
-//! Texts of numbers with units, such as `1h30m` or `2 GiB`.
+//! Texts of numbers with units, such as `1h30m` or `2 GiB`. mesostack and devcloud read them in the same way.
+
+pub mod durations;
 
 /// A unit: its spelling in Mesos, its other spellings, and its multiple of the smallest unit.
-pub(crate) type Unit = (&'static str, &'static [&'static str], f64);
+pub type Unit = (&'static str, &'static [&'static str], f64);
 
 /// A number, with the first spelling and the multiple of its unit.
-pub(crate) type Part = (f64, &'static str, f64);
+pub type Part = (f64, &'static str, f64);
 
 /// Returns the whole amount in the smallest unit.
-pub(crate) fn sum(parts: &[Part]) -> f64 {
+pub fn sum(parts: &[Part]) -> f64 {
     parts.iter().map(|(number, _, each)| number * each).sum()
 }
 
 /// Splits a text into numbers with units.
-pub(crate) fn parts(text: &str, units: &[Unit]) -> Option<Vec<Part>> {
+pub fn parts(text: &str, units: &[Unit]) -> Option<Vec<Part>> {
     let mut rest = text.trim();
     let mut parts = Vec::new();
     while !rest.is_empty() {
