@@ -126,6 +126,7 @@ part "the links and marks of pages" python3 -B -m unittest discover --quiet --st
 part "clippy" cargo clippy --locked --workspace --all-targets -- -D warnings
 if part "build" build; then
     [ "$mode" != long ] || part "the last release compiles" last_release
+    [ "$mode" != long ] || part "without devcloud" cargo clippy --locked --package mesostack --no-default-features -- -D warnings
     # The tests of simulated clusters append the numbers of their repeated scenarios to this file.
     # `finish` also recognises the processes of tests by this variable, so the build must not have it.
     export MESOSTACK_COUNTS=$work/counts

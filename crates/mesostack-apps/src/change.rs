@@ -18,6 +18,7 @@ use super::{
     difference::differences,
     requests::MarathonCall,
     schedules::{has_schedule, keep_pause, refuse_schedule},
+    version_name::version_name,
 };
 
 /// Label that restarts a pod when it changes. Marathon has a request for a restart only for applications.
@@ -172,6 +173,17 @@ impl Client {
     /// # Errors
     /// Marathon does not answer or has no such version, or that version would stop Marathon.
     pub async fn plan_rollback(&self, of: &RunSpec, version: Option<&str>) -> Result<PlannedCalls> {
+        let version = match version {
+            Some(given) => {
+                let names = self.gateway.marathon.versions((of.kind, &of.id), soon()).await;
+                Some(version_name(
+                    given,
+                    &names.context(format!("could not read the versions of {}", of.id))?,
+                )?)
+            }
+            None => None,
+        };
+        let version = version.as_deref();
         let is_wanted = |one: &Version, newest: &Version| {
             version.map_or(one.json != newest.json, |version| one.version == version)
         };

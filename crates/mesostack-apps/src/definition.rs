@@ -15,6 +15,10 @@ use super::schedules::check_labels;
 /// Largest definition in bytes. Marathon exits if ZooKeeper refuses a definition for its size.
 const MAX_SIZE: usize = 1_000_000;
 
+/// The fields of a group that list its members, each with the kind of those members.
+pub(super) const MEMBER_LISTS: [(&str, DefinitionKind); 3] =
+    [("apps", DefinitionKind::App), ("groups", DefinitionKind::Group), ("pods", DefinitionKind::Pod)];
+
 /// An application, a pod or a group, with an absolute id.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Definition {
@@ -32,6 +36,16 @@ pub(super) struct Defect {
     pub(super) help: &'static str,
 }
 
+impl Defect {
+    pub(super) fn missing_id() -> Self {
+        Self {
+            field: "/id".to_owned(),
+            problem: "a definition has no id".to_owned(),
+            help: "add a field such as \"id\": \"/web\"",
+        }
+    }
+}
+
 /// Makes an id absolute. The result is empty for the group `/`.
 pub(super) fn id_in_group(group: &str, given: &str) -> String {
     let id = if given.starts_with('/') { given.to_owned() } else { format!("{group}/{given}") };
@@ -46,11 +60,7 @@ impl Definition {
         parent: &str,
         pods: &mut Vec<Self>,
     ) -> Result<Self, Defect> {
-        let given = json["id"].as_str().ok_or(Defect {
-            field: "/id".to_owned(),
-            problem: "a definition has no id".to_owned(),
-            help: "add a field such as \"id\": \"/web\"",
-        })?;
+        let given = json["id"].as_str().ok_or_else(Defect::missing_id)?;
         let id = id_in_group(parent, given);
         let is_root = kind == DefinitionKind::Group && given == "/";
         if !is_root && (!is_id(&id) || id.split('/').any(|part| part.starts_with('.'))) {
@@ -87,9 +97,7 @@ impl Definition {
 
     /// Reads the members in the definition of the group with this id. Moves its pods to `pods`.
     fn read_members(json: &mut Value, id: &str, pods: &mut Vec<Self>) -> Result<(), Defect> {
-        let lists =
-            [("apps", DefinitionKind::App), ("groups", DefinitionKind::Group), ("pods", DefinitionKind::Pod)];
-        for (key, of_member) in lists {
+        for (key, of_member) in MEMBER_LISTS {
             let Some(Value::Array(list)) = json.as_object_mut().and_then(|fields| fields.get_mut(key)) else {
                 continue;
             };

@@ -30,6 +30,7 @@ mod tasks;
 mod undo;
 mod usage;
 pub mod verify;
+mod version_name;
 
 // The tests of 0.1.5 use the backups under this path.
 #[doc(hidden)]

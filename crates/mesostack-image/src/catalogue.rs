@@ -35,6 +35,11 @@ pub struct Image {
     pub only_in: Option<Id>,
 }
 
+/// Returns true if the template is in the zone with this name or id.
+pub(crate) fn is_in_zone(template: &Template, zone: &str) -> bool {
+    is_same_name(&template.zone_name, zone) || template.zone_id.as_str() == zone
+}
+
 /// Lists the zone's images that have mesostack's tags, newest first. Makes two calls.
 ///
 /// # Errors
@@ -53,10 +58,9 @@ pub async fn list(client: &Client, zone: &str) -> Result<Vec<Image>> {
     for machine in machines {
         users.entry((machine.template_id, machine.zone_id)).or_default().push(machine.name);
     }
-    let in_zone = |it: &Template| is_same_name(&it.zone_name, zone) || it.zone_id.as_str() == zone;
     let mut images: Vec<Image> = templates
         .into_iter()
-        .filter(in_zone)
+        .filter(|template| is_in_zone(template, zone))
         .filter_map(|template| {
             let label = Label::of(&template)?;
             // A tagged template that still has its build's name was never finished.

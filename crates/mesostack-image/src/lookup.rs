@@ -9,7 +9,7 @@ use cloudstack::{
 };
 use mesostack_cluster::{
     BuildDisk, Hazard, NamedResource, Obstacle, OfferedSizes, ResourceRef, Site, find_base, find_offering,
-    find_suitable,
+    find_suitable, has_local_storage,
     networks::image_build::{self, BuildNetwork},
     resource_ref,
     templates::is_simulator,
@@ -51,12 +51,21 @@ impl BuildInputs {
     }
 }
 
-/// Looks up all names concurrently. Makes four calls, or three if the network exists and a template contains the zone.
+/// The work for which a machine is started.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum MachineUse {
+    /// The machine's disk becomes an image, which passes a lease of the machine on to all nodes.
+    Build,
+    /// Packages are copied from the machine, which is then removed.
+    Export,
+}
+
+/// Looks up all names concurrently. Makes four calls, or three with an existing network, shared storage and a template that names the zone.
 /// A VPC or an existing network of the cluster takes up to five more, and an image with kept packages takes one more.
 ///
 /// # Errors
 /// [`Error::Obstacles`] with every problem, or the first call that failed.
-pub(super) async fn look_up(client: &Client, spec: &Spec) -> Result<BuildInputs> {
+pub(super) async fn look_up(client: &Client, spec: &Spec, machine_use: MachineUse) -> Result<BuildInputs> {
     let image = &spec.image;
     let offerings = ListServiceOfferings::new();
     let templates = ListTemplates::new(TemplateFilter::Executable);
@@ -96,11 +105,15 @@ pub(super) async fn look_up(client: &Client, spec: &Spec) -> Result<BuildInputs>
     let base = obstacles.record(find_base(&image.base, ready)).cloned();
     let build = offering.as_ref().zip(base.as_ref());
     if let Some((offering, base)) = build {
-        let zones = zones.as_deref().unwrap_or_default();
-        let site = Site { zone: zone.as_ref().map(|zone| &zone.id), zones, hypervisor: None };
-        // A lease is harmful in a short build too: the image passes the lease of the build's machine on to all nodes.
-        obstacles.record_hazards("image.offering", &Hazard::of_offering(offering, site));
-        obstacles.record_hazards("image.base", &Hazard::of_base(base, &templates));
+        let zones = match zones {
+            None if has_local_storage(offering) => client.list(&ListZones::new()).await.map_err(failed)?,
+            listed => listed.unwrap_or_default(),
+        };
+        let site = Site { zone: zone.as_ref().map(|zone| &zone.id), zones: &zones, hypervisor: None };
+        obstacles.record_hazards("image.offering", Hazard::of_offering(offering, site), machine_use);
+        let of_base = Hazard::of_base(base, &templates).into_iter();
+        let of_base = of_base.map(|hazard| hazard.at_time(client.now(), &[offering]));
+        obstacles.record_hazards("image.base", of_base, machine_use);
     }
     let disk = build
         .and_then(|(offering, base)| obstacles.record(BuildDisk::choose(spec, offering, base, &offerings)));
@@ -141,9 +154,16 @@ fn restart_obstacle(offering: &ServiceOffering, base: &Template) -> Option<Obsta
 struct Obstacles(Vec<Obstacle>);
 
 impl Obstacles {
-    fn record_hazards(&mut self, key: &str, hazards: &[Hazard]) {
-        self.0
-            .extend(hazards.iter().filter(|hazard| hazard.is_unusable()).map(|hazard| hazard.obstacle(key)));
+    fn record_hazards(
+        &mut self,
+        key: &str,
+        hazards: impl IntoIterator<Item = Hazard>,
+        machine_use: MachineUse,
+    ) {
+        let prevents = |hazard: &Hazard| {
+            hazard.is_unusable() && (machine_use == MachineUse::Build || !hazard.is_running_lease())
+        };
+        self.0.extend(hazards.into_iter().filter(prevents).map(|hazard| hazard.obstacle(key)));
     }
 
     fn record<T>(&mut self, outcome: std::result::Result<T, Obstacle>) -> Option<T> {
@@ -258,7 +278,7 @@ mod tests {
             tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
         let outcome = runtime.block_on(async {
             let cloud = SimulatedCloud::start().await;
-            look_up(&cloud.client, &document.spec).await.map(|_| ())
+            look_up(&cloud.client, &document.spec, MachineUse::Build).await.map(|_| ())
         });
         let Err(Error::Obstacles { obstacles }) = outcome else { return Vec::new() };
         let refused = obstacles_error(&obstacles, &document.source).unwrap();

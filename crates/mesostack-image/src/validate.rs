@@ -11,7 +11,7 @@ use super::{
     error::{Error, Result},
     kept::{self, NewImage, Supply},
     limits,
-    lookup::{BuildInputs, look_up},
+    lookup::{BuildInputs, MachineUse, look_up},
     obstacle::{BuildObstacle, UnattendedObstacle},
     package_source::{self, Findings},
     recipe::{Recipe, ResolvedPackages, registry_logins},
@@ -112,7 +112,7 @@ pub(crate) fn needed_logins(spec: &Spec, supply: &Supply) -> Result<Option<Secre
 
 async fn inputs(client: &Client, spec: &Spec, of: &Recipe) -> Result<(BuildInputs, Supply)> {
     let offline = recipe(spec, of);
-    let online = look_up(client, spec).await;
+    let online = look_up(client, spec, MachineUse::Build).await;
     match (offline, online) {
         (Err(Error::Obstacles { obstacles: mut all }), Err(Error::Obstacles { obstacles })) => {
             all.extend(obstacles);

@@ -11,8 +11,7 @@ use mesostack_config::lengthened;
 use tokio::time::Instant;
 
 use super::{
-    NodeEndpoint, Nodes, SshNodes, Workloads, clients::MARATHON_TIMEOUT, health::ANSWER_TIMEOUT,
-    placement::Details,
+    NodeEndpoint, SshNodes, Workloads, clients::MARATHON_TIMEOUT, health::ANSWER_TIMEOUT, placement::Details,
 };
 
 /// The agents, what runs on the agents, and what waits for room.
@@ -59,9 +58,7 @@ impl SshNodes {
         // Marathon is first, so that the resources of each listed task count as used.
         let DetailedRunSpecs { mut run_specs, starts, details: definitions, .. } =
             self.run_specs_with_versions(&marathon, deadline).await?;
-        let (of_master, volumes) =
-            tokio::join!(self.agents_and_quotas(masters), self.registered_volumes(masters));
-        let (agents, quotas) = of_master?;
+        let (agents, quotas) = self.agents_and_quotas(masters).await?;
         // The queue is last, so that no instance counts as waiting whose resources count as used.
         let deadline = Instant::now() + lengthened(MARATHON_TIMEOUT);
         let (launches, deploying) =
@@ -73,7 +70,7 @@ impl SshNodes {
         Some(Load {
             capacity: agents.capacity,
             empty_agents: agents.empty_agents,
-            volumes: volumes?,
+            volumes: agents.volumes,
             run_specs,
             starts,
             launches,

@@ -59,6 +59,10 @@ impl SshNodes {
 }
 
 #[async_trait]
+#[deny(
+    clippy::missing_trait_methods,
+    reason = "the defaults are only for implementations of earlier releases"
+)]
 impl Nodes for SshNodes {
     async fn wait_until_reachable(&self, at: &NodeEndpoint, deadline: Instant) -> Result<(), Error> {
         self.reach(at, Wait::for_started_machine(deadline)).await.map(drop)

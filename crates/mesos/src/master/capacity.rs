@@ -10,7 +10,9 @@ use tokio::time::Instant;
 
 use super::replies::AgentReply;
 use super::resource_reply::{ReservationKind, ResourceReply};
-use super::{AgentDetails, Master, RegisteredAgent, Reply, leader_reply, resources::texts};
+use super::{
+    AgentDetails, AgentVolumes, Master, RegisteredAgent, Reply, leader_reply, resources::texts, volumes,
+};
 use crate::http::from_json;
 use crate::{Amounts, Error};
 
@@ -36,6 +38,8 @@ pub struct DetailedCapacity {
     pub empty_agents: Vec<AgentCapacity>,
     /// The details by the agent's id.
     pub details: BTreeMap<String, AgentDetails>,
+    /// See [`Master::agent_volumes`].
+    pub volumes: Vec<AgentVolumes>,
 }
 
 /// An agent with its unused resources.
@@ -73,12 +77,12 @@ impl Master {
             .await
     }
 
-    /// Returns the results of [`Master::capacity`] and [`Master::empty_agents`] with each agent's details, from one request.
+    /// Returns the results of [`Master::capacity`] and [`Master::empty_agents`] with each agent's details and volumes, from one request.
     ///
     /// # Errors
     /// The same as [`Master::metrics`].
     pub async fn detailed_capacity(&self, deadline: Instant) -> Result<Reply<DetailedCapacity>, Error> {
-        self.ask_leader("/slaves", deadline, |body| Ok(from_json::<CapacityReply>(body)?.into())).await
+        self.ask_leader("/slaves", deadline, DetailedCapacity::parse).await
     }
 
     /// Stops the offers of an agent's resources. Its tasks go on.
@@ -155,12 +159,14 @@ impl CapacityReply {
     }
 }
 
-impl From<CapacityReply> for DetailedCapacity {
-    fn from(reply: CapacityReply) -> Self {
+impl DetailedCapacity {
+    /// Decodes the body of `/slaves`.
+    fn parse(body: &[u8]) -> Result<Self, String> {
+        let reply = from_json::<CapacityReply>(body)?;
         let empty_agents = reply.empty_agents();
         let ids = empty_agents.iter().map(|empty| empty.agent.id.clone());
         let details = ids.zip(reply.slaves.iter().map(AgentDetails::of)).collect();
-        Self { capacity: reply.into(), empty_agents, details }
+        Ok(Self { capacity: reply.into(), empty_agents, details, volumes: volumes::parse(body)? })
     }
 }
 

@@ -16,6 +16,8 @@ pub(super) const TYPOGRAPHIC_QUOTES: [char; 6] = ['“', '”', '„', '‘', '�
 const MAX_SHOWN_LINE: usize = 1000;
 static FIRST_KEY: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r#"^\W*(\w+)["'”]? *:"#).expect("a valid pattern"));
+static NO_BREAK_AFTER_KEY: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new("(?m)(?:^[ -]*[\\w.]+|\"):\u{a0}").expect("a valid pattern"));
 /// The text before the value of an environment variable.
 static VARIABLE: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r#"\b(?:env|environment|[A-Z][A-Z0-9_]+)["'”]? *[:=]"#).expect("a valid pattern")
@@ -85,7 +87,7 @@ impl FileError {
             mistake.help = "replace the typographic quotes by plain ones".to_owned();
         } else if line.starts_with("```") {
             mistake.help = "remove the lines with ```, which belong to Markdown".to_owned();
-        } else if source.text.contains(":\u{a0}") {
+        } else if NO_BREAK_AFTER_KEY.is_match(&source.text) {
             mistake.help =
                 "the file has a no-break space after a `:`; replace it by a plain space".to_owned();
         } else if PLACEHOLDER.find_iter(line).any(|found| found.range().contains(&at)) {

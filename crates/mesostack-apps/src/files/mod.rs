@@ -32,9 +32,10 @@ use self::{
     tree::{Content, Node},
     values::Values,
 };
-use crate::{Definition, Refusal, absolute, definition::id_in_group};
-
-const MEMBER_LISTS: [&str; 3] = ["apps", "groups", "pods"];
+use crate::{
+    Definition, Refusal, absolute,
+    definition::{Defect, MEMBER_LISTS, id_in_group},
+};
 
 /// The definitions of a command, with their places in the files.
 #[derive(Debug, Default)]
@@ -90,10 +91,11 @@ impl DefinitionFiles {
         let mut values = Values::new((!is_literal).then_some(variables));
         for node in nodes {
             foreign::check_format(node)?;
+            // This can be a file of variables with passwords, so it is refused before an error can show one of its lines.
             if node.field("id").is_none() {
-                let help =
-                    "add a field such as \"id\": \"/web\". Each file of variables needs its own --var-file";
-                let mistake = Mistake::new(node.span.clone(), "a definition has no id", help);
+                let Defect { problem, help, .. } = Defect::missing_id();
+                let help = format!("{help}. Each file of variables needs its own --var-file");
+                let mistake = Mistake::new(node.span.clone(), problem, help);
                 return Err(Mistake { may_show_line: false, ..mistake });
             }
             let kind = kind_of(node);
@@ -117,7 +119,7 @@ impl DefinitionFiles {
 
     fn add_places(&mut self, source: &Arc<Source>, node: &Node, json: &Value, group: &str) {
         let id = id_in_group(group, json["id"].as_str().unwrap_or_default());
-        for list in MEMBER_LISTS {
+        for (list, _) in MEMBER_LISTS {
             for (at, member) in node.field(list).map_or(&[][..], Node::entries).iter().enumerate() {
                 self.add_places(source, member, &json[list][at], &id);
             }
@@ -184,7 +186,7 @@ fn definitions_in(document: &Node) -> &[Node] {
 fn kind_of(node: &Node) -> DefinitionKind {
     if node.field("containers").is_some() {
         DefinitionKind::Pod
-    } else if MEMBER_LISTS.iter().any(|list| node.field(list).is_some()) {
+    } else if MEMBER_LISTS.iter().any(|(list, _)| node.field(list).is_some()) {
         DefinitionKind::Group
     } else {
         DefinitionKind::App

@@ -90,7 +90,8 @@ fn a_file_of_variables_keeps_its_texts_and_shows_none_in_an_error() {
 
 #[test]
 fn each_mistake_has_its_line_and_its_cause() {
-    let cases: [(&str, &[&str], &str); 27] = [
+    let cases: [(&str, &[&str], &str); 28] = [
+        ("id: a # note:\u{a0}a\nid: b", &[], "remove one of them"),
         ("\n```yaml\nid: a", &[], "Markdown"),
         ("id:\u{a0}a\nmem: 1", &[], "no-break"),
         ("apps: []\nid: /${var.stage}", &["stage="], "no variable is empty"),

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, ops::RangeInclusive};
 
 use cloudstack::{
     Client, Id,
-    resource::{DiskOffering, ListCapabilities, ListDiskOfferings, ListVolumes},
+    resource::{DiskOffering, ListCapabilities, ListDiskOfferings, ListVolumes, ListZones, Template},
 };
 use mesostack_config::Role;
 use mesostack_node::host_name_of;
@@ -13,7 +13,7 @@ use super::{find_only, resource_ref, unsuitable};
 use crate::{
     desired::Desired,
     record::TagKind,
-    state::{DataDisks, DiskOfferingChoice, Observed, Obstacle},
+    state::{DataDisks, DiskOfferingChoice, Hazard, Observed, Obstacle, Site, hazards::is_local_disk},
 };
 
 const OFFERING_KEY: &str = "cluster.data_disk_offering";
@@ -53,6 +53,7 @@ impl Observed {
         &mut self,
         client: &Client,
         desired: &Desired,
+        templates: &[Template],
     ) -> Result<(), cloudstack::Error> {
         self.read_data_disks(client, desired).await?;
         let desired = desired.with_existing_agents(self);
@@ -71,18 +72,23 @@ impl Observed {
             let custom = limits.custom_disk_offering_min_size.unwrap_or(1)
                 ..=limits.custom_disk_offering_max_size.unwrap_or(u64::MAX);
             let named = desired.spec.cluster.data_disk_offering.as_deref();
+            // An offering with local storage is chosen only by its name.
+            let needs_zones = named.is_some() && offerings.iter().any(is_local_disk);
+            let zones = if needs_zones { client.list(&ListZones::new()).await? } else { Vec::new() };
+            let hypervisor = self.image_among(templates).map(|image| image.hypervisor.as_str());
+            let site = Site { zone: Some(&zone.id), zones: &zones, hypervisor };
             let key = |gib| {
                 let agent =
                     desired.machines.iter().find(|wanted| desired.data_disk_gib(&wanted.node) == Some(gib));
                 desired.spec.cluster.agent_data_disk_of(agent.and_then(|agent| agent.node.group.as_deref())).0
             };
-            let chosen = |gib| choose_within(&offerings, named, &key(gib), gib, &custom);
+            let chosen = |gib| choose_within(&offerings, site, named, &key(gib), gib, &custom);
             self.data_disks.offerings = sizes.into_iter().map(|gib| (gib, chosen(gib))).collect();
             let is_chosen = |id: &Id| {
                 self.data_disks.offerings.values().flatten().any(|choice| choice.reference.id == *id)
             };
             if let Some(local) =
-                offerings.iter().find(|offering| is_local(offering) && is_chosen(&offering.id))
+                offerings.iter().find(|offering| is_local_disk(offering) && is_chosen(&offering.id))
             {
                 self.surroundings.remarks.push(LocalStorageRemark { offering: &local.name }.to_string());
             }
@@ -98,47 +104,57 @@ impl Observed {
 /// Chooses an offering for the size that the key `path` gives. A custom offering counts only for the sizes in `custom`.
 fn choose_within(
     offerings: &[DiskOffering],
+    site: Site<'_>,
     named: Option<&str>,
     path: &str,
     gib: u64,
     custom: &RangeInclusive<u64>,
 ) -> Result<DiskOfferingChoice, Obstacle> {
-    let choice = choose(offerings, named, gib)?;
+    let choice = choose(offerings, site, named, gib)?;
     if !choice.is_custom || custom.contains(&gib) {
         return Ok(choice);
     }
     let fixed = offerings.iter().filter(|offering| !offering.is_customized).cloned().collect::<Vec<_>>();
-    choose(&fixed, named, gib).map_err(|_| {
+    choose(&fixed, site, named, gib).map_err(|_| {
         DiskOfferingObstacle::SizeOutOfRange { path, gib, least: *custom.start(), most: *custom.end() }.into()
     })
 }
 
-/// Returns the named offering. Without a name it chooses one with shared storage, and prefers a custom size.
-fn choose(offerings: &[DiskOffering], named: Option<&str>, gib: u64) -> Result<DiskOfferingChoice, Obstacle> {
+/// Returns the named offering. Without a name it chooses one with shared storage and without a hazard, and prefers a custom size.
+fn choose(
+    offerings: &[DiskOffering],
+    site: Site<'_>,
+    named: Option<&str>,
+    gib: u64,
+) -> Result<DiskOfferingChoice, Obstacle> {
     let reference = |offering: &DiskOffering| resource_ref(&offering.id, &offering.name);
     let fitting = offerings.iter().filter(|offering| offering.is_customized || offering.disk_size == gib);
-    let choice = |offering: &DiskOffering| DiskOfferingChoice {
-        reference: reference(offering),
-        is_custom: offering.is_customized,
+    let hazard = |offering: &DiskOffering| Hazard::of_disk_offering(offering, site);
+    let choice = |offering: &DiskOffering| match hazard(offering) {
+        Some(hazard) => Err(hazard.obstacle(OFFERING_KEY)),
+        None => Ok(DiskOfferingChoice { reference: reference(offering), is_custom: offering.is_customized }),
     };
     let Some(named) = named else {
         // A disk on local storage is lost with its host.
-        let shared = fitting.filter(|offering| !is_local(offering));
+        let shared = fitting.filter(|offering| !is_local_disk(offering));
         let best = shared.min_by_key(|offering| {
-            (offering.has_custom_iops, !offering.is_customized, &offering.name, &offering.id)
+            (
+                hazard(offering).is_some(),
+                offering.has_custom_iops,
+                !offering.is_customized,
+                &offering.name,
+                &offering.id,
+            )
         });
-        return best.map(choice).ok_or_else(|| DiskOfferingObstacle::NoSharedOffering { gib }.into());
+        return choice(best.ok_or(DiskOfferingObstacle::NoSharedOffering { gib })?);
     };
     let all = offerings.iter().map(reference).collect::<Vec<_>>();
     let found = find_only(OFFERING_KEY, "disk offering", named, &all)?;
-    fitting.clone().find(|offering| offering.id == found.id).map(choice).ok_or_else(|| {
+    let offering = fitting.clone().find(|offering| offering.id == found.id).ok_or_else(|| {
         let why = format!("has another size than {gib}GB");
         unsuitable(OFFERING_KEY, "disk offering", named, &why, &fitting.map(reference).collect::<Vec<_>>())
-    })
-}
-
-fn is_local(offering: &DiskOffering) -> bool {
-    offering.storage_type == "local"
+    })?;
+    choice(offering)
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -203,7 +219,8 @@ mod tests {
             { "id": "4", "name": "Plain", "iscustomized": true, "storagetype": "shared" },
         ]))
         .unwrap();
-        let chosen = |among: usize, named, gib| match choose(&offerings[..among], named, gib) {
+        let chosen = |among: usize, named, gib| match choose(&offerings[..among], Site::default(), named, gib)
+        {
             Ok(choice) => choice.reference.name,
             Err(obstacle) => obstacle.message,
         };
@@ -212,5 +229,24 @@ mod tests {
         assert!(chosen(2, None, 30).starts_with("the zone has no disk offering"));
         assert_eq!(chosen(4, Some("a local"), 30), "A local");
         assert_eq!(chosen(4, Some("Fixed"), 30), "the disk offering Fixed has another size than 30GB");
+    }
+
+    #[test]
+    fn an_encrypted_offering_needs_a_hypervisor_that_takes_its_disks() {
+        let offerings: Vec<DiskOffering> = serde_json::from_value(json!([
+            { "id": "1", "name": "Encrypted", "iscustomized": true, "encrypt": true },
+            { "id": "2", "name": "Fixed", "disksize": 20 },
+        ]))
+        .unwrap();
+        let chosen = |hypervisor, named, gib| {
+            let site = Site { hypervisor: Some(hypervisor), ..Site::default() };
+            choose(&offerings, site, named, gib).map(|choice| choice.reference.name)
+        };
+        for (hypervisor, expected) in [("KVM", "Encrypted"), ("LXC", "Encrypted"), ("VMware", "Fixed")] {
+            assert_eq!(chosen(hypervisor, None, 20).unwrap(), expected);
+        }
+        for (named, gib) in [(Some("Encrypted"), 20), (None, 30)] {
+            assert!(chosen("VMware", named, gib).unwrap_err().message.contains("needs KVM"));
+        }
     }
 }

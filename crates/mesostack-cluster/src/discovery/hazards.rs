@@ -2,7 +2,7 @@
 
 use cloudstack::{
     Client,
-    resource::{ListZones, ServiceOffering},
+    resource::{ListZones, ServiceOffering, Template},
 };
 use mesostack_config::Spec;
 
@@ -20,23 +20,27 @@ impl Observed {
         let offerings = self.node_offerings(spec, &made_from.offerings);
         let needs_zones = offerings.iter().any(|(_, offering)| has_local_storage(offering));
         let zones = if needs_zones { list_all(client, ListZones::new()).await? } else { Vec::new() };
-        let image = self.catalogue.template.as_ref();
-        let image =
-            image.and_then(|image| made_from.templates.iter().find(|template| template.id == image.id));
+        let image = self.image_among(&made_from.templates);
         let zone = self.catalogue.zone.as_ref().map(|zone| zone.id.clone());
         let hypervisor = image.map(|image| image.hypervisor.as_str());
         let site = Site { zone: zone.as_ref(), zones: &zones, hypervisor };
-        for (key, offering) in offerings {
-            self.add_hazards(&key, Hazard::of_offering(offering, site));
+        for (key, offering) in &offerings {
+            self.add_hazards(key, Hazard::of_offering(offering, site));
         }
         if let Some(image) = image {
             let is_used = self.machines.iter().any(|machine| machine.template.id == image.id);
-            self.add_hazards(
-                "image.name",
-                if is_used { Hazard::of_used_template(image) } else { Hazard::of_template(image) },
-            );
+            let hazards = if is_used { Hazard::of_used_template(image) } else { Hazard::of_template(image) };
+            let offerings = Vec::from_iter(offerings.iter().map(|(_, offering)| *offering));
+            let hazards = hazards.into_iter().map(|hazard| hazard.at_time(client.now(), &offerings));
+            self.add_hazards("image.name", hazards.collect());
         }
         Ok(())
+    }
+
+    /// Finds the image of new nodes.
+    pub(super) fn image_among<'a>(&self, templates: &'a [Template]) -> Option<&'a Template> {
+        let image = self.catalogue.template.as_ref()?;
+        templates.iter().find(|template| template.id == image.id)
     }
 
     pub(super) fn add_hazards(&mut self, key: &str, hazards: Vec<Hazard>) {

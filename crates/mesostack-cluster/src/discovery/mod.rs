@@ -166,7 +166,7 @@ impl Observed {
         if observed.network.is_some() || has_names_of_nodes || !observed.networks_of_same_name.is_empty() {
             observed.find_machines_without_record(client, desired).await?;
         }
-        observed.read_data_disks_and_offerings(client, desired).await?;
+        observed.read_data_disks_and_offerings(client, desired, templates).await?;
         let images = || {
             observed
                 .catalogue

@@ -6,7 +6,7 @@ use std::fmt;
 
 use cloudstack::{
     Id,
-    resource::{LeaseAction, ServiceOffering, Template, UserDataPolicy, Zone},
+    resource::{DiskOffering, LeaseAction, ServiceOffering, Template, UserDataPolicy, Zone},
 };
 use jiff::Timestamp;
 use mesostack_messages::counted;
@@ -29,6 +29,12 @@ pub struct Site<'a> {
     pub hypervisor: Option<&'a str>,
 }
 
+impl Site<'_> {
+    fn lacks_local_storage(self) -> bool {
+        self.zones.iter().any(|zone| Some(&zone.id) == self.zone && zone.local_storage_enabled == Some(false))
+    }
+}
+
 /// The consequence of a hazard for commands that create machines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Severity {
@@ -36,7 +42,7 @@ pub enum Severity {
     Remark,
     /// The machines can work for a while. Only repairs and scaling create them, since a missing node is worse.
     OnlyRepairs,
-    /// The cloud refuses the machines.
+    /// The cloud refuses the machines, or ends them at once.
     Refused,
 }
 
@@ -80,8 +86,7 @@ impl Hazard {
         if !zones.is_empty() && site.zone.is_some_and(|own| zones.iter().all(|zone| zone != own.as_str())) {
             add(Property::OtherZones, Severity::Refused);
         }
-        let zone = site.zones.iter().find(|zone| Some(&zone.id) == site.zone);
-        if has_local_storage(offering) && zone.is_some_and(|zone| zone.local_storage_enabled == Some(false)) {
+        if has_local_storage(offering) && site.lacks_local_storage() {
             add(Property::LocalStorage, Severity::Refused);
         }
         if let Some(hypervisor) = site.hypervisor
@@ -98,6 +103,19 @@ impl Hazard {
             add(Property::Volatile, Severity::Remark);
         }
         found
+    }
+
+    /// Returns the hazard because of which the cloud refuses data disks of a disk offering.
+    pub(crate) fn of_disk_offering(offering: &DiskOffering, site: Site<'_>) -> Option<Self> {
+        let property = if is_local_disk(offering) && site.lacks_local_storage() {
+            Property::LocalStorage
+        } else {
+            // devcloud's machines have the hypervisor LXC, and take encrypted disks so that users can rehearse with them.
+            let hypervisor =
+                site.hypervisor.filter(|name| offering.encrypt && !["KVM", "LXC"].contains(name))?;
+            Property::Encryption { hypervisor: hypervisor.to_owned() }
+        };
+        Some(Self { name: offering.name.clone(), property, severity: Severity::Refused })
     }
 
     /// Lists the hazards of a template.
@@ -146,6 +164,24 @@ impl Hazard {
         found
     }
 
+    /// Refuses a template's lease that has ended, unless all offerings of its machines replace that lease by their own.
+    #[must_use]
+    pub fn at_time(mut self, now: Timestamp, offerings: &[&ServiceOffering]) -> Self {
+        if let Property::InheritedLease { end } = &self.property
+            && format!("{end}Z").parse().is_ok_and(|end: Timestamp| end <= now)
+            && offerings.iter().any(|offering| offering.lease_duration.is_none_or(|days| days < 1))
+        {
+            self.severity = Severity::Refused;
+        }
+        self
+    }
+
+    /// Returns true for a lease that leaves a new machine some time.
+    pub fn is_running_lease(&self) -> bool {
+        matches!(self.property, Property::Lease { .. } | Property::InheritedLease { .. })
+            && self.severity != Severity::Refused
+    }
+
     /// Returns true if neither a new cluster nor an image may be made with the resource.
     pub fn is_unusable(&self) -> bool {
         self.severity > Severity::Remark
@@ -181,7 +217,12 @@ impl Hazard {
 }
 
 /// Returns true if the offering's root disks are on the hosts' own storage.
-pub(crate) fn has_local_storage(offering: &ServiceOffering) -> bool {
+pub fn has_local_storage(offering: &ServiceOffering) -> bool {
+    offering.storage_type == "local"
+}
+
+/// Returns true if the offering's data disks are on the hosts' own storage.
+pub(crate) fn is_local_disk(offering: &DiskOffering) -> bool {
     offering.storage_type == "local"
 }
 
@@ -207,7 +248,7 @@ impl fmt::Display for Hazard {
             Property::Encryption { hypervisor } => {
                 write!(
                     f,
-                    "the offering {name} encrypts root disks, which needs KVM, and the image is for {hypervisor}"
+                    "the offering {name} encrypts its disks, which needs KVM, and the image is for {hypervisor}"
                 )
             }
             Property::DeniesUserData => write!(
@@ -220,10 +261,13 @@ impl fmt::Display for Hazard {
                 "the template {name} has linked user-data with the policy APPEND: if that is a cloud-config, a machine cannot read \
                  the user-data with its keys"
             ),
-            Property::InheritedLease { end } => write!(
-                f,
-                "the template {name} was made from a machine with a lease: each new machine gets that lease, which ends at {end} UTC"
-            ),
+            Property::InheritedLease { end } => {
+                let ends = if self.severity == Severity::Refused { "has ended" } else { "ends" };
+                write!(
+                    f,
+                    "the template {name} was made from a machine with a lease: each new machine gets that lease, which {ends} at {end} UTC"
+                )
+            }
             Property::System => write!(f, "the template {name} is only for the cloud's system VMs"),
             Property::Uefi => {
                 write!(f, "the template {name} boots with UEFI: its machines start only on hosts with UEFI")
@@ -301,5 +345,20 @@ mod tests {
         .unwrap();
         assert_eq!(severities(&Hazard::of_base(&templates[0], &templates[..2])), [OnlyRepairs]);
         assert_eq!(severities(&Hazard::of_base(&templates[0], &templates)), [Remark]);
+    }
+
+    #[test]
+    fn an_ended_lease_of_a_template_is_refused_unless_the_offering_replaces_it() {
+        let details = json!({ "leaseexpirydate": "2027-01-09 12:00:00", "leaseactionexecution": "PENDING" });
+        let template = from_value(json!({ "details": details })).unwrap();
+        for (now, lease_duration, expected) in [
+            ("2027-01-09T11:59Z", None, OnlyRepairs),
+            ("2027-01-09T12:01Z", None, Refused),
+            ("2027-01-09T12:01Z", Some(7), OnlyRepairs),
+        ] {
+            let offering = ServiceOffering { lease_duration, ..ServiceOffering::default() };
+            let hazard = Hazard::of_template(&template).remove(0).at_time(now.parse().unwrap(), &[&offering]);
+            assert_eq!(hazard.severity, expected, "{hazard}");
+        }
     }
 }

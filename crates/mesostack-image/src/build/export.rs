@@ -11,7 +11,7 @@ use super::{Build, Builder, Options, graph, machine::MachineKind, run::PHASE};
 use crate::{
     Error, Result,
     kept::{self, CHECKSUMS, Folder, IN_IMAGE, KeepingImage, NewFolder, NewImage},
-    lookup::look_up,
+    lookup::{MachineUse, look_up},
     obstacle::UnattendedObstacle,
     recipe::Recipe,
 };
@@ -55,7 +55,10 @@ impl Builder {
         spec.image.base = image.id.to_string();
         spec.image.root_disk = None;
         let inputs = run
-            .until_stopped("look up the names in the file", Box::pin(look_up(&self.client, &spec)))
+            .until_stopped(
+                "look up the names in the file",
+                Box::pin(look_up(&self.client, &spec, MachineUse::Export)),
+            )
             .await??;
         self.announce(graph::of_export());
         let build = self.build_of(run, &spec, recipe, options, inputs);

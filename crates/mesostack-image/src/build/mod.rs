@@ -58,7 +58,7 @@ use super::{
     kept::Supply,
     leftover::{self, Deletion},
     limits,
-    lookup::{BuildInputs, look_up},
+    lookup::{BuildInputs, MachineUse, look_up},
     manifest::{Head, Label, Manifest},
     obstacle::UnattendedObstacle,
     package_source,
@@ -243,8 +243,9 @@ impl Builder {
         recipe: &'a Recipe,
         options: &'a Options,
     ) -> Result<Build<'a>> {
-        let inputs =
-            run.until_stopped("look up the names in the file", look_up(&self.client, spec)).await??;
+        let inputs = run
+            .until_stopped("look up the names in the file", look_up(&self.client, spec, MachineUse::Build))
+            .await??;
         let supply = recipe.supply(&inputs.keeping, inputs.new_image(spec))?;
         let logins = validate::needed_logins(spec, &supply)?;
         if let Some(message) = recipe.warning().filter(|_| supply.downloads_marathon()) {

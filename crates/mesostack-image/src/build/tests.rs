@@ -18,6 +18,7 @@ use tokio::{
 };
 
 mod existing_network;
+mod hazards;
 mod kept_packages;
 mod limits;
 mod stops;

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, fmt};
 
 use cloudstack::{
-    Client, Id, is_same_name,
+    Client, Id,
     resource::{ListTemplates, Template, TemplateFilter},
 };
 use jiff::Timestamp;
@@ -15,7 +15,7 @@ use mesostack_config::ContainerImage;
 use serde::{Deserialize, Serialize};
 
 use super::{SourceKey, SourceKind, Supply, Wanted, source_key::short_digest};
-use crate::{Error, Release, Result, manifest::Label};
+use crate::{Error, Release, Result, catalogue::is_in_zone, manifest::Label};
 
 const SOURCE_PREFIX: &str = "kept.";
 const CHECKSUMS_TAG: &str = "kept-checksums";
@@ -168,8 +168,7 @@ pub(crate) fn has_kept_packages(template: &Template) -> bool {
 pub async fn list(client: &Client, zone: &str) -> Result<Vec<KeepingImage>> {
     let templates = client.list(&ListTemplates::new(TemplateFilter::OwnOnly)).await;
     let templates = templates.map_err(Error::cloud("list images"))?;
-    let is_in_zone = |one: &&Template| is_same_name(&one.zone_name, zone) || one.zone_id.as_str() == zone;
-    Ok(templates.iter().filter(is_in_zone).filter_map(KeepingImage::of).collect())
+    Ok(templates.iter().filter(|template| is_in_zone(template, zone)).filter_map(KeepingImage::of).collect())
 }
 
 impl KeepingImage {

@@ -8,7 +8,7 @@ use mesostack_config::without_passwords;
 use mesostack_node::Script;
 use tokio::{fs, process::Command, time::timeout};
 
-use super::{archive::Suite, judge::Wanted};
+use super::{archive::Suite, judge::WantedSources};
 use crate::recipe::{EXPIRED_KEY, marathon_key};
 
 const TIME_LIMIT: Duration = Duration::from_secs(60);
@@ -20,7 +20,12 @@ enum Verification {
 }
 
 /// Replaces `help` by the complete lines for the suites that pass the verification. Adds the reason for each other suite.
-pub(super) async fn add_checksums(help: &mut String, wanted: Wanted<'_>, key: &[u8], suites: &[Suite]) {
+pub(super) async fn add_checksums(
+    help: &mut String,
+    wanted: WantedSources<'_>,
+    key: &[u8],
+    suites: &[Suite],
+) {
     let mut verified = Vec::new();
     let mut refusals = Vec::new();
     for outcome in join_all(suites.iter().map(|suite| verify(wanted, key, *suite))).await {
@@ -38,7 +43,7 @@ pub(super) async fn add_checksums(help: &mut String, wanted: Wanted<'_>, key: &[
 
 /// Verifies the signature of a suite.
 async fn verify(
-    Wanted { archive, marathon, .. }: Wanted<'_>,
+    WantedSources { archive, marathon, .. }: WantedSources<'_>,
     key: &[u8],
     suite: Suite,
 ) -> io::Result<Verification> {

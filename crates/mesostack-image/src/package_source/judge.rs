@@ -23,7 +23,7 @@ pub(super) struct SuiteReply {
 
 /// The values that the file asks for.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Wanted<'a> {
+pub(super) struct WantedSources<'a> {
     pub(super) archive: &'a Archive,
     pub(super) marathon: &'a ContainerImage,
     /// Name of the base template.
@@ -31,7 +31,7 @@ pub(super) struct Wanted<'a> {
     pub(super) now: Timestamp,
 }
 
-impl Wanted<'_> {
+impl WantedSources<'_> {
     /// Judges the key's file and the suites of the archive.
     pub(super) fn judge(self, keys: Result<Vec<Key>, Failure>, suites: &[SuiteReply]) -> Findings {
         let mut findings = Findings { offers: offers(suites), ..Findings::default() };

@@ -22,7 +22,7 @@ use mesostack_config::{PackageSource, Packages, decode_text};
 pub(crate) use self::archive::Suite;
 use self::{
     archive::SUITES,
-    judge::{SuiteReply, Wanted},
+    judge::{SuiteReply, WantedSources},
     obstacle::{Alternative, Part, SourceObstacle},
     web::{Cause, Failure, Web},
 };
@@ -83,7 +83,7 @@ pub async fn check(packages: &Packages, base: &str) -> Findings {
     if packages.folder().is_some() {
         return Findings::default();
     }
-    let wanted = Wanted { archive, marathon, base, now: Timestamp::now() };
+    let wanted = WantedSources { archive, marathon, base, now: Timestamp::now() };
     check_at(Web::new(), wanted, &container_registry::manifest_url(marathon)).await
 }
 
@@ -93,7 +93,7 @@ pub(crate) async fn check_missing(packages: &Packages, base: &str, supply: &Supp
     let mut findings = match (supply.downloads_mesos(), supply.downloads_marathon()) {
         (true, true) => check(packages, base).await,
         (true, false) => {
-            check_mesos(Web::new(), Wanted { archive, marathon, base, now: Timestamp::now() }).await
+            check_mesos(Web::new(), WantedSources { archive, marathon, base, now: Timestamp::now() }).await
         }
         (false, true) => check_marathon(Web::new(), &container_registry::manifest_url(marathon)).await,
         (false, false) => Findings::default(),
@@ -110,7 +110,7 @@ pub(crate) async fn check_missing(packages: &Packages, base: &str, supply: &Supp
     findings
 }
 
-async fn check_at(web: Web, wanted: Wanted<'_>, manifest: &str) -> Findings {
+async fn check_at(web: Web, wanted: WantedSources<'_>, manifest: &str) -> Findings {
     let (mut findings, of_image) = tokio::join!(check_mesos(web, wanted), check_marathon(web, manifest));
     findings.problems.extend(of_image.problems);
     findings.remarks.extend(of_image.remarks);
@@ -125,7 +125,7 @@ async fn check_marathon(web: Web, manifest: &str) -> Findings {
     findings
 }
 
-async fn check_mesos(web: Web, wanted: Wanted<'_>) -> Findings {
+async fn check_mesos(web: Web, wanted: WantedSources<'_>) -> Findings {
     let Some(package) = &wanted.archive.package else { return check_archive(web, wanted).await };
     let mut findings = Findings::default();
     if let PackageSource::Url { url, .. } = &**package
@@ -136,7 +136,7 @@ async fn check_mesos(web: Web, wanted: Wanted<'_>) -> Findings {
     findings
 }
 
-async fn check_archive(web: Web, wanted: Wanted<'_>) -> Findings {
+async fn check_archive(web: Web, wanted: WantedSources<'_>) -> Findings {
     let archive = wanted.archive;
     let read_suite =
         |suite: Suite| async move { SuiteReply { suite, offer: suite.read(web, archive).await } };

@@ -88,7 +88,7 @@ impl Source {
     /// Checks a line of the file. The registry is asked without TLS.
     async fn check_line(&self, line: &str, base: &str) -> Findings {
         let Packages::ClusterD { marathon, archive } = &packages(line) else { panic!("{line}") };
-        let wanted = Wanted { archive, marathon, base, now: Timestamp::now() };
+        let wanted = WantedSources { archive, marathon, base, now: Timestamp::now() };
         check_at(patient(), wanted, &container_registry::manifest_url(marathon).replace("https:", "http:"))
             .await
     }

@@ -1,7 +1,7 @@
 //! Status of the whole cluster: what is wrong, and what to do about it.
 //!
 //! `ask` asks the masters' daemons over SSH, and `condition` asks nodes about their disk, their clock and unfinished restores. Pure
-//! functions judge the answers (`evaluate`, `agents`). `problem` has the texts, `remedy` has the next steps, and `summary` tells each cause once.
+//! functions judge the answers (`evaluate`, `agents`). `problem` has the texts, `remedy` has the next steps, `remedy_choice` chooses one, and `summary` tells each cause once.
 //! `applications` asks Marathon which applications do not start. `restarts` finds services that keep exiting, and `storage` what fills up.
 
 mod advised_command;
@@ -15,6 +15,7 @@ mod node_outputs;
 mod problem;
 mod quotas;
 mod remedy;
+mod remedy_choice;
 mod restarts;
 mod schedules;
 mod storage;

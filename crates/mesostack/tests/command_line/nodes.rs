@@ -31,9 +31,27 @@ impl Drop for TestNodes {
     }
 }
 
+fn create_machines(zone: &TestZone) {
+    let (code, _, errors) = zone.run(&["apply", "--only", "infrastructure", "--yes"]);
+    assert_eq!(code, 0, "{errors}");
+}
+
+/// The settings with which nodes accept a login, and neither run a command nor open a connection on this host.
+const NO_COMMANDS: &str = "ForceCommand false\nDisableForwarding yes\n";
+
+fn add_to_file(zone: &TestZone, lines: &str) {
+    let file = zone.path("mesostack.toml");
+    fs::write(&file, fs::read_to_string(&file).unwrap() + lines).unwrap();
+}
+
 impl TestNodes {
     /// Starts the nodes at 127.`network`.0.10.
     fn start(network: u8) -> Self {
+        Self::start_with(network, "", create_machines)
+    }
+
+    /// Starts the nodes after `create` has created their machines. `settings` are further lines for sshd.
+    fn start_with(network: u8, settings: &str, create: impl FnOnce(&TestZone)) -> Self {
         assert!(Path::new("/usr/sbin/sshd").exists(), "no sshd: install openssh-server");
         let user = Command::new("id").arg("-un").output().unwrap();
         let user = String::from_utf8(user.stdout).unwrap();
@@ -45,17 +63,19 @@ impl TestNodes {
         let file = fs::read_to_string(zone.path("mesostack.toml")).unwrap();
         let file = file.replace("[access]\n", &format!("[access]\nuser = \"{}\"\n", user.trim()));
         fs::write(zone.path("mesostack.toml"), file).unwrap();
-        let (code, _, errors) = zone.run(&["apply", "--only", "infrastructure", "--yes"]);
-        assert_eq!(code, 0, "{errors}");
+        create(&zone);
+        let rules =
+            zone.runtime.block_on(zone.client().raw("listPortForwardingRules", Effect::Read, &[])).unwrap();
+        let address = rules["portforwardingrule"][0]["ipaddress"].as_str().unwrap();
         let mut nodes = Self { zone, servers: Vec::new() };
         for (host_name, port) in [("mesos-master-1", 1222), ("mesos-agent-1", 2222)] {
-            nodes.start_server(host_name, &format!("127.{network}.0.10"), port);
+            nodes.start_server(host_name, address, port, settings);
         }
         nodes
     }
 
     /// Starts an sshd with the host key that the machine got in its user-data.
-    fn start_server(&mut self, host_name: &str, address: &str, port: u16) {
+    fn start_server(&mut self, host_name: &str, address: &str, port: u16, more_settings: &str) {
         let client = self.zone.client();
         let data = self.zone.runtime.block_on(async {
             let machines = client.list(&ListVirtualMachines::new().name(host_name)).await.unwrap();
@@ -81,7 +101,7 @@ impl TestNodes {
             self.zone.path("authorized_keys").display(),
         );
         let file = self.zone.path(&format!("{host_name}.conf"));
-        fs::write(&file, settings).unwrap();
+        fs::write(&file, settings + more_settings).unwrap();
         let mut command = Command::new("/usr/sbin/sshd");
         let log = self.zone.path(&format!("{host_name}.log"));
         let server = command.args(["-D", "-f"]).arg(file).arg("-E").arg(log).stdin(Stdio::null()).spawn();
@@ -131,6 +151,48 @@ fn the_status_of_a_broken_cluster_has_advice_and_the_documented_fields() {
     }
     let (code, text, _) = nodes.zone.run(&["status"]);
     assert!(code == 3 && text.contains("\n  next: "), "{text}");
+}
+
+#[test]
+fn status_names_the_lease_of_a_machine() {
+    let nodes = TestNodes::start_with(41, NO_COMMANDS, |zone| {
+        let admin = zone.client_with(&zone.administrator);
+        let setting = [("name", "instance.lease.enabled"), ("value", "true")];
+        let offering = [
+            ("name", "leased"),
+            ("cpunumber", "2"),
+            ("memory", "4096"),
+            ("leaseduration", "7"),
+            ("leaseexpiryaction", "DESTROY"),
+        ];
+        zone.runtime.block_on(admin.raw("updateConfiguration", Effect::Write, &setting)).unwrap();
+        zone.runtime.block_on(admin.raw("createServiceOffering", Effect::Write, &offering)).unwrap();
+        add_to_file(zone, "agent_offering = 'leased'\n");
+        // Earlier releases have ignored leases.
+        zone.finish_after(|observed| observed.hazards.clear());
+    });
+    for arguments in [&["status"][..], &["status", "--json"]] {
+        let (_, output, errors) = nodes.zone.run(arguments);
+        assert!(
+            output.contains("the cloud destroys agent-1 at") && output.contains("leaseduration=-1"),
+            "{output}{errors}"
+        );
+    }
+}
+
+#[test]
+fn audit_names_the_routers_statistics_only_in_a_vpc() {
+    for (network, is_in_vpc) in [(42, true), (43, false)] {
+        let nodes = TestNodes::start_with(network, NO_COMMANDS, |zone| {
+            if is_in_vpc {
+                super::terminal::create_vpc_and_network(zone);
+                add_to_file(zone, "[network]\nvpc = 'shop'\nrange = '10.9.1.0/24'\n");
+            }
+            create_machines(zone);
+        });
+        let (code, output, errors) = nodes.zone.run(&["audit"]);
+        assert_eq!((code, output.contains("port 8081")), (3, is_in_vpc), "{output}{errors}");
+    }
 }
 
 #[test]

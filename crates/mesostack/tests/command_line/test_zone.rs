@@ -228,13 +228,19 @@ impl TestZone {
 
     /// Completes an apply. The set-up of the nodes is only pretended.
     pub(super) fn finish(&self) {
+        self.finish_after(|_| ());
+    }
+
+    /// Completes an apply whose plan is made from a changed observation.
+    pub(super) fn finish_after(&self, change: fn(&mut Observed)) {
         let text = std::fs::read_to_string(self.path("mesostack.toml")).unwrap();
         let (spec, _) = Spec::parse(&text, "mesostack.toml", self.folder.path()).unwrap();
         let key = OperatorKey::of(&find_or_make_key(&self.path("key")).unwrap());
         let client = self.client();
         let desired = Desired::of(&spec, Some(key));
         self.runtime.block_on(async {
-            let observed = Observed::read(&client, &desired).await.unwrap();
+            let mut observed = Observed::read(&client, &desired).await.unwrap();
+            change(&mut observed);
             let plan = plan(&desired, &observed);
             let context = Context {
                 client,

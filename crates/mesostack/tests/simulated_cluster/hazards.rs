@@ -7,18 +7,29 @@ use cloudstack::{
     resource::{ListVirtualMachines, VirtualMachineState},
 };
 use devcloud::faults::FaultyTransport;
+use jiff::SignedDuration;
 use mesostack_cluster::{Plan, validate};
 use mesostack_operations::lease_problems;
 use miette::Diagnostic as _;
 use serde_json::Value;
 
 use crate::{
+    command::TestCommand,
+    data_disks::file_with_disks,
     rewritten_replies::RewrittenReplies,
     test_cluster::{Request, TestCluster, file, stock_settings},
 };
 
 async fn as_admin(cluster: &TestCluster, command: &str, parameters: &[(&str, &str)]) -> Value {
     cluster.client_for_account("admin").raw(command, Effect::Write, parameters).await.expect(command)
+}
+
+impl TestCluster {
+    pub(crate) async fn enable_local_storage(&self) {
+        let zones = as_admin(self, "listZones", &[]).await;
+        let id = zones["zone"][0]["id"].as_str().expect("an id");
+        as_admin(self, "updateZone", &[("id", id), ("localstorageenabled", "true")]).await;
+    }
 }
 
 /// Opens a zone with the offering `special`, which has these properties.
@@ -128,12 +139,67 @@ async fn a_volatile_offering_is_only_named() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn local_storage_is_refused_in_a_zone_without_it() {
-    let cluster = TestCluster::new().await;
-    let zone = FaultyTransport::new(&cluster.zone);
-    let local = RewrittenReplies { zone, command: "listServiceOfferings", words: ("shared", "local") };
-    let (plan, ..) = cluster.plan(&cluster.client_over(Arc::new(local)), file(1, 0)).await;
-    assert_refused(&plan, "cluster.master_offering", "needs local storage");
+async fn local_storage_is_refused_until_the_zone_has_it() {
+    let cluster = zone(&[("storagetype", "local")]).await;
+    as_admin(
+        &cluster,
+        "createDiskOffering",
+        &[("name", "near"), ("customized", "true"), ("storagetype", "local")],
+    )
+    .await;
+    let file = &(file_with_disks(1) + "agent_offering = 'special'\ndata_disk_offering = 'near'\n");
+    let plan = plan_of(&cluster, file).await;
+    for key in ["cluster.agent_offering", "cluster.data_disk_offering"] {
+        assert_refused(&plan, key, "needs local storage");
+    }
+    let problems = validate(&cluster.client(), &cluster.desired(file)).await.expect("an answer").problems;
+    assert!(problems.iter().any(|problem| problem.path == "cluster.data_disk_offering"), "{problems:?}");
+    cluster.enable_local_storage().await;
+    cluster.apply(file).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_encrypted_disk_offering_is_neither_chosen_nor_accepted_without_kvm() {
+    for (cluster, is_kvm) in [(zone(&[]).await, true), (TestCluster::new().await, false)] {
+        as_admin(
+            &cluster,
+            "createDiskOffering",
+            &[("name", "A safe"), ("customized", "true"), ("encrypt", "true")],
+        )
+        .await;
+        let (_, _, observed) = cluster.plan(&cluster.client(), file_with_disks(1)).await;
+        let chosen = observed.data_disks.offerings.values().flatten().next().expect("an offering");
+        assert_eq!(chosen.reference.name == "A safe", is_kvm);
+        let plan = plan_of(&cluster, file_with_disks(1) + "data_disk_offering = 'A safe'\n").await;
+        if is_kvm {
+            assert_eq!(plan.obstacles, []);
+        } else {
+            assert_refused(&plan, "cluster.data_disk_offering", "needs KVM");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_repair_uses_an_image_with_a_lease_only_before_its_end() {
+    for (hours, is_repaired) in [(24, true), (-1, false)] {
+        let cluster = zone(&[]).await;
+        let file = &file(1, 2);
+        cluster.apply(file).await;
+        let image = cluster.plan(&cluster.client(), file).await.2.catalogue.template.expect("an image").id;
+        let end = (cluster.zone.now() + SignedDuration::from_hours(hours)).strftime("%F %T").to_string();
+        let lease = [
+            ("id", image.as_str()),
+            ("details[0].leaseexpirydate", &end),
+            ("details[0].leaseexpiryaction", "DESTROY"),
+            ("details[0].leaseactionexecution", "PENDING"),
+        ];
+        as_admin(&cluster, "updateTemplate", &lease).await;
+        cluster.destroy_machine("mesos-agent-1").await;
+        let command = TestCommand::of(&cluster);
+        let is_healthy = cluster.heal_with(&command, cluster.client(), file).await.healthy;
+        let shown = command.shown.take();
+        assert_eq!((is_healthy, shown.contains("which has ended")), (is_repaired, !is_repaired), "{shown}");
+    }
 }
 
 #[tokio::test(start_paused = true)]

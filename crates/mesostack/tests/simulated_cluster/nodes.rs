@@ -172,7 +172,15 @@ pub(crate) fn unhealthy_error(at: &NodeEndpoint, lacks: &str) -> node::Error {
 }
 
 #[async_trait]
+#[deny(
+    clippy::missing_trait_methods,
+    reason = "the defaults are only for implementations of earlier releases"
+)]
 impl Nodes for FakeNodes {
+    fn refused_login(&self) -> Option<node::RefusedLogin> {
+        None
+    }
+
     async fn wait_until_reachable(&self, at: &NodeEndpoint, deadline: Instant) -> Result<(), node::Error> {
         sleep(Duration::from_secs(1)).await;
         if self.unreachable.lock().expect("no panic").contains(&at.node.name()) {

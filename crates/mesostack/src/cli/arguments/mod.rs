@@ -13,6 +13,7 @@ mod nodes;
 mod protection;
 mod restore_app;
 mod verify;
+#[cfg(feature = "devcloud")]
 mod zone;
 
 use std::{path::PathBuf, time::Duration};
@@ -20,6 +21,11 @@ use std::{path::PathBuf, time::Duration};
 use clap::{Args, Parser, Subcommand};
 use mesostack_config::{DURATION_HELP, LocalFiles, parse_duration};
 
+#[cfg(feature = "devcloud")]
+pub(crate) use self::zone::{
+    DEMO_ZONE, Demo, DemoPackages, Direction, Zone, ZoneClock, ZoneCut, ZoneExtras, ZoneFaults, ZoneMachine,
+    ZoneName, ZoneUp,
+};
 pub(crate) use self::{
     apps::{Apps, ChangeOptions, TaskLogs},
     backup::{Backup, Recover, Restore},
@@ -33,10 +39,6 @@ pub(crate) use self::{
     nodes::{CopyFiles, ExportFormat, Logs, Open, Ssh, Status},
     protection::{Changes, Credentials, LoginFiles, Logins, Rotate, Secrets},
     verify::Verify,
-    zone::{
-        DEMO_ZONE, Demo, DemoPackages, Direction, Zone, ZoneClock, ZoneCut, ZoneExtras, ZoneFaults,
-        ZoneMachine, ZoneName, ZoneUp,
-    },
 };
 use crate::cli::{commands::completion::names, usage::environment};
 
@@ -271,10 +273,18 @@ pub(crate) enum Command {
     #[command(subcommand)]
     Keypair(Keypair),
     /// Run a local CloudStack zone for tests: start, inspect, inject faults, reset, remove
+    #[cfg(feature = "devcloud")]
     #[command(subcommand)]
     Zone(Zone),
+    /// Not in this build, which lacks the feature devcloud
+    #[cfg(not(feature = "devcloud"))]
+    Zone(UnreadArguments),
     /// Try mesostack without a cloud: a zone, an image and a cluster on this host
+    #[cfg(feature = "devcloud")]
     Demo(Demo),
+    /// Not in this build, which lacks the feature devcloud
+    #[cfg(not(feature = "devcloud"))]
+    Demo(UnreadArguments),
     /// Print the version
     Version,
     /// Print command completions for a shell
@@ -392,6 +402,9 @@ impl Command {
                         | Image::Prune { .. }
                 )
             }
+            #[cfg(not(feature = "devcloud"))]
+            Self::Zone(_) => false,
+            #[cfg(feature = "devcloud")]
             Self::Zone(zone) => {
                 matches!(zone, Zone::Up { .. } | Zone::Down(_) | Zone::Snapshot { .. } | Zone::Reset { .. })
             }
@@ -417,6 +430,14 @@ impl Command {
             | Self::ManPages { .. } => false,
         }
     }
+}
+
+/// The arguments of a command that this build lacks.
+#[cfg(not(feature = "devcloud"))]
+#[derive(Args, Debug)]
+pub(crate) struct UnreadArguments {
+    #[arg(hide = true, trailing_var_arg = true, allow_hyphen_values = true)]
+    words: Vec<String>,
 }
 
 /// `mesostack validate`

@@ -3,6 +3,7 @@
 pub(super) mod connection;
 pub(super) mod connection_errors;
 pub(super) mod key_errors;
+pub(super) mod profile;
 
 use cloudstack::{BuildError, Client, SharedWriteDeadline, WriteDeadline};
 use mesostack_cluster::{Obstacle, find_zone, in_project};

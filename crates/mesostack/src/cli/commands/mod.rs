@@ -10,6 +10,7 @@ pub(super) mod completion;
 mod config;
 mod copy;
 mod credentials;
+#[cfg(feature = "devcloud")]
 mod demo;
 mod doctor;
 mod export;
@@ -34,6 +35,7 @@ mod timeline;
 mod upgrade;
 mod validate;
 mod verify;
+#[cfg(feature = "devcloud")]
 mod zone;
 
 use serde_json::json;
@@ -80,8 +82,16 @@ pub(super) async fn perform(run: &Run, command: Command) -> miette::Result<Exit>
         Command::Copy(arguments) => copy::copy(run, arguments).await,
         Command::Open(arguments) => open::open(run, arguments).await,
         Command::Keypair(command) => keypair::keypair(run, command).await,
+        #[cfg(feature = "devcloud")]
         Command::Zone(command) => zone::zone(run, command).await,
+        #[cfg(feature = "devcloud")]
         Command::Demo(arguments) => demo::demo(run, arguments).await,
+        #[cfg(not(feature = "devcloud"))]
+        Command::Zone(_) | Command::Demo(_) => Err(mesostack_messages::UserError::new(
+            "`zone` and `demo` are not in this program, since it was built without the feature devcloud",
+            "install mesostack again without --no-default-features",
+        )
+        .into()),
         Command::Completions { shell } => completion::print_script(run, shell),
         Command::Version => {
             let version = env!("CARGO_PKG_VERSION");

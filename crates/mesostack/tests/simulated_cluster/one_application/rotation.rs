@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use cloudstack::{
     JobLength, TagList,
-    resource::{CreateTags, DeleteTags},
+    resource::{CreateSnapshotPolicy, CreateTags, DeleteTags},
 };
 use devcloud::faults::{CallFault, EffectTiming, Faults, FaultyTransport, When};
 use mesostack_operations::restore::{AppAction, AppRequest, SavedData};
@@ -22,6 +22,16 @@ async fn request_for_oldest(cluster: &TestCluster) -> AppRequest<'static> {
     residents.disks.notice(snapshot.as_str(), &disk);
     residents.write("latest");
     from(SavedData { snapshots: vec![snapshot.to_string()], ..saved_db() })
+}
+
+/// Writes the tag about policies as 0.1.5 did.
+async fn remove_numbers_from_record(cluster: &TestCluster) {
+    let client = cluster.client();
+    let ids = vec![cluster.network().await.expect("a network").id];
+    let tag = |value| TagList::from_iter([("mesostack.snapshots", value)]);
+    let deletion = DeleteTags::new(ids.clone(), "Network").tags(tag("hourly=2 daily=0 weekly=0"));
+    client.run(&deletion, JobLength::Short, soon()).await.expect("no tag");
+    client.run(&CreateTags::new(ids, "Network", tag("told")), JobLength::Short, soon()).await.expect("a tag");
 }
 
 async fn kill_during_copy(cluster: &TestCluster, request: &AppRequest<'_>) {
@@ -80,13 +90,24 @@ async fn cancel_cleans_up_although_the_policies_cannot_be_listed() {
 async fn a_policy_is_paused_and_returns_although_the_record_of_0_1_5_lacks_its_number() {
     let cluster = shop().await;
     let request = request_for_oldest(&cluster).await;
-    let client = cluster.client();
-    let ids = vec![cluster.network().await.expect("a network").id];
-    let tag = |value| TagList::from_iter([("mesostack.snapshots", value)]);
-    let deletion = DeleteTags::new(ids.clone(), "Network").tags(tag("hourly=2 daily=0 weekly=0"));
-    client.run(&deletion, JobLength::Short, soon()).await.expect("no tag");
-    client.run(&CreateTags::new(ids, "Network", tag("told")), JobLength::Short, soon()).await.expect("a tag");
+    remove_numbers_from_record(&cluster).await;
     kill_during_copy(&cluster, &request).await;
     run(&cluster, &request).await;
     assert_ends_with(&cluster, "oldest").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn without_numbers_in_the_record_a_policy_returns_with_the_highest_number_of_all_disks() {
+    let cluster = shop().await;
+    let request = request_for_oldest(&cluster).await;
+    remove_numbers_from_record(&cluster).await;
+    let disk = cluster.disk_of(OTHER_AGENT).await.id;
+    let policies = cluster.policies().await;
+    let other = policies.iter().find(|policy| policy.volume_id == disk).expect("a policy");
+    let tags = TagList::from_iter(other.tags.iter().map(|tag| (tag.key.as_str(), tag.value.as_str())));
+    let higher = CreateSnapshotPolicy::new(&disk, "HOURLY", 3_u32, other.schedule.as_str(), "UTC").tags(tags);
+    cluster.client().call(&higher).await.expect("a higher number");
+    run(&cluster, &request).await;
+    let policies = cluster.policies().await;
+    assert_eq!(policies.iter().find(|policy| policy.volume_id != disk).expect("a policy").max_snaps, 3);
 }

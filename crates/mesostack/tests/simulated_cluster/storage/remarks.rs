@@ -28,6 +28,7 @@ async fn a_new_policy_warns_if_the_snapshots_of_full_disks_would_not_fit() {
 async fn a_plan_warns_of_an_offering_with_local_storage() {
     let file = &(file_with_disks(1) + "data_disk_offering = 'Custom'\n");
     let cluster = TestCluster::new().await;
+    cluster.enable_local_storage().await;
     assert!(!cluster.plan_text(file).await.contains("local storage"));
     let client = cluster.client_over(Arc::new(RewrittenReplies {
         zone: InProcess::new(cluster.zone.clone()),

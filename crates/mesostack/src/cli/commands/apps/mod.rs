@@ -10,6 +10,7 @@ mod new_agents;
 mod schedules;
 mod show;
 mod snapshots;
+mod task_choice;
 mod top;
 
 use std::{
@@ -209,7 +210,9 @@ async fn exec(
     }
     let mut running = tasks(run, client, of, name).await?;
     running.retain(|task| task.on_agent.state == "TASK_RUNNING");
-    let task = running.first().ok_or_else(|| no_task(of, "running task", name))?;
+    let names = Vec::from_iter(running.iter().map(|task| task.name.as_str()));
+    let position = name.map_or(Ok(0), |name| task_choice::choose(of.kind, name, &names))?;
+    let task = running.get(position).ok_or_else(|| no_task(of, "running task", name))?;
     if running.len() > 1 {
         run.print_note(&format!("in task {} on {}; --task chooses another one", task.name, task.host));
     }

@@ -46,6 +46,7 @@ pub(crate) fn interfaces() -> ArgValueCompleter {
 }
 
 /// Completes names of the zones on this host.
+#[cfg(feature = "devcloud")]
 pub(crate) fn zones() -> ArgValueCandidates {
     ArgValueCandidates::new(|| {
         let names = devcloud::host::ZoneDirectories::standard().map(|places| places.names());

@@ -4,7 +4,14 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 
 use url::Url;
 
+#[cfg(feature = "devcloud")]
 use crate::cli::commands::zone::operator_address;
+
+/// Returns no address, since this build knows no local zones.
+#[cfg(not(feature = "devcloud"))]
+fn operator_address(_zone: &str, _api: &Url) -> Option<Ipv4Addr> {
+    None
+}
 
 /// Returns the address with which this machine reaches the cloud. Nothing is sent, and no other server is asked.
 ///

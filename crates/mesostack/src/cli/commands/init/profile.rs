@@ -11,7 +11,7 @@ use super::{
     interview::Interview,
 };
 use crate::cli::{
-    commands::zone::Profile,
+    cloud::profile::Profile,
     terminal::report::{ErrorContext, UserError},
     usage::environment,
 };

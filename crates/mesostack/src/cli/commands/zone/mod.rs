@@ -4,7 +4,6 @@ mod clock;
 mod faults;
 mod list;
 mod machine;
-mod profile;
 mod state;
 
 use std::time::{Duration, Instant};
@@ -20,10 +19,10 @@ use secrecy::ExposeSecret;
 use serde::Serialize;
 use serde_json::json;
 
-pub(super) use self::profile::Profile;
 use crate::cli::{
     arguments,
     arguments::{ZoneExtras, ZoneName, ZoneUp},
+    cloud::profile::Profile,
     run::{Run, print},
     terminal::{
         progress::readable,

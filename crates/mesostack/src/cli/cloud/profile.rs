@@ -1,4 +1,4 @@
-//! Writes the keys of a zone as a profile to cloudmonkey's configuration, which other tools read too.
+//! Writes API keys as a profile to cloudmonkey's configuration, which other tools read too.
 
 use std::{io::ErrorKind, path::Path};
 
