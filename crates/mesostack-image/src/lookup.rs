@@ -61,7 +61,7 @@ pub(super) enum MachineUse {
 }
 
 /// Looks up all names concurrently. Makes four calls, or three with an existing network, shared storage and a template that names the zone.
-/// A VPC or an existing network of the cluster takes up to five more, and an image with kept packages takes one more.
+/// A VPC or an existing network of the cluster takes up to five more, and an image with kept packages and a base with a lease one more each.
 ///
 /// # Errors
 /// [`Error::Obstacles`] with every problem, or the first call that failed.
@@ -112,7 +112,9 @@ pub(super) async fn look_up(client: &Client, spec: &Spec, machine_use: MachineUs
         let site = Site { zone: zone.as_ref().map(|zone| &zone.id), zones: &zones, hypervisor: None };
         obstacles.record_hazards("image.offering", Hazard::of_offering(offering, site), machine_use);
         let of_base = Hazard::of_base(base, &templates).into_iter();
-        let of_base = of_base.map(|hazard| hazard.at_time(client.now(), &[offering]));
+        let with_key = [("image.offering".to_owned(), offering)];
+        let of_base = of_base.map(|hazard| hazard.at_time(client.now(), &with_key)).collect();
+        let of_base = Hazard::with_lease_setting(client, of_base).await.map_err(failed)?;
         obstacles.record_hazards("image.base", of_base, machine_use);
     }
     let disk = build

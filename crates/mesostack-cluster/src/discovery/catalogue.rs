@@ -72,7 +72,8 @@ pub(crate) async fn read_for_validation(
         observed.add_hazards("image.offering", Hazard::of_offering(offering, site));
     }
     if let Some(base) = base {
-        observed.add_hazards("image.base", Hazard::of_base(base, templates));
+        let hazards = Hazard::with_lease_setting(client, Hazard::of_base(base, templates)).await?;
+        observed.add_hazards("image.base", hazards);
     }
     let unusable = observed.hazards.iter().filter(|(_, hazard)| hazard.is_unusable());
     catalogue.problems.extend(unusable.map(|(key, hazard)| hazard.obstacle(key)));

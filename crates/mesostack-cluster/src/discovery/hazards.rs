@@ -1,13 +1,33 @@
 //! Finds the hazards of the offerings and the image that nodes are created from.
 
 use cloudstack::{
-    Client,
-    resource::{ListZones, ServiceOffering, Template},
+    Client, Command as _, Effect,
+    resource::{ListCapabilities, ListZones, ServiceOffering, Template},
 };
 use mesostack_config::Spec;
 
 use super::{Error, TemplatesAndOfferings, list_all};
-use crate::state::{Hazard, Observed, Site, hazards::has_local_storage};
+use crate::state::{Hazard, Observed, Severity, Site, hazards::has_local_storage};
+
+impl Hazard {
+    /// Makes a template's lease a remark if the cloud has leases turned off. Makes one call, and only for such a lease.
+    ///
+    /// CloudStack then ends no lease, although the template's lease stays pending.
+    ///
+    /// # Errors
+    /// The cloud's capabilities cannot be read.
+    pub async fn with_lease_setting(
+        client: &Client,
+        mut hazards: Vec<Self>,
+    ) -> Result<Vec<Self>, cloudstack::Error> {
+        let Some(lease) = hazards.iter().position(Self::is_inherited_lease) else { return Ok(hazards) };
+        let reply = Box::pin(client.raw(ListCapabilities::NAME, Effect::Read, &[])).await?;
+        if reply["capability"]["instanceleaseenabled"].as_bool() != Some(true) {
+            hazards[lease].severity = Severity::Remark;
+        }
+        Ok(hazards)
+    }
+}
 
 impl Observed {
     /// Notes the hazards of what was looked up. Lists the zones only for an offering with local storage.
@@ -30,9 +50,10 @@ impl Observed {
         if let Some(image) = image {
             let is_used = self.machines.iter().any(|machine| machine.template.id == image.id);
             let hazards = if is_used { Hazard::of_used_template(image) } else { Hazard::of_template(image) };
-            let offerings = Vec::from_iter(offerings.iter().map(|(_, offering)| *offering));
-            let hazards = hazards.into_iter().map(|hazard| hazard.at_time(client.now(), &offerings));
-            self.add_hazards("image.name", hazards.collect());
+            let hazards =
+                hazards.into_iter().map(|hazard| hazard.at_time(client.now(), &offerings)).collect();
+            let hazards = Hazard::with_lease_setting(client, hazards).await?;
+            self.add_hazards("image.name", hazards);
         }
         Ok(())
     }

@@ -15,6 +15,7 @@
 //! - A given public address takes up to two more calls while the cluster does not have it.
 //! - A tier has no egress rules, and takes up to three more calls: for VPCs, for ACL lists and for the server's version.
 //! - An offering with local storage takes one more call, for the zones.
+//! - An image with a lease takes one more call, which tells whether the cloud has leases turned on.
 //! - Redundant routers take one more call, for the server's version.
 //!
 //! A cluster that does not exist takes 8 calls, with the limits. No resource is requested on its own.

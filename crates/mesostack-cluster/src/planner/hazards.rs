@@ -27,12 +27,12 @@ pub(super) fn add_remarks(desired: &Desired, observed: &Observed, new: &[&Wanted
 }
 
 fn prevents(desired: &Desired, new: &[&WantedMachine], key: &str, hazard: &Hazard) -> bool {
-    let is_used = new.iter().any(|machine| key == keys::IMAGE_NAME || machine.offering_path == key);
+    let affected = new.iter().filter(|machine| key == keys::IMAGE_NAME || machine.offering_path == key);
     // The plans of `heal`, of scaling and of a disk's restore are limited to their nodes.
     let is_repair = desired.changes.only.is_some() || desired.changes.recovers;
-    match hazard.severity {
-        Severity::Remark => false,
-        Severity::OnlyRepairs => is_used && !is_repair,
-        Severity::Refused => is_used,
+    match affected.map(|machine| hazard.severity_for(&machine.offering_path)).max() {
+        None | Some(Severity::Remark) => false,
+        Some(Severity::OnlyRepairs) => !is_repair,
+        Some(Severity::Refused) => true,
     }
 }

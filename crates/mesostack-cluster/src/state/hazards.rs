@@ -71,6 +71,8 @@ enum Property {
     /// CloudStack copies a machine's details to a template of its disk, and from there to new machines.
     InheritedLease {
         end: String,
+        /// The file's keys whose offerings replace this lease by their own.
+        replaced_by: Vec<String>,
     },
     System,
     Uefi,
@@ -134,7 +136,10 @@ impl Hazard {
         if let Some(end) = template.details.get("leaseexpirydate")
             && template.details.get("leaseactionexecution").is_some_and(|state| state == "PENDING")
         {
-            add(Property::InheritedLease { end: end.clone() }, Severity::OnlyRepairs);
+            add(
+                Property::InheritedLease { end: end.clone(), replaced_by: Vec::new() },
+                Severity::OnlyRepairs,
+            );
         }
         if template.details.contains_key("UEFI") {
             add(Property::Uefi, Severity::Remark);
@@ -164,16 +169,35 @@ impl Hazard {
         found
     }
 
-    /// Refuses a template's lease that has ended, unless all offerings of its machines replace that lease by their own.
+    /// Refuses a template's lease that has ended, except for offerings with their own lease. Each offering has its key in the file.
     #[must_use]
-    pub fn at_time(mut self, now: Timestamp, offerings: &[&ServiceOffering]) -> Self {
-        if let Property::InheritedLease { end } = &self.property
-            && format!("{end}Z").parse().is_ok_and(|end: Timestamp| end <= now)
-            && offerings.iter().any(|offering| offering.lease_duration.is_none_or(|days| days < 1))
-        {
-            self.severity = Severity::Refused;
+    pub fn at_time(mut self, now: Timestamp, offerings: &[(String, &ServiceOffering)]) -> Self {
+        if let Property::InheritedLease { end, replaced_by } = &mut self.property {
+            let leased =
+                offerings.iter().filter(|(_, offering)| matches!(offering.lease_duration, Some(1..)));
+            *replaced_by = leased.map(|(key, _)| key.clone()).collect();
+            let has_ended = format!("{end}Z").parse().is_ok_and(|end: Timestamp| end <= now);
+            if has_ended && replaced_by.len() < offerings.len() {
+                self.severity = Severity::Refused;
+            }
         }
         self
+    }
+
+    /// Returns the severity for a machine whose offering has this key in the file.
+    pub(crate) fn severity_for(&self, offering_key: &str) -> Severity {
+        match &self.property {
+            Property::InheritedLease { replaced_by, .. }
+                if replaced_by.iter().any(|key| key == offering_key) =>
+            {
+                self.severity.min(Severity::OnlyRepairs)
+            }
+            _ => self.severity,
+        }
+    }
+
+    pub(crate) fn is_inherited_lease(&self) -> bool {
+        matches!(self.property, Property::InheritedLease { .. })
     }
 
     /// Returns true for a lease that leaves a new machine some time.
@@ -261,11 +285,17 @@ impl fmt::Display for Hazard {
                 "the template {name} has linked user-data with the policy APPEND: if that is a cloud-config, a machine cannot read \
                  the user-data with its keys"
             ),
-            Property::InheritedLease { end } => {
+            Property::InheritedLease { end, .. } if self.severity == Severity::Remark => write!(
+                f,
+                "the template {name} was made from a machine with a lease until {end} UTC: new machines get that lease, which has \
+                 no effect while the cloud has leases turned off"
+            ),
+            Property::InheritedLease { end, .. } => {
                 let ends = if self.severity == Severity::Refused { "has ended" } else { "ends" };
                 write!(
                     f,
-                    "the template {name} was made from a machine with a lease: each new machine gets that lease, which {ends} at {end} UTC"
+                    "the template {name} was made from a machine with a lease: each new machine without its own lease gets \
+                     that lease, which {ends} at {end} UTC"
                 )
             }
             Property::System => write!(f, "the template {name} is only for the cloud's system VMs"),
@@ -357,7 +387,8 @@ mod tests {
             ("2027-01-09T12:01Z", Some(7), OnlyRepairs),
         ] {
             let offering = ServiceOffering { lease_duration, ..ServiceOffering::default() };
-            let hazard = Hazard::of_template(&template).remove(0).at_time(now.parse().unwrap(), &[&offering]);
+            let offerings = [("image.offering".to_owned(), &offering)];
+            let hazard = Hazard::of_template(&template).remove(0).at_time(now.parse().unwrap(), &offerings);
             assert_eq!(hazard.severity, expected, "{hazard}");
         }
     }

@@ -179,27 +179,61 @@ async fn an_encrypted_disk_offering_is_neither_chosen_nor_accepted_without_kvm()
     }
 }
 
+/// Gives the file's image a lease that ends in so many hours.
+async fn give_image_a_lease(cluster: &TestCluster, file: &str, hours: i64) {
+    let image =
+        cluster.plan(&cluster.client(), file.to_owned()).await.2.catalogue.template.expect("an image").id;
+    let end = (cluster.zone.now() + SignedDuration::from_hours(hours)).strftime("%F %T").to_string();
+    let lease = [
+        ("id", image.as_str()),
+        ("details[0].leaseexpirydate", &end),
+        ("details[0].leaseexpiryaction", "DESTROY"),
+        ("details[0].leaseactionexecution", "PENDING"),
+    ];
+    as_admin(cluster, "updateTemplate", &lease).await;
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_repair_uses_an_image_with_a_lease_only_before_its_end() {
     for (hours, is_repaired) in [(24, true), (-1, false)] {
         let cluster = zone(&[]).await;
         let file = &file(1, 2);
         cluster.apply(file).await;
-        let image = cluster.plan(&cluster.client(), file).await.2.catalogue.template.expect("an image").id;
-        let end = (cluster.zone.now() + SignedDuration::from_hours(hours)).strftime("%F %T").to_string();
-        let lease = [
-            ("id", image.as_str()),
-            ("details[0].leaseexpirydate", &end),
-            ("details[0].leaseexpiryaction", "DESTROY"),
-            ("details[0].leaseactionexecution", "PENDING"),
-        ];
-        as_admin(&cluster, "updateTemplate", &lease).await;
+        give_image_a_lease(&cluster, file, hours).await;
         cluster.destroy_machine("mesos-agent-1").await;
         let command = TestCommand::of(&cluster);
         let is_healthy = cluster.heal_with(&command, cluster.client(), file).await.healthy;
         let shown = command.shown.take();
         assert_eq!((is_healthy, shown.contains("which has ended")), (is_repaired, !is_repaired), "{shown}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_lease_of_an_image_is_only_named_while_the_cloud_has_leases_turned_off() {
+    let cluster = zone(&[]).await;
+    let file = &file(1, 2);
+    cluster.apply(file).await;
+    give_image_a_lease(&cluster, file, -1).await;
+    for (value, refused) in [("true", &["image.name", "image.base"][..]), ("false", &[][..])] {
+        as_admin(&cluster, "updateConfiguration", &[("name", "instance.lease.enabled"), ("value", value)])
+            .await;
+        let found = validate(&cluster.client(), &cluster.desired(file)).await.expect("an answer");
+        let of_lease = found.problems.iter().filter(|problem| problem.message.contains("with a lease"));
+        assert_eq!(of_lease.map(|problem| problem.path.as_str()).collect::<Vec<_>>(), refused);
+        assert_eq!(found.remarks.concat().contains("leases turned off"), refused.is_empty());
+    }
+    cluster.destroy_machine("mesos-agent-1").await;
+    assert!(cluster.heal(file).await.healthy);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_ended_lease_of_the_image_does_not_prevent_the_repair_of_a_node_with_its_own_lease() {
+    // The master's offering has no lease.
+    let cluster = leased_cluster("DESTROY").await;
+    give_image_a_lease(&cluster, &special(2), -1).await;
+    assert_refused(&plan_of(&cluster, special(3)).await, "image.name", "which has ended");
+    cluster.destroy_machine("mesos-agent-1").await;
+    assert!(cluster.heal(&special(2)).await.healthy);
 }
 
 #[tokio::test(start_paused = true)]

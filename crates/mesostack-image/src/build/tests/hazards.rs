@@ -70,3 +70,21 @@ async fn packages_are_copied_from_a_machine_with_a_lease() {
     builder.export_packages(&leased, &recipe, &options(), &folder).await.unwrap();
     assert!(folder.join("mesos.deb").exists());
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_base_with_a_lease_is_refused_only_while_the_cloud_has_leases() {
+    let cloud = SimulatedCloud::start().await;
+    let base = ListTemplates::new(TemplateFilter::Executable).name("Debian 12");
+    let base = cloud.client.list(&base).await.unwrap().remove(0).id;
+    let lease = [
+        ("id", base.as_str()),
+        ("details[0].leaseexpirydate", "2001-01-01 12:00:00"),
+        ("details[0].leaseactionexecution", "PENDING"),
+    ];
+    cloud.admin.raw("updateTemplate", Effect::Write, &lease).await.unwrap();
+    let spec = with_offering(&cloud, &[]).await;
+    assert_refused(&cloud, &spec, "image.base", "has ended").await;
+    let setting = [("name", "instance.lease.enabled"), ("value", "false")];
+    cloud.admin.raw("updateConfiguration", Effect::Write, &setting).await.unwrap();
+    cloud.builder(&FakeMachines::default()).build(&spec, &recipe().await, &options()).await.unwrap();
+}
