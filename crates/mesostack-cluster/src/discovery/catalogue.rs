@@ -273,9 +273,17 @@ impl Catalogue {
 
     /// Looks up the base of an image.
     fn look_up_base<'a>(&mut self, wanted: &str, templates: &'a [Template]) -> Option<&'a Template> {
-        let ready = templates.iter().filter(|template| template.is_ready && self.in_zone(template));
-        let found = find_base(wanted, ready);
+        let found = self.base_among(wanted, templates);
         self.or_add_problem(found)
+    }
+
+    /// Finds the base of an image among the zone's ready templates.
+    pub(super) fn base_among<'a>(
+        &self,
+        wanted: &str,
+        templates: &'a [Template],
+    ) -> Result<&'a Template, Obstacle> {
+        find_base(wanted, templates.iter().filter(|template| template.is_ready && self.in_zone(template)))
     }
 
     fn look_up_build_network(&mut self, wanted: &str, networks: &[Network]) {

@@ -75,14 +75,15 @@ impl Observed {
             // An offering with local storage is chosen only by its name.
             let needs_zones = named.is_some() && offerings.iter().any(is_local_disk);
             let zones = if needs_zones { client.list(&ListZones::new()).await? } else { Vec::new() };
-            let hypervisor = self.image_among(templates).map(|image| image.hypervisor.as_str());
+            let hypervisor = self.hypervisor(&desired.spec, templates);
             let site = Site { zone: Some(&zone.id), zones: &zones, hypervisor };
             let key = |gib| {
                 let agent =
                     desired.machines.iter().find(|wanted| desired.data_disk_gib(&wanted.node) == Some(gib));
                 desired.spec.cluster.agent_data_disk_of(agent.and_then(|agent| agent.node.group.as_deref())).0
             };
-            let chosen = |gib| choose_within(&offerings, site, named, &key(gib), gib, &custom);
+            let has_snapshots = !desired.spec.snapshots.is_empty();
+            let chosen = |gib| choose_within(&offerings, site, has_snapshots, named, &key(gib), gib, &custom);
             self.data_disks.offerings = sizes.into_iter().map(|gib| (gib, chosen(gib))).collect();
             let is_chosen = |id: &Id| {
                 self.data_disks.offerings.values().flatten().any(|choice| choice.reference.id == *id)
@@ -105,17 +106,18 @@ impl Observed {
 fn choose_within(
     offerings: &[DiskOffering],
     site: Site<'_>,
+    has_snapshots: bool,
     named: Option<&str>,
     path: &str,
     gib: u64,
     custom: &RangeInclusive<u64>,
 ) -> Result<DiskOfferingChoice, Obstacle> {
-    let choice = choose(offerings, site, named, gib)?;
+    let choice = choose(offerings, site, has_snapshots, named, gib)?;
     if !choice.is_custom || custom.contains(&gib) {
         return Ok(choice);
     }
     let fixed = offerings.iter().filter(|offering| !offering.is_customized).cloned().collect::<Vec<_>>();
-    choose(&fixed, site, named, gib).map_err(|_| {
+    choose(&fixed, site, has_snapshots, named, gib).map_err(|_| {
         DiskOfferingObstacle::SizeOutOfRange { path, gib, least: *custom.start(), most: *custom.end() }.into()
     })
 }
@@ -124,6 +126,7 @@ fn choose_within(
 fn choose(
     offerings: &[DiskOffering],
     site: Site<'_>,
+    has_snapshots: bool,
     named: Option<&str>,
     gib: u64,
 ) -> Result<DiskOfferingChoice, Obstacle> {
@@ -140,6 +143,8 @@ fn choose(
         let best = shared.min_by_key(|offering| {
             (
                 hazard(offering).is_some(),
+                // The plan refuses snapshots of an encrypted disk.
+                has_snapshots && offering.encrypt,
                 offering.has_custom_iops,
                 !offering.is_customized,
                 &offering.name,
@@ -219,8 +224,13 @@ mod tests {
             { "id": "4", "name": "Plain", "iscustomized": true, "storagetype": "shared" },
         ]))
         .unwrap();
-        let chosen = |among: usize, named, gib| match choose(&offerings[..among], Site::default(), named, gib)
-        {
+        let chosen = |among: usize, named, gib| match choose(
+            &offerings[..among],
+            Site::default(),
+            false,
+            named,
+            gib,
+        ) {
             Ok(choice) => choice.reference.name,
             Err(obstacle) => obstacle.message,
         };
@@ -240,7 +250,7 @@ mod tests {
         .unwrap();
         let chosen = |hypervisor, named, gib| {
             let site = Site { hypervisor: Some(hypervisor), ..Site::default() };
-            choose(&offerings, site, named, gib).map(|choice| choice.reference.name)
+            choose(&offerings, site, false, named, gib).map(|choice| choice.reference.name)
         };
         for (hypervisor, expected) in [("KVM", "Encrypted"), ("LXC", "Encrypted"), ("VMware", "Fixed")] {
             assert_eq!(chosen(hypervisor, None, 20).unwrap(), expected);

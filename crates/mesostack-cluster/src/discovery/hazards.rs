@@ -42,7 +42,7 @@ impl Observed {
         let zones = if needs_zones { list_all(client, ListZones::new()).await? } else { Vec::new() };
         let image = self.image_among(&made_from.templates);
         let zone = self.catalogue.zone.as_ref().map(|zone| zone.id.clone());
-        let hypervisor = image.map(|image| image.hypervisor.as_str());
+        let hypervisor = self.hypervisor(spec, &made_from.templates);
         let site = Site { zone: zone.as_ref(), zones: &zones, hypervisor };
         for (key, offering) in &offerings {
             self.add_hazards(key, Hazard::of_offering(offering, site));
@@ -58,8 +58,16 @@ impl Observed {
         Ok(())
     }
 
+    /// Returns the hypervisor of new nodes: that of their image, or that of its base until the image is built.
+    pub(super) fn hypervisor<'a>(&self, spec: &Spec, templates: &'a [Template]) -> Option<&'a str> {
+        let template = self
+            .image_among(templates)
+            .or_else(|| self.catalogue.base_among(&spec.image.base, templates).ok())?;
+        Some(template.hypervisor.as_str())
+    }
+
     /// Finds the image of new nodes.
-    pub(super) fn image_among<'a>(&self, templates: &'a [Template]) -> Option<&'a Template> {
+    fn image_among<'a>(&self, templates: &'a [Template]) -> Option<&'a Template> {
         let image = self.catalogue.template.as_ref()?;
         templates.iter().find(|template| template.id == image.id)
     }

@@ -17,6 +17,7 @@ use crate::{
     command::TestCommand,
     data_disks::file_with_disks,
     rewritten_replies::RewrittenReplies,
+    snapshots::file_with_snapshots,
     test_cluster::{Request, TestCluster, file, stock_settings},
 };
 
@@ -158,15 +159,46 @@ async fn local_storage_is_refused_until_the_zone_has_it() {
     cluster.apply(file).await;
 }
 
+async fn create_encrypted_disk_offering(cluster: &TestCluster) {
+    as_admin(
+        cluster,
+        "createDiskOffering",
+        &[("name", "A safe"), ("customized", "true"), ("encrypt", "true")],
+    )
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn encryption_without_kvm_is_found_before_the_image_is_built() {
+    let cluster = TestCluster::new().await;
+    create_encrypted_disk_offering(&cluster).await;
+    let offering = [("name", "special"), ("cpunumber", "2"), ("memory", "4096"), ("encryptroot", "true")];
+    cluster.create_service_offering(&offering).await;
+    let file = file_with_disks(1).replace("Debian 12", "unbuilt")
+        + "agent_offering = 'special'\ndata_disk_offering = 'A safe'\n";
+    let problems = validate(&cluster.client(), &cluster.desired(file)).await.expect("an answer").problems;
+    for (key, words) in [
+        ("image.name", "no image"),
+        ("cluster.agent_offering", "needs KVM"),
+        ("cluster.data_disk_offering", "needs KVM"),
+    ] {
+        assert!(problems.iter().any(|one| one.path == key && one.message.contains(words)), "{problems:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_file_with_snapshots_gets_a_disk_offering_without_encryption() {
+    let cluster = zone(&[]).await;
+    create_encrypted_disk_offering(&cluster).await;
+    let (_, _, observed) = cluster.plan(&cluster.client(), file_with_snapshots(1)).await;
+    let chosen = observed.data_disks.offerings.values().flatten().next().expect("an offering");
+    assert_ne!(chosen.reference.name, "A safe");
+}
+
 #[tokio::test(start_paused = true)]
 async fn an_encrypted_disk_offering_is_neither_chosen_nor_accepted_without_kvm() {
     for (cluster, is_kvm) in [(zone(&[]).await, true), (TestCluster::new().await, false)] {
-        as_admin(
-            &cluster,
-            "createDiskOffering",
-            &[("name", "A safe"), ("customized", "true"), ("encrypt", "true")],
-        )
-        .await;
+        create_encrypted_disk_offering(&cluster).await;
         let (_, _, observed) = cluster.plan(&cluster.client(), file_with_disks(1)).await;
         let chosen = observed.data_disks.offerings.values().flatten().next().expect("an offering");
         assert_eq!(chosen.reference.name == "A safe", is_kvm);
