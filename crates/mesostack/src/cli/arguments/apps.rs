@@ -56,7 +56,7 @@ pub(crate) enum Apps {
     Exec {
         /// The id, such as web or /shop/web
         id: String,
-        /// A part of the task's name, or the name of a pod's container [default: the first task that runs]
+        /// The task or the pod's container with this name, or else the first task with this text in its name [default: the first task that runs]
         #[arg(long, value_name = "NAME")]
         task: Option<String>,
         /// The program and its arguments [default: sh]

@@ -211,7 +211,7 @@ async fn exec(
     let mut running = tasks(run, client, of, name).await?;
     running.retain(|task| task.on_agent.state == "TASK_RUNNING");
     let names = Vec::from_iter(running.iter().map(|task| task.name.as_str()));
-    let position = name.map_or(Ok(0), |name| task_choice::choose(of.kind, name, &names))?;
+    let position = name.map_or(0, |name| task_choice::choose(of.kind, name, &names));
     let task = running.get(position).ok_or_else(|| no_task(of, "running task", name))?;
     if running.len() > 1 {
         run.print_note(&format!("in task {} on {}; --task chooses another one", task.name, task.host));
