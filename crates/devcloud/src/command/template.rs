@@ -296,6 +296,9 @@ fn inherited_details(machine: &VirtualMachine) -> BTreeMap<String, String> {
 fn create_from_snapshot(call: &mut Call<'_>, account: Uuid, snapshot: Uuid) -> Result<AcceptedJob, ApiError> {
     let snapshot = call.model.snapshots.get(snapshot).cloned();
     let snapshot = snapshot.ok_or_else(|| ApiError::invalid("Unable to find the snapshot"))?;
+    if snapshot.encrypted {
+        return Err(ApiError::internal("Cannot create templates from snapshots of encrypted volumes"));
+    }
     if !snapshot.ready || snapshot.template.is_none() {
         return Err(ApiError::invalid(
             "Snapshot is not in BackedUp state yet, or of no root disk, and can't be used for template creation",
@@ -303,6 +306,12 @@ fn create_from_snapshot(call: &mut Call<'_>, account: Uuid, snapshot: Uuid) -> R
     }
     let mut template = new_template(call, account, Format::Qcow2)?;
     let id = template.id;
+    // CloudStack copies the details that the volume's machine has now.
+    let machine = call.model.volumes.get(snapshot.volume).and_then(|volume| volume.virtual_machine);
+    if let Some(machine) = machine.and_then(|machine| call.model.virtual_machines.get(machine)) {
+        template.details =
+            inherited_details(machine).into_iter().chain(std::mem::take(&mut template.details)).collect();
+    }
     template.bytes = snapshot.bytes;
     template.source = snapshot.template;
     call.model.templates.insert(template);

@@ -31,6 +31,9 @@ pub(crate) struct Snapshot {
     pub(crate) ready: bool,
     #[serde(default)]
     pub(crate) disk_offering: Option<Uuid>,
+    /// True if the volume was encrypted.
+    #[serde(default)]
+    pub(crate) encrypted: bool,
     /// Position in [`INTERVALS`], if a policy took the snapshot.
     #[serde(default)]
     pub(crate) interval: Option<usize>,

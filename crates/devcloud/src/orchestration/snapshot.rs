@@ -66,6 +66,7 @@ impl Model {
             created: now,
             ready: false,
             disk_offering: volume.disk_offering,
+            encrypted: self.is_encrypted(volume),
             interval,
             progress: SnapshotProgress::Allocated,
             location,

@@ -39,6 +39,15 @@ async fn template_parameters(user: &Caller, machine: &Value) -> Vec<(String, Str
     parameters.map(|(name, value)| (name.to_owned(), value)).to_vec()
 }
 
+/// Stops a machine, and returns the parameters that make a template of a new snapshot of its disk.
+async fn parameters_with_snapshot(user: &Caller, machine: &Value) -> Vec<(String, String)> {
+    let mut parameters = template_parameters(user, machine).await;
+    let (_, disk) = parameters.pop().expect("the volume's id");
+    let snapshot = text(&user.run("createSnapshot", &[("volumeid", &disk)]).await.1["snapshot"]["id"]);
+    parameters.push(("snapshotid".to_owned(), snapshot));
+    parameters
+}
+
 #[tokio::test(start_paused = true)]
 async fn local_storage_is_refused_until_the_zone_has_it() {
     let world = kit::world().await;
@@ -70,6 +79,17 @@ async fn an_encrypted_root_disk_cannot_become_a_template() {
     );
     let template = template_parameters(&admin, &machine).await;
     assert!(admin.refused("createTemplate", &kit::borrowed(&template, &[])).await.2.contains("encrypted"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_snapshot_of_an_encrypted_root_disk_cannot_become_a_template() {
+    let world = kit::world().await;
+    let admin = world.admin();
+    let offering = service_offering(&admin, &[("encryptroot", "true")]).await;
+    let machine = deploy(&admin, "a", &[("serviceofferingid", &offering)]).await.expect("a machine");
+    let template = parameters_with_snapshot(&admin, &machine).await;
+    let why = admin.refused("createTemplate", &kit::borrowed(&template, &[])).await.2;
+    assert!(why.contains("snapshots of encrypted volumes"), "{why}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -115,6 +135,20 @@ async fn a_template_passes_a_lease_on_unless_the_new_machine_has_its_own() {
     assert_eq!(second["leaseexpirydate"], first["leaseexpirydate"]);
     let own = [("templateid", template.as_str()), ("leaseduration", "9"), ("leaseexpiryaction", "DESTROY")];
     assert_eq!(deploy(&admin, "c", &own).await.expect("a machine")["leaseexpiryaction"], "DESTROY");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_template_of_a_snapshot_passes_a_lease_on() {
+    let world = kit::world().await;
+    let admin = world.admin();
+    admin.call("updateConfiguration", &[("name", "instance.lease.enabled"), ("value", "true")]).await;
+    let lease = [("leaseduration", "7"), ("leaseexpiryaction", "STOP")];
+    let first = deploy(&admin, "a", &lease).await.expect("a machine");
+    let template = parameters_with_snapshot(&admin, &first).await;
+    let template = text(&admin.run("createTemplate", &kit::borrowed(&template, &[])).await.0["id"]);
+    let second = deploy(&admin, "b", &[("templateid", &template)]).await.expect("a machine");
+    assert_eq!(second["leaseexpiryaction"], "STOP");
+    assert_eq!(second["leaseexpirydate"], first["leaseexpirydate"]);
 }
 
 #[tokio::test(start_paused = true)]
