@@ -331,3 +331,56 @@ fn keep_restart_label(json: &mut Value, present: &Value) {
         time => labels.insert(RESTART_LABEL.to_owned(), time.clone()),
     };
 }
+
+#[cfg(test)]
+mod tests {
+    use hyper::Response;
+    use mesostack_node::SshNodes;
+    use remote::Identity;
+
+    use super::*;
+    use crate::scripted_http::scripted;
+
+    const VERSIONS: [&str; 4] = [
+        "2027-01-31T09:30:09.100Z",
+        "2027-01-31T09:30:07.500Z",
+        "2027-01-31T09:30:07.120Z",
+        "2027-01-31T09:30:05.250Z",
+    ];
+
+    /// Answers as a Marathon with one application, whose command has the position of its version.
+    fn page(path: &str) -> Value {
+        let app =
+            |position: usize| json!({ "id": "/web", "cmd": format!("serve {position}"), "instances": 1 });
+        match path {
+            "/v2/info" => json!({}),
+            "/v2/groups" => json!({ "id": "/" }),
+            "/v2/pods" | "/v2/pods/::status" => json!([]),
+            "/v2/apps" => json!({ "apps": [app(0)] }),
+            "/v2/apps/web" => json!({ "app": app(0) }),
+            "/v2/apps/web/versions" => json!({ "versions": VERSIONS }),
+            _ => app(VERSIONS.into_iter().position(|version| path.ends_with(version)).expect(path)),
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_rollback_returns_to_the_version_with_the_given_time() {
+        let connect = scripted(|_, request| Response::new(page(request.uri().path()).to_string()));
+        let client =
+            Client::with_connection(SshNodes::new("debian", Identity::generate()), Vec::new(), connect);
+        let web = client.find("web").await.unwrap();
+        for (given, command) in
+            [(None, "serve 1"), (Some(VERSIONS[2]), "serve 2"), (Some("2027-01-31 9:30:05"), "serve 3")]
+        {
+            let planned = client.plan_rollback(&web, given).await.unwrap();
+            let changed = planned.changes[0].differences.iter().find(|one| one.field == "cmd").unwrap();
+            assert_eq!(changed.to, Some(json!(command)));
+        }
+        for (given, words) in
+            [("2027-01-31 9:30:07", "several versions"), ("2027-01-31 9:30:06", "has no version")]
+        {
+            let error = client.plan_rollback(&web, Some(given)).await.unwrap_err().to_string();
+            assert!(error.contains(words), "{error}");
+        }
+    }
+}
