@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use cloudstack::{
-    Effect,
+    Effect, Id,
     resource::{ListVirtualMachines, VirtualMachineState},
 };
 use devcloud::faults::FaultyTransport;
@@ -211,10 +211,9 @@ async fn an_encrypted_disk_offering_is_neither_chosen_nor_accepted_without_kvm()
     }
 }
 
-/// Gives the file's image a lease that ends in so many hours.
-async fn give_image_a_lease(cluster: &TestCluster, file: &str, hours: i64) {
-    let image =
-        cluster.plan(&cluster.client(), file.to_owned()).await.2.catalogue.template.expect("an image").id;
+/// Gives the file's image a lease that ends in so many hours. Returns the image's id.
+async fn give_image_a_lease(cluster: &TestCluster, file: &str, hours: i64) -> Id {
+    let image = cluster.plan(&cluster.client(), file).await.2.catalogue.template.expect("an image").id;
     let end = (cluster.zone.now() + SignedDuration::from_hours(hours)).strftime("%F %T").to_string();
     let lease = [
         ("id", image.as_str()),
@@ -223,6 +222,7 @@ async fn give_image_a_lease(cluster: &TestCluster, file: &str, hours: i64) {
         ("details[0].leaseactionexecution", "PENDING"),
     ];
     as_admin(cluster, "updateTemplate", &lease).await;
+    image
 }
 
 #[tokio::test(start_paused = true)]
@@ -245,11 +245,12 @@ async fn the_lease_of_an_image_is_only_named_while_the_cloud_has_leases_turned_o
     let cluster = zone(&[]).await;
     let file = &file(1, 2);
     cluster.apply(file).await;
-    give_image_a_lease(&cluster, file, -1).await;
+    let image = give_image_a_lease(&cluster, file, -1).await;
+    let with_base = cluster.desired(file.replace("[image]", &format!("[image]\nbase = '{image}'")));
     for (value, refused) in [("true", &["image.name", "image.base"][..]), ("false", &[][..])] {
         as_admin(&cluster, "updateConfiguration", &[("name", "instance.lease.enabled"), ("value", value)])
             .await;
-        let found = validate(&cluster.client(), &cluster.desired(file)).await.expect("an answer");
+        let found = validate(&cluster.client(), &with_base).await.expect("an answer");
         let of_lease = found.problems.iter().filter(|problem| problem.message.contains("with a lease"));
         assert_eq!(of_lease.map(|problem| problem.path.as_str()).collect::<Vec<_>>(), refused);
         assert_eq!(found.remarks.concat().contains("leases turned off"), refused.is_empty());
