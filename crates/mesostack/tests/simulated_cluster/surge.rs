@@ -7,7 +7,7 @@ use cloudstack::{
     resource::{CreateFirewallRule, ListFirewallRules, Protocol},
 };
 use mesos::DefinitionKind::App;
-use mesostack_cluster::{MoveOptions, Plan};
+use mesostack_cluster::{Action, MoveOptions, Plan};
 use mesostack_config::Role;
 use mesostack_operations::{
     Operation,
@@ -18,7 +18,9 @@ use tokio::time::Instant;
 
 use crate::{
     command::TestCommand,
+    data_disks::file_with_disks,
     scheduler::Application,
+    snapshots::file_with_snapshots,
     test_cluster::{Request, TestCluster, file},
     upgrade::OPTIONS,
 };
@@ -130,4 +132,46 @@ async fn surge_gives_room_to_agents_whose_marks_an_interrupted_run_has_removed()
     );
     cluster.assert_complete(in_rack("b")).await;
     cluster.assert_instances("/web", 8, 8);
+}
+
+#[tokio::test(start_paused = true)]
+async fn surge_turns_prevent_destroy_on_and_off() {
+    let cluster = TestCluster::running(&in_rack("a")).await;
+    cluster.start_application("/web", Application::new(App, 8)).await;
+    let changes_protection = |plan: &Plan| {
+        plan.steps
+            .iter()
+            .any(|step| matches!(step.action, Action::PreventDestruction(_) | Action::AllowDestruction(_)))
+    };
+    for (rack, value) in [("b", true), ("c", false)] {
+        let file =
+            in_rack(rack).replace("[mesos.agent]", &format!("prevent_destroy = {value}\n[mesos.agent]"));
+        let command = TestCommand::of(&cluster);
+        let plan =
+            cluster.apply_with_surge(&command, cluster.client(), file.clone().into()).await.expect("a run");
+        assert!(plan.service.extra_agents.len() == 1 && changes_protection(&plan), "{plan}");
+        let operation = command.operation(&cluster, cluster.client(), &file);
+        let left =
+            Box::pin(apply::preview(&operation, apply::ApplyRequest::default())).await.expect("a plan");
+        assert!(left.plan.obstacles.is_empty() && !changes_protection(&left.plan), "{left}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn surge_deletes_the_snapshots_that_its_plan_has_shown() {
+    let rack = |name: &str| format!("[mesos.agent]\nattributes = \"rack:{name}\"\n");
+    let cluster = TestCluster::running(&(file_with_snapshots(2) + &rack("a"))).await;
+    cluster.pass_days(3).await;
+    cluster.start_application("/web", Application::new(App, 8)).await;
+    let before = cluster.origins().await.len();
+    let command = TestCommand::of(&cluster);
+    let file = file_with_disks(2) + &rack("b");
+    let mut operation = command.operation(&cluster, cluster.client(), &file);
+    operation.desired.set_moves(MoveOptions::new(true, false));
+    let outcome =
+        Box::pin(apply_or_destroy(&operation, apply::ApplyRequest::default(), Snapshots::Delete)).await;
+    let plan = outcome.expect("a run").expect("a confirmation").planned.plan;
+    let shown = plan.steps.iter().filter(|step| matches!(step.action, Action::DeleteSnapshot(_))).count();
+    assert!(plan.service.extra_agents.len() == 1 && shown > 0, "{plan}");
+    assert_eq!(cluster.origins().await.len(), before - shown);
 }
