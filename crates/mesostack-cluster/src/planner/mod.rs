@@ -40,6 +40,7 @@ mod insertions;
 mod kept_disk_snapshot;
 mod key_pairs;
 mod keys;
+mod last_steps;
 mod limited;
 pub(super) mod limits;
 pub(super) mod machine_differences;
@@ -100,6 +101,7 @@ pub use self::{
     destruction::plan_destruction,
     encryption::encryption_obstacle,
     kept_disk_snapshot::KeptDiskSnapshot,
+    last_steps::plan_last_steps,
     marathon::{plan_keeping_marathon, plan_marathon},
     moves::plan_spreading,
     ranges::{plan_declines, plan_growth_results, plan_keeping_agents},

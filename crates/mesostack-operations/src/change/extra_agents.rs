@@ -1,6 +1,6 @@
 //! Changes with extra agents: these are created first, take tasks while others leave, and are removed at the end.
 
-use mesostack_cluster::{Action, Applied, Desired, RequestedChanges, plan_spreading};
+use mesostack_cluster::{Action, Applied, Desired, RequestedChanges, plan_last_steps};
 use mesostack_config::{Node, NodeName};
 use miette::Result;
 
@@ -44,9 +44,12 @@ impl Confirmed<'_> {
         reach(&desired.with_extra_agents(extra_agents).with_changes(only_extra_agents)).await?;
         let applied =
             with_extra_agents(desired, extra_agents, |text| self.operation.command.note(text), reach).await?;
-        if plan.steps.iter().any(|step| matches!(step.action, Action::SpreadInstances(_))) {
-            let observed = self.operation.observe(desired).await?;
-            let plan = plan_spreading(desired, &observed);
+        if plan.last_actions().next().is_some() {
+            let mut observed = self.operation.observe(desired).await?;
+            if plan.last_actions().any(|action| matches!(action, Action::DeleteSnapshot(_))) {
+                Box::pin(self.operation.read(observed.read_snapshots(&self.operation.client))).await?;
+            }
+            let plan = plan_last_steps(desired, &observed, plan);
             self.apply(Planned::new(desired, observed, plan)).await?;
         }
         Ok(applied)
