@@ -47,6 +47,8 @@ pub async fn plan_change(
     let desired = operation.desired.clone().with_request(Request::Change(change));
     let mut planned = operation.plan(&desired, None).boxed_local().await?;
     planned.draft().complete(operation, options).boxed_local().await?;
+    // A caller can use this value for another operation, which must not plan a destruction.
+    planned.desired = desired.for_later_plans();
     Ok(planned)
 }
 

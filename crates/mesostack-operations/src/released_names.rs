@@ -1,14 +1,15 @@
 //! The released forms of operations, for programs written for earlier releases. mesostack itself calls none of them.
 
+use futures::FutureExt;
 use mesostack_backup::Keys;
-use mesostack_cluster::{Applied, ClusterChange, Observed, Plan, PlanOptions, SavedPlan, Volumes};
+use mesostack_cluster::{Applied, ClusterChange, Observed, Plan, PlanOptions, Request, SavedPlan, Volumes};
 use mesostack_config::NodeName;
 use mesostack_timeline::Estimate;
 use miette::Result;
 
 use crate::{
     Operation, Planned,
-    apply::{ApplyOutcome, change_cluster, plan_change, run_plan},
+    apply::{ApplyOutcome, change_cluster, run_plan},
     backup::{BackupRequest, DiskSnapshots, Written, take_backup},
     change::{Confirmed, permit},
     restore::{
@@ -59,7 +60,11 @@ impl<'a> ApplyRequest<'a> {
 /// # Errors
 /// The cloud cannot be read, or the saved plan is not current.
 pub async fn preview(operation: &Operation<'_>, request: ApplyRequest<'_>) -> Result<Planned> {
-    plan_change(operation, request.change(operation), request.options(Snapshots::Keep)).await
+    let desired = operation.desired.clone().with_request(Request::Change(request.change(operation)));
+    let mut planned = operation.plan(&desired, None).boxed_local().await?;
+    planned.draft().complete_preview(operation, request.options(Snapshots::Keep)).boxed_local().await?;
+    planned.desired = desired.for_later_plans();
+    Ok(planned)
 }
 
 /// Calls [`change_cluster`].

@@ -81,12 +81,14 @@ impl Desired {
         self
     }
 
-    /// Returns the cluster for a command that plans again after the user's answer. Such plans only make the nodes match the file.
+    /// Returns the cluster for a command that plans again after the user's answer.
+    ///
+    /// After a [`ClusterChange`] or the restore of a cluster, such plans only make the nodes match the file. Other requests stay.
     #[must_use]
     pub fn for_later_plans(&self) -> Self {
         let request = match self.request() {
             Request::Change(ClusterChange::Apply) => Request::MatchFileAndRanges,
-            Request::Change(ClusterChange::Replace) => Request::MatchFile,
+            Request::Change(ClusterChange::Replace | ClusterChange::Destroy) => Request::MatchFile,
             Request::RestoreCluster(restore) => Request::SetUpRestoredCluster(Restore {
                 cluster: restore.cluster.clone(),
                 ..Restore::default()

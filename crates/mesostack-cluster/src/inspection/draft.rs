@@ -111,6 +111,19 @@ impl Draft<'_> {
     /// # Errors
     /// The cloud cannot be read, the nodes refuse the key, or the saved plan is not current.
     pub async fn complete(&mut self, requester: &impl Requester, options: PlanOptions<'_>) -> Result<()> {
+        self.inspect_change(requester, options).await?;
+        self.delete_or_keep_snapshots(requester, options.snapshots).await?;
+        self.name_ending_secrets(requester).await;
+        self.name_last_copies();
+        Ok(())
+    }
+
+    /// Inspects the steps that the options leave, and compares the plan with the saved plan.
+    pub(super) async fn inspect_change(
+        &mut self,
+        requester: &impl Requester,
+        options: PlanOptions<'_>,
+    ) -> Result<()> {
         self.describe_staying_networks(requester).await?;
         if let Some(saved) = options.saved {
             // A saved plan has all steps, so the comparison comes before any step is left out.
@@ -123,9 +136,9 @@ impl Draft<'_> {
             self.leave_out_steps(options);
             self.inspect(requester, options.volumes).await?;
         }
-        self.delete_or_keep_snapshots(requester, options.snapshots).await?;
-        self.name_ending_secrets(requester).await;
-        self.name_last_copies();
+        if self.plan.steps.iter().any(|step| step.action.effect() == Effect::DeletesDisk) {
+            read(requester, self.observed.read_snapshots_before_deletion(requester.client())).await?;
+        }
         Ok(())
     }
 
@@ -204,9 +217,6 @@ impl Draft<'_> {
         snapshots: ExistingSnapshots,
     ) -> Result<()> {
         let client = requester.client();
-        if self.plan.steps.iter().any(|step| step.action.effect() == Effect::DeletesDisk) {
-            read(requester, self.observed.read_snapshots_before_deletion(client)).await?;
-        }
         if snapshots == ExistingSnapshots::Delete {
             read(requester, self.observed.read_snapshots(client)).await?;
             let clean_up = if self.destroys() { CleanUp::Destroy } else { CleanUp::Apply };
@@ -231,7 +241,7 @@ impl Draft<'_> {
         self.plan.add_remark(Remark::SecretsEnd { counts });
     }
 
-    fn name_last_copies(&mut self) {
+    pub(super) fn name_last_copies(&mut self) {
         let texts = self.plan.last_copies(self.observed);
         self.plan.remarks.extend(texts);
     }

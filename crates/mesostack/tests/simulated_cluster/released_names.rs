@@ -3,15 +3,17 @@
 use std::sync::Arc;
 
 use mesostack_backup::{Backup, BackupSource};
+use mesostack_cluster::Request;
 use mesostack_messages::events::NullListener;
 use mesostack_operations::{
     Inventory,
-    apply::{ApplyRequest, apply, apply_with_snapshots},
+    apply::{ApplyRequest, apply, apply_with_snapshots, preview},
     restore::{RestoreRequest, restore},
 };
 
 use crate::{
     command::TestCommand,
+    snapshots::file_with_snapshots,
     test_cluster::{TestCluster, file},
 };
 
@@ -42,4 +44,21 @@ async fn the_released_functions_apply_restore_and_take_a_backup() {
     };
     let taken = Box::pin(source.take(&folder.join("taken.tar.gz"))).await.expect("a backup");
     assert_eq!(Backup::read(&taken.file).expect("a backup").contents.nodes, backup.contents.nodes);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_preview_of_a_destruction_lists_no_snapshots_and_returns_no_request_to_destroy() {
+    let file = file_with_snapshots(1);
+    let cluster = TestCluster::running(&file).await;
+    cluster.pass_days(3).await;
+    let command = TestCommand::destroying(&cluster);
+    let operation = command.operation(&cluster, cluster.client(), &file);
+    let request = ApplyRequest { destroys: true, ..ApplyRequest::default() };
+    let previewed = Box::pin(preview(&operation, request)).await.expect("a plan");
+    assert!(!previewed.observed.snapshots.are_known(), "{previewed}");
+    assert_eq!(*previewed.desired.request(), Request::MatchFile);
+
+    let applied = Box::pin(apply(&operation, request)).await.expect("a run").expect("a confirmation").planned;
+    assert!(applied.to_string().contains("kept: 2 snapshots"), "{applied}");
+    assert_eq!(*applied.desired.request(), Request::MatchFile);
 }
