@@ -40,7 +40,7 @@ pub(crate) use self::record::{add_deleted_tags, data_disks, host_name_of, left_b
 pub use self::{
     apply::{Applied, Context, Failure, MissingNode, Unfinished, apply, apply_confirmed},
     desired::{
-        ClusterChange, ClusterRestore, Desired, DiskSource, MoveOptions, OperatorKey, Request,
+        ClusterChange, ClusterRestore, Desired, DiskSource, MoveOptions, OperatorKey, Reads, Request,
         RequestedChanges, Restore, WantedLoadBalancerRule, WantedMachine,
         operator_key::{find_key, find_or_make_key},
     },
@@ -50,8 +50,8 @@ pub use self::{
     },
     engine::{DetachedJob, KEYS_ADVICE, Limits, StepError, accept_not_found, refusal_advice},
     inspection::{
-        Draft, ExistingSnapshots, Findings, PlanOptions, Requester, SecretCounts, Volumes, inspect_account,
-        inspect_effects, inspect_nodes, inspect_record, inspect_replacements, inspect_stop,
+        Draft, ExistingSnapshots, Findings, PlanOptions, Requester, SecretCounts, Volumes, inspect_nodes,
+        inspect_record,
         released_names::inspect,
         validation::{Validation, validate},
     },

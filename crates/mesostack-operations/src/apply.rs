@@ -87,10 +87,10 @@ pub async fn change_cluster(
     change: ClusterChange,
     options: PlanOptions<'_>,
 ) -> Result<Option<ApplyOutcome>> {
-    let (permit, question) = match change {
-        ClusterChange::Apply => (&permit::APPLY, "Apply this plan?"),
-        ClusterChange::Replace => (&permit::NEW_MACHINES, "Apply this plan?"),
-        ClusterChange::Destroy => (&permit::DESTROY, "Destroy all of this?"),
+    let permit = permit::of_change(change);
+    let question = match change {
+        ClusterChange::Apply | ClusterChange::Replace => "Apply this plan?",
+        ClusterChange::Destroy => "Destroy all of this?",
     };
     run_plan(operation, permit, question, async |operation| plan_change(operation, change, options).await)
         .await

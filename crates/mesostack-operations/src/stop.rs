@@ -2,9 +2,7 @@
 
 use futures::{FutureExt, future::select_ok};
 use jiff::Timestamp;
-use mesostack_cluster::{
-    ClusterState, Desired, Observed, Plan, StopMode, inspect_stop, plan_start, plan_stop,
-};
+use mesostack_cluster::{ClusterState, Desired, Observed, Plan, StopMode, plan_start, plan_stop};
 use mesostack_config::lengthened;
 use mesostack_messages::UserError;
 use mesostack_node::host_name;
@@ -34,8 +32,7 @@ pub async fn stop(operation: &Operation<'_>, is_forced: bool) -> Result<Option<A
         {
             check_login(operation, &planned).await?;
             let nodes = operation.nodes()?;
-            let inspecting = inspect_stop(&mut planned.plan, &planned.desired, &planned.observed, &*nodes);
-            operation.cancellable(OBSERVE_TIMEOUT, inspecting.map(Ok)).await?;
+            operation.cancellable(OBSERVE_TIMEOUT, planned.draft().inspect_stop(&*nodes).map(Ok)).await?;
         }
         Ok(planned)
     };

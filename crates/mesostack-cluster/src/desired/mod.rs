@@ -38,7 +38,7 @@ pub use self::{
     moves::MoveOptions,
     needs::Needs,
     ranges::Resize,
-    request::{ClusterChange, Request},
+    request::{ClusterChange, Reads, Request},
     restore::{ClusterRestore, DiskSource, Restore},
 };
 

@@ -5,11 +5,13 @@ use super::{Desired, Resize, Restore};
 /// The kind of plan that a command asks for. [`plan_request`](crate::plan_request) has the phases of each kind.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Request {
-    /// The steps that make the nodes match the file, within the applied ranges. Upgrades, repairs and new passwords use them.
+    /// The steps that make the nodes match the file, within the applied ranges. Repairs and new passwords use them.
     #[default]
     MatchFile,
     /// The same steps, with the file's ranges in place of the applied ranges.
     MatchFileAndRanges,
+    /// The steps of [`Self::MatchFile`], in which a new master can get another version of Marathon than the other masters run.
+    Upgrade,
     /// The whole plan of `apply`, `replace` or `destroy`.
     Change(ClusterChange),
     /// Only the steps in the cloud, so that machines start with the configuration that they have.
@@ -39,7 +41,33 @@ pub enum ClusterChange {
     Destroy,
 }
 
+/// The part of the cloud that is read before a request is planned.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reads {
+    /// The cluster with its rules, and the offerings and images of new resources.
+    ClusterAndCatalogue,
+    /// The existing resources without their rules, and the snapshot policies.
+    ResourcesToDestroy,
+}
+
 impl Request {
+    /// Returns the part of the cloud that has to be read first. A restore also reads the snapshots, from which it makes its request.
+    pub fn reads(&self) -> Reads {
+        match self {
+            Self::Change(ClusterChange::Destroy) => Reads::ResourcesToDestroy,
+            Self::MatchFile
+            | Self::MatchFileAndRanges
+            | Self::Upgrade
+            | Self::Change(ClusterChange::Apply | ClusterChange::Replace)
+            | Self::StartMachines
+            | Self::Scale(_)
+            | Self::RestoreDisk { .. }
+            | Self::RestoreCluster(_)
+            | Self::SetUpRestoredCluster(_)
+            | Self::RecordZooKeeperLogins => Reads::ClusterAndCatalogue,
+        }
+    }
+
     /// Returns true if the file's ranges become the applied ranges. The restore of a lost cluster has only the file to go by.
     pub(super) fn applies_ranges(&self) -> bool {
         matches!(

@@ -9,11 +9,12 @@ use futures::FutureExt;
 use mesostack_node::{Nodes, RefusedLogin};
 use miette::Result;
 
-use super::{inspect_account, inspect_effects};
+use super::{Findings, account::inspect_account, inspect_nodes, jobs::inspect_stop};
 use crate::{
     desired::{ClusterChange, Desired, Request},
     discovery::Error,
     plan::{MachineDifference, Plan, Remark},
+    planner::replacement_obstacles,
     saved_plan::SavedPlan,
     state::Observed,
     steps::{Action, Effect},
@@ -149,11 +150,7 @@ impl Draft<'_> {
     pub async fn inspect(&mut self, requester: &impl Requester, volumes: Volumes) -> Result<()> {
         let nodes = requester.connections(self.observed);
         let asking = async {
-            let findings =
-                inspect_effects(self.plan, self.desired, self.observed, nodes.as_deref(), &[], volumes).await;
-            for difference in self.differences.iter_mut() {
-                difference.name_lost_volumes(&findings.lost_disks);
-            }
+            self.inspect_effects(nodes.as_deref(), &[], volumes).await;
             if let Some(nodes) = nodes.as_deref()
                 && self.plan.has_steps_on_nodes()
             {
@@ -180,9 +177,43 @@ impl Draft<'_> {
     /// # Errors
     /// The cloud cannot be read.
     pub async fn inspect_limits(&mut self, requester: &impl Requester) -> Result<()> {
-        let reading = inspect_account(requester.client(), self.plan, self.desired, self.observed, &[]);
-        self.differences.extend(read(requester, reading).await?);
+        read(requester, self.inspect_account(requester.client(), &[])).await
+    }
+
+    /// Adds the reasons why the cloud cannot replace the machines `later`, which the command replaces after the plan.
+    pub fn inspect_replacements(&mut self, later: &[String]) {
+        let desired = self.desired.with_existing_agents(self.observed);
+        self.plan.obstacles.extend(replacement_obstacles(&desired, self.observed, later));
+    }
+
+    /// Works like [`inspect_nodes`], and records whether the user allows the loss of the volumes that it finds.
+    pub async fn inspect_effects(
+        &mut self,
+        nodes: Option<&dyn Nodes>,
+        later: &[String],
+        volumes: Volumes,
+    ) -> Findings {
+        let findings = inspect_nodes(self.plan, self.desired, self.observed, nodes, later).await;
+        self.plan.volume_loss.is_allowed = volumes == Volumes::MayBeDestroyed;
+        for difference in self.differences.iter_mut() {
+            difference.name_lost_volumes(&findings.lost_disks);
+        }
+        findings
+    }
+
+    /// Adds the exceeded limits and the differences of new machines, also for the machines `later`. The caller sets the time limit.
+    ///
+    /// # Errors
+    /// The cloud cannot be read.
+    pub async fn inspect_account(&mut self, client: &Client, later: &[String]) -> Result<(), Error> {
+        let differences = inspect_account(client, self.plan, self.desired, self.observed, later).await?;
+        self.differences.extend(differences);
         Ok(())
+    }
+
+    /// Adds the remark on running jobs to the plan of a stop that waits for jobs.
+    pub async fn inspect_stop(&mut self, nodes: &dyn Nodes) {
+        inspect_stop(self.plan, self.desired, self.observed, nodes).await;
     }
 
     fn destroys(&self) -> bool {

@@ -15,17 +15,13 @@ use crate::{
     desired::Desired,
     inspection::instances::inspect_service,
     plan::{MachineDifference, Plan},
-    planner::{new_id_reason, replacement_obstacles},
+    planner::new_id_reason,
     state::Observed,
     steps::Action,
     storage::{lost_disks::LostDisk, volumes::VolumeSearch},
 };
 
-pub use self::{
-    account::inspect_account,
-    draft::{Draft, ExistingSnapshots, PlanOptions, Requester, SecretCounts, Volumes},
-    jobs::inspect_stop,
-};
+pub use self::draft::{Draft, ExistingSnapshots, PlanOptions, Requester, SecretCounts, Volumes};
 
 /// The answers of the nodes that are needed apart from the plan's texts.
 #[derive(Debug, Default)]
@@ -40,25 +36,6 @@ pub fn inspect_record(plan: &mut Plan, observed: &Observed) {
     let mut obstacles = observed.record_obstacles();
     obstacles.retain(|obstacle| !plan.obstacles.contains(obstacle));
     plan.obstacles.extend(obstacles);
-}
-
-/// Adds the reasons why the cloud cannot replace the machines `later`, which the command replaces after the plan.
-pub fn inspect_replacements(plan: &mut Plan, desired: &Desired, observed: &Observed, later: &[String]) {
-    plan.obstacles.extend(replacement_obstacles(&desired.with_existing_agents(observed), observed, later));
-}
-
-/// Works like [`inspect_nodes`], and records whether the user allows the loss of the volumes that it finds.
-pub async fn inspect_effects(
-    plan: &mut Plan,
-    desired: &Desired,
-    observed: &Observed,
-    nodes: Option<&dyn Nodes>,
-    later: &[String],
-    volumes: Volumes,
-) -> Findings {
-    let findings = inspect_nodes(plan, desired, observed, nodes, later).await;
-    plan.volume_loss.is_allowed = volumes == Volumes::MayBeDestroyed;
-    findings
 }
 
 /// Asks the nodes about the effects of a plan, and adds them to it. Nothing can be checked without `nodes`.

@@ -10,7 +10,7 @@ use crate::{
     state::Observed,
 };
 
-/// Plans the [request](Desired::request) of a command. Chooses the image as [`plan_keeping_marathon`] does.
+/// Plans the [request](Desired::request) of a command. Except in an upgrade, it chooses the image as [`plan_keeping_marathon`] does.
 pub fn plan_request(desired: &Desired, observed: &mut Observed) -> Plan {
     match desired.request() {
         Request::MatchFile
@@ -18,6 +18,7 @@ pub fn plan_request(desired: &Desired, observed: &mut Observed) -> Plan {
         | Request::Scale(_)
         | Request::SetUpRestoredCluster(_)
         | Request::RecordZooKeeperLogins => plan_keeping_marathon(desired, observed),
+        Request::Upgrade => super::plan(desired, observed),
         Request::StartMachines => plan_keeping_marathon(desired, observed).infrastructure_only(),
         Request::Change(ClusterChange::Apply) => {
             let mut plan = plan_keeping_marathon(desired, observed);

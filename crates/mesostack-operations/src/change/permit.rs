@@ -1,6 +1,6 @@
 //! The permits of the commands. The driver refuses everything that the command's permit does not name.
 
-use mesostack_cluster::{ClusterState, Effect, Observed, Plan};
+use mesostack_cluster::{ClusterChange, ClusterState, Effect, Observed, Plan};
 use mesostack_config::Source;
 use mesostack_messages::UserError;
 use miette::Result;
@@ -43,7 +43,7 @@ const DELETIONS: &[Effect] = &[Effect::DeletesDisk, Effect::DeletesSnapshot];
 const DIFFERENCES: &[Harm] =
     &[Harm::FewerNodes, Harm::WiderAccess, Harm::FewerSnapshots, Harm::KeptDiskReused];
 
-pub(crate) const APPLY: Permit = Permit {
+const APPLY: Permit = Permit {
     also_runs_in: |_| false,
     effects: &[NODES, DELETIONS, &[Effect::AllowsDestruction]],
     harms: &[DIFFERENCES, &[Harm::OtherOperators, Harm::LastCopy]],
@@ -69,7 +69,7 @@ pub(crate) const HEAL: Permit =
 pub(crate) const SCALE: Permit =
     Permit { also_runs_in: |_| false, effects: &[NODES], harms: &[&[Harm::FewerNodes]], harms_if_read: &[] };
 
-pub(crate) const DESTROY: Permit = Permit {
+const DESTROY: Permit = Permit {
     also_runs_in: |_| true,
     effects: &[
         TAGS,
@@ -170,6 +170,16 @@ pub(crate) const OF_OTHER_PROGRAM: Permit = Permit {
     harms: APPLY.harms,
     harms_if_read: &[],
 };
+
+/// Returns the permit of `apply`, `replace` or `destroy`. The other requests name no permit, since commands with different
+/// permits can make the same request.
+pub(crate) fn of_change(change: ClusterChange) -> &'static Permit {
+    match change {
+        ClusterChange::Apply => &APPLY,
+        ClusterChange::Replace => &NEW_MACHINES,
+        ClusterChange::Destroy => &DESTROY,
+    }
+}
 
 impl Permit {
     /// Checks the state of the cluster and the effects of a plan. Returns the plan's harms that this permit does not allow by itself.

@@ -3,8 +3,8 @@
 use std::{collections::BTreeMap, fmt};
 
 use mesostack_cluster::{
-    ClusterChange, Desired, Draft, MachineDifference, Observed, Plan, Request, ResourceRef, inspect_record,
-    plan_request, planned_machine_differences,
+    Desired, Draft, MachineDifference, Observed, Plan, Reads, ResourceRef, inspect_record, plan_request,
+    planned_machine_differences,
 };
 use mesostack_config::Role;
 use mesostack_timeline::Estimate;
@@ -110,9 +110,9 @@ impl Operation<'_> {
 
     /// Reads what the request of `desired` needs of the cloud, and plans that request. See [`Planned::with_image`].
     pub(crate) async fn plan(&self, desired: &Desired, image: Option<ResourceRef>) -> Result<Planned> {
-        let observed = match desired.request() {
-            Request::Change(ClusterChange::Destroy) => Box::pin(self.observe_for_destruction()).await?,
-            _ => self.observe(desired).await?,
+        let observed = match desired.request().reads() {
+            Reads::ResourcesToDestroy => Box::pin(self.observe_for_destruction()).await?,
+            Reads::ClusterAndCatalogue => self.observe(desired).await?,
         };
         Ok(Planned::with_image(desired, observed, image))
     }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mesostack_cluster::{Observed, inspect_account, scaling::Verdict};
+use mesostack_cluster::{Observed, scaling::Verdict};
 use mesostack_config::{NodeName, lengthened};
 use mesostack_node::{Cause, Problem, Status, host_name_of};
 use miette::Result;
@@ -158,20 +158,17 @@ impl Healer<'_> {
         status: &Status,
     ) -> Result<Option<Vec<String>>> {
         let operation = &self.operation;
-        let Planned { desired, mut observed, mut plan, mut differences, .. } =
-            plan_repair(&operation.desired, observed.clone(), repair, status);
-        let broken = repair.nodes().into_iter().map(|node| host_name_of(&desired.spec, node));
-        let broken = broken.filter(|name| observed.machine(name).is_some()).collect::<Vec<_>>();
-        let reading = inspect_account(&operation.client, &mut plan, &desired, &mut observed, &broken);
+        let mut planned = plan_repair(&operation.desired, observed.clone(), repair, status);
+        let broken = repair.nodes().into_iter().map(|node| host_name_of(&planned.desired.spec, node));
+        let broken = broken.filter(|name| planned.observed.machine(name).is_some()).collect::<Vec<_>>();
+        let mut draft = planned.draft();
+        let reading = draft.inspect_account(&operation.client, &broken);
         // The repair may need no new machine, so a failed call does not prevent it.
         let read = operation.cancellable(OBSERVE_TIMEOUT, async { Ok(reading.await) }).await?;
-        match &read {
-            Ok(of_replacements) => differences.extend_from_slice(of_replacements),
-            Err(error) => {
-                operation.command.note(&format!("it is not known how new machines would differ: {error}"));
-            }
+        if let Err(error) = &read {
+            operation.command.note(&format!("it is not known how new machines would differ: {error}"));
         }
-        let differences = differences.iter().map(ToString::to_string).collect::<Vec<_>>();
+        let differences = planned.difference_texts();
         for difference in &differences {
             operation.command.note(difference);
         }

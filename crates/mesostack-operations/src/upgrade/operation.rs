@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use futures::FutureExt;
-use mesostack_cluster::{self as cluster, Desired, Observed, Plan, Volumes};
+use mesostack_cluster::{Desired, Draft, Observed, Plan, Volumes};
 use mesostack_config::NodeName;
 use mesostack_node::{Nodes, host_name_of};
 use miette::{Report, Result, miette};
@@ -102,10 +102,10 @@ impl Upgrading<'_> {
     async fn observe_and_inspect(&self, labels: &mut Labels) -> Result<Inspected> {
         let desired = &self.operation.desired;
         let volumes = Volumes::of_option(self.request.destroy_volumes);
-        let ask_nodes = async |plan: &mut Plan, observed: &Observed, replaced: &[NodeName]| {
+        let ask_nodes = async |mut draft: Draft<'_>, replaced: &[NodeName]| {
             let later = replaced.iter().map(|name| host_name_of(&desired.spec, *name)).collect::<Vec<_>>();
-            let nodes = self.operation.any_nodes(observed).ok();
-            Ok(cluster::inspect_effects(plan, desired, observed, nodes.as_deref(), &later, volumes).await)
+            let nodes = self.operation.any_nodes(draft.observed).ok();
+            Ok(draft.inspect_effects(nodes.as_deref(), &later, volumes).await)
         };
         self.rounds()
             .observe_and_inspect(self.deadline(OBSERVE_TIMEOUT), labels, ask_nodes)

@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use mesostack_cluster::{Desired, Findings, Observed, Plan, VolumeLoss};
+use mesostack_cluster::{Desired, Draft, Findings, Observed, Plan, VolumeLoss};
 use mesostack_config::NodeName;
 use mesostack_node::Nodes;
 use miette::Result;
@@ -59,8 +59,12 @@ impl<C: Command> Rounds<'_, C> {
     }
 
     async fn first_reading(&self, deadline: Instant, labels: &mut Labels) -> Result<Reading, C::Error> {
-        let ask_nodes = async |plan: &mut Plan, observed: &Observed, replaced: &[NodeName]| {
-            self.command.inspect(plan, (self.desired, observed), replaced).await.map(|()| Findings::default())
+        let ask_nodes = async |draft: Draft<'_>, replaced: &[NodeName]| {
+            let Draft { plan, observed, .. } = draft;
+            self.command
+                .inspect(plan, (self.desired, &*observed), replaced)
+                .await
+                .map(|()| Findings::default())
         };
         Ok(self.observe_and_inspect(deadline, labels, ask_nodes).await?.first)
     }

@@ -105,7 +105,7 @@ fn the_planner_and_the_image_build_do_not_ask_for_the_kind_of_a_network() {
 #[test]
 fn commands_neither_edit_plans_nor_search_their_remarks() {
     let edits = Regex::new(concat!(
-        r"(\bplan(\s*\.\w+)+|\.plan|\.moves) =\s|&mut (\w+\.)*plan\.|\bPlan \{\s*\w+:\s[^;]*\.\.",
+        r"(\bplan(\s*\.\w+)+|\.plan|\.moves) =\s|&mut (\w+\.)*plan\b|\bPlan \{\s*\w+:\s[^;]*\.\.",
         r"|\bplan(\s*\.\w+)+\s*\.(push|extend|insert|append|retain|remove|clear|drain|truncate|pop|\w+_mut)\(",
         r"|\bplan\s*\.(infrastructure_only|machine_differences|remark_on_jobs|remarks\s*\.(iter|contains))\("
     ))
@@ -114,6 +114,7 @@ fn commands_neither_edit_plans_nor_search_their_remarks() {
         "planned.plan = other;",
         "plan.volume_loss.is_allowed = true;",
         "take(&mut planned.plan.obstacles)",
+        "inspect(&mut planned.plan)",
         "Plan { steps: Vec::new(), ..plan }",
         "plan.remarks.iter().any(is_about_jobs)",
         "desired.moves = options;",
@@ -127,8 +128,8 @@ fn commands_neither_edit_plans_nor_search_their_remarks() {
             uses.extend(edits.find_iter(&code).map(|found| format!("{path}: {}", found.as_str())));
         }
     }
-    // The exceptions are `Planned::add_warning` and `Planned::infrastructure_part`.
-    let exceptions = ["plan.remarks.push(", "plan.infrastructure_only("];
+    // The exceptions are `Planned::new`, `Planned::add_warning` and `Planned::infrastructure_part`.
+    let exceptions = ["&mut plan", "plan.remarks.push(", "plan.infrastructure_only("];
     assert_eq!(uses, exceptions.map(|text| format!("../mesostack-operations/src/change/planned.rs: {text}")));
 }
 

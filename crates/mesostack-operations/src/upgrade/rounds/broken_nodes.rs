@@ -4,12 +4,12 @@
 
 use std::time::Duration;
 
-use mesostack_cluster::{self as cluster, MachineState, Observed, RequestedChanges};
+use mesostack_cluster::{MachineState, Observed, RequestedChanges};
 use mesostack_config::{NodeName, Role, lengthened};
 use mesostack_node::host_name_of;
 use tokio::time::Instant;
 
-use super::{Batch, Command, HEALTH_INTERVAL, Rounds, Upgrade};
+use super::{Batch, Command, HEALTH_INTERVAL, Rounds, Upgrade, plan_round};
 
 /// Time without an answer after which a node counts as broken. Restarts and elections take less.
 const BROKEN_AFTER: Duration = Duration::from_secs(60);
@@ -75,17 +75,18 @@ impl<C: Command> Rounds<'_, C> {
         let changes =
             RequestedChanges { replace: nodes(), only: Some(nodes()), ..RequestedChanges::default() };
         let desired = self.desired.existing(observed).with_changes(changes);
-        let plan = cluster::plan(&desired, observed);
+        let mut observed = observed.clone();
+        let plan = plan_round(&desired, &mut observed);
         if !plan.obstacles.is_empty() {
             broken.clear();
             return Ok(None);
         }
         if plan.creates_master() {
-            self.leave_one_old_marathon(observed, upgrade, &[batch.nodes.as_slice(), broken].concat())
+            self.leave_one_old_marathon(&observed, upgrade, &[batch.nodes.as_slice(), broken].concat())
                 .await?;
         }
         self.command.note(&format!("replacing {batch} first"));
-        self.command.apply(&desired, observed.clone(), &plan).await?;
+        self.command.apply(&desired, observed, &plan).await?;
         Ok(Some(batch))
     }
 }

@@ -8,8 +8,9 @@ use std::{collections::BTreeMap, time::Duration};
 
 use cloudstack::{Client, Id, is_same_name};
 use mesostack_cluster::{
-    self as cluster, Desired, Findings, Observed, Plan, RequestedChanges, ResourceRef,
-    plan_agent_replacements, plan_upgrade_tags, resources_of_other_frameworks, upgrade_target_remark,
+    self as cluster, Desired, Draft, Findings, Observed, Plan, Request, RequestedChanges, ResourceRef,
+    plan_agent_replacements, plan_request, plan_upgrade_tags, resources_of_other_frameworks,
+    upgrade_target_remark,
 };
 use mesostack_config::{Node, NodeName, Role, Spec, lengthened};
 use mesostack_image::{catalogue, manifest::Label};
@@ -105,6 +106,11 @@ pub async fn previous_image(client: &Client, spec: &Spec) -> Result<Id, Error> {
     Ok(previous.ok_or_else(|| Error::NoEarlierImage(spec.image.name.clone()))?.id.clone())
 }
 
+/// Plans the steps to `desired`, in which all new machines get the upgrade's image.
+fn plan_round(desired: &Desired, observed: &mut Observed) -> Plan {
+    plan_request(&desired.clone().with_request(Request::Upgrade), observed)
+}
+
 /// The upgrade of a cluster.
 #[derive(Debug)]
 pub struct Rounds<'a, C> {
@@ -124,9 +130,9 @@ impl<C: Command> Rounds<'_, C> {
         &self,
         deadline: Instant,
         labels: &mut Labels,
-        ask_nodes: impl AsyncFnOnce(&mut Plan, &Observed, &[NodeName]) -> Result<Findings, C::Error>,
+        ask_nodes: impl AsyncFnOnce(Draft<'_>, &[NodeName]) -> Result<Findings, C::Error>,
     ) -> Result<Inspected, C::Error> {
-        let Reading { mut observed, mut plan, upgrade } = self.read_cloud(deadline, labels).await?;
+        let Reading { observed, plan, upgrade } = self.read_cloud(deadline, labels).await?;
         if !upgrade.masters.is_empty() && self.desired.spec.cluster.masters < 3 {
             return Err(Error::TooFewMasters.into());
         }
@@ -139,10 +145,13 @@ impl<C: Command> Rounds<'_, C> {
         let replaced = upgrade.nodes();
         let later =
             replaced.iter().map(|name| node::host_name_of(&self.desired.spec, *name)).collect::<Vec<_>>();
-        cluster::inspect_replacements(&mut plan, self.desired, &observed, &later);
-        let findings = self.command.read(deadline, ask_nodes(&mut plan, &observed, &replaced)).await?;
-        let limits = cluster::inspect_account(self.client, &mut plan, self.desired, &mut observed, &later);
-        let differences = self.command.read(deadline, async { Ok(limits.await?) }).await?;
+        let mut planned = Planned::new(self.desired, observed, plan);
+        planned.draft().inspect_replacements(&later);
+        let findings = self.command.read(deadline, ask_nodes(planned.draft(), &replaced)).await?;
+        let mut draft = planned.draft();
+        let limits = draft.inspect_account(self.client, &later);
+        self.command.read(deadline, async { Ok(limits.await?) }).await?;
+        let Planned { observed, plan, differences, .. } = planned;
         self.command.check(&observed, &plan)?;
         let main_remarks =
             differences.iter().map(ToString::to_string).chain(findings.remark_on_jobs).collect();
@@ -153,7 +162,7 @@ impl<C: Command> Rounds<'_, C> {
     async fn read_cloud(&self, deadline: Instant, labels: &mut Labels) -> Result<Reading, C::Error> {
         let work = async {
             let mut observed = Observed::read(self.client, self.desired).await?;
-            let plan = cluster::plan(self.desired, &observed);
+            let plan = plan_round(self.desired, &mut observed);
             self.command.check(&observed, &plan)?;
             let spec = &self.desired.spec;
             if observed.machines.is_empty() {
@@ -312,7 +321,12 @@ impl<C: Command> Rounds<'_, C> {
     }
 
     /// Gives the nodes new virtual machines.
-    async fn replace(&self, observed: Observed, upgrade: &Upgrade, batch: &Batch) -> Result<(), C::Error> {
+    async fn replace(
+        &self,
+        mut observed: Observed,
+        upgrade: &Upgrade,
+        batch: &Batch,
+    ) -> Result<(), C::Error> {
         let left = upgrade.masters.len() + upgrade.agents.len();
         self.command.note(&format!("replacing {batch} ({} left)", counted(left, "node")));
         let replace = batch.nodes.iter().copied().collect();
@@ -321,7 +335,7 @@ impl<C: Command> Rounds<'_, C> {
         let plan = if batch.nodes.iter().all(|node| node.role == Role::Agent) {
             plan_agent_replacements(self.desired, &observed, &batch.nodes, batch.at_a_time)
         } else {
-            cluster::plan(&desired, &observed)
+            plan_round(&desired, &mut observed)
         };
         self.command.check(&observed, &plan)?;
         let replaced = self.command.apply(&desired, observed, &plan).await;
