@@ -68,8 +68,9 @@ impl Inventory<'_> {
         let of_file = self.desired.spec.snapshots.keys().copied();
         let Some(interval) = of_file.chain(snapshots.shortest_interval(disk)).min() else {
             let mut disks = self.observed.data_disks.by_agent.values();
+            // Policies that are not known are no sign of a missing policy.
             return disks
-                .any(|other| snapshots.has_own_policy(other))
+                .any(|other| snapshots.has_own_policy(other) == Some(true))
                 .then_some(Cause::SnapshotPolicyMissing);
         };
         if !snapshots.is_overdue(host_name, disk, interval) {

@@ -15,8 +15,9 @@ const MAX_DOMAINS: usize = 16;
 impl Observed {
     /// Reads the limits, unless they were read with the cluster.
     pub async fn read_limits(&mut self, client: &Client) -> Result<(), Error> {
-        if !self.allowance.was_read() {
+        if !self.has_read_allowance {
             self.allowance = read_allowance(client).await?.allowance;
+            self.has_read_allowance = true;
         }
         Ok(())
     }

@@ -145,6 +145,7 @@ impl Observed {
                 if adds_resources(&desired.with_existing_agents(&observed), &observed) {
                     let zone_of_new_address = observed.public_address().is_none().then_some(&zone.id);
                     observed.allowance = account::allowance(client, zone_of_new_address).await?;
+                    observed.has_read_allowance = true;
                 }
                 Catalogue { zone: Some(zone), ..Catalogue::default() }
             }
@@ -224,6 +225,7 @@ impl Observed {
                 chosen.is_some_and(|offering| super::networks::suitable::lacks_tcp_proxy(&offering.service));
         }
         self.allowance = allowance;
+        self.has_read_allowance = true;
         Ok(catalogue)
     }
 }

@@ -34,9 +34,9 @@ impl Snapshots {
         self.stuck.get(&disk.reference.id).copied()
     }
 
-    /// Returns true if mesostack has set a policy of the disk.
-    pub fn has_own_policy(&self, disk: &DataDisk) -> bool {
-        self.known_own_policies(disk).next().is_some()
+    /// Returns whether mesostack has set a policy of the disk, or `None` if the policies are not known.
+    pub fn has_own_policy(&self, disk: &DataDisk) -> Option<bool> {
+        Some(self.policies_of(&disk.reference)?.iter().any(|policy| policy.own_since.is_some()))
     }
 
     /// Returns the shortest interval of the disk's policies, including those of others.

@@ -79,7 +79,9 @@ impl KeptDiskSnapshot {
                 "attach the disk to another machine, and copy the data that you need",
             ));
         }
-        let shortage = shortages(observed, 1, self.disk.size_gib).into_iter().next()?;
+        // Unknown limits are no obstacle, since the cloud itself refuses a snapshot that exceeds them.
+        let limits = observed.snapshots.limits.known()?;
+        let shortage = shortages(observed, limits, 1, self.disk.size_gib).into_iter().next()?;
         Some(refusal(&shortage.to_string(), &shortage.help()))
     }
 

@@ -48,7 +48,9 @@ pub(super) fn check<'a>(
     let more_gib = largest_gib.saturating_sub(deleted.iter().map(|judged| judged.snapshot.size_gib).sum());
     let is_obsolete =
         |judged: &JudgedSnapshot| CleanUp::Apply.deletes(judged.reason) && !deleted.contains(&judged);
-    for shortage in shortages(observed, more_snapshots, more_gib) {
+    // Unknown limits are no obstacle, since the cloud itself refuses a snapshot that exceeds them.
+    let Some(limits) = observed.snapshots.limits.known() else { return obstacles };
+    for shortage in shortages(observed, limits, more_snapshots, more_gib) {
         let obsolete = judge(desired, observed, &[]).into_iter().filter(is_obsolete).count();
         obstacles.push(SnapshotObstacle::Limit { shortage, obsolete, can_keep_fewer: false });
     }
@@ -78,10 +80,13 @@ fn disk_gib(desired: &Desired, observed: &Observed, wanted: &WantedMachine) -> O
 }
 
 /// Lists the limits that further snapshots and further secondary storage would exceed.
-pub(super) fn shortages(observed: &Observed, more_snapshots: u64, more_gib: u64) -> Vec<Shortage<'_>> {
-    let Some(AccountLimits { allowance, owners }) = observed.snapshots.limits.known() else {
-        return Vec::new();
-    };
+pub(super) fn shortages<'a>(
+    observed: &Observed,
+    limits: &'a AccountLimits,
+    more_snapshots: u64,
+    more_gib: u64,
+) -> Vec<Shortage<'a>> {
+    let AccountLimits { allowance, owners } = limits;
     let mut shortages = Vec::new();
     for (index, owner) in owners.iter().enumerate() {
         let holder = if index == 0 { LimitHolder::Account } else { LimitHolder::Domain };

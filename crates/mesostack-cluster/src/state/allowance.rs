@@ -87,11 +87,6 @@ pub struct Allowance {
 }
 
 impl Allowance {
-    /// Returns true if the cloud was asked. Each answer has the account's name, or a remark on why the limits are not known.
-    pub(crate) fn was_read(&self) -> bool {
-        *self != Self::default()
-    }
-
     /// Returns false if the cloud has refused to show a limit.
     pub(crate) fn is_complete(&self) -> bool {
         self.remarks.is_empty()

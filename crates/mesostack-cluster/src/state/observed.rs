@@ -71,6 +71,8 @@ pub struct Observed {
     pub hazards: Vec<(String, Hazard)>,
     /// Limits of the account; empty if the plan adds nothing, because they are not requested then.
     pub allowance: Allowance,
+    /// True if the cloud was asked for `allowance`. That field is released, and so cannot become a [`Reading`](super::Reading).
+    pub has_read_allowance: bool,
 }
 
 /// Rules that are being removed, or that a failed removal left in that state.

@@ -127,9 +127,17 @@ impl Snapshots {
         all.iter().find(|snapshot| Some(snapshot.volume.as_str()) == disk).or(all.first())
     }
 
-    /// Returns true if an empty disk for this agent needs the user's decision.
-    pub fn may_exist_for(&self, host_name: &str) -> bool {
-        self.is_forbidden() || !self.of(host_name).is_empty()
+    /// Returns whether any of the agent's present and earlier disks has a snapshot.
+    pub fn exist_for(&self, host_name: &str) -> Reading<bool> {
+        // A listed snapshot counts also if a later call has failed.
+        if !self.of(host_name).is_empty() {
+            return Reading::Known(true);
+        }
+        match self.listed_at {
+            Reading::NotRead => Reading::NotRead,
+            Reading::Forbidden => Reading::Forbidden,
+            Reading::Known(_) => Reading::Known(false),
+        }
     }
 
     pub(crate) fn location(&self, snapshot: &Snapshot) -> SnapshotLocation {

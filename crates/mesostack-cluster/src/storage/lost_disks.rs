@@ -35,9 +35,15 @@ impl LostDisk {
         };
         let newest = if may_use_snapshot { observed.snapshot_to_restore(&host_name) } else { None };
         let snapshot = newest.map(|newest| snapshots.time_and_age(newest));
+        let may_have_snapshot = match snapshots.exist_for(&host_name) {
+            Reading::Known(exist) => exist,
+            Reading::Forbidden => true,
+            // `Observed::read_data_disks` lists the snapshots whenever a recorded agent has lost its disk.
+            Reading::NotRead => false,
+        };
         Some(Self {
             agent: wanted.node.clone(),
-            needs_decision: may_use_snapshot && snapshots.may_exist_for(&host_name),
+            needs_decision: may_use_snapshot && may_have_snapshot,
             host_name,
             snapshot,
             volumes: None,

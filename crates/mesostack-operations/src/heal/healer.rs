@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use mesostack_cluster::Reading;
 use mesostack_config::{NodeName, lengthened};
 use mesostack_node::{Cause, Problem, Status, host_name_of, stopped_services, unknown_exits_note};
 use miette::Result;
@@ -119,10 +120,16 @@ impl<'a> Healer<'a> {
         let mut faults = node_faults(&existing, &observed, &status);
         let mut awaiting_person = BTreeMap::new();
         let mut disks_to_restore = Vec::new();
+        let may_have_snapshot = |host_name: &str| match observed.snapshots.exist_for(host_name) {
+            Reading::Known(exist) => exist,
+            Reading::Forbidden => true,
+            // `Observed::read_data_disks` lists the snapshots whenever a recorded agent has lost its disk.
+            Reading::NotRead => false,
+        };
         for problem in &status.problems {
             if let Cause::DataDiskLost { .. } = problem.cause
                 && let Some(agent) = problem.node_name()
-                && observed.snapshots.may_exist_for(&host_name_of(&existing.spec, agent))
+                && may_have_snapshot(&host_name_of(&existing.spec, agent))
             {
                 awaiting_person.insert(agent, format!("{problem}. Next: {}", problem.remedy()));
                 disks_to_restore.push(problem.clone());
