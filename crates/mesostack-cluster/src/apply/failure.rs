@@ -110,6 +110,8 @@ impl Unfinished {
     }
 
     /// Returns the first error because of which a node is missing after the run of `plan`.
+    ///
+    /// The released [`Failure`] identifies its step only by the name, and can get no field for the node.
     pub fn error_of(&self, plan: &Plan, host_name: &str) -> Option<&StepError> {
         let own_steps = plan.steps.iter().filter(|step| step.action.host_name() == Some(host_name));
         let own_steps = own_steps.map(|step| step.action.name()).collect::<BTreeSet<_>>();

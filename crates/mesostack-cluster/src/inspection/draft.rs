@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use cloudstack::{Client, resource::ListCapabilities};
 use futures::FutureExt;
-use mesostack_node::{Nodes, RefusedLogin};
+use mesostack_node::{Nodes, RefusedLogin, protection::SecretTotals};
 use miette::Result;
 
 use super::{Findings, account::inspect_account, inspect_nodes, jobs::inspect_stop};
@@ -92,8 +92,7 @@ pub enum SecretCounts {
     NeverHadAny,
     /// No master has answered.
     Unknown,
-    /// The numbers of both, as text.
-    Known(String),
+    Known(SecretTotals),
 }
 
 /// A plan that is not complete yet, with the states that it was made from.

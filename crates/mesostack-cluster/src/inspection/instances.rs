@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use mesostack_config::{Node, Role};
 use mesostack_node::{DetailedWorkloads, Nodes, Workloads};
 
-use super::{Findings, jobs::remark_on_jobs};
+use super::{Findings, jobs::awaited_jobs};
 use crate::{
     desired::Desired,
     moves::{Jobs, Layout, LossCause, address_of, empty_copy, settled_workloads, take_back},
@@ -51,9 +51,9 @@ pub(super) async fn inspect_service(
     }
     let mut answer = settled_workloads(nodes, &desired.running_masters(observed)).await;
     if let Some(DetailedWorkloads { workloads, .. }) = &mut answer {
-        findings.remark_on_jobs =
-            remark_on_jobs(&Jobs::take_from(workloads), &[&removed[..], &replaced].concat());
-        plan.remarks.extend(findings.remark_on_jobs.clone());
+        findings.awaited_jobs =
+            awaited_jobs(&Jobs::take_from(workloads), &[&removed[..], &replaced].concat());
+        plan.remarks.extend(findings.remark_on_jobs());
     }
     let Some(DetailedWorkloads {
         workloads: Workloads { mut capacity, run_specs: Some(mut run_specs) },

@@ -5,7 +5,7 @@ use mesostack_node::Nodes;
 
 use crate::{
     desired::Desired,
-    moves::Jobs,
+    moves::{Jobs, RunningJob},
     plan::{Plan, Remark},
     state::Observed,
     steps::Action,
@@ -20,14 +20,18 @@ pub(super) async fn inspect_stop(plan: &mut Plan, desired: &Desired, observed: &
     if let Some(agents) = agents
         && let Some(mut workloads) = nodes.workloads(&desired.running_masters(observed)).await
     {
-        plan.remarks.extend(remark_on_jobs(&Jobs::take_from(&mut workloads), &agents));
+        plan.remarks.extend(remark_on_jobs(&awaited_jobs(&Jobs::take_from(&mut workloads), &agents)));
     }
 }
 
-/// Returns a remark if jobs depend on the agents that the command drains.
-pub(super) fn remark_on_jobs(jobs: &Jobs, agents: &[Node]) -> Option<String> {
+/// Lists the jobs that depend on the agents that the command drains.
+pub(super) fn awaited_jobs(jobs: &Jobs, agents: &[Node]) -> Vec<RunningJob> {
     let awaited =
         jobs.running.iter().filter(|job| agents.iter().any(|agent| jobs.depends_on(job, agent.address)));
-    let jobs = awaited.collect::<Vec<_>>();
-    (!jobs.is_empty()).then(|| Remark::RunningJobs { jobs }.to_string())
+    awaited.cloned().collect()
+}
+
+/// Describes the jobs that the command waits for, if there are any.
+pub(super) fn remark_on_jobs(jobs: &[RunningJob]) -> Option<String> {
+    (!jobs.is_empty()).then(|| Remark::RunningJobs { jobs: jobs.iter().collect() }.to_string())
 }

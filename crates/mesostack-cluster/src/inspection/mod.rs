@@ -14,6 +14,7 @@ use mesostack_node::Nodes;
 use crate::{
     desired::Desired,
     inspection::instances::inspect_service,
+    moves::RunningJob,
     plan::{MachineDifference, Plan},
     planner::new_id_reason,
     state::Observed,
@@ -27,8 +28,14 @@ pub use self::draft::{Draft, ExistingSnapshots, PlanOptions, Requester, SecretCo
 #[derive(Debug, Default)]
 pub struct Findings {
     lost_disks: Vec<LostDisk>,
-    /// The remark on the running jobs that the command waits for.
-    pub remark_on_jobs: Option<String>,
+    awaited_jobs: Vec<RunningJob>,
+}
+
+impl Findings {
+    /// Describes the running jobs that the command waits for, if there are any.
+    pub fn remark_on_jobs(&self) -> Option<String> {
+        jobs::remark_on_jobs(&self.awaited_jobs)
+    }
 }
 
 /// Adds the obstacles of a deleted or unreadable record, unless the plan has them.
@@ -94,6 +101,8 @@ async fn inspect_volumes(
 }
 
 /// Adds the applications to the obstacles, the drift and the remarks that the planner has made from these disks.
+///
+/// The released `Plan` has only their texts, so this function makes the same texts again to find them.
 fn name_lost_volumes(plan: &mut Plan, lost_disks: &[LostDisk]) {
     for disk in lost_disks {
         let planned_loss = disk.loss_in_cloud();

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, fmt};
 use cloudstack::Id;
 use mesostack_config::{Measures, Role, TaskFeatures};
 use mesostack_messages::counted;
-use mesostack_node::quote;
+use mesostack_node::{protection::SecretTotals, quote};
 
 use crate::{
     moves::{InstanceLoss, RunningJob, job_timeout_text},
@@ -144,8 +144,8 @@ pub(crate) enum Remark<'a> {
         snapshot: &'a Snapshot,
     },
     SecretsEnd {
-        /// The numbers of named logins and of secrets, as text. `None` if no master has answered.
-        counts: Option<String>,
+        /// `None` if no master has answered.
+        counts: Option<SecretTotals>,
     },
     StepsAddedToSavedPlan {
         steps: Vec<&'a str>,
@@ -330,9 +330,12 @@ impl fmt::Display for Remark<'_> {
                 snapshot.time()
             ),
             Self::SecretsEnd { counts } => {
-                let counts = counts
-                    .as_deref()
-                    .unwrap_or("all named logins and secrets of applications (no master says how many)");
+                let counts = match counts {
+                    Some(counts) => counts.to_string(),
+                    None => {
+                        "all named logins and secrets of applications (no master says how many)".to_owned()
+                    }
+                };
                 write!(
                     f,
                     "! {counts}, and the certificate authority end with the cluster. Only a file of `mesostack backup` keeps them"

@@ -19,7 +19,7 @@ pub use self::{
     logins::{
         InvalidLoginGroup, InvalidLoginName, Login, LoginChanges, LoginGroup, LoginKind, LoginName, Logins,
     },
-    secrets::{ChangeCounts, DifferingSecrets, Passwords, Secrets, UnreadableSecrets},
+    secrets::{ChangeCounts, DifferingSecrets, Passwords, SecretTotals, Secrets, UnreadableSecrets},
     task_secrets::{InvalidSecretName, SecretName, TaskSecret, TaskSecrets},
 };
 

@@ -1,6 +1,6 @@
 //! Passwords and keys of a cluster. They are made at its first apply, and live on the masters for root alone.
 
-use std::{collections::BTreeMap, net::Ipv4Addr};
+use std::{collections::BTreeMap, fmt, net::Ipv4Addr};
 
 use jiff::civil::Date;
 use mesostack_messages::counted;
@@ -24,6 +24,24 @@ const VERSION_WITH_TASK_SECRETS: u32 = 5;
 const VERSION_WITH_ANY_NAMES: u32 = 6;
 /// Length of a password. ZooKeeper's and Mesos' formats allow letters and digits everywhere.
 const PASSWORD_LENGTH: usize = 32;
+
+/// The numbers of named logins and of secrets of applications.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SecretTotals {
+    logins: usize,
+    of_tasks: usize,
+}
+
+impl fmt::Display for SecretTotals {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{}, {} of applications",
+            counted(self.logins, "named login"),
+            counted(self.of_tasks, "secret")
+        )
+    }
+}
 
 /// All secrets of a cluster.
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -166,11 +184,9 @@ impl Secrets {
         restored
     }
 
-    /// Describes the numbers of named logins and of secrets of applications.
-    pub fn counts_text(&self) -> String {
-        let logins = self.logins.iter().count();
-        let secrets = self.of_tasks.iter().count();
-        format!("{}, {} of applications", counted(logins, "named login"), counted(secrets, "secret"))
+    /// Counts the named logins and the secrets of applications.
+    pub fn totals(&self) -> SecretTotals {
+        SecretTotals { logins: self.logins.iter().count(), of_tasks: self.of_tasks.iter().count() }
     }
 
     /// Replaces the authority, and the passwords of the named logins.

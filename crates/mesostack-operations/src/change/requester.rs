@@ -43,7 +43,7 @@ impl Requester for Operation<'_> {
             return SecretCounts::NeverHadAny;
         }
         let answers = Box::pin(kept_secrets::read(self, observed)).await.unwrap_or_default();
-        answers.newest.map_or(SecretCounts::Unknown, |secrets| SecretCounts::Known(secrets.counts_text()))
+        answers.newest.map_or(SecretCounts::Unknown, |secrets| SecretCounts::Known(secrets.totals()))
     }
 
     fn save(&self, draft: &Draft<'_>) -> Result<SavedPlan> {

@@ -62,7 +62,7 @@ pub(super) fn secrets_text(observed: &Observed, kept: Option<&Secrets>, has_lost
     };
     let mut text = String::new();
     if let Some(kept) = kept {
-        text += &format!("  comes back: {}, and the certificate authority\n", kept.counts_text());
+        text += &format!("  comes back: {}, and the certificate authority\n", kept.totals());
     } else if recorded.task_secrets > 0 {
         text += "  comes back: the secrets of applications, if an agent is left that has them\n";
     }

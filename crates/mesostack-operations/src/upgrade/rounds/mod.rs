@@ -154,7 +154,7 @@ impl<C: Command> Rounds<'_, C> {
         let Planned { observed, plan, differences, .. } = planned;
         self.command.check(&observed, &plan)?;
         let main_remarks =
-            differences.iter().map(ToString::to_string).chain(findings.remark_on_jobs).collect();
+            differences.iter().map(ToString::to_string).chain(findings.remark_on_jobs()).collect();
         Ok(Inspected { first: Reading { observed, plan, upgrade }, main_remarks })
     }
 
