@@ -10,7 +10,7 @@ use miette::Result;
 use tokio::time::Instant;
 
 use super::{
-    OBSERVE_TIMEOUT, Operation, Planned, Remark,
+    OBSERVE_TIMEOUT, Operation, Planned, Warning,
     change::{
         Confirmed, Proposal,
         permit::{self, Permit},
@@ -65,7 +65,7 @@ pub async fn plan_with_warnings(operation: &Operation<'_>, options: PlanOptions<
     }
     // Without the permission to see the lease, the plan is right all the same.
     if let Ok(Some(held)) = other_run {
-        planned.add_warning(&Remark::OtherRun(held));
+        planned.add_warning(&Warning::OtherRun(held));
     }
     Ok(planned)
 }
@@ -164,9 +164,9 @@ async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned) -> Result<Ap
 ///
 /// # Errors
 /// The run was interrupted.
-async fn lock_out_warning(operation: &Operation<'_>, planned: &Planned) -> Result<Option<Remark>> {
+async fn lock_out_warning(operation: &Operation<'_>, planned: &Planned) -> Result<Option<Warning>> {
     if planned.plan.removes_key_in_use(&planned.desired, &planned.observed) {
-        return Ok(Some(Remark::KeyLockedOut));
+        return Ok(Some(Warning::KeyLockedOut));
     }
     if !planned.plan.closes_ports() {
         return Ok(None);
@@ -175,7 +175,7 @@ async fn lock_out_warning(operation: &Operation<'_>, planned: &Planned) -> Resul
     let asking = async { Ok(operation.command.caller_address(&planned.observed, deadline).await) };
     match operation.cancellable(OBSERVE_TIMEOUT, asking).await? {
         Some(address) if !planned.desired.spec.access.lets_in(address) => {
-            Ok(Some(Remark::AddressLockedOut { address }))
+            Ok(Some(Warning::AddressLockedOut { address }))
         }
         _ => Ok(None),
     }

@@ -24,7 +24,6 @@ pub mod protect;
 mod public_groups;
 pub mod recover;
 mod released_names;
-mod remark;
 mod repairs;
 pub mod restore;
 pub mod revoke;
@@ -36,6 +35,7 @@ pub mod task_secrets;
 mod time;
 mod tunnels;
 pub mod upgrade;
+mod warning;
 mod zookeeper_logins;
 
 use std::{fmt, net::Ipv4Addr, sync::Arc, time::Duration};
@@ -69,7 +69,7 @@ pub use self::{
     snapshot_health::read_snapshot_health,
     time::{CONFIRMATION_TIMEOUT, OBSERVE_TIMEOUT, TimeBudget, cancellable},
 };
-pub(crate) use self::{remark::Remark, repairs::Repairs};
+pub(crate) use self::{repairs::Repairs, warning::Warning};
 
 /// The command that runs an operation. It connects to the nodes, and talks to the user.
 #[async_trait(?Send)]

@@ -16,7 +16,7 @@ pub struct MoveOptions {
     pub allows_outage: bool,
     /// The extra agents at present, by number, each with its group.
     extra_agents: BTreeMap<u16, Option<String>>,
-    /// No option of moves. [`Desired::set_moves`] keeps this value.
+    /// The private fields of [`Desired`], which that released struct cannot have itself. [`Desired::set_moves`] keeps them.
     pub(super) of_desired: PrivateFields,
 }
 

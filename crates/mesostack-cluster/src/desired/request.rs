@@ -88,7 +88,8 @@ impl Request {
 /// The private fields of [`Desired`].
 ///
 /// Released code names all fields of that struct, so it can get no further field. A type around it would lose these values in
-/// `Desired::existing`, `Context` and `upgrade::Command`, which are released too. So `Desired::moves` stores them, and only this file uses them.
+/// `Desired::existing`, `Context` and `upgrade::Command`, which are released too. So `Desired::moves` stores them.
+/// `Desired::set_moves` keeps them, but an assignment to `moves` replaces them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct PrivateFields {
     request: Request,

@@ -10,7 +10,7 @@ use mesostack_messages::UserError;
 use miette::Result;
 
 use super::{Planned, step_risks::StepRisks};
-use crate::{Operation, Remark};
+use crate::{Operation, Warning};
 
 /// Largest number of steps that a message lists for each kind of harm.
 const MAX_LINES: usize = 5;
@@ -136,11 +136,11 @@ impl Harms {
     }
 
     /// Returns the text that a person reads before the question.
-    pub(crate) fn warning(&self) -> Option<Remark> {
+    pub(crate) fn warning(&self) -> Option<Warning> {
         if self.0.is_empty() {
             return None;
         }
-        Some(Remark::OutdatedFile { harmful_steps: self.lines() })
+        Some(Warning::OutdatedFile { harmful_steps: self.lines() })
     }
 
     /// Fails unless each harm is `allowed`.

@@ -11,7 +11,7 @@ use mesostack_timeline::Estimate;
 use miette::Result;
 use serde::Serialize;
 
-use crate::{OBSERVE_TIMEOUT, Operation, Remark};
+use crate::{OBSERVE_TIMEOUT, Operation, Warning};
 
 /// A plan with the states that it was made from. Its text and its JSON are those of `mesostack plan`.
 #[derive(Clone, Debug, Serialize)]
@@ -60,7 +60,7 @@ impl Planned {
     }
 
     /// Adds a warning after the plan's remarks, where JSON and released code expect it.
-    pub(crate) fn add_warning(&mut self, warning: &Remark) {
+    pub(crate) fn add_warning(&mut self, warning: &Warning) {
         self.plan.remarks.push(warning.to_string());
     }
 

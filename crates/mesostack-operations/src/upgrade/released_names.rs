@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use super::{
     Command, Error, Options, Rounds, Upgrade, UpgradeOverview, UpgradeRequest, Upgraded, plan_upgrade,
-    rounds::{Labels, Reading},
+    rounds::{Labels, Round},
 };
 use crate::Operation;
 
@@ -37,7 +37,7 @@ impl<C: Command> Rounds<'_, C> {
     /// # Errors
     /// The state could not be read, or there is nothing to upgrade or no image.
     pub async fn observe(&self, deadline: Instant) -> Result<(Observed, Plan, Upgrade), C::Error> {
-        let Reading { observed, plan, upgrade } = self.first_reading(deadline, &mut None).await?;
+        let Round { observed, plan, upgrade } = self.first_round(deadline, &mut None).await?;
         Ok((observed, plan, upgrade))
     }
 
@@ -47,7 +47,7 @@ impl<C: Command> Rounds<'_, C> {
     /// A node could not be replaced, or the cluster did not stay healthy. Another upgrade continues from there.
     pub async fn run(&self, observe_timeout: Duration) -> Result<Option<Upgraded>, C::Error> {
         let mut labels = None;
-        let first = self.first_reading(self.command.deadline(observe_timeout), &mut labels).await?;
+        let first = self.first_round(self.command.deadline(observe_timeout), &mut labels).await?;
         let overview = UpgradeOverview { upgrade: &first.upgrade, plan: &first.plan };
         if !overview.is_empty() && !self.command.confirm(&overview).await? {
             return Ok(None);
@@ -58,7 +58,7 @@ impl<C: Command> Rounds<'_, C> {
         rounds.carry_out(observe_timeout, first, labels).await.map(Some)
     }
 
-    async fn first_reading(&self, deadline: Instant, labels: &mut Labels) -> Result<Reading, C::Error> {
+    async fn first_round(&self, deadline: Instant, labels: &mut Labels) -> Result<Round, C::Error> {
         let ask_nodes = async |draft: Draft<'_>, replaced: &[NodeName]| {
             let Draft { plan, observed, .. } = draft;
             self.command

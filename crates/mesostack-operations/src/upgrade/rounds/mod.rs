@@ -39,7 +39,8 @@ pub struct UpgradeOverview<'a> {
 }
 
 impl UpgradeOverview<'_> {
-    /// Describes the upgrade for people. Of a plan without steps, it usually shows only the `main_remarks`.
+    /// Describes the upgrade for people. If the plan has no steps and the volumes of all agents were checked, the
+    /// `main_remarks` take the place of the plan's remarks.
     pub(crate) fn describe(&self, options: &Options, main_remarks: &[String]) -> String {
         let mut upgrade = self.upgrade.describe(options);
         for node in self.upgrade.nodes() {
@@ -66,17 +67,17 @@ impl UpgradeOverview<'_> {
     }
 }
 
-/// A reading of the cloud, with the work that is left.
-pub(crate) struct Reading {
+/// The state of the cloud at the start of a round, with the work that is left.
+pub(crate) struct Round {
     pub(crate) observed: Observed,
     /// The steps that `apply` would take.
     pub(crate) plan: Plan,
     pub(crate) upgrade: Upgrade,
 }
 
-/// The first reading, whose plan has the effects of the whole upgrade.
+/// The first round, whose plan has the effects of the whole upgrade.
 pub(crate) struct Inspected {
-    pub(crate) first: Reading,
+    pub(crate) first: Round,
     /// The remarks on new machines and on running jobs.
     pub(crate) main_remarks: Vec<String>,
 }
@@ -132,7 +133,7 @@ impl<C: Command> Rounds<'_, C> {
         labels: &mut Labels,
         ask_nodes: impl AsyncFnOnce(Draft<'_>, &[NodeName]) -> Result<Findings, C::Error>,
     ) -> Result<Inspected, C::Error> {
-        let Reading { observed, plan, upgrade } = self.read_cloud(deadline, labels).await?;
+        let Round { observed, plan, upgrade } = self.read_cloud(deadline, labels).await?;
         if !upgrade.masters.is_empty() && self.desired.spec.cluster.masters < 3 {
             return Err(Error::TooFewMasters.into());
         }
@@ -155,11 +156,11 @@ impl<C: Command> Rounds<'_, C> {
         self.command.check(&observed, &plan)?;
         let main_remarks =
             differences.iter().map(ToString::to_string).chain(findings.remark_on_jobs()).collect();
-        Ok(Inspected { first: Reading { observed, plan, upgrade }, main_remarks })
+        Ok(Inspected { first: Round { observed, plan, upgrade }, main_remarks })
     }
 
     /// Reads the state of the cloud, without asking the nodes. Lists the images' manifests once, when masters are left.
-    async fn read_cloud(&self, deadline: Instant, labels: &mut Labels) -> Result<Reading, C::Error> {
+    async fn read_cloud(&self, deadline: Instant, labels: &mut Labels) -> Result<Round, C::Error> {
         let work = async {
             let mut observed = Observed::read(self.client, self.desired).await?;
             let plan = plan_round(self.desired, &mut observed);
@@ -181,7 +182,7 @@ impl<C: Command> Rounds<'_, C> {
             if !upgrade.is_done() {
                 observed.read_limits(self.client).await.map_err(cluster::Error::from)?;
             }
-            Ok(Reading { observed, plan, upgrade })
+            Ok(Round { observed, plan, upgrade })
         };
         self.command.read(deadline, work).await
     }
@@ -190,7 +191,7 @@ impl<C: Command> Rounds<'_, C> {
     pub(crate) async fn carry_out(
         &self,
         observe_timeout: Duration,
-        first: Reading,
+        first: Round,
         labels: Labels,
     ) -> Result<Upgraded, C::Error> {
         let extra_agents = first.plan.service.extra_agents.clone();
@@ -204,14 +205,13 @@ impl<C: Command> Rounds<'_, C> {
         with_extra_agents(self.desired, &extra_agents, |text| self.command.note(text), reach).await
     }
 
-    /// Runs the rounds. `first` is a reading that is still current.
+    /// Runs the rounds. `first` is the first round, if its state of the cloud is still current.
     ///
     /// Each round does the first work of the loop that is due, and the next round reads the cloud again.
     async fn run_rounds(
         &self,
         observe_timeout: Duration,
-
-        mut first: Option<Reading>,
+        mut first: Option<Round>,
         mut labels: Labels,
     ) -> Result<Upgraded, C::Error> {
         let mut repairs = Repairs::default();
@@ -221,7 +221,7 @@ impl<C: Command> Rounds<'_, C> {
         let mut has_written_tags = false;
         let mut is_soaked = false;
         loop {
-            let Reading { observed, plan, mut upgrade } = match first.take() {
+            let Round { observed, plan, mut upgrade } = match first.take() {
                 Some(first) => first,
                 None => self.read_cloud(self.command.deadline(observe_timeout), &mut labels).await?,
             };

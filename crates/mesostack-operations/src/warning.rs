@@ -6,7 +6,7 @@ use mesostack_cluster::lease::{self, HeldLease};
 
 /// A warning of a command about its plan.
 #[derive(Clone, Debug)]
-pub(crate) enum Remark {
+pub(crate) enum Warning {
     /// The plan has harms that a person may confirm.
     OutdatedFile {
         /// The indented lines of the steps, each after a line break.
@@ -20,7 +20,7 @@ pub(crate) enum Remark {
     OtherRun(HeldLease),
 }
 
-impl fmt::Display for Remark {
+impl fmt::Display for Warning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::OutdatedFile { harmful_steps } => write!(
