@@ -54,7 +54,16 @@ pub(super) async fn adopt(run: &Run, arguments: Adopt) -> miette::Result<Exit> {
         let plan = plan_adoption(&operation.desired, &observed, (&keys.of_all_nodes().await?, &address));
         Ok(Planned::new(&operation.desired, observed, plan))
     });
-    print_outcome(&terminal, adopting.await?, Scope::Steps).await
+    let outcome = adopting.await?;
+    let is_adopted = outcome.is_some();
+    let exit = print_outcome(&terminal, outcome, Scope::Steps).await?;
+    if is_adopted && state.is_some() {
+        run.print_note(
+            "remove the cluster's resources from Terraform's state with `terraform state rm`. Otherwise Terraform undoes \
+             mesostack's changes, and `terraform destroy` removes the cluster",
+);
+    }
+    Ok(exit)
 }
 
 /// Checks that `--node` gives no node two machines, and no machine to two nodes.
