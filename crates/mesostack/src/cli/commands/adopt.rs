@@ -61,7 +61,7 @@ pub(super) async fn adopt(run: &Run, arguments: Adopt) -> miette::Result<Exit> {
         run.print_note(
             "remove the cluster's resources from Terraform's state with `terraform state rm`. Otherwise Terraform undoes \
              mesostack's changes, and `terraform destroy` removes the cluster",
-);
+        );
     }
     Ok(exit)
 }
