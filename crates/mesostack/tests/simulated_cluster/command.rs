@@ -154,6 +154,16 @@ impl TestCommand {
         }
     }
 
+    /// Returns the errors of the failed steps of all runs.
+    pub(crate) fn errors_of_steps(&self) -> String {
+        let events = self.journals.events.lock().expect("no panic");
+        let errors = events.iter().filter_map(|event| match event {
+            Event::Failed { error, .. } => Some(error.as_str()),
+            _ => None,
+        });
+        Vec::from_iter(errors).join("\n")
+    }
+
     /// Returns the warnings of all runs.
     pub(crate) fn warnings(&self) -> String {
         let events = self.journals.events.lock().expect("no panic");

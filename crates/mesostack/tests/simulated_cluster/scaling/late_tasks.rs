@@ -58,9 +58,10 @@ async fn a_job_keeps_its_agent_and_does_not_hold_the_watcher_up() {
         let file = &range(2, 5);
         let cluster = with_unneeded_agents(file).await;
         let (watched, ()) = tokio::join!(cluster.watch_for(file, 18), after_deactivation(&cluster, start));
-        let shown = watched.shown.take();
+        assert!(watched.shown.borrow().contains("failed"), "{}", watched.shown.borrow());
+        let errors = watched.errors_of_steps();
         let reason = format!("agent-4 stays in service, since the agent runs the job {JOB}");
-        assert!(shown.contains(&reason), "{shown}");
+        assert!(errors.contains(&reason), "{errors}");
         assert!(!cluster.nodes.drained.lock().expect("no panic").iter().any(|agent| agent == "agent-4"));
         cluster.watch_for(file, 45).await;
         cluster.finish_job(JOB);
