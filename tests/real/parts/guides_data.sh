@@ -39,6 +39,7 @@ guides_data_backup() {
     check "the first backup" guide backup first
     check "the check of the copies" with_guides_backup guide backup check
     check "the next version" guide web-application next-version
+    check "a query" guide web-application sql
     check "ZooKeeper's data" with_guides_backup guide restore zookeeper
 }
 

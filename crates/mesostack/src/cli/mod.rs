@@ -100,7 +100,12 @@ fn start(cli: Cli) -> miette::Result<Exit> {
         interrupt::watch(stop.clone(), progress.clone(), SignalTexts::of(&cli.command)).into_diagnostic()?;
         let is_everyday = matches!(
             cli.command,
-            Command::Apps { .. } | Command::Ssh(_) | Command::Copy(_) | Command::Logs(_) | Command::Open(_)
+            Command::Apps { .. }
+                | Command::Ssh(_)
+                | Command::Copy(_)
+                | Command::Logs(_)
+                | Command::Open(_)
+                | Command::Backup(_)
         );
         let is_dry_run = cli.command.is_dry_run();
         let local_files = cli.command.local_files();

@@ -232,9 +232,13 @@ fn everyday_commands_do_not_repeat_the_warnings_about_the_file() {
         super::run(command.envs(zone.variables()).args(arguments)).2.contains("one master")
     };
     assert!(warns(&["plan"]) && warns(&["status"]));
-    for arguments in
-        [&["apps"][..], &["apps", "logs", "web"], &["ssh", "master-1", "true"], &["logs", "master-1"]]
-    {
+    for arguments in [
+        &["apps"][..],
+        &["apps", "logs", "web"],
+        &["ssh", "master-1", "true"],
+        &["logs", "master-1"],
+        &["backup"],
+    ] {
         assert!(!warns(arguments), "{arguments:?}");
     }
 }

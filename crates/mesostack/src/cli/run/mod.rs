@@ -36,7 +36,7 @@ pub(crate) struct Run {
     pub(crate) options: GlobalOptions,
     /// True if the command ends where it would ask for confirmation. It takes no lease, and its client sends no writing call.
     pub(crate) is_dry_run: bool,
-    /// True for the everyday work with applications and nodes, which does not repeat the warnings about the file.
+    /// True for the everyday work with applications, nodes and backups, which does not repeat the warnings about the file.
     pub(crate) is_everyday: bool,
     /// The files that the command uses. It reads no others.
     pub(crate) local_files: LocalFiles,

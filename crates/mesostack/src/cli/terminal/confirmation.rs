@@ -16,9 +16,17 @@ impl Confirmation {
             return Ok(!run.is_dry_run);
         }
         run.progress.finish();
+        if !has_terminal() {
+            // Some commands name their effects only in the question.
+            run.print_note(text);
+        }
         let location = run.location().map(|location| format!(" ({location})")).unwrap_or_default();
         run.until_interrupted(ask_yes_or_no(&format!("{text}{location}"))).await?
     }
+}
+
+fn has_terminal() -> bool {
+    std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
 }
 
 /// Asks a yes-or-no question on the terminal.
@@ -26,7 +34,7 @@ impl Confirmation {
 /// # Errors
 /// There is no terminal, or the answer cannot be read.
 pub(crate) async fn ask_yes_or_no(text: &str) -> miette::Result<bool> {
-    if !std::io::stdin().is_terminal() || !std::io::stderr().is_terminal() {
+    if !has_terminal() {
         return Err(UserError::new(
             "confirmation needed, but there is no terminal",
             "check the output above, then add --yes",
