@@ -47,7 +47,8 @@ class Command:
 def read_blocks(page: str) -> list[Block]:
     blocks = []
     for found in FENCED.finditer(page):
-        language, test, name, *_ = [*found[2].split(), "", "", ""]
+        fence: str = found[2]
+        language, test, name, *_ = [*fence.split(), "", "", ""]
         if not test and language in SHELL_LANGUAGES:
             test = "simulator"
         line = page.count("\n", 0, found.start()) + 1
