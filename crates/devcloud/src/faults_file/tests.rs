@@ -172,7 +172,8 @@ fn durations_have_the_grammar_of_the_options() {
         let text = format!(
             "[latency]\nstart = '{time}'\n[delays]\nexpunge = '{time}'\n[[call]]\ncommand = '*'\nfault = 'reset'\neffect = '{time}'"
         );
-        format!("{:?}", FaultsFile::parse(&text).expect(time))
+        let file = FaultsFile::parse(&text).expect(time);
+        format!("{:?}", (file.latencies, file.delays, file.faults))
     };
     for time in ["0.5d", "12H", "P0DT12H"] {
         assert_eq!(read(time), read("12h"), "{time}");
