@@ -38,7 +38,10 @@ mod test_model;
 
 pub(crate) use self::record::{add_deleted_tags, data_disks, host_name_of, left_by};
 pub use self::{
-    apply::{Applied, Context, Failure, MissingNode, Unfinished, apply, apply_confirmed},
+    apply::{
+        Applied, Context, Failure, MissingNode, Unfinished, UnfinishedRun, apply_confirmed,
+        released_names::apply,
+    },
     desired::{
         ClusterChange, ClusterRestore, Desired, DiskSource, MoveOptions, OperatorKey, Reads, Request,
         RequestedChanges, Restore, WantedLoadBalancerRule, WantedMachine,

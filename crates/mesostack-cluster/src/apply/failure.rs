@@ -1,6 +1,9 @@
 //! The result of a run that did not finish.
 
-use std::{collections::BTreeSet, fmt};
+use std::{
+    collections::{BTreeMap, BTreeSet, btree_map::Entry},
+    fmt,
+};
 
 use mesostack_messages::counted;
 use miette::Diagnostic;
@@ -8,7 +11,6 @@ use serde::{Serialize, Serializer};
 
 use crate::{
     engine::{DetachedJob, StepError, refusal_advice},
-    plan::Plan,
     state::join_first_few,
 };
 
@@ -53,7 +55,7 @@ impl Failure {
     }
 
     /// Returns the job that the step no longer waits for, if it failed for that reason.
-    pub(super) fn detached_job(&self) -> Option<DetachedJob> {
+    fn detached_job(&self) -> Option<DetachedJob> {
         match &self.error {
             StepError::Cloud(cloudstack::Error::Deadline { command, job, .. }) => {
                 Some(DetachedJob { step: self.step.clone(), command: command.clone(), job: job.to_string() })
@@ -108,33 +110,6 @@ impl Unfinished {
             |failure: &&Failure| matches!(&failure.error, StepError::Cloud(error) if error.is_limit());
         self.failures.iter().find(is_limit)?.advice()
     }
-
-    /// Returns the first error because of which a node is missing after the run of `plan`.
-    ///
-    /// The released [`Failure`] identifies its step only by the name, and can get no field for the node.
-    pub fn error_of(&self, plan: &Plan, host_name: &str) -> Option<&StepError> {
-        let own_steps = plan.steps.iter().filter(|step| step.action.host_name() == Some(host_name));
-        let own_steps = own_steps.map(|step| step.action.name()).collect::<BTreeSet<_>>();
-        let is_cause = |failure: &&Failure| match &failure.error {
-            StepError::Unhealthy { lacking, .. } => lacking.iter().any(|(node, _)| node == host_name),
-            _ => own_steps.contains(&failure.step),
-        };
-        self.failures.iter().find(is_cause).map(|failure| &failure.error)
-    }
-
-    /// Adds the nodes that are missing because of a failure.
-    pub(super) fn add_missing_nodes(&mut self, host_name: Option<&str>, failure: &Failure) {
-        let lacking = match (&failure.error, host_name) {
-            (StepError::Unhealthy { lacking, .. }, _) => lacking.clone(),
-            (_, Some(name)) => vec![(name.to_owned(), failure.to_string())],
-            (_, None) => Vec::new(),
-        };
-        for (node, why) in lacking {
-            if !self.missing.iter().any(|missing| missing.node == node) {
-                self.missing.push(MissingNode { node, why });
-            }
-        }
-    }
 }
 
 impl fmt::Display for Unfinished {
@@ -186,5 +161,45 @@ impl Diagnostic for Unfinished {
     fn related<'a>(&'a self) -> Option<Box<dyn Iterator<Item = &'a dyn Diagnostic> + 'a>> {
         let failures = self.failures.iter().map(|failure| -> &dyn Diagnostic { failure });
         (!self.failures.is_empty()).then(|| Box::new(failures) as Box<_>)
+    }
+}
+
+/// A run that did not finish, with the failure of each missing node. The released [`Unfinished`] can get no field for that.
+#[derive(Debug, thiserror::Error)]
+#[error("{unfinished}")]
+pub struct UnfinishedRun {
+    /// The part that commands show and return as their error.
+    pub unfinished: Unfinished,
+    /// The index of each missing node's first failure in `unfinished.failures`, by host name.
+    first_failures: BTreeMap<String, usize>,
+}
+
+impl UnfinishedRun {
+    /// Describes a run after which no node is known to be missing yet.
+    pub(super) fn new(unfinished: Unfinished) -> Self {
+        Self { unfinished, first_failures: BTreeMap::new() }
+    }
+
+    /// Returns the first error because of which a node is missing.
+    pub fn error_of(&self, host_name: &str) -> Option<&StepError> {
+        let index = *self.first_failures.get(host_name)?;
+        self.unfinished.failures.get(index).map(|failure| &failure.error)
+    }
+
+    /// Adds a failed step, with its job and the nodes that are missing because of it. `host_name` is the step's node.
+    pub(super) fn add_failure(&mut self, host_name: Option<&str>, failure: Failure) {
+        let lacking = match (&failure.error, host_name) {
+            (StepError::Unhealthy { lacking, .. }, _) => lacking.clone(),
+            (_, Some(name)) => vec![(name.to_owned(), failure.to_string())],
+            (_, None) => Vec::new(),
+        };
+        for (node, why) in lacking {
+            if let Entry::Vacant(first_failure) = self.first_failures.entry(node.clone()) {
+                first_failure.insert(self.unfinished.failures.len());
+                self.unfinished.missing.push(MissingNode { node, why });
+            }
+        }
+        self.unfinished.detached.extend(failure.detached_job());
+        self.unfinished.failures.push(failure);
     }
 }

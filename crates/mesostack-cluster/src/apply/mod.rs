@@ -5,6 +5,7 @@
 
 mod failure;
 mod masters_first;
+pub(crate) mod released_names;
 
 use std::{
     collections::BTreeMap,
@@ -37,7 +38,7 @@ use crate::{
     steps::{Action, Phase, RunContext},
 };
 
-pub use self::failure::{Failure, MissingNode, Unfinished};
+pub use self::failure::{Failure, MissingNode, Unfinished, UnfinishedRun};
 
 /// Inputs of a run besides its plan.
 #[derive(Clone, Debug)]
@@ -79,23 +80,15 @@ pub struct Applied {
     pub calls_by_command: BTreeMap<String, u64>,
 }
 
-/// Carries out a plan that applies or destroys a cluster.
-///
-/// # Errors
-/// [`Unfinished`] if a step failed or the run was stopped. Finished steps stay done, and the next run continues from there.
-pub async fn apply(plan: &Plan, context: &Context) -> Result<Applied, Unfinished> {
-    apply_confirmed(plan, context, &plan.volume_loss).await
-}
-
 /// Carries out any plan of a command. `volume_loss` has the volumes that the user has given up with the command's first plan.
 ///
 /// # Errors
-/// See [`apply`].
+/// [`UnfinishedRun`] if a step failed or the run was stopped. Finished steps stay done, and the next run continues from there.
 pub async fn apply_confirmed(
     plan: &Plan,
     context: &Context,
     volume_loss: &VolumeLoss,
-) -> Result<Applied, Unfinished> {
+) -> Result<Applied, UnfinishedRun> {
     let started_at = Instant::now();
     let before = context.client.counts();
     let run = Run::new(plan, context, volume_loss);
@@ -106,7 +99,8 @@ pub async fn apply_confirmed(
     let checking = Box::pin(run.steps.check_unread_limits(&work, actions));
     if let Some(Err(error)) = context.stop.run_until_cancelled(checking).await {
         let failures = vec![Failure { step: work.0.to_string(), error }];
-        return Err(Unfinished { failures, left: plan.steps.len(), ..Unfinished::default() });
+        let unfinished = Unfinished { failures, left: plan.steps.len(), ..Unfinished::default() };
+        return Err(UnfinishedRun::new(unfinished));
     }
     let tasks = plan.steps.iter().map(|step| scheduler::Task {
         after: step.after.clone(),
@@ -301,31 +295,28 @@ impl<'a> Run<'a> {
         self.deadline_passed.load(Ordering::Relaxed)
     }
 
-    fn summarize(&self, outcomes: Vec<Ending<StepError>>) -> Result<(), Unfinished> {
+    fn summarize(&self, outcomes: Vec<Ending<StepError>>) -> Result<(), UnfinishedRun> {
         let deadline_passed = self.is_past_deadline();
         let interrupted = self.context.stop.is_cancelled() && !deadline_passed;
-        let mut unfinished = Unfinished {
+        let mut run = UnfinishedRun::new(Unfinished {
             interrupted,
             deadline_passed,
             detached: self.running_work.jobs(),
             ..Unfinished::default()
-        };
+        });
         for (step, outcome) in self.plan.steps.iter().zip(outcomes) {
             let action = &step.action;
             match outcome {
-                Ending::Done => unfinished.done += 1,
+                Ending::Done => run.unfinished.done += 1,
                 Ending::Failed(StepError::NothingToDo { .. }) | Ending::Skipped | Ending::Abandoned => {
-                    unfinished.left += 1;
+                    run.unfinished.left += 1;
                 }
                 Ending::Failed(error) => {
-                    let failure = Failure { step: action.name(), error };
-                    unfinished.add_missing_nodes(action.host_name(), &failure);
-                    unfinished.detached.extend(failure.detached_job());
-                    unfinished.failures.push(failure);
+                    run.add_failure(action.host_name(), Failure { step: action.name(), error });
                 }
             }
         }
-        if unfinished.failures.is_empty() && unfinished.left == 0 { Ok(()) } else { Err(unfinished) }
+        if run.unfinished.failures.is_empty() && run.unfinished.left == 0 { Ok(()) } else { Err(run) }
     }
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures::FutureExt;
-use mesostack_cluster::{self as cluster, Applied, Context, Failure, Limits, Plan};
+use mesostack_cluster::{self as cluster, Applied, Context, Failure, Limits, Plan, UnfinishedRun};
 use mesostack_config::{Access, SLOW_MACHINE_HELP};
 use mesostack_messages::events::{Event, Listener, Outcome};
 use miette::Result;
@@ -42,6 +42,11 @@ impl<'a> Confirmed<'a> {
 
     /// Carries out a plan, and writes the journal of the run. Refuses a plan that removes more than the user has confirmed.
     pub(crate) async fn apply(&self, planned: Planned) -> Result<Applied> {
+        self.try_apply(planned).boxed_local().await?.map_err(|run| run.unfinished.into())
+    }
+
+    /// Works like [`Self::apply`], but returns a run that did not finish as the inner error.
+    pub(crate) async fn try_apply(&self, planned: Planned) -> Result<Result<Applied, UnfinishedRun>> {
         let operation = self.operation;
         self.check(&planned)?;
         let Planned { desired, observed, plan, estimate, .. } = planned;
@@ -70,10 +75,10 @@ impl<'a> Confirmed<'a> {
         let applied =
             cluster::apply_confirmed(&plan, &context, &self.consent.volume_loss).boxed_local().await;
         match &applied {
-            Err(unfinished) if unfinished.deadline_passed => journal.finish_with(Outcome::DeadlinePassed),
+            Err(run) if run.unfinished.deadline_passed => journal.finish_with(Outcome::DeadlinePassed),
             ended => journal.finish(ended, &operation.stop),
         }
-        if let Err(unfinished) = &applied {
+        if let Err(UnfinishedRun { unfinished, .. }) = &applied {
             operation.show("unfinished", unfinished, "")?;
             if unfinished.failures.iter().any(Failure::may_be_blocked)
                 && let Some(hint) = allowed_networks_hint(&context.desired.spec.access)
@@ -81,7 +86,7 @@ impl<'a> Confirmed<'a> {
                 operation.command.note(&format!("some nodes do not answer. {hint}"));
             }
         }
-        Ok(applied?)
+        Ok(applied)
     }
 
     /// Does work on the nodes that is no plan, and writes its journal. The work does not start after an interruption.

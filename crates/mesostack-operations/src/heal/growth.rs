@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mesostack_cluster::{
-    Failure, MachineState, Observed, Plan, StepError, Unfinished, plan_growth_results,
+    Failure, MachineState, Observed, StepError, Unfinished, UnfinishedRun, plan_growth_results,
     scaling::{GrowthFailure, Resize},
 };
 use mesostack_config::{NodeName, Role};
-use miette::{Report, Result};
+use miette::Result;
 
 use super::events::ScalingEvent;
 use crate::{
@@ -36,17 +36,22 @@ pub(super) async fn add_agents(
     if !added.is_empty() {
         ScalingEvent::Adding { agents: &added.keys().copied().collect() }.show(operation)?;
         let planned = plan(operation, &observed, &added);
-        let growth = planned.plan.clone();
-        let applied = confirmed.apply(planned).await;
-        let error = match applied {
-            Err(error) if was_interrupted(operation, &error) => return Err(error),
-            other => other.err(),
+        let ended = match confirmed.try_apply(planned).await {
+            Err(error) if operation.stop.is_cancelled() => return Err(error),
+            Ok(Err(run)) if operation.stop.is_cancelled() || run.unfinished.deadline_passed => {
+                return Err(run.unfinished.into());
+            }
+            ended => ended,
         };
         observed = operation.observe_for_repair().await?;
         let host_name = |agent: &NodeName| agent.host_name(operation.desired.cluster());
         for (agent, group) in added.iter().filter(|(agent, _)| !observed.is_in_service(&host_name(agent))) {
             if !matches!(results[group], Err(GrowthFailure::NotRegistered(_))) {
-                let failure = failure_of(&host_name(agent), &growth, &observed, error.as_ref());
+                let failure = match &ended {
+                    Ok(Ok(_)) => GrowthFailure::Refused(GrowthObstacle::Blocked.to_string()),
+                    Ok(Err(run)) => failure_of(&host_name(agent), &observed, run),
+                    Err(error) => GrowthFailure::Refused(error.to_string()),
+                };
                 results.insert(group.clone(), Err(failure));
             }
         }
@@ -58,10 +63,6 @@ pub(super) async fn add_agents(
         confirmed.apply(Planned::new(&desired, observed, tags)).await?;
     }
     show_results(operation, &needed, &added, &results)
-}
-
-fn was_interrupted(operation: &Operation<'_>, error: &Report) -> bool {
-    operation.stop.is_cancelled() || error.downcast_ref::<Unfinished>().is_some_and(|run| run.deadline_passed)
 }
 
 fn plan(operation: &Operation<'_>, observed: &Observed, agents: &Agents) -> Planned {
@@ -109,25 +110,21 @@ fn check(operation: &Operation<'_>, observed: &Observed, agents: &Agents) -> Res
     if obstacles.is_empty() { Ok(()) } else { Err(GrowthObstacle::OfPlan(Refusal::Obstacles(obstacles))) }
 }
 
-/// Returns why an agent is not in service after the plan that was to add the agent.
-fn failure_of(host_name: &str, plan: &Plan, observed: &Observed, error: Option<&Report>) -> GrowthFailure {
-    let Some(run) = error.and_then(Report::downcast_ref::<Unfinished>) else {
-        let cause = error.map_or_else(|| GrowthObstacle::Blocked.to_string(), ToString::to_string);
-        return GrowthFailure::Refused(cause);
-    };
-    let own = run.missing.iter().find(|missing| missing.node == host_name).map(|missing| missing.why.clone());
-    let cause =
-        own.or_else(|| run.failures.first().map(ToString::to_string)).unwrap_or_else(|| run.to_string());
+/// Returns why an agent is not in service after the run that was to add the agent.
+fn failure_of(host_name: &str, observed: &Observed, run: &UnfinishedRun) -> GrowthFailure {
+    let Unfinished { missing, failures, .. } = &run.unfinished;
+    let own = missing.iter().find(|missing| missing.node == host_name).map(|missing| missing.why.clone());
+    let cause = own.or_else(|| failures.first().map(ToString::to_string)).unwrap_or_else(|| run.to_string());
     let is_running =
         observed.machine(host_name).is_some_and(|machine| machine.state == MachineState::Running);
-    let is_only_refused = run.failures.iter().all(|failure| matches!(failure.error, StepError::Cloud(_)));
+    let is_only_refused = failures.iter().all(|failure| matches!(failure.error, StepError::Cloud(_)));
     // A machine can stop by itself after its start.
     let has_started =
-        matches!(run.error_of(plan, host_name), Some(StepError::Node(_) | StepError::Unhealthy { .. }));
+        matches!(run.error_of(host_name), Some(StepError::Node(_) | StepError::Unhealthy { .. }));
     if has_started || is_running && !is_only_refused {
         GrowthFailure::NotRegistered(cause)
     } else {
-        GrowthFailure::Refused(run.failures.iter().find_map(Failure::advice).unwrap_or(cause))
+        GrowthFailure::Refused(failures.iter().find_map(Failure::advice).unwrap_or(cause))
     }
 }
 
