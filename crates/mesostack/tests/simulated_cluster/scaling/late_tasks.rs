@@ -54,13 +54,17 @@ async fn a_task_of_another_framework_keeps_its_agent() {
 
 #[tokio::test(start_paused = true)]
 async fn a_job_keeps_its_agent_and_does_not_hold_the_watcher_up() {
-    for start in [start_job, start_job_and_lose_connection] {
+    let of_job = format!("the agent runs the job {JOB}");
+    // The instance of /web on an unreachable agent is not healthy, which ends the removal before the job counts.
+    let of_web = "/web has 3 of 4 healthy instances".to_owned();
+    for (start, cause) in [(start_job as fn(&mut Scheduler), of_job), (start_job_and_lose_connection, of_web)]
+    {
         let file = &range(2, 5);
         let cluster = with_unneeded_agents(file).await;
         let (watched, ()) = tokio::join!(cluster.watch_for(file, 18), after_deactivation(&cluster, start));
         assert!(watched.shown.borrow().contains("failed"), "{}", watched.shown.borrow());
         let errors = watched.errors_of_steps();
-        let reason = format!("agent-4 stays in service, since the agent runs the job {JOB}");
+        let reason = format!("agent-4 stays in service, since {cause}");
         assert!(errors.contains(&reason), "{errors}");
         assert!(!cluster.nodes.drained.lock().expect("no panic").iter().any(|agent| agent == "agent-4"));
         cluster.watch_for(file, 45).await;
