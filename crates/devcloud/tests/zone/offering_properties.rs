@@ -1,4 +1,4 @@
-//! What machines and disks get from their offerings and templates: local storage, encryption, leases and appended user-data.
+//! The properties that machines and disks get from their offerings and templates: local storage, encryption, leases and appended user-data.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
