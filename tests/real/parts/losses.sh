@@ -142,7 +142,7 @@ creates_shop_for_losses() {
     for key in key stranger; do [ -e $key ] || ssh-keygen -q -t ed25519 -N '' -f $key; done
     [ -e homes/bob/.ssh/id_rsa ] || ssh-keygen -q -t rsa -N '' -f homes/bob/.ssh/id_rsa
     write_shop_file 3 '[snapshots]' 'hourly = 2'
-    sed -i "/^\[access\]\$/a operators = { ada = \"$(cat key.pub)\", bob = \"$(cat homes/bob/.ssh/id_rsa.pub)\" }" mesostack.toml
+    sed -i "/^\[access\]\$/a operators = { ada = \"$(ssh-keygen -y -f key)\", bob = \"$(cat homes/bob/.ssh/id_rsa.pub)\" }" mesostack.toml
     need "image build" build_image "$program"
     need "apply" mesostack apply --yes
     public=$(mesostack output --json | jq -r .public_ip)

@@ -42,7 +42,8 @@ stop_servers() {
 stop_server() {
     local process
     for process in $(ip netns pids "$namespace"); do
-        [ "$(ps -o comm= -p "$process")" != "$1" ] || kill -KILL "$process" || true
+        # Linux keeps 15 characters of a name.
+        [ "$(ps -o comm= -p "$process")" != "${1:0:15}" ] || kill -KILL "$process" || true
     done
 }
 

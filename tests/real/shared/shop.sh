@@ -16,6 +16,9 @@ at_servers() { ip netns exec "$namespace" "$@"; }
 
 # Starts the ACME authority pebble, with a name server for which broken.example.org is not the cluster.
 start_pebble() {
+    # An earlier part's servers have that part's address and lifetime of certificates.
+    stop_server pebble
+    stop_server pebble-challtestsrv
     ip -n "$namespace" link set lo up
     jq -n --arg servers "$servers" --argjson life "$certificate_life" '{pebble: {listenAddress: "\($servers):14000",
         managementListenAddress: "127.0.0.1:15000", certificate: "certificates/ca.crt", privateKey: "registry.key",
