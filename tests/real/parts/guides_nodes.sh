@@ -55,6 +55,8 @@ scales_beside_watcher() {
     guide scaling watch >watcher.log 2>&1 &
     watcher=$!
     guide scaling grow || status=1
+    # The watcher's block ends by itself only if it has printed all shown lines.
+    within 180 has_ended "$watcher" || end_children_of "$watcher"
     wait "$watcher" || status=1
     cat watcher.log && return "$status"
 }

@@ -1,9 +1,6 @@
 # The guide for teams, with three home folders: the operators ada and bob, and a CI job.
 # shellcheck shell=bash disable=SC2154,SC2034 # the other files set and read the variables
 
-# end_children_of PROCESS: fails if the process has none.
-end_children_of() { ps -o pid= --ppid "$1" | xargs kill; }
-
 # list_operators NAME…: changes the team's file, and gives bob the files of the team's repository.
 list_operators() {
     local name list=
@@ -99,8 +96,6 @@ with_other_host_key() {
     for node in $1; do in_machine "$node" sh -c 'mv /run/key/* /etc/ssh/ && rmdir /run/key && systemctl restart ssh'; done
     return "$status"
 }
-
-has_ended() { ! kill -0 "$1" 2>/dev/null; }
 
 adds_an_operator() {
     check "the nodes refuse bob's key" is_refused as bob env MESOSTACK_SSH_KEY=.ssh/id_ed25519 "$program" status
