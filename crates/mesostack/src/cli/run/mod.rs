@@ -7,7 +7,6 @@ pub(crate) mod name_lookup;
 
 use std::{
     io::Write,
-    path::PathBuf,
     sync::{Arc, OnceLock},
     time::Duration,
 };
@@ -77,7 +76,8 @@ impl Run {
     }
 
     /// Returns the same run with another file.
-    pub(crate) fn with_file(&self, file: PathBuf) -> Self {
+    #[cfg(feature = "devcloud")]
+    pub(crate) fn with_file(&self, file: std::path::PathBuf) -> Self {
         Self { options: GlobalOptions { file, ..self.options.clone() }, ..self.clone() }
     }
 

@@ -55,6 +55,7 @@ pub(crate) fn zones() -> ArgValueCandidates {
 }
 
 /// Completes names of cloudmonkey's profiles.
+#[cfg(feature = "devcloud")]
 pub(crate) fn profiles() -> ArgValueCandidates {
     ArgValueCandidates::new(|| {
         let config = cloudstack::credentials::cmk_default_path();
@@ -77,6 +78,7 @@ fn starting_with(current: &OsStr, names: impl Iterator<Item = String>) -> Vec<St
     names.filter(|name| name.starts_with(current)).collect()
 }
 
+#[cfg(any(test, feature = "devcloud"))]
 fn profile_names(config: &str) -> Vec<String> {
     let headings = config.lines().filter_map(|line| line.trim().strip_prefix('[')?.strip_suffix(']'));
     headings.filter(|name| *name != "core").map(str::to_owned).collect()
