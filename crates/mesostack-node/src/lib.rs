@@ -100,7 +100,7 @@ pub use health::Health;
 pub use hosts::substitute_line;
 pub use ingress::{ApplicationRoutes, IngressReport, certificate_problems, ingress_remarks};
 pub use jobs::{JOB_FIELDS, JOB_LABEL, is_job, job_script, restore_variables};
-pub use load::{DetailedWorkloads, Load};
+pub use load::{DetailedLoad, DetailedWorkloads, Load};
 pub use lost_agent::LostAgent;
 pub use new_id::NEW_ID_PENDING;
 pub use nodes::{Error, Nodes, ReportWait};
@@ -147,7 +147,9 @@ pub use updates::{
     MAX_IMAGE_DAYS, MAX_LISTS_DAYS, UPDATE_METRICS_PROGRAM, UpdateRemark, WAITING_UPDATES_SCRIPT,
 };
 pub use user_data::{SUDO_RULE, is_user_data_of_node, login, user_data_with_disk};
-pub use volume_files::{RestoreFolder, SavedFolder, VolumeChange, VolumeFiles, WorkDirectory};
+pub use volume_files::{
+    DetailedSavedFolder, RestoreFolder, SavedFolder, VolumeChange, VolumeFiles, WorkDirectory,
+};
 pub use volumes::FrameworkVolumes;
 pub use workloads::{ChangeOutcome, WorkloadChange, Workloads};
 pub use zookeeper::listed_servers;

@@ -26,6 +26,12 @@ pub struct Load {
     /// The time at which each instance has last started, by the instance's id.
     pub starts: BTreeMap<String, Timestamp>,
     pub launches: CountedQueue,
+}
+
+/// The load with what the forecast of placement needs besides.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DetailedLoad {
+    pub load: Load,
     pub details: Details,
 }
 
@@ -52,7 +58,7 @@ impl SshNodes {
         })
     }
 
-    pub(super) async fn read_load(&self, masters: &[NodeEndpoint]) -> Option<Load> {
+    pub(super) async fn read_load(&self, masters: &[NodeEndpoint]) -> Option<DetailedLoad> {
         let deadline = Instant::now() + lengthened(MARATHON_TIMEOUT);
         let marathon = self.leading_marathon(masters, deadline).await?;
         // Marathon is first, so that the resources of each listed task count as used.
@@ -67,15 +73,15 @@ impl SshNodes {
         for spec in &mut run_specs {
             spec.is_deploying |= deploying.contains(&spec.id);
         }
-        Some(Load {
+        let load = Load {
             capacity: agents.capacity,
             empty_agents: agents.empty_agents,
             volumes: agents.volumes,
             run_specs,
             starts,
             launches,
-            details: Details { agents: agents.details, definitions, quotas },
-        })
+        };
+        Some(DetailedLoad { load, details: Details { agents: agents.details, definitions, quotas } })
     }
 
     async fn run_specs_with_versions(

@@ -10,9 +10,9 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::{
-    ChangeOutcome, Configuration, DetailedWorkloads, DrainOutcome, DrainedAgent, FrameworkVolumes, Health,
-    Load, LostAgent, NodeEndpoint, PeerList, RefusedLogin, RoleConflict, SetUp, Status, StoredRoles, Unit,
-    WorkloadChange, Workloads,
+    ChangeOutcome, Configuration, DetailedLoad, DetailedWorkloads, DrainOutcome, DrainedAgent,
+    FrameworkVolumes, Health, Load, LostAgent, NodeEndpoint, PeerList, RefusedLogin, RoleConflict, SetUp,
+    Status, StoredRoles, Unit, WorkloadChange, Workloads,
 };
 
 /// Error of connecting to, configuring or checking a node.
@@ -90,11 +90,16 @@ pub enum Error {
     /// Marathon has definitions that its role does not allow.
     #[error("{0}; {help}", help = RoleConflict::HELP)]
     Role(RoleConflict),
-    /// An implementation of [`Nodes`] lacks the method with this name.
+    /// An implementation of [`Nodes`] lacks the method with this name. A method of another trait is named with its trait.
     #[error(
-        "a request was not sent to the nodes, since their connection lacks `Nodes::{0}`; implement that method"
+        "a request was not sent to the nodes, since their connection lacks `{method}`; implement that method",
+        method = with_trait(.0)
     )]
     NotImplemented(&'static str),
+}
+
+fn with_trait(method: &str) -> String {
+    if method.contains("::") { method.to_owned() } else { format!("Nodes::{method}") }
 }
 
 /// Callback for the condition that an operation is waiting for.
@@ -328,6 +333,11 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
     /// Returns the workloads with Marathon's queue. Returns `None` unless both the leading master and Marathon answer.
     async fn load(&self, _: &[NodeEndpoint]) -> Option<Load> {
         None
+    }
+
+    /// Returns the answer of [`Nodes::load`] with what the forecast of placement needs besides.
+    async fn detailed_load(&self, masters: &[NodeEndpoint]) -> Option<DetailedLoad> {
+        Some(DetailedLoad { load: self.load(masters).await?, details: Default::default() })
     }
 
     /// Returns for each address whether it accepts a TCP connection from a master. Returns `None` if no master could try.

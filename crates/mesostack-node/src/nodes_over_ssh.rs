@@ -16,9 +16,9 @@ use serde_json::Value;
 use tokio::time::{Instant, timeout_at};
 
 use super::{
-    ChangeOutcome, Configuration, DetailedWorkloads, DrainOutcome, DrainedAgent, Error, FrameworkVolumes,
-    Health, Load, LostAgent, Members, NodeEndpoint, Nodes, PeerList, RefusedLogin, ReportWait, Script, SetUp,
-    SshNodes, Status, StoredRoles, Unit, WorkloadChange, Workloads,
+    ChangeOutcome, Configuration, DetailedLoad, DetailedWorkloads, DrainOutcome, DrainedAgent, Error,
+    FrameworkVolumes, Health, Load, LostAgent, Members, NodeEndpoint, Nodes, PeerList, RefusedLogin,
+    ReportWait, Script, SetUp, SshNodes, Status, StoredRoles, Unit, WorkloadChange, Workloads,
     clients::MARATHON_TIMEOUT,
     connect::read_file_command,
     firewall,
@@ -317,6 +317,10 @@ impl Nodes for SshNodes {
     }
 
     async fn load(&self, masters: &[NodeEndpoint]) -> Option<Load> {
+        Some(self.read_load(masters).await?.load)
+    }
+
+    async fn detailed_load(&self, masters: &[NodeEndpoint]) -> Option<DetailedLoad> {
         self.read_load(masters).await
     }
 

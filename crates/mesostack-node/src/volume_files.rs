@@ -17,8 +17,14 @@ pub struct SavedFolder {
     pub volume: String,
     /// The room that the files take. Holes of sparse files do not count.
     pub bytes: u64,
-    /// The user who owns the folder.
-    pub owner: String,
+}
+
+/// A persistent volume on a temporary disk, with its owner.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DetailedSavedFolder {
+    pub folder: SavedFolder,
+    /// The user who owns the folder, if that is known.
+    pub owner: Option<String>,
 }
 
 /// A folder that a restore has made for a persistent volume.
@@ -35,8 +41,6 @@ pub struct RestoreFolder {
 pub struct WorkDirectory {
     pub free_bytes: u64,
     pub total_bytes: u64,
-    /// The users who own the folders of the volumes, by the ids of the volumes.
-    pub owners: BTreeMap<String, String>,
     /// The data that is not in its volume yet. A copy can be incomplete.
     pub copies: Vec<RestoreFolder>,
     /// The data that restores have taken out of volumes.
@@ -59,11 +63,6 @@ pub enum VolumeChange<'a> {
         disk: &'a str,
         saved_volume: &'a str,
     },
-    /// Gives the files of the copy's owner to the owner of `volume`.
-    ChangeOwner {
-        run: &'a str,
-        volume: &'a str,
-    },
     /// Lets the data that an earlier restore has replaced count as the copy for `volume`.
     ChooseReplaced {
         run: &'a str,
@@ -85,6 +84,7 @@ pub enum VolumeChange<'a> {
 /// The requests about the folders of persistent volumes. `prefix` is the start of the ids of one application's volumes.
 ///
 /// Each request fails if the agent is not reached, or has not finished by `deadline`.
+/// The defaults are for implementations of earlier releases. They know no owners, so a restore changes none.
 #[async_trait(?Send)]
 pub trait VolumeFiles {
     async fn work_directory(
@@ -112,9 +112,40 @@ pub trait VolumeFiles {
         change: VolumeChange<'_>,
         deadline: Instant,
     ) -> Result<(), Error>;
+
+    /// Returns the users who own the folders of the volumes, by the ids of the volumes. Returns `None` if owners are not known.
+    async fn volume_owners(
+        &self,
+        at: &NodeEndpoint,
+        prefix: &str,
+        deadline: Instant,
+    ) -> Result<Option<BTreeMap<String, String>>, Error> {
+        self.work_directory(at, prefix, deadline).await.map(|_| None)
+    }
+
+    /// Returns the answer of [`Self::saved_folders`] with the owner of each folder.
+    async fn detailed_saved_folders(
+        &self,
+        at: &NodeEndpoint,
+        disk: &str,
+        prefix: &str,
+        deadline: Instant,
+    ) -> Result<Vec<DetailedSavedFolder>, Error> {
+        let folders = self.saved_folders(at, disk, prefix, deadline).await?;
+        Ok(folders.into_iter().map(|folder| DetailedSavedFolder { folder, owner: None }).collect())
+    }
+
+    /// Gives the files of the copy's owner to the owner of the volume.
+    async fn change_owner(&self, _: &NodeEndpoint, _: &RestoreFolder, _: Instant) -> Result<(), Error> {
+        Err(Error::NotImplemented("VolumeFiles::change_owner"))
+    }
 }
 
 #[async_trait(?Send)]
+#[deny(
+    clippy::missing_trait_methods,
+    reason = "the defaults are only for implementations of earlier releases"
+)]
 impl VolumeFiles for SshNodes {
     async fn work_directory(
         &self,
@@ -122,9 +153,16 @@ impl VolumeFiles for SshNodes {
         prefix: &str,
         deadline: Instant,
     ) -> Result<WorkDirectory, Error> {
-        let script = ON_AGENTS.script(&["print_state", prefix]);
-        let output = self.output_as_root(at, "reading the work directory", &script, deadline).await?;
-        Ok(WorkDirectory::parse(&output))
+        Ok(WorkDirectory::parse(&printed_state(self, at, prefix, deadline).await?))
+    }
+
+    async fn volume_owners(
+        &self,
+        at: &NodeEndpoint,
+        prefix: &str,
+        deadline: Instant,
+    ) -> Result<Option<BTreeMap<String, String>>, Error> {
+        Ok(Some(parse_owners(&printed_state(self, at, prefix, deadline).await?)))
     }
 
     async fn saved_folders(
@@ -134,9 +172,20 @@ impl VolumeFiles for SshNodes {
         prefix: &str,
         deadline: Instant,
     ) -> Result<Vec<SavedFolder>, Error> {
+        let folders = self.detailed_saved_folders(at, disk, prefix, deadline).await?;
+        Ok(folders.into_iter().map(|saved| saved.folder).collect())
+    }
+
+    async fn detailed_saved_folders(
+        &self,
+        at: &NodeEndpoint,
+        disk: &str,
+        prefix: &str,
+        deadline: Instant,
+    ) -> Result<Vec<DetailedSavedFolder>, Error> {
         let script = ON_AGENTS.script(&["with_disk", disk, "list_saved", prefix]);
         let output = self.output_as_root(at, "reading the temporary disk", &script, deadline).await?;
-        Ok(output.lines().filter_map(SavedFolder::parse).collect())
+        Ok(output.lines().filter_map(DetailedSavedFolder::parse).collect())
     }
 
     async fn copied_bytes(&self, at: &NodeEndpoint, copy: &RestoreFolder, deadline: Instant) -> Option<u64> {
@@ -154,6 +203,32 @@ impl VolumeFiles for SshNodes {
         let script = ON_AGENTS.script(&change.words());
         self.output_as_root(at, change.description(), &script, deadline).await.map(drop)
     }
+
+    async fn change_owner(
+        &self,
+        at: &NodeEndpoint,
+        copy: &RestoreFolder,
+        deadline: Instant,
+    ) -> Result<(), Error> {
+        let script = ON_AGENTS.script(&copy.change_owner_words());
+        self.output_as_root(at, "changing the owner of the copy", &script, deadline).await.map(drop)
+    }
+}
+
+async fn printed_state(
+    nodes: &SshNodes,
+    at: &NodeEndpoint,
+    prefix: &str,
+    deadline: Instant,
+) -> Result<String, Error> {
+    let script = ON_AGENTS.script(&["print_state", prefix]);
+    nodes.output_as_root(at, "reading the work directory", &script, deadline).await
+}
+
+impl RestoreFolder {
+    fn change_owner_words(&self) -> [&str; 3] {
+        ["change_owner", &self.run, &self.volume]
+    }
 }
 
 impl<'a> VolumeChange<'a> {
@@ -169,7 +244,6 @@ impl<'a> VolumeChange<'a> {
             Self::ChooseReplaced { run, volume, earlier_run } => {
                 vec!["choose_replaced", run, volume, earlier_run]
             }
-            Self::ChangeOwner { run, volume } => vec!["change_owner", run, volume],
             Self::Swap { run } => vec!["swap", run],
             Self::DiscardCopies => vec!["discard_copies"],
             Self::DeleteReplaced { run, volume } => vec!["delete_replaced", run, volume],
@@ -182,7 +256,6 @@ impl<'a> VolumeChange<'a> {
             Self::EndReading | Self::ForgetDisk => "releasing the temporary disk",
             Self::Copy { .. } => "copying the volume",
             Self::ChooseReplaced { .. } => "choosing the replaced data",
-            Self::ChangeOwner { .. } => "changing the owner of the copy",
             Self::Swap { .. } => "putting the copies into the volumes",
             Self::DiscardCopies => "deleting unused copies",
             Self::DeleteReplaced { .. } => "deleting replaced data",
@@ -212,11 +285,12 @@ impl Folders<'_> {
     }
 }
 
-impl SavedFolder {
+impl DetailedSavedFolder {
     fn parse(line: &str) -> Option<Self> {
         let (bytes, rest) = line.split_once(' ')?;
         let (owner, volume) = rest.split_once(' ')?;
-        Some(Self { volume: volume.to_owned(), bytes: bytes.parse().ok()?, owner: owner.to_owned() })
+        let folder = SavedFolder { volume: volume.to_owned(), bytes: bytes.parse().ok()? };
+        Some(Self { folder, owner: Some(owner.to_owned()) })
     }
 }
 
@@ -231,9 +305,6 @@ impl WorkDirectory {
                     directory.free_bytes = free.parse().unwrap_or(0);
                     directory.total_bytes = total.parse().unwrap_or(0);
                 }
-                ["volume", owner, volume] => {
-                    directory.owners.insert(volume.to_owned(), owner.to_owned());
-                }
                 ["copy", run, volume] => directory.copies.push(folder(run, volume)),
                 ["replaced", run, volume] => directory.replaced.push(folder(run, volume)),
                 _ => {}
@@ -241,6 +312,11 @@ impl WorkDirectory {
         }
         directory
     }
+}
+
+fn parse_owners(output: &str) -> BTreeMap<String, String> {
+    let pairs = output.lines().filter_map(|line| line.strip_prefix("volume ")?.split_once(' '));
+    pairs.map(|(owner, volume)| (volume.to_owned(), owner.to_owned())).collect()
 }
 
 #[cfg(test)]

@@ -146,7 +146,7 @@ impl<'a> Inventory<'a> {
         let load = if masters.is_empty() {
             None
         } else if unneeded_for.is_empty() {
-            nodes.load(&masters).await
+            nodes.detailed_load(&masters).await
         } else {
             settled_load(nodes, &masters).await
         };

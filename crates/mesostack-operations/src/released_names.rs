@@ -4,11 +4,12 @@ use futures::FutureExt;
 use mesostack_backup::Keys;
 use mesostack_cluster::{Applied, ClusterChange, Observed, Plan, PlanOptions, Request, SavedPlan, Volumes};
 use mesostack_config::NodeName;
+use mesostack_messages::first_few;
 use mesostack_timeline::Estimate;
 use miette::Result;
 
 use crate::{
-    Operation, Planned,
+    Inventory, Operation, Planned, Services,
     apply::{ApplyOutcome, change_cluster, run_plan},
     backup::{BackupRequest, DiskSnapshots, Written, take_backup},
     change::{Confirmed, permit},
@@ -131,6 +132,33 @@ pub async fn restore_with(
     keys: Keys,
 ) -> Result<Option<Restored>> {
     restore_zookeeper(operation, request, keys).await
+}
+
+impl Inventory<'_> {
+    /// Names the agents whose persistent volumes have no snapshot, and will get none. Unlike [`Self::saved_volumes`], it asks only Mesos.
+    pub async fn volumes_without_snapshots(self, nodes: &dyn Services) -> Option<String> {
+        let snapshots = &self.observed.snapshots;
+        let is_covered = |name: &str| {
+            self.observed.mounted_data_disk(name).is_some_and(|disk| {
+                let gets_snapshots =
+                    !self.desired.spec.snapshots.is_empty() || snapshots.shortest_interval(disk).is_some();
+                gets_snapshots || !snapshots.are_known() || !snapshots.of(name).is_empty()
+            })
+        };
+        let agents = nodes.registered_volumes(&self.masters_in_service()).await?.into_iter();
+        let mut names = agents
+            .filter(|registered| !registered.volumes.is_empty())
+            .map(|registered| registered.agent.hostname)
+            .filter(|name| !is_covered(name) && self.observed.lost_data_disk(name).is_none())
+            .collect::<Vec<_>>();
+        names.sort();
+        (!names.is_empty()).then(|| {
+            format!(
+                "the persistent volumes on {} have no snapshots. With data disks and `daily = 3` in [snapshots], the cloud takes some",
+                first_few(&names, 5).escape_debug()
+            )
+        })
+    }
 }
 
 impl Operation<'_> {

@@ -6,7 +6,7 @@ use mesos::{Amounts, Capacity, Instance, RunSpec};
 use mesostack_config::lengthened;
 use mesostack_messages::counted;
 use mesostack_node::{
-    DetailedWorkloads, Load, NodeEndpoint, Nodes, Workloads, is_job, schedules::is_schedule,
+    DetailedLoad, DetailedWorkloads, NodeEndpoint, Nodes, Workloads, is_job, schedules::is_schedule,
 };
 use tokio::time::{Instant, sleep};
 
@@ -126,13 +126,13 @@ pub(crate) async fn settled_workloads(
 }
 
 /// Asks for the load, and a second time if a job may be starting or ending. That job would seem to be another framework's task.
-pub async fn settled_load(nodes: &dyn Nodes, masters: &[NodeEndpoint]) -> Option<Load> {
-    let load = nodes.load(masters).await?;
-    if !may_have_unlisted_job(&load.capacity, &load.run_specs) {
-        return Some(load);
+pub async fn settled_load(nodes: &dyn Nodes, masters: &[NodeEndpoint]) -> Option<DetailedLoad> {
+    let answer = nodes.detailed_load(masters).await?;
+    if !may_have_unlisted_job(&answer.load.capacity, &answer.load.run_specs) {
+        return Some(answer);
     }
     sleep(REMOVAL_TIME).await;
-    nodes.load(masters).await
+    nodes.detailed_load(masters).await
 }
 
 fn may_have_unlisted_job(capacity: &Capacity, run_specs: &[RunSpec]) -> bool {

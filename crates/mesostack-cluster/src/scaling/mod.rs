@@ -19,7 +19,7 @@ use std::{
 
 use jiff::Timestamp;
 use mesostack_config::NodeName;
-use mesostack_node::Load;
+use mesostack_node::DetailedLoad;
 
 pub(crate) use self::shrinking::unmovable_task_on_host;
 pub use self::verdict::Verdict;
@@ -47,7 +47,7 @@ pub struct Situation<'a> {
     pub desired: &'a Desired,
     pub observed: &'a Observed,
     /// `None` if the leading master or Marathon has not answered.
-    pub load: Option<&'a Load>,
+    pub load: Option<&'a DetailedLoad>,
     /// The time for which each agent has been [unneeded](Decision::unneeded) in all decisions.
     pub unneeded_for: &'a BTreeMap<NodeName, Duration>,
     pub now: Timestamp,
@@ -100,16 +100,16 @@ impl Decision {
 /// Decides which agents the cluster gets or loses next.
 pub fn decide(situation: &Situation<'_>) -> Decision {
     let groups = Group::all(situation);
-    let load = match usable_load(situation) {
-        Ok(load) => load,
+    let answer = match usable_load(situation) {
+        Ok(answer) => answer,
         Err(hold) => {
             let verdicts = groups.iter().map(|group| group.verdict(vec![Reason::Held(hold)])).collect();
             return Decision { verdicts, ..Decision::default() };
         }
     };
-    let demand = Demand::of(load);
-    let growth = Growth::of(situation, load, &groups, &demand);
-    let shrinking = Shrinking::of(situation, load, &groups, &growth);
+    let demand = Demand::of(&answer.load);
+    let growth = Growth::of(situation, answer, &groups, &demand);
+    let shrinking = Shrinking::of(situation, answer, &groups, &growth);
     let verdicts = groups.iter().zip(&growth.by_group).map(|(group, own)| {
         let mut reasons = vec![main_reason(group, own, &shrinking)];
         for (refusal, applications) in &growth.refused {
@@ -135,15 +135,15 @@ pub fn decide(situation: &Situation<'_>) -> Decision {
 }
 
 /// Returns the load, unless the cluster is in a state in which the load says nothing about the needed agents.
-fn usable_load<'a>(situation: &Situation<'a>) -> Result<&'a Load, Hold> {
+fn usable_load<'a>(situation: &Situation<'a>) -> Result<&'a DetailedLoad, Hold> {
     match situation.observed.state() {
         ClusterState::Stopped { .. } => Err(Hold::Stopped),
         ClusterState::Restoring { .. } | ClusterState::Recovering { .. } => Err(Hold::UnfinishedCommand),
         ClusterState::InService if situation.observed.is_marathon_stopped() => Err(Hold::UnfinishedCommand),
         ClusterState::InService => match situation.load {
             None => Err(Hold::NoLeader),
-            Some(load) if load.capacity.expects_agents => Err(Hold::AgentsReturning),
-            Some(load) => Ok(load),
+            Some(answer) if answer.load.capacity.expects_agents => Err(Hold::AgentsReturning),
+            Some(answer) => Ok(answer),
         },
     }
 }

@@ -10,7 +10,7 @@ use std::{
 
 use tempfile::TempDir;
 
-use super::{Folders, RestoreFolder, SavedFolder, VolumeChange, WorkDirectory};
+use super::{DetailedSavedFolder, Folders, RestoreFolder, VolumeChange, WorkDirectory, parse_owners};
 use crate::Script;
 
 const PREFIX: &str = "shop_db#";
@@ -267,8 +267,8 @@ mod as_root {
             agent.set_up(&["chown", "-R", owner, folder]);
         }
         symlink(agent.path("outside"), agent.path(copy).join("link")).unwrap();
-        assert_eq!(agent.state().owners[VOLUME], "7001");
-        agent.change(VolumeChange::ChangeOwner { run: "A", volume: VOLUME }).unwrap();
+        assert_eq!(parse_owners(&agent.run(&["print_state", PREFIX]).unwrap())[VOLUME], "7001");
+        agent.run(&folder_of("A").change_owner_words()).unwrap();
         let owners = agent.set_up(&[
             "stat",
             "-c",
@@ -282,7 +282,7 @@ mod as_root {
 
     fn saved_volumes(agent: &Agent) -> Vec<String> {
         let output = agent.run(&["with_disk", DISK, "list_saved", PREFIX]).unwrap();
-        output.lines().map(|line| SavedFolder::parse(line).unwrap().volume).collect()
+        output.lines().map(|line| DetailedSavedFolder::parse(line).unwrap().folder.volume).collect()
     }
 
     /// Returns the device that a reboot would mount as the data disk, or an empty text.

@@ -9,7 +9,7 @@ use mesos::{
 };
 use mesostack_cluster::scaling::{Situation, SizeChange, decide};
 use mesostack_config::{Node, Role};
-use mesostack_node::{AGENT_PORT, Load, placement::Details};
+use mesostack_node::{AGENT_PORT, DetailedLoad, Load, placement::Details};
 
 use crate::{
     Outcome,
@@ -51,16 +51,22 @@ pub(crate) async fn run() -> Outcome {
         let desired = &rehearsal.desired;
         let nodes = Vec::from_iter((1..=agents).filter_map(|number| desired.spec.node(Role::Agent, number)));
         for case in &CASES {
-            let load = case.load(&nodes);
-            let situation =
-                Situation { desired, observed, load: Some(&load), unneeded_for: &BTreeMap::new(), now: NOW };
+            let answer = case.load(&nodes);
+            let situation = Situation {
+                desired,
+                observed,
+                load: Some(&answer),
+                unneeded_for: &BTreeMap::new(),
+                now: NOW,
+            };
             let decision = decide(&situation);
             let took = median_time(|| decide(&situation))?;
             let result = match &decision.change {
                 Some(SizeChange::Add(added)) => format!("{} new agents", added.len()),
                 _ => format!("{} unneeded agents", decision.unneeded.len()),
             };
-            let what = format!("{agents} agents, {} applications, {}", load.run_specs.len(), case.name);
+            let what =
+                format!("{agents} agents, {} applications, {}", answer.load.run_specs.len(), case.name);
             row(what, format!("{} ms", took.as_millis()), result);
         }
     }
@@ -68,7 +74,7 @@ pub(crate) async fn run() -> Outcome {
 }
 
 impl Case {
-    fn load(&self, nodes: &[Node]) -> Load {
+    fn load(&self, nodes: &[Node]) -> DetailedLoad {
         let used = APPLICATIONS_FOR_AGENT as f64 * f64::from(INSTANCES);
         let numbers = 0..nodes.len() * APPLICATIONS_FOR_AGENT;
         let run_specs = Vec::from_iter(numbers.map(|number| self.application(number, nodes)));
@@ -89,15 +95,15 @@ impl Case {
             }
         }
         let agents = nodes.iter().map(|node| agent(node, used, self.unused_processors)).collect();
-        Load {
+        let load = Load {
             capacity: Capacity { agents, expects_agents: false },
             empty_agents: nodes.iter().map(|node| agent(node, 0.0, used + self.unused_processors)).collect(),
             volumes: Vec::new(),
             run_specs,
             starts: BTreeMap::new(),
             launches,
-            details,
-        }
+        };
+        DetailedLoad { load, details }
     }
 
     /// Returns an application. Every second application has at most one instance on an agent.

@@ -443,6 +443,10 @@ impl Nodes for FakeNodes {
     }
 
     async fn load(&self, masters: &[NodeEndpoint]) -> Option<node::Load> {
+        Some(self.detailed_load(masters).await?.load)
+    }
+
+    async fn detailed_load(&self, masters: &[NodeEndpoint]) -> Option<node::DetailedLoad> {
         self.workloads(masters).await?;
         let volumes = self.registered_volumes(masters).await?;
         self.scheduler.lock().expect("no panic").load(volumes)

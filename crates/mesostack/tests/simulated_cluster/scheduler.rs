@@ -14,7 +14,9 @@ use mesos::{
     Address, AgentCapacity, AgentResources, AgentVolumes, Amounts, Capacity, Constraint, CountedQueue,
     DefinitionKind, Instance, Needs, Queue, QueueEntry, RegisteredAgent, RunSpec,
 };
-use mesostack_node::{ChangeOutcome, Load, NodeEndpoint, WorkloadChange, Workloads, placement::Details};
+use mesostack_node::{
+    ChangeOutcome, DetailedLoad, Load, NodeEndpoint, WorkloadChange, Workloads, placement::Details,
+};
 use tokio::time::Instant;
 
 /// The processors of each agent. Each instance takes one.
@@ -432,7 +434,7 @@ impl Scheduler {
     }
 
     /// Returns the workloads with the queue. Mesos makes no offer for a full agent, so the queue has no reason against it.
-    pub(crate) fn load(&mut self, volumes: Vec<AgentVolumes>) -> Option<Load> {
+    pub(crate) fn load(&mut self, volumes: Vec<AgentVolumes>) -> Option<DetailedLoad> {
         let Workloads { capacity, run_specs } = self.workloads();
         let empty = |agent: &AgentCapacity| AgentCapacity {
             unused: [("*".to_owned(), agent.unused["*"] + agent.used)].into(),
@@ -464,7 +466,8 @@ impl Scheduler {
         let tasks = self.applications.values().flat_map(|application| &application.tasks);
         let starts =
             tasks.filter_map(|task| Some((task.id.clone(), read_at - task.ready_at?.elapsed()))).collect();
-        Some(Load { capacity, empty_agents, volumes, run_specs: run_specs?, starts, launches, details })
+        let load = Load { capacity, empty_agents, volumes, run_specs: run_specs?, starts, launches };
+        Some(DetailedLoad { load, details })
     }
 
     /// Removes the agents whose machines are gone, as the leading master does after a while.

@@ -94,6 +94,8 @@ impl TestCluster {
         observed.read_snapshots(&self.client()).await.expect("a list");
         let inventory = Inventory { desired: &desired, observed: &observed };
         let remark = mesostack_operations::no_snapshots_note(&self.saved_volumes(file).await);
+        let released = inventory.volumes_without_snapshots(&*self.nodes).await;
+        assert_eq!(released.is_some(), remark.is_some(), "{released:?} and {remark:?}");
         inventory.overdue_snapshots().iter().map(ToString::to_string).chain(remark).collect()
     }
 }

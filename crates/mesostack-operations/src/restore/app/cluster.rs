@@ -2,7 +2,11 @@
 //!
 //! At most one temporary disk is attached at a time, so that an agent can find that disk with every hypervisor.
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use cloudstack::Id;
 use futures::{FutureExt, future::join_all};
@@ -92,6 +96,16 @@ impl<'a> Cluster<'a> {
     pub(super) async fn work_directory(&self, agent: &str, application: &str) -> Result<WorkDirectory> {
         let prefix = PersistentVolume::id_prefix(application);
         self.ask_agent(agent, async |files, at, deadline| files.work_directory(at, &prefix, deadline).await)
+            .await
+    }
+
+    pub(super) async fn volume_owners(
+        &self,
+        agent: &str,
+        application: &str,
+    ) -> Result<Option<BTreeMap<String, String>>> {
+        let prefix = PersistentVolume::id_prefix(application);
+        self.ask_agent(agent, async |files, at, deadline| files.volume_owners(at, &prefix, deadline).await)
             .await
     }
 

@@ -14,7 +14,7 @@ use mesostack_messages::{
     UserError,
     events::{Event, Steps, Work},
 };
-use mesostack_node::{RestoreFolder, SavedFolder, VolumeChange};
+use mesostack_node::{DetailedSavedFolder, RestoreFolder, VolumeChange};
 use miette::Result;
 use tokio::time::sleep;
 
@@ -54,7 +54,7 @@ pub(super) struct CopyPlan<'a> {
 struct Found {
     instances: Vec<SavedInstance>,
     /// The folders, by the ids of the saved volumes.
-    folders: BTreeMap<String, SavedFolder>,
+    folders: BTreeMap<String, DetailedSavedFolder>,
 }
 
 impl<'a> CopyPlan<'a> {
@@ -177,13 +177,20 @@ impl<'a> CopyPlan<'a> {
         for (done, transfer) in transfers.iter().enumerate() {
             let needed = transfers[done..].iter().map(|later| later.snapshot.id.clone()).collect();
             let disk = cluster.attach(confirmed, &transfer.snapshot, &transfer.to.agent, &needed).await?;
-            let copy =
-                VolumeCopy { run, disk: &disk, transfer, bytes: found.folders[&transfer.from.id].bytes };
+            let copy = VolumeCopy {
+                run,
+                disk: &disk,
+                transfer,
+                bytes: found.folders[&transfer.from.id].folder.bytes,
+            };
             with_steps(confirmed, async |steps| copy.run(cluster, steps).await).await?;
         }
         for OwnerChange { volume, .. } in &owner_changes {
+            let copy = RestoreFolder { run: run.to_owned(), volume: volume.id.clone() };
             cluster
-                .change_volumes(&volume.agent, VolumeChange::ChangeOwner { run, volume: &volume.id })
+                .ask_agent(&volume.agent, async |files, at, deadline| {
+                    files.change_owner(at, &copy, deadline).await
+                })
                 .await?;
         }
         cluster.release_disks(confirmed, &BTreeSet::new()).await?;
@@ -199,15 +206,15 @@ impl<'a> CopyPlan<'a> {
             let reader = self.reader(cluster, agent).await?;
             let disk = cluster.attach(confirmed, snapshot, &reader, &needed).await?;
             let listing = cluster.ask_agent(&reader, async |files, at, deadline| {
-                files.saved_folders(at, disk.as_str(), &prefix, deadline).await
+                files.detailed_saved_folders(at, disk.as_str(), &prefix, deadline).await
             });
             let mut volumes = Vec::new();
-            for folder in listing.await? {
-                let volume = PersistentVolume::new(agent, &folder.volume);
+            for saved in listing.await? {
+                let volume = PersistentVolume::new(agent, &saved.folder.volume);
                 // Another framework can have chosen an id with the same start.
                 if volume.application.is_some() {
                     volumes.push(volume);
-                    found.folders.insert(folder.volume.clone(), folder);
+                    found.folders.insert(saved.folder.volume.clone(), saved);
                 }
             }
             if volumes.is_empty() {
@@ -272,7 +279,7 @@ async fn check_room(
     let sizes_mib = volume_sizes(&definition);
     let mut bytes_by_agent = BTreeMap::<&str, u64>::new();
     for Transfer { from, to, .. } in transfers {
-        let bytes = found.folders[&from.id].bytes;
+        let bytes = found.folders[&from.id].folder.bytes;
         *bytes_by_agent.entry(&to.agent).or_default() += bytes;
         let needed_mib = bytes.div_ceil(MIB);
         if let Some(&size_mib) = to.name().and_then(|name| sizes_mib.get(name))
@@ -301,8 +308,9 @@ async fn owner_changes(
 ) -> Result<Vec<OwnerChange>> {
     let mut changes = Vec::new();
     for transfer in transfers {
-        let from = found.folders[&transfer.from.id].owner.clone();
-        let to = cluster.work_directory(&transfer.to.agent, id).await?.owners.remove(&transfer.to.id);
+        let Some(from) = found.folders[&transfer.from.id].owner.clone() else { continue };
+        let to =
+            cluster.volume_owners(&transfer.to.agent, id).await?.unwrap_or_default().remove(&transfer.to.id);
         // A task of root can read all files, and may have given them to a user of its container.
         if let Some(to) = to.filter(|to| *to != from && to != "root") {
             changes.push(OwnerChange { volume: transfer.to.clone(), from, to });

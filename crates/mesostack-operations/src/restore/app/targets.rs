@@ -15,8 +15,9 @@ impl Cluster<'_> {
     /// Checks that the agents have these volumes of an application, and can get a temporary disk.
     pub(super) async fn check_targets(&self, id: &str, volumes: &[PersistentVolume]) -> Result<()> {
         for agent in agents_of(volumes) {
-            let owners = self.work_directory(&agent, id).await?.owners;
-            if let Some(lost) = volumes.iter().find(|one| one.agent == agent && !owners.contains_key(&one.id))
+            if let Some(owners) = self.volume_owners(&agent, id).await?
+                && let Some(lost) =
+                    volumes.iter().find(|one| one.agent == agent && !owners.contains_key(&one.id))
             {
                 return Err(Refused::VolumeLost { volume: lost.clone() }.into());
             }

@@ -6,7 +6,8 @@ use async_trait::async_trait;
 use cloudstack::resource::ListVolumes;
 use mesostack_cluster::PersistentVolume;
 use mesostack_node::{
-    Error, NodeEndpoint, RestoreFolder, SavedFolder, VolumeChange, VolumeFiles, WorkDirectory,
+    DetailedSavedFolder, Error, NodeEndpoint, RestoreFolder, SavedFolder, VolumeChange, VolumeFiles,
+    WorkDirectory,
 };
 use tokio::time::{Instant, sleep};
 
@@ -78,6 +79,10 @@ impl FakeNodes {
 }
 
 #[async_trait(?Send)]
+#[deny(
+    clippy::missing_trait_methods,
+    reason = "the defaults are only for implementations of earlier releases"
+)]
 impl VolumeFiles for FakeNodes {
     async fn work_directory(
         &self,
@@ -88,11 +93,9 @@ impl VolumeFiles for FakeNodes {
         sleep(ROUND_TRIP).await;
         // A full disk has room for the copy, but not for the reserve.
         let free_bytes = if self.residents().disks.are_full { VOLUME_BYTES } else { DISK_BYTES / 2 };
-        let owner = self.residents().later_user.unwrap_or(FIRST_USER);
         self.on_data_disk(at, |folders| WorkDirectory {
             free_bytes,
             total_bytes: DISK_BYTES,
-            owners: folders.volumes.keys().map(|id| (id.clone(), owner.to_owned())).collect(),
             copies: listed(&folders.copies, prefix),
             replaced: listed(&folders.replaced, prefix),
         })
@@ -108,8 +111,41 @@ impl VolumeFiles for FakeNodes {
         let volumes = self.read_temporary_disk(at, disk).await.into_keys();
         Ok(volumes
             .filter(|id| id.starts_with(prefix))
-            .map(|volume| SavedFolder { volume, bytes: VOLUME_BYTES, owner: FIRST_USER.to_owned() })
+            .map(|volume| SavedFolder { volume, bytes: VOLUME_BYTES })
             .collect())
+    }
+
+    async fn detailed_saved_folders(
+        &self,
+        at: &NodeEndpoint,
+        disk: &str,
+        prefix: &str,
+        deadline: Instant,
+    ) -> Result<Vec<DetailedSavedFolder>, Error> {
+        let folders = self.saved_folders(at, disk, prefix, deadline).await?;
+        Ok(folders
+            .into_iter()
+            .map(|folder| DetailedSavedFolder { folder, owner: Some(FIRST_USER.to_owned()) })
+            .collect())
+    }
+
+    async fn volume_owners(
+        &self,
+        at: &NodeEndpoint,
+        _: &str,
+        _: Instant,
+    ) -> Result<Option<BTreeMap<String, String>>, Error> {
+        sleep(ROUND_TRIP).await;
+        let owner = self.residents().later_user.unwrap_or(FIRST_USER);
+        self.on_data_disk(at, |folders| {
+            Some(folders.volumes.keys().map(|id| (id.clone(), owner.to_owned())).collect())
+        })
+    }
+
+    async fn change_owner(&self, _: &NodeEndpoint, _: &RestoreFolder, _: Instant) -> Result<(), Error> {
+        sleep(ROUND_TRIP).await;
+        self.residents().owner_changes += 1;
+        Ok(())
     }
 
     async fn copied_bytes(&self, _: &NodeEndpoint, _: &RestoreFolder, _: Instant) -> Option<u64> {
@@ -128,7 +164,6 @@ impl VolumeFiles for FakeNodes {
                 self.residents().disks.expecting.insert(host(at));
             }
             VolumeChange::EndReading => {}
-            VolumeChange::ChangeOwner { .. } => self.residents().owner_changes += 1,
             VolumeChange::ForgetDisk => {
                 self.residents().disks.expecting.remove(&host(at));
             }
