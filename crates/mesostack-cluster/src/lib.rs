@@ -64,8 +64,8 @@ pub use self::{
     },
     output::{Endpoint, Output, export, interface_url, output},
     plan::{
-        Drift, MachineDifference, ONLY_PRIMARY_STORAGE, Plan, Resources, ServiceEffects, Step, Totals,
-        document::VERSION as PLAN_VERSION,
+        Drift, MachineDifference, ONLY_PRIMARY_STORAGE, Plan, Resources, ServiceEffects, Step, Subjects,
+        Totals, document::VERSION as PLAN_VERSION,
     },
     planner::{
         AdoptedNode, BackupPlans, KeptDiskSnapshot, LimitHolder, Shortage, StopMode, after_adoption,
@@ -76,7 +76,7 @@ pub use self::{
         plan_last_steps, plan_marathon, plan_masters_removal, plan_policies_pause, plan_policies_return,
         plan_record_repair, plan_recovery_end, plan_request, plan_restored_mark, plan_spreading, plan_start,
         plan_stop, plan_temporary_disk, plan_temporary_disk_attachment, plan_temporary_disks_release,
-        plan_upgrade_tags, planned_machine_differences, replacement_obstacles, replacement_refusal,
+        plan_upgrade_tags, plan_with_subjects, planned_machine_differences, replacement_refusal,
         stop_obstacle, temporary_disk_obstacles, upgrade_target_remark,
     },
     record::{

@@ -13,12 +13,12 @@ use super::{Findings, account::inspect_account, inspect_nodes, jobs::inspect_sto
 use crate::{
     desired::{ClusterChange, Desired, Request},
     discovery::Error,
-    plan::{MachineDifference, Plan, Remark},
-    planner::replacement_obstacles,
+    plan::{MachineDifference, Plan, Remark, Subjects},
+    planner::check_replacements,
     saved_plan::SavedPlan,
     state::Observed,
     steps::{Action, Effect},
-    storage::retention::CleanUp,
+    storage::{lost_disks::LostDisk, retention::CleanUp},
 };
 
 /// The options of a [`ClusterChange`].
@@ -101,6 +101,7 @@ pub struct Draft<'a> {
     pub desired: &'a Desired,
     pub observed: &'a mut Observed,
     pub plan: &'a mut Plan,
+    pub subjects: &'a mut Subjects,
     /// The ways in which new machines differ from present machines.
     pub differences: &'a mut Vec<MachineDifference>,
 }
@@ -182,21 +183,26 @@ impl Draft<'_> {
     /// Adds the reasons why the cloud cannot replace the machines `later`, which the command replaces after the plan.
     pub fn inspect_replacements(&mut self, later: &[String]) {
         let desired = self.desired.with_existing_agents(self.observed);
-        self.plan.obstacles.extend(replacement_obstacles(&desired, self.observed, later));
+        check_replacements(&desired, self.observed, later, &mut self.plan.obstacles, self.subjects);
     }
 
-    /// Works like [`inspect_nodes`], and records whether the user allows the loss of the volumes that it finds.
+    /// Names the applications of lost disks, calls [`inspect_nodes`], and records whether the user allows the loss of volumes.
     pub async fn inspect_effects(
         &mut self,
         nodes: Option<&dyn Nodes>,
         later: &[String],
         volumes: Volumes,
     ) -> Findings {
+        let lost_disks = match nodes {
+            Some(nodes) => LostDisk::find_all(self.desired, self.observed, nodes).await,
+            None => Vec::new(),
+        };
+        self.subjects.complete_lost_disks(self.plan, &lost_disks);
+        for difference in self.differences.iter_mut() {
+            difference.add_applications(&lost_disks);
+        }
         let findings = inspect_nodes(self.plan, self.desired, self.observed, nodes, later).await;
         self.plan.volume_loss.is_allowed = volumes == Volumes::MayBeDestroyed;
-        for difference in self.differences.iter_mut() {
-            difference.name_lost_volumes(&findings.lost_disks);
-        }
         findings
     }
 
@@ -205,6 +211,7 @@ impl Draft<'_> {
     /// # Errors
     /// The cloud cannot be read.
     pub async fn inspect_account(&mut self, client: &Client, later: &[String]) -> Result<(), Error> {
+        self.subjects.forget_obstacles();
         let differences = inspect_account(client, self.plan, self.desired, self.observed, later).await?;
         self.differences.extend(differences);
         Ok(())

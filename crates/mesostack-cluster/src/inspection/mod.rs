@@ -12,14 +12,8 @@ pub(crate) mod validation;
 use mesostack_node::Nodes;
 
 use crate::{
-    desired::Desired,
-    inspection::instances::inspect_service,
-    moves::RunningJob,
-    plan::{MachineDifference, Plan},
-    planner::new_id_reason,
-    state::Observed,
-    steps::Action,
-    storage::{lost_disks::LostDisk, volumes::VolumeSearch},
+    desired::Desired, inspection::instances::inspect_service, moves::RunningJob, plan::Plan,
+    planner::new_id_reason, state::Observed, steps::Action, storage::volumes::VolumeSearch,
 };
 
 pub use self::draft::{Draft, ExistingSnapshots, PlanOptions, Requester, SecretCounts, Volumes};
@@ -27,7 +21,6 @@ pub use self::draft::{Draft, ExistingSnapshots, PlanOptions, Requester, SecretCo
 /// The answers of the nodes that are needed apart from the plan's texts.
 #[derive(Debug, Default)]
 pub struct Findings {
-    lost_disks: Vec<LostDisk>,
     awaited_jobs: Vec<RunningJob>,
 }
 
@@ -56,10 +49,6 @@ pub async fn inspect_nodes(
     later: &[String],
 ) -> Findings {
     let mut findings = Findings::default();
-    if let Some(nodes) = nodes {
-        findings.lost_disks = LostDisk::find_all(desired, observed, nodes).await;
-    }
-    name_lost_volumes(plan, &findings.lost_disks);
     if !plan.obstacles.is_empty() {
         return findings;
     }
@@ -98,27 +87,6 @@ async fn inspect_volumes(
     }
     plan.volume_loss = found.loss;
     plan.remarks.extend(found.remark);
-}
-
-/// Adds the applications to the obstacles, the drift and the remarks that the planner has made from these disks.
-///
-/// The released `Plan` has only their texts, so this function makes the same texts again to find them.
-fn name_lost_volumes(plan: &mut Plan, lost_disks: &[LostDisk]) {
-    for disk in lost_disks {
-        let planned_loss = disk.loss_in_cloud();
-        for obstacle in plan.obstacles.iter_mut().filter(|obstacle| obstacle.message == planned_loss) {
-            obstacle.message = disk.loss();
-        }
-        for drift in plan.drift.iter_mut().filter(|drift| drift.what == planned_loss) {
-            drift.what = disk.loss();
-        }
-        let mut difference = MachineDifference::after_loss(disk);
-        let planned_remark = difference.to_string();
-        difference.name_lost_volumes(lost_disks);
-        for remark in plan.remarks.iter_mut().filter(|remark| **remark == planned_remark) {
-            *remark = difference.to_string();
-        }
-    }
 }
 
 /// Returns true if the plan deletes the data disk that the agent mounts.

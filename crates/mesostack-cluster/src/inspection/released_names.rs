@@ -4,7 +4,12 @@ use mesostack_node::Nodes;
 use miette::Result;
 
 use super::{Draft, PlanOptions, Requester, inspect_nodes};
-use crate::{desired::Desired, plan::Plan, state::Observed};
+use crate::{
+    desired::Desired,
+    plan::{EntryIndex, MachineDifference, Plan, Subjects},
+    state::Observed,
+    storage::lost_disks::LostDisk,
+};
 
 /// Asks the nodes about the effects of a plan, and adds them to it. Nothing can be checked without `nodes`.
 ///
@@ -15,7 +20,30 @@ pub async fn inspect(
     nodes: Option<&dyn Nodes>,
     later: &[String],
 ) {
+    if let Some(nodes) = nodes {
+        let lost_disks = LostDisk::find_all(desired, observed, nodes).await;
+        find_entries(plan, &lost_disks).complete_lost_disks(plan, &lost_disks);
+    }
     inspect_nodes(plan, desired, observed, nodes, later).await;
+}
+
+/// Finds the entries on these disks by their texts, since the plan of another program comes without its subjects.
+fn find_entries(plan: &Plan, lost_disks: &[LostDisk]) -> Subjects {
+    let mut subjects = Subjects::default();
+    for disk in lost_disks {
+        let loss = disk.loss_in_cloud();
+        for (index, _) in plan.obstacles.iter().enumerate().filter(|(_, obstacle)| obstacle.message == loss) {
+            subjects.add_lost_disk(EntryIndex::Obstacle(index), &disk.host_name);
+        }
+        for (index, _) in plan.drift.iter().enumerate().filter(|(_, drift)| drift.what == loss) {
+            subjects.add_lost_disk(EntryIndex::Drift(index), &disk.host_name);
+        }
+        let difference = MachineDifference::after_loss(disk).to_string();
+        for (index, _) in plan.remarks.iter().enumerate().filter(|(_, remark)| **remark == difference) {
+            subjects.add_lost_disk(EntryIndex::Remark(index), &disk.host_name);
+        }
+    }
+    subjects
 }
 
 impl Draft<'_> {

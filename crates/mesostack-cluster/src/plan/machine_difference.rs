@@ -29,7 +29,7 @@ impl MachineDifference {
     }
 
     /// Adds the applications that had volumes, if the difference is about one of these disks of [`LostDisk::find_all`].
-    pub(crate) fn name_lost_volumes(&mut self, lost_disks: &[LostDisk]) {
+    pub(crate) fn add_applications(&mut self, lost_disks: &[LostDisk]) {
         if let DifferenceKind::EmptyDiskAfterLoss { disk } = &self.kind
             && let Some(inspected) = lost_disks.iter().find(|lost| lost.host_name == disk.host_name)
         {

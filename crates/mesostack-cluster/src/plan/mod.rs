@@ -5,6 +5,7 @@ mod graph;
 mod machine_difference;
 mod released_names;
 mod remark;
+mod subjects;
 
 use std::{collections::BTreeMap, fmt, net::Ipv4Addr};
 
@@ -22,9 +23,11 @@ use crate::{
 
 pub use self::machine_difference::MachineDifference;
 pub use self::remark::ONLY_PRIMARY_STORAGE;
+pub use self::subjects::Subjects;
 pub(crate) use self::{
     machine_difference::{DifferenceKind, PropertyChange},
     remark::{MemoryProblem, Remark, UpgradeAdvice, features_text},
+    subjects::EntryIndex,
 };
 
 /// A graph of steps from the observed cluster to the wanted one.

@@ -10,7 +10,7 @@ use mesostack_config::{NodeName, Role, majority};
 use super::replacement_advice::{Refusal, checked, refusal};
 use crate::{
     desired::{Desired, WantedMachine},
-    plan::Plan,
+    plan::{EntryIndex, Plan, Subjects},
     record::host_key_tag,
     state::{Observed, Obstacle, VirtualMachine, removed::KEPT_UNTIL},
     storage::lost_disks::LostDisk,
@@ -32,6 +32,13 @@ pub(super) struct BlockedNodes<'a> {
 struct Blocker {
     what: String,
     remedy: String,
+    is_lost_disk: bool,
+}
+
+impl Blocker {
+    fn of_machine(what: String, remedy: String) -> Self {
+        Self { what, remedy, is_lost_disk: false }
+    }
 }
 
 impl<'a> BlockedNodes<'a> {
@@ -62,7 +69,7 @@ impl<'a> BlockedNodes<'a> {
                  network tag {tag}; {}",
                 advice()
             );
-            self.add(wanted, Blocker { what, remedy });
+            self.add(wanted, Blocker::of_machine(what, remedy));
         }
         can_change
     }
@@ -75,7 +82,7 @@ impl<'a> BlockedNodes<'a> {
         let name = &wanted.host_name;
         self.add(
             wanted,
-            Blocker { what: format!("virtual machine {name}: {address} instead of {right}"), remedy },
+            Blocker::of_machine(format!("virtual machine {name}: {address} instead of {right}"), remedy),
         );
         if wanted.is_master() {
             self.moved_masters.push(AddressObstacle::MasterMoved { name, address, right }.into());
@@ -124,12 +131,12 @@ impl<'a> BlockedNodes<'a> {
             _ => "run `mesostack apply` again when that machine is gone".to_owned(),
         };
         let what = format!("virtual machine {name}: {taken_by} has its address {address}");
-        self.add(wanted, Blocker { what, remedy: format!("not created; {frees}") });
+        self.add(wanted, Blocker::of_machine(what, format!("not created; {frees}")));
     }
 
     /// Adds an agent that waits for the restore of its disk.
     pub(super) fn add_lost_disk(&mut self, wanted: &'a WantedMachine, lost: &LostDisk) {
-        self.add(wanted, Blocker { what: lost.loss_in_cloud(), remedy: lost.remedy() });
+        self.add(wanted, Blocker { what: lost.loss_in_cloud(), remedy: lost.remedy(), is_lost_disk: true });
     }
 
     /// Adds a master whose address a destroyed machine keeps. It is an obstacle unless the other masters can serve meanwhile.
@@ -162,7 +169,7 @@ impl<'a> BlockedNodes<'a> {
         } else {
             self.moved_masters.push(obstacle)
         }
-        self.add(wanted, Blocker { what, remedy: format!("not created; {EXPUNGE_HELP}") });
+        self.add(wanted, Blocker::of_machine(what, format!("not created; {EXPUNGE_HELP}")));
     }
 
     fn add(&mut self, wanted: &'a WantedMachine, blocker: Blocker) {
@@ -195,9 +202,14 @@ impl<'a> BlockedNodes<'a> {
     }
 
     /// Reports the nodes and their remedies.
-    pub(super) fn describe(&self, plan: &mut Plan) {
-        for Blocker { what, remedy } in self.nodes.values().flatten() {
-            plan.add_unresolved(what.clone(), remedy.clone());
+    pub(super) fn describe(&self, plan: &mut Plan, subjects: &mut Subjects) {
+        for (host_name, blockers) in &self.nodes {
+            for Blocker { what, remedy, is_lost_disk } in blockers {
+                if *is_lost_disk {
+                    subjects.add_lost_disk(EntryIndex::Drift(plan.drift.len()), host_name);
+                }
+                plan.add_unresolved(what.clone(), remedy.clone());
+            }
         }
     }
 }

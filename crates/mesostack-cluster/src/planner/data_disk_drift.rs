@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     desired::{Desired, WantedMachine},
-    plan::{DifferenceKind, MachineDifference, Plan, Remark},
+    plan::{DifferenceKind, EntryIndex, MachineDifference, Plan, Remark, Subjects},
     planner::machines::MachineChanges,
     record::Entry,
     state::{DataDisk, Observed},
@@ -30,12 +30,16 @@ pub(super) fn describe(
     observed: &Observed,
     machines: &MachineChanges<'_>,
     plan: &mut Plan,
+    subjects: &mut Subjects,
 ) {
     let mut differences = BTreeMap::<DiskDrift, Vec<String>>::new();
     for wanted in &desired.machines {
         let keeps_machine =
             observed.machine(&wanted.host_name).is_some() && !machines.destroys(&wanted.host_name);
         if keeps_machine && let Some(DiskDrift { what, note }) = unusable_disk(desired, observed, wanted) {
+            if LostDisk::of(desired, wanted, observed).is_some() {
+                subjects.add_lost_disk(EntryIndex::Drift(plan.drift.len()), &wanted.host_name);
+            }
             plan.add_unresolved(what, note);
             continue;
         }
@@ -51,7 +55,7 @@ pub(super) fn describe(
     for (DiskDrift { what, note }, agents) in differences {
         plan.add_changed(format!("{} {what}", agents.join(", ")), note);
     }
-    add_remarks(desired, observed, machines, plan);
+    add_remarks(desired, observed, machines, plan, subjects);
 }
 
 /// Returns the reason why the agent's present machine cannot use its disk.
@@ -143,9 +147,18 @@ fn size_difference(disk_gib: u64, wanted_gib: Option<u64>) -> Option<DiskDrift> 
 }
 
 /// Adds the remarks on empty disks that follow disks with data, and on disks that stay without their agents.
-fn add_remarks(desired: &Desired, observed: &Observed, machines: &MachineChanges<'_>, plan: &mut Plan) {
+fn add_remarks(
+    desired: &Desired,
+    observed: &Observed,
+    machines: &MachineChanges<'_>,
+    plan: &mut Plan,
+    subjects: &mut Subjects,
+) {
     for wanted in &machines.to_create {
         if let Some(difference) = &empty_disk(desired, observed, wanted) {
+            if let DifferenceKind::EmptyDiskAfterLoss { disk } = &difference.kind {
+                subjects.add_lost_disk(EntryIndex::Remark(plan.remarks.len()), &disk.host_name);
+            }
             plan.add_remark(Remark::NewMachine { difference });
         }
     }

@@ -7,7 +7,7 @@ use mesostack_config::{Node, NodeName, Role};
 use super::{data_disk_drift, insertions::Insertions};
 use crate::{
     desired::{Desired, WantedMachine},
-    plan::{Plan, Remark},
+    plan::{EntryIndex, Plan, Remark, Subjects},
     state::{DataDisk, MachineState, Observed, Obstacle},
     steps::{Action, AttachDataDisk, CreateDataDisk, DeleteDataDisk, RemoveLostAgent},
     storage::lost_disks::LostDisk,
@@ -19,6 +19,7 @@ pub(super) fn check(
     observed: &Observed,
     new: &[&WantedMachine],
     obstacles: &mut Vec<Obstacle>,
+    subjects: &mut Subjects,
 ) {
     let disks = &observed.data_disks;
     obstacles.extend(disks.conflicts.iter().cloned());
@@ -26,7 +27,10 @@ pub(super) fn check(
         .iter()
         .filter_map(|wanted| LostDisk::of(desired, wanted, observed))
         .filter(|lost| lost.needs_decision);
-    obstacles.extend(lost.map(|lost| Obstacle::from(DataDiskObstacle::Lost { disk: &lost })));
+    for disk in lost {
+        subjects.add_lost_disk(EntryIndex::Obstacle(obstacles.len()), &disk.host_name);
+        obstacles.push(DataDiskObstacle::Lost { disk: &disk }.into());
+    }
     let mut lacking = BTreeMap::new();
     for wanted in new.iter().filter(|wanted| desired.gets_data_disk(wanted, observed)) {
         match (disks.by_agent.get(&wanted.host_name), desired.new_data_disk_gib(wanted, observed)) {

@@ -3,25 +3,25 @@
 //! The usual plan knows from [`Desired::restore`] that these agents keep their persistent volumes and need no empty disks.
 //! The change of the disk is inserted between the end of the old machine and the tags of the new machine.
 
-use super::{insertions::Insertions, limits, plan_keeping_marathon, snapshot_policies};
+use super::{insertions::Insertions, limits, marathon::plan_with_same_marathon, snapshot_policies};
 use crate::{
     desired::{Desired, DiskSource, Restore},
-    plan::{Plan, Remark},
+    plan::{Plan, Remark, Subjects},
     state::Observed,
     steps::{Action, CopySnapshot, MarkRestore, SwitchDataDisk},
 };
 
-/// Plans the steps to `desired`, including the restore of its disks. Chooses the image as [`plan_keeping_marathon`] does.
-pub(super) fn plan_disk_restores(desired: &Desired, observed: &mut Observed) -> Plan {
+/// Plans the steps to `desired`, including the restore of its disks. Chooses the image as [`plan_with_same_marathon`] does.
+pub(super) fn plan_disk_restores(desired: &Desired, observed: &mut Observed) -> (Plan, Subjects) {
     let restore = desired.restore();
-    let mut plan = plan_keeping_marathon(desired, observed);
+    let (mut plan, subjects) = plan_with_same_marathon(desired, observed);
     limits::check(&restore.needs_of_copies(observed), &observed.allowance, &mut plan.obstacles);
     if !plan.obstacles.is_empty() {
         plan.steps.clear();
     }
     let Some(write_tags) = plan.steps.iter().position(|step| matches!(step.action, Action::WriteTags(_)))
     else {
-        return plan;
+        return (plan, subjects);
     };
     let mut copies = copies(restore);
     add_remarks_on_sizes(desired, observed, &copies, &mut plan);
@@ -50,7 +50,7 @@ pub(super) fn plan_disk_restores(desired: &Desired, observed: &mut Observed) -> 
             && early_deletions.iter().all(|early| early.policy != policy.id)
     });
     Insertions::prepend(&mut plan, early_deletions);
-    plan
+    (plan, subjects)
 }
 
 /// Returns a step for each disk that is made from a snapshot.

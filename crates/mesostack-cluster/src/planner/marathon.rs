@@ -2,10 +2,10 @@
 
 use mesostack_config::{NodeName, Role};
 
-use super::empty_plan;
+use super::{empty_plan, plan_with_subjects};
 use crate::{
     desired::Desired,
-    plan::{Plan, Remark},
+    plan::{Plan, Remark, Subjects},
     record::{Entry, TagKind},
     state::{Observed, ResourceRef},
     steps::{Action, SwitchMarathon, WriteTags},
@@ -42,16 +42,16 @@ pub fn plan_marathon(
 /// Plans like [`plan`](super::plan), for commands other than an upgrade: a new master must not run another version of Marathon.
 ///
 /// If it would, `observed` gets the masters' image as that of new machines.
-pub fn plan_keeping_marathon(desired: &Desired, observed: &mut Observed) -> Plan {
-    let plan = super::plan(desired, observed);
+pub(super) fn plan_with_same_marathon(desired: &Desired, observed: &mut Observed) -> (Plan, Subjects) {
+    let (plan, subjects) = plan_with_subjects(desired, observed);
     if !plan.creates_master() {
-        return plan;
+        return (plan, subjects);
     }
-    let Some(image) = image_of_other_marathon(desired, observed) else { return plan };
+    let Some(image) = image_of_other_marathon(desired, observed) else { return (plan, subjects) };
     observed.catalogue.template = Some(image.clone());
-    let mut plan = super::plan(desired, observed);
+    let (mut plan, subjects) = plan_with_subjects(desired, observed);
     plan.add_remark(Remark::ImageOfMasters { image: &image });
-    plan
+    (plan, subjects)
 }
 
 /// Returns an image of the masters that stay, if all of them are known to run another Marathon than new machines.

@@ -55,6 +55,7 @@ mod ranges;
 mod reasons;
 mod record_repair;
 mod recovery;
+mod released_names;
 mod removal;
 mod replacement_advice;
 mod request;
@@ -83,13 +84,12 @@ use mesostack_node::{self as node, protection::Protection};
 use self::{delete_protection::protection_obstacle, ensemble::EnsembleState};
 use crate::{
     desired::{ClusterChange, Desired, Request},
-    plan::{MachineDifference, Plan, Remark},
+    plan::{MachineDifference, Plan, Remark, Subjects},
     planner::machines::MachineChanges,
     state::{Observed, Obstacle},
     steps::DeleteNetwork,
 };
 
-pub(super) use self::reasons::new_id_reason;
 pub use self::{
     adoption::{AdoptedNode, after_adoption, plan_adoption},
     agent_replacements::plan_agent_replacements,
@@ -102,26 +102,34 @@ pub use self::{
     encryption::encryption_obstacle,
     kept_disk_snapshot::KeptDiskSnapshot,
     last_steps::plan_last_steps,
-    marathon::{plan_keeping_marathon, plan_marathon},
+    marathon::plan_marathon,
     moves::plan_spreading,
     ranges::{plan_declines, plan_growth_results, plan_keeping_agents},
     record_repair::plan_record_repair,
     recovery::{
         after_masters_removal, has_lost_masters, plan_masters_removal, plan_recovery_end, plan_restored_mark,
     },
-    replacement_advice::{replacement_obstacles, replacement_refusal},
+    released_names::plan_keeping_marathon,
+    replacement_advice::replacement_refusal,
     request::plan_request,
     shortage::{LimitHolder, Shortage},
     stop::{StopMode, plan_start, plan_stop, stop_obstacle},
     upgrade_tags::{plan_upgrade_tags, upgrade_target_remark},
 };
+pub(super) use self::{reasons::new_id_reason, replacement_advice::check_replacements};
 
 /// Plans the steps that make the cluster as the file says, or reports what prevents that.
 pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
+    plan_with_subjects(desired, observed).0
+}
+
+/// Works like [`plan()`], and also returns the subjects of the plan's entries.
+pub fn plan_with_subjects(desired: &Desired, observed: &Observed) -> (Plan, Subjects) {
     let desired = &desired.with_existing_agents(observed);
     let mut plan = empty_plan(desired, observed);
+    let mut subjects = Subjects::default();
     if !check_state(observed, &mut plan.obstacles) {
-        return plan;
+        return (plan, subjects);
     }
     let mut obstacles = std::mem::take(&mut plan.obstacles);
     network::check(desired, observed, &mut obstacles);
@@ -153,11 +161,11 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     rules::check(desired, observed, &machines, &leftovers, &mut obstacles);
     client_addresses::check(desired, observed, &mut obstacles);
     adopted_nodes::check(desired, observed, &ensemble_state, &mut obstacles);
-    data_disks::check(desired, observed, &machines.to_create, &mut obstacles);
+    data_disks::check(desired, observed, &machines.to_create, &mut obstacles, &mut subjects);
     obstacles.extend(encryption::check(desired, observed, &machines));
     plan.obstacles = obstacles;
     add_remarks(desired, observed, &machines, &mut plan);
-    let unmanaged = describe_drift(desired, observed, &machines, &leftovers, &mut plan);
+    let unmanaged = describe_drift(desired, observed, &machines, &leftovers, &mut plan, &mut subjects);
     if plan.obstacles.is_empty() {
         plan.resources = needs.resources();
         let comparison =
@@ -176,7 +184,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
         acl_denials::check(desired, observed, &mut plan);
         delete_protection::refuse(observed, &mut plan);
     }
-    plan
+    (plan, subjects)
 }
 
 /// Lists the differences of new machines that [`plan_request`] has among its remarks, in the same order.
@@ -331,15 +339,16 @@ fn describe_drift(
     machines: &MachineChanges<'_>,
     leftovers: &obsolete_agent_rules::ObsoleteAgentRules<'_>,
     plan: &mut Plan,
+    subjects: &mut Subjects,
 ) -> unmanaged::Unmanaged {
     let mut unmanaged = unmanaged::Unmanaged::default();
-    machines.blocked.describe(plan);
+    machines.blocked.describe(plan, subjects);
     for change in &observed.changes_of_others.unresolved {
         plan.add_unresolved(&change.what, &change.remedy);
     }
     let builds = image_builds::ImageBuilds::of(observed);
     drift::describe_machines(desired, observed, machines, &builds, &mut unmanaged, plan);
-    data_disk_drift::describe(desired, observed, machines, plan);
+    data_disk_drift::describe(desired, observed, machines, plan, subjects);
     adopted_nodes::describe(desired, observed, plan);
     adopted_rules::describe(desired, observed, plan);
     unmanaged_rules::collect(desired, observed, machines, leftovers, &builds, &mut unmanaged);

@@ -7,23 +7,29 @@ use mesostack_config::{NodeName, majority};
 use super::{data_disks, hazards, keys, protection_obstacle, root_disks};
 use crate::{
     desired::{Desired, WantedMachine},
+    plan::Subjects,
     state::{Observed, Obstacle},
 };
 
-/// Lists the reasons why the cloud cannot give these nodes new machines.
-pub fn replacement_obstacles(desired: &Desired, observed: &Observed, host_names: &[String]) -> Vec<Obstacle> {
+/// Reports the reasons why the cloud cannot give these nodes new machines.
+pub(crate) fn check_replacements(
+    desired: &Desired,
+    observed: &Observed,
+    host_names: &[String],
+    obstacles: &mut Vec<Obstacle>,
+    subjects: &mut Subjects,
+) {
     let replaced = host_names.iter().filter_map(|name| desired.machine(name)).collect::<Vec<_>>();
     let is_needed = |problem: &&Obstacle| {
         replaced
             .iter()
             .any(|wanted| problem.path == keys::IMAGE_NAME || wanted.offering_path == problem.path.as_str())
     };
-    let mut obstacles = observed.catalogue.problems.iter().filter(is_needed).cloned().collect::<Vec<_>>();
+    obstacles.extend(observed.catalogue.problems.iter().filter(is_needed).cloned());
     obstacles.extend(hazards::obstacles(desired, observed, &replaced));
-    root_disks::check(&replaced, &observed.catalogue, &mut obstacles);
-    data_disks::check(desired, observed, &replaced, &mut obstacles);
+    root_disks::check(&replaced, &observed.catalogue, obstacles);
+    data_disks::check(desired, observed, &replaced, obstacles, subjects);
     obstacles.extend(protection_obstacle(observed, host_names));
-    obstacles
 }
 
 /// Returns `advice`, which names a command that replaces these nodes, or else the reason why that command would be refused.
@@ -55,9 +61,9 @@ pub(super) fn refusal(desired: &Desired, observed: &Observed, nodes: &[&WantedMa
         return Some(Refusal::TooFewMasters);
     }
     let host_names = nodes.iter().map(|wanted| wanted.host_name.clone()).collect::<Vec<_>>();
-    if let Some(Obstacle { message, help, .. }) =
-        replacement_obstacles(desired, observed, &host_names).into_iter().next()
-    {
+    let mut obstacles = Vec::new();
+    check_replacements(desired, observed, &host_names, &mut obstacles, &mut Subjects::default());
+    if let Some(Obstacle { message, help, .. }) = obstacles.into_iter().next() {
         return Some(Refusal::Obstacle { message, help });
     }
     if let [wanted] = nodes

@@ -1,44 +1,50 @@
 //! The phases of each request that need only the observed cluster. `inspection/draft.rs` has the phases that need further answers.
 
 use super::{
-    destroy_protection, disk_restores::plan_disk_restores, kept_disk_snapshot, moves, plan_destruction,
-    plan_keeping_marathon,
+    destroy_protection, disk_restores::plan_disk_restores, kept_disk_snapshot,
+    marathon::plan_with_same_marathon, moves, plan_destruction, plan_with_subjects,
 };
 use crate::{
     desired::{ClusterChange, Desired, Request},
-    plan::Plan,
+    plan::{Plan, Subjects},
     state::Observed,
 };
 
-/// Plans the [request](Desired::request) of a command. Except in an upgrade, it chooses the image as [`plan_keeping_marathon`] does.
-pub fn plan_request(desired: &Desired, observed: &mut Observed) -> Plan {
+/// Plans the [request](Desired::request) of a command. Except in an upgrade, a new master gets the other masters' version of Marathon.
+pub fn plan_request(desired: &Desired, observed: &mut Observed) -> (Plan, Subjects) {
     match desired.request() {
         Request::MatchFile
         | Request::MatchFileAndRanges
         | Request::Scale(_)
         | Request::SetUpRestoredCluster(_)
-        | Request::RecordZooKeeperLogins => plan_keeping_marathon(desired, observed),
-        Request::Upgrade => super::plan(desired, observed),
-        Request::StartMachines => plan_keeping_marathon(desired, observed).infrastructure_only(),
+        | Request::RecordZooKeeperLogins => plan_with_same_marathon(desired, observed),
+        Request::Upgrade => plan_with_subjects(desired, observed),
+        Request::StartMachines => {
+            let (plan, subjects) = plan_with_same_marathon(desired, observed);
+            (plan.infrastructure_only(), subjects)
+        }
         Request::Change(ClusterChange::Apply) => {
-            let mut plan = plan_keeping_marathon(desired, observed);
+            let (mut plan, mut subjects) = plan_with_same_marathon(desired, observed);
             moves::spread_after_replacement(desired, observed, &mut plan);
-            destroy_protection::add_step(desired, observed, &mut plan);
-            plan
+            destroy_protection::add_step(desired, observed, &mut plan, &mut subjects);
+            (plan, subjects)
         }
         Request::Change(ClusterChange::Replace) => {
-            let mut plan = plan_keeping_marathon(desired, observed);
+            let (mut plan, subjects) = plan_with_same_marathon(desired, observed);
             moves::spread_after_replacement(desired, observed, &mut plan);
-            plan
+            (plan, subjects)
         }
-        Request::Change(ClusterChange::Destroy) => plan_destruction(desired, observed),
+        Request::Change(ClusterChange::Destroy) => (plan_destruction(desired, observed), Subjects::default()),
         Request::RestoreCluster(_) => plan_disk_restores(desired, observed),
         Request::RestoreDisk { restore, saves_kept_disk } => {
-            let mut plan = plan_disk_restores(desired, observed);
+            let (mut plan, subjects) = plan_disk_restores(desired, observed);
             if *saves_kept_disk {
                 kept_disk_snapshot::insert_steps(restore, observed, &mut plan);
             }
-            if observed.is_simulated { plan.infrastructure_only() } else { plan }
+            if observed.is_simulated {
+                plan = plan.infrastructure_only();
+            }
+            (plan, subjects)
         }
     }
 }

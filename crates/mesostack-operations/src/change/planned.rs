@@ -3,8 +3,8 @@
 use std::{collections::BTreeMap, fmt};
 
 use mesostack_cluster::{
-    Desired, Draft, MachineDifference, Observed, Plan, Reads, ResourceRef, inspect_record, plan_request,
-    planned_machine_differences,
+    Desired, Draft, MachineDifference, Observed, Plan, Reads, ResourceRef, Subjects, inspect_record,
+    plan_request, planned_machine_differences,
 };
 use mesostack_config::Role;
 use mesostack_timeline::Estimate;
@@ -28,6 +28,9 @@ pub struct Planned {
     /// The ways in which new machines differ from present machines. Complete after [`Self::with_image`] and an inspection.
     #[serde(skip)]
     pub(crate) differences: Vec<MachineDifference>,
+    /// The subjects of the plan's entries. Only the plan of a request has any.
+    #[serde(skip)]
+    pub(crate) subjects: Subjects,
 }
 
 impl Planned {
@@ -35,7 +38,14 @@ impl Planned {
     /// command works on the nodes without steps.
     pub fn new(desired: &Desired, observed: Observed, mut plan: Plan) -> Self {
         inspect_record(&mut plan, &observed);
-        Self { desired: desired.clone(), observed, plan, estimate: None, differences: Vec::new() }
+        Self {
+            desired: desired.clone(),
+            observed,
+            plan,
+            estimate: None,
+            differences: Vec::new(),
+            subjects: Subjects::default(),
+        }
     }
 
     /// Plans the request of `desired`. New machines get `image`, or else the image that `desired` names.
@@ -43,9 +53,9 @@ impl Planned {
     /// In both cases, a new master gets no other version of Marathon than the other masters run.
     pub(crate) fn with_image(desired: &Desired, mut observed: Observed, image: Option<ResourceRef>) -> Self {
         use_image(&mut observed, image);
-        let plan = plan_request(desired, &mut observed);
+        let (plan, subjects) = plan_request(desired, &mut observed);
         let differences = planned_machine_differences(desired, &observed);
-        Self { differences, ..Self::new(desired, observed, plan) }
+        Self { differences, subjects, ..Self::new(desired, observed, plan) }
     }
 
     /// Describes how new machines differ, for commands that do not show the whole plan.
@@ -55,8 +65,8 @@ impl Planned {
 
     /// Lends the plan to the phases that complete it.
     pub(crate) fn draft(&mut self) -> Draft<'_> {
-        let Self { desired, observed, plan, differences, .. } = self;
-        Draft { desired, observed, plan, differences }
+        let Self { desired, observed, plan, subjects, differences, .. } = self;
+        Draft { desired, observed, plan, subjects, differences }
     }
 
     /// Adds a warning after the plan's remarks, where JSON and released code expect it.

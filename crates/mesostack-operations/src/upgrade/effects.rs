@@ -45,7 +45,7 @@ pub trait Command {
     ) -> impl Future<Output = Result<(), Self::Error>> {
         async move {
             let later = replaced.iter().map(|name| host_name_of(&desired.spec, *name)).collect::<Vec<_>>();
-            cluster::inspect_nodes(plan, desired, observed, self.nodes().ok().as_deref(), &later).await;
+            cluster::inspect(plan, (desired, observed), self.nodes().ok().as_deref(), &later).await;
             Ok(())
         }
     }

@@ -38,7 +38,7 @@ pub async fn upgrade(operation: &Operation<'_>, request: UpgradeRequest) -> Resu
         operation.expect_leftover_groups();
         let unconfirmed = Upgrading { operation, confirmed: None, request };
         let mut labels = None;
-        let Inspected { first: Round { observed, plan, upgrade }, main_remarks } =
+        let Inspected { first: Round { observed, plan, subjects, upgrade }, main_remarks } =
             unconfirmed.observe_and_inspect(&mut labels).await?;
         let overview = UpgradeOverview { upgrade: &upgrade, plan: &plan };
         // Without nodes to replace, the rounds only finish what an interrupted upgrade has left.
@@ -48,10 +48,11 @@ pub async fn upgrade(operation: &Operation<'_>, request: UpgradeRequest) -> Resu
             operation.show("upgrade", &overview, &overview.describe(&request.options, &main_remarks))?;
             Some(QUESTION)
         };
-        let planned = Planned::new(&operation.desired, observed, plan);
+        let planned = Planned { subjects, ..Planned::new(&operation.desired, observed, plan) };
         Ok(Proposal::replacing(upgrade.nodes(), question, planned, async move |confirmed, planned| {
             let upgrading = Upgrading { operation: confirmed.operation, confirmed: Some(confirmed), request };
-            let first = Round { observed: planned.observed, plan: planned.plan, upgrade };
+            let first =
+                Round { observed: planned.observed, plan: planned.plan, subjects: planned.subjects, upgrade };
             upgrading.rounds().carry_out(OBSERVE_TIMEOUT, first, labels).await
         }))
     });
@@ -74,9 +75,9 @@ pub struct UpgradePreview {
 /// The state could not be read, or the upgrade would be refused.
 pub async fn plan_upgrade(operation: &Operation<'_>, request: UpgradeRequest) -> Result<UpgradePreview> {
     let unconfirmed = Upgrading { operation, confirmed: None, request };
-    let Inspected { first: Round { observed, plan, upgrade }, main_remarks } =
+    let Inspected { first: Round { observed, plan, subjects, upgrade }, main_remarks } =
         unconfirmed.observe_and_inspect(&mut None).await?;
-    let mut planned = Planned::new(&operation.desired, observed, plan);
+    let mut planned = Planned { subjects, ..Planned::new(&operation.desired, observed, plan) };
     let harms = operation.check_permit(&permit::NEW_MACHINES, &planned).await?;
     if let Some(warning) = harms.warning() {
         planned.add_warning(&warning);

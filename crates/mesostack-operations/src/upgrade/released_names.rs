@@ -37,7 +37,7 @@ impl<C: Command> Rounds<'_, C> {
     /// # Errors
     /// The state could not be read, or there is nothing to upgrade or no image.
     pub async fn observe(&self, deadline: Instant) -> Result<(Observed, Plan, Upgrade), C::Error> {
-        let Round { observed, plan, upgrade } = self.first_round(deadline, &mut None).await?;
+        let Round { observed, plan, upgrade, .. } = self.first_round(deadline, &mut None).await?;
         Ok((observed, plan, upgrade))
     }
 

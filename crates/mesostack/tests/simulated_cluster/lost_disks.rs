@@ -7,9 +7,10 @@ use cloudstack::{
     resource::{CreateSnapshotPolicy, DeleteVolume, DetachVolume},
 };
 use devcloud::{InProcess, Limits, ZoneConfig};
-use mesostack_cluster::{SnapshotOrigin, inventory, name_of_copy};
-use mesostack_operations::restore::{
-    DiskChoice, RestoredDisk, UnknownVolumes, restore_data_disk, restore_disk,
+use mesostack_cluster::{ClusterChange, PlanOptions, SnapshotOrigin, inventory, name_of_copy};
+use mesostack_operations::{
+    apply::plan_change,
+    restore::{DiskChoice, RestoredDisk, UnknownVolumes, restore_data_disk, restore_disk},
 };
 use tokio::time::sleep;
 
@@ -108,6 +109,37 @@ async fn no_command_puts_an_empty_disk_in_place_of_a_lost_disk_with_a_snapshot()
         assert_eq!(other.disk_of(AGENT).await.name, "mesos-agent-2-data");
         assert_eq!(restore(&cluster, cluster.client(), &DiskChoice::default()).await.kept_disk, None);
         assert_returned(&cluster, &snapshot).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_plans_of_commands_name_the_applications_of_a_lost_disk() {
+    for (has_snapshot, loses_machine, change, expected) in [
+        (true, false, ClusterChange::Apply, "  ~ the data disk of mesos-agent-2 is lost"),
+        (true, true, ClusterChange::Apply, "  ~ the data disk of mesos-agent-2 is lost"),
+        (true, false, ClusterChange::Replace, "  ✗ the data disk of mesos-agent-2 is lost"),
+        (false, true, ClusterChange::Apply, "  ! new machine for agent-2: an empty data disk"),
+    ] {
+        let file = &file_with_snapshots(2);
+        let cluster = running(true).await;
+        cluster.create_volume(DATABASE);
+        if has_snapshot {
+            cluster.snapshot_by_hand(AGENT).await;
+        }
+        lose_disk(&cluster).await;
+        if loses_machine {
+            cluster.destroy_machine(AGENT).await;
+        }
+        let command = TestCommand::of(&cluster);
+        let mut operation = command.operation(&cluster, cluster.client(), file);
+        if change == ClusterChange::Replace {
+            operation.desired = cluster.desired(Request::replacing(file.clone(), "agent-2"));
+        }
+        let planned =
+            Box::pin(plan_change(&operation, change, PlanOptions::default())).await.expect("a plan");
+        let text = planned.to_string();
+        let lines = text.lines().filter(|line| line.starts_with(expected)).collect::<Vec<_>>();
+        assert!(matches!(lines[..], [line] if line.contains("The disk had volumes of /shop/db")), "{text}");
     }
 }
 

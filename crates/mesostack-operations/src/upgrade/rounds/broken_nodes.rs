@@ -76,7 +76,7 @@ impl<C: Command> Rounds<'_, C> {
             RequestedChanges { replace: nodes(), only: Some(nodes()), ..RequestedChanges::default() };
         let desired = self.desired.existing(observed).with_changes(changes);
         let mut observed = observed.clone();
-        let plan = plan_round(&desired, &mut observed);
+        let (plan, _) = plan_round(&desired, &mut observed);
         if !plan.obstacles.is_empty() {
             broken.clear();
             return Ok(None);

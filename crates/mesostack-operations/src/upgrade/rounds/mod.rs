@@ -9,7 +9,7 @@ use std::{collections::BTreeMap, time::Duration};
 use cloudstack::{Client, Id, is_same_name};
 use mesostack_cluster::{
     self as cluster, Desired, Draft, Findings, Observed, Plan, Request, RequestedChanges, ResourceRef,
-    plan_agent_replacements, plan_request, plan_upgrade_tags, resources_of_other_frameworks,
+    Subjects, plan_agent_replacements, plan_request, plan_upgrade_tags, resources_of_other_frameworks,
     upgrade_target_remark,
 };
 use mesostack_config::{Node, NodeName, Role, Spec, lengthened};
@@ -72,6 +72,7 @@ pub(crate) struct Round {
     pub(crate) observed: Observed,
     /// The steps that `apply` would take.
     pub(crate) plan: Plan,
+    pub(crate) subjects: Subjects,
     pub(crate) upgrade: Upgrade,
 }
 
@@ -108,7 +109,7 @@ pub async fn previous_image(client: &Client, spec: &Spec) -> Result<Id, Error> {
 }
 
 /// Plans the steps to `desired`, in which all new machines get the upgrade's image.
-fn plan_round(desired: &Desired, observed: &mut Observed) -> Plan {
+fn plan_round(desired: &Desired, observed: &mut Observed) -> (Plan, Subjects) {
     plan_request(&desired.clone().with_request(Request::Upgrade), observed)
 }
 
@@ -133,7 +134,7 @@ impl<C: Command> Rounds<'_, C> {
         labels: &mut Labels,
         ask_nodes: impl AsyncFnOnce(Draft<'_>, &[NodeName]) -> Result<Findings, C::Error>,
     ) -> Result<Inspected, C::Error> {
-        let Round { observed, plan, upgrade } = self.read_cloud(deadline, labels).await?;
+        let Round { observed, plan, subjects, upgrade } = self.read_cloud(deadline, labels).await?;
         if !upgrade.masters.is_empty() && self.desired.spec.cluster.masters < 3 {
             return Err(Error::TooFewMasters.into());
         }
@@ -146,24 +147,24 @@ impl<C: Command> Rounds<'_, C> {
         let replaced = upgrade.nodes();
         let later =
             replaced.iter().map(|name| node::host_name_of(&self.desired.spec, *name)).collect::<Vec<_>>();
-        let mut planned = Planned::new(self.desired, observed, plan);
+        let mut planned = Planned { subjects, ..Planned::new(self.desired, observed, plan) };
         planned.draft().inspect_replacements(&later);
         let findings = self.command.read(deadline, ask_nodes(planned.draft(), &replaced)).await?;
         let mut draft = planned.draft();
         let limits = draft.inspect_account(self.client, &later);
         self.command.read(deadline, async { Ok(limits.await?) }).await?;
-        let Planned { observed, plan, differences, .. } = planned;
+        let Planned { observed, plan, subjects, differences, .. } = planned;
         self.command.check(&observed, &plan)?;
         let main_remarks =
             differences.iter().map(ToString::to_string).chain(findings.remark_on_jobs()).collect();
-        Ok(Inspected { first: Round { observed, plan, upgrade }, main_remarks })
+        Ok(Inspected { first: Round { observed, plan, subjects, upgrade }, main_remarks })
     }
 
     /// Reads the state of the cloud, without asking the nodes. Lists the images' manifests once, when masters are left.
     async fn read_cloud(&self, deadline: Instant, labels: &mut Labels) -> Result<Round, C::Error> {
         let work = async {
             let mut observed = Observed::read(self.client, self.desired).await?;
-            let plan = plan_round(self.desired, &mut observed);
+            let (plan, subjects) = plan_round(self.desired, &mut observed);
             self.command.check(&observed, &plan)?;
             let spec = &self.desired.spec;
             if observed.machines.is_empty() {
@@ -182,7 +183,7 @@ impl<C: Command> Rounds<'_, C> {
             if !upgrade.is_done() {
                 observed.read_limits(self.client).await.map_err(cluster::Error::from)?;
             }
-            Ok(Round { observed, plan, upgrade })
+            Ok(Round { observed, plan, subjects, upgrade })
         };
         self.command.read(deadline, work).await
     }
@@ -221,7 +222,7 @@ impl<C: Command> Rounds<'_, C> {
         let mut has_written_tags = false;
         let mut is_soaked = false;
         loop {
-            let Round { observed, plan, mut upgrade } = match first.take() {
+            let Round { observed, plan, mut upgrade, .. } = match first.take() {
                 Some(first) => first,
                 None => self.read_cloud(self.command.deadline(observe_timeout), &mut labels).await?,
             };
@@ -335,7 +336,7 @@ impl<C: Command> Rounds<'_, C> {
         let plan = if batch.nodes.iter().all(|node| node.role == Role::Agent) {
             plan_agent_replacements(self.desired, &observed, &batch.nodes, batch.at_a_time)
         } else {
-            plan_round(&desired, &mut observed)
+            plan_round(&desired, &mut observed).0
         };
         self.command.check(&observed, &plan)?;
         let replaced = self.command.apply(&desired, observed, &plan).await;
