@@ -1,9 +1,9 @@
 //! Functions that programs written for earlier releases use. mesostack itself uses [`Proposal::of`].
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, fmt};
 
 use cloudstack::Id;
-use mesostack_cluster::{Desired, Observed};
+use mesostack_cluster::{Desired, Observed, Subjects};
 use mesostack_config::NodeName;
 
 use crate::adopt::{Proposal, TerraformState};
@@ -15,5 +15,11 @@ pub fn propose(
     state: Option<&TerraformState>,
     named: &BTreeMap<NodeName, String>,
 ) -> Proposal {
-    Proposal::of(desired, observed, address, state, named)
+    Proposal::of(desired, observed, address, state, named).0
+}
+
+impl fmt::Display for Proposal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text(&Subjects::from_descriptions(&self.next_plan)))
+    }
 }

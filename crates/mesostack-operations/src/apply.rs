@@ -131,7 +131,7 @@ pub(crate) async fn run_plan(
         }
         planned.estimate = operation.command.estimate(&planned.plan);
         // JSON includes the obstacles. People see them in the error, with their lines of the file.
-        let text = if planned.plan.obstacles.is_empty() { planned.to_string() } else { String::new() };
+        let text = if planned.plan.obstacles.is_empty() { planned.text() } else { String::new() };
         operation.show("plan", &planned, &text)?;
         if planned.plan.is_empty() && planned.plan.obstacles.is_empty() {
             return Ok(Proposal::Done(ApplyOutcome { planned, applied: None }));

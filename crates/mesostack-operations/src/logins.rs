@@ -150,7 +150,7 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
             )
         };
         let plan = &planned.plan;
-        let mut effects = after_plan(plan, &effect);
+        let mut effects = after_plan(&planned, &effect);
         let absent = desired.changes.absent_masters.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
         if !absent.is_empty() && logins.frameworks != current.logins.frameworks {
             effects +=

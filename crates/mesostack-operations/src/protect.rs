@@ -4,7 +4,7 @@
 use std::{sync::Arc, time::Duration};
 
 use futures::FutureExt;
-use mesostack_cluster::{Action, Observed, Plan, RequestedChanges, encryption_obstacle};
+use mesostack_cluster::{Action, Observed, RequestedChanges, encryption_obstacle};
 use mesostack_config::{NodeName, Spec};
 use mesostack_messages::{
     UserError,
@@ -130,9 +130,9 @@ pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option
             && zookeeper_logins::are_missing(operation, &planned.observed).await?;
         let overview = overview(current, goal, closes_zookeeper);
         if operation.command.is_dry_run() {
-            show_effects(operation, &planned.plan, current, goal, overview.as_deref())?;
+            show_effects(operation, &planned, current, goal, overview.as_deref())?;
         }
-        let Some(question) = question(&planned.plan, overview) else {
+        let Some(question) = question(&planned, overview) else {
             return Ok(Proposal::Done(Protected::Unchanged));
         };
         Ok(Proposal::ask(question, planned, async move |confirmed, planned| {
@@ -255,37 +255,38 @@ pub(super) async fn change_state(
 /// Shows the effects that the question names in other runs.
 fn show_effects(
     operation: &Operation<'_>,
-    plan: &Plan,
+    planned: &Planned,
     current: Protection,
     goal: Goal,
     overview: Option<&str>,
 ) -> Result<()> {
+    let plan = &planned.plan;
     let fields = json!({
         "cluster": plan.cluster, "measures": goal.measures.names(), "restarts": current.next(goal).is_some(),
         "new_passwords": goal.generation != current.generation, "plan": plan,
     });
     let overview = overview.unwrap_or("The services are protected as the file says.");
-    operation.show("protection", &fields, &after_plan(plan, overview))
+    operation.show("protection", &fields, &after_plan(planned, overview))
 }
 
 /// Returns the question before the first change. Returns `None` without a change.
-fn question(plan: &Plan, overview: Option<String>) -> Option<String> {
+fn question(planned: &Planned, overview: Option<String>) -> Option<String> {
     let question = match overview {
         Some(overview) => overview + "\nChange the protection of the services?",
-        None if plan.is_empty() => return None,
+        None if planned.plan.is_empty() => return None,
         None => "Continue?".to_owned(),
     };
-    Some(after_plan(plan, &question))
+    Some(after_plan(planned, &question))
 }
 
 /// Puts a plan before a text, if it has steps.
-pub(super) fn after_plan(plan: &Plan, text: &str) -> String {
+pub(super) fn after_plan(Planned { plan, subjects, .. }: &Planned, text: &str) -> String {
     if plan.is_empty() {
         text.to_owned()
     } else if plan.steps.iter().any(|step| matches!(step.action, Action::ExcludeMaster(_))) {
-        format!("First, since not all masters serve:\n{plan}\n\n{text}")
+        format!("First, since not all masters serve:\n{}\n\n{text}", plan.text(subjects))
     } else {
-        format!("First, as `mesostack apply` would do:\n{plan}\n\n{text}")
+        format!("First, as `mesostack apply` would do:\n{}\n\n{text}", plan.text(subjects))
     }
 }
 

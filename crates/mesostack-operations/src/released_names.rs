@@ -1,8 +1,12 @@
 //! The released forms of operations, for programs written for earlier releases. mesostack itself calls none of them.
 
+use std::fmt;
+
 use futures::FutureExt;
 use mesostack_backup::Keys;
-use mesostack_cluster::{Applied, ClusterChange, Observed, Plan, PlanOptions, Request, SavedPlan, Volumes};
+use mesostack_cluster::{
+    Applied, ClusterChange, Observed, Plan, PlanOptions, Request, SavedPlan, Subjects, Volumes,
+};
 use mesostack_config::NodeName;
 use mesostack_messages::first_few;
 use mesostack_timeline::Estimate;
@@ -203,4 +207,11 @@ pub async fn restore_disk(
     choice: &DiskChoice,
 ) -> Result<Option<RestoredDisk>> {
     restore_data_disk(operation, node, choice, UnknownVolumes::Save).await
+}
+
+/// Works like [`Planned::text`], also for a plan that the caller has made or edited.
+impl fmt::Display for Planned {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text_with(&Subjects::from_descriptions(&self.plan)))
+    }
 }

@@ -127,7 +127,7 @@ pub async fn revoke(operation: &Operation<'_>) -> Result<Option<Revocation>> {
         let revocation =
             Revocation::of(&planned.desired.spec, &logins::read_secrets(operation, &planned).await?);
 
-        let effects = after_plan(&planned.plan, &format!("{EFFECTS}\n{}", revocation.text()));
+        let effects = after_plan(&planned, &format!("{EFFECTS}\n{}", revocation.text()));
         if operation.command.is_dry_run() {
             let fields = json!({
                 "cluster": planned.plan.cluster,

@@ -54,7 +54,7 @@ pub async fn put_secret(
             format!("All agents get the secret {name}. No task restarts.")
         };
         let plan = &planned.plan;
-        let effects = after_plan(plan, &effect);
+        let effects = after_plan(&planned, &effect);
         if operation.command.is_dry_run() {
             operation.show(
                 "secrets",

@@ -6,6 +6,7 @@ mod machine_difference;
 mod released_names;
 mod remark;
 mod subjects;
+mod text;
 
 use std::{collections::BTreeMap, fmt, net::Ipv4Addr};
 
@@ -18,7 +19,7 @@ use crate::{
     desired::Desired,
     moves::{InstanceLoss, LossCause},
     state::{Observed, Obstacle, VolumeLoss},
-    steps::{Action, Destroy, Discard, Phase, RuleLabel, Sign},
+    steps::{Action, Destroy, Discard, Phase, Sign},
 };
 
 pub use self::machine_difference::MachineDifference;
@@ -155,19 +156,6 @@ pub struct Drift {
     pub note: String,
     /// True if it prevents something that the file asks for. Another apply does not solve it.
     pub holds_up: bool,
-}
-
-/// Most further rules of one kind that a plan shows one by one. JSON has all.
-const MANY_RULES: usize = 4;
-
-impl Drift {
-    /// Returns true if both are rules of one kind with the same note.
-    fn is_like(&self, other: &Self) -> bool {
-        let Some(label) = RuleLabel::of_description(&self.what) else { return false };
-        self.sign == other.sign
-            && self.note == other.note
-            && RuleLabel::of_description(&other.what) == Some(label)
-    }
 }
 
 impl fmt::Display for Drift {
@@ -320,42 +308,5 @@ impl Plan {
 
     pub(crate) fn add_remark(&mut self, remark: Remark<'_>) {
         self.remarks.push(remark.to_string());
-    }
-}
-
-impl fmt::Display for Plan {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (sign, line) in self.lines() {
-            writeln!(f, "  {} {line}", sign.as_char())?;
-        }
-        f.write_str(&self.effects())?;
-        for alike in self.drift.chunk_by(Drift::is_like) {
-            match alike {
-                [first, others @ ..] if others.len() > MANY_RULES => {
-                    let Drift { sign, what, note, .. } = first;
-                    writeln!(f, "  {} {what}, and {} others: {note}", sign.as_char(), others.len())?;
-                }
-                _ => alike.iter().try_for_each(|drift| writeln!(f, "  {drift}"))?,
-            }
-        }
-        for remark in &self.remarks {
-            writeln!(f, "  {remark}")?;
-        }
-        if let Some(resources) = &self.resources {
-            writeln!(f, "  {resources}")?;
-        }
-        for obstacle in &self.obstacles {
-            writeln!(f, "  ✗ {}", obstacle.message)?;
-        }
-        let left = self.unresolved_drift().count();
-        match (self.obstacles.len(), self.is_empty()) {
-            (0, true) if left > 0 => write!(f, "cluster {}: differs from the file", self.cluster)?,
-            (0, true) => write!(f, "cluster {}: no changes", self.cluster)?,
-            (0, false) => write!(f, "cluster {}: {}", self.cluster, self.totals())?,
-            (many, _) => {
-                return write!(f, "cluster {}: nothing can be changed ({many} in the way)", self.cluster);
-            }
-        }
-        if left > 0 { write!(f, ", {left} not corrected by apply") } else { Ok(()) }
     }
 }

@@ -1,13 +1,17 @@
 //! The resources that the entries of a plan are about. The released `Plan` has only their texts, and can get no further field.
 
+use std::collections::BTreeMap;
+
 use super::{MachineDifference, Plan};
-use crate::storage::lost_disks::LostDisk;
+use crate::{steps::RuleLabel, storage::lost_disks::LostDisk};
 
 /// The subjects of some entries of one [`Plan`], by the indices of these entries. The planner returns them with the plan.
 #[derive(Clone, Debug, Default)]
 pub struct Subjects {
     /// The entries on lost disks that do not name their applications yet, each with the host name of the agent.
     lost_disks: Vec<(EntryIndex, String)>,
+    /// The kinds of the rules in the drift. The text of a plan has one line for many rules of one kind.
+    rules: BTreeMap<usize, RuleLabel>,
 }
 
 /// An index into one of the lists of a plan.
@@ -19,6 +23,16 @@ pub(crate) enum EntryIndex {
 }
 
 impl Subjects {
+    /// Records that an entry of the drift describes a rule of this kind.
+    pub(crate) fn add_rule(&mut self, drift_index: usize, label: RuleLabel) {
+        self.rules.insert(drift_index, label);
+    }
+
+    /// Returns true if both entries of the drift describe rules of one kind.
+    pub(super) fn are_rules_of_one_kind(&self, one: usize, other: usize) -> bool {
+        self.rules.get(&one).is_some_and(|label| self.rules.get(&other) == Some(label))
+    }
+
     /// Records that an entry describes the lost disk of an agent.
     pub(crate) fn add_lost_disk(&mut self, entry: EntryIndex, host_name: &str) {
         self.lost_disks.push((entry, host_name.to_owned()));

@@ -181,7 +181,7 @@ pub fn plan_with_subjects(desired: &Desired, observed: &Observed) -> (Plan, Subj
         operators::add_step(desired, observed, &machines, &mut plan);
         snapshot_policies::add_steps(desired, observed, &mut plan);
         firewall::add_remark_on_reopened_ports(observed, &announced, &mut plan);
-        acl_denials::check(desired, observed, &mut plan);
+        acl_denials::check(desired, observed, &mut plan, &mut subjects);
         delete_protection::refuse(observed, &mut plan);
     }
     (plan, subjects)
@@ -353,7 +353,7 @@ fn describe_drift(
     adopted_rules::describe(desired, observed, plan);
     unmanaged_rules::collect(desired, observed, machines, leftovers, &builds, &mut unmanaged);
     unmanaged.add_addresses(observed, &builds);
-    unmanaged.describe(desired, plan);
+    unmanaged.describe(desired, plan, subjects);
     if let Some(network) = observed.own_network() {
         if !network.offering.matches(&desired.spec.network.offering) {
             let note = format!("the file says {}; not changed", desired.spec.network.offering);

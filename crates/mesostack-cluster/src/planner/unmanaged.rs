@@ -8,9 +8,9 @@ use cloudstack::Id;
 use super::{Prerequisites, image_builds::ImageBuilds};
 use crate::{
     desired::Desired,
-    plan::Plan,
+    plan::{Plan, Subjects},
     state::{Observed, PublicAddress},
-    steps::{Action, Discard, ReleaseAddress, RemoveMember, RemoveRule, RuleKind},
+    steps::{Action, Discard, ReleaseAddress, RemoveMember, RemoveRule, RuleKind, RuleLabel},
 };
 
 /// An unmanaged resource.
@@ -19,11 +19,14 @@ pub(super) struct UnmanagedItem {
     pub(super) kind: UnmanagedKind,
     /// Text that a plan shows.
     pub(super) text: String,
+    /// The kind of rule, if the resource is a rule or a member of a rule.
+    label: Option<RuleLabel>,
 }
 
 /// An unmanaged resource that `--prune` keeps.
 #[derive(Clone, Debug)]
 struct ProtectedItem {
+    label: Option<RuleLabel>,
     text: String,
     why: &'static str,
 }
@@ -69,12 +72,22 @@ pub(super) struct PruneSteps<'a> {
 
 impl Unmanaged {
     pub(super) fn add(&mut self, kind: UnmanagedKind, text: String) {
-        self.removable.push(UnmanagedItem { kind, text });
+        self.removable.push(UnmanagedItem { kind, text, label: None });
+    }
+
+    /// Adds a rule, or a member of a rule.
+    pub(super) fn add_rule(&mut self, kind: UnmanagedKind, label: RuleLabel, details: &str) {
+        self.removable.push(UnmanagedItem { kind, text: label.describe(details), label: Some(label) });
     }
 
     /// Adds a resource that `--prune` keeps.
     pub(super) fn add_protected(&mut self, text: String, why: &'static str) {
-        self.protected.push(ProtectedItem { text, why });
+        self.protected.push(ProtectedItem { label: None, text, why });
+    }
+
+    /// Adds a rule that `--prune` keeps.
+    pub(super) fn add_protected_rule(&mut self, label: RuleLabel, details: &str, why: &'static str) {
+        self.protected.push(ProtectedItem { label: Some(label), text: label.describe(details), why });
     }
 
     /// Adds public addresses that the cluster does not use.
@@ -93,14 +106,20 @@ impl Unmanaged {
     }
 
     /// Reports the resources as drift.
-    pub(super) fn describe(&self, desired: &Desired, plan: &mut Plan) {
-        for ProtectedItem { text, why } in &self.protected {
-            plan.add_unmanaged(text.clone(), *why);
+    pub(super) fn describe(&self, desired: &Desired, plan: &mut Plan, subjects: &mut Subjects) {
+        let mut add_drift = |label: Option<RuleLabel>, text: &str, note: &str| {
+            if let Some(label) = label {
+                subjects.add_rule(plan.drift.len(), label);
+            }
+            plan.add_unmanaged(text, note);
+        };
+        for ProtectedItem { label, text, why } in &self.protected {
+            add_drift(*label, text, why);
         }
         if desired.changes.prune {
             return;
         }
-        for UnmanagedItem { kind, text } in &self.removable {
+        for UnmanagedItem { kind, text, label } in &self.removable {
             let note = match kind {
                 UnmanagedKind::Machine { .. } => "not part of this cluster; kept (`--prune` destroys it)",
                 UnmanagedKind::Member { .. } => "not a master; kept (`--prune` removes it from the rule)",
@@ -108,7 +127,7 @@ impl Unmanaged {
                     "not in the file; kept (`--prune` removes it)"
                 }
             };
-            plan.add_unmanaged(text.clone(), note);
+            add_drift(*label, text, note);
         }
     }
 
@@ -120,7 +139,7 @@ impl Unmanaged {
         plan: &mut Plan,
     ) -> PruneSteps<'_> {
         let mut removed = PruneSteps::default();
-        for UnmanagedItem { kind, text } in self.pruned(desired) {
+        for UnmanagedItem { kind, text, .. } in self.pruned(desired) {
             let action = match kind {
                 UnmanagedKind::Rule { kind: rule, id } => {
                     Action::RemoveRule(RemoveRule { rule: *rule, id: id.clone(), text: text.clone() })
@@ -164,7 +183,7 @@ impl Unmanaged {
         rules: &[usize],
         plan: &mut Plan,
     ) {
-        for UnmanagedItem { kind, text } in self.pruned(desired) {
+        for UnmanagedItem { kind, text, .. } in self.pruned(desired) {
             match kind {
                 UnmanagedKind::Rule { .. } | UnmanagedKind::Member { .. } => {}
                 UnmanagedKind::Address(id) => {

@@ -54,11 +54,16 @@ fn add_firewall_rules(
     };
     let firewall = observed.firewall_rules.iter().filter(|rule| !leftovers.has_firewall_rule(&rule.id));
     for rule in firewall.filter(|rule| rule.open_ports.as_ref().is_none_or(unasked)) {
-        let text = RuleLabel::of_firewall(is_acl).describe(&rule.text);
+        let label = RuleLabel::of_firewall(is_acl);
+        let details = &rule.text;
         if builds.has_firewall_rule(rule) {
-            unmanaged.add_protected(text, ImageBuilds::NOTE)
+            unmanaged.add_protected_rule(label, details, ImageBuilds::NOTE)
         } else {
-            unmanaged.add(UnmanagedKind::Rule { kind: RuleKind::Firewall, id: rule.id.clone() }, text)
+            unmanaged.add_rule(
+                UnmanagedKind::Rule { kind: RuleKind::Firewall, id: rule.id.clone() },
+                label,
+                details,
+            )
         }
     }
 }
@@ -71,8 +76,13 @@ fn add_egress_rules(observed: &Observed, unmanaged: &mut Unmanaged) {
     let needed =
         |rule: &EgressRule| !denies && (rule.allows_all || by_protocol && rule.open_protocol.is_some());
     for rule in observed.egress_rules.iter().filter(|rule| !needed(rule)) {
-        let text = RuleLabel::Egress.describe(&rule.text);
-        unmanaged.add(UnmanagedKind::Rule { kind: RuleKind::Egress, id: rule.id.clone() }, text);
+        let label = RuleLabel::Egress;
+        let details = &rule.text;
+        unmanaged.add_rule(
+            UnmanagedKind::Rule { kind: RuleKind::Egress, id: rule.id.clone() },
+            label,
+            details,
+        );
     }
 }
 
@@ -98,17 +108,20 @@ fn add_port_forwarding_rules(
     for forward in forwards.filter(|forward| !wanted(forward)) {
         let protocol = &forward.protocol;
         let port = forward.public_ports.0;
-        let text = RuleLabel::PortForwarding
-            .describe(format!("{protocol} {port}{}", other_address_text(observed, &forward.address)));
+        let label = RuleLabel::PortForwarding;
+        let details = &format!("{protocol} {port}{}", other_address_text(observed, &forward.address));
         if builds.has_port_forwarding_rule(forward) {
-            unmanaged.add_protected(text, ImageBuilds::NOTE);
+            unmanaged.add_protected_rule(label, details, ImageBuilds::NOTE);
         } else if Some(&forward.address) == our_address
             && adopted_nodes::serves_interface(desired, observed, forward.public_ports.0)
         {
-            unmanaged.add_protected(text, adopted_nodes::INTERFACE_NOTE);
+            unmanaged.add_protected_rule(label, details, adopted_nodes::INTERFACE_NOTE);
         } else {
-            unmanaged
-                .add(UnmanagedKind::Rule { kind: RuleKind::PortForwarding, id: forward.id.clone() }, text);
+            unmanaged.add_rule(
+                UnmanagedKind::Rule { kind: RuleKind::PortForwarding, id: forward.id.clone() },
+                label,
+                details,
+            );
         }
     }
 }
@@ -120,17 +133,18 @@ fn add_load_balancer_rules(desired: &Desired, observed: &Observed, unmanaged: &m
             && desired.load_balancer_rules.iter().any(|wanted| wanted.public_port == rule.public_port)
     };
     for rule in observed.load_balancer_rules.iter().filter(|rule| !ours(rule)) {
-        let text = RuleLabel::LoadBalancer.describe(format!(
-            "{}{}",
-            rule.public_port,
-            other_address_text(observed, &rule.address)
-        ));
+        let label = RuleLabel::LoadBalancer;
+        let details = &format!("{}{}", rule.public_port, other_address_text(observed, &rule.address));
         if Some(&rule.address) == our_address
             && adopted_nodes::serves_interface(desired, observed, rule.public_port)
         {
-            unmanaged.add_protected(text, adopted_nodes::INTERFACE_NOTE)
+            unmanaged.add_protected_rule(label, details, adopted_nodes::INTERFACE_NOTE)
         } else {
-            unmanaged.add(UnmanagedKind::Rule { kind: RuleKind::LoadBalancer, id: rule.id.clone() }, text)
+            unmanaged.add_rule(
+                UnmanagedKind::Rule { kind: RuleKind::LoadBalancer, id: rule.id.clone() },
+                label,
+                details,
+            )
         }
     }
 }
@@ -158,8 +172,13 @@ fn add_members(
             let ResourceRef { id, name } = &machine.reference;
             let rule = rule.id.clone();
             let public_port = wanted.public_port;
-            let text = RuleLabel::LoadBalancer.describe(format!("{public_port}: member {name}"));
-            unmanaged.add(UnmanagedKind::Member { machine: id.clone(), rule, public_port }, text);
+            let label = RuleLabel::LoadBalancer;
+            let details = &format!("{public_port}: member {name}");
+            unmanaged.add_rule(
+                UnmanagedKind::Member { machine: id.clone(), rule, public_port },
+                label,
+                details,
+            );
         }
     }
 }

@@ -8,7 +8,7 @@ use std::{
 
 use cloudstack::{Id, is_same_name};
 use mesostack_cluster::{
-    self as cluster, AdoptedNode, Desired, MachineState, Observed, Obstacle, Plan, ResourceRef,
+    self as cluster, AdoptedNode, Desired, MachineState, Observed, Obstacle, Plan, ResourceRef, Subjects,
     VirtualMachine,
 };
 use mesostack_config::{NodeName, Role};
@@ -65,7 +65,7 @@ pub struct Difference {
 }
 
 impl Proposal {
-    /// Matches the machines of a network with the file.
+    /// Matches the machines of a network with the file. Also returns the subjects of `next_plan`.
     ///
     /// `address` is the public address that leads to the nodes. `named` are machines, by name or id, that the user gave
     /// for nodes.
@@ -75,7 +75,7 @@ impl Proposal {
         address: &Id,
         state: Option<&TerraformState>,
         named: &BTreeMap<NodeName, String>,
-    ) -> Self {
+    ) -> (Self, Subjects) {
         let matched = Matched::of(desired, observed, address, state, named);
         let Matched { nodes, left_alone, mut obstacles, existing } = matched;
         check_network(desired, observed, &mut obstacles);
@@ -109,13 +109,19 @@ impl Proposal {
             );
             proposal.differences.push(Difference { path: "network.public_address".to_owned(), message });
         }
+        let mut subjects = Subjects::default();
         // Wrong addresses and numbers would only cause further messages.
         if proposal.obstacles.is_empty() {
             let after = cluster::after_adoption(desired, observed, &proposal.adopted_nodes(), address);
-            proposal.next_plan = cluster::plan(desired, &after);
+            (proposal.next_plan, subjects) = cluster::plan_with_subjects(desired, &after);
             proposal.obstacles = std::mem::take(&mut proposal.next_plan.obstacles);
         }
-        proposal
+        (proposal, subjects)
+    }
+
+    /// Returns the text for people. `subjects` are those that [`Self::of`] has returned.
+    pub fn text(&self, subjects: &Subjects) -> String {
+        ProposalText { proposal: self, subjects }.to_string()
     }
 
     /// Returns the nodes as `plan_adoption` needs them.
@@ -367,9 +373,23 @@ fn listed<'a>(names: impl Iterator<Item = &'a str>) -> Option<String> {
     (!names.is_empty()).then(|| names.into_iter().collect::<Vec<_>>().join(", "))
 }
 
-impl fmt::Display for Proposal {
+struct ProposalText<'a> {
+    proposal: &'a Proposal,
+    subjects: &'a Subjects,
+}
+
+impl fmt::Display for ProposalText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { cluster, network, public_address, nodes, differences, left_alone, .. } = self;
+        let Proposal {
+            cluster,
+            network,
+            public_address,
+            nodes,
+            differences,
+            left_alone,
+            obstacles,
+            next_plan,
+        } = self.proposal;
         if let Some(network) = network {
             write!(f, "cluster {cluster} in network {} ({})", network.name, network.id)?;
         }
@@ -377,7 +397,7 @@ impl fmt::Display for Proposal {
             Some(address) => writeln!(f, ", public address {address}")?,
             None => writeln!(f)?,
         }
-        match (nodes.is_empty(), self.obstacles.is_empty()) {
+        match (nodes.is_empty(), obstacles.is_empty()) {
             (false, _) => writeln!(f, "taken over as they are:")?,
             (true, true) => writeln!(f, "already adopted: no further machine is taken over")?,
             (true, false) => writeln!(f, "no machine is taken over")?,
@@ -403,8 +423,8 @@ impl fmt::Display for Proposal {
         for one in left_alone {
             writeln!(f, "  ? {one}")?;
         }
-        if self.obstacles.is_empty() {
-            writeln!(f, "`mesostack plan` will then show:\n{}", self.next_plan)?;
+        if obstacles.is_empty() {
+            writeln!(f, "`mesostack plan` will then show:\n{}", next_plan.text(self.subjects))?;
         }
         Ok(())
     }

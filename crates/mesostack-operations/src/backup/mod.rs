@@ -163,7 +163,7 @@ async fn take_snapshots_and_write(
         let planned = Planned::new(&operation.desired, observed, plans.whole());
         // The output of a real backup is its result alone, for cron.
         if operation.command.is_dry_run() {
-            operation.show("plan", &planned, &planned.to_string())?;
+            operation.show("plan", &planned, &planned.text())?;
         }
         Ok(Proposal::ask("Take these snapshots?", planned, async move |confirmed, planned| {
             let request = BackupRequest { recipients: &recipients, ..request };

@@ -1,6 +1,6 @@
 //! A plan with the states that it was made from, and the image that its new machines get.
 
-use std::{collections::BTreeMap, fmt};
+use std::collections::BTreeMap;
 
 use mesostack_cluster::{
     Desired, Draft, MachineDifference, Observed, Plan, Reads, ResourceRef, Subjects, inspect_record,
@@ -58,6 +58,19 @@ impl Planned {
         Self { differences, subjects, ..Self::new(desired, observed, plan) }
     }
 
+    /// Returns the text for people, with the estimate.
+    pub fn text(&self) -> String {
+        self.text_with(&self.subjects)
+    }
+
+    pub(crate) fn text_with(&self, subjects: &Subjects) -> String {
+        let plan = self.plan.text(subjects);
+        match &self.estimate {
+            Some(estimate) => format!("{plan}\ntakes {estimate}"),
+            None => plan,
+        }
+    }
+
     /// Describes how new machines differ, for commands that do not show the whole plan.
     pub(crate) fn difference_texts(&self) -> Vec<String> {
         self.differences.iter().map(ToString::to_string).collect()
@@ -78,16 +91,6 @@ impl Planned {
     #[must_use]
     pub fn infrastructure_part(self) -> Self {
         Self { plan: self.plan.infrastructure_only(), ..self }
-    }
-}
-
-impl fmt::Display for Planned {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.plan)?;
-        if let Some(estimate) = &self.estimate {
-            write!(f, "\ntakes {estimate}")?;
-        }
-        Ok(())
     }
 }
 

@@ -309,7 +309,7 @@ fn show_with_plan(
 ) -> Result<()> {
     let mut fields = serde_json::to_value(fields).into_diagnostic()?;
     fields["plan"] = serde_json::to_value(planned).into_diagnostic()?;
-    operation.show(event, &fields, &format!("{planned}\n{text}"))
+    operation.show(event, &fields, &format!("{}\n{text}", planned.text()))
 }
 
 /// Ends a recovery in the cloud, if there was one: other commands can change the cluster again.

@@ -44,7 +44,7 @@ pub async fn restore_secrets(
             "kept": kept,
             "plan": planned.plan,
         });
-        operation.show("restore_secrets", &fields, &after_plan(&planned.plan, &lines))?;
+        operation.show("restore_secrets", &fields, &after_plan(&planned, &lines))?;
         if planned.plan.is_empty() && secrets.changes() == ChangeCounts::from(recorded) {
             return Ok(Proposal::Done(restored));
         }

@@ -45,7 +45,11 @@ pub async fn upgrade(operation: &Operation<'_>, request: UpgradeRequest) -> Resu
         let question = if overview.is_empty() {
             None
         } else {
-            operation.show("upgrade", &overview, &overview.describe(&request.options, &main_remarks))?;
+            operation.show(
+                "upgrade",
+                &overview,
+                &overview.describe(&request.options, &subjects, &main_remarks),
+            )?;
             Some(QUESTION)
         };
         let planned = Planned { subjects, ..Planned::new(&operation.desired, observed, plan) };
@@ -82,8 +86,8 @@ pub async fn plan_upgrade(operation: &Operation<'_>, request: UpgradeRequest) ->
     if let Some(warning) = harms.warning() {
         planned.add_warning(&warning);
     }
-    let text =
-        UpgradeOverview { upgrade: &upgrade, plan: &planned.plan }.describe(&request.options, &main_remarks);
+    let overview = UpgradeOverview { upgrade: &upgrade, plan: &planned.plan };
+    let text = overview.describe(&request.options, &planned.subjects, &main_remarks);
     Ok(UpgradePreview { plan: planned.plan, upgrade, text })
 }
 

@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use mesostack_cluster::{Desired, Draft, Findings, Observed, Plan, VolumeLoss};
+use mesostack_cluster::{Desired, Draft, Findings, Observed, Plan, Subjects, VolumeLoss};
 use mesostack_config::NodeName;
 use mesostack_node::Nodes;
 use miette::Result;
@@ -27,7 +27,7 @@ impl UpgradeOverview<'_> {
     pub fn text(&self, options: &Options) -> String {
         let mut main_remarks = self.plan.machine_differences();
         main_remarks.extend(self.plan.remark_on_jobs());
-        self.describe(options, &main_remarks)
+        self.describe(options, &Subjects::from_descriptions(self.plan), &main_remarks)
     }
 }
 

@@ -291,3 +291,27 @@ fn master_outside_the_affinity_group_is_reported_with_the_remedy() {
     simulate_plan(&replacing(3, 1, "master-2"), &mut observed, &next);
     assert!(plan(&wanted, &observed).drift.is_empty());
 }
+
+#[test]
+fn more_than_five_rules_of_one_kind_share_a_line() {
+    let wanted = desired(1, 1);
+    let mut observed = complete_cluster(&wanted);
+    for port in 9001..=9006 {
+        let text = format!("udp {port}");
+        let id = Id::from(text.as_str());
+        observed.firewall_rules.push(FirewallRule { id, open_ports: None, listed_sources: Vec::new(), text });
+    }
+    for port in 9011..=9015 {
+        let text = format!("udp {port}");
+        let id = Id::from(text.as_str());
+        observed.egress_rules.push(EgressRule { id, allows_all: false, open_protocol: None, text });
+    }
+    let (shown, subjects) = crate::plan_with_subjects(&wanted, &observed);
+    let text = shown.text(&subjects);
+    assert!(text.contains("? firewall rule udp 9001, and 5 others: not in the file"), "{text}");
+    assert_eq!(text.matches("? egress rule").count(), 5, "{text}");
+    assert_eq!(shown.to_string(), text, "the released `Display` finds the same rules");
+
+    let without_subjects = shown.text(&crate::Subjects::default());
+    assert_eq!(without_subjects.matches("? firewall rule").count(), 6, "{without_subjects}");
+}

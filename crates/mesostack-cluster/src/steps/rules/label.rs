@@ -13,7 +13,7 @@ pub(crate) enum RuleLabel {
 }
 
 impl RuleLabel {
-    const ALL: [Self; 5] =
+    pub(crate) const ALL: [Self; 5] =
         [Self::Firewall, Self::Acl, Self::Egress, Self::PortForwarding, Self::LoadBalancer];
 
     /// Returns the label of the rules that open ports.
@@ -31,10 +31,5 @@ impl RuleLabel {
             Self::LoadBalancer => "load balancer rule",
         };
         format!("{name} {details}")
-    }
-
-    /// Reverses [`Self::describe`]. The released `Drift` has only the description, and can get no field for the label.
-    pub(crate) fn of_description(description: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|label| description.starts_with(&label.describe("")))
     }
 }

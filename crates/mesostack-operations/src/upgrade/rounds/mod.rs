@@ -41,7 +41,7 @@ pub struct UpgradeOverview<'a> {
 impl UpgradeOverview<'_> {
     /// Describes the upgrade for people. If the plan has no steps and the volumes of all agents were checked, the
     /// `main_remarks` take the place of the plan's remarks.
-    pub(crate) fn describe(&self, options: &Options, main_remarks: &[String]) -> String {
+    pub(crate) fn describe(&self, options: &Options, subjects: &Subjects, main_remarks: &[String]) -> String {
         let mut upgrade = self.upgrade.describe(options);
         for node in self.upgrade.nodes() {
             if let Some(name) = self.plan.names_in_cloud.get(&node.host_name(&self.plan.cluster)) {
@@ -57,7 +57,7 @@ impl UpgradeOverview<'_> {
             let remarks = remarks.iter().map(|remark| format!("  {remark}\n")).collect::<String>();
             format!("{}{remarks}{upgrade}", self.plan.effects())
         } else {
-            format!("first, as `mesostack apply` would do:\n{}\n\n{upgrade}", self.plan)
+            format!("first, as `mesostack apply` would do:\n{}\n\n{upgrade}", self.plan.text(subjects))
         }
     }
 

@@ -58,7 +58,7 @@ pub(super) fn print_plan(terminal: &Terminal<'_>, mut planned: Planned) -> miett
     // JSON includes the obstacles. Without JSON, they are printed with their lines of the file.
     if terminal.run.options.json || planned.plan.obstacles.is_empty() {
         planned.estimate = terminal.estimate(&planned.plan);
-        terminal.run.print_answer(&planned, || terminal.run.with_plan_heading(&planned.to_string()))?;
+        terminal.run.print_answer(&planned, || terminal.run.with_plan_heading(&planned.text()))?;
     }
     check_obstacles(&planned.plan.obstacles, &terminal.cluster.document.source)
 }
