@@ -3,6 +3,9 @@
 //! The cloud chooses a host at the beginning of a start. A dependency between the steps would make the agents wait for the whole
 //! start. So the scheduler gets a further task beside each master's start, which ends when that master has a host. These tasks
 //! change nothing, and are no steps of the plan.
+//!
+//! CloudStack takes queued starts every 2 s, and runs those of one turn at the same time. So the agents start one turn later,
+//! and faster polls would not shorten their wait.
 
 use std::collections::BTreeSet;
 
