@@ -1,4 +1,4 @@
-//! Functions that programs written for earlier releases use. mesostack itself uses [`Proposal::of`].
+//! Functions that programs written for earlier releases use. mesostack itself uses [`Proposal::with_subjects`].
 
 use std::{collections::BTreeMap, fmt};
 
@@ -15,7 +15,20 @@ pub fn propose(
     state: Option<&TerraformState>,
     named: &BTreeMap<NodeName, String>,
 ) -> Proposal {
-    Proposal::of(desired, observed, address, state, named).0
+    Proposal::of(desired, observed, address, state, named)
+}
+
+impl Proposal {
+    /// Works like [`Self::with_subjects`], and returns only the proposal.
+    pub fn of(
+        desired: &Desired,
+        observed: &Observed,
+        address: &Id,
+        state: Option<&TerraformState>,
+        named: &BTreeMap<NodeName, String>,
+    ) -> Self {
+        Self::with_subjects(desired, observed, address, state, named).0
+    }
 }
 
 impl fmt::Display for Proposal {

@@ -211,6 +211,7 @@ impl Draft<'_> {
     /// # Errors
     /// The cloud cannot be read.
     pub async fn inspect_account(&mut self, client: &Client, later: &[String]) -> Result<(), Error> {
+        // The limits of the whole command replace the planner's obstacles on limits.
         self.subjects.forget_obstacles();
         let differences = inspect_account(client, self.plan, self.desired, self.observed, later).await?;
         self.differences.extend(differences);

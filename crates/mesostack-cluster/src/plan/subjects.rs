@@ -6,6 +6,8 @@ use super::{MachineDifference, Plan};
 use crate::{steps::RuleLabel, storage::lost_disks::LostDisk};
 
 /// The subjects of some entries of one [`Plan`], by the indices of these entries. The planner returns them with the plan.
+///
+/// The indices stay right only while entries are appended. Code that removes or reorders entries must drop their indices.
 #[derive(Clone, Debug, Default)]
 pub struct Subjects {
     /// The entries on lost disks that do not name their applications yet, each with the host name of the agent.

@@ -39,7 +39,7 @@ pub fn plan_marathon(
     plan
 }
 
-/// Plans like [`plan`](super::plan), for commands other than an upgrade: a new master must not run another version of Marathon.
+/// Plans like [`plan_with_subjects`], for commands other than an upgrade: a new master must not run another version of Marathon.
 ///
 /// If it would, `observed` gets the masters' image as that of new machines.
 pub(super) fn plan_with_same_marathon(desired: &Desired, observed: &mut Observed) -> (Plan, Subjects) {

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! Observed ───────────┐
-//! Desired ────────────┼─▶ Proposal::of() ──▶ Proposal ──(host keys)──▶ cluster::plan_adoption()
+//! Desired ────────────┼─▶ Proposal::with_subjects() ──▶ Proposal ──(host keys)──▶ cluster::plan_adoption()
 //! Terraform's state ──┘
 //! ```
 //!

@@ -69,7 +69,7 @@ impl Proposal {
     ///
     /// `address` is the public address that leads to the nodes. `named` are machines, by name or id, that the user gave
     /// for nodes.
-    pub fn of(
+    pub fn with_subjects(
         desired: &Desired,
         observed: &Observed,
         address: &Id,
@@ -119,7 +119,7 @@ impl Proposal {
         (proposal, subjects)
     }
 
-    /// Returns the text for people. `subjects` are those that [`Self::of`] has returned.
+    /// Returns the text for people. `subjects` are those that [`Self::with_subjects`] has returned.
     pub fn text(&self, subjects: &Subjects) -> String {
         ProposalText { proposal: self, subjects }.to_string()
     }

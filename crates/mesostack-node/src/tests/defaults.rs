@@ -1,4 +1,4 @@
-//! The default methods of [`Nodes`], which an implementation for an earlier release gets.
+//! The default methods of [`Nodes`] and [`VolumeFiles`], which an implementation for an earlier release gets.
 
 use std::time::Duration;
 
@@ -13,6 +13,18 @@ struct RequiredOnly;
 
 #[async_trait]
 impl Nodes for RequiredOnly {
+    async fn load(&self, _: &[NodeEndpoint]) -> Option<Load> {
+        let queue = ::mesos::Queue { read_at: jiff::Timestamp::UNIX_EPOCH, entries: Vec::new() };
+        Some(Load {
+            capacity: ::mesos::Capacity::default(),
+            empty_agents: Vec::new(),
+            volumes: Vec::new(),
+            run_specs: Vec::new(),
+            starts: [].into(),
+            launches: ::mesos::CountedQueue { queue, counts: [].into() },
+        })
+    }
+
     async fn wait_until_reachable(&self, _: &NodeEndpoint, _: Instant) -> Result<(), Error> {
         Ok(())
     }
@@ -78,4 +90,63 @@ async fn a_question_that_is_not_implemented_claims_no_routes_tasks_or_volumes() 
     assert!(!RequiredOnly.serves_routes(&masters[0]).await);
     assert_eq!(RequiredOnly.workloads(&masters).await, None);
     assert_eq!(RequiredOnly.framework_volumes(&masters).await.marathon, None);
+}
+
+fn saved_folder() -> SavedFolder {
+    SavedFolder { volume: "db#data#1".to_owned(), bytes: 7 }
+}
+
+#[async_trait(?Send)]
+impl VolumeFiles for RequiredOnly {
+    /// Fails for a master, which has no volumes.
+    async fn work_directory(&self, at: &NodeEndpoint, _: &str, _: Instant) -> Result<WorkDirectory, Error> {
+        if at.node.role == Role::Agent {
+            Ok(WorkDirectory::default())
+        } else {
+            Err(Error::Simulated { node: at.node.name() })
+        }
+    }
+
+    async fn saved_folders(
+        &self,
+        _: &NodeEndpoint,
+        _: &str,
+        _: &str,
+        _: Instant,
+    ) -> Result<Vec<SavedFolder>, Error> {
+        Ok(vec![saved_folder()])
+    }
+
+    async fn copied_bytes(&self, _: &NodeEndpoint, _: &RestoreFolder, _: Instant) -> Option<u64> {
+        None
+    }
+
+    async fn change_volumes(&self, _: &NodeEndpoint, _: VolumeChange<'_>, _: Instant) -> Result<(), Error> {
+        Ok(())
+    }
+}
+
+#[tokio::test]
+async fn volume_files_of_an_earlier_release_know_and_change_no_owners() {
+    let spec = spec(1, 1);
+    let now = Instant::now();
+    let agent = &endpoints(spec.agents())[0];
+    let master = &endpoints(spec.masters())[0];
+    assert_eq!(RequiredOnly.volume_owners(agent, "db#", now).await.unwrap(), None);
+    let failed = RequiredOnly.volume_owners(master, "db#", now).await;
+    assert!(matches!(failed, Err(Error::Simulated { .. })), "{failed:?}");
+
+    let folders = RequiredOnly.detailed_saved_folders(agent, "disk", "db#", now).await.unwrap();
+    assert_eq!(folders, [DetailedSavedFolder { folder: saved_folder(), owner: None }]);
+
+    let copy = RestoreFolder { run: "A".to_owned(), volume: saved_folder().volume };
+    let message = RequiredOnly.change_owner(agent, &copy, now).await.unwrap_err().to_string();
+    assert!(message.contains("lacks `VolumeFiles::change_owner`"), "{message}");
+}
+
+#[tokio::test]
+async fn the_detailed_load_of_an_earlier_release_is_its_load_without_details() {
+    let load = RequiredOnly.load(&[]).await.unwrap();
+    let details = crate::placement::Details::default();
+    assert_eq!(RequiredOnly.detailed_load(&[]).await, Some(DetailedLoad { load, details }));
 }

@@ -137,7 +137,8 @@ async fn the_plans_of_commands_name_the_applications_of_a_lost_disk() {
         }
         let planned =
             Box::pin(plan_change(&operation, change, PlanOptions::default())).await.expect("a plan");
-        let text = planned.to_string();
+        let text = planned.text();
+        assert_eq!(planned.to_string(), text, "the released `Display` prints the same");
         let lines = text.lines().filter(|line| line.starts_with(expected)).collect::<Vec<_>>();
         assert!(matches!(lines[..], [line] if line.contains("The disk had volumes of /shop/db")), "{text}");
     }

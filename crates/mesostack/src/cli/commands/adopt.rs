@@ -105,7 +105,7 @@ async fn propose_nodes(
     let found = run.run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), reading).await?;
     let (observed, address) = found.map_err(|obstacle| source.report(vec![obstacle.to_problem(source)]))?;
     let named = arguments.node.iter().cloned().collect::<BTreeMap<_, _>>();
-    let (proposal, subjects) = Proposal::of(desired, &observed, &address, state, &named);
+    let (proposal, subjects) = Proposal::with_subjects(desired, &observed, &address, state, &named);
     run.print_event("adoption", &proposal, || proposal.text(&subjects))?;
     check_obstacles(&proposal.obstacles, source)?;
     Ok(Adoption { observed, address, proposal })
