@@ -97,9 +97,18 @@ guides_data_disks() {
     check "a snapshot saves its volume" guide data-disks saved
 }
 
+guides_data_troubleshooting() {
+    write_small report 'cat settings.ini' '{healthChecks: [{protocol: "MESOS_TCP", portIndex: 0}]}'
+    check "an application fails" ends_with 3 "keeps trying" mesostack apps deploy report.json
+    check "status and logs have the cause" within 60 guide troubleshooting application
+    check "doctor" guide troubleshooting doctor
+    need "the failing application is removed" mesostack apps remove report --yes
+}
+
 part_guides_data() {
     local public
     guides_data_cluster
+    guides_data_troubleshooting
     guides_data_shop
     guides_data_backup
     guides_data_dropped_table

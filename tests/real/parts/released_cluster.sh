@@ -19,11 +19,10 @@ part_released() {
     write_schedule nightly @daily true
     "$RELEASED" apps start --help >/dev/null 2>&1 ||
         check "a schedule needs the apply" ends_with 1 "mesostack apply" mesostack apps deploy nightly.json
-    check "apply" mesostack apply --yes
+    check "apply" guide older-clusters apply
     check "a schedule is deployed" mesostack apps deploy nightly.json
     check "the schedule runs" mesostack apps start /shop/nightly
     check "the task has kept running" within 60 has_task "$task"
-    check "plan has no changes" ends_with 0 "no changes" mesostack plan
-    check "status" mesostack status --wait-healthy 2m
+    check "plan has no changes, and the cluster is healthy" guide older-clusters check
     check "destroy" mesostack destroy --yes --delete-data-disks
 }
