@@ -23,6 +23,7 @@ use crate::{
     rewritten_replies::RewrittenReplies,
     snapshots::file_with_snapshots,
     test_cluster::{Request, TestCluster, file, stock_settings},
+    upgrade::OPTIONS,
     volumes::DATABASE,
 };
 
@@ -142,6 +143,20 @@ async fn the_plans_of_commands_name_the_applications_of_a_lost_disk() {
         let lines = text.lines().filter(|line| line.starts_with(expected)).collect::<Vec<_>>();
         assert!(matches!(lines[..], [line] if line.contains("The disk had volumes of /shop/db")), "{text}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_upgrade_is_refused_and_names_the_applications_of_a_lost_disk() {
+    let file = &file_with_snapshots(2).replace("masters = 1", "masters = 3");
+    let cluster = TestCluster::with_upgrade_model(file).await;
+    cluster.build_newer_image("mesos-agent-1", "1.11.24").await;
+    cluster.create_volume(DATABASE);
+    cluster.snapshot_by_hand(AGENT).await;
+    lose_disk(&cluster).await;
+    let said =
+        cluster.try_upgrade(cluster.client(), file, &OPTIONS).await.expect_err("a lost disk").to_string();
+    assert!(said.contains("the data disk of mesos-agent-2 is lost"), "{said}");
+    assert!(said.contains("The disk had volumes of /shop/db"), "{said}");
 }
 
 #[tokio::test(start_paused = true)]
