@@ -115,7 +115,7 @@ pub use reach::{NodeEndpoint, SshNodes};
 pub use refused_logins::{LoginResults, RefusedLogin};
 #[expect(deprecated, reason = "programs written for earlier releases use them")]
 pub use released_names::{access_script, protect_election_script};
-pub use released_names::{render, set_up, user_data};
+pub use released_names::{render, schedule_variables, set_up, user_data};
 pub use render::{Ensemble, Facts, render_with_ensemble};
 pub use replaced_flags::replaced_flags;
 pub use roles::{

@@ -9,7 +9,10 @@ use super::{
     Configuration, Ensemble, Facts, Script, SetUp, ZOOKEEPER_CLASSES, ports::ZOOKEEPER_PORT,
     render_with_ensemble, secret_part::ZOOKEEPER_URL_FILE, user_data_with_disk,
 };
-use crate::protection::DataAccess;
+use crate::{
+    jobs::{RESTORED_FILE, SCHEDULER_PROGRAM},
+    protection::{DataAccess, Secrets},
+};
 
 /// Renders the complete configuration of a node, for the masters of the file.
 pub fn render(spec: &Spec, node: &Node, facts: &Facts) -> Configuration {
@@ -64,4 +67,17 @@ fn script(master: &Node, requests: &[&str]) -> String {
         .array("REQUESTS", requests)
         .text(include_str!("scripts/set-zookeeper-access.sh"))
         .into_text()
+}
+
+/// Returns the start of a restore's script, with the variables that keep the runs of schedules from being repeated.
+pub fn schedule_variables() -> Script {
+    Script::default()
+        .variables(&[("RESTORED_FILE", RESTORED_FILE), ("CLEANER_FOLDER", SCHEDULER_PROGRAM.folder)])
+}
+
+impl Secrets {
+    /// Describes the numbers of named logins and of secrets of applications.
+    pub fn counts_text(&self) -> String {
+        self.totals().to_string()
+    }
 }

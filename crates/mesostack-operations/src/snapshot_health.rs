@@ -70,7 +70,7 @@ impl Inventory<'_> {
             let mut disks = self.observed.data_disks.by_agent.values();
             // Policies that are not known are no sign of a missing policy.
             return disks
-                .any(|other| snapshots.has_own_policy(other) == Some(true))
+                .any(|other| snapshots.own_policy_exists(other) == Some(true))
                 .then_some(Cause::SnapshotPolicyMissing);
         };
         if !snapshots.is_overdue(host_name, disk, interval) {

@@ -35,7 +35,7 @@ impl Snapshots {
     }
 
     /// Returns whether mesostack has set a policy of the disk, or `None` if the policies are not known.
-    pub fn has_own_policy(&self, disk: &DataDisk) -> Option<bool> {
+    pub fn own_policy_exists(&self, disk: &DataDisk) -> Option<bool> {
         Some(self.policies_of(&disk.reference)?.iter().any(|policy| policy.own_since.is_some()))
     }
 

@@ -21,7 +21,7 @@ use crate::{
 /// obstacle, adds the ways in which the new machines differ from the machines that they replace, and returns these.
 ///
 /// A plan knows neither the machines `later`, nor whether the account may expunge. Makes calls only if machines are created.
-pub(super) async fn inspect_account(
+pub async fn inspect_account(
     client: &Client,
     plan: &mut Plan,
     desired: &Desired,

@@ -17,7 +17,7 @@ use crate::{
 
 impl Plan {
     /// Turns the losses for lack of room into remarks, which do not advise `--surge`.
-    pub(super) fn remove_surge_advice(&mut self) {
+    pub fn remove_surge_advice(&mut self) {
         let without_room =
             self.service.instance_losses.extract_if(.., |loss| loss.cause == LossCause::NoRoom);
         for loss in without_room.collect::<Vec<_>>() {

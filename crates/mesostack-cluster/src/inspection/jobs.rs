@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// Adds the remark on running jobs to the plan of a stop that waits for jobs.
-pub(super) async fn inspect_stop(plan: &mut Plan, desired: &Desired, observed: &Observed, nodes: &dyn Nodes) {
+pub async fn inspect_stop(plan: &mut Plan, desired: &Desired, observed: &Observed, nodes: &dyn Nodes) {
     let agents = plan.steps.iter().find_map(|step| match &step.action {
         Action::EndTasks(step) if !step.is_forced => Some(step.agents.clone()),
         _ => None,

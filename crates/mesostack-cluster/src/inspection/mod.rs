@@ -16,7 +16,11 @@ use crate::{
     planner::new_id_reason, state::Observed, steps::Action, storage::volumes::VolumeSearch,
 };
 
-pub use self::draft::{Draft, ExistingSnapshots, PlanOptions, Requester, SecretCounts, Volumes};
+pub use self::{
+    account::inspect_account,
+    draft::{Draft, ExistingSnapshots, PlanOptions, Requester, SecretCounts, Volumes},
+    jobs::inspect_stop,
+};
 
 /// The answers of the nodes that are needed apart from the plan's texts.
 #[derive(Debug, Default)]

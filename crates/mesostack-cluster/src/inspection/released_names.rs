@@ -61,3 +61,10 @@ impl Draft<'_> {
         Ok(())
     }
 }
+
+impl MachineDifference {
+    /// Adds the applications that had volumes, if the difference is about one of these disks.
+    pub fn name_lost_volumes(&mut self, lost_disks: &[LostDisk]) {
+        self.add_applications(lost_disks);
+    }
+}

@@ -99,7 +99,7 @@ fn check(desired: &Desired, observed: &Observed, unmanaged: &[&VirtualMachine], 
 
 impl Plan {
     /// Makes a plan of [`plan_destruction`] say what stays in an account that may not expunge machines. The steps stay the same.
-    pub(crate) fn describe_without_expunge(&mut self, observed: &Observed) {
+    pub fn describe_without_expunge(&mut self, observed: &Observed) {
         let has_machines = self.steps.iter().any(|step| matches!(step.action, Action::Destroy(_)));
         let own = observed.network.as_ref().map(|network| &network.reference.id);
         let mut remarks = Vec::new();

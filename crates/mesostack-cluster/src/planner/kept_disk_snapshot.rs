@@ -48,7 +48,7 @@ impl KeptDiskSnapshot {
     }
 
     /// Makes all steps of a plan wait for the snapshot, or adds the obstacle to the snapshot.
-    fn insert_into(&self, plan: &mut Plan, observed: &Observed) {
+    pub fn insert_into(&self, plan: &mut Plan, observed: &Observed) {
         if let Some(obstacle) = self.obstacle(observed) {
             plan.obstacles.push(obstacle);
             return;

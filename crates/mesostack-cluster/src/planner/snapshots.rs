@@ -176,7 +176,7 @@ fn can_have_unknown_volumes(observed: &Observed, snapshot: &Snapshot) -> bool {
 impl Plan {
     /// Adds the deletion of the cluster's own snapshots: of all for [`CleanUp::Destroy`], and for [`CleanUp::Apply`] of the
     /// snapshots of earlier disks, earlier policies and unfinished backups that nothing needs.
-    pub(crate) fn delete_snapshots(&mut self, desired: &Desired, observed: &Observed, clean_up: CleanUp) {
+    pub fn delete_snapshots(&mut self, desired: &Desired, observed: &Observed, clean_up: CleanUp) {
         let mut obsolete = judge(&desired.with_existing_agents(observed), observed, &self.steps);
         obsolete.retain(|judged| clean_up.deletes(judged.reason));
         if obsolete.is_empty() || !self.obstacles.iter().all(is_snapshot_limit) {
@@ -256,7 +256,7 @@ impl Plan {
     }
 
     /// Says how many snapshots outlast the cluster.
-    pub(crate) fn remark_on_kept_snapshots(&mut self, observed: &Observed) {
+    pub fn remark_on_kept_snapshots(&mut self, observed: &Observed) {
         let deleted = self.deleted_data();
         let is_kept = |snapshot: &Snapshot| {
             !deleted.contains(&snapshot.volume)
