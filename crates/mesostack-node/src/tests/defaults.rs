@@ -147,6 +147,6 @@ async fn volume_files_of_an_earlier_release_know_and_change_no_owners() {
 #[tokio::test]
 async fn the_detailed_load_of_an_earlier_release_is_its_load_without_details() {
     let load = RequiredOnly.load(&[]).await.unwrap();
-    let details = crate::placement::Details::default();
+    let details = placement::Details::default();
     assert_eq!(RequiredOnly.detailed_load(&[]).await, Some(DetailedLoad { load, details }));
 }
