@@ -117,7 +117,7 @@ async fn no_command_puts_an_empty_disk_in_place_of_a_lost_disk_with_a_snapshot()
 async fn the_plans_of_commands_name_the_applications_of_a_lost_disk() {
     for (has_snapshot, loses_machine, change, expected) in [
         (true, false, ClusterChange::Apply, "  ~ the data disk of mesos-agent-2 is lost"),
-        (true, true, ClusterChange::Apply, "  ~ the data disk of mesos-agent-2 is lost"),
+        (true, true, ClusterChange::Apply, "  ✗ the data disk of mesos-agent-2 is lost"),
         (true, false, ClusterChange::Replace, "  ✗ the data disk of mesos-agent-2 is lost"),
         (false, true, ClusterChange::Apply, "  ! new machine for agent-2: an empty data disk"),
     ] {
