@@ -107,6 +107,7 @@ fn commands_neither_edit_plans_nor_search_their_remarks() {
     let edits = Regex::new(concat!(
         r"(\bplan(\s*\.\w+)+|\.plan|\.moves) =\s|&mut (\w+\.)*plan\b|\bPlan \{\s*\w+:\s[^;]*\.\.",
         r"|\bplan(\s*\.\w+)+\s*\.(push|extend|insert|append|retain|remove|clear|drain|truncate|pop|\w+_mut)\(",
+        r"|\bplan\s*\.(apply_prevent_destroy|delete_snapshots|describe_without_expunge|remark_on_kept_snapshots|remove_surge_advice)\(",
         r"|\bplan\s*\.(infrastructure_only|machine_differences|remark_on_jobs|remarks\s*\.(iter|contains))\("
     ))
     .expect("a pattern");
@@ -117,6 +118,7 @@ fn commands_neither_edit_plans_nor_search_their_remarks() {
         "inspect(&mut planned.plan)",
         "Plan { steps: Vec::new(), ..plan }",
         "plan.remarks.iter().any(is_about_jobs)",
+        "planned.plan.remove_surge_advice()",
         "desired.moves = options;",
     ] {
         assert!(edits.is_match(example), "the pattern does not find {example}");
