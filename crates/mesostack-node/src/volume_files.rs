@@ -120,7 +120,7 @@ pub trait VolumeFiles {
         prefix: &str,
         deadline: Instant,
     ) -> Result<Option<BTreeMap<String, String>>, Error> {
-        // A restore relies on this request to find out whether the agent is reached.
+        // A restore relies on this request to find out whether the agent answers.
         self.work_directory(at, prefix, deadline).await.map(|_| None)
     }
 
