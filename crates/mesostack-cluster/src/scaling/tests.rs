@@ -14,7 +14,7 @@ use mesostack_node::{
 
 use super::*;
 use crate::{
-    record::{Entry, Tag, ranges::range_tag},
+    record::{Entry, MoveRecord, Tag, ranges::range_tag},
     test_model::{complete_cluster, desired_from_toml},
 };
 
@@ -270,6 +270,19 @@ fn a_new_agent_has_only_the_attributes_that_the_file_gives() {
         case.expect("", "no new agent would have");
         assert!(case.decide_after(TEN_MINUTES).depends_on_file());
     }
+}
+
+#[test]
+fn an_interrupted_removal_is_finished_if_mesos_no_longer_lists_the_agent() {
+    let mut case = Case::new(2, "");
+    let machine = case.observed.machine("mesos-agent-2").unwrap().clone();
+    case.write(Entry::Removal("mesos-agent-2", &machine.reference.id).tag());
+    case.write(MoveRecord::Deactivated(machine.address.unwrap()).tag());
+    case.load.capacity.agents[1].agent.deactivated = true;
+    case.expect("=2", "");
+    case.load.capacity.agents.pop();
+    case.load.empty_agents.pop();
+    case.expect("-2", "");
 }
 
 #[test]
