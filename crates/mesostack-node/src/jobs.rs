@@ -42,8 +42,8 @@ const REQUESTS_SOCKET_UNIT: &str = "mesostack-scheduler.socket";
 const TICKETS_SOCKET_UNIT: &str = "mesostack-tickets.socket";
 /// The name of the scheduler in 0.1.4 to 0.1.6, and its folder.
 const EARLIER_NAME: &str = "job-cleaner";
-const EARLIER_FOLDER: &str = "/etc/mesostack/job-cleaner";
-pub(super) const SCHEDULER_PROGRAM: Program = Program {
+pub(super) const EARLIER_FOLDER: &str = "/etc/mesostack/job-cleaner";
+const SCHEDULER_PROGRAM: Program = Program {
     name: "scheduler",
     folder: "/etc/mesostack/scheduler",
     shared: &["files", "http_client", "tickets", "typed_json", "znodes", "zookeeper"],

@@ -10,7 +10,7 @@ use super::{
     render_with_ensemble, secret_part::ZOOKEEPER_URL_FILE, user_data_with_disk,
 };
 use crate::{
-    jobs::{RESTORED_FILE, SCHEDULER_PROGRAM},
+    jobs::{EARLIER_FOLDER, RESTORED_FILE},
     protection::{DataAccess, Secrets},
 };
 
@@ -71,8 +71,7 @@ fn script(master: &Node, requests: &[&str]) -> String {
 
 /// Returns the start of a restore's script, with the variables that keep the runs of schedules from being repeated.
 pub fn schedule_variables() -> Script {
-    Script::default()
-        .variables(&[("RESTORED_FILE", RESTORED_FILE), ("CLEANER_FOLDER", SCHEDULER_PROGRAM.folder)])
+    Script::default().variables(&[("RESTORED_FILE", RESTORED_FILE), ("CLEANER_FOLDER", EARLIER_FOLDER)])
 }
 
 impl Secrets {
