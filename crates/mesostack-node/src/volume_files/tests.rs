@@ -369,3 +369,14 @@ mod as_root {
         assert!(saved_volumes(&agent).is_empty());
     }
 }
+
+/// A shared script would reorder the mount script, and so change the configuration of each agent with a data disk.
+#[test]
+fn the_restore_finds_file_systems_as_the_mount_does() {
+    for start in ["property() {", "file_system_of() {"] {
+        let function =
+            |script: &'static str| script.lines().find(|line| line.starts_with(start)).expect(start);
+        let in_mount = function(include_str!("../scripts/mount-data-disk.sh"));
+        assert_eq!(function(include_str!("../scripts/restore-volumes.sh")), in_mount);
+    }
+}
