@@ -53,12 +53,15 @@ pub use self::{
     },
     engine::{DetachedJob, KEYS_ADVICE, Limits, StepError, accept_not_found, refusal_advice},
     inspection::{
-        Draft, ExistingSnapshots, Findings, PlanOptions, Requester, SecretCounts, Volumes, inspect_account,
-        inspect_nodes, inspect_record, inspect_stop,
-        released_names::inspect,
+        Draft, ExistingSnapshots, Findings, PlanOptions, Requester, SecretCounts, Volumes, ask_nodes,
+        inspect_account, inspect_record, inspect_stop,
+        released_names::{inspect, inspect_nodes},
         validation::{Validation, validate},
     },
-    moves::{Capacity, InstanceLoss, LossCause, MayLeave, Way, crowded, resources_of_other_frameworks},
+    moves::{
+        Capacity, InstanceLoss, LossCause, MayLeave, Way, crowded, crowded_applications,
+        resources_of_other_frameworks,
+    },
     networks::suitable::{
         ISOLATED_SERVICES, TIER_SERVICES, network_offering_problem, network_problem, zone_problem,
     },

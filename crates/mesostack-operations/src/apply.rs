@@ -19,7 +19,8 @@ use super::{
 };
 
 pub use crate::released_names::{
-    ApplyRequest, Snapshots, apply, apply_or_destroy, apply_plan, apply_with_snapshots, preview,
+    ApplyRequest, Snapshots, apply, apply_or_destroy, apply_plan, apply_with_snapshots, lock_out_warning,
+    preview,
 };
 
 /// Time limit for the masters to return the address that this run connects from.
@@ -60,7 +61,7 @@ pub async fn plan_with_warnings(operation: &Operation<'_>, options: PlanOptions<
     let lease = lease::current(&operation.client, operation.desired.cluster());
     let (planned, other_run) = tokio::join!(plan_change(operation, ClusterChange::Apply, options), lease);
     let mut planned = planned?;
-    if let Some(warning) = lock_out_warning(operation, &planned).await? {
+    if let Some(warning) = warning_of_lock_out(operation, &planned).await? {
         planned.add_warning(&warning);
     }
     // Without the permission to see the lease, the plan is right all the same.
@@ -124,7 +125,7 @@ pub(crate) async fn run_plan(
                     planned.add_warning(&warning);
                 }
             }
-            if let Some(warning) = lock_out_warning(operation, &planned).await? {
+            if let Some(warning) = warning_of_lock_out(operation, &planned).await? {
                 planned.add_warning(&warning);
             }
             return Ok(Proposal::Done(ApplyOutcome { planned, applied: None }));
@@ -137,7 +138,7 @@ pub(crate) async fn run_plan(
             return Ok(Proposal::Done(ApplyOutcome { planned, applied: None }));
         }
         let mut question = question.to_owned();
-        if let Some(warning) = lock_out_warning(operation, &planned).await? {
+        if let Some(warning) = warning_of_lock_out(operation, &planned).await? {
             operation.listener.on_event(Event::Warning { message: warning.to_string() });
             question.push_str(" You will lose your own access.");
         }
@@ -164,7 +165,10 @@ async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned) -> Result<Ap
 ///
 /// # Errors
 /// The run was interrupted.
-async fn lock_out_warning(operation: &Operation<'_>, planned: &Planned) -> Result<Option<Warning>> {
+pub(crate) async fn warning_of_lock_out(
+    operation: &Operation<'_>,
+    planned: &Planned,
+) -> Result<Option<Warning>> {
     if planned.plan.removes_key_in_use(&planned.desired, &planned.observed) {
         return Ok(Some(Warning::KeyLockedOut));
     }

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use jiff::Timestamp;
 use mesostack_cluster::{
     Desired, LostDisk, MachineState, Observed, VirtualMachine, has_lost_masters,
-    scaling::{Decision, Situation, decide, settled_load},
+    scaling::{Decision, DetailedSituation, settled_load},
     stop_obstacle,
 };
 use mesostack_config::{Node, NodeName, Role};
@@ -150,7 +150,7 @@ impl<'a> Inventory<'a> {
         } else {
             settled_load(nodes, &masters).await
         };
-        decide(&Situation { desired, observed, load: load.as_ref(), unneeded_for, now })
+        Decision::of(&DetailedSituation { desired, observed, load: load.as_ref(), unneeded_for, now })
     }
 
     /// Returns the nodes whose machines do not run.

@@ -64,7 +64,7 @@ pub use self::{
     machine_leases::lease_problems,
     node_images::{NodeImage, image_problem},
     node_requests::Services,
-    released_names::renew,
+    released_names::{Remark, renew},
     saved_volumes::no_snapshots_note,
     snapshot_health::read_snapshot_health,
     time::{CONFIRMATION_TIMEOUT, OBSERVE_TIMEOUT, TimeBudget, cancellable},

@@ -1,11 +1,12 @@
 //! The released forms of operations, for programs written for earlier releases. mesostack itself calls none of them.
 
-use std::fmt;
+use std::{fmt, net::Ipv4Addr};
 
 use futures::FutureExt;
 use mesostack_backup::Keys;
 use mesostack_cluster::{
     Applied, ClusterChange, Observed, Plan, PlanOptions, Request, SavedPlan, Subjects, Volumes,
+    lease::HeldLease,
 };
 use mesostack_config::NodeName;
 use mesostack_messages::first_few;
@@ -13,8 +14,8 @@ use mesostack_timeline::Estimate;
 use miette::Result;
 
 use crate::{
-    Inventory, Operation, Planned, Services,
-    apply::{ApplyOutcome, change_cluster, run_plan},
+    Inventory, Operation, Planned, Services, Warning,
+    apply::{ApplyOutcome, change_cluster, run_plan, warning_of_lock_out},
     backup::{BackupRequest, DiskSnapshots, Written, take_backup},
     change::{Confirmed, permit},
     restore::{
@@ -214,4 +215,64 @@ impl fmt::Display for Planned {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.text_with(&Subjects::from_descriptions(&self.plan)))
     }
+}
+
+/// A remark of a command on its plan.
+#[derive(Clone, Debug)]
+pub enum Remark {
+    /// The plan has harms that a person may confirm.
+    OutdatedFile {
+        /// The indented lines of the steps, each after a line break.
+        harmful_steps: String,
+    },
+    /// The plan removes the SSH key of this run from the nodes.
+    KeyLockedOut,
+    /// The plan closes the ports for the address of this run.
+    AddressLockedOut { address: Ipv4Addr },
+    /// The plan destroys a cluster that has had named logins or secrets of applications.
+    SecretsEnd {
+        /// The numbers of both, as text. `None` if no master has answered.
+        counts: Option<String>,
+    },
+    /// Another run has the lease.
+    OtherRun(HeldLease),
+}
+
+impl fmt::Display for Remark {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.clone() {
+            Self::OutdatedFile { harmful_steps } => Warning::OutdatedFile { harmful_steps }.fmt(f),
+            Self::KeyLockedOut => Warning::KeyLockedOut.fmt(f),
+            Self::AddressLockedOut { address } => Warning::AddressLockedOut { address }.fmt(f),
+            Self::OtherRun(held) => Warning::OtherRun(held).fmt(f),
+            Self::SecretsEnd { counts } => {
+                let unknown = "all named logins and secrets of applications (no master says how many)";
+                write!(
+                    f,
+                    "! {}, and the certificate authority end with the cluster. Only a file of `mesostack backup` keeps them",
+                    counts.as_deref().unwrap_or(unknown)
+                )
+            }
+        }
+    }
+}
+
+impl Planned {
+    /// Adds the text of a remark to the plan.
+    pub fn add_remark(&mut self, remark: &Remark) {
+        self.plan.remarks.push(remark.to_string());
+    }
+}
+
+/// Returns a warning if the plan blocks the access of this run to the cluster.
+///
+/// # Errors
+/// The run was interrupted.
+pub async fn lock_out_warning(operation: &Operation<'_>, planned: &Planned) -> Result<Option<Remark>> {
+    Ok(warning_of_lock_out(operation, planned).await?.map(|warning| match warning {
+        Warning::OutdatedFile { harmful_steps } => Remark::OutdatedFile { harmful_steps },
+        Warning::KeyLockedOut => Remark::KeyLockedOut,
+        Warning::AddressLockedOut { address } => Remark::AddressLockedOut { address },
+        Warning::OtherRun(held) => Remark::OtherRun(held),
+    }))
 }

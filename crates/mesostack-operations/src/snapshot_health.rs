@@ -22,7 +22,7 @@ pub async fn read_snapshot_health(
         strictness == Strictness::Strict || Inventory { desired, observed }.may_have_policies();
     if needs_policies && observed.read_all_policies(client).await.is_err() {
         // The snapshots were read before if a disk is lost.
-        observed.snapshots.listed_at = Reading::NotRead;
+        observed.snapshots.set_listed_at(Reading::NotRead);
         return;
     }
     observed.read_snapshots(client).await.ok();

@@ -14,6 +14,7 @@ pub(crate) mod operator_key;
 mod operators;
 mod ranges;
 mod reinstall;
+mod released_names;
 mod request;
 mod restore;
 mod rotation;

@@ -16,6 +16,8 @@ pub struct MoveOptions {
     pub allows_outage: bool,
     /// The extra agents at present, by number, each with its group.
     extra_agents: BTreeMap<u16, Option<String>>,
+    /// True after the released [`Self::omit_surge_advice`].
+    pub(super) omits_surge_advice: bool,
     /// The private fields of [`Desired`], which that released struct cannot have itself. [`Desired::set_moves`] keeps them.
     pub(super) of_desired: PrivateFields,
 }

@@ -78,11 +78,6 @@ impl Request {
                 | Self::SetUpRestoredCluster(_)
         )
     }
-
-    /// Returns false if the command has no option `--surge`, so that its plans must not advise that option.
-    pub(crate) fn has_surge_option(&self) -> bool {
-        !matches!(self, Self::RestoreDisk { .. })
-    }
 }
 
 /// The private fields of [`Desired`].
@@ -92,8 +87,10 @@ impl Request {
 /// `Desired::set_moves` keeps them, but an assignment to `moves` replaces them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct PrivateFields {
-    request: Request,
+    pub(super) request: Request,
     has_recorded_sizes: bool,
+    /// The restore beside a request that has none. Only the released `Desired::restore_mut` fills it.
+    pub(super) released_restore: Restore,
 }
 
 impl Desired {
@@ -125,6 +122,11 @@ impl Desired {
             other => other.clone(),
         };
         self.clone().with_request(request)
+    }
+
+    /// Returns false if the command has no option `--surge`, so that its plans must not advise that option.
+    pub(crate) fn has_surge_option(&self) -> bool {
+        !matches!(self.request(), Request::RestoreDisk { .. }) && !self.moves.omits_surge_advice
     }
 
     /// Returns true if `spec` has the numbers of the recorded agents, which no range changes.

@@ -108,12 +108,11 @@ impl Restore {
 impl Desired {
     /// Returns what the running command restores.
     pub fn restore(&self) -> &Restore {
-        static NOTHING: Restore = Restore { cluster: None, disks: BTreeMap::new(), agent_id: None };
         match self.request() {
             Request::RestoreDisk { restore, .. }
             | Request::RestoreCluster(restore)
             | Request::SetUpRestoredCluster(restore) => restore,
-            _ => &NOTHING,
+            _ => &self.moves.of_desired.released_restore,
         }
     }
 

@@ -17,7 +17,7 @@ use crate::{
     state::{Observed, Obstacle},
 };
 
-/// Adds the obstacles of the account's limits for a whole command, after `inspect_nodes` has chosen the extra agents. Without an
+/// Adds the obstacles of the account's limits for a whole command, after `ask_nodes` has chosen the extra agents. Without an
 /// obstacle, adds the ways in which the new machines differ from the machines that they replace, and returns these.
 ///
 /// A plan knows neither the machines `later`, nor whether the account may expunge. Makes calls only if machines are created.

@@ -9,7 +9,7 @@ use futures::FutureExt;
 use mesostack_node::{Nodes, RefusedLogin, protection::SecretTotals};
 use miette::Result;
 
-use super::{Findings, account::inspect_account, inspect_nodes, jobs::inspect_stop};
+use super::{Findings, account::inspect_account, ask_nodes, jobs::inspect_stop};
 use crate::{
     desired::{ClusterChange, Desired, Request},
     discovery::Error,
@@ -166,7 +166,7 @@ impl Draft<'_> {
             return Err(refused.into());
         }
         self.inspect_limits(requester).await?;
-        if !self.desired.request().has_surge_option() {
+        if !self.desired.has_surge_option() {
             self.plan.remove_surge_advice();
         }
         Ok(())
@@ -186,7 +186,7 @@ impl Draft<'_> {
         check_replacements(&desired, self.observed, later, &mut self.plan.obstacles, self.subjects);
     }
 
-    /// Names the applications of lost disks, calls [`inspect_nodes`], and records whether the user allows the loss of volumes.
+    /// Names the applications of lost disks, calls [`ask_nodes`], and records whether the user allows the loss of volumes.
     pub async fn inspect_effects(
         &mut self,
         nodes: Option<&dyn Nodes>,
@@ -201,7 +201,7 @@ impl Draft<'_> {
         for difference in self.differences.iter_mut() {
             difference.add_applications(&lost_disks);
         }
-        let findings = inspect_nodes(self.plan, self.desired, self.observed, nodes, later).await;
+        let findings = ask_nodes(self.plan, self.desired, self.observed, nodes, later).await;
         self.plan.volume_loss.is_allowed = volumes == Volumes::MayBeDestroyed;
         findings
     }

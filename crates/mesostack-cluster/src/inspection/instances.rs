@@ -100,8 +100,7 @@ pub(super) async fn inspect_service(
             .iter()
             .map(|(application, agents)| UnmovableTasks { application, agents })
             .collect();
-        let can_add_surge =
-            !replaced.is_empty() && !desired.moves.surge && desired.request().has_surge_option();
+        let can_add_surge = !replaced.is_empty() && !desired.moves.surge && desired.has_surge_option();
         plan.obstacles.push(RoomObstacle::NoRoom { unmovable, can_add_surge }.into());
     }
 }

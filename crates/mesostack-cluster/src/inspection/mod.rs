@@ -45,7 +45,7 @@ pub fn inspect_record(plan: &mut Plan, observed: &Observed) {
 /// Asks the nodes about the effects of a plan, and adds them to it. Nothing can be checked without `nodes`.
 ///
 /// `later` has the machines that the command replaces after the plan. Nodes are asked only if the plan can have such effects.
-pub async fn inspect_nodes(
+pub async fn ask_nodes(
     plan: &mut Plan,
     desired: &Desired,
     observed: &Observed,

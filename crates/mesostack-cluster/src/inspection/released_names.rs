@@ -3,7 +3,7 @@
 use mesostack_node::Nodes;
 use miette::Result;
 
-use super::{Draft, PlanOptions, Requester, inspect_nodes};
+use super::{Draft, PlanOptions, Requester, ask_nodes};
 use crate::{
     desired::Desired,
     plan::{EntryIndex, MachineDifference, Plan, Subjects},
@@ -20,11 +20,24 @@ pub async fn inspect(
     nodes: Option<&dyn Nodes>,
     later: &[String],
 ) {
-    if let Some(nodes) = nodes {
-        let lost_disks = LostDisk::find_all(desired, observed, nodes).await;
-        find_entries(plan, &lost_disks).complete_lost_disks(plan, &lost_disks);
-    }
     inspect_nodes(plan, desired, observed, nodes, later).await;
+}
+
+/// Works like [`inspect`], and returns the lost data disks for [`MachineDifference::name_lost_volumes`].
+pub async fn inspect_nodes(
+    plan: &mut Plan,
+    desired: &Desired,
+    observed: &Observed,
+    nodes: Option<&dyn Nodes>,
+    later: &[String],
+) -> Vec<LostDisk> {
+    let lost_disks = match nodes {
+        Some(nodes) => LostDisk::find_all(desired, observed, nodes).await,
+        None => Vec::new(),
+    };
+    find_entries(plan, &lost_disks).complete_lost_disks(plan, &lost_disks);
+    ask_nodes(plan, desired, observed, nodes, later).await;
+    lost_disks
 }
 
 /// Finds the entries on these disks by their texts, since the plan of another program comes without its subjects.

@@ -7,6 +7,7 @@ mod departure;
 mod forecast;
 mod jobs;
 mod mover;
+mod released_names;
 mod room;
 mod routed_ports;
 mod spread;
@@ -18,7 +19,8 @@ pub use self::{
     departure::{Capacity, MayLeave, Way, resources_of_other_frameworks},
     forecast::{InstanceLoss, LossCause},
     jobs::settled_load,
-    spread::crowded,
+    released_names::crowded,
+    spread::crowded_applications,
 };
 pub(super) use self::{
     forecast::{Layout, empty_copy, take_back},

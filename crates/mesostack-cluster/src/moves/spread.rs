@@ -5,7 +5,10 @@ use std::net::Ipv4Addr;
 
 use mesos::{Health, Instance, RunSpec};
 use mesostack_config::Spec;
-use mesostack_node::{DetailedWorkloads, placement::Room};
+use mesostack_node::{
+    DetailedWorkloads, Workloads,
+    placement::{Room, Rules},
+};
 
 use super::room::{ExtraInstances, address_of, by_id, reserve};
 
@@ -27,7 +30,12 @@ pub(super) fn half_of_one_agent<'a>(instances: impl Iterator<Item = &'a Instance
 }
 
 /// Lists the crowded applications. Those that have a persistent volume, lack instances or are being deployed are left out.
-pub fn crowded(DetailedWorkloads { workloads, details }: &DetailedWorkloads, file: &Spec) -> Vec<Crowded> {
+pub fn crowded_applications(answer: &DetailedWorkloads, file: &Spec) -> Vec<Crowded> {
+    crowded_under(answer.details.rules(file), &answer.workloads)
+}
+
+/// Lists the applications that are crowded under these rules of placement.
+pub(super) fn crowded_under(rules: Rules<'_>, workloads: &Workloads) -> Vec<Crowded> {
     let by_id = by_id(&workloads.capacity.agents);
     // A Marathon that has just begun to lead has no results of health checks yet.
     let is_settled = |spec: &&RunSpec| {
@@ -37,7 +45,7 @@ pub fn crowded(DetailedWorkloads { workloads, details }: &DetailedWorkloads, fil
             .filter(|instance| instance.is_running && instance.health != Some(Health::Failing));
         !spec.is_deploying && running.count() == spec.wanted as usize
     };
-    let room = Room::new(&workloads.capacity.agents, details.rules(file), |agent| agent.agent.takes_tasks());
+    let room = Room::new(&workloads.capacity.agents, rules, |agent| agent.agent.takes_tasks());
     let crowded = workloads.run_specs.iter().flatten().filter(is_settled).filter_map(|spec| {
         let leaving = half_of_one_agent(spec.instances.iter().filter(|instance| instance.is_active));
         let own = by_id.get(leaving.first()?.agent_id.as_str())?;

@@ -175,8 +175,10 @@ fn an_application_is_crowded_only_if_it_may_run_on_another_agent_with_room() {
         let instances =
             spec.instances.iter().map(|one| Instance { is_running: true, ..one.clone() }).collect();
         let workloads = Workloads { capacity, run_specs: Some(vec![RunSpec { instances, ..spec }]) };
-        super::crowded(&DetailedWorkloads { workloads, details: Details::default() }, &desired(1, 4).spec)
-            .len()
+        let answer = DetailedWorkloads { workloads, details: Details::default() };
+        let crowded = super::crowded_applications(&answer, &desired(1, 4).spec);
+        assert_eq!(super::crowded(&answer.workloads), crowded, "the released function");
+        crowded.len()
     };
     let with = |change: fn(&mut Needs)| {
         let mut spec = web(&[1, 1], &[]);

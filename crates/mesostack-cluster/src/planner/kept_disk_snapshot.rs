@@ -67,7 +67,7 @@ impl KeptDiskSnapshot {
         if self.find(observed).is_some() {
             return None;
         }
-        if observed.snapshots.is_forbidden() {
+        if observed.snapshots.is_forbidden {
             return Some(refusal(
                 "the account's role may not list snapshots",
                 "ask the cloud's administrator to allow listSnapshots",

@@ -10,7 +10,7 @@ use mesostack_node::{
 };
 
 use super::{
-    Situation,
+    DetailedSituation,
     declines::declines,
     demand::{Demand, Waiting},
     groups::{Group, Stage},
@@ -67,7 +67,7 @@ struct Placement<'a> {
 
 impl Growth {
     pub(super) fn of(
-        situation: &Situation<'_>,
+        situation: &DetailedSituation<'_>,
         answer: &DetailedLoad,
         groups: &[Group<'_>],
         demand: &Demand<'_>,
@@ -196,8 +196,8 @@ impl<'a> Placement<'a> {
 }
 
 /// Lists the unused names whose addresses `apply` has checked, and whose ports `apply` has opened.
-fn free_names(situation: &Situation<'_>) -> Vec<NodeName> {
-    let Situation { desired, observed, .. } = situation;
+fn free_names(situation: &DetailedSituation<'_>) -> Vec<NodeName> {
+    let DetailedSituation { desired, observed, .. } = situation;
     let roster = observed.roster(desired.cluster(), Role::Agent);
     let used = roster.iter().map(|agent| agent.name.number).collect::<BTreeSet<_>>();
     let last = desired.most_recorded_agents(observed).max(used.last().copied()).unwrap_or(0);
@@ -206,7 +206,7 @@ fn free_names(situation: &Situation<'_>) -> Vec<NodeName> {
 
 /// Returns the joining agents of a group, with as many of the `free` names as the group needs besides.
 fn choose_agents(
-    situation: &Situation<'_>,
+    situation: &DetailedSituation<'_>,
     group: &Group<'_>,
     needed: usize,
     free: &mut Vec<NodeName>,

@@ -1,4 +1,4 @@
-//! The decision whether groups with a range grow, shrink or stay. [`decide`] is a pure function.
+//! The decision whether groups with a range grow, shrink or stay. [`Decision::of`] is a pure function.
 //!
 //! `heal --watch` carries the decision out. `status`, `heal --dry-run` and `apps deploy` only read the decision.
 
@@ -7,6 +7,7 @@ mod demand;
 mod groups;
 mod growth;
 mod models;
+mod released_names;
 mod shrinking;
 #[cfg(test)]
 mod tests;
@@ -22,13 +23,16 @@ use mesostack_config::NodeName;
 use mesostack_node::DetailedLoad;
 
 pub(crate) use self::shrinking::unmovable_task_on_host;
-pub use self::verdict::Verdict;
 use self::{
     demand::Demand,
     groups::{Group, Stage},
     growth::{GroupGrowth, Growth, Refusal},
     shrinking::Shrinking,
     verdict::{Hold, Reason},
+};
+pub use self::{
+    released_names::{Situation, decide},
+    verdict::Verdict,
 };
 use crate::{
     desired::Desired,
@@ -42,7 +46,7 @@ pub use crate::{
 
 /// Input of the decision.
 #[derive(Clone, Copy, Debug)]
-pub struct Situation<'a> {
+pub struct DetailedSituation<'a> {
     /// The file, which gives only the names and addresses of agents, and the attributes of new agents.
     pub desired: &'a Desired,
     pub observed: &'a Observed,
@@ -80,6 +84,43 @@ pub struct Decision {
 }
 
 impl Decision {
+    /// Decides which agents the cluster gets or loses next.
+    pub fn of(situation: &DetailedSituation<'_>) -> Self {
+        let groups = Group::all(situation);
+        let answer = match usable_load(situation) {
+            Ok(answer) => answer,
+            Err(hold) => {
+                let verdicts = groups.iter().map(|group| group.verdict(vec![Reason::Held(hold)])).collect();
+                return Self { verdicts, ..Self::default() };
+            }
+        };
+        let demand = Demand::of(&answer.load);
+        let growth = Growth::of(situation, answer, &groups, &demand);
+        let shrinking = Shrinking::of(situation, answer, &groups, &growth);
+        let verdicts = groups.iter().zip(&growth.by_group).map(|(group, own)| {
+            let mut reasons = vec![main_reason(group, own, &shrinking)];
+            for (refusal, applications) in &growth.refused {
+                reasons.push(Reason::Refused { refusal: *refusal, applications: applications.clone() });
+            }
+            if let Some(first) = own.declines.values().next() {
+                let applications = own.declines.keys().cloned().collect();
+                reasons.push(Reason::Declined { applications, first_cause: first.cause.clone() });
+            }
+            if !demand.failing.is_empty() {
+                reasons.push(Reason::KeepsFailing { applications: demand.failing.clone() });
+            }
+            group.verdict(reasons)
+        });
+        Self {
+            verdicts: verdicts.collect(),
+            change: next_change(&groups, &growth, &shrinking),
+            unneeded: shrinking.unneeded,
+            getting_room: growth.getting_room,
+            declines: growth.by_group.into_iter().flat_map(|own| own.declines.into_values()).collect(),
+            is_early: demand.waiting.iter().any(|waiting| waiting.is_early),
+        }
+    }
+
     /// Returns true if the load is not known until an election has ended.
     pub fn awaits_election(&self) -> bool {
         self.reasons().any(|reason| matches!(reason, Reason::Held(Hold::NoLeader | Hold::AgentsReturning)))
@@ -97,45 +138,8 @@ impl Decision {
     }
 }
 
-/// Decides which agents the cluster gets or loses next.
-pub fn decide(situation: &Situation<'_>) -> Decision {
-    let groups = Group::all(situation);
-    let answer = match usable_load(situation) {
-        Ok(answer) => answer,
-        Err(hold) => {
-            let verdicts = groups.iter().map(|group| group.verdict(vec![Reason::Held(hold)])).collect();
-            return Decision { verdicts, ..Decision::default() };
-        }
-    };
-    let demand = Demand::of(&answer.load);
-    let growth = Growth::of(situation, answer, &groups, &demand);
-    let shrinking = Shrinking::of(situation, answer, &groups, &growth);
-    let verdicts = groups.iter().zip(&growth.by_group).map(|(group, own)| {
-        let mut reasons = vec![main_reason(group, own, &shrinking)];
-        for (refusal, applications) in &growth.refused {
-            reasons.push(Reason::Refused { refusal: *refusal, applications: applications.clone() });
-        }
-        if let Some(first) = own.declines.values().next() {
-            let applications = own.declines.keys().cloned().collect();
-            reasons.push(Reason::Declined { applications, first_cause: first.cause.clone() });
-        }
-        if !demand.failing.is_empty() {
-            reasons.push(Reason::KeepsFailing { applications: demand.failing.clone() });
-        }
-        group.verdict(reasons)
-    });
-    Decision {
-        verdicts: verdicts.collect(),
-        change: next_change(&groups, &growth, &shrinking),
-        unneeded: shrinking.unneeded,
-        getting_room: growth.getting_room,
-        declines: growth.by_group.into_iter().flat_map(|own| own.declines.into_values()).collect(),
-        is_early: demand.waiting.iter().any(|waiting| waiting.is_early),
-    }
-}
-
 /// Returns the load, unless the cluster is in a state in which the load says nothing about the needed agents.
-fn usable_load<'a>(situation: &Situation<'a>) -> Result<&'a DetailedLoad, Hold> {
+fn usable_load<'a>(situation: &DetailedSituation<'a>) -> Result<&'a DetailedLoad, Hold> {
     match situation.observed.state() {
         ClusterState::Stopped { .. } => Err(Hold::Stopped),
         ClusterState::Restoring { .. } | ClusterState::Recovering { .. } => Err(Hold::UnfinishedCommand),

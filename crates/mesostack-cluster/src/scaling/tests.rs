@@ -173,10 +173,15 @@ impl Case {
     fn decide_after(&self, time: Duration) -> Decision {
         let Self { desired, observed, load, details } = self;
         let load = &DetailedLoad { load: load.clone(), details: details.clone() };
-        let first =
-            Situation { desired, observed, load: Some(load), unneeded_for: &BTreeMap::new(), now: NOW };
-        let unneeded_for = &decide(&first).unneeded.into_iter().map(|agent| (agent, time)).collect();
-        decide(&Situation { unneeded_for, ..first })
+        let first = DetailedSituation {
+            desired,
+            observed,
+            load: Some(load),
+            unneeded_for: &BTreeMap::new(),
+            now: NOW,
+        };
+        let unneeded_for = &Decision::of(&first).unneeded.into_iter().map(|agent| (agent, time)).collect();
+        Decision::of(&DetailedSituation { unneeded_for, ..first })
     }
 
     /// Asserts the change after ten minutes, such as `+3 +4large` or `-2`, and a part of the verdicts.
@@ -292,8 +297,18 @@ fn only_an_election_makes_a_decision_worth_waiting_for() {
     assert!(!awaits(full(2)));
     assert!(!awaits(full(2).changed(|case| case.write(Entry::Stopped(NOW).tag()))));
     let Case { desired, observed, .. } = &full(2);
-    let leaderless = Situation { desired, observed, load: None, unneeded_for: &BTreeMap::new(), now: NOW };
-    assert!(decide(&leaderless).awaits_election());
+    let leaderless =
+        DetailedSituation { desired, observed, load: None, unneeded_for: &BTreeMap::new(), now: NOW };
+    assert!(Decision::of(&leaderless).awaits_election());
+}
+
+#[test]
+fn the_released_decision_adds_an_agent_for_a_load_without_details() {
+    let Case { desired, observed, load, .. } = &full(1);
+    let situation =
+        Situation { desired, observed, load: Some(load), unneeded_for: &BTreeMap::new(), now: NOW };
+    let change = decide(&situation).change;
+    assert!(matches!(&change, Some(SizeChange::Add(agents)) if agents.len() == 1), "{change:?}");
 }
 
 #[test]
@@ -524,7 +539,8 @@ fn a_short_job_postpones_a_removal_and_keeps_the_time() {
     let stays_unneeded = |Case { desired, observed, load, details }: &Case| {
         let load = &DetailedLoad { load: load.clone(), details: details.clone() };
         let unneeded_for = &[(second, TEN_MINUTES)].into();
-        let decision = decide(&Situation { desired, observed, load: Some(load), unneeded_for, now: NOW });
+        let decision =
+            Decision::of(&DetailedSituation { desired, observed, load: Some(load), unneeded_for, now: NOW });
         assert_eq!(decision.change, None);
         decision.unneeded.contains(&second)
     };

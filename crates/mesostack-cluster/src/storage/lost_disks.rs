@@ -52,7 +52,7 @@ impl LostDisk {
 
     /// Lists the lost disks of the cluster's agents, and asks Marathon for their volumes.
     pub async fn find_all(desired: &Desired, observed: &Observed, nodes: &dyn Nodes) -> Vec<Self> {
-        if observed.snapshots.listed_at == Reading::NotRead {
+        if observed.snapshots.listed_at() == Reading::NotRead {
             return Vec::new();
         }
         let desired = &desired.with_existing_agents(observed);

@@ -7,7 +7,7 @@ use mesos::{
     Address, AgentCapacity, Amounts, Capacity, Constraint, CountedQueue, DefinitionKind, Instance, Needs,
     Queue, QueueEntry, RegisteredAgent, RunSpec,
 };
-use mesostack_cluster::scaling::{Situation, SizeChange, decide};
+use mesostack_cluster::scaling::{Decision, DetailedSituation, SizeChange};
 use mesostack_config::{Node, Role};
 use mesostack_node::{AGENT_PORT, DetailedLoad, Load, placement::Details};
 
@@ -52,15 +52,15 @@ pub(crate) async fn run() -> Outcome {
         let nodes = Vec::from_iter((1..=agents).filter_map(|number| desired.spec.node(Role::Agent, number)));
         for case in &CASES {
             let answer = case.load(&nodes);
-            let situation = Situation {
+            let situation = DetailedSituation {
                 desired,
                 observed,
                 load: Some(&answer),
                 unneeded_for: &BTreeMap::new(),
                 now: NOW,
             };
-            let decision = decide(&situation);
-            let took = median_time(|| decide(&situation))?;
+            let decision = Decision::of(&situation);
+            let took = median_time(|| Decision::of(&situation))?;
             let result = match &decision.change {
                 Some(SizeChange::Add(added)) => format!("{} new agents", added.len()),
                 _ => format!("{} unneeded agents", decision.unneeded.len()),

@@ -37,9 +37,14 @@ async fn warns(zone: &TestCluster, file: &str, prune: bool) -> bool {
     let outcome = Box::pin(apply_or_destroy(&operation, ApplyRequest::default(), Snapshots::Keep))
         .await
         .expect("a plan");
-    let plan = outcome.expect("no question").planned.plan;
+    let planned = outcome.expect("no question").planned;
+    let plan = &planned.plan;
     assert!(!plan.is_empty(), "{plan}");
-    plan.remarks.iter().any(|remark| remark.contains("cannot be reached from here"))
+    let warning = plan.remarks.iter().find(|remark| remark.contains("cannot be reached from here"));
+    let released =
+        mesostack_operations::apply::lock_out_warning(&operation, &planned).await.expect("an answer");
+    assert_eq!(released.map(|remark| remark.to_string()).as_ref(), warning, "the released function");
+    warning.is_some()
 }
 
 #[tokio::test(start_paused = true)]

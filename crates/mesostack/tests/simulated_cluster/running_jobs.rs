@@ -287,7 +287,7 @@ async fn a_job_that_is_being_removed_costs_no_instance_in_the_plan() {
         cluster.finish_job(JOB);
     };
     tokio::join!(
-        mesostack_cluster::inspect_nodes(&mut plan, &desired, &observed, Some(&*cluster.nodes), &[]),
+        mesostack_cluster::ask_nodes(&mut plan, &desired, &observed, Some(&*cluster.nodes), &[]),
         task_ends
     );
     assert!(plan.obstacles.is_empty() && plan.service.instance_losses.is_empty(), "{plan}");

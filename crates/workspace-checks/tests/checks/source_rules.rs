@@ -108,6 +108,8 @@ fn commands_neither_edit_plans_nor_search_their_remarks() {
         r"(\bplan(\s*\.\w+)+|\.plan|\.moves) =\s|&mut (\w+\.)*plan\b|\bPlan \{\s*\w+:\s[^;]*\.\.",
         r"|\bplan(\s*\.\w+)+\s*\.(push|extend|insert|append|retain|remove|clear|drain|truncate|pop|\w+_mut)\(",
         r"|\bplan\s*\.(apply_prevent_destroy|delete_snapshots|describe_without_expunge|remark_on_kept_snapshots|remove_surge_advice)\(",
+        r"|(\b(inspect|inspect_nodes|ask_nodes|inspect_account|inspect_stop|spread_after_replacement)|\.insert_into)\([^;]*?\.plan\b",
+        r"|\.(add_remark|restore_mut|omit_surge_advice)\(",
         r"|\bplan\s*\.(infrastructure_only|machine_differences|remark_on_jobs|remarks\s*\.(iter|contains))\("
     ))
     .expect("a pattern");
@@ -119,6 +121,9 @@ fn commands_neither_edit_plans_nor_search_their_remarks() {
         "Plan { steps: Vec::new(), ..plan }",
         "plan.remarks.iter().any(is_about_jobs)",
         "planned.plan.remove_surge_advice()",
+        "spread_after_replacement(desired, observed, draft.plan)",
+        "snapshot.insert_into(planned.draft().plan, observed)",
+        "planned.add_remark(&remark)",
         "desired.moves = options;",
     ] {
         assert!(edits.is_match(example), "the pattern does not find {example}");

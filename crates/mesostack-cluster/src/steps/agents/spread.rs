@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 use crate::{
     engine::StepError,
-    moves::{Crowded, MoveFailure, Mover, crowded},
+    moves::{Crowded, MoveFailure, Mover, crowded_applications},
     state::join_first_few,
 };
 
@@ -71,7 +71,7 @@ impl RunContext<'_> {
             let Some(answer) = answer.filter(|answer| answer.workloads.run_specs.is_some()) else {
                 return Ok(Spreading::Unfinished { why: "Mesos or Marathon does not answer".to_owned() });
             };
-            let (mut next, left): (Vec<_>, Vec<_>) = crowded(&answer, &self.desired.spec)
+            let (mut next, left): (Vec<_>, Vec<_>) = crowded_applications(&answer, &self.desired.spec)
                 .into_iter()
                 .partition(|application| application.can_spread && !tried.contains(&application.agent));
             if next.is_empty() {

@@ -73,7 +73,7 @@ pub(super) fn sources(
     present: &[PersistentVolume],
     began: Option<Timestamp>,
 ) -> Result<Sources, Refused> {
-    if observed.snapshots.is_forbidden() {
+    if observed.snapshots.is_forbidden {
         return Err(Refused::SnapshotsForbidden);
     }
     let mut snapshots = if saved.snapshots.is_empty() {

@@ -289,7 +289,8 @@ impl<C: Command> Rounds<'_, C> {
         let workloads = self.command.read(self.command.deadline(2 * HEALTH_TIMEOUT), asking).await?;
         // The step asks again if there was no answer, and warns.
         if workloads.is_some_and(|answer| {
-            answer.workloads.run_specs.is_some() && cluster::crowded(&answer, &self.desired.spec).is_empty()
+            answer.workloads.run_specs.is_some()
+                && cluster::crowded_applications(&answer, &self.desired.spec).is_empty()
         }) {
             return Ok(());
         }

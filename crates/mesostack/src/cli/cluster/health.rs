@@ -5,7 +5,7 @@ use std::{borrow::Cow, collections::BTreeMap, time::Duration};
 use futures::future::join_all;
 use mesostack_cluster::{
     JudgedVolume, Observed,
-    scaling::{Decision, Situation, Verdict, decide},
+    scaling::{Decision, DetailedSituation, Verdict},
 };
 use mesostack_config::lengthened;
 use mesostack_node::{
@@ -199,7 +199,7 @@ impl<'a> HealthReader<'a> {
             Ok(Ok(decision)) => decision.verdicts,
             _ => {
                 let unneeded_for = &BTreeMap::new();
-                decide(&Situation {
+                Decision::of(&DetailedSituation {
                     desired: &cluster.desired,
                     observed,
                     load: None,
