@@ -5,7 +5,8 @@
 //! change nothing, and are no steps of the plan.
 //!
 //! CloudStack takes queued starts every 2 s, and runs those of one turn at the same time. So the agents start one turn later,
-//! and faster polls would not shorten their wait.
+//! and faster polls would not shorten their wait. The masters cannot share the turn of the first start: they would sleep for 5 s
+//! at the network's lock. Nor can the wait be left out on a cloud with room, since users cannot list the room of single hosts.
 
 use std::collections::BTreeSet;
 
