@@ -14,7 +14,7 @@ use super::{
 
 /// Nodes that exist as records of the cloud only. They have no registered agents, applications or volumes.
 ///
-/// The other methods keep their defaults on purpose: a plan with steps on such nodes is refused before it runs.
+/// Most methods of [`Nodes`] keep their defaults on purpose: a plan with steps on such nodes is refused before it runs.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SimulatedNodes;
 

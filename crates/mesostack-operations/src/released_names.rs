@@ -276,3 +276,19 @@ pub async fn lock_out_warning(operation: &Operation<'_>, planned: &Planned) -> R
         Warning::OtherRun(held) => Remark::OtherRun(held),
     }))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_remark_on_secrets_has_its_released_text() {
+        let text = Remark::SecretsEnd { counts: Some("1 named login".to_owned()) }.to_string();
+        assert!(
+            text.starts_with("! 1 named login, and the certificate authority end with the cluster."),
+            "{text}"
+        );
+        let text = Remark::SecretsEnd { counts: None }.to_string();
+        assert!(text.starts_with("! all named logins and secrets of applications (no master says"), "{text}");
+    }
+}

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mesostack_config::{Node, NodeName, Role};
 
-use super::{Desired, request::PrivateFields};
+use super::{Desired, Restore, request::PrivateFields};
 use crate::state::{Observed, OpenPortRange};
 
 /// The ways in which a command keeps applications in service while agents leave.
@@ -18,6 +18,8 @@ pub struct MoveOptions {
     extra_agents: BTreeMap<u16, Option<String>>,
     /// True after the released [`Self::omit_surge_advice`].
     pub(super) omits_surge_advice: bool,
+    /// The restore beside a request that has none. Only the released [`Desired::restore_mut`] fills it.
+    pub(super) released_restore: Restore,
     /// The private fields of [`Desired`], which that released struct cannot have itself. [`Desired::set_moves`] keeps them.
     pub(super) of_desired: PrivateFields,
 }

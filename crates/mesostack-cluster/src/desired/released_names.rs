@@ -3,14 +3,13 @@
 use super::{Desired, MoveOptions, Request, Restore};
 
 impl Desired {
-    /// Returns the value of [`Self::restore`] for a change.
+    /// Returns [`Self::restore`] as a mutable reference.
     pub fn restore_mut(&mut self) -> &mut Restore {
-        let fields = &mut self.moves.of_desired;
-        match &mut fields.request {
+        match &mut self.moves.of_desired.request {
             Request::RestoreDisk { restore, .. }
             | Request::RestoreCluster(restore)
             | Request::SetUpRestoredCluster(restore) => restore,
-            _ => &mut fields.released_restore,
+            _ => &mut self.moves.released_restore,
         }
     }
 }
@@ -35,6 +34,14 @@ mod tests {
             assert_eq!(desired.restore().agent_id.as_deref(), Some("S1"));
             assert_eq!(std::mem::discriminant(desired.request()), std::mem::discriminant(&request));
         }
+    }
+
+    #[test]
+    fn a_restore_without_a_request_belongs_to_the_options() {
+        let mut restoring = desired(1, 1);
+        restoring.restore_mut().agent_id = Some("S1".to_owned());
+        assert_eq!(desired(1, 1).with_moves(restoring.moves.clone()).restore(), restoring.restore());
+        assert_eq!(*restoring.with_moves(MoveOptions::default()).restore(), Restore::default());
     }
 
     #[test]

@@ -89,8 +89,6 @@ impl Request {
 pub(super) struct PrivateFields {
     pub(super) request: Request,
     has_recorded_sizes: bool,
-    /// The restore beside a request that has none. Only the released `Desired::restore_mut` fills it.
-    pub(super) released_restore: Restore,
 }
 
 impl Desired {

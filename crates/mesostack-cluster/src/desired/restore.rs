@@ -112,7 +112,7 @@ impl Desired {
             Request::RestoreDisk { restore, .. }
             | Request::RestoreCluster(restore)
             | Request::SetUpRestoredCluster(restore) => restore,
-            _ => &self.moves.of_desired.released_restore,
+            _ => &self.moves.released_restore,
         }
     }
 

@@ -25,7 +25,7 @@ pub struct Snapshots {
     pub(crate) booked_gib: u64,
     /// The ids of the snapshots whose backups have not marked them as finished.
     pub(crate) of_unfinished_backups: BTreeSet<Id>,
-    /// The time at which the snapshots were listed. This field and the next are released; use [`Self::listed_at`].
+    /// The time at which the snapshots were listed. [`Self::set_listed_at`] sets this released field together with the next.
     pub read_at: Option<Timestamp>,
     /// True if the account's role may not list snapshots.
     pub is_forbidden: bool,

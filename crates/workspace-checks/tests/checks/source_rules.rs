@@ -108,7 +108,7 @@ fn commands_neither_edit_plans_nor_search_their_remarks() {
         r"(\bplan(\s*\.\w+)+|\.plan|\.moves) =\s|&mut (\w+\.)*plan\b|\bPlan \{\s*\w+:\s[^;]*\.\.",
         r"|\bplan(\s*\.\w+)+\s*\.(push|extend|insert|append|retain|remove|clear|drain|truncate|pop|\w+_mut)\(",
         r"|\bplan\s*\.(apply_prevent_destroy|delete_snapshots|describe_without_expunge|remark_on_kept_snapshots|remove_surge_advice)\(",
-        r"|(\b(inspect|inspect_nodes|ask_nodes|inspect_account|inspect_stop|spread_after_replacement)|\.insert_into)\([^;]*?\.plan\b",
+        r"|(\b(inspect|inspect_nodes|inspect_record|ask_nodes|inspect_account|inspect_stop|spread_after_replacement)|\.insert_into)\([^;]*?\.plan\b",
         r"|\.(add_remark|restore_mut|omit_surge_advice)\(",
         r"|\bplan\s*\.(infrastructure_only|machine_differences|remark_on_jobs|remarks\s*\.(iter|contains))\("
     ))
