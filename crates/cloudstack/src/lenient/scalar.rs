@@ -174,7 +174,26 @@ macro_rules! default_when_absent {
     )*};
 }
 
-default_when_absent!(String, Id, JobId, bool, u16, u32, u64, i32, i64);
+default_when_absent!(String, Id, JobId, bool, u16, u32, i32, i64);
+
+/// Reads an amount, such as a count or a size. A negative amount is 0: CloudStack's count of an account's resources can be too
+/// low, also below 0.
+impl Lenient for u64 {
+    fn lenient<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Ok(scalar(deserializer)?.map_or(0, |Amount(amount)| amount))
+    }
+}
+
+/// A whole number that is raised to 0.
+struct Amount(u64);
+
+impl FromScalar for Amount {
+    const EXPECTED: &'static str = u64::EXPECTED;
+    fn from_scalar(text: &str) -> Option<Self> {
+        let is_negative = i64::from_scalar(text).is_some_and(i64::is_negative);
+        if is_negative { Some(Self(0)) } else { u64::from_scalar(text).map(Self) }
+    }
+}
 
 #[cfg(test)]
 mod tests {

@@ -72,6 +72,8 @@ impl LimitOwner {
     #[must_use]
     pub fn secondary_storage_gib(&self) -> Option<(u64, u64)> {
         let used = self.secondary_storage_total.trim().parse::<f64>().ok()?.ceil();
+        // The cloud's count can be negative, as the other counts can.
+        let used = if used.is_sign_negative() { 0.0 } else { used };
         Some((self.secondary_storage_limit.trim().parse().ok()?, format!("{used:.0}").parse().ok()?))
     }
 }
@@ -96,5 +98,45 @@ command! {
     required {
         /// Id of the domain.
         id: Id,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    /// CloudStack 4.22 has counted -1 volumes after restores of disks and a destruction. It lowers each count without a lower bound.
+    #[test]
+    fn a_negative_use_counts_as_no_use() {
+        let resources = [
+            "vm",
+            "ip",
+            "network",
+            "template",
+            "volume",
+            "cpu",
+            "memory",
+            "primarystorage",
+            "secondarystorage",
+            "snapshot",
+        ];
+        let owner = |total: &Value| {
+            let mut reply = json!({});
+            for resource in resources {
+                reply[format!("{resource}limit")] = json!("20");
+                reply[format!("{resource}total")] = total.clone();
+            }
+            serde_json::from_value::<LimitOwner>(reply).unwrap()
+        };
+        for total in [json!(-1), json!("-1"), json!(-2048)] {
+            let negative = owner(&total);
+            assert_eq!(negative.account, owner(&json!(0)).account, "{total}");
+            assert_eq!(negative.snapshots(), Some((20, 0)), "{total}");
+            assert_eq!(negative.secondary_storage_gib(), Some((20, 0)), "{total}");
+        }
+        let fraction = LimitOwner { secondary_storage_total: "-0.5".to_owned(), ..owner(&json!(0)) };
+        assert_eq!(fraction.secondary_storage_gib(), Some((20, 0)));
     }
 }
