@@ -5,6 +5,7 @@ README.md in this folder describes the method. The environment has a root admin'
 
 import argparse
 import os
+import random
 import secrets
 import shutil
 import signal
@@ -25,6 +26,8 @@ ALLOW = "192.0.2.0/24"
 LIMITS = ["0", "2", "8", "9", "10"]
 COMMAND_TIMEOUT = 30 * 60 * SLOWNESS
 IDLE_TIMEOUT = 5 * 60 * SLOWNESS
+# The seconds after which CloudStack takes the next queued jobs. Runs begin at random moments of that interval.
+QUEUE_INTERVAL = 2
 # The time that both tools give a job of the cloud. mesostack accepts at most a day.
 JOB_TIMEOUT = min(15 * 60 * SLOWNESS, 24 * 60 * 60)
 # Terraform's rules can fail while the router starts. Its next apply creates them.
@@ -103,6 +106,7 @@ def measure(admin: Keys, options: argparse.Namespace, tool: Tool) -> list[float]
             call(admin, "updateResourceLimit", account=user["account"], domainid=user["domainid"], resourcetype=limit, max="-1")
         # Neither tool reads the settings of the person who measures, and Terraform does not ask for its newest version.
         variables = {name: os.environ[name] for name in ["PATH", "CLOUDSTACK_API_URL"]}
+        time.sleep(random.uniform(0, QUEUE_INTERVAL))
         seconds = tool(options, Run(Path(folder), variables | keys.variables() | {"HOME": folder, "CHECKPOINT_DISABLE": "1"}))
         check_cluster(keys, options.masters + options.agents)
         machines = call(keys, "listVirtualMachines", details="min")["virtualmachine"]
