@@ -30,7 +30,8 @@ reply_struct! {
         "id" id: Id,
         /// Id of the list.
         "aclid" acl_id: Id,
-        /// Place of the rule in its list, from 1.
+        /// Place of the rule in its list. New rules begin at 1. An update can set a negative number, which is not decoded:
+        /// as 0, it would hide the order of the rules that decide about access.
         "number" number: u32,
         /// `Allow` or `Deny`.
         "action" action: String,
