@@ -8,7 +8,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-last_release=b7d20c18
+last_release=f4bff0d9
 
 command=${1:-check}
 commit=${2:-$last_release}
