@@ -17,7 +17,7 @@ use super::{
     program_flags::{self, Conflict},
     section::{Findings, Section},
     source::Source,
-    task_checks, text_file,
+    task_checks, teams, text_file,
 };
 
 /// A specification and the file it was read from.
@@ -251,6 +251,7 @@ pub(super) fn read_spec(table: &DeTable<'_>, found: &mut Findings, base_path: &B
     super::agent_range::check(&spec, found);
     task_checks::check(&spec, found);
     super::task_users::check(&spec, found);
+    teams::check(&spec, found);
     ingress::check(&spec, found);
     super::network::check(&spec, found);
     super::proxy::check(&spec, found);
@@ -296,8 +297,9 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
     let daemons = Daemons::read(&mut root);
     let ingress = Ingress::read(root.section("ingress"), base_path);
     let snapshots = super::snapshots::read(root.section("snapshots"), &cluster);
+    let teams = teams::read(root.section("teams"), tasks.as_ref());
     root.reject_unknown_keys();
-    Spec {
+    let mut spec = Spec {
         cloud,
         access,
         network,
@@ -317,7 +319,10 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
         build_logins,
         prevents_destroy,
         agent_ranges,
-    }
+        teams: Vec::new(),
+    };
+    teams::set_teams(&mut spec, teams);
+    spec
 }
 
 /// Returns the user that cloud-init creates on the distribution of `image.base`.

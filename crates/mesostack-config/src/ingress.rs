@@ -193,7 +193,7 @@ pub(super) fn check(spec: &Spec, found: &mut Findings) {
 }
 
 /// Returns a host name or a wildcard as a certificate has it: in ASCII, and without a final dot.
-fn certificate_name(text: &str) -> Option<String> {
+pub(super) fn certificate_name(text: &str) -> Option<String> {
     let (wildcard, name) = text.strip_prefix("*.").map_or(("", text), |name| ("*.", name));
     // Capitals stay, since clients ignore them and saved plans have a digest of the names.
     let name = if name.is_ascii() { name.to_owned() } else { url::Host::parse(name).ok()?.to_string() };

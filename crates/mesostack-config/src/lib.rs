@@ -57,6 +57,7 @@ mod source;
 mod task_checks;
 mod task_users;
 mod tasks;
+mod teams;
 #[cfg(test)]
 mod tests;
 mod text_file;
@@ -111,6 +112,7 @@ pub use self::{
     snapshots::SnapshotInterval,
     source::Source,
     tasks::{RegistryLogins, TaskFeatures, Tasks},
+    teams::{Team, TeamUser, looser_limits, set_teams},
     text_file::{decode_text, read_bytes, read_text},
     times::{InvalidTime, parse_time},
     unreachable_servers::UnreachableServer,
@@ -160,6 +162,8 @@ pub struct Spec {
     pub prevents_destroy: Option<bool>,
     /// The groups with `max_agents`.
     pub agent_ranges: AgentRanges,
+    /// `[teams]`: the limits of groups of applications, in the order of their names.
+    pub teams: Vec<Team>,
 }
 
 /// Returns how many of `members` are a majority: half of them, rounded down, plus one.

@@ -18,7 +18,7 @@ pub struct Setting {
 }
 
 /// Sections in the order of the documents.
-const SECTIONS: [&str; 14] = [
+const SECTIONS: [&str; 15] = [
     "cloud",
     "access",
     "network",
@@ -26,6 +26,7 @@ const SECTIONS: [&str; 14] = [
     "cluster",
     "tasks",
     "ingress",
+    "teams",
     "deadlines",
     "parallel",
     "logs",

@@ -20,6 +20,8 @@ const RESERVED_IDS: [u32; 2] = [65_534, 65_535];
 pub(super) const SYSTEM_USERS: &str = "backup bin daemon dnsmasq games haproxy irc list lp mail man marathon mesos-master messagebus \
                             news nsd polkitd prometheus proxy sshd sync sys syslog systemd-network systemd-resolve \
                             systemd-timesync uucp uuidd www-data zookeeper";
+/// The default users of the distributions.
+const BASE_LOGINS: &str = "debian ubuntu";
 /// System groups without a user. systemd-sysusers puts a new user into the existing group of the same name.
 const SYSTEM_GROUPS: &str = "adm admin audio cdrom crontab dialout dip disk docker fax floppy input kmem kvm lxd netdev \
                              nogroup operator plugdev render sasl sgx shadow src ssl-cert staff sudo systemd-journal tape \
@@ -63,13 +65,21 @@ pub(super) fn read(keys: &mut Section<'_, '_>) -> BTreeMap<String, u32> {
     users
 }
 
+/// Returns true for a name that nodes have already, as a login, a user or a group.
+pub(super) fn is_name_on_nodes(spec: &Spec, name: &str) -> bool {
+    let mut known = [SYSTEM_USERS, SYSTEM_GROUPS, BASE_LOGINS, "root nobody"]
+        .into_iter()
+        .flat_map(|names| names.split(' '));
+    name == spec.access.user || known.any(|known| known == name)
+}
+
 /// Warns of names that the agents have already, as a login, a user or a group.
 pub(super) fn check(spec: &Spec, found: &mut Findings) {
     let Some(tasks) = &spec.tasks else { return };
     let listed = tasks.users.iter().map(|(name, id)| ("tasks.users", name.as_str(), Some(id)));
     for (path, name, id) in listed.chain(tasks.user_to_create().map(|name| ("tasks.user", name, None))) {
         let is_in = |names: &str| names.split(' ').any(|known| known == name);
-        let effect = if name == spec.access.user || is_in("debian ubuntu") {
+        let effect = if name == spec.access.user || is_in(BASE_LOGINS) {
             "a login of the nodes or of their base: that user keeps its id, and its tasks can become root with sudo".to_owned()
         } else if is_in(SYSTEM_GROUPS) {
             format!("a group of the system: the user's tasks get the rights of the group `{name}`")
@@ -86,7 +96,7 @@ pub(super) fn check(spec: &Spec, found: &mut Findings) {
     }
 }
 
-fn id_of(name: &str) -> u32 {
+pub(super) fn id_of(name: &str) -> u32 {
     let digest = Sha256::digest(name);
     10_000 + u32::from_be_bytes([digest[0], digest[1], digest[2], digest[3]]) % 50_000
 }

@@ -12,6 +12,7 @@ mod nodes;
 mod package_sources;
 mod small_clouds;
 mod tasks;
+mod teams;
 mod unknown_keys;
 mod unreachable_servers;
 

@@ -1,0 +1,106 @@
+//! The settings with which a team's limits would not hold.
+
+use std::collections::BTreeMap;
+
+use super::{Team, TeamUser};
+use crate::{Spec, Tasks, mistake::Mistake, section::Findings, task_users::is_name_on_nodes};
+
+/// Flags of agents with which a team's tasks would start in another way than the agents' confinement expects.
+const CONFLICTING_FLAGS: [&str; 5] =
+    ["default_container_info", "docker_mesos_image", "http_command_executor", "launcher_dir", "switch_user"];
+/// Marathon's range of service ports, at which the routes of internal groups listen.
+const SERVICE_PORTS: std::ops::RangeInclusive<u16> = 10_000..=20_000;
+
+/// Reports what keeps the teams' limits from holding.
+pub(crate) fn check(spec: &Spec, found: &mut Findings) {
+    let Some(first) = spec.teams.first() else { return };
+    let mut report = |path: &str, message: String, help: &str| {
+        found.add_problem(Mistake::new(found.spans.of(path), message).help(help));
+    };
+    let of_first = format!("teams.{}", first.name);
+    let Some(tasks) = &spec.tasks else {
+        let help = "add the section [tasks], which gives tasks their users and limits";
+        return report(&of_first, format!("`{of_first}` needs `[tasks]`"), help);
+    };
+    let measures = spec.security.measures;
+    let needed = [
+        ("password", measures.password),
+        ("authentication", measures.authentication),
+        ("firewall", measures.firewall),
+    ];
+    for (key, _) in needed.into_iter().filter(|(_, is_on)| !is_on) {
+        let help = "turn that key on: without it, every task can start tasks as root";
+        report(&of_first, format!("`{of_first}` needs `security.{key}`"), help);
+    }
+    for (section, flags) in spec.agent_sections() {
+        for (flag, _) in flags.iter().filter(|(flag, _)| CONFLICTING_FLAGS.contains(&&**flag)) {
+            let message =
+                format!("`{section}.{flag}` would take the tasks of teams out of their confinement");
+            report(&format!("{section}.{flag}"), message, "remove the flag");
+        }
+    }
+    for (at, team) in spec.teams.iter().enumerate() {
+        for (key, message, help) in conflicts(spec, tasks, team, &spec.teams[..at]) {
+            report(&format!("teams.{}{key}", team.name), message, help);
+        }
+    }
+    let mut by_id = BTreeMap::new();
+    for (name, id) in &tasks.users {
+        if let Some(other) = by_id.insert(id, name) {
+            let help = "give the newer user another id in `tasks.users`, as in \"shop:2001\"";
+            report(&of_first, format!("the users {other} and {name} have the same id"), help);
+        }
+    }
+}
+
+/// Lists a team's problems, each with the end of its key's path and with the advice.
+fn conflicts(
+    spec: &Spec,
+    tasks: &Tasks,
+    team: &Team,
+    others: &[Team],
+) -> Vec<(&'static str, String, &'static str)> {
+    let mut found = Vec::new();
+    let name = &team.name;
+    if *name == tasks.role {
+        let message =
+            format!("the team {name} has the name of Marathon's own role, whose applications have no share");
+        found.push(("", message, "give the group another name"));
+    }
+    for TeamUser { name: user, .. } in &team.users {
+        if *user == tasks.user || is_name_on_nodes(spec, user) {
+            let message = format!("`{user}` is also a user or a group outside of the team {name}");
+            found.push((
+                ".users",
+                message,
+                "name a user that only this team has, as in users = [\"shop-app\"]",
+            ));
+        }
+    }
+    for other in others {
+        let mut shared = |key, what: Option<String>| {
+            let message = what.map(|what| format!("the teams {} and {name} both have {what}", other.name));
+            found.extend(message.map(|message| (key, message, "give it to one team only")));
+        };
+        let user = team.users.iter().find(|user| other.users.contains(user));
+        shared(".users", user.map(|user| format!("the user {}", user.name)));
+        let mut hosts = team.hosts.iter().chain(&other.hosts);
+        let host = hosts.find(|host| team.has_host(host) && other.has_host(host));
+        shared(".hosts", host.map(|host| format!("the host name {host}")));
+        shared(".ports", team.ports.intersection(&other.ports).next().map(|port| format!("the port {port}")));
+    }
+    let is_served = |port: &&u16| {
+        SERVICE_PORTS.contains(port)
+            || spec.ingress.as_ref().is_some_and(|ingress| ingress.ports.contains(port))
+    };
+    if let Some(port) = team.ports.iter().find(|port| !is_served(port)) {
+        let help =
+            "add the port to `ingress.ports`. Routes of internal groups use the ports from 10000 to 20000";
+        found.push((
+            ".ports",
+            format!("the ingress does not serve the port {port} of the team {name}"),
+            help,
+        ));
+    }
+    found
+}

@@ -1,0 +1,100 @@
+//! The sections `[teams.NAME]`.
+
+use std::path::Path;
+
+use serde_json::json;
+
+use crate::{Error, Spec, Team, looser_limits};
+
+const START: &str = "cloud.zone = 'z'\naccess.allow = ['192.0.2.1']\n";
+const SECTIONS: &str =
+    "[tasks]\nusers = ['db:2001']\n[ingress]\nallow = ['0.0.0.0/0']\nports = [5432, 5433]\n";
+
+fn parse(text: &str) -> Result<Spec, Error> {
+    Spec::parse(&format!("{START}{text}"), "mesostack.toml", Path::new("/")).map(|(spec, _)| spec)
+}
+
+fn teams(text: &str) -> Vec<Team> {
+    parse(&format!("{SECTIONS}{text}")).unwrap().teams
+}
+
+#[test]
+fn a_team_has_its_own_name_as_its_user_and_no_other_right() {
+    let spec = parse("[tasks]\n[teams.shop]").unwrap();
+    let id = spec.tasks.unwrap().users["shop"];
+    assert_eq!(
+        json!(spec.teams),
+        json!([{ "name": "shop", "users": [{ "name": "shop", "id": id }], "hosts": [], "ports": [], "share": {} }])
+    );
+}
+
+#[test]
+fn nodes_get_the_limits_in_the_names_of_mesos_and_give_them_back() {
+    let read = teams(
+        "[teams.shop]\nusers = ['db']\nhosts = ['Shop.example.org.', '*.bücher.example']\nports = [5432, 10001]\n\
+         cpus = 0.5\nmemory_mb = 2048\ndisk_mb = 10_000",
+    );
+    let written = json!([{
+        "name": "shop", "users": [{ "name": "db", "id": 2001 }], "hosts": ["*.xn--bcher-kva.example", "shop.example.org"],
+        "ports": [5432, 10001], "share": { "cpus": 0.5, "mem": 2048.0, "disk": 10000.0 },
+    }]);
+    assert_eq!(json!(read), written);
+    assert_eq!(serde_json::from_value::<Vec<Team>>(written).unwrap(), read);
+}
+
+#[test]
+fn limits_that_would_not_hold_are_refused() {
+    let with_sections = [
+        ("[teams.'/shop']", "cannot be the name of a team"),
+        ("[teams.tasks]", "cannot be the name of a team"),
+        ("[teams]\nshop = 1", "must be a section"),
+        ("[teams.marathon]\nusers = ['m']", "Marathon's own role"),
+        ("[teams.shop]\nusers = ['root']", "outside of the team"),
+        ("[teams.shop]\nusers = ['nobody']", "outside of the team"),
+        ("[teams.shop]\nusers = ['debian']", "outside of the team"),
+        ("[teams.docker]", "outside of the team"),
+        ("[teams.shop]\nusers = ['a:2002']", "An id belongs in"),
+        ("[teams.a]\nusers = ['db']\n[teams.b]\nusers = ['db']", "both have the user db"),
+        (
+            "[teams.a]\nhosts = ['*.example.org']\n[teams.b]\nhosts = ['b.example.org']",
+            "both have the host name",
+        ),
+        (
+            "[teams.a]\nhosts = ['*.a.example.org']\n[teams.b]\nhosts = ['*.example.org']",
+            "both have the host name",
+        ),
+        ("[teams.a]\nports = [5432]\n[teams.b]\nports = [5432]", "both have the port 5432"),
+        ("[teams.shop]\nports = [6000]", "does not serve the port 6000"),
+        ("[teams.shop]\nports = ['5432']", "whole numbers"),
+        ("[teams.shop]\nhosts = ['https://shop.example.org']", "is not a host name"),
+        ("[teams.shop]\ncpus = 0", "processors above 0"),
+        ("[teams.shop]\ncpus = nan", "processors above 0"),
+        ("[teams.shop]\nmem = 100", "is not a key"),
+        ("[teams.shop]\n[security]\nfirewall = false", "needs `security.firewall`"),
+        ("[teams.shop]\n[mesos.agent]\nswitch_user = false", "out of their confinement"),
+    ];
+    let with_sections = with_sections.map(|(text, words)| (format!("{SECTIONS}{text}"), words));
+    for (text, words) in with_sections.into_iter().chain([("[teams.shop]".to_owned(), "needs `[tasks]`")]) {
+        let error = format!("{:?}", parse(&text).expect_err(&text));
+        assert!(error.contains(words), "{text}: {error}");
+    }
+}
+
+#[test]
+fn only_more_rights_count_as_looser() {
+    let applied =
+        teams("[teams.shop]\nusers = ['shop', 'db']\nhosts = ['*.example.org']\nports = [5432]\ncpus = 2");
+    let looser = |keys: &str| looser_limits(&applied, &teams(keys)).join("; ");
+    assert_eq!(
+        looser(
+            "[teams.shop]\nhosts = ['a.example.org', '*.b.example.org']\ncpus = 1\ndisk_mb = 9\n[teams.new]"
+        ),
+        ""
+    );
+    assert_eq!(looser(""), "/shop loses all limits, so its logins can become root");
+    assert_eq!(looser("[teams.shop]"), "/shop may also have any cpus instead of 2");
+    assert_eq!(
+        looser("[teams.shop]\nusers = ['bank']\nhosts = ['example.org']\nports = [5433]\ncpus = 2.5"),
+        "/shop may also have the user bank, the host name example.org, the port 5433, cpus = 2.5 instead of 2"
+    );
+}
