@@ -16,7 +16,7 @@ use super::{
     ports::{self, AGENT_PORT, MARATHON_LIBPROCESS_PORT, MARATHON_PORT, MASTER_PORT},
     secret_part::{self, MastersPasswords},
     service::{Inputs, proxy},
-    settings, volume_placement,
+    settings, teams, volume_placement,
 };
 
 /// Share of the master's memory that Marathon's heap can take, unless the file gives its size.
@@ -53,7 +53,8 @@ pub(super) fn master(Inputs { spec, ensemble, masters, own, facts }: Inputs<'_>)
         // default limit is two replies per second.
         ("LIBPROCESS_METRICS_SNAPSHOT_ENDPOINT_RATE_LIMIT", String::new()),
     ];
-    let protected = facts.protection.map(authentication::of_master).unwrap_or_default();
+    let mut protected = facts.protection.map(authentication::of_master).unwrap_or_default();
+    protected.extend(teams::sender_check(spec));
     file(spec, Unit::MesosMaster, "mesos-master", &[variables.as_slice(), &protected].concat())
 }
 
@@ -96,6 +97,7 @@ pub(super) fn agent(Inputs { spec, masters, own, facts, .. }: Inputs<'_>) -> Fil
         variables.push(("MESOS_ATTRIBUTES", format!("{IMAGE_ATTRIBUTE}:{}", legal_attribute(template))));
     }
     variables.extend(facts.protection.map(authentication::of_agent).unwrap_or_default());
+    variables.extend(teams::sender_check(spec));
     variables.extend(spec.tasks.as_ref().and_then(containers::logins_variable));
     // The fetcher and the pulls of images inherit these variables, and tasks do not.
     variables.extend(proxy::variables(spec));

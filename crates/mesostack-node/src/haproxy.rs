@@ -73,7 +73,7 @@ const OWNER: &str = "root:haproxy";
 pub(super) const CERTIFICATE_PATH: &str = "/etc/mesostack/gateway.pem";
 
 pub(super) fn files(spec: &Spec, masters: &[Node], facts: &Facts) -> Vec<File> {
-    let guard = PortGuard::of(facts.protection, masters);
+    let guard = PortGuard::of(facts.protection, masters, spec);
 
     let configuration = configuration(spec, masters, facts, &guard);
     let file = |name: &str, text| File {

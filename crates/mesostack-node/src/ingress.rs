@@ -11,7 +11,10 @@ mod report;
 pub(super) mod requests;
 mod units;
 
-use std::{collections::BTreeSet, net::Ipv4Addr};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::Ipv4Addr,
+};
 
 use mesostack_config::{Ingress, Role};
 use secrecy::ExposeSecret;
@@ -83,6 +86,7 @@ struct FollowerSettings<'a> {
     run_directory: String,
     refusing_file: &'a str,
     avoided_file: &'a str,
+    foreign_ports: BTreeMap<&'a str, BTreeSet<u16>>,
 }
 
 /// Returns the start of a script with the names of the units as variables.
@@ -154,6 +158,11 @@ fn files_of_master(node: Inputs<'_>, ingress: &Ingress) -> Vec<File> {
         run_directory: format!("/run/{USER}"),
         refusing_file: watch::REFUSING_FILE,
         avoided_file: watch::AVOIDED_FILE,
+        foreign_ports: spec
+            .teams
+            .iter()
+            .map(|team| (&*team.name, crate::teams::foreign_ports(spec, team)))
+            .collect(),
     });
     files.push(file("when-exists.sh", include_str!("ingress/when-exists.sh")));
     files.extend(units::of_masters());

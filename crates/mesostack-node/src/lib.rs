@@ -69,6 +69,7 @@ mod stability;
 mod status;
 mod task_secrets;
 mod tasks;
+pub mod teams;
 pub mod transfer;
 mod tunnel;
 mod unit;

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, net::SocketAddrV4, time::Duration};
 
 use async_trait::async_trait;
 use mesos::{AgentResources, AgentVolumes, FrameworkInfo};
-use mesostack_config::{CertificateCopies, Node};
+use mesostack_config::{CertificateCopies, Node, Spec};
 use secrecy::SecretString;
 use serde_json::Value;
 use tokio::time::Instant;
@@ -13,6 +13,7 @@ use super::{
     ChangeOutcome, Configuration, DetailedLoad, DetailedWorkloads, DrainOutcome, DrainedAgent,
     FrameworkVolumes, Health, Load, LostAgent, NodeEndpoint, PeerList, RefusedLogin, RoleConflict, SetUp,
     Status, StoredRoles, Unit, WorkloadChange, Workloads,
+    teams::{AppliedTeams, Finding},
 };
 
 /// Error of connecting to, configuring or checking a node.
@@ -377,6 +378,16 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
     /// Fails if Marathon does not answer.
     async fn stored_roles(&self, _: &[NodeEndpoint]) -> Result<StoredRoles, Error> {
         Err(Error::NotImplemented("stored_roles"))
+    }
+
+    /// Returns the teams of a node's last set-up. Returns `None` if the node does not answer by the deadline.
+    async fn applied_teams(&self, _: &NodeEndpoint, _: Instant) -> Option<AppliedTeams> {
+        None
+    }
+
+    /// Compares Marathon's definitions with the teams of a file. Returns `None` if no master can do so.
+    async fn review_teams(&self, _: &[NodeEndpoint], _: &Spec) -> Option<Vec<Finding>> {
+        None
     }
 
     /// Changes fields of Marathon's applications in one request.

@@ -9,7 +9,7 @@ use std::{
 use async_trait::async_trait;
 use futures::{StreamExt, future::join_all, stream};
 use mesos::{AgentResources, AgentVolumes, ChangeReply, FrameworkInfo};
-use mesostack_config::{CertificateCopies, Node, Role, lengthened};
+use mesostack_config::{CertificateCopies, Node, Role, Spec, lengthened};
 use remote::{Command, RemoteFile, Wait};
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::Value;
@@ -30,6 +30,7 @@ use super::{
     ports::{CONFIG_DIRECTORY, SECRETS_FILE},
     script,
     service::for_stopped_units,
+    teams::{AppliedTeams, Finding},
     volumes,
 };
 
@@ -393,6 +394,14 @@ impl Nodes for SshNodes {
         let answers =
             tokio::try_join!(marathon.role(deadline), marathon.apps(deadline), marathon.pods(deadline));
         answers.map(|(role, apps, pods)| StoredRoles { role, apps, pods }).map_err(Error::marathon)
+    }
+
+    async fn applied_teams(&self, at: &NodeEndpoint, deadline: Instant) -> Option<AppliedTeams> {
+        self.read_applied_teams(at, deadline).await
+    }
+
+    async fn review_teams(&self, masters: &[NodeEndpoint], spec: &Spec) -> Option<Vec<Finding>> {
+        self.read_findings(masters, spec).await
     }
 
     async fn update_applications(&self, masters: &[NodeEndpoint], updates: &[Value]) -> Result<(), Error> {

@@ -21,9 +21,11 @@ macro_rules! modules {
 
 #[rustfmt::skip]
 const SOURCES: &[(&str, &str)] = modules![
-    "__init__", "certificates", "daemons", "enter_task", "files", "http_client", "ingress_state", "systemd", "tickets",
-    "typed_json", "znodes", "zookeeper",
+    "__init__", "certificates", "daemons", "enter_task", "files", "http_client", "ingress_state", "systemd", "teams",
+    "tickets", "typed_json", "znodes", "zookeeper",
     "acme/__init__", "acme/__main__", "acme/keeper", "acme/lego", "acme/records", "acme/settings",
+    "confinement/__init__", "confinement/__main__", "confinement/disk", "confinement/fetch", "confinement/launch",
+    "confinement/output", "confinement/sandbox_files", "confinement/settings", "confinement/view",
     "elections/__init__", "elections/__main__", "elections/candidates", "elections/settings", "elections/start_order",
     "encryption/__init__", "encryption/__main__", "encryption/exchange", "encryption/network", "encryption/peers",
     "encryption/wanted",
@@ -32,7 +34,9 @@ const SOURCES: &[(&str, &str)] = modules![
     "follower/marathon", "follower/memory", "follower/report", "follower/restrictions", "follower/settings",
     "follower/status_server", "follower/table", "follower/tls", "follower/workloads", "follower/zone",
     "group_filter/__init__", "group_filter/__main__", "group_filter/groups", "group_filter/marathon", "group_filter/mesos",
-    "group_filter/server", "group_filter/settings",
+    "group_filter/server", "group_filter/settings", "group_filter/changes", "group_filter/definitions", "group_filter/docker",
+    "group_filter/fields", "group_filter/review", "group_filter/routes", "group_filter/share", "group_filter/stored",
+    "group_filter/team_requests",
     "launches/__init__", "launches/__main__", "launches/server", "launches/settings", "launches/ticket_requests",
     "old_sandboxes/__init__", "old_sandboxes/__main__", "old_sandboxes/deletion", "old_sandboxes/settings",
     "own_znodes/__init__", "own_znodes/__main__", "own_znodes/access", "own_znodes/settings",
@@ -42,6 +46,7 @@ const SOURCES: &[(&str, &str)] = modules![
     "scheduler/records", "scheduler/report", "scheduler/rounds", "scheduler/runs", "scheduler/schedules", "scheduler/server",
     "scheduler/settings", "scheduler/single_request", "scheduler/store", "scheduler/ticket_server",
     "secret_files/__init__", "secret_files/__main__", "secret_files/settings",
+    "shares/__init__", "shares/__main__", "shares/quotas", "shares/settings",
     "upkeep/__init__", "upkeep/__main__", "upkeep/large_deletions", "upkeep/marathon_formats",
     "upkeep/marathon_heap", "upkeep/old_versions", "upkeep/own_marathon", "upkeep/renewal", "upkeep/retention",
     "upkeep/settings", "upkeep/size",

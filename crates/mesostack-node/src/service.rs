@@ -21,7 +21,7 @@ pub use self::{
 };
 use super::{
     Ensemble, Facts, File, Script, containers, encryption, firewall, haproxy::group_filter, ingress, jobs,
-    rotation, tasks, upkeep, watch,
+    rotation, tasks, teams, upkeep, watch,
 };
 
 /// The services whose files precede the files of flags and of secrets. A node's digest depends on the order of its files.
@@ -49,6 +49,7 @@ pub(super) const ADDED: &[Service] = &[
     upkeep::SERVICE,
     proxy::SERVICE,
     ingress::acme::SERVICE,
+    teams::SERVICE,
 ];
 
 /// Description of a service of nodes.

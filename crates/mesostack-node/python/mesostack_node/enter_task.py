@@ -23,6 +23,7 @@ PROGRAMS_OF_MESOS = {
     "mesos-network-helper",
     "mesos-tcp-connect",
 }
+PR_SET_NO_NEW_PRIVS = 38
 
 
 def first_process(task: str) -> Path:
@@ -58,9 +59,11 @@ def main(task: str, *command: str) -> None:
     root, folder, *namespaces = [
         os.open(process / path, os.O_RDONLY) for path in ("root", "cwd", *(f"ns/{one}" for one in names))
     ]
-    setns = ctypes.CDLL(None).setns
-    if any(setns(namespace, 0) for namespace in namespaces):
+    libc = ctypes.CDLL(None)
+    if any(libc.setns(namespace, 0) for namespace in namespaces):
         sys.exit("the task's namespaces cannot be entered")
+    if status.get("NoNewPrivs:") == ["1"]:
+        libc.prctl(PR_SET_NO_NEW_PRIVS, *map(ctypes.c_ulong, (1, 0, 0, 0)))
     os.fchdir(root)
     os.chroot(".")
     os.fchdir(folder)

@@ -209,3 +209,15 @@ class Check(unittest.TestCase):
             self.assertEqual([path.name for path in master.folder.iterdir()], ["settings.json"])
         counts = {key: bool(remarks) for key, remarks in json.loads(printed).items()}
         self.assertEqual(counts, {one["id"]: one in others for one in fine + others}, printed)
+
+
+class Teams(unittest.TestCase):
+    def test_an_assigned_service_port_gives_a_team_no_port_of_others(self) -> None:
+        def ports(app_id: str, **of_port: str) -> list[int | None]:
+            app = application(app_id, labels(VHOST="a.example", **of_port), [], portDefinitions=[{"port": 10000}])
+            found, _ = routes(workloads.of_application(app), settings(foreign_ports={"shop": [10000]}))
+            return [route.port for route in found]
+
+        self.assertEqual([ports(one) for one in ("/shop/a/web", "/bank/web", "/shop")], [[None], [10000], [10000]])
+        # Only an operator can write this label.
+        self.assertEqual(ports("/shop/web", PORT="10000"), [10000])

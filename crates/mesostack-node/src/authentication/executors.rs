@@ -9,7 +9,7 @@ use crate::{File, Unit};
 /// File with the key that signs the tokens. The node makes it before the agent's first start.
 const KEY_FILE: &str = "/etc/mesostack/executors.key";
 /// Folder in which the agent finds its executors and other programs.
-const LAUNCHER_DIRECTORY: &str = "/usr/local/libexec/mesostack";
+pub(crate) const LAUNCHER_DIRECTORY: &str = "/usr/local/libexec/mesostack";
 
 /// Variables of an agent that requires authentication.
 pub(super) fn variables() -> Variables {

@@ -7,7 +7,7 @@
 use mesostack_config::{Node, Spec};
 
 use super::guard::PortGuard;
-use crate::ports::{AGENT_PORT, LAUNCHES_PORT};
+use crate::ports::{AGENT_PORT, LAUNCHES_PORT, TEAM_OUTPUT_PORT};
 
 /// Pages of an agent that the web interface reads. None of them changes anything.
 const PAGES: &str = "/slave(1)/state /slave(1)/containers /slave(1)/monitor/statistics /state /containers \
@@ -23,7 +23,7 @@ pub(super) fn rules() -> String {
 }
 
 /// Backend that takes the agent's address from the path. Browsers never show a task's file as a page of the
-/// interface. The service `launches` answers `/users/NAME`, and gets no password.
+/// interface. The service `launches` answers `/users/NAME`, and gets no password. The service `teams` answers `/output`.
 pub(super) fn backend(spec: &Spec, masters: &[Node], guard: &PortGuard) -> String {
     let range = spec.network.range;
     let router = range.hosts().next();
@@ -32,6 +32,10 @@ pub(super) fn backend(spec: &Spec, masters: &[Node], guard: &PortGuard) -> Strin
         .chain(masters.iter().map(|master| master.address))
         .map(|address| format!("    acl other var(txn.agent) -m ip {address}\n"))
         .collect();
+    let output_page = guard.with_teams(|| " /output".to_owned());
+    let output_server = guard.with_teams(|| {
+        format!("    use-server teams if {{ path /output }}\n    server teams 0.0.0.0:{TEAM_OUTPUT_PORT} weight 0\n")
+    });
     format!(
         "backend agent\n\
          \x20   option http-server-close\n\
@@ -41,7 +45,7 @@ pub(super) fn backend(spec: &Spec, masters: &[Node], guard: &PortGuard) -> Strin
          \x20   acl agent var(txn.agent) -m ip {range}\n\
          {others}\
          \x20   acl read method GET HEAD\n\
-         \x20   acl page path,url_dec -m str {PAGES}\n\
+         \x20   acl page path,url_dec -m str {PAGES}{output_page}\n\
          \x20   acl user path -m reg ^/users/[A-Za-z0-9_.-]+$\n\
          \x20   http-request return status 404 content-type text/plain string \"There is no such page of an agent \
          here.\\n\" unless agent !other read page || agent !other read user\n\
@@ -51,6 +55,7 @@ pub(super) fn backend(spec: &Spec, masters: &[Node], guard: &PortGuard) -> Strin
          \x20   http-response set-header X-Content-Type-Options nosniff\n\
          \x20   http-response set-header Content-Security-Policy \"sandbox allow-downloads\"\n\
          \x20   http-error status 503 content-type text/plain string \"The agent does not answer.\\n\"\n\
+         {output_server}\
          \x20   use-server launches if user\n\
          \x20   server launches 0.0.0.0:{LAUNCHES_PORT} weight 0\n\
          \x20   server agent 0.0.0.0:{AGENT_PORT}\n",

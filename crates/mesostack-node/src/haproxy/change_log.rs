@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 use tokio::time::Instant;
 
-use crate::{Error, NodeEndpoint, Script, SshNodes, Unit, one_line};
+use crate::{Error, NodeEndpoint, Script, SshNodes, Unit, one_line, teams::TEAMS_PATH};
 
 /// Largest number of lines that are read from a master.
 const MAX_LINES: u32 = 100_000;
@@ -62,8 +62,8 @@ impl LoggedChange {
             return None;
         };
         let text = |word: &str| (word != "-").then(|| one_line(word));
-        let is_dry_run =
-            path.strip_prefix("/v2/groups").is_some_and(|rest| rest == "?dryRun=true") && method == "PUT";
+        let is_dry_run = path == TEAMS_PATH
+            || path.strip_prefix("/v2/groups").is_some_and(|rest| rest == "?dryRun=true") && method == "PUT";
         (!is_dry_run && !matches!(status, "400" | "422")).then_some(Self {
             time: Timestamp::from_millisecond(time.replace('.', "").parse().ok()?).ok()?,
             login: text(login),

@@ -3,23 +3,24 @@
 //! HAProxy passes each request of such a login to the filter. The filter sends an allowed request to a second socket of the same
 //! frontend, where HAProxy checks the login again and treats the request like any other.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use mesostack_config::Role;
+use mesostack_config::{Role, Spec, Team};
 use serde::Serialize;
 
 use super::{ROUTES_PATH, logins::has_login};
 use crate::{
-    File, SecretPart,
+    File, SecretPart, marathon_role,
     programs::Program,
     protection::LoginKind,
     service::{Inputs, Service, Start},
+    teams::{TEAMS_PATH, foreign_ports},
 };
 
 const UNIT: &str = "mesostack-group-filter.service";
 const SOCKET: &str = "abns@mesostack-group-filter";
-const PROGRAM: Program =
-    Program { name: "group_filter", folder: "/etc/mesostack/group-filter", shared: &["typed_json"] };
+const PROGRAM: Program = in_folder("/etc/mesostack/group-filter");
+const GROUPS_FILE: &str = "/etc/mesostack/group-filter/groups.json";
 /// Largest number of requests in the filter. Each can hold a list of all applications in memory.
 const MAX_REQUESTS: u32 = 32;
 /// Condition that a request comes from the filter.
@@ -31,34 +32,60 @@ pub(crate) const SERVICE: Service = Service {
     units: &[UNIT],
     role: Some(Role::Master),
     files,
+    fits_user_data: false,
     start: Start::BeforeDaemons(|files| PROGRAM.script_if_present(files, SERVICE.name, &[UNIT])),
     ..Service::DEFAULTS
 };
 
 /// Settings of the filter. `group_filter/settings.py` explains the fields.
 #[derive(Serialize)]
-struct FilterSettings<'a> {
+pub(crate) struct FilterSettings<'a> {
     socket: &'a str,
     judged: BTreeMap<&'a str, String>,
     groups_file: &'a str,
     routes_path: &'a str,
+    teams_path: &'a str,
+    limits: Vec<Limits<'a>>,
+}
+
+#[derive(Serialize)]
+struct Limits<'a> {
+    team: &'a Team,
+    foreign_ports: BTreeSet<u16>,
+    default_role: &'a str,
+}
+
+pub(crate) const fn in_folder(folder: &'static str) -> Program {
+    Program { name: "group_filter", folder, shared: &["http_client", "teams", "typed_json"] }
+}
+
+pub(crate) fn settings(spec: &Spec) -> FilterSettings<'_> {
+    let limits =
+        |team| Limits { team, foreign_ports: foreign_ports(spec, team), default_role: marathon_role(spec) };
+    FilterSettings {
+        socket: SOCKET,
+        judged: ["mesos", "marathon"].map(|frontend| (frontend, judged_socket(frontend))).into(),
+        groups_file: GROUPS_FILE,
+        routes_path: ROUTES_PATH,
+        teams_path: TEAMS_PATH,
+        limits: spec.teams.iter().map(limits).collect(),
+    }
 }
 
 fn judged_socket(frontend: &str) -> String {
     format!("abns@mesostack-{frontend}-judged")
 }
 
-/// Creates the files of a master, if the cluster has ever had a named login.
-fn files(Inputs { facts, .. }: Inputs<'_>) -> Vec<File> {
-    let Some(protection) = facts.protection.filter(|protection| protection.logins.all > 0) else {
+/// Creates the files of a master, if the cluster has teams or has ever had a named login.
+fn files(Inputs { spec, facts, .. }: Inputs<'_>) -> Vec<File> {
+    let Some(protection) =
+        facts.protection.filter(|protection| protection.logins.all > 0 || !spec.teams.is_empty())
+    else {
         return Vec::new();
     };
-    let groups_file = &format!("{}/groups.json", PROGRAM.folder);
-    let judged = ["mesos", "marathon"].map(|frontend| (frontend, judged_socket(frontend))).into();
-    let settings = FilterSettings { socket: SOCKET, judged, groups_file, routes_path: ROUTES_PATH };
-    let mut files = PROGRAM.with_unit(&settings, UNIT, &SERVICE, "User=nobody\nNoNewPrivileges=yes\n");
+    let mut files = PROGRAM.with_unit(&settings(spec), UNIT, &SERVICE, "User=nobody\nNoNewPrivileges=yes\n");
     let groups = SecretPart::LoginGroups { changes: protection.logins.all };
-    files.push(File { secret: Some(groups), ..File::public(groups_file, String::new(), &[]) });
+    files.push(File { secret: Some(groups), ..File::public(GROUPS_FILE, String::new(), &[]) });
     files
 }
 
@@ -76,6 +103,11 @@ pub(super) fn rule() -> String {
     format!(
         "    use_backend group-filter if {deploy} !{IS_JUDGED} || {read_only} {{ path_beg /agent/ }} !{IS_JUDGED}\n"
     )
+}
+
+/// Rule of Marathon's frontend that lets the filter complete the definitions of teams, for operators too.
+pub(super) fn teams_rule() -> String {
+    format!("    use_backend group-filter if {{ path {TEAMS_PATH} }}\n")
 }
 
 pub(super) fn backend() -> String {

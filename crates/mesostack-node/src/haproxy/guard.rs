@@ -3,7 +3,7 @@
 //! Each public port takes both TLS and plain HTTP. While a cluster changes, both are served; afterwards a plain request is sent
 //! to the same address with `https`. Requests from masters need no TLS.
 
-use mesostack_config::Node;
+use mesostack_config::{Node, Spec};
 
 use super::{
     change_log,
@@ -18,6 +18,7 @@ pub(super) struct PortGuard {
     protection: Option<Protection>,
     /// Access control list with the addresses of the masters, which ask each other's gateways.
     masters: String,
+    has_teams: bool,
 }
 
 /// Settings for the connections that are sorted by their first byte.
@@ -40,16 +41,17 @@ pub(super) fn master_addresses(masters: &[Node]) -> String {
 }
 
 impl PortGuard {
-    pub(super) fn of(protection: Option<Protection>, masters: &[Node]) -> Self {
-        Self { protection, masters: master_addresses(masters) }
+    pub(super) fn of(protection: Option<Protection>, masters: &[Node], spec: &Spec) -> Self {
+        Self { protection, masters: master_addresses(masters), has_teams: !spec.teams.is_empty() }
     }
 
     fn is(&self, measure: impl Fn(Protection) -> bool) -> bool {
         self.protection.is_some_and(measure)
     }
 
+    /// Returns true if the gateway has the lists of named logins, and the group filter. Teams need the filter without any login.
     fn has_logins(&self) -> bool {
-        self.is(|protection| protection.logins.all > 0)
+        self.is(|protection| protection.logins.all > 0 || self.has_teams)
     }
 
     fn accepts_tls(&self) -> bool {
@@ -108,6 +110,11 @@ impl PortGuard {
         } else {
             String::new()
         }
+    }
+
+    /// Returns the text if the gateway has the group filter and the cluster has teams, and else nothing.
+    pub(super) fn with_teams(&self, text: impl FnOnce() -> String) -> String {
+        if self.has_teams { self.with_logins(text) } else { String::new() }
     }
 
     /// Returns the text if the gateway has passwords for the daemons, and else nothing.

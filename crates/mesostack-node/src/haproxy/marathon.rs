@@ -35,7 +35,7 @@ pub(super) fn frontend(guard: &PortGuard) -> String {
          \x20   use_backend schedules if {{ path_beg {SCHEDULES_PATH} }}\n\
          \x20   default_backend leading-marathon\n",
         guard.bind("marathon", GATEWAY_MARATHON_PORT),
-        guard.with_logins(group_filter::rule),
+        guard.with_logins(group_filter::rule) + &guard.with_teams(group_filter::teams_rule),
         guard.with_secrets(&format!("    use_backend routes if {{ path {ROUTES_PATH} }}\n")),
     )
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use mesos::{AgentDetails, DefinitionDetails, Instance, Quota, RunSpec};
-use mesostack_config::{ProgramFlags, Spec};
+use mesostack_config::{ProgramFlags, Spec, Team};
 
 use super::{UNRESERVED, quotas::top_level};
 use crate::volume_placement::groups_closed_to_volumes;
@@ -31,6 +31,17 @@ pub struct Rules<'a> {
     pub(super) accepts_reserved_by_default: bool,
     /// See [`groups_closed_to_volumes`].
     pub(super) groups_closed_to_volumes: Vec<Option<&'a str>>,
+    teams: &'a [Team],
+    /// The teams whose quotas have no limits.
+    pub(super) lifted: &'a [Team],
+}
+
+impl Rules<'_> {
+    /// Returns the rules for instances that replace those on deactivated agents. The masters lift the teams' quotas meanwhile.
+    #[must_use]
+    pub fn for_moves(self) -> Self {
+        Self { lifted: self.teams, ..self }
+    }
 }
 
 impl Details {
@@ -38,6 +49,7 @@ impl Details {
     pub fn rules<'a>(&'a self, file: &'a Spec) -> Rules<'a> {
         Rules {
             groups_closed_to_volumes: groups_closed_to_volumes(file),
+            teams: &file.teams,
             ..self.with_flags(&file.program_flags)
         }
     }
@@ -58,6 +70,8 @@ impl Details {
             accepts_unreserved_by_default: default_roles != Some("reserved"),
             accepts_reserved_by_default: default_roles != Some("unreserved"),
             groups_closed_to_volumes: Vec::new(),
+            teams: &[],
+            lifted: &[],
         }
     }
 

@@ -26,6 +26,15 @@ impl<'a> Quotas<'a> {
         Self { by_role: quotas.iter().map(|(role, quota)| (role.as_str(), *quota)).collect(), unreserved }
     }
 
+    /// Removes the quota of a role that has no guarantee.
+    pub(super) fn lift(&mut self, role: &str) {
+        self.by_role.remove(role);
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.by_role.is_empty()
+    }
+
     /// Returns the rest of a role's limit.
     pub(super) fn below_limit(&self, role: &str) -> Amounts {
         self.by_role.get(top_level(role)).map_or(Amounts::UNLIMITED, |own| own.limit - own.consumed)

@@ -33,8 +33,11 @@ impl<'a> Room<'a> {
             |agent: &AgentCapacity| rules.details.agents.get(&agent.agent.id).unwrap_or(&NO_DETAILS);
         let mut offers =
             Vec::from_iter(agents.iter().map(|agent| Arc::new(Offer::new(agent, details(agent)))));
-        let quotas =
+        let mut quotas =
             Quotas::new(&rules.details.quotas, offers.iter().map(|offer| offer.all_unreserved()).sum());
+        for team in rules.lifted {
+            quotas.lift(&team.name);
+        }
         let listed = offers.iter().map(|offer| (offer.agent.agent.id.as_str(), Arc::clone(offer))).collect();
         offers.retain(|offer| is_open(offer.agent));
         Self { rules, listed: Arc::new(listed), open: offers, quotas }
@@ -124,7 +127,7 @@ impl<'a> Room<'a> {
 
     /// Returns true if any role has a quota.
     pub fn has_quotas(&self) -> bool {
-        !self.rules.details.quotas.is_empty()
+        !self.quotas.is_empty()
     }
 
     /// Returns true if Mesos can meet the guarantees of all quotas without these agents, whose tasks move to the other agents.

@@ -105,15 +105,17 @@ assert dataclasses.asdict(read) == written, (read, written)
                 "scheduler",
                 "upkeep",
                 "acme",
+                "shares",
                 "own_znodes",
             ][..],
         ),
-        (false, &["watch", "encryption", "rotation", "launches", "old_sandboxes"]),
+        (false, &["watch", "encryption", "rotation", "launches", "old_sandboxes", "confinement"]),
     ] {
         let root = tempfile::tempdir().unwrap();
         let files = node_files(
             is_master,
-            "ports = [10000]\nacme_directory = 'https://a.example'\nacme_mail = 'a@a.example'\n[logs]\ntask_output_mb = 5",
+            "ports = [10000]\nacme_directory = 'https://a.example'\nacme_mail = 'a@a.example'\n[logs]\ntask_output_mb = 5\n\
+             [tasks]\n[teams.shop]\ncpus = 2",
         );
         write(root.path(), &files);
         let starters = files.iter().filter(|file| file.contents.starts_with("import mesostack_node."));

@@ -181,6 +181,9 @@ def _route(
     asked = int(labels["PORT"]) if "PORT" in labels else port.service_port
     is_port_internal = not groups.isdisjoint(settings.internal_groups) and (is_internal or asked not in settings.ports)
     problem = f"{_shown(portless)} turns its port off" if portless else _port_problem(prefix, asked, is_port_internal, settings)
+    # The gateway judges a team's labels, but Marathon assigns the service ports.
+    if not problem and "PORT" not in labels and asked in (settings.foreign_ports or {}).get(_top_group(workload_id), []):
+        problem = f"its service port {asked} is not one of its team's ports: choose a port with {prefix}PORT"
     if problem and not locations:
         raise _RefusedError("; ".join([*remarks, problem]) if remarks else f"it has no {prefix}VHOST, and {problem}")
     if problem and "PORT" in labels and not portless:
@@ -215,6 +218,11 @@ def _route(
         root_redirect=root,
     )
     return route, remarks
+
+
+def _top_group(workload_id: str) -> str:
+    """Returns the name of a workload's top-level group, which is empty directly under `/`."""
+    return workload_id.rpartition("/")[0][1:].partition("/")[0]
 
 
 def _port_problem(prefix: str, port: int | None, is_internal: bool, settings: Settings) -> str | None:

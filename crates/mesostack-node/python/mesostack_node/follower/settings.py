@@ -52,6 +52,8 @@ class Settings:
     refusing_file: str
     # File with the addresses of the agents that lose packets.
     avoided_file: str
+    # For the name of each team, the ports that are public or another team's, and that this team does not have.
+    foreign_ports: dict[str, list[int]] | None = None
 
     @staticmethod
     def read(path: Path) -> "Settings":

@@ -4,5 +4,7 @@ HAProxy checks the password, and passes each request of such a login to this pro
 itself, because Marathon takes ids from bodies of up to a megabyte, and lists the definitions of all groups. This program sends
 only what it has parsed, so Marathon cannot read a request in another way.
 
-`groups`, `marathon` and `mesos` decide. `server` sends an allowed request back to HAProxy, at a socket for judged requests.
+`groups`, `marathon` and `mesos` decide whether a request stays in the group. If the group is a team's, `team_requests` then
+rewrites the request, with the decisions of `changes` about its definitions. `server` sends an allowed request back to HAProxy,
+at a socket for judged requests.
 """

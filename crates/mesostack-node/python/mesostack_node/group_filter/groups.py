@@ -31,7 +31,7 @@ class Request:
 
 # A function that removes the parts of other groups from a reply's JSON.
 ReplyFilter = Callable[[Any], Any]
-# A function that returns the JSON of a page of Marathon.
+# A function that returns the JSON of a page of Marathon, or None if Marathon has no such page.
 ReadMarathon = Callable[[str], Any]
 
 

@@ -57,6 +57,17 @@ def judge(group: Group, request: Request, routes_path: str, read: ReadMarathon) 
     return None
 
 
+def require_definitions(group: Group, entries: object) -> None:
+    """Raises `RefusedError` unless each entry has a `kind`, and a `definition` with an absolute id inside the group."""
+    for entry in _typed(entries, list):
+        kind, definition = _typed(entry, dict).get("kind"), _typed(entry.get("definition"), dict)
+        group.require(kind in ("application", "pod", "group") and str(definition.get("id")).startswith("/"))
+        if kind == "group":
+            _require_tree(group, definition, ())
+        else:
+            _require_members(group, [definition], ())
+
+
 def _lists(group: Group, routes_path: str) -> dict[str, ReplyFilter | None]:
     """Returns the pages whose paths name no id, each with its filter."""
 

@@ -1,6 +1,7 @@
 """The requests to Mesos that a login may send: those that check a definition, or find the output and the use of its tasks."""
 
 import re
+from dataclasses import replace
 from typing import Any
 
 from .groups import Group, ReadMarathon, RefusedError, ReplyFilter, Request
@@ -31,6 +32,17 @@ def judge(group: Group, request: Request, read: ReadMarathon) -> ReplyFilter | N
     is_plain = path.count("/executors/") == 1 and not {"", ".", ".."} & set(path.split("/")[1:])
     group.require(output is not None and is_plain and output[1] == marathon and group.has_executor(output[2]))
     return None
+
+
+def judge_for_team(group: Group, request: Request, read: ReadMarathon) -> tuple[Request, ReplyFilter | None]:
+    """Judges like `judge`, and also shows the team its quota. Returns the request to send.
+
+    The agents' service `confinement` reads the output, since a task can make Mesos follow a link to any file of the agent.
+    """
+    if request == Request("GET", "/roles"):
+        return request, lambda reply: {"roles": [one for one in reply["roles"] if one["name"] == group.names[0]]}
+    keep = judge(group, request, read)
+    return replace(request, path=re.sub("/files/read$", "/output", request.path)), keep
 
 
 def _own_part(group: Group, marathon: str, state: Any) -> Any:

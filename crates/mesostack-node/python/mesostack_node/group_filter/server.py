@@ -13,9 +13,10 @@ from typing import Any
 from urllib.parse import parse_qsl, urlencode
 
 from .. import typed_json
-from . import marathon, mesos
+from . import marathon, mesos, team_requests
 from .groups import Group, RefusedError, Request, resolve
-from .settings import Settings
+from .settings import Limits, Settings
+from .team_requests import UnknownIdError
 
 # HAProxy lets a request wait up to 30 s for Marathon's next leader.
 _TIMEOUT = 60
@@ -32,6 +33,10 @@ class _Reply:
 
 def _message(status: int, text: str) -> _Reply:
     return _Reply(status, {"Content-Type": "text/plain"}, f"{text}\n".encode())
+
+
+def _json(status: int, value: object) -> _Reply:
+    return _Reply(status, {"Content-Type": "application/json"}, json.dumps(value).encode())
 
 
 def _address(name: str) -> bytes:
@@ -60,7 +65,9 @@ class _Handler(BaseHTTPRequestHandler):
             reply = self._answer()
         except RefusedError as refusal:
             reply = _message(403, str(refusal))
-        except (OSError, http.client.HTTPException, LookupError, *typed_json.ERRORS) as error:
+        except UnknownIdError as unknown:
+            reply = _json(404, {"message": str(unknown)})
+        except (OSError, http.client.HTTPException, LookupError, AttributeError, OverflowError, *typed_json.ERRORS) as error:
             reply = _message(503, f"The gateway has no usable answer of Marathon or Mesos ({type(error).__name__}). Ask again.")
         self.send_response(reply.status)
         for name, value in {**reply.headers, "Content-Length": str(len(reply.body)), "Connection": "close"}.items():
@@ -78,15 +85,33 @@ class _Handler(BaseHTTPRequestHandler):
         settings, request = self.own_settings, self._request()
         # HAProxy sets both headers.
         login, frontend = self.headers["X-Mesostack-Login"], self.headers["X-Mesostack-Frontend"]
-        group = Group(resolve(json.loads(Path(settings.groups_file).read_text()).get(login)))
+        is_about_teams = frontend == "marathon" and request.path == settings.teams_path
+        # For that path, HAProxy also passes the requests of logins that have no group.
+        default = "/" if is_about_teams else None
+        group = Group(resolve(json.loads(Path(settings.groups_file).read_text()).get(login, default)))
+        limits = next((one for one in settings.limits if group.names[:1] == (one.team.name,)), None)
+        if is_about_teams:
+            return self._about_teams(group, limits, request)
         if frontend == "marathon":
             keep = marathon.judge(group, request, settings.routes_path, self._read_marathon)
+            if limits:
+                request = team_requests.rewritten(limits, request, self._read_marathon)
+        elif limits:
+            request, keep = mesos.judge_for_team(group, request, self._read_marathon)
         else:
             keep = mesos.judge(group, request, self._read_marathon)
         reply = self._send(frontend, request)
         if keep is None or reply.status != http.client.OK:
             return reply
         return _Reply(reply.status, reply.headers, json.dumps(keep(json.loads(reply.body.decode(errors="replace")))).encode())
+
+    def _about_teams(self, group: Group, own: Limits | None, request: Request) -> _Reply:
+        """Lists the teams that the login can deploy to, or completes definitions."""
+        limits = [own] if own else [] if group.names else self.own_settings.limits
+        if request.method == "GET":
+            return _json(200, {"teams": [one.team.name for one in limits]})
+        marathon.require_definitions(group, request.body)
+        return _json(200, team_requests.completed(limits, request.body, own is None, self._read_marathon))
 
     def _request(self) -> Request:
         length = int(self.headers["Content-Length"] or 0)
@@ -101,7 +126,11 @@ class _Handler(BaseHTTPRequestHandler):
         return Request(self.command, path, parse_qsl(query, keep_blank_values=True), body)
 
     def _read_marathon(self, path: str) -> Any:
-        return json.loads(self._send("marathon", Request("GET", path)).body)
+        path, _, query = path.partition("?")
+        reply = self._send("marathon", Request("GET", path, parse_qsl(query)))
+        if reply.status not in (http.client.OK, http.client.NOT_FOUND):
+            raise http.client.HTTPException(reply.status)
+        return json.loads(reply.body) if reply.status == http.client.OK else None
 
     def _send(self, frontend: str, request: Request) -> _Reply:
         headers = {name: self.headers[name] or "" for name in ("Authorization", "Host")}

@@ -2,6 +2,19 @@
 
 from dataclasses import dataclass
 
+from ..teams import Team
+
+
+@dataclass(frozen=True)
+class Limits:
+    """A team, with the facts of the cluster that its definitions are judged by."""
+
+    team: Team
+    # The ports at the ingress that are public or another team's, and that the team does not have.
+    foreign_ports: list[int]
+    # The role that Marathon gives a definition without one.
+    default_role: str
+
 
 @dataclass(frozen=True)
 class Settings:
@@ -13,3 +26,6 @@ class Settings:
     groups_file: str
     # The path of the ingress' routes at Marathon's port.
     routes_path: str
+    # The path at Marathon's port at which this program completes the definitions of teams.
+    teams_path: str
+    limits: list[Limits]

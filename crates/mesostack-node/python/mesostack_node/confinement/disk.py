@@ -1,0 +1,110 @@
+"""The limit of a team's task on the agent's disk. Mesos enforces none for the type DOCKER, or for a task that names no `disk`."""
+
+import json
+import os
+import signal
+import subprocess
+import time
+from base64 import b64encode
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from .. import http_client
+from . import sandbox_files
+from .settings import Settings
+
+_PAUSE = 5
+_ERRORS = (*http_client.ERRORS, subprocess.SubprocessError)
+
+
+@dataclass(frozen=True)
+class Limit:
+    """The most that a task's sandbox, volumes and container may have together."""
+
+    megabytes: float
+    is_docker: bool
+
+
+def limit_of(settings: Settings, task: Any) -> Limit | None:
+    """Reads a task of the agent's `GET_TASKS`. Returns None if Mesos limits it, or if it is not in a team's share."""
+    resources = task.get("resources", [])
+    roles = {one.get("allocation_info", {}).get("role") for one in resources}
+    disks = [one for one in resources if one["name"] == "disk"]
+    own = sum(one["scalar"]["value"] for one in disks if "persistence" not in one.get("disk", {}))
+    volumes = sum(one["scalar"]["value"] for one in disks) - own
+    is_docker = task.get("container", {}).get("type") == "DOCKER"
+    if roles.isdisjoint(team.name for team in settings.teams) or (own and not is_docker):
+        return None
+    return Limit((own or settings.default_disk_mb) + volumes, is_docker)
+
+
+def watch(settings: Settings) -> None:
+    work = Path(settings.work_directory)
+    limits: dict[Path, Limit | None] = {}
+    last_problem = ""
+    while True:
+        time.sleep(_PAUSE)
+        try:
+            running = _running_sandboxes(settings, work)
+            limits = {sandbox: limit for sandbox, limit in limits.items() if sandbox in running}
+            # The agent logs each request, so it is asked only about new tasks.
+            if new := running - limits.keys():
+                tasks = _tasks(settings)
+                limits |= {one: limit_of(settings, tasks[one.parents[1].name]) for one in new if one.parents[1].name in tasks}
+            last_problem = ""
+        except _ERRORS as error:
+            if str(error) != last_problem:
+                print(f"could not list the tasks, and tries again: {error}", flush=True)
+            last_problem = str(error)
+        for sandbox, limit in limits.items():
+            # A task can end at any time.
+            with suppress(*_ERRORS):
+                if limit and (used := _used_megabytes(sandbox, limit)) > limit.megabytes:
+                    _end(work, sandbox, limit, used)
+
+
+def _running_sandboxes(settings: Settings, work: Path) -> set[Path]:
+    """Lists the sandboxes of the teams' users whose executors have not ended. Mesos limits the executors of pods."""
+    ids = {user.id for team in settings.teams for user in team.users}
+    running = set()
+    for latest in (work / "meta/slaves/latest").glob("frameworks/*/executors/*/runs/latest"):
+        with suppress(OSError):
+            if not (latest / "executor.sentinel").exists():
+                sandbox = work / latest.resolve().relative_to((work / "meta").resolve())
+                running |= {sandbox} if sandbox.stat().st_uid in ids else set()
+    return running
+
+
+def _tasks(settings: Settings) -> dict[str, Any]:
+    login = f"Basic {b64encode(Path(settings.login_file).read_bytes().strip()).decode()}"
+    reply = http_client.request(settings.agent, "/api/v1", 10, "POST", json.dumps({"type": "GET_TASKS"}), login).json()
+    return {task["task_id"]["value"]: task for task in reply["get_tasks"].get("launched_tasks", [])}
+
+
+def _used_megabytes(sandbox: Path, limit: Limit) -> float:
+    folders, in_container = [str(sandbox)], 0
+    if limit.is_docker:
+        container = json.loads(_run("docker", "inspect", "--size", "--type=container", f"mesos-{sandbox.name}"))[0]
+        # Docker makes a volume for each `VOLUME` of the image.
+        folders += [mount["Source"] for mount in container["Mounts"] if mount["Type"] == "volume"]
+        in_container = container.get("SizeRw", 0)
+    # `du` also fails if a file is deleted meanwhile, and still prints the sum.
+    kilobytes = int(_run("du", "--summarize", "--total", "-k", "--", *folders).splitlines()[-1].split()[0])
+    return (kilobytes + in_container / 1024) / 1024
+
+
+def _end(work: Path, sandbox: Path, limit: Limit, used: float) -> None:
+    text = f"ended the task, which uses {used:.0f} MB of disk and may use {limit.megabytes:.0f} MB: ask for more in `disk`"
+    print(f"{text} ({sandbox})", flush=True)
+    with suppress(OSError), sandbox_files.opened(sandbox, "stderr", os.O_WRONLY | os.O_APPEND) as stderr:
+        os.write(stderr, f"mesostack has {text}\n".encode())
+    if limit.is_docker:
+        _run("docker", "kill", f"mesos-{sandbox.name}")
+    else:
+        os.killpg(int((work / "meta" / sandbox.relative_to(work) / "pids/forked.pid").read_text()), signal.SIGKILL)
+
+
+def _run(*command: str) -> bytes:
+    return subprocess.run(command, capture_output=True, timeout=120).stdout

@@ -1,0 +1,79 @@
+"""The start of a team's process by Mesos' own containerizer, in two parts.
+
+The agent starts `mesos-containerizer launch`, which mounts the volumes, waits for the downloads, and starts the command.
+`start_helper` replaces that command by `enter`, which runs as root without the task's variables.
+"""
+
+import json
+import os
+import sys
+from pathlib import Path
+from typing import Any
+
+from . import view
+from .settings import Settings
+
+_LAUNCH = "MESOS_CONTAINERIZER_LAUNCH_INFO"
+# The agent sets this variable for a check of a pod, which joins the mounts of its container.
+_JOINED = "MESOS_CONTAINERIZER_NAMESPACE_MNT_TARGET"
+# The beginning that hides the name of a task's variable from the processes of root.
+_HIDDEN = "TASK_"
+# The token allows to start processes as root. Only an executor with the HTTP API needs it.
+_DROPPED = ("MESOS_EXECUTOR_AUTHENTICATION_TOKEN", "MESOS_HTTP_COMMAND_EXECUTOR")
+_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+
+def start_helper(settings: Settings, settings_file: Path, arguments: list[str]) -> None:
+    launch = json.loads(os.environ[_LAUNCH])
+    if is_confined(settings, launch, joins=_JOINED in os.environ):
+        os.environ[_LAUNCH] = json.dumps(with_entry(launch, settings_file), separators=(",", ":"))
+    helper = f"{settings.packaged}/mesos-containerizer"
+    os.execv(helper, [helper, *arguments])
+
+
+def is_confined(settings: Settings, launch: Any, *, joins: bool) -> bool:
+    """Returns true for a team's user, unless an operator has given the container an image."""
+    is_in_work = Path(launch.get("working_directory", "/")).is_relative_to(settings.work_directory)
+    has_image = "rootfs" in launch or (joins and not is_in_work)
+    return settings.user(launch.get("user")) is not None and not has_image
+
+
+def with_entry(launch: Any, settings_file: Path) -> Any:
+    """Returns the description of a launch that runs `enter` as root."""
+    sandbox = launch["working_directory"]
+    # The executor of a pod has another user, and owns the pod's volumes.
+    volumes = [
+        one["source"] for one in launch.get("mounts", []) if "source" in one and str(Path(one["target"]).parent) == sandbox
+    ]
+    rest = {"command": launch["command"], "groups": launch.get("supplementary_groups", []), "volumes": volumes}
+    # The helper starts the command in the sandbox, where `python3 -m` would look for the program.
+    python = ["env", "-C", str(settings_file.parent), sys.executable, "-B", "-m", "confinement", str(settings_file)]
+    arguments = [*python, "enter", launch["user"], sandbox, json.dumps(rest)]
+    variables = launch.get("environment", {}).get("variables", [])
+    hidden = [one | {"name": _HIDDEN + one["name"]} for one in variables if one["name"] not in _DROPPED]
+    command = {"shell": False, "value": "/usr/bin/env", "arguments": arguments}
+    return launch | {"user": "root", "command": command, "environment": {"variables": hidden}}
+
+
+def enter(settings: Settings, name: str, sandbox: Path, rest: Any) -> None:
+    work, user = Path(settings.work_directory), settings.user(name)
+    if user is None or not sandbox.is_relative_to(work):
+        sys.exit(f"the task cannot be confined: {name} is no user of a team any more, or {sandbox} is not in {work}")
+    linked = view.linked_volumes(sandbox, work)
+    for volume in [*linked, *map(Path, rest["volumes"])]:
+        if volume.is_relative_to(work):
+            os.chown(volume, user.id, user.id)
+    view.enter(work, sandbox, linked, user, [user.id, *rest["groups"]])
+    prefix = _HIDDEN.encode()
+    variables = {key.removeprefix(prefix): value for key, value in os.environb.items() if key.startswith(prefix)}
+    command = rest["command"]
+    if command.get("shell", True):
+        program, arguments = "sh", ["sh", "-c", command["value"]]
+    else:
+        program, arguments = command["value"], command.get("arguments") or [command["value"]]
+    try:
+        # Mesos looks for a program in the sandbox first.
+        program = f"./{program}" if "/" not in program and Path(program).is_file() and os.access(program, os.X_OK) else program
+        os.execvpe(program, arguments, {b"PATH": _PATH.encode()} | variables)
+    except OSError as error:
+        sys.exit(f"could not start {program}: {error.strerror}")

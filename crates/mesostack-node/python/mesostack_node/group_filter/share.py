@@ -1,0 +1,61 @@
+"""The resources that a team's definitions ask for, beside the team's share.
+
+Mesos' quota limits what runs. This sum lets the gateway refuse what would wait for ever. It also covers the definitions whose
+persistent volumes have another role, and the time in which the quota is lifted for a move of tasks.
+"""
+
+from collections.abc import Iterable
+
+from ..teams import Team
+from .definitions import Kind, volume_sizes
+from .fields import LimitError
+from .stored import Member
+
+# Marathon's defaults.
+_OF_TASK = {"cpus": 1.0, "mem": 128.0, "disk": 0.0}
+_OF_EXECUTOR = {"cpus": 0.1, "mem": 32.0, "disk": 10.0}
+_UNITS = {"cpus": "processors", "mem": "MB of memory", "disk": "MB of disk"}
+
+
+def instances(member: Member) -> float:
+    counted = member.definition if member.kind is Kind.APP else member.definition.get("scaling", {})
+    return float(counted.get("instances", 1))
+
+
+def of_instance(member: Member, resource: str) -> float:
+    definition = member.definition
+    volumes = sum(volume_sizes(definition)) if resource == "disk" else 0
+    if member.kind is Kind.APP:
+        return float(definition.get(resource, _OF_TASK[resource]) + volumes)
+    tasks = sum(one.get("resources", {}).get(resource, _OF_TASK[resource]) for one in definition.get("containers", []))
+    return float(tasks + definition.get("executorResources", {}).get(resource, _OF_EXECUTOR[resource]) + volumes)
+
+
+def total(members: Iterable[Member], resource: str) -> float:
+    return round(sum(instances(one) * of_instance(one, resource) for one in members), 3)
+
+
+def describe(amount: float, resource: str) -> str:
+    return f"{amount:.10g} {_UNITS[resource]}"
+
+
+def check(team: Team, before: Iterable[Member], after: Iterable[Member], changed: Member, present: Member | None) -> None:
+    """Raises `LimitError` if a change raises a sum above the share. A team above its share can still shrink."""
+    of_instances = "/instances" if changed.kind is Kind.APP else "/scaling/instances"
+    # Marathon refuses such a number too. Here it would lower the sum for the other definitions of a request.
+    if instances(changed) < 0:
+        raise LimitError(of_instances, "is below 0", "Correct the definition")
+    for resource, limit in team.share.items():
+        needed = total(after, resource)
+        # A schedule has no instances, and each of its runs needs the resources of one.
+        one = of_instance(changed, resource)
+        is_larger = present is None or one > of_instance(present, resource)
+        if needed > limit and needed > total(before, resource):
+            reason = f"would bring the team {team.name} to {describe(needed, resource)}"
+        elif is_larger and one > limit:
+            reason = f"asks for {describe(one, resource)}"
+        else:
+            continue
+        of_size = f"/{resource}" if changed.kind is Kind.APP else "/containers"
+        advice = f"Ask for less, shrink another application first, or ask an operator for a larger share in [teams.{team.name}]"
+        raise LimitError(of_size if is_larger else of_instances, f"{reason}, and the team's share is {limit:.10g}", advice)

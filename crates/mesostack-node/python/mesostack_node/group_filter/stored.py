@@ -1,0 +1,34 @@
+"""The applications and pods that Marathon has in a team's group."""
+
+from dataclasses import dataclass
+
+from ..teams import Team
+from .definitions import Kind
+from .fields import ADDED, Json
+from .groups import ReadMarathon
+
+
+@dataclass(frozen=True)
+class Member:
+    kind: Kind
+    definition: Json
+
+
+# The members by their ids.
+Members = dict[str, Member]
+
+
+def cleaned(definition: Json) -> Json:
+    """Removes the fields that a running Marathon adds, and those that are null."""
+    return {name: value for name, value in definition.items() if name not in ADDED and value is not None}
+
+
+def read(team: Team, read_marathon: ReadMarathon) -> Members:
+    members: Members = {}
+    top = read_marathon(f"/v2/groups/{team.name}?embed=group.groups&embed=group.apps&embed=group.pods")
+    groups = [top] if top else []
+    for group in groups:
+        groups += group.get("groups", [])
+        members |= {app["id"]: Member(Kind.APP, cleaned(app)) for app in group.get("apps", [])}
+        members |= {pod["id"]: Member(Kind.POD, cleaned(pod.get("spec", pod))) for pod in group.get("pods", [])}
+    return members

@@ -1,0 +1,64 @@
+"""The command line: python3 -m shares SETTINGS [remove]
+
+`remove` deletes the quotas of all teams, for a cluster that has no teams any more.
+"""
+
+import json
+import sys
+import time
+from base64 import b64encode
+from pathlib import Path
+from typing import Any
+
+from .. import http_client, typed_json
+from ..teams import Team
+from . import quotas
+from .settings import Settings
+
+_PAUSE = 2
+# Mesos logs each request but those for metrics. So the quotas are compared only this often while all agents are active.
+_QUIET_SECONDS = 60
+
+
+def ask(settings: Settings, server: str, path: str, call: object = None) -> Any:
+    login = f"Basic {b64encode(Path(settings.login_file).read_bytes().strip()).decode()}"
+    reply = http_client.request(server, path, 10, "POST" if call else "GET", json.dumps(call) if call else None, login)
+    return json.loads(reply.text() or "null")
+
+
+def update(settings: Settings, server: str, teams: list[Team], leaving: set[str]) -> None:
+    infos = ask(settings, server, "/quota")
+    changed = quotas.updates(teams, leaving, infos.get("configs", []))
+    if changed:
+        ask(settings, server, "/api/v1", quotas.call(changed))
+        print(f"changed the quotas: {json.dumps(changed)}", flush=True)
+
+
+def keep(settings: Settings) -> None:
+    due_at, last_problem = 0.0, ""
+    while True:
+        try:
+            metrics = ask(settings, settings.master, "/metrics/snapshot?timeout=2secs")
+            has_inactive = metrics.get("master/slaves_inactive", 0) > 0
+            if not metrics.get("master/elected"):
+                due_at = 0
+            elif has_inactive or time.monotonic() >= due_at:
+                agents = ask(settings, settings.master, "/slaves")["slaves"] if has_inactive else []
+                update(settings, settings.master, settings.teams, quotas.leaving_roles(agents))
+                due_at = 0 if has_inactive else time.monotonic() + _QUIET_SECONDS
+            last_problem = ""
+        except http_client.ERRORS as error:
+            if str(error) != last_problem:
+                print(f"could not compare the quotas, and tries again: {error}", flush=True)
+            due_at, last_problem = 0, str(error)
+        time.sleep(_PAUSE)
+
+
+own = typed_json.read(Settings, json.loads(Path(sys.argv[1]).read_text()))
+if sys.argv[2:] == ["remove"]:
+    try:
+        update(own, own.gateway, [], set())
+    except http_client.ERRORS as failure:
+        sys.exit(f"could not remove the teams' quotas: {failure}; run the command again when a Mesos master leads")
+else:
+    keep(own)
