@@ -52,6 +52,7 @@ impl Client {
             keep_restart_label(&mut pod.json, stored.get(pod.kind, &pod.id).unwrap_or(&Value::Null));
         }
         let schedules = self.prepare_schedules(&mut definitions, &stored).await?;
+        self.complete_for_teams(&mut definitions).await?;
         let members = definitions.iter().flat_map(Definition::members).collect::<Vec<_>>();
         let mut of_labels =
             if has_ingress { self.remarks_of_ingress(&members).await } else { BTreeMap::new() };
@@ -126,6 +127,10 @@ impl Client {
             definition.json["instances"] = instances.into();
             MarathonCall::Patch(definition)
         };
+        // Only the share matters here: scaling adds no defaults.
+        if let MarathonCall::Put(definition) | MarathonCall::Patch(definition) = &request {
+            self.complete_for_teams(&mut [definition.clone()]).await?;
+        }
         let mut planned = PlannedCalls::of(&self.stored().await?, vec![request]);
         let others = planned.changes[0].differences.drain(..).filter(|one| !one.is_of_instances());
         scaling.changes[0].differences.extend(others);
@@ -197,7 +202,8 @@ impl Client {
                 format!("`mesostack apps show {}` lists the versions", of.id),
             )
         })?;
-        let definition = Definition { kind: of.kind, id: of.id.clone(), json };
+        let mut definition = Definition { kind: of.kind, id: of.id.clone(), json };
+        self.complete_for_teams(std::slice::from_mut(&mut definition)).await?;
         definition
             .check()
             .map_err(|defect| UserError::new(defect.problem, "choose another version with --to"))?;
@@ -353,6 +359,7 @@ mod tests {
         let app =
             |position: usize| json!({ "id": "/web", "cmd": format!("serve {position}"), "instances": 1 });
         match path {
+            "/mesostack/teams" => json!({ "teams": [] }),
             "/v2/info" => json!({}),
             "/v2/groups" => json!({ "id": "/" }),
             "/v2/pods" | "/v2/pods/::status" => json!([]),

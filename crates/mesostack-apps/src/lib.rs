@@ -27,6 +27,7 @@ mod schedules;
 mod scripted_http;
 mod shell_command;
 mod tasks;
+mod teams;
 mod undo;
 mod usage;
 pub mod verify;

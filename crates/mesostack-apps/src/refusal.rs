@@ -1,7 +1,8 @@
-//! Marathon's refusal of a definition, in plain words.
+//! The refusal of a definition, in plain words.
 
 use std::sync::LazyLock;
 
+use mesostack_node::one_line;
 use miette::Diagnostic;
 use regex_lite::{Captures, Regex};
 
@@ -11,10 +12,11 @@ static FIELD: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"[:;] (/[^ :]+): ")
 static CODE: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"([:,]) error\.([\w.]+)").expect("a valid pattern"));
 
-/// A definition that Marathon would refuse, found before any change.
+/// A definition that Marathon or the gateway would refuse, found before any change.
 #[derive(Debug, thiserror::Error, Diagnostic)]
-#[error("Marathon refuses {id}: {reason}")]
+#[error("{judge} refuses {id}: {reason}")]
 pub struct Refusal {
+    judge: &'static str,
     pub(super) id: String,
     /// The path of the first refused field, such as `/healthChecks/0/path`.
     pub(super) field: String,
@@ -33,11 +35,18 @@ impl Refusal {
         });
         let plain = plain.trim_start_matches("Invalid JSON: ").trim_start_matches("Object is not valid: ");
         Self {
+            judge: "Marathon",
             id: id.to_owned(),
             field: field.unwrap_or_default(),
             reason: plain.trim_start_matches("/: ").to_owned(),
             help: format!("nothing has been changed. {}", advice(reason)),
         }
+    }
+
+    /// Describes a field that exceeds the limits of a team.
+    pub(super) fn of_gateway(id: String, field: String, problem: &str, advice: &str) -> Self {
+        let help = format!("nothing has been changed. {}", one_line(advice));
+        Self { judge: "the gateway", id, field, reason: one_line(problem), help }
     }
 }
 

@@ -53,8 +53,8 @@ pub use self::{
     },
     engine::{DetachedJob, KEYS_ADVICE, Limits, StepError, accept_not_found, refusal_advice},
     inspection::{
-        Draft, ExistingSnapshots, Findings, PlanOptions, Requester, SecretCounts, Volumes, ask_nodes,
-        inspect_account, inspect_record, inspect_stop,
+        Draft, ExistingSnapshots, Findings, PlanOptions, Requester, SecretCounts, Volumes, applied_teams,
+        ask_nodes, inspect_account, inspect_record, inspect_stop,
         released_names::{inspect, inspect_nodes},
         validation::{Validation, validate},
     },

@@ -5,6 +5,7 @@
 //! An [`Operation`] has what all of them share: the client, the wanted cluster, the lease and the time limits.
 //! It reaches the user and the nodes only through a [`Command`], so tests run the same code as the program.
 
+mod applied_settings;
 pub mod apply;
 pub mod backup;
 mod certificates;
@@ -21,12 +22,12 @@ mod missed_changes;
 mod node_images;
 mod node_requests;
 pub mod protect;
-mod public_groups;
 pub mod recover;
 mod released_names;
 mod repairs;
 pub mod restore;
 pub mod revoke;
+mod root_logins;
 mod saved_volumes;
 mod snapshot_health;
 pub mod stop;
@@ -65,6 +66,7 @@ pub use self::{
     node_images::{NodeImage, image_problem},
     node_requests::Services,
     released_names::{Remark, renew},
+    root_logins::root_logins,
     saved_volumes::no_snapshots_note,
     snapshot_health::read_snapshot_health,
     time::{CONFIRMATION_TIMEOUT, OBSERVE_TIMEOUT, TimeBudget, cancellable},

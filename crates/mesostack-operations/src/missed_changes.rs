@@ -131,7 +131,7 @@ impl Inventory<'_> {
     }
 
     /// Lists the nodes of a role that have a machine, whether the file has a place for them or not.
-    fn with_machines(self, role: Role) -> Vec<Node> {
+    pub(super) fn with_machines(self, role: Role) -> Vec<Node> {
         let machines = self.observed.machines.iter().filter(|machine| machine.state.is_usable());
         let names =
             machines.filter_map(|machine| NodeName::of_host(self.desired.cluster(), &machine.reference.name));

@@ -11,7 +11,7 @@ use crate::{
     steps::Action,
 };
 
-/// Adds the change of the role and the obstacles to the plan, if the command configures Marathon.
+/// Adds the changes of the role and of the teams, and the obstacles, to the plan, if the command configures Marathon.
 pub(super) async fn inspect(
     plan: &mut Plan,
     desired: &Desired,
@@ -25,6 +25,7 @@ pub(super) async fn inspect(
     let frameworks = nodes.frameworks(&desired.running_masters(observed)).await.unwrap_or_default();
     plan.obstacles.extend(user_obstacle(&desired.spec, &frameworks));
     add_role_change(plan, desired, observed, nodes).await;
+    super::teams::inspect(plan, desired, observed, nodes).await;
 }
 
 /// Returns true if the command configures masters of a cluster that serves.

@@ -7,6 +7,7 @@ mod instances;
 mod jobs;
 mod marathon;
 pub(crate) mod released_names;
+mod teams;
 pub(crate) mod validation;
 
 use mesostack_node::Nodes;
@@ -20,6 +21,7 @@ pub use self::{
     account::inspect_account,
     draft::{Draft, ExistingSnapshots, PlanOptions, Requester, SecretCounts, Volumes},
     jobs::inspect_stop,
+    teams::applied_teams,
 };
 
 /// The answers of the nodes that are needed apart from the plan's texts.

@@ -133,7 +133,9 @@ impl<'a> Layout<'a> {
                 by_address.entry(*address).or_default().instances.entry(index).or_default().push(instance);
             }
         }
-        let room = Room::new(agents, rules, |agent| agent.agent.takes_tasks() && address_of(agent).is_some());
+        let room = Room::new(agents, rules.for_moves(), |agent| {
+            agent.agent.takes_tasks() && address_of(agent).is_some()
+        });
         Self { run_specs, by_address, room }
     }
 

@@ -45,7 +45,7 @@ pub(super) fn crowded_under(rules: Rules<'_>, workloads: &Workloads) -> Vec<Crow
             .filter(|instance| instance.is_running && instance.health != Some(Health::Failing));
         !spec.is_deploying && running.count() == spec.wanted as usize
     };
-    let room = Room::new(&workloads.capacity.agents, rules, |agent| agent.agent.takes_tasks());
+    let room = Room::new(&workloads.capacity.agents, rules.for_moves(), |agent| agent.agent.takes_tasks());
     let crowded = workloads.run_specs.iter().flatten().filter(is_settled).filter_map(|spec| {
         let leaving = half_of_one_agent(spec.instances.iter().filter(|instance| instance.is_active));
         let own = by_id.get(leaving.first()?.agent_id.as_str())?;

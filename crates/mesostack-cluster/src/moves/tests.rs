@@ -11,7 +11,7 @@ use mesostack_node::{DetailedWorkloads, Workloads, placement::Details};
 use super::Layout;
 use crate::{
     record::{MoveRecord, Record},
-    test_model::desired,
+    test_model::{desired, desired_from_toml},
 };
 
 fn node(number: u16) -> Node {
@@ -211,4 +211,20 @@ fn instances_move_one_at_a_time_if_the_quota_allows_no_extra_instance() {
         cost_with(&agents(&[("a", 0.0), ("a", 8.0)]), spec, &details)
     };
     assert_eq!([4.0, 2.0, 0.5].map(with_limit), ["", "1 Quota", "refused"]);
+}
+
+#[test]
+fn the_full_share_of_a_team_costs_no_instance() {
+    let mut spec = web(&[1, 1], &[]);
+    spec.needs.roles.push("shop".to_owned());
+    let mut details = Details::default();
+    let quota = details.quotas.entry("shop".to_owned()).or_default();
+    quota.limit = Amounts::of("cpus", 2.0);
+    quota.consumed = quota.limit;
+    let (all, specs) = (agents(&[("a", 0.0), ("a", 8.0)]), [spec]);
+    let losses = |team: &str| {
+        let file = desired_from_toml(&format!("[tasks]\n[teams.{team}]\ncpus = 2"), "'10.0.0.0/8'").spec;
+        Layout::new(&all, &specs, details.rules(&file)).forecast(&[], &[node(1)]).losses.len()
+    };
+    assert_eq!(["shop", "bank"].map(losses), [0, 1]);
 }

@@ -6,6 +6,7 @@ mod machine_difference;
 mod released_names;
 mod remark;
 mod subjects;
+mod team_remark;
 mod text;
 
 use std::{collections::BTreeMap, fmt, net::Ipv4Addr};
@@ -29,6 +30,7 @@ pub(crate) use self::{
     machine_difference::{DifferenceKind, PropertyChange},
     remark::{MemoryProblem, Remark, UpgradeAdvice, features_text},
     subjects::EntryIndex,
+    team_remark::TeamRemark,
 };
 
 /// A graph of steps from the observed cluster to the wanted one.

@@ -9,7 +9,7 @@ use mesostack_node::{protection::SecretTotals, quote};
 
 use crate::{
     moves::{InstanceLoss, RunningJob, job_timeout_text},
-    plan::MachineDifference,
+    plan::{MachineDifference, TeamRemark},
     state::{Hazard, Obstacle, OpenPortRange, ResourceRef, Snapshot, join_first_few},
     steps::smaller_disk_remark,
 };
@@ -79,6 +79,7 @@ pub(crate) enum Remark<'a> {
     UnknownRoles {
         role: &'a str,
     },
+    Team(TeamRemark<'a>),
     OutageAllowed,
     UnknownWorkloads,
     RunningJobs {
@@ -237,6 +238,7 @@ impl fmt::Display for Remark<'_> {
                 "Marathon does not answer: applications directly under / restart unless they have the \
                  role {role}"
             ),
+            Self::Team(remark) => remark.fmt(f),
             Self::OutageAllowed => {
                 write!(f, "with --allow-outage, tasks end with their agent before others take their place")
             }

@@ -183,6 +183,7 @@ fn digest(spec: &Spec) -> String {
         // A change of these settings is a step of its own.
         prevents_destroy: _,
         agent_ranges: _,
+        teams,
     } = spec;
     let bootstrap = match access.bootstrap {
         Bootstrap::Ssh => "Ssh",
@@ -281,6 +282,7 @@ fn digest(spec: &Spec) -> String {
     text.extend(cloud_settings(spec).into_iter().map(|(what, value)| format!("\n{what}={value:?}")));
     text.extend(ingress.iter().map(|ingress| ingress.text_for_saved_plans(sha256)));
     text.extend(proxy.iter().map(|proxy| format!("\nproxy: {proxy:?} {}", proxy.url().expose_secret())));
+    text.extend(teams.iter().map(|team| format!("\nteam: {}", serde_json::json!(team))));
     sha256(text.as_bytes())
 }
 

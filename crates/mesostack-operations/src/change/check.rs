@@ -64,7 +64,7 @@ impl Operation<'_> {
     pub(crate) async fn check_permit(&self, permit: &Permit, planned: &Planned) -> Result<Harms> {
         let mut harms = permit.check(self, planned)?;
         if !permit.allows(Harm::WiderAccess) {
-            harms.add_public_groups(self, planned).await?;
+            harms.add_applied_settings(self, planned).await?;
         }
         harms.check(permit.harms_if_read)?;
         if !self.command.waits_for_answers() {

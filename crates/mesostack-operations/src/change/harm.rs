@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use mesostack_cluster::{Action, Effect, Step};
-use mesostack_config::Spec;
+use mesostack_config::{Spec, looser_limits};
 use mesostack_messages::UserError;
 use miette::Result;
 
@@ -94,16 +94,21 @@ impl Harms {
         }
     }
 
-    /// Adds the harm that only the masters know.
-    pub(super) async fn add_public_groups(
+    /// Adds the harm that only the nodes know.
+    pub(super) async fn add_applied_settings(
         &mut self,
         operation: &Operation<'_>,
         planned: &Planned,
     ) -> Result<()> {
         let Planned { desired, observed, plan, .. } = planned;
-        let includes_master = desired.spec.masters().iter().any(|master| desired.changes.include(master));
-        let configures = plan.steps.iter().any(|step| step.action.effect() == Effect::ConfiguresNodes);
-        if !(includes_master && configures) {
+        if !plan.steps.iter().any(|step| step.action.effect() == Effect::ConfiguresNodes) {
+            return Ok(());
+        }
+        let applied = operation.applied_teams(observed).await?.unwrap_or_default();
+        for looser in looser_limits(&applied, &desired.spec.teams) {
+            self.add(Harm::WiderAccess, format!("~ {looser}"));
+        }
+        if !desired.spec.masters().iter().any(|master| desired.changes.include(master)) {
             return Ok(());
         }
         let Some(public) = operation.public_groups(observed).await? else { return Ok(()) };

@@ -29,7 +29,8 @@ pub(super) async fn add_agents(
     mut observed: Observed,
     needed: Agents,
 ) -> Result<()> {
-    let operation = confirmed.operation;
+    let desired = confirmed.operation.with_applied_settings(&observed).await?;
+    let operation = &Operation { desired, ..confirmed.operation.clone() };
     operation.read(observed.read_limits(&operation.client)).await?;
     let mut results = needed.values().map(|group| (group.clone(), Ok(()))).collect::<Results>();
     let mut added = possible_agents(operation, &observed, &needed, &mut results);

@@ -118,8 +118,12 @@ impl Healer<'_> {
             return Ok(Ok(Planned::new(&operation.desired.existing(&observed), observed, Plan::default())));
         }
         let observed = operation.observe_for_repair().await?;
-        let mut planned =
-            plan_repair(&operation.with_public_groups(&observed).await?, observed, repair, &finding.status);
+        let mut planned = plan_repair(
+            &operation.with_applied_settings(&observed).await?,
+            observed,
+            repair,
+            &finding.status,
+        );
         Ok(match operation.refusal(&mut planned).await? {
             None => {
                 let differences = &planned.difference_texts();

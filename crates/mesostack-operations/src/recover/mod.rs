@@ -250,7 +250,7 @@ async fn checked_plan(
     operation.nodes()?;
     // The remaining masters' image has the Marathon that wrote their data. The agents' image counts once they are gone.
     let image = |role| running_image(&operation.desired, observed, role, None);
-    let desired = operation.with_public_groups(observed).await?.with_recorded_agents(observed);
+    let desired = operation.with_applied_settings(observed).await?.with_recorded_agents(observed);
     let mut planned =
         Planned::with_image(&desired, after_removal, image(Role::Master).or_else(|| image(Role::Agent)));
     let help = "nothing was changed. Give the agents their earlier flags in the file; `mesostack apply` changes them later";

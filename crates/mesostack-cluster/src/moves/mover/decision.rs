@@ -147,7 +147,7 @@ impl Mover {
 
     /// Returns the room on the agents that take tasks.
     pub(super) fn room<'a>(&self, view: &View<'a>) -> Room<'a> {
-        Room::new(view.agents, view.rules.clone(), |agent| {
+        Room::new(view.agents, view.rules.clone().for_moves(), |agent| {
             address_of(agent).is_some_and(|address| {
                 let is_offered = if agent.agent.deactivated {
                     self.records.contains(&MoveRecord::Deactivated(address))

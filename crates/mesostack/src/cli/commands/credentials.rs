@@ -3,7 +3,7 @@
 //! `credentials remove` fails for an unknown name even after it has finished the interrupted removal of that name,
 //! because the command cannot tell that name from a mistyped name.
 
-use std::{path::Path, time::Duration};
+use std::{collections::BTreeMap, path::Path, time::Duration};
 
 use mesos::BasicCredentials;
 use mesostack_apps::GatewayLogin;
@@ -12,8 +12,12 @@ use mesostack_config::{NodeName, lengthened, write_whole};
 use mesostack_node::{
     GATEWAY_USER, Nodes as _,
     protection::{LoginKind, LoginName, Protection, Secrets},
+    teams::RootAccess,
 };
-use mesostack_operations::logins::{LoginChange, change_logins};
+use mesostack_operations::{
+    logins::{LoginChange, change_logins},
+    root_logins,
+};
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Value, json};
 
@@ -31,12 +35,26 @@ use crate::cli::{
 
 /// Time limit for the command.
 const TIMEOUT: Duration = Duration::from_secs(60);
+/// Time limit for asking all nodes, of which many may not answer.
+const ALL_NODES_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// The addresses and the secrets of a protected cluster.
 struct ProtectedCluster {
+    cluster: Cluster,
+    observed: cluster::Observed,
     output: Output,
     protection: Protection,
     secrets: Secrets,
+}
+
+impl ProtectedCluster {
+    async fn root_logins(&self, run: &Run) -> miette::Result<BTreeMap<LoginName, RootAccess>> {
+        let nodes = self.cluster.nodes()?;
+        let inventory = self.cluster.inventory(&self.observed);
+        let asking =
+            async { Ok(root_logins(inventory, &nodes, &self.secrets.logins, self.protection).await) };
+        run.within(ALL_NODES_TIMEOUT, asking).await
+    }
 }
 
 /// A login in both forms of the output.
@@ -48,7 +66,7 @@ struct ShownLogin {
 pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Result<Exit> {
     match arguments.logins {
         None => {
-            let ProtectedCluster { output, protection, secrets } = read(run).await?;
+            let ProtectedCluster { output, protection, secrets, .. } = read(run).await?;
             let user = arguments.login.as_ref().map_or_else(|| GATEWAY_USER.to_owned(), ToString::to_string);
             let password = match &arguments.login {
                 Some(name) => &secrets.logins.get(name).ok_or_else(|| no_such_login(name))?.password,
@@ -59,30 +77,7 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
             run.print_answer(&answer, || text)?;
             print_hint(run, &output, protection, &arguments.files);
         }
-        Some(Logins::List) => {
-            let secrets = read_for_list(run).await?;
-            let logins = secrets
-                .logins
-                .iter()
-                .map(|(name, login)| (name, login.kind, secrets.logins.groups().get(name)));
-            let mut answer = Vec::new();
-            let mut rows = Vec::new();
-            for (name, kind, group) in logins {
-                answer.push(json!({ "name": name, "kind": kind, "group": group }));
-                rows.push([
-                    name.to_string(),
-                    kind.to_string(),
-                    group.map_or("-".to_owned(), ToString::to_string),
-                ]);
-            }
-            run.print_answer(&answer, || {
-                if rows.is_empty() {
-                    "there are no named logins; `mesostack credentials add` makes one".to_owned()
-                } else {
-                    table(["NAME", "KIND", "GROUP"], &rows)
-                }
-            })?;
-        }
+        Some(Logins::List) => list(run).await?,
         Some(Logins::Add { name, kind, group, files, options }) => {
             let change = match (LoginKind::from(kind), group) {
                 (kind, None) => LoginChange::Add(name.clone(), kind),
@@ -107,16 +102,23 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
             if run.is_dry_run {
                 return Ok(Exit::Done);
             }
-            let ProtectedCluster { output, protection, secrets } = read(run).await?;
+            let read = read(run).await?;
+            let access = read.root_logins(run).await?.remove(&name);
+            let ProtectedCluster { output, protection, secrets, .. } = read;
             let login = secrets.logins.get(&name).ok_or_else(|| no_such_login(&name))?;
             let ShownLogin { json: mut result, mut text } =
                 hand_out(run, &output, &secrets, &name.to_string(), &login.password, &files)?;
             result["changed"] = json!(changed);
+            add_root_access(&mut result, access.as_ref());
             if login.kind == LoginKind::Framework {
                 result["frameworks_url"] = output.frameworks_url().into();
                 text += &format!("\nframeworks {}", output.frameworks_url());
             }
             run.print_result(&result, || text)?;
+            match &access {
+                Some(access) => run.print_note(&root_note(&name, access)),
+                None => run.print_note(&format!("the login {name} cannot become root")),
+            }
             print_hint(run, &output, protection, &files);
         }
         Some(Logins::Remove { name, options }) => {
@@ -133,6 +135,47 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
         }
     }
     Ok(Exit::Done)
+}
+
+async fn list(run: &Run) -> miette::Result<()> {
+    let read = read_with_warnings(run).await?;
+    let to_root = read.root_logins(run).await?;
+    let logins = &read.secrets.logins;
+    let mut answer = Vec::new();
+    let mut rows = Vec::new();
+    for (name, login) in logins.iter() {
+        let group = logins.groups().get(name);
+        let access = to_root.get(name);
+        let mut entry = json!({ "name": name, "kind": login.kind, "group": group });
+        add_root_access(&mut entry, access);
+        answer.push(entry);
+        rows.push([
+            name.to_string(),
+            login.kind.to_string(),
+            group.map_or("-".to_owned(), ToString::to_string),
+            if access.is_some() { "yes" } else { "no" }.to_owned(),
+        ]);
+    }
+    run.print_answer(&answer, || {
+        if rows.is_empty() {
+            "there are no named logins; `mesostack credentials add` makes one".to_owned()
+        } else {
+            table(["NAME", "KIND", "GROUP", "CAN BECOME ROOT"], &rows)
+        }
+    })?;
+    for (name, access) in to_root.iter().filter(|(_, access)| **access != RootAccess::ByKind) {
+        run.print_note(&root_note(name, access));
+    }
+    Ok(())
+}
+
+fn add_root_access(login: &mut Value, access: Option<&RootAccess>) {
+    login["can_become_root"] = access.is_some().into();
+    login["root_reason"] = access.map(ToString::to_string).into();
+}
+
+fn root_note(name: &LoginName, access: &RootAccess) -> String {
+    format!("the login {name} can become root on the agents, and read all secrets: {access}")
 }
 
 fn no_such_login(name: &LoginName) -> UserError {
@@ -222,39 +265,44 @@ fn write_curl_config(path: &Path, login: &str, certificate: &str) -> std::io::Re
 async fn read(run: &Run) -> miette::Result<ProtectedCluster> {
     let reading = async {
         let (cluster, observed) = Cluster::open_existing(run).await?;
-        read_from_masters(&cluster, &observed).await
+        read_from_masters(cluster, observed).await
     };
     run.within(TIMEOUT, reading).await
 }
 
 /// Reads the cluster's secrets, and names the nodes that may have other logins or secrets.
 pub(super) async fn read_for_list(run: &Run) -> miette::Result<Secrets> {
+    Ok(read_with_warnings(run).await?.secrets)
+}
+
+async fn read_with_warnings(run: &Run) -> miette::Result<ProtectedCluster> {
     let reading = async {
         let (cluster, observed) = Cluster::open_existing(run).await?;
-        let ProtectedCluster { secrets, .. } = read_from_masters(&cluster, &observed).await?;
+        let read = read_from_masters(cluster, observed).await?;
+        let ProtectedCluster { cluster, observed, .. } = &read;
         for problem in
-            cluster.inventory(&observed).outdated_secrets(&cluster.nodes()?, run.deadline(TIMEOUT)).await
+            cluster.inventory(observed).outdated_secrets(&cluster.nodes()?, run.deadline(TIMEOUT)).await
         {
             run.warn(format!("{problem}: {}", problem.next_step()));
         }
-        Ok(secrets)
+        Ok(read)
     };
     run.within(TIMEOUT, reading).await
 }
 
 /// Reads the cluster's secrets from the first master that answers and has the present logins.
 async fn read_from_masters(
-    cluster: &Cluster,
-    observed: &cluster::Observed,
+    cluster: Cluster,
+    observed: cluster::Observed,
 ) -> miette::Result<ProtectedCluster> {
     let Some(protection) = observed.protection() else {
         let message =
             format!("Mesos and Marathon in cluster {} have no password", cluster.spec().cluster.name);
         return Err(UserError::new(message, "`mesostack apply --secure` protects them").into());
     };
-    let output = cluster::output(&cluster.desired, observed).ok_or_else(|| cluster.no_address())?;
+    let output = cluster::output(&cluster.desired, &observed).ok_or_else(|| cluster.no_address())?;
     let nodes = cluster.nodes()?;
-    let mut masters = cluster.inventory(observed).masters()?;
+    let mut masters = cluster.inventory(&observed).masters()?;
     masters.retain(|at| {
         let host_name = NodeName::from(&at.node).host_name(&cluster.spec().cluster.name);
         !observed.has_outdated_logins(&host_name)
@@ -267,7 +315,7 @@ async fn read_from_masters(
                 let secrets = Secrets::parse(&text);
                 let secrets =
                     secrets.context(format!("the secrets of {} cannot be used", master.node.name()))?;
-                return Ok(ProtectedCluster { output, protection, secrets });
+                return Ok(ProtectedCluster { cluster, observed, output, protection, secrets });
             }
             Ok(None) => {}
             Err(error) => problem = Some(error),

@@ -120,7 +120,8 @@ pub(super) async fn apps(
                 client.plan_rollback(&client.find(id).await?, to.as_deref()).await
             }
             _ => client.plan_deployment(files.definitions.clone(), *has_ingress).await,
-        }?;
+        };
+        let planned = planned.map_err(|error| files.with_line(error))?;
         client.check(&planned, options.force).await.map_err(|error| files.with_line(error))?;
         Ok(planned)
     };

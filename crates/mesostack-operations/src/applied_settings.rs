@@ -1,7 +1,8 @@
-//! The applied `ingress.groups`. The cloud does not know them, so the masters are asked.
+//! The applied `ingress.groups` and `[teams]`. The cloud does not know them, so the nodes are asked.
 
 use futures::future::select_ok;
-use mesostack_cluster::{Desired, Observed};
+use mesostack_cluster::{Desired, Observed, applied_teams};
+use mesostack_config::{Team, set_teams};
 use miette::Result;
 
 use crate::{HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Operation};
@@ -21,13 +22,23 @@ impl Operation<'_> {
         self.cancellable(OBSERVE_TIMEOUT, async { Ok(asking.await.ok().map(|(groups, _)| groups)) }).await
     }
 
-    /// Returns the file's cluster with the applied groups, so that a repaired master publishes what the other masters publish.
-    pub(crate) async fn with_public_groups(&self, observed: &Observed) -> Result<Desired> {
+    /// Returns the teams that the nodes have. Returns `None` without an answer.
+    pub(crate) async fn applied_teams(&self, observed: &Observed) -> Result<Option<Vec<Team>>> {
+        let nodes = self.any_nodes(observed)?;
+        self.cancellable(OBSERVE_TIMEOUT, async { Ok(applied_teams(&self.desired, observed, &*nodes).await) })
+            .await
+    }
+
+    /// Returns the file's cluster with the applied groups and teams, so that a new node allows what the other nodes allow.
+    pub(crate) async fn with_applied_settings(&self, observed: &Observed) -> Result<Desired> {
         let mut desired = self.desired.clone();
         if let Some(groups) = self.public_groups(observed).await?
             && let Some(ingress) = &mut desired.spec.ingress
         {
             ingress.groups = groups;
+        }
+        if let Some(teams) = self.applied_teams(observed).await? {
+            set_teams(&mut desired.spec, teams);
         }
         Ok(desired)
     }

@@ -1,0 +1,88 @@
+//! The changes of the teams' limits that a new configuration of the nodes would make.
+
+use std::collections::BTreeMap;
+
+use mesostack_config::{Role, Team, looser_limits};
+use mesostack_node::{
+    Nodes, one_line,
+    teams::{Finding, newest_teams},
+};
+
+use crate::{
+    desired::Desired,
+    plan::{Plan, Remark, TeamRemark},
+    state::Observed,
+};
+
+/// Number of agents that are asked if no master answers.
+const ASKED_AGENTS: usize = 3;
+
+/// Returns the teams that the masters have, or else the agents. Returns `None` if no node answers.
+pub async fn applied_teams(desired: &Desired, observed: &Observed, nodes: &dyn Nodes) -> Option<Vec<Team>> {
+    let masters = desired.running_masters(observed);
+    let in_service = |role| {
+        let machines = observed.machines.iter().filter(|machine| desired.role_of(machine) == Some(role));
+        let machines = machines.filter(|machine| observed.is_in_service(&machine.reference.name));
+        machines.filter_map(|machine| desired.endpoint(observed, machine, &masters)).collect::<Vec<_>>()
+    };
+    if let Some(teams) = newest_teams(nodes, &in_service(Role::Master)).await {
+        return Some(teams);
+    }
+    let mut agents = in_service(Role::Agent);
+    agents.truncate(ASKED_AGENTS);
+    newest_teams(nodes, &agents).await
+}
+
+/// Adds remarks on the limits that change, and on the applications that do not fit them.
+pub(super) async fn inspect(plan: &mut Plan, desired: &Desired, observed: &Observed, nodes: &dyn Nodes) {
+    let Some(applied) = applied_teams(desired, observed, nodes).await else { return };
+    let spec = &desired.spec;
+    let changed = spec.teams.iter().filter(|team| !applied.contains(team)).collect::<Vec<_>>();
+    let new = changed.iter().filter(|team| applied.iter().all(|earlier| earlier.name != team.name));
+    let mut remarks = new.map(|team| TeamRemark::New(&team.name)).collect::<Vec<_>>();
+    if !remarks.is_empty() && !observed.protection().is_some_and(|protection| protection.frameworks) {
+        remarks.push(TeamRemark::OpenMasters);
+    }
+    remarks.extend(looser_limits(&applied, &spec.teams).into_iter().map(TeamRemark::Looser));
+    let findings = if changed.is_empty() {
+        Some(Vec::new())
+    } else {
+        nodes.review_teams(&desired.running_masters(observed), spec).await
+    };
+    match &findings {
+        Some(findings) => remarks.extend(describe(findings)),
+        None => remarks.push(TeamRemark::NotReviewed),
+    }
+    for remark in remarks {
+        plan.add_remark(Remark::Team(remark));
+    }
+}
+
+/// Turns findings into remarks. Findings that most applications have at first share one remark for each team.
+fn describe(findings: &[Finding]) -> Vec<TeamRemark<'_>> {
+    let mut remarks = Vec::new();
+    let [mut other_user, mut not_counted, mut with_volumes] = <[BTreeMap<&str, Vec<&str>>; 3]>::default();
+    for finding in findings {
+        match finding {
+            Finding::Locked { team, id, reason } => {
+                remarks.push(TeamRemark::Locked { team, id, reason: one_line(reason) });
+            }
+            Finding::ForeignRoute { team, id, reason } => {
+                remarks.push(TeamRemark::ForeignRoute { team, id, reason: one_line(reason) });
+            }
+            Finding::LosesPort { team, id, port } => {
+                remarks.push(TeamRemark::LosesPort { team, id, port: *port })
+            }
+            Finding::AboveShare { team, amount, share } => {
+                remarks.push(TeamRemark::AboveShare { team, amount, share });
+            }
+            Finding::OtherUser { team, id } => other_user.entry(team).or_default().push(id),
+            Finding::NotCounted { team, id } => not_counted.entry(team).or_default().push(id),
+            Finding::VolumesNotCounted { team, id } => with_volumes.entry(team).or_default().push(id),
+        }
+    }
+    remarks.extend(other_user.into_iter().map(|(team, ids)| TeamRemark::OtherUser { team, ids }));
+    remarks.extend(not_counted.into_iter().map(|(team, ids)| TeamRemark::NotCounted { team, ids }));
+    remarks.extend(with_volumes.into_iter().map(|(team, ids)| TeamRemark::VolumesNotCounted { team, ids }));
+    remarks
+}

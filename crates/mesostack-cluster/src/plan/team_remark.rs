@@ -1,0 +1,41 @@
+//! The remarks of plans on the limits of teams.
+
+use mesostack_node::teams::RootAccess;
+
+/// A remark on the limits of teams.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum TeamRemark<'a> {
+    #[error(
+        "/{0} gets limits. They hold for its logins when all nodes have them; running tasks stay as they are"
+    )]
+    New(&'a str),
+    #[error("looser limits: {0}")]
+    Looser(String),
+    #[error("no login of a team is confined: {}", RootAccess::OpenMasters)]
+    OpenMasters,
+    #[error("Marathon does not answer, so the applications that exceed the new limits are not known")]
+    NotReviewed,
+    #[error(
+        "{id} exceeds the limits of /{team}: {reason}. It keeps running, and the team's logins can only scale, restart and remove it"
+    )]
+    Locked { team: &'a str, id: &'a str, reason: String },
+    #[error(
+        "{id} exceeds the limits of /{team}: {reason}. The route stays, and the team's logins cannot deploy it again"
+    )]
+    ForeignRoute { team: &'a str, id: &'a str, reason: String },
+    #[error("{id} loses its route at the port {port}, which is not in `teams.{team}.ports`")]
+    LosesPort { team: &'a str, id: &'a str, port: u16 },
+    #[error(
+        "the applications of /{team} ask for {amount}, and the share is {share}: they keep running, and cannot grow"
+    )]
+    AboveShare { team: &'a str, amount: &'a str, share: &'a str },
+    #[error("these applications get the user of /{team} with their next deployment: {}", ids.join(", "))]
+    OtherUser { team: &'a str, ids: Vec<&'a str> },
+    #[error("the quota of /{team} does not count these applications before their next deployment: {}", ids.join(", "))]
+    NotCounted { team: &'a str, ids: Vec<&'a str> },
+    #[error(
+        "the quota of /{team} does not count these applications, whose persistent volumes stay in Marathon's role: {}",
+        ids.join(", ")
+    )]
+    VolumesNotCounted { team: &'a str, ids: Vec<&'a str> },
+}

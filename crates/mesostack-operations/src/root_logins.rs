@@ -1,0 +1,43 @@
+//! The named logins that can become root on the agents.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use futures::{StreamExt, stream};
+use mesostack_config::{Node, Role, lengthened};
+use mesostack_node::{
+    protection::{LoginName, Logins, Protection},
+    teams::RootAccess,
+};
+use tokio::time::Instant;
+
+use super::{Inventory, Services};
+
+/// Time limit for one node to answer.
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// Number of nodes that are asked at the same time.
+const MAX_CONCURRENT: usize = 32;
+
+/// Returns the way to root of each login that has one. The nodes are asked only if a login could be a team's.
+pub async fn root_logins(
+    inventory: Inventory<'_>,
+    nodes: &dyn Services,
+    logins: &Logins,
+    protection: Protection,
+) -> BTreeMap<LoginName, RootAccess> {
+    let mut asked = Vec::new();
+    if logins.groups().values().any(|group| RootAccess::team_of(group).is_some()) {
+        asked = [Role::Master, Role::Agent].map(|role| inventory.with_machines(role)).concat();
+    }
+    let ask = async |node: Node| {
+        let answer = match inventory.endpoint(node.clone()) {
+            Ok(at) => nodes.applied_teams(&at, Instant::now() + lengthened(TIMEOUT)).await,
+            Err(_) => None,
+        };
+        (node.name(), answer)
+    };
+    let answers = stream::iter(asked).map(ask).buffered(MAX_CONCURRENT).collect::<Vec<_>>().await;
+    let with_access = logins.iter().filter_map(|(name, login)| {
+        Some((name.clone(), RootAccess::of(login.kind, logins.groups().get(name), protection, &answers)?))
+    });
+    with_access.collect()
+}
