@@ -7,7 +7,7 @@ use secrecy::SecretString;
 
 /// Public host key of a machine. Connections are pinned to it. Comparisons ignore its comment.
 #[derive(Clone)]
-pub struct HostKey(pub(crate) keys::PublicKey);
+pub struct HostKey(pub(crate) keys::PublicKey, Vec<keys::PublicKey>);
 
 /// Public key of a person, which has the same format as a host key.
 pub type PublicKey = HostKey;
@@ -18,8 +18,27 @@ impl HostKey {
         self.0.fingerprint(HashAlg::Sha256).to_string()
     }
 
+    /// Returns this key with a further key that connections accept, for a machine that is changing its key.
+    /// The text, the fingerprint and comparisons stay those of this key.
+    #[must_use]
+    pub fn or(mut self, other: Self) -> Self {
+        self.1.push(other.0);
+        self.1.extend(other.1);
+        self
+    }
+
+    /// Lists this key, and the keys that [`Self::or`] has added.
+    pub fn accepted(&self) -> impl Iterator<Item = Self> {
+        std::iter::once(&self.0).chain(&self.1).map(|key| Self(key.clone(), Vec::new()))
+    }
+
+    /// Returns true if a connection that is pinned to this key accepts a machine that shows `shown`.
+    pub fn accepts(&self, shown: &Self) -> bool {
+        self.accepted().any(|key| key == *shown)
+    }
+
     pub(crate) fn from_public_key(key: keys::PublicKey) -> Self {
-        Self(keys::PublicKey::new(key.key_data().clone(), ""))
+        Self(keys::PublicKey::new(key.key_data().clone(), ""), Vec::new())
     }
 
     /// Returns true if the key can make signatures of this kind. An RSA key can use several hashes.

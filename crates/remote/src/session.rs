@@ -284,7 +284,7 @@ impl client::Handler for PinnedHostKey {
 
     async fn check_server_key(&mut self, shown: &PublicKeyOrCertificate) -> Result<bool, HandshakeError> {
         let found = HostKey::from_public_key(shown.public_key());
-        if found == self.host_key {
+        if self.host_key.accepts(&found) {
             Ok(true)
         } else {
             Err(HandshakeError::HostKey { expected: self.host_key.fingerprint(), found: found.fingerprint() })

@@ -34,6 +34,21 @@ async fn a_server_with_another_host_key_is_refused_before_the_login() {
 }
 
 #[tokio::test]
+async fn a_server_that_is_changing_its_host_key_may_show_either_key_and_no_third() {
+    let identity = Identity::generate();
+    let server = Server::start(&[identity.public_openssh()]);
+    let shown = server.target().host_key;
+    let other = || HostKeyPair::generate().public;
+    for (host_key, is_accepted) in
+        [(shown.clone().or(other()), true), (other().or(shown), true), (other().or(other()), false)]
+    {
+        let connected =
+            Session::connect(&Target { host_key, ..server.target() }, &identity, deadline()).await;
+        assert_eq!(connected.is_ok(), is_accepted);
+    }
+}
+
+#[tokio::test]
 async fn an_unauthorized_key_is_reported_by_its_fingerprint() {
     let (server, _session) = logged_in().await;
     let unauthorized = Identity::generate();
