@@ -142,7 +142,8 @@ impl TestCloud<'_> {
     /// Records that a node's machine is set up with the wanted configuration, and is not being removed.
     pub(crate) fn mark_set_up(&mut self, host_name: &str) {
         let tag = Entry::SetUp(host_name, &self.set_up_mark(host_name)).tag();
-        self.update_tags(&[tag], &[TagKind::Removal.key_for(host_name)]);
+        let own_key = Entry::OwnHostKey(host_name, "ssh-ed25519 BBBB").tag();
+        self.update_tags(&[tag, own_key], &[TagKind::Removal.key_for(host_name)]);
     }
 
     /// Returns the mark that says that a node's machine is set up with the wanted configuration.

@@ -98,6 +98,7 @@ pub use failing::{FailingService, read_failures};
 pub use firewall::further_masters_accepted;
 pub use haproxy::{LoggedChange, ROUTES_PATH, metrics::path as metrics_path};
 pub use health::Health;
+pub use host_key::HostKeyChange;
 pub use hosts::substitute_line;
 pub use ingress::{ApplicationRoutes, IngressReport, certificate_problems, ingress_remarks};
 pub use jobs::{JOB_FIELDS, JOB_LABEL, is_job, job_script, restore_variables};

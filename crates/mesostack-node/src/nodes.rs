@@ -5,14 +5,15 @@ use std::{collections::BTreeSet, net::SocketAddrV4, time::Duration};
 use async_trait::async_trait;
 use mesos::{AgentResources, AgentVolumes, FrameworkInfo};
 use mesostack_config::{CertificateCopies, Node, Spec};
+use remote::HostKeyPair;
 use secrecy::SecretString;
 use serde_json::Value;
 use tokio::time::Instant;
 
 use super::{
     ChangeOutcome, Configuration, DetailedLoad, DetailedWorkloads, DrainOutcome, DrainedAgent,
-    FrameworkVolumes, Health, Load, LostAgent, NodeEndpoint, PeerList, RefusedLogin, RoleConflict, SetUp,
-    Status, StoredRoles, Unit, WorkloadChange, Workloads,
+    FrameworkVolumes, Health, HostKeyChange, Load, LostAgent, NodeEndpoint, PeerList, RefusedLogin,
+    RoleConflict, SetUp, Status, StoredRoles, Unit, WorkloadChange, Workloads,
     teams::{AppliedTeams, Finding},
 };
 
@@ -85,6 +86,15 @@ pub enum Error {
         "{node} has printed no public key for WireGuard; `mesostack replace {node}` gives the node a new machine"
     )]
     NoPublicKey {
+        /// Short name of the node.
+        node: String,
+    },
+    /// A node's sshd runs with another host key than its settings name.
+    #[error(
+        "{node} got no new host key, since its sshd runs with another key than its settings name; undo the last change to sshd's \
+         settings and keys on the node, or run `mesostack replace {node}`"
+    )]
+    OtherHostKeyInSettings {
         /// Short name of the node.
         node: String,
     },
@@ -226,6 +236,30 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
     /// Fails if the node is not reached by the deadline, or the file cannot be written.
     async fn admit_operators(&self, _: &NodeEndpoint, _lines: &[String], _: Instant) -> Result<(), Error> {
         Err(Error::NotImplemented("admit_operators"))
+    }
+
+    /// Sends the node a new host key, which it does not show yet. Returns false if these nodes take no keys.
+    ///
+    /// # Errors
+    /// Fails if the node is not reached by the deadline, or the file cannot be written.
+    async fn send_host_key(&self, _: &NodeEndpoint, _: &HostKeyPair, _: Instant) -> Result<bool, Error> {
+        Ok(false)
+    }
+
+    /// Lets the node make a new host key, which it does not show yet. Returns `None` if these nodes make no keys.
+    ///
+    /// # Errors
+    /// Fails if the node is not reached by the deadline, or its sshd has no recorded key.
+    async fn make_host_key(&self, _: &NodeEndpoint, _: Instant) -> Result<Option<HostKeyChange>, Error> {
+        Ok(None)
+    }
+
+    /// Makes the node show the key that it has got or made last. Endpoints with the earlier key keep working.
+    ///
+    /// # Errors
+    /// Fails if the node is not reached by the deadline, or sshd refuses the key. The node can then show either key.
+    async fn use_host_key(&self, _: &NodeEndpoint, _: &HostKeyChange, _: Instant) -> Result<(), Error> {
+        Err(Error::NotImplemented("use_host_key"))
     }
 
     /// Returns the reason why no master lets mesostack in, if a login was refused.

@@ -10,15 +10,15 @@ use async_trait::async_trait;
 use futures::{StreamExt, future::join_all, stream};
 use mesos::{AgentResources, AgentVolumes, ChangeReply, FrameworkInfo};
 use mesostack_config::{CertificateCopies, Node, Role, Spec, lengthened};
-use remote::{Command, RemoteFile, Wait};
+use remote::{Command, HostKeyPair, RemoteFile, Wait};
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::Value;
 use tokio::time::{Instant, timeout_at};
 
 use super::{
     ChangeOutcome, Configuration, DetailedLoad, DetailedWorkloads, DrainOutcome, DrainedAgent, Error,
-    FrameworkVolumes, Health, Load, LostAgent, Members, NodeEndpoint, Nodes, PeerList, RefusedLogin,
-    ReportWait, Script, SetUp, SshNodes, Status, StoredRoles, Unit, WorkloadChange, Workloads,
+    FrameworkVolumes, Health, HostKeyChange, Load, LostAgent, Members, NodeEndpoint, Nodes, PeerList,
+    RefusedLogin, ReportWait, Script, SetUp, SshNodes, Status, StoredRoles, Unit, WorkloadChange, Workloads,
     clients::MARATHON_TIMEOUT,
     connect::read_file_command,
     firewall,
@@ -225,6 +225,32 @@ impl Nodes for SshNodes {
         }
         self.release(at).await;
         Ok(())
+    }
+
+    async fn send_host_key(
+        &self,
+        at: &NodeEndpoint,
+        key: &HostKeyPair,
+        deadline: Instant,
+    ) -> Result<bool, Error> {
+        self.send_next_key(at, key, deadline).await.map(|()| true)
+    }
+
+    async fn make_host_key(
+        &self,
+        at: &NodeEndpoint,
+        deadline: Instant,
+    ) -> Result<Option<HostKeyChange>, Error> {
+        self.make_next_key(at, deadline).await.map(Some)
+    }
+
+    async fn use_host_key(
+        &self,
+        at: &NodeEndpoint,
+        change: &HostKeyChange,
+        deadline: Instant,
+    ) -> Result<(), Error> {
+        self.use_next_key(at, change, deadline).await
     }
 
     fn refused_login(&self) -> Option<RefusedLogin> {

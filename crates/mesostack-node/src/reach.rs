@@ -22,7 +22,7 @@ use mesostack_config::{Node, Role, deadline_factor};
 use remote::{HostKey, Identity, Session, Target, Wait, wait_until_reachable, wait_until_reachable_through};
 use tokio::{sync::Mutex, time::Instant};
 
-use super::{Error, LoginResults, connect::OperatorPasswords, drain::DrainState};
+use super::{Error, LoginResults, connect::OperatorPasswords, drain::DrainState, host_key::ChangedHostKeys};
 
 /// SSH port of every node.
 const SSH_PORT: u16 = 22;
@@ -71,6 +71,7 @@ pub struct SshNodes {
     pub(super) session_lifetime: Duration,
     /// Slots for the nodes' sessions. Nodes are connected concurrently, but each of them only once at a time.
     slots: Mutex<HashMap<SocketAddrV4, Arc<SessionSlot>>>,
+    pub(super) changed_host_keys: ChangedHostKeys,
     /// Passwords of the operator on the nodes.
     pub(super) passwords: OperatorPasswords,
     /// State shared by all drains.
@@ -136,6 +137,7 @@ impl SshNodes {
             preferred_master_timeout: PREFERRED_MASTER_TIMEOUT,
             session_lifetime: SESSION_LIFETIME,
             slots,
+            changed_host_keys: ChangedHostKeys::default(),
             passwords,
             drain_state,
             known_versions: Mutex::default(),
@@ -183,9 +185,12 @@ impl SshNodes {
     ) -> Result<Session, remote::Error> {
         let slot = self.slot(at).await;
         let mut kept = slot.session.lock().await;
-        if let Some(session) =
-            kept.as_ref().and_then(KeptSession::if_usable).filter(|session| session.target() == target)
-        {
+        // A session outlasts a change of the node's host key.
+        let is_to_target = |session: &&Session| {
+            let host_key = self.changed_host_keys.present(&at.node, &session.target().host_key);
+            Target { host_key, ..session.target().clone() } == self.target(at)
+        };
+        if let Some(session) = kept.as_ref().and_then(KeptSession::if_usable).filter(is_to_target) {
             return Ok(session.clone());
         }
         if let Some(until) = slot.paused_until() {
@@ -270,7 +275,7 @@ impl SshNodes {
             host: address.ip().to_string(),
             port: address.port(),
             user: self.user.clone(),
-            host_key: at.host_key.clone(),
+            host_key: self.changed_host_keys.present(&at.node, &at.host_key),
         }
     }
 

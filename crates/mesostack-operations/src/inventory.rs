@@ -9,7 +9,7 @@ use mesostack_cluster::{
     stop_obstacle,
 };
 use mesostack_config::{Node, NodeName, Role};
-use mesostack_messages::{ErrorContext, UserError};
+use mesostack_messages::UserError;
 use mesostack_node::{
     self as node, Absence, Cause, Members, NodeEndpoint, Nodes, Problem, RefusedLogin, Status,
 };
@@ -69,12 +69,15 @@ impl<'a> Inventory<'a> {
         };
         let public_address = observed.public_address().ok_or_else(|| missing("public address"))?.address;
         let host_name = node::host_name(spec, &node);
-        let host_key = observed
-            .record()
-            .host_key(&host_name)
-            .ok_or_else(|| missing(&format!("host key for {}", node.name())))?
-            .parse()
-            .context(format!("the host key of {host_name} in the tags of the network is invalid"))?;
+        let record = observed.record();
+        record.host_key(&host_name).ok_or_else(|| missing(&format!("host key for {}", node.name())))?;
+        let host_key = record.trusted_host_key(&host_name).ok_or_else(|| {
+            let message = format!("the host key of {host_name} in the tags of the network is invalid");
+            UserError::new(
+                message,
+                format!("`mesostack replace {}` gives the node a new machine", node.name()),
+            )
+        })?;
         let masters = match node.role {
             Role::Master => Vec::new(),
             // Connections go only through masters with a known host key.

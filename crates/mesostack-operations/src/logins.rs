@@ -184,12 +184,8 @@ fn absent_masters_note(absent: &str) -> String {
     )
 }
 
-/// Carries out the plan, and then gives the masters the secrets that `change` makes of the present ones.
-pub(super) async fn carry_out(
-    confirmed: &Confirmed<'_>,
-    mut planned: Planned,
-    change: impl FnOnce(&Planned, Secrets) -> Result<Secrets>,
-) -> Result<()> {
+/// Carries out plans until the cluster matches the file. Returns the last plan, which has no steps.
+pub(super) async fn repair(confirmed: &Confirmed<'_>, mut planned: Planned) -> Result<Planned> {
     let operation = confirmed.operation;
     let mut repairs = Repairs::default();
     while repairs.needs(&planned.plan)? {
@@ -197,6 +193,17 @@ pub(super) async fn carry_out(
         confirmed.apply(planned).await?;
         planned = plan(operation, &desired, operation.observe(&desired).await?).await?;
     }
+    Ok(planned)
+}
+
+/// Carries out the plan, and then gives the masters the secrets that `change` makes of the present ones.
+pub(super) async fn carry_out(
+    confirmed: &Confirmed<'_>,
+    planned: Planned,
+    change: impl FnOnce(&Planned, Secrets) -> Result<Secrets>,
+) -> Result<()> {
+    let operation = confirmed.operation;
+    let mut planned = repair(confirmed, planned).await?;
     // The repairs can have added passwords.
     let secrets = change(&planned, read_secrets(operation, &planned).await?)?;
     let current = protection_of(&planned);

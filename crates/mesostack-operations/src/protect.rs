@@ -4,10 +4,12 @@
 use std::{sync::Arc, time::Duration};
 
 use futures::FutureExt;
-use mesostack_cluster::{Action, Observed, RequestedChanges, encryption_obstacle};
+use mesostack_cluster::{
+    Action, HostKeyChoice, OUTDATED_EXPORTS, Observed, RequestedChanges, encryption_obstacle, plan_host_keys,
+};
 use mesostack_config::{NodeName, Spec};
 use mesostack_messages::{
-    UserError,
+    UserError, counted,
     events::{Listener, Steps},
 };
 use mesostack_node::{
@@ -128,7 +130,11 @@ pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option
         let closes_zookeeper = change == Change::ToFile
             && goal.measures.authentication
             && zookeeper_logins::are_missing(operation, &planned.observed).await?;
-        let overview = overview(current, goal, closes_zookeeper);
+        let host_keys =
+            (change == Change::ToFile && !goal.measures.is_empty()).then_some(HostKeyChoice::FromUserData);
+        let new_keys =
+            host_keys.map_or(0, |choice| choice.host_names(&planned.desired, &planned.observed).len());
+        let overview = overview(current, goal, closes_zookeeper, new_keys);
         if operation.command.is_dry_run() {
             show_effects(operation, &planned, current, goal, overview.as_deref())?;
         }
@@ -136,7 +142,8 @@ pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option
             return Ok(Proposal::Done(Protected::Unchanged));
         };
         Ok(Proposal::ask(question, planned, async move |confirmed, planned| {
-            let reached = reach_goal(confirmed, planned, change, goal).await?;
+            let reached =
+                reach_goal(confirmed, planned, change, goal, host_keys.filter(|_| new_keys > 0)).await?;
             if closes_zookeeper {
                 zookeeper_logins::require_and_record(confirmed, reached).await?;
             }
@@ -147,11 +154,14 @@ pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option
 }
 
 /// Carries out the plan, and then brings the cluster from state to state. Returns the last plan, which has no steps.
+///
+/// The chosen nodes get new `host_keys` before the first state, so that no holder of an earlier key can receive a state's secrets.
 pub(super) async fn reach_goal(
     confirmed: &Confirmed<'_>,
     mut planned: Planned,
     change: Change,
     goal: Goal,
+    mut host_keys: Option<HostKeyChoice>,
 ) -> Result<Planned> {
     let mut repairs = Repairs::default();
     loop {
@@ -166,6 +176,8 @@ pub(super) async fn reach_goal(
                 change_data_access(confirmed, &planned.observed, DataAccess::Everyone).await?.ok();
             }
             confirmed.apply(planned).await?;
+        } else if let Some(choice) = host_keys.take() {
+            replace_host_keys(confirmed, planned, choice).await?;
         } else if let Some((transition, next)) = current.next(goal) {
             tunnels::check(confirmed.operation, &planned, current, next).await?;
             confirmed.operation.command.note(describe(transition));
@@ -175,6 +187,20 @@ pub(super) async fn reach_goal(
         }
         planned = plan(confirmed.operation, change).await?;
     }
+}
+
+/// Gives the chosen nodes new host keys. `unchanged` is the cluster's plan, which has no steps.
+pub(super) async fn replace_host_keys(
+    confirmed: &Confirmed<'_>,
+    unchanged: Planned,
+    choice: HostKeyChoice,
+) -> Result<()> {
+    let Planned { desired, observed, .. } = unchanged;
+    let plan = plan_host_keys(&desired, &observed, choice);
+    if plan.is_empty() {
+        return Ok(());
+    }
+    confirmed.apply(Planned::new(&desired, observed, plan)).await.map(drop)
 }
 
 /// Returns the plan that `apply` would make, if the cluster can have this change.
@@ -290,10 +316,12 @@ pub(super) fn after_plan(Planned { plan, subjects, .. }: &Planned, text: &str) -
     }
 }
 
-/// Names what changes for users. Returns `None` without a change.
-fn overview(current: Protection, goal: Goal, closes_zookeeper: bool) -> Option<String> {
+/// Names what changes for users. `new_keys` is the number of nodes that get a new host key. Returns `None` without a change.
+fn overview(current: Protection, goal: Goal, closes_zookeeper: bool, new_keys: usize) -> Option<String> {
+    let of_keys = (new_keys > 0)
+        .then(|| format!("The SSH host keys of {} change. {OUTDATED_EXPORTS}.", counted(new_keys, "node")));
     let of_zookeeper = closes_zookeeper.then(|| zookeeper_logins::EFFECTS.to_owned());
-    let texts = overview_of_states(current, goal).into_iter().chain(of_zookeeper);
+    let texts = overview_of_states(current, goal).into_iter().chain(of_zookeeper).chain(of_keys);
     texts.reduce(|first, second| format!("{first} {second}"))
 }
 

@@ -1,12 +1,12 @@
 //! `mesostack rotate --revoke`: replaces every secret that a former operator could have copied, as far as mesostack has made the secret.
 //!
-//! The named logins and the certificate authority change first, like any change of the logins. All other passwords then change
-//! as with `rotate --all`. A repeated command replaces everything again, since it cannot know who has read the secrets meanwhile.
+//! The nodes' host keys change first, so that no holder of an earlier key can receive a new secret. The named logins and the
+//! certificate authority follow, like any change of the logins. All other passwords then change as with `rotate --all`. A repeated command replaces everything again, since it cannot know who has read the secrets meanwhile.
 //!
 //! The old authority does not sign the new authority, since clients would go on trusting a key that somebody else has.
 
 use jiff::Zoned;
-use mesostack_cluster::OperatorList;
+use mesostack_cluster::{HostKeyChoice, OperatorList};
 use mesostack_config::Spec;
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::protection::{LoginKind, Secrets};
@@ -23,8 +23,8 @@ use super::{
 
 const ALL_PASSWORDS: Change = Change::NewPasswords { all: true };
 
-const EFFECTS: &str = "All passwords, all named logins and the certificate authority change. Masters restart one at a time, and \
-                       applications keep answering.";
+const EFFECTS: &str = "All passwords, all named logins, the certificate authority and the nodes' SSH host keys change. Masters \
+                       restart one at a time, and applications keep answering.";
 
 /// The work that a revocation leaves to people.
 #[derive(Clone, Debug, Serialize)]
@@ -37,8 +37,15 @@ pub struct Revocation {
 }
 
 impl Revocation {
-    fn of(spec: &Spec, secrets: &Secrets) -> Self {
-        Self { new_files: new_files(spec, secrets), not_renewed: not_renewed(spec, secrets) }
+    fn of(Planned { desired, observed, .. }: &Planned, secrets: &Secrets) -> Self {
+        let mut not_renewed = not_renewed(&desired.spec, secrets);
+        if observed.machines.iter().any(|machine| observed.is_adopted(machine)) {
+            not_renewed.push(
+                "the SSH host keys of adopted machines: run `mesostack replace` for each such node"
+                    .to_owned(),
+            );
+        }
+        Self { new_files: new_files(&desired.spec, secrets), not_renewed }
     }
 
     /// Returns both lists as text.
@@ -67,6 +74,7 @@ fn new_files(spec: &Spec, secrets: &Secrets) -> Vec<String> {
     lines.push(format!(
         "clients that trust the cluster's authority{of_ingress}: mesostack credentials --certificate FILE"
     ));
+    lines.push("SSH clients and Ansible: mesostack export ssh-config, known-hosts or ansible".to_owned());
     lines
 }
 
@@ -110,8 +118,8 @@ fn not_renewed(spec: &Spec, secrets: &Secrets) -> Vec<String> {
     }
     lines.push("passwords in the definitions of applications, in flags and in backups");
     lines.push(
-        "the nodes' host keys, the agents' keys for the tokens of pods, and whatever root has left on a node: `mesostack image \
-         build` and `mesostack upgrade` give every node a new machine",
+        "the agents' keys for the tokens of pods, and whatever root has left on a node: `mesostack image build` \
+         and `mesostack upgrade` give every node a new machine",
     );
     lines.into_iter().map(str::to_owned).collect()
 }
@@ -124,8 +132,7 @@ pub async fn revoke(operation: &Operation<'_>) -> Result<Option<Revocation>> {
     let revoking = operation.run(&permit::SECRETS, async |operation| {
         let mut planned = protect::plan(operation, ALL_PASSWORDS).await?;
         operation.check(&mut planned, APPLY_FIRST).await?;
-        let revocation =
-            Revocation::of(&planned.desired.spec, &logins::read_secrets(operation, &planned).await?);
+        let revocation = Revocation::of(&planned, &logins::read_secrets(operation, &planned).await?);
 
         let effects = after_plan(&planned, &format!("{EFFECTS}\n{}", revocation.text()));
         if operation.command.is_dry_run() {
@@ -139,6 +146,7 @@ pub async fn revoke(operation: &Operation<'_>) -> Result<Option<Revocation>> {
         }
         let question = format!("{effects}\nReplace the passwords and the authority?");
         Ok(Proposal::ask(question, planned, async move |confirmed, planned| {
+            let planned = Box::pin(renew_host_keys(confirmed, planned)).await?;
             Box::pin(renew_logins_and_authority(confirmed, planned)).await?;
             Box::pin(renew_passwords(confirmed)).await?;
             Ok(revocation)
@@ -147,9 +155,16 @@ pub async fn revoke(operation: &Operation<'_>) -> Result<Option<Revocation>> {
     revoking.await
 }
 
+/// Carries out the plan, and gives all nodes new host keys. Returns the next plan.
+async fn renew_host_keys(confirmed: &Confirmed<'_>, planned: Planned) -> Result<Planned> {
+    let planned = logins::repair(confirmed, planned).await?;
+    check_operators(confirmed.operation, &planned)?;
+    protect::replace_host_keys(confirmed, planned, HostKeyChoice::All).await?;
+    protect::plan(confirmed.operation, ALL_PASSWORDS).await
+}
+
 async fn renew_logins_and_authority(confirmed: &Confirmed<'_>, planned: Planned) -> Result<()> {
     let change = |planned: &Planned, secrets: Secrets| {
-        check_operators(confirmed.operation, planned)?;
         secrets
             .renewed(planned.desired.cluster(), Zoned::now().date())
             .context("could not make a certificate authority")
@@ -165,7 +180,7 @@ async fn renew_passwords(confirmed: &Confirmed<'_>) -> Result<()> {
         let current = protection_of(&planned);
         let change = Change::NewPasswords { all: current.other_generation.is_none() };
         let goal = change.goal(current, &planned.desired.spec);
-        protect::reach_goal(confirmed, planned, change, goal).await?;
+        protect::reach_goal(confirmed, planned, change, goal, None).await?;
         if change == ALL_PASSWORDS {
             return Ok(());
         }

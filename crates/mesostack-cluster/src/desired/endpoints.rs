@@ -40,7 +40,7 @@ impl Desired {
         Some(NodeEndpoint {
             node: self.node_of(machine)?,
             public_address: observed.public_address()?.address,
-            host_key: observed.record().host_key(&machine.reference.name)?.parse().ok()?,
+            host_key: observed.record().trusted_host_key(&machine.reference.name)?,
             masters: Arc::clone(masters),
         })
     }

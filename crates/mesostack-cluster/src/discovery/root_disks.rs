@@ -56,7 +56,8 @@ impl Observed {
     /// Marks the configuration of a node as unknown if its root disk was created after the given time.
     ///
     /// A migration to other storage also gives a disk a later time. So the node still counts as one that has its data, and a
-    /// set-up that finds nothing to change does no harm.
+    /// set-up that finds nothing to change does no harm. Until that set-up, the node may show its own host key or the key of its
+    /// user-data.
     fn note_reinstalled(&mut self, roots: &[Volume], nodes: &BTreeMap<&Id, RestartedNode>) {
         for root in roots {
             let node = root.virtual_machine_id.as_ref().and_then(|machine| nodes.get(machine));
@@ -65,8 +66,10 @@ impl Observed {
                 continue;
             }
             let mark = self.record().set_up_mark(host_name).filter(|mark| !mark.is_adopted());
+            let first_host_key = self.record().first_host_key_tag(host_name);
             if let Some((network, mark)) = self.network.as_mut().zip(mark) {
                 network.change_record(&[Entry::SetUp(host_name, &mark.reconfiguring()).tag()], &[]);
+                network.change_record(first_host_key.as_slice(), &[]);
                 self.changes_of_others.reinstalled.insert(host_name.clone());
                 self.record_copy.newest_root_disk = self.record_copy.newest_root_disk.max(root.created);
             }

@@ -19,7 +19,11 @@ impl Export {
         let node = |endpoint: &Endpoint| ExportedNode {
             endpoint: endpoint.clone(),
             is_master: output.masters.contains(endpoint),
-            host_key: observed.record().host_key(&endpoint.host_name).map(str::to_owned),
+            host_key: observed
+                .record()
+                .trusted_host_keys(&endpoint.host_name)
+                .first()
+                .map(|key| (*key).to_owned()),
         };
         let nodes = output.masters.iter().chain(&output.agents).map(node).collect();
         let spec = &desired.spec;

@@ -24,7 +24,7 @@ use crate::{
 };
 
 pub use self::machine_difference::MachineDifference;
-pub use self::remark::ONLY_PRIMARY_STORAGE;
+pub use self::remark::{ONLY_PRIMARY_STORAGE, OUTDATED_EXPORTS};
 pub use self::subjects::Subjects;
 pub(crate) use self::{
     machine_difference::{DifferenceKind, PropertyChange},

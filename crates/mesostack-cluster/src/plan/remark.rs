@@ -18,6 +18,9 @@ use crate::{
 pub const ONLY_PRIMARY_STORAGE: &str = "this cloud keeps snapshots only on primary storage, so a deleted or lost disk loses its \
     snapshots too. Keep dumps outside of the cloud, or ask the cloud's administrator to turn on snapshot.backup.to.secondary";
 
+/// The effect of new host keys on the user's files.
+pub const OUTDATED_EXPORTS: &str = "Files of `mesostack export ssh-config`, `known-hosts` and `ansible` become outdated: export them again afterwards";
+
 /// The start of the remark on running jobs.
 pub(super) const RUNNING_JOBS: &str = "running jobs: ";
 
@@ -33,6 +36,12 @@ pub(crate) enum Remark<'a> {
         surplus: Measures,
     },
     OpenZooKeeper,
+    HostKeysInUserData {
+        nodes: usize,
+    },
+    NewHostKeys {
+        host_names: &'a [String],
+    },
     NoRulesToReplace,
     LimitBelowMaxAgents {
         limit: &'a Obstacle,
@@ -174,6 +183,17 @@ impl fmt::Display for Remark<'_> {
             Self::OpenZooKeeper => write!(
                 f,
                 "every task can write to ZooKeeper without a login. `mesostack apply --secure` ends that, and restarts nothing for it"
+            ),
+            Self::HostKeysInUserData { nodes } => write!(
+                f,
+                "tasks may have read the private SSH host key of {nodes} in the user-data. `mesostack apply --secure` keeps tasks from \
+                 the user-data, and gives the nodes new keys. {OUTDATED_EXPORTS}",
+                nodes = counted(*nodes, "node")
+            ),
+            Self::NewHostKeys { host_names } => write!(
+                f,
+                "new SSH host keys for {}, after an interrupted change of keys or a new root disk. {OUTDATED_EXPORTS}",
+                join_first_few(*host_names)
             ),
             Self::NoRulesToReplace => {
                 write!(f, "--replace-rules changes nothing: the cluster has its own rules")

@@ -34,6 +34,7 @@ mod former_masters;
 mod future_agents;
 mod given_address;
 mod hazards;
+mod host_keys;
 mod hosts;
 mod image_builds;
 mod insertions;
@@ -100,6 +101,7 @@ pub use self::{
     backups::{BackupPlans, plan_backup_snapshots},
     destruction::plan_destruction,
     encryption::encryption_obstacle,
+    host_keys::{HostKeyChoice, plan_host_keys},
     kept_disk_snapshot::KeptDiskSnapshot,
     last_steps::plan_last_steps,
     marathon::plan_marathon,
@@ -178,6 +180,7 @@ pub fn plan_with_subjects(desired: &Desired, observed: &Observed) -> (Plan, Subj
             ranges::add_steps(desired, observed, &mut plan);
             record_repair::add_step(desired, observed, &mut plan);
         }
+        host_keys::add_step(desired, observed, &mut plan);
         operators::add_step(desired, observed, &machines, &mut plan);
         snapshot_policies::add_steps(desired, observed, &mut plan);
         firewall::add_remark_on_reopened_ports(observed, &announced, &mut plan);

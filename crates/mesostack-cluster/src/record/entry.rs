@@ -58,8 +58,12 @@ pub(crate) enum Entry<'a> {
     /// The protection of the nodes. It is written before the first node is configured in that way, and the earlier
     /// protection is removed afterwards.
     Protection(Protection),
-    /// A node's public host key. It is written before the machine is created.
+    /// The public host key in a node's user-data. It is written before the machine is created.
     HostKey(&'a str, &'a str),
+    /// The public host key that a new machine gets with its set-up. It is written with the first key.
+    SecondHostKey(&'a str, &'a str),
+    /// The only host key of a new machine from now on. It is written with the node's mark at the latest.
+    OwnHostKey(&'a str, &'a str),
     /// An agent's group. It is written before the machine is created, and stays as long as the agent.
     Group(&'a str, &'a str),
     /// The data disk that an agent's machine mounts. It is written with the host key.
@@ -119,6 +123,8 @@ impl Entry<'_> {
             Self::Recovering(file) => (TagKind::Recovering.key(), file.to_owned()),
             Self::Protection(state) => (TagKind::Protection.key_for(state), protection_value(state)),
             Self::HostKey(node, key) => (TagKind::HostKey.key_for(node), key.to_owned()),
+            Self::SecondHostKey(node, key) => (TagKind::SecondHostKey.key_for(node), key.to_owned()),
+            Self::OwnHostKey(node, key) => (TagKind::OwnHostKey.key_for(node), key.to_owned()),
             Self::Group(node, group) => (TagKind::Group.key_for(node), group.to_owned()),
             Self::DataDisk(node, id) => (TagKind::DataDisk.key_for(node), id.to_string()),
             Self::Hosts(node, digest) => (TagKind::Hosts.key_for(node), digest.to_owned()),

@@ -52,11 +52,14 @@ pub(crate) enum TagKind {
     GrowthPause,
     ScaledAgent,
     ZooKeeperLogins,
+    OwnHostKey,
+    OtherOwnHostKey,
+    SecondHostKey,
 }
 
 /// The key of each kind after [`PREFIX`], in the order of the variants. A key that ends with a dot continues with the tag's
 /// subject, such as a host name or a number.
-const KEYS: [(TagKind, &str); 42] = [
+const KEYS: [(TagKind, &str); 45] = [
     (TagKind::Cluster, "cluster"),
     (TagKind::AdoptedCluster, "adopted"),
     (TagKind::AdoptedAddress, "adopted.address"),
@@ -99,12 +102,18 @@ const KEYS: [(TagKind, &str); 42] = [
     (TagKind::GrowthPause, "growth."),
     (TagKind::ScaledAgent, "scaled."),
     (TagKind::ZooKeeperLogins, "zookeeper-logins"),
+    (TagKind::OwnHostKey, "sshkey0."),
+    (TagKind::OtherOwnHostKey, "sshkey1."),
+    (TagKind::SecondHostKey, "secondkey."),
 ];
 
 impl TagKind {
     /// The kinds that are about one node, and that are removed with the node.
-    pub(super) const OF_NODES: [Self; 13] = [
+    pub(super) const OF_NODES: [Self; 16] = [
         Self::HostKey,
+        Self::SecondHostKey,
+        Self::OwnHostKey,
+        Self::OtherOwnHostKey,
         Self::Group,
         Self::DataDisk,
         Self::Hosts,
@@ -118,6 +127,9 @@ impl TagKind {
         Self::ExtraAgent,
         Self::ScaledAgent,
     ];
+
+    /// The two kinds for the host keys that are not in user-data.
+    pub(crate) const OF_OWN_HOST_KEYS: [Self; 2] = [Self::OwnHostKey, Self::OtherOwnHostKey];
 
     /// The kinds that only a cluster with encryption has.
     pub(crate) const OF_ENCRYPTION: [Self; 3] = [Self::EvenKey, Self::OddKey, Self::Peers];
@@ -142,7 +154,7 @@ impl TagKind {
     }
 }
 
-/// Returns the key of the network tag with a node's public host key. The tag is written before the machine is
+/// Returns the key of the network tag with the public host key of a node's first boot. The tag is written before the machine is
 /// created.
 pub fn host_key_tag(host_name: &str) -> String {
     TagKind::HostKey.key_for(host_name)

@@ -15,6 +15,7 @@ mod copy;
 pub(crate) mod data_disks;
 mod display_names;
 mod entry;
+mod host_keys;
 mod key_pairs;
 mod kind;
 mod moves;
@@ -43,6 +44,7 @@ pub(super) use self::{
         substitute_name, with_node_names,
     },
     entry::{Entry, PendingRemoval, Tag},
+    host_keys::HostKeyTags,
     key_pairs::{LONGEST_KEY_PAIR_NAME, with_fingerprint},
     kind::TagKind,
     moves::{MoveRecord, application_digest},

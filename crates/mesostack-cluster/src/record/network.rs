@@ -74,7 +74,8 @@ impl<'a> Record<'a> {
         self.all(TagKind::Protection).filter_map(|(state, value)| read_protection(state, value))
     }
 
-    /// Returns the public host key of a node's present or next machine, as a line of `known_hosts` has it.
+    /// Returns the public host key with which a node's present or next machine first boots, as a line of `known_hosts` has it.
+    /// That key identifies the machine in other tags. Connections use [`Self::trusted_host_key`].
     pub fn host_key(self, host_name: &str) -> Option<&'a str> {
         self.value(TagKind::HostKey, host_name)
     }

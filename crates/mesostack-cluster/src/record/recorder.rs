@@ -105,6 +105,11 @@ impl Recorder {
         self.stored.lock().await.keeps_copy = false;
     }
 
+    /// Adds a change to the next update, so that the change needs no call of its own.
+    pub(crate) fn add_to_next_update(&self, set: &[Tag], drop: &[String]) {
+        self.queue.add(set, drop);
+    }
+
     /// Gives the network the tags in `set`, and removes the other tags whose keys are in `drop`. With a `delay`, the change waits
     /// that long for another change that takes it along.
     ///

@@ -49,7 +49,9 @@ fn is_readable(cluster: &str, key: &str, value: &str) -> bool {
             true
         }
         SnapshotPolicies | Restoring | Stopped | DataRestored | PreventsDestroy => true,
-        DiskSource | ExtraAgent | ScaledAgent => node.is_some(),
+        DiskSource | ExtraAgent | ScaledAgent | SecondHostKey | OwnHostKey | OtherOwnHostKey => {
+            node.is_some()
+        }
         Range => super::ranges::read_range(value).is_some(),
         GrowthPause => super::ranges::GrowthPause::read(value).is_some(),
         AppRestore => app_restore::AppRestore::read(value).is_some(),

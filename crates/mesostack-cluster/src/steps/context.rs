@@ -153,9 +153,8 @@ impl<'a> RunContext<'a> {
     pub(super) fn endpoint(&self, node: &Node) -> Result<NodeEndpoint, StepError> {
         let host_name = &self.host_name(node);
         let public_address = self.facts(host_name)?.public_address;
-        let generated = self.known().host_keys.get(host_name).map(|pair| pair.public.clone());
-        let host_key =
-            generated.or_else(|| self.record.read(|record| record.host_key(host_name)?.parse().ok()));
+        let generated = || self.known().host_keys.get(host_name).map(|pair| pair.public.clone());
+        let host_key = self.record.read(|record| record.trusted_host_key(host_name)).or_else(generated);
         let host_key = host_key.ok_or_else(|| StepError::unknown(format!("the host key of {host_name}")))?;
         let masters = match node.role {
             Role::Master => Vec::new(),
@@ -227,6 +226,10 @@ pub(super) struct KnownResources {
     pub(super) load_balancer_rules: BTreeMap<u16, Id>,
     /// Host keys of machines that are about to be created.
     pub(super) host_keys: BTreeMap<String, HostKeyPair>,
+    /// Host keys that these machines get with their set-up.
+    pub(super) second_host_keys: BTreeMap<String, HostKeyPair>,
+    /// Machines whose nodes have got a new host key in this run, and show it.
+    pub(super) with_new_host_key: BTreeSet<String>,
     /// Tags with WireGuard's keys that the next publication writes.
     pub(super) new_peers: Tags,
     /// Machines that are being recreated, with everything that belongs to them.

@@ -92,6 +92,7 @@ mod masters {
 /// Steps for all nodes: their configuration and their health.
 mod nodes {
     pub(super) mod health;
+    pub(super) mod host_keys;
     pub(super) mod hosts;
     pub(super) mod operators;
     pub(super) mod peers;
@@ -327,6 +328,7 @@ steps! {
     masters::configure_masters => RollOut,
     nodes::health => AwaitHealth,
     nodes::health => MarkSetUp,
+    nodes::host_keys => ReplaceHostKeys,
     nodes::hosts => WriteHosts,
     nodes::operators => AdmitOperators,
     nodes::peers => PublishPeers,

@@ -63,7 +63,10 @@ impl StepKind for WriteTags {
                 None,
                 "the old host key of {name} was not removed"
             );
-            cloud.update_tags(&[Entry::HostKey(name, "ssh-ed25519 AAAA").tag()], &[]);
+            cloud.update_tags(
+                &[Entry::HostKey(name, "ssh-ed25519 AAAA").tag()],
+                &[TagKind::OwnHostKey.key_for(name)],
+            );
         }
     }
 }
@@ -152,7 +155,7 @@ impl StepKind for RemoveMasterTags {
 }
 
 impl RunContext<'_> {
-    /// Writes the given tags and each new machine's host key, data disk and operators, and removes the tags in `drop`.
+    /// Writes the given tags and each new machine's host keys, data disk and operators, and removes the tags in `drop`.
     pub(super) async fn write_tags(
         &self,
         work: &Work,
@@ -162,14 +165,18 @@ impl RunContext<'_> {
     ) -> Result<(), StepError> {
         // The public host key is in the cloud before the machine is created with the private one: SSH never connects to a
         // host whose key was not known before.
-        let pairs =
-            host_keys.iter().map(|name| (name.clone(), HostKeyPair::generate())).collect::<BTreeMap<_, _>>();
+        let generate = || {
+            host_keys.iter().map(|name| (name.clone(), HostKeyPair::generate())).collect::<BTreeMap<_, _>>()
+        };
+        let pairs = generate();
+        let second_pairs = generate();
         let fingerprint = self.desired.key.as_ref().map(|key| key.fingerprint.as_str());
         let mut tags = set.iter().map(|tag| with_fingerprint(tag.clone(), fingerprint)).collect::<Vec<_>>();
         let mut obsolete = drop.to_vec();
         let operators = OperatorList::of(self.desired.operators(self.observed));
         for (name, pair) in &pairs {
             tags.push(Entry::HostKey(name, &pair.public.to_string()).tag());
+            tags.push(Entry::SecondHostKey(name, &second_pairs[name].public.to_string()).tag());
             if let Some(disk) = self.next_data_disk(name) {
                 tags.push(Entry::DataDisk(name, &disk).tag());
             }
@@ -184,10 +191,13 @@ impl RunContext<'_> {
             }
             let of_old_machine =
                 [TagKind::DataDisk, TagKind::DiskSource, TagKind::AdmittedOperators, TagKind::ScaledAgent];
-            obsolete.extend(of_old_machine.map(|kind| kind.key_for(name)));
+            obsolete.extend(
+                of_old_machine.iter().chain(&TagKind::OF_OWN_HOST_KEYS).map(|kind| kind.key_for(name)),
+            );
         }
         self.update_tags(work, &tags, &obsolete).await?;
         self.known().host_keys.extend(pairs);
+        self.known().second_host_keys.extend(second_pairs);
         Ok(())
     }
 

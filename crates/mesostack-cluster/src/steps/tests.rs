@@ -254,6 +254,7 @@ fn plans_and_events_of_each_kind_of_step_are_pinned() {
         .chain(of_data_disks())
         .chain(of_stops)
         .chain([PreventDestruction.into(), AllowDestruction.into(), range.into()])
+        .chain([ReplaceHostKeys { host_names: vec!["mesos-agent-1".to_owned()] }.into()])
         .map(|action| {
             let mut plan = Plan::default();
             plan.add(action.clone(), [], []);

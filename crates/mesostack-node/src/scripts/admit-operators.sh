@@ -67,11 +67,19 @@ rules_apply() {
     done
 }
 
+# Prints a line of known_hosts for each host key of sshd.
+known_hosts() {
+    local file
+    sshd -T -C "user=$LOGIN,host=,addr=,laddr=,lport=22" | sed -n 's/^hostkey //p' | while read -r file; do
+        [ ! -e "$file" ] || echo "trial $(ssh-keygen -y -f "$file")"
+    done
+}
+
 # Logs in with a temporary key to a second sshd, which has the new settings and listens on no port.
 try_settings() {
     ssh-keygen -q -t ed25519 -N '' -f "$work/key" && settings "$work/key.pub" >"$work/settings" &&
         printf '%s\n' "AllowUsers $LOGIN" "Include $work/settings" "Include $main" >"$work/config" &&
-        sshd -t -f "$work/config" && echo "trial $(cat /etc/ssh/ssh_host_ed25519_key.pub)" >"$work/hosts" &&
+        sshd -t -f "$work/config" && known_hosts >"$work/hosts" &&
         timeout $((40 * ${DEADLINE_FACTOR:-1})) ssh -n -F none -i "$work/key" -o BatchMode=yes -o IdentitiesOnly=yes -o "UserKnownHostsFile=$work/hosts" \
             -o "ProxyCommand=$(command -v sshd) -i -f $work/config" "$LOGIN@trial" true 9>&-
 }

@@ -62,6 +62,9 @@ async fn a_method_that_is_not_implemented_fails_with_its_name() {
     let configuration = render(&spec, &masters[0].node, &facts());
     let lost =
         LostAgent { host_name: "lost".to_owned(), node: spec.agents().remove(0), has_data_disk: false };
+    let change = HostKeyChange { shown: at.host_key.clone(), next: at.host_key.clone() };
+    assert_eq!(nodes.make_host_key(at, now).await.unwrap(), None);
+    assert!(!nodes.send_host_key(at, &remote::HostKeyPair::generate(), now).await.unwrap());
     let errors = [
         ("remove_lost_agent", nodes.remove_lost_agent(&masters, &lost).await.err()),
         ("agent_info", nodes.agent_info(at, now).await.err()),
@@ -73,6 +76,7 @@ async fn a_method_that_is_not_implemented_fails_with_its_name() {
         ("set_substitutes", nodes.set_substitutes(at, "", now).await.err()),
         ("require_zookeeper_logins", nodes.require_zookeeper_logins(at, now).await.err()),
         ("protect_election", nodes.protect_election(at, now).await.err()),
+        ("use_host_key", nodes.use_host_key(at, &change, now).await.err()),
         ("restart", nodes.restart(at, &[Unit::Marathon].into(), now).await.err()),
         ("stored_roles", nodes.stored_roles(&masters).await.err()),
         ("update_applications", nodes.update_applications(&masters, &[]).await.err()),

@@ -95,6 +95,22 @@ async fn new_work_gets_a_new_session_after_the_lifetime_and_earlier_work_goes_on
 }
 
 #[tokio::test]
+async fn an_endpoint_with_the_earlier_host_key_keeps_its_session_and_then_accepts_only_the_new_key() {
+    let lab = SshCluster::start(1);
+    let master = &lab.master_endpoints[0];
+    let next = remote::HostKeyPair::generate().public;
+    lab.nodes.reach(master, deadline()).await.expect("reached");
+    lab.nodes.changed_host_keys.note(&master.node, &master.host_key, next.clone());
+    for at in [master, &NodeEndpoint { host_key: next.clone(), ..master.clone() }] {
+        assert!(answers(&lab.nodes.reach(at, deadline()).await.expect("the same session")).await);
+    }
+    assert_eq!(lab.logins(0), 1);
+    lab.nodes.forget_session(master).await;
+    let refused = lab.nodes.reach(master, deadline()).await.unwrap_err().to_string();
+    assert!(refused.contains(&next.fingerprint()), "{refused}");
+}
+
+#[tokio::test]
 async fn an_unreachable_master_delays_only_the_first_connection() {
     let mut lab = SshCluster::start(2);
     // The second master is the preferred one of the first agent.

@@ -43,6 +43,35 @@ impl Nodes for SuccessfulNodes {
         Ok(())
     }
 
+    async fn send_host_key(
+        &self,
+        _: &NodeEndpoint,
+        _: &remote::HostKeyPair,
+        _: Instant,
+    ) -> Result<bool, node::Error> {
+        Ok(true)
+    }
+
+    async fn make_host_key(
+        &self,
+        at: &NodeEndpoint,
+        _: Instant,
+    ) -> Result<Option<node::HostKeyChange>, node::Error> {
+        Ok(Some(node::HostKeyChange {
+            shown: at.host_key.clone(),
+            next: remote::HostKeyPair::generate().public,
+        }))
+    }
+
+    async fn use_host_key(
+        &self,
+        _: &NodeEndpoint,
+        _: &node::HostKeyChange,
+        _: Instant,
+    ) -> Result<(), node::Error> {
+        Ok(())
+    }
+
     async fn set_up(&self, _: &NodeEndpoint, _: &Configuration, _: Instant) -> Result<SetUp, node::Error> {
         Ok(SetUp::Changed { restarted: Vec::new() })
     }

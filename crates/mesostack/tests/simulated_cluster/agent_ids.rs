@@ -7,6 +7,7 @@ use mesostack_node::{Configuration, NodeEndpoint};
 
 use crate::{
     crashes::{Scenario, kill_at_every_poll},
+    host_keys::machine_of,
     test_cluster::{TestCluster, file},
 };
 
@@ -32,7 +33,7 @@ impl AgentIds {
     /// Starts an agent with a configuration. Panics where a real agent would refuse to start.
     pub(crate) fn start(&mut self, at: &NodeEndpoint, configuration: &Configuration) {
         let name = at.node.name();
-        let machine = format!("{:?}", at.host_key);
+        let machine = machine_of(at);
         let agent = self.0.entry(name.clone()).or_default();
         if agent.machine != machine {
             *agent = Agent { machine, ..Agent::default() };

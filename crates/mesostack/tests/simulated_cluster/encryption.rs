@@ -15,6 +15,7 @@ use tokio::time::Instant;
 use crate::{
     command::TestCommand,
     crashes::operations::kill_operation,
+    host_keys::machine_of,
     sample::is_long,
     test_cluster::{Request, TestCluster, file, file_with_bastion},
     upgrade::OPTIONS,
@@ -53,7 +54,7 @@ impl Machine {
 impl Tunnels {
     fn machine(&mut self, at: &NodeEndpoint) -> &mut Machine {
         let machine = self.machines.entry(at.node.name()).or_default();
-        let host_key = at.host_key.to_string();
+        let host_key = machine_of(at);
         if machine.host_key != host_key {
             *machine = Machine { host_key, ..Machine::default() };
         }

@@ -10,6 +10,7 @@ use mesostack_node::{Configuration, MarathonStatus, NodeEndpoint, Status, Unit, 
 use tokio::time::Instant;
 
 use crate::{
+    host_keys::machine_of,
     test_cluster::{TestCluster, file},
     upgrade::OPTIONS,
 };
@@ -64,8 +65,7 @@ impl Leaders {
         let wanted = configuration.enable.iter().map(|unit| (*unit, configuration.restart_digest(*unit)));
         let number = at.node.number;
         let wanted = wanted.collect::<BTreeMap<_, _>>();
-        let before =
-            self.masters.insert(number, (at.host_key.to_string(), wanted.clone())).unwrap_or_default().1;
+        let before = self.masters.insert(number, (machine_of(at), wanted.clone())).unwrap_or_default().1;
         let mut units = [Unit::MesosMaster, Unit::ZooKeeper, Unit::Marathon];
         // The Mesos master leaves its election first, unless ZooKeeper's leader ends too.
         units.swap(0, usize::from(self.zookeeper == Some(number)));
@@ -78,7 +78,7 @@ impl Leaders {
 
     fn notice_new_machine(&mut self, at: &NodeEndpoint) {
         let number = at.node.number;
-        if self.masters.get(&number).is_some_and(|(key, _)| *key != at.host_key.to_string()) {
+        if self.masters.get(&number).is_some_and(|(key, _)| *key != machine_of(at)) {
             self.masters.remove(&number);
             for unit in [Unit::Marathon, Unit::MesosMaster, Unit::ZooKeeper] {
                 self.end(number, unit, false);

@@ -31,6 +31,7 @@ mod firewalls;
 mod given_address;
 mod hazards;
 mod heal;
+mod host_keys;
 mod ingress;
 mod late_lists;
 mod leaders;

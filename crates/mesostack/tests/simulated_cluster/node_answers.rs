@@ -24,7 +24,7 @@ use mesostack_operations::Services;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use crate::{master_disks::Disk, nodes::FakeNodes, scripted_http::scripted};
+use crate::{host_keys::machine_of, master_disks::Disk, nodes::FakeNodes, scripted_http::scripted};
 
 /// The time that a command on a master takes.
 const ROUND_TRIP: Duration = Duration::from_millis(100);
@@ -55,7 +55,7 @@ pub(crate) struct Machines {
 
 impl Machines {
     pub(crate) fn set_up(&mut self, at: &NodeEndpoint) {
-        self.host_keys.insert(at.node.name(), at.host_key.to_string());
+        self.host_keys.insert(at.node.name(), machine_of(at));
         if at.node.name().starts_with("master-") && !self.registration_delay.is_zero() {
             self.agents_listed_at = Some(Instant::now() + self.registration_delay);
         }
@@ -117,7 +117,7 @@ impl Applications {
 
 impl FakeNodes {
     fn disk(&self, at: &NodeEndpoint) -> Disk {
-        self.disks.of(&at.host_key.to_string())
+        self.disks.of(&machine_of(at))
     }
 
     /// Returns the disks of the masters that were set up last.
@@ -247,18 +247,12 @@ impl Services for FakeNodes {
     }
 
     async fn public_groups(&self, master: &NodeEndpoint, _: Instant) -> Option<Vec<String>> {
-        self.passwords
-            .lock()
-            .expect("no panic")
-            .access
-            .get(&master.host_key.to_string())?
-            .public_groups
-            .clone()
+        self.passwords.lock().expect("no panic").access.get(&machine_of(master))?.public_groups.clone()
     }
 
     async fn last_change_of_secrets(&self, agent: &NodeEndpoint, deadline: Instant) -> Option<u32> {
         self.wait_until_reachable(agent, deadline).await.ok()?;
-        self.passwords.lock().expect("no panic").access.get(&agent.host_key.to_string())?.last_change
+        self.passwords.lock().expect("no panic").access.get(&machine_of(agent))?.last_change
     }
 
     async fn restored_volumes(&self, agent: &NodeEndpoint, _: Instant) -> Option<Vec<String>> {

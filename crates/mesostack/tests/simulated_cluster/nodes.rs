@@ -15,8 +15,8 @@ use mesos::{AgentResources, AgentVolumes, FrameworkInfo};
 use mesostack_config::{CertificateCopies, Node, Role};
 use mesostack_node::{
     self as node, Cause, ChangeOutcome, Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health,
-    LostAgent, NodeEndpoint, Nodes, PeerList, Problem, ReportWait, SetUp, Status, StoredRoles, Unit,
-    WorkloadChange, Workloads,
+    HostKeyChange, LostAgent, NodeEndpoint, Nodes, PeerList, Problem, ReportWait, SetUp, Status, StoredRoles,
+    Unit, WorkloadChange, Workloads,
 };
 use secrecy::SecretString;
 use serde_json::Value;
@@ -26,6 +26,7 @@ use crate::{
     agent_ids::AgentIds,
     encryption::Tunnels,
     firewalls::Firewalls,
+    host_keys::{HostKeys, machine_of},
     leaders::Leaders,
     master_disks::MasterDisks,
     node_answers::{Applications, Machines},
@@ -80,6 +81,8 @@ pub(crate) struct FakeNodes {
     pub(crate) upgrade: Mutex<Option<UpgradeModel>>,
     /// The masters' secrets and the agents' passwords.
     pub(crate) passwords: Mutex<Passwords>,
+    /// The machines' own host keys.
+    pub(crate) host_keys: Mutex<HostKeys>,
     /// The rules of the nodes' firewalls.
     pub(crate) firewalls: Mutex<Firewalls>,
     /// WireGuard's keys and peers on each machine.
@@ -145,6 +148,7 @@ impl FakeNodes {
             machines: Mutex::new(self.machines.lock().expect("no panic").clone()),
             leaders: Mutex::new(self.leaders.lock().expect("no panic").clone()),
             passwords: Mutex::new(passwords),
+            host_keys: Mutex::new(self.host_keys.lock().expect("no panic").clone()),
             tunnels: Mutex::new(self.tunnels.lock().expect("no panic").clone()),
             substitutes: Mutex::new(self.substitutes.lock().expect("no panic").clone()),
             scheduler: Mutex::new(self.scheduler.lock().expect("no panic").clone()),
@@ -312,7 +316,40 @@ impl Nodes for FakeNodes {
         self.wait_until_reachable(at, deadline).await?;
         self.operators.lock().expect("no panic").insert(at.node.name(), lines.to_vec());
         let mut passwords = self.passwords.lock().expect("no panic");
-        passwords.access.entry(at.host_key.to_string()).or_default().operators = Some(lines.concat());
+        passwords.access.entry(machine_of(at)).or_default().operators = Some(lines.concat());
+        Ok(())
+    }
+
+    async fn send_host_key(
+        &self,
+        at: &NodeEndpoint,
+        key: &remote::HostKeyPair,
+        deadline: Instant,
+    ) -> Result<bool, node::Error> {
+        self.wait_until_reachable(at, deadline).await?;
+        self.host_keys.lock().expect("no panic").keep(at, key.public.clone());
+        Ok(true)
+    }
+
+    async fn make_host_key(
+        &self,
+        at: &NodeEndpoint,
+        deadline: Instant,
+    ) -> Result<Option<HostKeyChange>, node::Error> {
+        self.wait_until_reachable(at, deadline).await?;
+        Ok(Some(self.host_keys.lock().expect("no panic").make(at)))
+    }
+
+    async fn use_host_key(
+        &self,
+        at: &NodeEndpoint,
+        change: &HostKeyChange,
+        deadline: Instant,
+    ) -> Result<(), node::Error> {
+        self.wait_until_reachable(at, deadline).await?;
+        self.host_keys.lock().expect("no panic").show(at, &change.next);
+        // A run can be killed before the answer.
+        sleep(Duration::from_millis(100)).await;
         Ok(())
     }
 

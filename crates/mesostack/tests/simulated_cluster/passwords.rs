@@ -9,7 +9,10 @@ use mesostack_config::Role;
 use mesostack_node::{Configuration, NodeEndpoint};
 use secrecy::{ExposeSecret, SecretString};
 
-use crate::test_cluster::{TestCluster, file};
+use crate::{
+    host_keys::machine_of,
+    test_cluster::{TestCluster, file},
+};
 
 /// Secrets by host key, since a new machine has none.
 #[derive(Clone, Debug, Default)]
@@ -42,17 +45,17 @@ impl Passwords {
     /// Returns the secrets that a node has.
     pub(crate) fn of_node(&self, at: &NodeEndpoint) -> Option<SecretString> {
         let of_agent = self.task_secrets.get(&at.node.name()).map(|text| text.as_str().into());
-        self.masters.get(&at.host_key.to_string()).cloned().or(of_agent)
+        self.masters.get(&machine_of(at)).cloned().or(of_agent)
     }
 
     pub(crate) fn keep(&mut self, at: &NodeEndpoint, secrets: &SecretString) {
-        self.masters.insert(at.host_key.to_string(), secrets.clone());
+        self.masters.insert(machine_of(at), secrets.clone());
         self.newest = Some(secrets.clone());
     }
 
     /// Returns whether the machine was set up before.
     pub(crate) fn is_set_up(&self, at: &NodeEndpoint) -> bool {
-        self.set_up.contains(&at.host_key.to_string())
+        self.set_up.contains(&machine_of(at))
     }
 
     /// Takes the secrets of a configuration. A machine that has had the same one keeps its files.
@@ -61,12 +64,12 @@ impl Passwords {
             Role::Master => (&mut self.masters, "/secrets.json"),
             Role::Agent => (&mut self.agents, "/agent.json"),
         };
-        if !self.set_up.insert(at.host_key.to_string()) && !is_changed {
+        if !self.set_up.insert(machine_of(at)) && !is_changed {
             return;
         }
         let copy = configuration.files.iter().find(|file| file.path.ends_with("/task-secrets.json"));
         self.task_secrets.extend(copy.map(|file| (at.node.name(), file.contents.clone())));
-        let access = self.access.entry(at.host_key.to_string()).or_default();
+        let access = self.access.entry(machine_of(at)).or_default();
         let lines = configuration
             .files
             .iter()
@@ -88,7 +91,7 @@ impl Passwords {
         }
         if let Some(file) = configuration.files.iter().find(|file| file.path.ends_with(name)) {
             let text = SecretString::from(file.contents.clone());
-            nodes.insert(at.host_key.to_string(), text.clone());
+            nodes.insert(machine_of(at), text.clone());
             if at.node.role == Role::Master {
                 self.newest = Some(text);
             }
@@ -97,7 +100,7 @@ impl Passwords {
 
     /// Returns whether the masters know the password of an agent.
     pub(crate) fn lets_in(&self, agent: &NodeEndpoint) -> bool {
-        let Some(credential) = self.agents.get(&agent.host_key.to_string()) else { return true };
+        let Some(credential) = self.agents.get(&machine_of(agent)) else { return true };
         let credential = serde_json::from_str::<serde_json::Value>(credential.expose_secret()).expect("JSON");
         let password = credential["secret"].as_str().expect("a password");
         self.newest.as_ref().is_some_and(|known| known.expose_secret().contains(password))

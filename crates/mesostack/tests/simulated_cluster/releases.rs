@@ -296,6 +296,23 @@ async fn the_zookeeper_of_an_earlier_cluster_needs_logins_only_after_apply_secur
     assert_eq!(secure().await, Protected::Unchanged);
 }
 
+#[tokio::test(start_paused = true)]
+async fn the_nodes_of_each_release_get_their_own_host_keys_only_from_apply_secure() {
+    for release in releases_since("353bda0b") {
+        let stored = Stored::of(release);
+        let cluster = stored.cluster("running").await;
+        let file = stored.text("running/unchanged.toml");
+        let shown = stored.apply(&cluster, "running/unchanged", &file).await.unwrap();
+        assert!(
+            shown.contains("`mesostack apply --secure` keeps tasks from the user-data"),
+            "{release}: {shown}"
+        );
+        assert!(cluster.nodes.host_keys.lock().unwrap().shown.is_empty(), "{release}");
+        cluster.protect(&TestCommand::of(&cluster), cluster.client(), &file, Change::ToFile).await;
+        cluster.own_host_keys(&file).await;
+    }
+}
+
 #[test]
 fn the_login_files_of_each_release_are_read() {
     for release in releases_since("77f7ed69") {

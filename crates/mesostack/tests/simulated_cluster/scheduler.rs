@@ -19,6 +19,8 @@ use mesostack_node::{
 };
 use tokio::time::Instant;
 
+use crate::host_keys::machine_of;
+
 /// The processors of each agent. Each instance takes one.
 const PROCESSORS: usize = 4;
 /// The time from a launch until the instance is ready.
@@ -214,7 +216,7 @@ impl Scheduler {
     /// Registers an agent. A new machine has none of the old one's tasks.
     pub(crate) fn set_up(&mut self, at: &NodeEndpoint) {
         let name = at.node.name();
-        let machine = at.host_key.to_string();
+        let machine = machine_of(at);
         if self.agents.get(&name).is_none_or(|agent| agent.machine != machine)
             && !self.unregistered.contains(&name)
         {

@@ -402,6 +402,7 @@ impl TestCluster {
             let key = observed.tag(&host_key_tag(&machine.reference.name)).expect("a key");
             assert!(data.contains(key), "{} has another host key than {key}", machine.reference.name);
         }
+        self.assert_knows_host_keys(&observed);
     }
 
     pub(crate) async fn destroy_over(&self, client: Client, file: &str) -> Result<Applied, Unfinished> {

@@ -6,6 +6,8 @@ use mesos::{Address, AgentResources, RegisteredAgent};
 use mesostack_config::Role;
 use mesostack_node::{MarathonStatus, NodeEndpoint};
 
+use crate::host_keys::machine_of;
+
 /// The agents and the instances of Marathon. Both are checked at each change.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct UpgradeModel {
@@ -46,7 +48,7 @@ impl UpgradeModel {
 
     pub(crate) fn set_up(&mut self, at: &NodeEndpoint) {
         let name = at.node.name();
-        let key = at.host_key.to_string();
+        let key = machine_of(at);
         if at.node.role == Role::Agent {
             self.agents.insert(name, Some(at.node.address));
             return;
@@ -98,7 +100,7 @@ impl UpgradeModel {
         masters: &[NodeEndpoint],
     ) -> (Vec<MarathonStatus>, Option<String>) {
         for at in masters {
-            if self.marathons.get(&at.node.name()).is_some_and(|known| known.key != at.host_key.to_string()) {
+            if self.marathons.get(&at.node.name()).is_some_and(|known| known.key != machine_of(at)) {
                 self.marathons.remove(&at.node.name());
             }
         }

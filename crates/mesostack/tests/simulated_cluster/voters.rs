@@ -14,6 +14,8 @@ use std::{collections::BTreeMap, time::Duration};
 use mesostack_node::{Configuration, MasterStatus, NodeEndpoint, Unit, ZooKeeperRole, ZooKeeperStatus};
 use tokio::time::Instant;
 
+use crate::host_keys::machine_of;
+
 /// The time in which a replica catches up.
 const CATCH_UP_TIME: Duration = Duration::from_secs(2);
 
@@ -71,7 +73,7 @@ impl Voters {
             .count();
         let quorum = lines.find_map(|line| line.strip_prefix("MESOS_QUORUM=")?.parse().ok());
         let name = at.node.name();
-        let key = at.host_key.to_string();
+        let key = machine_of(at);
         let runs = [Unit::MesosMaster, Unit::ZooKeeper].map(|unit| configuration.enable.contains(&unit));
         if !runs[0] {
             let voter = self.masters.get_mut(&name).expect("it leaves, or restarts");
@@ -134,7 +136,7 @@ impl Voters {
     }
 
     fn of(&self, at: &NodeEndpoint) -> Option<&Voter> {
-        self.masters.get(&at.node.name()).filter(|voter| voter.key == at.host_key.to_string())
+        self.masters.get(&at.node.name()).filter(|voter| voter.key == machine_of(at))
     }
 
     fn catch_up(&mut self) {

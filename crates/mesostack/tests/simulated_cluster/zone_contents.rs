@@ -209,7 +209,10 @@ fn tag(members: &mut serde_json::Map<String, Value>) {
     if key == "mesostack.set-up" {
         members.insert("value".to_owned(), Value::from("<time>"));
     }
-    if key.starts_with("mesostack.hostkey.") {
+    // A node's own key moves between two tags with each change.
+    let key = key.replace("mesostack.sshkey1.", "mesostack.sshkey0.");
+    members.insert("key".to_owned(), Value::from(key.as_str()));
+    if ["hostkey", "secondkey", "sshkey0"].iter().any(|kind| key.starts_with(&format!("mesostack.{kind}."))) {
         let is_key = members["value"].as_str().is_some_and(|value| value.starts_with("ssh-ed25519 "));
         members.insert("value".to_owned(), Value::from(if is_key { "<host key>" } else { "<no key>" }));
     }

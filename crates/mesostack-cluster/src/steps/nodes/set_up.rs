@@ -92,7 +92,20 @@ impl RunContext<'_> {
         let done = async {
             self.admit_on_new_machine(at).await?;
             self.exchange_keys(work, at).await?;
-            Ok(self.nodes()?.set_up(at, configuration, Instant::now() + self.engine.limits.set_up).await?)
+            let nodes = self.nodes()?;
+            let limit = self.engine.limits.set_up;
+            if !self.needs_host_key(at) {
+                return Ok(nodes.set_up(at, configuration, Instant::now() + limit).await?);
+            }
+            let deadline = Instant::now() + limit;
+            nodes.wait_until_reachable(at, deadline).await?;
+            // The key changes while the services start, so that the change takes no further time.
+            let (set_up, replaced) = tokio::join!(
+                nodes.set_up(at, configuration, deadline),
+                self.replace_host_key(work, at, limit)
+            );
+            let set_up = set_up?;
+            replaced.map(|()| set_up)
         };
         let done = done.await;
         self.note_answer(done.is_ok(), began);

@@ -143,7 +143,7 @@ pub(crate) struct Rotate {
     /// encryption; Marathon's API is then briefly unavailable twice
     #[arg(long)]
     pub(crate) all: bool,
-    /// Like --all, and also replace the named logins' passwords and the certificate authority, so that every client needs new files.
+    /// Like --all, and also replace the named logins' passwords, the certificate authority and the nodes' SSH host keys, so that every client needs new files.
     /// The command lists these clients, and the secrets that it cannot replace
     #[arg(long)]
     pub(crate) revoke: bool,

@@ -32,7 +32,7 @@ pub(super) async fn revoke(run: &Run, options: OperationOptions) -> miette::Resu
     result["changed"] = true.into();
     run.print_result(&result, || {
         format!(
-            "The passwords, the named logins and the certificate authority are new.\n{}",
+            "The passwords, the named logins, the certificate authority and the host keys are new.\n{}",
             revocation.text()
         )
     })?;

@@ -53,7 +53,7 @@ async fn restore_host_key(run: &Run, node: &str, fingerprint: &str) -> miette::R
         nodes.shown_host_key(&at, run.deadline(TIMEOUT)).await.context("could not read the host key")
     };
     let shown = shown_key().await?;
-    let changed = shown != at.host_key;
+    let changed = !at.host_key.accepts(&shown);
     if changed {
         if shown.fingerprint() != fingerprint {
             let message = format!("{node} shows the host key {}, and not the given one", shown.fingerprint());
@@ -67,11 +67,11 @@ async fn restore_host_key(run: &Run, node: &str, fingerprint: &str) -> miette::R
             .restore_host_key(&at, shown, run.deadline(TIMEOUT))
             .await
             .context("could not restore the host key")?;
-        if shown_key().await? != at.host_key {
-            let message = format!("the machine that answers for {node} never had the node's host key");
+        if !at.host_key.accepts(&shown_key().await?) {
+            let message = format!("the machine that answers for {node} does not have the node's host key");
             return Err(UserError::new(
                 message,
-                "check the machine and its port forwarding rule in CloudStack",
+                format!("check the machine and its port forwarding rule in CloudStack. `mesostack replace {node}` gives the node a new machine"),
             )
             .into());
         }

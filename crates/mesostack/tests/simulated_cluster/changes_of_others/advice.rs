@@ -184,6 +184,11 @@ impl PlacedCluster {
                 let ended = Box::pin(recover_tags(&user.operation(zone, client, file))).await;
                 return ended.map(drop).map_err(|error| error.to_string());
             }
+            ["export", "ssh-config"] => {
+                let (_, desired, observed) = zone.plan(&client, file).await;
+                let export = mesostack_cluster::export::Export::of(&desired, &observed);
+                return export.map(drop).ok_or_else(|| "the cluster has no public address".to_owned());
+            }
             // No recipe runs on a simulated machine, so only the inputs of the build are checked.
             ["image", "build"] => {
                 let mut problems = validate(&client, &zone.desired(file)).await.expect("lists").problems;
