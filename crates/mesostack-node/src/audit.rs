@@ -16,8 +16,10 @@ use super::{
 use crate::protection::Protection;
 
 /// Next steps for a measure that the cluster does not require yet, and for a required measure.
-const SECURE: &str = "`mesostack apply --secure` protects the services";
+pub(super) const SECURE: &str = "`mesostack apply --secure` protects the services";
 const APPLY: &str = "`mesostack apply` sets the node up again; `mesostack replace` makes a new one";
+/// Next step for an image that lacks a program.
+pub(super) const NEW_IMAGE: &str = "`mesostack image build` and `mesostack upgrade` replace the image";
 
 /// Functions of the script that handle passwords.
 const PASSWORD_FUNCTIONS: &str = include_str!("scripts/audit-passwords.sh");
@@ -235,10 +237,7 @@ fn firewall_problems(facts: &AuditFacts, required: Measures) -> Vec<AuditProblem
     let mut problems = Vec::new();
     let mut add = |message: String, cure| problems.push(AuditProblem { message, cure });
     match facts.get("firewall") {
-        "missing" => add(
-            "the image has no nft, so the node has no firewall".to_owned(),
-            "`mesostack image build` and `mesostack upgrade` replace the image",
-        ),
+        "missing" => add("the image has no nft, so the node has no firewall".to_owned(), NEW_IMAGE),
         "0" => add(
             format!("the node's firewall has no rules ({})", firewall::RULES_PATH),
             cure(required.firewall),

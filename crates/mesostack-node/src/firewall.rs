@@ -1,6 +1,7 @@
 //! The node's own firewall: connections between the cluster's services come from the cluster's network only.
 //!
 //! Other ports are left alone. SSH and the gateway have no rule here: the virtual router decides who reaches them.
+//! The rules on user-data are in `user_data_access.rs`.
 
 use mesostack_config::{Node, Role, Spec};
 
@@ -11,6 +12,7 @@ use super::{
         self, AGENT_PORT, MARATHON_LIBPROCESS_PORT, MARATHON_PORT, MASTER_PORT, TICKETS_PORT, ZOOKEEPER_PORT,
     },
     service::{Inputs, Service, Start, restart_when_changed},
+    user_data_access,
 };
 
 /// Rules of the firewall.
@@ -25,11 +27,15 @@ const ENSEMBLE_PORTS: [u16; 2] = [2888, 3888];
 pub(super) const SERVICE: Service = Service {
     name: "firewall",
     about: None,
-    units: &[UNIT],
+    units: &[UNIT, user_data_access::UNIT],
     role: None,
-    files,
+    files: |inputs| [files(inputs), user_data_access::files(inputs)].concat(),
     start: Start::BeforeDaemons(|files| {
-        if files.iter().any(|file| file.path == RULES_PATH) { script() } else { Script::default() }
+        if files.iter().any(|file| file.path == RULES_PATH) {
+            script().then(user_data_access::script(files))
+        } else {
+            Script::default()
+        }
     }),
     ..Service::DEFAULTS
 };
@@ -37,7 +43,7 @@ pub(super) const SERVICE: Service = Service {
 /// Part of a script that applies the rules, now and at each boot. Images of earlier releases have no `nft`: their nodes work
 /// without it, and `mesostack audit` says so.
 pub(super) fn script() -> Script {
-    let restart = restart_when_changed(SERVICE.name, SERVICE.units, [RULES_PATH]);
+    let restart = restart_when_changed(SERVICE.name, &[UNIT], [RULES_PATH]);
     Script::default().text("if command -v nft >/dev/null; then\n").then(restart).text("fi\n")
 }
 

@@ -76,6 +76,7 @@ mod unit;
 mod updates;
 mod upkeep;
 mod user_data;
+mod user_data_access;
 mod volume_files;
 pub mod volume_placement;
 mod volumes;
@@ -149,6 +150,7 @@ pub use updates::{
     MAX_IMAGE_DAYS, MAX_LISTS_DAYS, UPDATE_METRICS_PROGRAM, UpdateRemark, WAITING_UPDATES_SCRIPT,
 };
 pub use user_data::{SUDO_RULE, is_user_data_of_node, login, user_data_with_disk};
+pub use user_data_access::user_data_audit_script;
 pub use volume_files::{
     DetailedSavedFolder, RestoreFolder, SavedFolder, VolumeChange, VolumeFiles, WorkDirectory,
 };

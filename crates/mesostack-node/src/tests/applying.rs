@@ -108,7 +108,7 @@ impl Machine {
     /// Writes the files that the script reads on every node.
     fn deliver(&self, configuration: &Configuration) {
         let has_program = |path: &str| {
-            ["watch", "launches", "scheduler", "tickets", "upkeep", "old-sandboxes", "firewall"]
+            ["watch", "launches", "scheduler", "tickets", "upkeep", "old-sandboxes", "firewall", "user-data"]
                 .iter()
                 .any(|name| path.contains(name))
         };

@@ -8,7 +8,8 @@ use std::{
 };
 
 use futures::{StreamExt, stream};
-use mesostack_config::{MARATHON_PORT, MESOS_PORT, Node, Role, lengthened};
+use mesostack_cluster::{HostKeyChoice, Observed};
+use mesostack_config::{MARATHON_PORT, MESOS_PORT, NodeName, Role, lengthened};
 use mesostack_messages::{counted, first_few};
 use mesostack_node::{
     self as node, AuditFacts, IngressReport, NodeEndpoint, SshNodes, ZNODE_COMMAND, ZooKeeperData,
@@ -91,8 +92,13 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
     let masters = endpoints.iter().map(|endpoint| endpoint.node.clone()).collect::<Vec<_>>();
     endpoints.extend(cluster.select_endpoints(&observed, &NodeSelection::Agents).unwrap_or_default());
     let nodes = cluster.nodes()?;
+    let of_user_data =
+        if wanted.firewall { node::user_data_audit_script(cluster.spec()) } else { String::new() };
     let found = stream::iter(&endpoints)
-        .map(|endpoint| async { (&endpoint.node, collect(&nodes, endpoint, &masters, deadline).await) })
+        .map(|endpoint| async {
+            let script = node::audit_script(&endpoint.node, &masters) + &of_user_data;
+            (&endpoint.node, collect(&nodes, endpoint, script, deadline).await)
+        })
         .buffered(CONCURRENT_NODES)
         .collect::<Vec<_>>()
         .await;
@@ -108,6 +114,9 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
         place: problem.node.unwrap_or_default(),
     });
     let mut problems = outdated.collect::<Vec<_>>();
+    if !wanted.is_empty() {
+        problems.extend(keys_in_user_data(&cluster, &observed));
+    }
     if let Some(address) = observed.public_address()
         && wanted.tls
     {
@@ -131,7 +140,8 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
         let lacking = node::judge(node.role, &facts, protection, wanted).into_iter();
         let lacking = lacking
             .chain(peers.as_ref().and_then(|peers| facts.judge_peers(peers)))
-            .chain(facts.judge_keys(operators));
+            .chain(facts.judge_keys(operators))
+            .chain(facts.judge_user_data(protection));
         problems.extend(lacking.map(|problem| Weakness {
             place: node.name(),
             message: problem.message,
@@ -172,16 +182,28 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
     })
 }
 
+/// Names the nodes that mesostack still knows by the host keys in their user-data.
+fn keys_in_user_data(cluster: &Cluster, observed: &Observed) -> Vec<Weakness> {
+    let host_names = HostKeyChoice::FromUserData.host_names(&cluster.desired, observed);
+    let nodes = host_names.iter().filter_map(|name| NodeName::of_host(cluster.desired.cluster(), name));
+    let weakness = |node: NodeName| Weakness {
+        place: node.to_string(),
+        message: "mesostack trusts the SSH host key that is in the node's user-data".to_owned(),
+        cure: "`mesostack apply --secure` gives the node a new key".to_owned(),
+    };
+    nodes.map(weakness).collect()
+}
+
 /// Collects the facts about a node. Returns `None` if it does not answer.
 async fn collect(
     nodes: &SshNodes,
     endpoint: &NodeEndpoint,
-    masters: &[Node],
+    script: String,
     deadline: Instant,
 ) -> Option<AuditFacts> {
     let until = deadline.min(Instant::now() + lengthened(TIMEOUT) / 3);
     let session = nodes.reach(endpoint, until).await.ok()?;
-    let command = Command::new(node::audit_script(&endpoint.node, masters)).as_root();
+    let command = Command::new(script).as_root();
     let output = session.run_checked("collecting facts", &command, until, |_, _| ()).await.ok()?;
     let mut facts = output.stdout_text();
     if endpoint.node.role == Role::Master {
