@@ -13,7 +13,7 @@ write_access_file() {
 logs_in() {
     local port=$((${3#*-} + 2221))
     [[ $3 == agent-* ]] || port=$((port - 1000))
-    echo "node $(in_machine "$3" cat /etc/ssh/ssh_host_ed25519_key.pub)" >node.hosts
+    echo "node $(in_machine "$3" sh -c 'cat /etc/ssh/mesostack_host_key.pub 2>/dev/null || cat /etc/ssh/ssh_host_ed25519_key.pub')" >node.hosts
     SSH_ASKPASS=$work/type-password SSH_ASKPASS_REQUIRE=force ssh -nq -F none -i "$1" -p "$port" -o IdentitiesOnly=yes -o ConnectTimeout=30 \
         -o "NumberOfPasswordPrompts=${prompts:-1}" -o UserKnownHostsFile=node.hosts -o HostKeyAlias=node "$2@$public" true
 }

@@ -88,7 +88,9 @@ is_refused_inside() {
 
 # with_other_host_key NODES COMMAND…: runs a command while the nodes show another host key.
 with_other_host_key() {
-    local node status=0 key=/etc/ssh/ssh_host_ed25519_key
+    local node status=0 key=/etc/ssh/mesostack_host_key
+    # A node of 0.1.7 or earlier has no own key.
+    in_machine "${1%% *}" test -e "$key" || key=/etc/ssh/ssh_host_ed25519_key
     for node in $1; do
         in_machine "$node" sh -c "mkdir /run/key && mv $key* /run/key && ssh-keygen -q -t ed25519 -N '' -f $key && systemctl restart ssh"
     done

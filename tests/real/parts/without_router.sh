@@ -25,8 +25,8 @@ part_without_router() {
     need "apply" "${RELEASED:-$program}" apply --yes
     log_in
     need "a database with a volume on the root disk" and_has_rows start database
-    # Nodes of earlier releases lack this file.
-    in_machine agent-1 rm -f /etc/cloud/cloud.cfg.d/99-mesostack.cfg
+    # Nodes of earlier releases lack these files.
+    in_machine agent-1 rm -f /etc/cloud/cloud.cfg.d/99-mesostack.cfg /etc/ssh/sshd_config.d/00-mesostack-host-key.conf
     need "an agent without mesostack's setting boots without the router" boots_without_router agent-1
     check "status names the lost host key" ends_with 0 "host key of agent-1 has changed" mesostack status
     check "another fingerprint is refused" ends_with 1 "shows the host key" mesostack ssh agent-1 --restore-host-key SHA256:other
