@@ -320,6 +320,10 @@ impl Nodes for FakeNodes {
         Ok(())
     }
 
+    async fn applied_teams(&self, at: &NodeEndpoint, _: Instant) -> Option<node::teams::AppliedTeams> {
+        Some(self.passwords.lock().expect("no panic").access.get(&machine_of(at))?.teams.clone())
+    }
+
     async fn send_host_key(
         &self,
         at: &NodeEndpoint,

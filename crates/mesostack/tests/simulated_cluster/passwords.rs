@@ -6,7 +6,7 @@ use std::{
 };
 
 use mesostack_config::Role;
-use mesostack_node::{Configuration, NodeEndpoint};
+use mesostack_node::{Configuration, NodeEndpoint, teams::AppliedTeams};
 use secrecy::{ExposeSecret, SecretString};
 
 use crate::{
@@ -26,6 +26,8 @@ pub(crate) struct Passwords {
     /// The file with the secrets of applications, by agent.
     pub(crate) task_secrets: BTreeMap<String, String>,
     pub(crate) access: BTreeMap<String, Access>,
+    /// Number of set-ups so far, which stands for the time.
+    set_ups: u64,
 }
 
 /// The keys, logins and secrets that are in force on a machine.
@@ -39,6 +41,7 @@ pub(crate) struct Access {
     pub(crate) secrets: serde_json::Map<String, serde_json::Value>,
     pub(crate) public_groups: Option<Vec<String>>,
     pub(crate) last_change: Option<u32>,
+    pub(crate) teams: AppliedTeams,
 }
 
 impl Passwords {
@@ -84,6 +87,13 @@ impl Passwords {
             ingress.map(|file| serde_json::from_str::<serde_json::Value>(&file.contents).expect("JSON"));
         access.public_groups =
             ingress.map(|mut all| serde_json::from_value(all["groups"].take()).expect("groups"));
+        self.set_ups += 1;
+        let teams = configuration.files.iter().find(|file| file.path == "/etc/mesostack/teams/settings.json");
+        access.teams = teams.map_or_else(AppliedTeams::default, |file| {
+            let mut settings = serde_json::from_str::<serde_json::Value>(&file.contents).expect("JSON");
+            let teams = serde_json::from_value(settings["teams"].take()).expect("teams");
+            AppliedTeams::complete(teams, self.set_ups)
+        });
         if let Some(file) = copy {
             let copy = serde_json::from_str::<serde_json::Value>(&file.contents).expect("JSON");
             access.secrets.extend(copy["by_name"].as_object().expect("secrets").clone());

@@ -31,7 +31,8 @@ use crate::{
 };
 
 /// The releases, from the oldest to the newest.
-const RELEASES: &[&str] = &["10b1a07", "8cac21e", "a88e1dd", "94ed5e00", "77f7ed69", "353bda0b", "b7d20c18"];
+const RELEASES: &[&str] =
+    &["10b1a07", "8cac21e", "a88e1dd", "94ed5e00", "77f7ed69", "353bda0b", "b7d20c18", "f4bff0d9"];
 /// The saved plans of each release, each with the state of the cluster in which it was saved.
 const PLANS: [(&str, &str); 7] = [
     ("empty", "create"),
