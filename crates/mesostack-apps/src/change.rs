@@ -52,7 +52,7 @@ impl Client {
             keep_restart_label(&mut pod.json, stored.get(pod.kind, &pod.id).unwrap_or(&Value::Null));
         }
         let schedules = self.prepare_schedules(&mut definitions, &stored).await?;
-        self.complete_for_teams(&mut definitions).await?;
+        let privileged = self.complete_for_teams(&mut definitions).await?;
         let members = definitions.iter().flat_map(Definition::members).collect::<Vec<_>>();
         let mut of_labels =
             if has_ingress { self.remarks_of_ingress(&members).await } else { BTreeMap::new() };
@@ -60,6 +60,9 @@ impl Client {
         planned.schedules = schedules;
         for (member, Change { remarks, .. }) in members.iter().zip(&mut planned.changes) {
             remarks.extend(member.remarks());
+            remarks.extend(privileged.get(&member.id).map(|reason| {
+                format!("it is not confined, and the team cannot change it: {}", one_line(reason))
+            }));
             remarks.extend(
                 of_labels.remove(&member.id).unwrap_or_default().iter().map(|remark| one_line(remark)),
             );

@@ -3,6 +3,8 @@
 //! The gateway does the same with each request of a team's login. `apps` asks it first, so that a plan compares what Marathon
 //! would store, a dry run has the same refusal, and an operator's deployment gets the same defaults.
 
+use std::collections::BTreeMap;
+
 use mesostack_messages::ErrorContext;
 use mesostack_node::teams::TEAMS_PATH;
 use miette::Result;
@@ -19,20 +21,24 @@ struct Teams {
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Judgement {
-    Definitions(Vec<Value>),
+    Completed { definitions: Vec<Value>, privileged: BTreeMap<String, String> },
     Refused { id: String, field: String, problem: String, advice: String },
 }
 
 impl Client {
     /// Gives the definitions in teams' groups their defaults, such as the team's user.
+    /// Returns the reason for each definition of an operator that gets no defaults, by id.
     ///
     /// # Errors
     /// A definition exceeds the limits of this login, or the gateway does not answer.
-    pub(super) async fn complete_for_teams(&self, definitions: &mut [Definition]) -> Result<()> {
+    pub(super) async fn complete_for_teams(
+        &self,
+        definitions: &mut [Definition],
+    ) -> Result<BTreeMap<String, String>> {
         let marathon = &self.gateway.marathon;
         let teams = match marathon.page::<Teams>(TEAMS_PATH, soon()).await {
             // Without teams, Marathon gets the request. The filters of earlier releases refuse it.
-            Err(mesos::Error::Status { status: 403 | 404 | 500, .. }) => return Ok(()),
+            Err(mesos::Error::Status { status: 403 | 404 | 500, .. }) => return Ok(BTreeMap::new()),
             answer => answer.context("could not ask the gateway for the teams")?.teams,
         };
         let is_of_team = |definition: &&mut Definition| {
@@ -42,17 +48,17 @@ impl Client {
         };
         let mut of_teams = definitions.iter_mut().filter(is_of_team).collect::<Vec<_>>();
         if of_teams.is_empty() {
-            return Ok(());
+            return Ok(BTreeMap::new());
         }
         let entries =
             of_teams.iter().map(|one| json!({ "kind": one.kind.name(), "definition": one.json })).collect();
         let judgement = marathon.post_to_page(TEAMS_PATH, &entries, soon()).await;
         match judgement.context("could not let the gateway check the definitions")? {
-            Judgement::Definitions(completed) => {
+            Judgement::Completed { definitions: completed, privileged } => {
                 for (definition, json) in of_teams.iter_mut().zip(completed) {
                     definition.json = json;
                 }
-                Ok(())
+                Ok(privileged)
             }
             Judgement::Refused { id, field, problem, advice } => {
                 Err(Refusal::of_gateway(id, field, &problem, &advice).into())

@@ -1,11 +1,17 @@
 //! The applied `ingress.groups` and `[teams]`. The cloud does not know them, so the nodes are asked.
 
+use std::time::Duration;
+
 use futures::future::select_ok;
 use mesostack_cluster::{Desired, Observed, applied_teams};
 use mesostack_config::{Team, set_teams};
 use miette::Result;
 
 use crate::{HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Operation};
+
+/// Times for which the nodes are asked for their teams. The second one is for a slow link, over which an outdated file must not
+/// lift limits either.
+const TEAMS_TIMEOUTS: [Duration; 2] = [Duration::from_secs(5), Duration::from_secs(25)];
 
 impl Operation<'_> {
     /// Returns the groups that the first master to answer publishes. Returns `None` without an answer, or without `[ingress]`.
@@ -25,8 +31,15 @@ impl Operation<'_> {
     /// Returns the teams that the nodes have. Returns `None` without an answer.
     pub(crate) async fn applied_teams(&self, observed: &Observed) -> Result<Option<Vec<Team>>> {
         let nodes = self.any_nodes(observed)?;
-        self.cancellable(OBSERVE_TIMEOUT, async { Ok(applied_teams(&self.desired, observed, &*nodes).await) })
-            .await
+        let asking = async {
+            for timeout in TEAMS_TIMEOUTS {
+                if let Some(teams) = applied_teams(&self.desired, observed, &*nodes, timeout).await {
+                    return Ok(Some(teams));
+                }
+            }
+            Ok(None)
+        };
+        self.cancellable(OBSERVE_TIMEOUT, asking).await
     }
 
     /// Returns the file's cluster with the applied groups and teams, so that a new node allows what the other nodes allow.

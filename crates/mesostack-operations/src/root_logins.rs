@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use futures::{StreamExt, stream};
-use mesostack_config::{Node, Role, lengthened};
+use mesostack_config::{Node, Role, lengthened, set_teams};
 use mesostack_node::{
     protection::{LoginName, Logins, Protection},
     teams::RootAccess,
@@ -36,8 +36,19 @@ pub async fn root_logins(
         (node.name(), answer)
     };
     let answers = stream::iter(asked).map(ask).buffered(MAX_CONCURRENT).collect::<Vec<_>>().await;
+    let newest =
+        answers.iter().filter_map(|(_, answer)| answer.as_ref()).max_by_key(|answer| answer.written_at);
+    let mut findings = None;
+    if let Some(applied) = newest.filter(|applied| !applied.teams.is_empty()) {
+        let mut spec = inventory.desired.spec.clone();
+        set_teams(&mut spec, applied.teams.clone());
+        findings = nodes.review_teams(&inventory.masters_in_service(), &spec).await;
+    }
     let with_access = logins.iter().filter_map(|(name, login)| {
-        Some((name.clone(), RootAccess::of(login.kind, logins.groups().get(name), protection, &answers)?))
+        let group = logins.groups().get(name);
+        let access = RootAccess::of(login.kind, group, protection, &answers)
+            .or_else(|| RootAccess::through_applications(&RootAccess::team_of(group?)?, findings.as_deref()));
+        Some((name.clone(), access?))
     });
     with_access.collect()
 }

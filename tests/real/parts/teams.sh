@@ -44,8 +44,8 @@ deploys_commands() {
         healthChecks: [{protocol: \"COMMAND\", command: {value: \"test \$(id -un) = $team\"}, intervalSeconds: 2, delaySeconds: 0}]}"
     jq ".id = \"/$team/data\" | .cpus = 0.1" "$here/shared/applications/volume.json" >data.json
     jq ".id = \"/$team/pod\" | (.containers[].resources, .executorResources).cpus = 0.1
-        | .containers[0].healthCheck.exec.command.shell += \" && test \$(id -un) = $team && grep -q 'NoNewPrivs:.1' /proc/self/status\"
-        | .containers[].healthCheck += {intervalSeconds: 5, timeoutSeconds: 4}" "$here/shared/applications/pod.json" >pod.json
+        | .containers[0].exec.command.shell |= \"test \$(id -un) = $team && grep -q 'NoNewPrivs:.1' /proc/self/status && \" + .
+        | del(.containers[0].healthCheck) | .containers[1].healthCheck += {intervalSeconds: 5, timeoutSeconds: 4}" "$here/shared/applications/pod.json" >pod.json
     define nightly "{id: \"/$team/nightly\", cmd: \"id -un\", labels: {MESOSTACK_SCHEDULE: \"@daily\"}}"
     check "$team deploys a web server, a volume, a pod and a schedule" as_team "$team" deploy web.json data.json pod.json nightly.json
     check "$team's server runs as its user" within 30 team_says "$team" user "$team"
@@ -61,10 +61,10 @@ is_harmless_on_agents() {
     define probe '{id: "/shop/probe", cmd: "true", env: {MESOS_HTTP_COMMAND_EXECUTOR: "1"}}'
     check "a team's job reaches only what is the team's" probe_finds '{user: "shop", can_gain_privileges: false, sees_token: false,
         secrets: ["shop/token-of-shop"], sees_other_sandboxes: false, tmp_is_in_sandbox: true, poses_as_master: false,
-        poses_as_marathon: false, reaches_executors: false}' as_team shop
+        poses_as_marathon: false, reaches_executors: false, answers_for_agent: false}' as_team shop
     define probe '{id: "/other/probe", cmd: "true"}'
     check "a job outside of the teams is not confined" probe_finds '{user: "nobody", can_gain_privileges: true, secrets: [],
-        sees_other_sandboxes: true, tmp_is_in_sandbox: false, reaches_executors: true}' mesostack apps
+        sees_other_sandboxes: true, tmp_is_in_sandbox: false, reaches_executors: true, answers_for_agent: true}' mesostack apps
     mkdir -p links && ln -sfn /etc/cron.d links/data && tar -czf served/link.tar.gz -C links data
     define link "{id: \"/shop/link\", cmd: \"sleep 600\", backoffSeconds: 600, fetch: [{uri: \"http://$servers/link.tar.gz\"}]}"
     sent_by shop /v2/apps -d @link.json >/dev/null
@@ -96,6 +96,7 @@ keeps_operators_application() {
 fills_its_share() {
     define many '{id: "/shop/many", cmd: "exec sleep infinity", cpus: 0.3, mem: 16, instances: 3}'
     check "shop fills its share" as_team shop deploy many.json
+    check "a group is scaled as a whole" sent_by shop /v2/groups/shop/ -X PUT -d '{"scaleBy": 1}'
     check "a further instance is refused" ends_with 1 "share is 2" as_team shop scale /shop/many 4
     check "also in a dry run" ends_with 1 "share is 2" as_team shop scale /shop/many 4 --dry-run
     check "also for curl" ends_with 22 "share is 2" sent_by shop /v2/apps/shop/many -X PUT -d '{"instances": 4}'
@@ -141,8 +142,11 @@ starts_teams() {
     check "the plan names an application that exceeds the limits" ends_with 2 '/shop/monitor exceeds the limits of /shop: `user`' mesostack plan
     check "and the volumes that are not counted" ends_with 2 "stay in Marathon's role: /shop/kept" mesostack plan
     need "apply fails no request" fails_no_request "apply with teams" guide team limits --replace shop.example.org shop.example
+    need "apply --secure fails no request" fails_no_request "apply --secure" mesostack apply --secure --yes
     check "plan has no changes" ends_with 0 "no changes" mesostack plan
     check "Mesos has the quota" within 30 quota_is shop '.limit | .cpus == 2 and .mem == 1024 and .disk == 2000'
+    check "an earlier application leaves a way to root" ends_with 0 "downloads of /shop/earlier" mesostack credentials list
+    check "its next deployment confines it" mesostack apps deploy earlier.json
     add_team_logins
     mesostack credentials add ci --kind deploy --group /shop --yes >/dev/null
     check "the list says that the login is confined" guide team confined

@@ -1,6 +1,6 @@
 //! The changes of the teams' limits that a new configuration of the nodes would make.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use mesostack_config::{Role, Team, looser_limits};
 use mesostack_node::{
@@ -16,26 +16,33 @@ use crate::{
 
 /// Number of agents that are asked if no master answers.
 const ASKED_AGENTS: usize = 3;
+/// Time for which a plan waits for the nodes' teams.
+const REMARK_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Returns the teams that the masters have, or else the agents. Returns `None` if no node answers.
-pub async fn applied_teams(desired: &Desired, observed: &Observed, nodes: &dyn Nodes) -> Option<Vec<Team>> {
+/// Returns the teams that the masters have, or else the agents. Returns `None` if no node answers within the timeout.
+pub async fn applied_teams(
+    desired: &Desired,
+    observed: &Observed,
+    nodes: &dyn Nodes,
+    timeout: Duration,
+) -> Option<Vec<Team>> {
     let masters = desired.running_masters(observed);
     let in_service = |role| {
         let machines = observed.machines.iter().filter(|machine| desired.role_of(machine) == Some(role));
         let machines = machines.filter(|machine| observed.is_in_service(&machine.reference.name));
         machines.filter_map(|machine| desired.endpoint(observed, machine, &masters)).collect::<Vec<_>>()
     };
-    if let Some(teams) = newest_teams(nodes, &in_service(Role::Master)).await {
+    if let Some(teams) = newest_teams(nodes, &in_service(Role::Master), timeout).await {
         return Some(teams);
     }
     let mut agents = in_service(Role::Agent);
     agents.truncate(ASKED_AGENTS);
-    newest_teams(nodes, &agents).await
+    newest_teams(nodes, &agents, timeout).await
 }
 
 /// Adds remarks on the limits that change, and on the applications that do not fit them.
 pub(super) async fn inspect(plan: &mut Plan, desired: &Desired, observed: &Observed, nodes: &dyn Nodes) {
-    let Some(applied) = applied_teams(desired, observed, nodes).await else { return };
+    let Some(applied) = applied_teams(desired, observed, nodes, REMARK_TIMEOUT).await else { return };
     let spec = &desired.spec;
     let changed = spec.teams.iter().filter(|team| !applied.contains(team)).collect::<Vec<_>>();
     let new = changed.iter().filter(|team| applied.iter().all(|earlier| earlier.name != team.name));

@@ -6,7 +6,8 @@ use mesostack_node::teams::RootAccess;
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum TeamRemark<'a> {
     #[error(
-        "/{0} gets limits. They hold for its logins when all nodes have them; running tasks stay as they are"
+        "/{0} gets limits. They hold for its logins when all nodes have them; running tasks stay as they are. \
+         Its tasks, and all tasks in bridge networks, can then not connect to the ports 32768 to 60999 in the cluster's network"
     )]
     New(&'a str),
     #[error("looser limits: {0}")]
@@ -29,7 +30,7 @@ pub(crate) enum TeamRemark<'a> {
         "the applications of /{team} ask for {amount}, and the share is {share}: they keep running, and cannot grow"
     )]
     AboveShare { team: &'a str, amount: &'a str, share: &'a str },
-    #[error("these applications get the user of /{team} with their next deployment: {}", ids.join(", "))]
+    #[error("the logins of /{team} are confined when these applications have got its user with their next deployment: {}", ids.join(", "))]
     OtherUser { team: &'a str, ids: Vec<&'a str> },
     #[error("the quota of /{team} does not count these applications before their next deployment: {}", ids.join(", "))]
     NotCounted { team: &'a str, ids: Vec<&'a str> },

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::{Team, TeamUser};
-use crate::{Spec, Tasks, mistake::Mistake, section::Findings, task_users::is_name_on_nodes};
+use crate::{
+    MesosValue, Spec, Tasks, entries, mistake::Mistake, section::Findings, task_users::is_name_on_nodes,
+};
 
 /// Flags of agents with which a team's tasks would start in another way than the agents' confinement expects.
 const CONFLICTING_FLAGS: [&str; 5] =
@@ -38,6 +40,12 @@ pub(crate) fn check(spec: &Spec, found: &mut Findings) {
                 format!("`{section}.{flag}` would take the tasks of teams out of their confinement");
             report(&format!("{section}.{flag}"), message, "remove the flag");
         }
+        if flags.text("resources").is_some_and(offers_executors_ports) {
+            let message = format!(
+                "`{section}.resources` offers ports from 32768 to 60999, to which the tasks of teams cannot connect"
+            );
+            report(&format!("{section}.resources"), message, "offer lower ports, such as [20000-32000]");
+        }
     }
     for (at, team) in spec.teams.iter().enumerate() {
         for (key, message, help) in conflicts(spec, tasks, team, &spec.teams[..at]) {
@@ -51,6 +59,17 @@ pub(crate) fn check(spec: &Spec, found: &mut Findings) {
             report(&of_first, format!("the users {other} and {name} have the same id"), help);
         }
     }
+}
+
+/// Returns true if an agent's resources have a port of the range in which Mesos' executors listen.
+fn offers_executors_ports(resources: &str) -> bool {
+    let mut ports = entries(resources).filter(|(name, _)| name.split('(').next() == Some("ports"));
+    ports.any(|(_, value)| match MesosValue::parse(value) {
+        Ok(MesosValue::Ranges(ranges)) => {
+            ranges.iter().any(|(first, last)| *first <= 60_999 && *last >= 32_768)
+        }
+        _ => false,
+    })
 }
 
 /// Lists a team's problems, each with the end of its key's path and with the advice.

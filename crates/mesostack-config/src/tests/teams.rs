@@ -72,6 +72,7 @@ fn limits_that_would_not_hold_are_refused() {
         ("[teams.shop]\nmem = 100", "is not a key"),
         ("[teams.shop]\n[security]\nfirewall = false", "needs `security.firewall`"),
         ("[teams.shop]\n[mesos.agent]\nswitch_user = false", "out of their confinement"),
+        ("[teams.shop]\n[mesos.agent]\nresources = 'ports:[31000-40000]'", "offers ports from 32768"),
     ];
     let with_sections = with_sections.map(|(text, words)| (format!("{SECTIONS}{text}"), words));
     for (text, words) in with_sections.into_iter().chain([("[teams.shop]".to_owned(), "needs `[tasks]`")]) {

@@ -85,6 +85,10 @@ class Processes(Agent):
         self.assertEqual(self.task_prints(script).split(), ["shop_web.1", "kept"])
         self.assertEqual([(self.volume / "rows").read_text(), (self.sandbox / ".tmp/file").read_text()], ["row\n", "left\n"])
 
+    def test_a_task_leaves_nothing_in_shared_memory(self) -> None:
+        self.assertEqual(self.task_prints("ls /dev/shm; touch /dev/shm/left && ls /dev/shm"), "left\n")
+        self.assertEqual(self.task_prints("ls /dev/shm"), "")
+
     def test_a_tasks_own_links_show_it_nothing_more_at_its_next_check(self) -> None:
         self.assertEqual(self.task_prints(f"ln -s {self.other} other && rmdir .tmp 2>/dev/null; echo done"), "done\n")
         self.assertEqual(self.task_prints("ls ../../.."), "shop_web.1\n")
@@ -153,6 +157,6 @@ class Decisions(Agent):
             ]
             return disk.limit_of(self.settings, {"resources": resources, "container": {"type": kind}})
 
-        self.assertEqual(limit("MESOS", volume=10), Limit(1034, is_docker=False))
-        self.assertEqual(limit("DOCKER", own=50, volume=10), Limit(60, is_docker=True))
+        self.assertEqual(limit("MESOS", volume=10), Limit(1034, is_docker=False, has_volumes=True))
+        self.assertEqual(limit("DOCKER", own=50, volume=10), Limit(60, is_docker=True, has_volumes=True))
         self.assertEqual([limit("MESOS", own=50), limit("DOCKER", role="marathon")], [None, None])

@@ -95,7 +95,7 @@ class Definitions(unittest.TestCase):
                 wanted = "/instances" if server is present and "instances" in fields else example["field"]
                 self.assertEqual(server.refused_field(line, body), wanted, f"{line} {fields}")
             self.assertEqual(Marathon().completes(kind, whole)["refused"]["field"], example["field"])
-            self.assertIn("definitions", Marathon().completes(kind, base))
+            self.assertIn("completed", Marathon().completes(kind, base))
 
     def test_an_ordinary_container_gets_the_user_the_role_and_the_secrets(self) -> None:
         mount = {"containerPath": "/var/lib/db", "hostPath": "data", "mode": "RW"}
@@ -109,11 +109,17 @@ class Definitions(unittest.TestCase):
         )
         sent = Marathon().gets("POST /v2/apps", given).body
         secrets = {"containerPath": "/etc/task-secrets/shop", "hostPath": "/etc/task-secrets/shop", "mode": "RO"}
-        docker = given["container"]["docker"] | {"parameters": OWN_PARAMETERS}
+        docker = given["container"]["docker"] | {"parameters": [*OWN_PARAMETERS, {"key": "cap-add", "value": "NET_BIND_SERVICE"}]}
         added = {"user": "shop", "role": "shop", "container": {"docker": docker, "volumes": [VOLUME, mount, secrets]}}
         self.assertEqual(sent, given | added)
         # So the next deployment is no change, with the file and with what Marathon shows.
-        self.assertEqual(Marathon(sent).completes("application", given, sent), {"definitions": [sent, sent]})
+        self.assertEqual(Marathon(sent).completes("application", given, sent)["completed"]["definitions"], [sent, sent])
+
+    def test_a_container_in_the_hosts_network_gets_no_capability(self) -> None:
+        container = {"docker": {"image": "web", "parameters": [{"key": "cap-add", "value": "NET_BIND_SERVICE"}]}}
+        for networks in ([], [{"mode": "host"}], [{"mode": "host"}, {"mode": "container/bridge"}]):
+            sent = Marathon().gets("POST /v2/apps", app("web", container=container, networks=networks)).body
+            self.assertEqual(sent["container"]["docker"]["parameters"], OWN_PARAMETERS)
 
     def test_the_field_user_decides_over_an_earlier_parameter(self) -> None:
         container = {"docker": {"image": "db", "parameters": OWN_PARAMETERS}}
@@ -157,6 +163,12 @@ class Definitions(unittest.TestCase):
 
 
 class Updates(unittest.TestCase):
+    def test_marathon_gets_no_fields_that_it_refuses_together(self) -> None:
+        server = Marathon(WEB | {"networks": [{"mode": "host"}]})
+        self.assertEqual(server.gets("PUT /v2/groups/shop", {"scaleBy": 2}).body, {"scaleBy": 2})
+        older = {"container": {"docker": {"image": "web", "network": "BRIDGE"}}}
+        self.assertNotIn("networks", server.gets("PUT /v2/apps/shop/web", older).body)
+
     def test_marathon_gets_the_whole_result_of_a_partial_update(self) -> None:
         earlier = app("web", role="marathon", acceptedResourceRoles=["*", "marathon"], fetch=[{"uri": "http://a/b"}])
         sent = Marathon(earlier).gets("PATCH /v2/apps/shop/web?force=true", {"cmd": "new", "uris": ["http://a/c"], "user": None})
@@ -220,8 +232,24 @@ class Updates(unittest.TestCase):
         privileged = {key: value for key, value in MONITOR.items() if key != "role"}
         outside = {"id": "/other/web"}
         group = {"id": "/", "groups": [{"id": "/shop", "apps": [app("web", instances=9), privileged]}], "apps": [outside]}
-        completed = Marathon().completes("group", group, is_operator=True)["definitions"][0]
+        completed = Marathon().completes("group", group, is_operator=True)["completed"]["definitions"][0]
         self.assertEqual((completed["groups"][0]["apps"], completed["apps"]), ([WEB | {"instances": 9}, MONITOR], [outside]))
+
+    def test_an_operators_container_is_confined_or_named_with_the_reason(self) -> None:
+        plain = app("db", container={"docker": {"image": "db"}})
+        database = app("db", role="marathon", container={"docker": {"image": "db"}, "volumes": [VOLUME]})
+        for present, given, field in (
+            ([], plain | {"labels": {"HAPROXY_0_VHOST": "bank.example"}}, None),
+            ([plain | {"user": "root"}], plain, None),
+            ([database], database | {"user": "shop"}, None),
+            ([database], database, "`user`"),
+            ([database | {"user": "shop"}], database | {"user": "shop"}, "`user`"),
+            ([], plain | {"storeUrls": []}, "`storeUrls`"),
+        ):
+            answer = Marathon(*present).completes("application", given, is_operator=True)["completed"]
+            parameters = answer["definitions"][0]["container"]["docker"].get("parameters")
+            self.assertEqual(parameters, None if field else OWN_PARAMETERS, given)
+            self.assertEqual([reason.split()[0] for reason in answer["privileged"].values()], [field] if field else [])
 
 
 class Shares(unittest.TestCase):
@@ -243,7 +271,7 @@ class Shares(unittest.TestCase):
 
     def test_the_definitions_of_one_command_count_in_their_order(self) -> None:
         full, smaller = Marathon(WEB | {"instances": 4}), WEB | {"instances": 3}
-        self.assertIn("definitions", full.completes("application", smaller, app("new")))
+        self.assertIn("completed", full.completes("application", smaller, app("new")))
         self.assertEqual(full.completes("application", app("new"), smaller)["refused"]["id"], "/shop/new")
 
     def test_only_the_quotas_of_teams_change(self) -> None:

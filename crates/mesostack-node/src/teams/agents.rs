@@ -14,7 +14,7 @@ use crate::{
     containers::BRIDGE,
     environment::agent_work_directory,
     firewall::boot_unit,
-    ports::{AGENT_PORT, OPERATOR_FILE, TEAM_OUTPUT_PORT},
+    ports::{AGENT_PORT, LAUNCHES_PORT, OPERATOR_FILE, TEAM_OUTPUT_PORT},
     programs::{Program, unit_file},
     service::{Inputs, restart_when_changed},
 };
@@ -77,7 +77,10 @@ pub(super) fn files(node: Inputs<'_>) -> Vec<File> {
     );
     let service =
         format!("[Service]\n{}Restart=always\nRestartSec=2\n", CONFINEMENT.unit_lines("settings.json serve"));
-    let firewall = boot_unit("Firewall for the tasks of teams", "", &rules_path());
+    // Packets between the containers of one bridge pass the rules only with this module, which new versions of Docker do not load.
+    let has_bridges = spec.tasks.as_ref().is_some_and(|tasks| tasks.limits);
+    let module = if has_bridges { "Wants=modprobe@br_netfilter.service\n" } else { "" };
+    let firewall = boot_unit("Firewall for the tasks of teams", module, &rules_path());
     let users = spec.teams.iter().flat_map(|team| &team.users);
     let users = users.map(|user| format!("{} {}\n", user.name, user.id)).collect();
     let restore = Script::default()
@@ -108,27 +111,39 @@ pub(super) fn script() -> Script {
 /// Creates the rules that keep the teams' tasks from Mesos' executors. An executor that has just started runs whatever task it gets.
 ///
 /// The packets of a bridge network have no user, so the rules hold for all containers there. Mapped ports stay open.
+///
+/// A task can take the port of the agent while the agent restarts. It cannot answer there, so no client sends it a password.
 fn rules(spec: &Spec) -> String {
     let users = spec.teams.iter().flat_map(|team| &team.users);
     let ids = users.map(|user| user.id.to_string()).collect::<Vec<_>>().join(", ");
     let network = spec.network.range;
     let of_teams = format!("meta skuid {{ {ids} }}");
     let of_bridges = format!("iifname {{ \"docker0\", \"{BRIDGE}\" }}");
-    let chain = |hook: &str, conditions: &[String]| {
-        let refusal =
-            format!("tcp dport {EPHEMERAL_PORTS} tcp flags & (syn | ack) == syn reject with tcp reset");
-        let rules = conditions.iter().map(|condition| format!("        {condition} {refusal}\n"));
-        format!(
-            "    chain {hook} {{\n        type filter hook {hook} priority filter; policy accept;\n        ct status dnat accept\n{}    }}\n",
-            rules.collect::<String>()
-        )
-    };
-    let to_nodes =
-        |source: &str| [format!("{source} ip daddr {network}"), format!("{source} oifname \"{BRIDGE}\"")];
+    let refusal = format!("tcp dport {EPHEMERAL_PORTS} tcp flags & (syn | ack) == syn reject with tcp reset");
     format!(
-        "# Written by mesostack\ntable {TABLE}\ndelete table {TABLE}\ntable {TABLE} {{\n{}{}{}}}\n",
-        chain("output", &to_nodes(&of_teams)),
-        chain("forward", &to_nodes(&of_bridges)),
-        chain("input", &[format!("{of_bridges} ip daddr {network}")]),
+        "# Written by mesostack
+table {TABLE}
+delete table {TABLE}
+table {TABLE} {{
+    chain output {{
+        type filter hook output priority filter; policy accept;
+        {of_teams} tcp sport {{ {AGENT_PORT}, {LAUNCHES_PORT} }} drop
+        ct status dnat accept
+        {of_teams} ip daddr {network} {refusal}
+        {of_teams} oifname \"{BRIDGE}\" {refusal}
+    }}
+    chain forward {{
+        type filter hook forward priority filter; policy accept;
+        ct status dnat accept
+        {of_bridges} ip daddr {network} {refusal}
+        {of_bridges} oifname \"{BRIDGE}\" {refusal}
+    }}
+    chain input {{
+        type filter hook input priority filter; policy accept;
+        ct status dnat accept
+        {of_bridges} ip daddr {network} {refusal}
+    }}
+}}
+"
     )
 }

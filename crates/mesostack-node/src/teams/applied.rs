@@ -1,12 +1,14 @@
 //! The limits that a node has. The cloud does not know them, so the nodes are asked.
 
+use std::time::Duration;
+
 use futures::{StreamExt, future, stream::FuturesUnordered};
 use mesostack_config::{Team, lengthened};
 use serde::Deserialize;
 use tokio::time::Instant;
 
 use super::FOLDER;
-use crate::{NodeEndpoint, Nodes, Script, SshNodes, health::ANSWER_TIMEOUT, script::node_digest_file};
+use crate::{NodeEndpoint, Nodes, Script, SshNodes, script::node_digest_file};
 
 /// The teams of a node's last set-up. The default is that of a node without teams.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -60,9 +62,9 @@ impl SshNodes {
     }
 }
 
-/// Returns the newest teams among the first answers of a majority of these nodes. Returns `None` if no node answers.
-pub async fn newest_teams(nodes: &dyn Nodes, asked: &[NodeEndpoint]) -> Option<Vec<Team>> {
-    let deadline = Instant::now() + lengthened(ANSWER_TIMEOUT);
+/// Returns the newest teams among the first answers of a majority of these nodes. Returns `None` if no node answers in time.
+pub async fn newest_teams(nodes: &dyn Nodes, asked: &[NodeEndpoint], timeout: Duration) -> Option<Vec<Team>> {
+    let deadline = Instant::now() + lengthened(timeout);
     let asking = asked.iter().map(|at| nodes.applied_teams(at, deadline)).collect::<FuturesUnordered<_>>();
     let answers = asking.filter_map(future::ready).take(asked.len() / 2 + 1).collect::<Vec<_>>().await;
     answers.into_iter().max_by_key(|answer| answer.written_at).map(|answer| answer.teams)

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::AppliedTeams;
+use super::{AppliedTeams, Finding};
 use crate::protection::{LoginGroup, LoginKind, Protection};
 
 /// The way in which a login can become root.
@@ -16,6 +16,10 @@ pub enum RootAccess {
     NodesBehind(Vec<String>),
     /// The masters take frameworks without a login.
     OpenMasters,
+    /// These applications of the team were deployed before its limits, so their images and downloads are not confined.
+    EarlierApplications(Vec<String>),
+    /// Marathon does not answer, so such applications are not known.
+    NotReviewed,
 }
 
 impl RootAccess {
@@ -53,6 +57,17 @@ impl RootAccess {
             Some(Self::NodesBehind(behind))
         }
     }
+
+    /// Returns the way that the present applications leave to a team whose limits all nodes have.
+    pub fn through_applications(name: &str, findings: Option<&[Finding]>) -> Option<Self> {
+        let Some(findings) = findings else { return Some(Self::NotReviewed) };
+        let earlier = findings.iter().filter_map(|finding| match finding {
+            Finding::OtherUser { team, id } if team == name => Some(id.clone()),
+            _ => None,
+        });
+        let earlier = earlier.collect::<Vec<_>>();
+        (!earlier.is_empty()).then_some(Self::EarlierApplications(earlier))
+    }
 }
 
 impl fmt::Display for RootAccess {
@@ -66,6 +81,14 @@ impl fmt::Display for RootAccess {
                 f,
                 "its limits are not known to hold on {}; `mesostack apply` gives them to all nodes",
                 nodes.join(", ")
+            ),
+            Self::EarlierApplications(ids) => write!(
+                f,
+                "it may control the images and downloads of {}, which do not run as the team's user yet; deploy them again",
+                ids.join(", ")
+            ),
+            Self::NotReviewed => f.write_str(
+                "Marathon does not answer, so the team's applications could not be checked; `mesostack status` shows why",
             ),
             Self::OpenMasters => f.write_str(
                 "every task can register a framework, since this cluster was not created with its present protection; \
@@ -112,5 +135,17 @@ mod tests {
         assert_eq!(access("/shop", secured_later, applied(1.0, 10)), Some(RootAccess::OpenMasters));
         let by_kind = LoginKind::ALL.map(|kind| RootAccess::of(kind, None, protection, &[]).is_some());
         assert_eq!(by_kind, [true, false, true]);
+    }
+
+    #[test]
+    fn a_login_is_not_confined_while_its_team_has_an_application_of_another_user() {
+        let findings = [
+            Finding::OtherUser { team: "shop".to_owned(), id: "/shop/web".to_owned() },
+            Finding::NotCounted { team: "bank".to_owned(), id: "/bank/web".to_owned() },
+        ];
+        let earlier = RootAccess::EarlierApplications(vec!["/shop/web".to_owned()]);
+        assert_eq!(RootAccess::through_applications("shop", Some(&findings)), Some(earlier));
+        assert_eq!(RootAccess::through_applications("bank", Some(&findings)), None);
+        assert_eq!(RootAccess::through_applications("bank", None), Some(RootAccess::NotReviewed));
     }
 }

@@ -26,9 +26,9 @@ def takes_message(receiver: str, sender: str) -> bool:
         return connection.getresponse().status == http.client.ACCEPTED
 
 
-def reaches_high_port(address: str) -> bool:
-    """Connects to a port of the range in which executors listen."""
-    with socket.create_server((address, 0)) as server, socket.socket() as client:
+def reaches_own_server(address: str, port: int) -> bool:
+    """Listens at a port, and connects to it. For 0, Linux gives a port of the range in which executors listen."""
+    with socket.create_server((address, port)) as server, socket.socket() as client:
         client.settimeout(5)
         return client.connect_ex(server.getsockname()) == 0
 
@@ -48,7 +48,9 @@ print(
             "tmp_is_in_sandbox": (sandbox / ".tmp/probe").exists(),
             "poses_as_master": takes_message(agent, f"master@{master}:5050"),
             "poses_as_marathon": takes_message(f"master@{master}:5050", f"scheduler@{master}:9090"),
-            "reaches_executors": reaches_high_port(agent.split("@")[1].split(":")[0]),
+            "reaches_executors": reaches_own_server(agent.split("@")[1].split(":")[0], 0),
+            # The agent has this port only at its own address.
+            "answers_for_agent": reaches_own_server("127.0.0.2", 5051),
         }
     )
 )

@@ -16,6 +16,10 @@ from . import sandbox_files
 from .settings import Settings
 
 _PAUSE = 5
+_FOR_VOLUMES = (
+    "Marathon cannot enlarge a persistent volume, so ask an operator to delete files in it, "
+    "or to copy them to an application with a larger volume"
+)
 _ERRORS = (*http_client.ERRORS, subprocess.SubprocessError)
 
 
@@ -25,6 +29,7 @@ class Limit:
 
     megabytes: float
     is_docker: bool
+    has_volumes: bool = False
 
 
 def limit_of(settings: Settings, task: Any) -> Limit | None:
@@ -37,7 +42,7 @@ def limit_of(settings: Settings, task: Any) -> Limit | None:
     is_docker = task.get("container", {}).get("type") == "DOCKER"
     if roles.isdisjoint(team.name for team in settings.teams) or (own and not is_docker):
         return None
-    return Limit((own or settings.default_disk_mb) + volumes, is_docker)
+    return Limit((own or settings.default_disk_mb) + volumes, is_docker, has_volumes=volumes > 0)
 
 
 def watch(settings: Settings) -> None:
@@ -96,7 +101,8 @@ def _used_megabytes(sandbox: Path, limit: Limit) -> float:
 
 
 def _end(work: Path, sandbox: Path, limit: Limit, used: float) -> None:
-    text = f"ended the task, which uses {used:.0f} MB of disk and may use {limit.megabytes:.0f} MB: ask for more in `disk`"
+    advice = _FOR_VOLUMES if limit.has_volumes else "ask for more in `disk`"
+    text = f"ended the task, which uses {used:.0f} MB of disk and may use {limit.megabytes:.0f} MB: {advice}"
     print(f"{text} ({sandbox})", flush=True)
     with suppress(OSError), sandbox_files.opened(sandbox, "stderr", os.O_WRONLY | os.O_APPEND) as stderr:
         os.write(stderr, f"mesostack has {text}\n".encode())

@@ -17,7 +17,7 @@ _NOSUID_NODEV = 0x6
 _RECURSIVE_BIND = 0x5000
 _RECURSIVE_SLAVE = 0x84000
 _PR_SET_NO_NEW_PRIVS = 38
-_TEMPORARY = ("/tmp", "/var/tmp", "/var/crash")
+_TEMPORARY = ("/tmp", "/var/tmp", "/var/crash", "/run/lock")
 # Through these sockets, systemd would start a process of the user outside of the namespace.
 _SOCKETS = ("/run/dbus", "/run/user")
 _LIBC = ctypes.CDLL(None, use_errno=True)
@@ -47,6 +47,7 @@ def enter(work: Path, sandbox: Path, further: list[Path], user: User, group_ids:
             _mount(f"/proc/self/fd/{temporary}", folder, None, _RECURSIVE_BIND)
     for folder in [work, *filter(Path.is_dir, map(Path, _SOCKETS))]:
         _mount("tmpfs", folder, "tmpfs", _NOSUID_NODEV, "mode=755,size=1m")
+    _mount("tmpfs", Path("/dev/shm"), "tmpfs", _NOSUID_NODEV, "mode=1777")
     mask = os.umask(0o022)
     for path, opened in visible.items():
         path.mkdir(parents=True, exist_ok=True)

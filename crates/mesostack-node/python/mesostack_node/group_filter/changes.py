@@ -6,7 +6,7 @@ The team can scale, restart and remove it.
 
 import math
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from typing import Any
 
 from . import definitions, fields, routes, share, stored
@@ -24,10 +24,9 @@ def lock(limits: Limits, member: Member) -> LimitError | None:
     """Returns the reason why only an operator can change a present definition."""
     try:
         definitions.confined(limits, member.kind, member.definition, member.definition)
+        _check_owner(limits, member.definition)
     except LimitError as excess:
         return excess
-    if definitions.volume_sizes(member.definition) and not definitions.runs_as_team(limits.team, member.definition):
-        return LimitError("/user", "is not the team's for all tasks, and the files in the persistent volumes have that owner", "")
     return None
 
 
@@ -85,7 +84,10 @@ class Changes:
     def _group(self, given: Json, parent: str) -> Json:
         id = absolute(given, parent)
         with naming(id):
-            group: Json = fields.known(given, fields.GROUP) | {"id": id}
+            group: Json = fields.known(given, fields.GROUP)
+        # Marathon takes `scaleBy` only as the single field.
+        if group.keys() != {"scaleBy"}:
+            group["id"] = id
         if "scaleBy" in group:
             for member in [one for name, one in self.present.items() if name.startswith(f"{id}/") and one.kind is Kind.APP]:
                 self.scale(member, {"instances": math.ceil(min(share.instances(member) * group["scaleBy"], 2**31))})
@@ -124,15 +126,25 @@ class Changes:
         return wanted
 
 
-def for_operator(limits: Limits, kind: Kind, given: Json, present: Members) -> Json:
-    """Gives an operator's definition the team's defaults. A definition that exceeds the limits gets at most the role."""
-    changes = Changes(limits, present, counts_share=False)
-    member = changes.of_kind(kind, given["id"])
-    if member is None or lock(limits, member) is None:
-        with suppress(LimitError):
-            return changes.member(kind, given)
-    has_role = member is None or member.definition.get("role") == limits.team.name
-    return {"role": limits.team.name} | given if has_role else given
+def for_operator(limits: Limits, kind: Kind, given: Json, present: Members) -> tuple[Json, LimitError | None]:
+    """Gives an operator's definition the team's defaults. Returns a privileged one with at most the role, and with the reason."""
+    member = Changes(limits, present).of_kind(kind, given["id"])
+    earlier = member.definition if member else None
+    wanted = stored.cleaned(given)
+    try:
+        confined = definitions.confined(limits, kind, wanted, earlier)
+        # The files in persistent volumes have their owner, so only a new user in the definition changes the tasks' user.
+        if earlier and wanted.get("user") in (None, earlier.get("user")) and not definitions.runs_as_team(limits.team, wanted):
+            _check_owner(limits, earlier)
+    except LimitError as reason:
+        has_role = earlier is None or earlier.get("role") == limits.team.name
+        return {"role": limits.team.name} | given if has_role else given, reason
+    return confined, None
+
+
+def _check_owner(limits: Limits, present: Json) -> None:
+    if definitions.volume_sizes(present) and not definitions.runs_as_team(limits.team, present):
+        raise LimitError("/user", "is not the team's for all tasks, and the files in the persistent volumes have that owner", "")
 
 
 def absolute(definition: Json, parent: str) -> str:

@@ -9,6 +9,9 @@ _SECRETS = "/etc/task-secrets"
 # The options of `docker run` that act only inside the container.
 _OPTIONS = {"add-host", "dns", "dns-option", "dns-search", "entrypoint", "env", "hostname", "init", "pids-limit", "read-only"}
 _OPTIONS |= {"shm-size", "stop-signal", "stop-timeout", "tmpfs", "workdir"}
+_LOW_PORTS = "NET_BIND_SERVICE"
+# The options that the gateway replaces with its own, each with the values that a definition may have.
+_OWN_OPTIONS = {"cap-add": _LOW_PORTS, "cap-drop": ".*", "security-opt": "no-new-privileges([:=]true)?"}
 # The executor runs as root, and the agent lets it keep the variables with these beginnings.
 _OF_EXECUTOR = ("MESOS_", "LIBPROCESS_")
 # The entries of a sandbox that belong to Mesos and to jobs.
@@ -55,9 +58,12 @@ def confine(team: Team, user: User, app: Json) -> None:
             advice = f"Give the variable another name, or write Docker's parameter `env` with the value {name}=…"
             raise LimitError(f"/env/{name}", "also configures Mesos' executor, which runs as root", advice)
     own = {"user": f"{user.id}:{user.id}", "security-opt": "no-new-privileges", "cap-drop": "ALL"}
+    # Linux refuses to start a program such as Caddy, whose file asks for this capability, unless the container has it.
+    if _is_in_bridge(app):
+        own["cap-add"] = _LOW_PORTS
     for at, parameter in enumerate(docker.get("parameters", [])):
         _check_parameter(team, parameter, f"/container/docker/parameters/{at}")
-    kept = [one for one in docker.get("parameters", []) if one["key"] not in own]
+    kept = [one for one in docker.get("parameters", []) if one["key"] not in {*own, "cap-add"}]
     docker["parameters"] = kept + [{"key": key, "value": value} for key, value in own.items()]
     volumes = container.setdefault("volumes", [])
     for at, volume in enumerate(volumes):
@@ -68,15 +74,18 @@ def confine(team: Team, user: User, app: Json) -> None:
         volumes.append({"containerPath": secrets, "hostPath": secrets, "mode": "RO"})
 
 
+def _is_in_bridge(app: Json) -> bool:
+    modes = {one["mode"] for one in app.get("networks", [])} | {app["container"]["docker"].get("network")}
+    return modes - {None} in ({"container/bridge"}, {"BRIDGE"})
+
+
 def _check_parameter(team: Team, parameter: Json, path: str) -> None:
     key, value = parameter.get("key", ""), parameter.get("value", "")
     if key == "user":
         if user_of_parameters(team, {"container": {"docker": {"parameters": [parameter]}}}) is None:
             advice = "Remove the parameter. The field `user` chooses among the team's users"
             raise LimitError(path, f"runs the container as {value!a:.40}, which is not the id of a user of the team", advice)
-    elif key not in _OPTIONS | {"cap-drop"} and not (
-        key == "security-opt" and re.fullmatch("no-new-privileges([:=]true)?", value)
-    ):
+    elif key not in _OPTIONS and not (key in _OWN_OPTIONS and re.fullmatch(_OWN_OPTIONS[key], value)):
         advice = f"Remove the parameter. A team may use {', '.join(sorted(_OPTIONS))}"
         raise LimitError(path, f"is Docker's option {key!a:.40}, which can reach beyond the container", advice)
 

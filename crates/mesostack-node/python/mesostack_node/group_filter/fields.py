@@ -68,6 +68,9 @@ _MAPPINGS = [_PORT | {"containerPort": float, "hostPort": float, "servicePort": 
 _PERSISTENT = {"type": str, "size": float, "maxSize": float, "profileName": str, "constraints": _ANY}
 _PROBE = {"endpoint": str, "path": str, "port": float, "portIndex": float, "scheme": str}
 _CHECK = _TIMES | {"http": _PROBE, "tcp": _PROBE, "exec": {"command": {"shell": str, "argv": [str]}}}
+_POD_CHECK = _CHECK | {
+    "exec": _Closed("lets root write the check's output into a folder of the task", "Check with `http` or `tcp`")
+}
 _COMMON = {"id": str, "labels": _TEXTS, "networks": [_NETWORK], "role": str, "secrets": _SECRET, "user": str}
 
 APP = {
@@ -133,11 +136,11 @@ POD = {
     "containers": [
         {
             "artifacts": [_FILE],
-            "check": _CHECK,
+            "check": _POD_CHECK,
             "endpoints": [_MAPPINGS[0] | {"protocol": [str]}],
             "environment": _TEXTS,
             "exec": {"command": {"shell": str, "argv": [str]}, "overrideEntrypoint": bool},
-            "healthCheck": _CHECK,
+            "healthCheck": _POD_CHECK,
             "image": _Closed("is unpacked and mounted by Mesos as root, which follows the image's links", USE_DOCKER),
             "labels": _TEXTS,
             "lifecycle": _ANY,

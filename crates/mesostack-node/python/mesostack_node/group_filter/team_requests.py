@@ -7,7 +7,7 @@ import re
 from dataclasses import replace
 from typing import Any
 
-from . import changes, stored
+from . import changes, fields, stored
 from .changes import Changes
 from .definitions import Kind
 from .fields import Json, LimitError
@@ -57,6 +57,7 @@ def completed(limits: list[Limits], entries: Any, is_operator: bool, read: ReadM
     by_name = {one.team.name: one for one in limits}
     present: dict[str, stored.Members] = {}
     judges: dict[str, Changes] = {}
+    privileged: dict[str, str] = {}
 
     def complete(kind: str, definition: Json) -> Json:
         name = definition["id"].split("/")[1]
@@ -69,13 +70,16 @@ def completed(limits: list[Limits], entries: Any, is_operator: bool, read: ReadM
             present[name] = stored.read(by_name[name].team, read)
             judges[name] = Changes(by_name[name], present[name])
         if is_operator:
-            return changes.for_operator(by_name[name], Kind(kind), definition, present[name])
+            completed, reason = changes.for_operator(by_name[name], Kind(kind), definition, present[name])
+            privileged.update({definition["id"]: reason.problem()} if reason else {})
+            return completed
         return judges[name].group(definition, "/") if kind == "group" else judges[name].member(Kind(kind), definition)
 
     try:
-        return {"definitions": [complete(entry["kind"], entry["definition"]) for entry in entries]}
+        definitions = [complete(entry["kind"], entry["definition"]) for entry in entries]
     except LimitError as error:
         return {"refused": {"id": error.id, "field": error.field, "problem": error.problem(), "advice": error.advice}}
+    return {"completed": {"definitions": definitions, "privileged": privileged}}
 
 
 def _pod(judge: Changes, pod: Json) -> Json:
@@ -121,6 +125,10 @@ def _merged(judge: Changes, method: str, update: Json, read: ReadMarathon) -> Js
             raise UnknownIdError(f"App '{id}' does not exist in version {version}")
         return stored.cleaned(earlier)
     replaced = [newer for older, newer in _REPLACING.items() if given.get(older)]
+    with changes.naming(id):
+        container = fields.known(given.get("container") or {}, fields.APP["container"], "/container")
+    if "network" in container.get("docker", {}):
+        replaced.append("networks")
     return {name: value for name, value in present.definition.items() if name not in replaced} | given
 
 
