@@ -13,7 +13,7 @@ open_ports() {
     for router in $(own_routers); do
         for port in "${PORTS[@]}"; do
             # shellcheck disable=SC2016 # the inner shell expands them
-            timeout $((1 * ${DEADLINE_FACTOR:-1})) "$@" bash -c ': <"/dev/tcp/$0/$1"' "$router" "$port" 2>/dev/null && echo "$router:$port" &
+            timeout $((3 * ${DEADLINE_FACTOR:-1})) "$@" bash -c ': <"/dev/tcp/$0/$1"' "$router" "$port" 2>/dev/null && echo "$router:$port" &
         done
     done
     wait

@@ -74,7 +74,7 @@ impl TestNodes {
         nodes
     }
 
-    /// Starts an sshd with the host key that the machine got in its user-data.
+    /// Starts an sshd with the host key that the machine got with its set-up, or else in its user-data.
     fn start_server(&mut self, host_name: &str, address: &str, port: u16, more_settings: &str) {
         let client = self.zone.client();
         let data = self.zone.runtime.block_on(async {
@@ -87,7 +87,10 @@ impl TestNodes {
         let data = String::from_utf8(data).unwrap();
         let data: Value = serde_json::from_str(data.split_once('\n').unwrap().1).unwrap();
         let key = self.zone.path(&format!("{host_name}.key"));
-        fs::write(&key, data["ssh_keys"]["ed25519_private"].as_str().unwrap()).unwrap();
+        let first = |half: &str| data["ssh_keys"][half].as_str().unwrap();
+        let own = super::test_zone::OWN_HOST_KEYS.lock().unwrap().get(first("ed25519_public")).cloned();
+        fs::write(&key, own.as_ref().map_or(first("ed25519_private"), secrecy::ExposeSecret::expose_secret))
+            .unwrap();
         fs::set_permissions(&key, Permissions::from_mode(0o600)).unwrap();
         let public =
             Command::new("ssh-keygen").args(["-y", "-f"]).arg(self.zone.path("key")).output().unwrap();

@@ -25,6 +25,10 @@ use tokio_util::sync::CancellationToken;
 
 use super::{mesostack, run};
 
+/// The private host keys that machines have got with their set-up, by the public keys of their user-data.
+pub(super) static OWN_HOST_KEYS: std::sync::Mutex<std::collections::BTreeMap<String, SecretString>> =
+    std::sync::Mutex::new(std::collections::BTreeMap::new());
+
 /// Nodes that report success for every request.
 #[derive(Clone, Copy, Debug)]
 struct SuccessfulNodes;
@@ -45,10 +49,11 @@ impl Nodes for SuccessfulNodes {
 
     async fn send_host_key(
         &self,
-        _: &NodeEndpoint,
-        _: &remote::HostKeyPair,
+        at: &NodeEndpoint,
+        key: &remote::HostKeyPair,
         _: Instant,
     ) -> Result<bool, node::Error> {
+        OWN_HOST_KEYS.lock().unwrap().insert(at.host_key.to_string(), key.private_openssh.clone());
         Ok(true)
     }
 
