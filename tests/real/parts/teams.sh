@@ -39,7 +39,7 @@ probe_finds() {
 deploys_commands() {
     local team=$1
     define web "{id: \"/$team/site\", env: {GREETING: \"hello\"}, labels: {HAPROXY_GROUP: \"external\", HAPROXY_0_VHOST: \"$team.example\"},
-        cmd: \"echo \$GREETING | tee index.html && id -un >user && cp /etc/task-secrets/$team/* token && exec python3 -m http.server \$PORT0\",
+        cmd: \"echo \$GREETING | tee index.html && id -un >user && cp /etc/task-secrets/$team/token-of-$team token && exec python3 -m http.server \$PORT0\",
         fetch: [{uri: \"http://$servers/site.tar.gz\", cache: true}],
         healthChecks: [{protocol: \"COMMAND\", command: {value: \"test \$(id -un) = $team\"}, intervalSeconds: 2, delaySeconds: 0}]}"
     jq ".id = \"/$team/data\" | .cpus = 0.1" "$here/shared/applications/volume.json" >data.json
@@ -94,16 +94,16 @@ keeps_operators_application() {
 }
 
 fills_its_share() {
-    define many '{id: "/shop/many", cmd: "exec sleep infinity", cpus: 0.3, mem: 16, instances: 3}'
+    define many '{id: "/shop/many", cmd: "exec sleep infinity", cpus: 0.3, mem: 16, instances: 4}'
     check "shop fills its share" as_team shop deploy many.json
-    check "a group is scaled as a whole" sent_by shop /v2/groups/shop/ -X PUT -d '{"scaleBy": 1}'
-    check "a further instance is refused" ends_with 1 "share is 2" as_team shop scale /shop/many 4
-    check "also in a dry run" ends_with 1 "share is 2" as_team shop scale /shop/many 4 --dry-run
-    check "also for curl" ends_with 22 "share is 2" sent_by shop /v2/apps/shop/many -X PUT -d '{"instances": 4}'
-    check "the quota holds an operator's instances back" ends_with 1 "exceed the quota" mesostack apps scale /shop/many 9
+    check "a group is scaled as a whole" sent_by shop /v2/groups/shop -X PUT -d '{"scaleBy": 1}'
+    check "a further instance is refused" ends_with 1 "share is 2" as_team shop scale /shop/many 5
+    check "also in a dry run" ends_with 1 "share is 2" as_team shop scale /shop/many 5 --dry-run
+    check "also for curl" ends_with 22 "share is 2" sent_by shop /v2/apps/shop/many -X PUT -d '{"instances": 5}'
+    check "the quota holds an operator's instances back" ends_with 3 "exceed the quota" mesostack apps scale /shop/many 9
     check "meanwhile bank deploys" as_team bank scale /bank/site 2
-    check "shop shrinks again" as_team shop scale /shop/many 3 --force
-    check "a new version at a full share names the quota" ends_with 1 "exceed the quota" \
+    check "shop shrinks again" as_team shop scale /shop/many 4 --force
+    check "a new version at a full share names the quota" ends_with 3 "exceed the quota" \
         as_team shop deploy - <<<"$(jq '.cmd = "exec sleep 9d" | .cpus = 0.3' many.json)"
     as_team shop deploy many.json --force
 }

@@ -11,17 +11,18 @@ deploys_containers() {
     local team=$1 id
     id=$(on_agent id -u "$team" | tr -dc 0-9)
     define_container web "{id: \"/$team/web\", env: {GREETING: \"hello\", LD_PRELOAD: \"./own.so\", BASH_ENV: \"./own.sh\", PATH: \".:/bin\"},
-        cmd: \"cd /tmp && echo \$GREETING \$LD_PRELOAD >index.html && cat /etc/task-secrets/*/* >token && grep -E '^(Uid|Gid|CapBnd|NoNewPrivs)' /proc/self/status | xargs >rights && exec httpd -f -p 80\",
+        cmd: \"cd /tmp && echo \$GREETING \$LD_PRELOAD >index.html && ls /etc/task-secrets >users && cat /etc/task-secrets/$team/token-of-$team >token && grep -E '^(Uid|Gid|CapBnd|NoNewPrivs)' /proc/self/status | xargs >rights && exec httpd -f -p 80\",
         fetch: [{uri: \"http://$servers/own.tar.gz\"}], labels: {HAPROXY_GROUP: \"external\", HAPROXY_0_VHOST: \"$team.example\"},
         networks: [{mode: \"container/bridge\"}], container: {portMappings: [{containerPort: 80, hostPort: 0}]},
         healthChecks: [{protocol: \"COMMAND\", command: {value: \"test \$(id -u) = $id\"}, gracePeriodSeconds: 600, intervalSeconds: 45, timeoutSeconds: 44}]}"
     define_container db "{id: \"/$team/db\", cmd: \"echo row >>/var/lib/db/rows && exec httpd -f -h /var/lib/db -p \$PORT0\",
         unreachableStrategy: \"disabled\", upgradeStrategy: {minimumHealthCapacity: 0, maximumOverCapacity: 0},
         container: {volumes: [{containerPath: \"data\", mode: \"RW\", persistent: {size: 10}}, {containerPath: \"/var/lib/db\", hostPath: \"data\", mode: \"RW\"}]}}"
-    define_container nightly "{id: \"/$team/nightly\", cmd: \"cat /etc/task-secrets/*/*\", labels: {MESOSTACK_SCHEDULE: \"@daily\"}}"
+    define_container nightly "{id: \"/$team/nightly\", cmd: \"cat /etc/task-secrets/$team/token-of-$team\", labels: {MESOSTACK_SCHEDULE: \"@daily\"}}"
     check "$team deploys a web server, a database and a nightly job" as_team "$team" deploy --deadline 15m web.json db.json nightly.json
     check "$team's server has its variables" within 60 team_says "$team" "" "hello ./own.so"
-    check "$team's server has only its own secret" team_says "$team" token "secret of $team"
+    check "$team's server has its secret" team_says "$team" token "secret of $team"
+    check "and no folder of another user" team_says "$team" users "$team"
     check "$team's server has its user and no privileges" team_says "$team" rights \
         "Uid: $id $id $id $id Gid: $id $id $id $id CapBnd: 0000000000000400 NoNewPrivs: 1"
     check "$team's database writes to its volume" ends_with 0 row rows_of "$team"
