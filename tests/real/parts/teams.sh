@@ -105,7 +105,7 @@ fills_its_share() {
     check "shop shrinks again" as_team shop scale /shop/many 4 --force
     check "a new version at a full share names the quota" ends_with 3 "exceed the quota" \
         as_team shop deploy - <<<"$(jq '.cmd = "exec sleep 9d" | .cpus = 0.3' many.json)"
-    as_team shop deploy many.json --force
+    as_team shop remove /shop/many --yes --force && as_team shop deploy many.json
 }
 
 refuses_outdated_file() {

@@ -278,18 +278,16 @@ class Shares(unittest.TestCase):
         def config(role: str, limits: dict[str, float]) -> Any:
             return quotas.call({role: limits})["update_quota"]["quota_configs"][0]
 
-        wanted = quotas.updates([TEAM], set(), [])
+        wanted = quotas.updates([TEAM], [], is_lifted=False)
         self.assertEqual(wanted, {"shop": {"mesostack_team": 1, "cpus": 2, "mem": 1024, "disk": 1000}})
         present = [config("shop", wanted["shop"]), config("spark", {"cpus": 4})]
-        self.assertEqual(quotas.updates([TEAM], {"bank"}, present), {})
-        self.assertEqual(quotas.updates([TEAM], {"shop"}, present), {"shop": {"mesostack_team": 1}})
-        self.assertEqual(quotas.updates([], set(), present), {"shop": {}})
+        self.assertEqual(quotas.updates([TEAM], present, is_lifted=False), {})
+        self.assertEqual(quotas.updates([TEAM], present, is_lifted=True), {"shop": {"mesostack_team": 1}})
+        self.assertEqual(quotas.updates([], present, is_lifted=False), {"shop": {}})
 
     def test_only_a_deactivated_agent_lifts_a_quota(self) -> None:
-        def agent(role: str, **state: bool) -> Any:
-            return {"used_resources_full": [{"allocation_info": {"role": role}}], **state}
-
-        self.assertEqual(quotas.leaving_roles([agent("a", deactivated=True), agent("b", active=False), agent("c")]), {"a"})
+        self.assertTrue(quotas.is_moving([{"active": True}, {"deactivated": True, "used_resources_full": []}]))
+        self.assertFalse(quotas.is_moving([{"active": False, "deactivated": False}, {"active": True}]))
 
     def test_a_team_sees_its_own_quota_and_reads_output_beside_mesos(self) -> None:
         _, keep = mesos.judge_for_team(SHOP, Request("GET", "/roles"), Marathon().read)

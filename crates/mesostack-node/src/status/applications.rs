@@ -319,7 +319,8 @@ impl ApplicationCause {
                     .to_owned()
             }
             Self::ExceedsQuota(_) => {
-                "ask for less, or raise the limit with `UPDATE_QUOTA` at Mesos' API; `mesostack open` shows the roles' quotas".to_owned()
+                "ask for less, or raise the limit: a team's in mesostack.toml, and another role's with `UPDATE_QUOTA` at Mesos' API; \
+                 `mesostack open` shows the roles' quotas".to_owned()
             }
             Self::NoOffer => format!(
                 "`mesostack open` shows whether the agents have free resources, and whether another framework holds their offers; \

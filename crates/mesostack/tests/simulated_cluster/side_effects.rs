@@ -108,8 +108,8 @@ async fn repairs_with_an_outdated_file_publish_no_further_group() {
 async fn an_outdated_file_lifts_no_limit_of_a_team() {
     let without_teams = file(3, 2) + "[tasks]\nuser = 'root'\nusers = ['shop']\n";
     let present = without_teams.clone() + "[teams.shop]\ncpus = 2\n";
-    let cluster = TestCluster::running(&present).await;
     for outdated in [&without_teams, &present.replace("cpus = 2", "cpus = 3")] {
+        let cluster = TestCluster::running(&present).await;
         assert_refused(&cluster, outdated).await;
         for machine in ["mesos-master-2", "mesos-agent-1"] {
             cluster.destroy_machine(machine).await;
@@ -120,6 +120,7 @@ async fn an_outdated_file_lifts_no_limit_of_a_team() {
         cluster.recover(cluster.client(), outdated).await.expect("a recovery");
         cluster.assert_complete(&present).await;
     }
+    let cluster = TestCluster::running(&present).await;
     let tighter = present.replace("cpus = 2", "cpus = 1");
     run(&cluster, "credentials", &tighter).await.unwrap();
     cluster.assert_complete(&tighter).await;

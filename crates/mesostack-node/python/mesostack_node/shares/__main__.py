@@ -26,9 +26,9 @@ def ask(settings: Settings, server: str, path: str, call: object = None) -> Any:
     return json.loads(reply.text() or "null")
 
 
-def update(settings: Settings, server: str, teams: list[Team], leaving: set[str]) -> None:
+def update(settings: Settings, server: str, teams: list[Team], *, is_lifted: bool) -> None:
     infos = ask(settings, server, "/quota")
-    changed = quotas.updates(teams, leaving, infos.get("configs", []))
+    changed = quotas.updates(teams, infos.get("configs", []), is_lifted=is_lifted)
     if changed:
         ask(settings, server, "/api/v1", quotas.call(changed))
         print(f"changed the quotas: {json.dumps(changed)}", flush=True)
@@ -44,7 +44,7 @@ def keep(settings: Settings) -> None:
                 due_at = 0
             elif has_inactive or time.monotonic() >= due_at:
                 agents = ask(settings, settings.master, "/slaves")["slaves"] if has_inactive else []
-                update(settings, settings.master, settings.teams, quotas.leaving_roles(agents))
+                update(settings, settings.master, settings.teams, is_lifted=quotas.is_moving(agents))
                 due_at = 0 if has_inactive else time.monotonic() + _QUIET_SECONDS
             last_problem = ""
         except http_client.ERRORS as error:
@@ -57,7 +57,7 @@ def keep(settings: Settings) -> None:
 own = typed_json.read(Settings, json.loads(Path(sys.argv[1]).read_text()))
 if sys.argv[2:] == ["remove"]:
     try:
-        update(own, own.gateway, [], set())
+        update(own, own.gateway, [], is_lifted=False)
     except http_client.ERRORS as failure:
         sys.exit(f"could not remove the teams' quotas: {failure}; run the command again when a Mesos master leads")
 else:

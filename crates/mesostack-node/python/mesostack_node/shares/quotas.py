@@ -10,17 +10,16 @@ _MARK = "mesostack_team"
 Limits = dict[str, float]
 
 
-def leaving_roles(agents: list[Any]) -> set[str]:
-    """Returns the roles with tasks on deactivated agents. The agents are those of `/slaves`."""
-    used = (one for agent in agents if agent.get("deactivated") for one in agent.get("used_resources_full", []))
-    return {one.get("allocation_info", {}).get("role", "") for one in used}
+def is_moving(agents: list[Any]) -> bool:
+    """Returns true if an agent of `/slaves` is deactivated. A move can still need room after that agent's last task has ended."""
+    return any(agent.get("deactivated") for agent in agents)
 
 
-def updates(teams: list[Team], leaving: set[str], configs: list[Any]) -> dict[str, Limits]:
+def updates(teams: list[Team], configs: list[Any], *, is_lifted: bool) -> dict[str, Limits]:
     """Returns the limits of each role whose quota has to change. The configs are those of `GET_QUOTA`."""
     present = {one["role"]: {name: amount["value"] for name, amount in one.get("limits", {}).items()} for one in configs}
     wanted: dict[str, Limits] = {role: {} for role, limits in present.items() if _MARK in limits}
-    wanted |= {team.name: {_MARK: 1} | ({} if team.name in leaving else team.share) for team in teams if team.share}
+    wanted |= {team.name: {_MARK: 1} | ({} if is_lifted else team.share) for team in teams if team.share}
     return {role: limits for role, limits in wanted.items() if _rounded(present.get(role, {})) != _rounded(limits)}
 
 
