@@ -12,11 +12,11 @@ pub enum RootAccess {
     ByKind,
     /// The group with this name has no limits.
     NoLimits(String),
-    /// These nodes do not answer, or lack the team's newest limits.
+    /// Nodes that do not answer, or lack the team's newest limits.
     NodesBehind(Vec<String>),
     /// The masters take frameworks without a login.
     OpenMasters,
-    /// These applications of the team were deployed before its limits, so their images and downloads are not confined.
+    /// Applications of the team that were deployed before its limits, so their images and downloads are not confined.
     EarlierApplications(Vec<String>),
     /// Marathon does not answer, so such applications are not known.
     NotReviewed,

@@ -12,7 +12,7 @@ use std::{
 
 use async_trait::async_trait;
 use mesos::{AgentResources, AgentVolumes, FrameworkInfo};
-use mesostack_config::{CertificateCopies, Node, Role};
+use mesostack_config::{CertificateCopies, Node, Role, Spec};
 use mesostack_node::{
     self as node, Cause, ChangeOutcome, Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health,
     HostKeyChange, LostAgent, NodeEndpoint, Nodes, PeerList, Problem, ReportWait, SetUp, Status, StoredRoles,
@@ -322,6 +322,11 @@ impl Nodes for FakeNodes {
 
     async fn applied_teams(&self, at: &NodeEndpoint, _: Instant) -> Option<node::teams::AppliedTeams> {
         Some(self.passwords.lock().expect("no panic").access.get(&machine_of(at))?.teams.clone())
+    }
+
+    /// Finds nothing: the filter's Python judges definitions, and its own tests cover that.
+    async fn review_teams(&self, _: &[NodeEndpoint], _: &Spec) -> Option<Vec<node::teams::Finding>> {
+        Some(Vec::new())
     }
 
     async fn send_host_key(
