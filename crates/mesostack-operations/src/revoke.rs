@@ -1,13 +1,15 @@
 //! `mesostack rotate --revoke`: replaces every secret that a former operator could have copied, as far as mesostack has made the secret.
 //!
-//! The nodes' host keys change first, so that no holder of an earlier key can receive a new secret. The named logins and the
-//! certificate authority follow, like any change of the logins. All other passwords then change as with `rotate --all`. A repeated command replaces everything again, since it cannot know who has read the secrets meanwhile.
+//! A node's host key changes before its secrets, so that no holder of an earlier key can receive them. The masters' keys, the named
+//! logins and the certificate authority come first, so that an agent that is away does not keep leaked logins valid. The agents' keys
+//! follow, and all other passwords as with `rotate --all`. A repeated command replaces everything again, since it cannot know who has
+//! read the secrets meanwhile.
 //!
 //! The old authority does not sign the new authority, since clients would go on trusting a key that somebody else has.
 
 use jiff::Zoned;
 use mesostack_cluster::{HostKeyChoice, OperatorList};
-use mesostack_config::Spec;
+use mesostack_config::{Role, Spec};
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::protection::{LoginKind, Secrets};
 use miette::Result;
@@ -146,8 +148,10 @@ pub async fn revoke(operation: &Operation<'_>) -> Result<Option<Revocation>> {
         }
         let question = format!("{effects}\nReplace the passwords and the authority?");
         Ok(Proposal::ask(question, planned, async move |confirmed, planned| {
-            let planned = Box::pin(renew_host_keys(confirmed, planned)).await?;
-            Box::pin(renew_logins_and_authority(confirmed, planned)).await?;
+            Box::pin(renew_host_keys(confirmed, planned, Role::Master)).await?;
+            Box::pin(renew_logins_and_authority(confirmed)).await?;
+            let planned = Box::pin(protect::plan(confirmed.operation, ALL_PASSWORDS)).await?;
+            Box::pin(renew_host_keys(confirmed, planned, Role::Agent)).await?;
             Box::pin(renew_passwords(confirmed)).await?;
             Ok(revocation)
         }))
@@ -155,15 +159,15 @@ pub async fn revoke(operation: &Operation<'_>) -> Result<Option<Revocation>> {
     revoking.await
 }
 
-/// Carries out the plan, and gives all nodes new host keys. Returns the next plan.
-async fn renew_host_keys(confirmed: &Confirmed<'_>, planned: Planned) -> Result<Planned> {
+/// Carries out the plan, and gives the nodes of a role new host keys.
+async fn renew_host_keys(confirmed: &Confirmed<'_>, planned: Planned, role: Role) -> Result<()> {
     let planned = logins::repair(confirmed, planned).await?;
     check_operators(confirmed.operation, &planned)?;
-    protect::replace_host_keys(confirmed, planned, HostKeyChoice::All).await?;
-    protect::plan(confirmed.operation, ALL_PASSWORDS).await
+    protect::replace_host_keys(confirmed, planned, HostKeyChoice::OfRole(role)).await
 }
 
-async fn renew_logins_and_authority(confirmed: &Confirmed<'_>, planned: Planned) -> Result<()> {
+async fn renew_logins_and_authority(confirmed: &Confirmed<'_>) -> Result<()> {
+    let planned = protect::plan(confirmed.operation, ALL_PASSWORDS).await?;
     let change = |planned: &Planned, secrets: Secrets| {
         secrets
             .renewed(planned.desired.cluster(), Zoned::now().date())

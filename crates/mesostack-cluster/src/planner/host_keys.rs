@@ -1,5 +1,7 @@
 //! The nodes that get new SSH host keys without a new machine. A new machine gets its own key with its set-up.
 
+use mesostack_config::Role;
+
 use super::empty_plan;
 use crate::{
     desired::{ClusterChange, Desired, Request, WantedMachine, adopted},
@@ -13,7 +15,7 @@ use crate::{
 pub enum HostKeyChoice {
     /// The nodes that are still known by the key in their user-data.
     FromUserData,
-    All,
+    OfRole(Role),
 }
 
 /// Lists the nodes that mesostack has set up, and whose machines and recorded keys stay. Adopted machines keep their owners' keys.
@@ -34,8 +36,11 @@ impl HostKeyChoice {
     /// Lists the host names of the chosen nodes, whether their machines run or not.
     pub fn host_names(self, desired: &Desired, observed: &Observed) -> Vec<String> {
         let desired = desired.with_existing_agents(observed);
-        let names = set_up_nodes(&desired, observed).map(|wanted| wanted.host_name.clone());
-        names.filter(|name| self == Self::All || observed.record().trusts_first_host_key(name)).collect()
+        let chosen = set_up_nodes(&desired, observed).filter(|wanted| match self {
+            Self::FromUserData => observed.record().trusts_first_host_key(&wanted.host_name),
+            Self::OfRole(role) => wanted.node.role == role,
+        });
+        chosen.map(|wanted| wanted.host_name.clone()).collect()
     }
 }
 

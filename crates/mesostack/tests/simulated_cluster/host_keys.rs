@@ -245,6 +245,18 @@ async fn a_revocation_replaces_all_keys_also_after_a_kill() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_agent_that_is_away_does_not_keep_the_authority_valid() {
+    let file = &file(1, 1);
+    let cluster = TestCluster::running(file).await;
+    let before = cluster.secrets();
+    cluster.nodes.unreachable.lock().expect("no panic").insert("agent-1".to_owned());
+    let command = TestCommand::of(&cluster);
+    let revoked = Box::pin(revoke(&command.operation(&cluster, cluster.client(), file))).await;
+    assert!(revoked.is_err(), "the agent has no new key");
+    assert!(cluster.secrets() != before);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_node_with_a_new_root_disk_may_show_either_key_until_its_next_set_up() {
     let file = &file(1, 1);
     // A migration of the disk looks like a reinstall, and keeps the node's own key.
