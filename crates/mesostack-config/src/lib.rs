@@ -112,7 +112,7 @@ pub use self::{
     snapshots::SnapshotInterval,
     source::Source,
     tasks::{RegistryLogins, TaskFeatures, Tasks},
-    teams::{Team, TeamUser, looser_limits, set_teams},
+    teams::{EXECUTOR_PORTS, Team, TeamUser, looser_limits, set_teams},
     text_file::{decode_text, read_bytes, read_text},
     times::{InvalidTime, parse_time},
     unreachable_servers::UnreachableServer,

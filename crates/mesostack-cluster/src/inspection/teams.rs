@@ -11,6 +11,7 @@ use mesostack_node::{
 use crate::{
     desired::Desired,
     plan::{Plan, Remark, TeamRemark},
+    record::{Entry, TagKind},
     state::Observed,
 };
 
@@ -19,13 +20,20 @@ const ASKED_AGENTS: usize = 3;
 /// Time for which a plan waits for the nodes' teams.
 const REMARK_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Returns the teams that the masters have, or else the agents. Returns `None` if no node answers within the timeout.
+/// Returns the applied teams. If the tag shows that they differ from the file's, the masters are asked, or else the agents.
+/// Returns `None` if no node answers within the timeout.
 pub async fn applied_teams(
     desired: &Desired,
     observed: &Observed,
     nodes: &dyn Nodes,
     timeout: Duration,
 ) -> Option<Vec<Team>> {
+    if !observed.record().has(TagKind::Teams) {
+        return Some(Vec::new());
+    }
+    if observed.record().has_tag(&Entry::Teams(&desired.spec.teams).tag()) {
+        return Some(desired.spec.teams.clone());
+    }
     let masters = desired.running_masters(observed);
     let in_service = |role| {
         let machines = observed.machines.iter().filter(|machine| desired.role_of(machine) == Some(role));
@@ -42,7 +50,9 @@ pub async fn applied_teams(
 
 /// Adds remarks on the limits that change, and on the applications that do not fit them.
 pub(super) async fn inspect(plan: &mut Plan, desired: &Desired, observed: &Observed, nodes: &dyn Nodes) {
-    let Some(applied) = applied_teams(desired, observed, nodes, REMARK_TIMEOUT).await else { return };
+    let Some(applied) = applied_teams(desired, observed, nodes, REMARK_TIMEOUT).await else {
+        return plan.add_remark(Remark::Team(TeamRemark::NotCompared));
+    };
     let spec = &desired.spec;
     let changed = spec.teams.iter().filter(|team| !applied.contains(team)).collect::<Vec<_>>();
     let new = changed.iter().filter(|team| applied.iter().all(|earlier| earlier.name != team.name));

@@ -1,5 +1,6 @@
 //! The remarks of plans on the limits of teams.
 
+use mesostack_config::EXECUTOR_PORTS;
 use mesostack_node::teams::RootAccess;
 
 /// A remark on the limits of teams.
@@ -7,11 +8,15 @@ use mesostack_node::teams::RootAccess;
 pub(crate) enum TeamRemark<'a> {
     #[error(
         "/{0} gets limits. They hold for its logins when all nodes have them; running tasks stay as they are. \
-         Its tasks, and all tasks in bridge networks, can then not connect to the ports 32768 to 60999 in the cluster's network"
+         Its tasks, and all tasks in bridge networks, can then not connect to the ports {first} to {last} in the cluster's network",
+        first = EXECUTOR_PORTS.start(),
+        last = EXECUTOR_PORTS.end()
     )]
     New(&'a str),
     #[error("looser limits: {0}")]
     Looser(String),
+    #[error("no node answers, so this plan cannot show whether it loosens the limits of teams")]
+    NotCompared,
     #[error("no login of a team is confined: {}", RootAccess::OpenMasters)]
     OpenMasters,
     #[error("Marathon does not answer, so the applications that exceed the new limits are not known")]
@@ -30,7 +35,7 @@ pub(crate) enum TeamRemark<'a> {
         "the applications of /{team} ask for {amount}, and the share is {share}: they keep running, and cannot grow"
     )]
     AboveShare { team: &'a str, amount: &'a str, share: &'a str },
-    #[error("the logins of /{team} are confined when these applications have got its user with their next deployment: {}", ids.join(", "))]
+    #[error("the logins of /{team} are confined when these applications have had their next deployment: {}", ids.join(", "))]
     OtherUser { team: &'a str, ids: Vec<&'a str> },
     #[error("the quota of /{team} does not count these applications before their next deployment: {}", ids.join(", "))]
     NotCounted { team: &'a str, ids: Vec<&'a str> },

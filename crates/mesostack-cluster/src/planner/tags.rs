@@ -68,6 +68,9 @@ fn wanted_tags(comparison: Comparison<'_>, marks: Vec<Tag>) -> Vec<Tag> {
     if desired.adds_zookeeper_logins(observed) {
         entries.push(Entry::ZooKeeperLogins);
     }
+    if !desired.spec.teams.is_empty() {
+        entries.push(Entry::Teams(&desired.spec.teams));
+    }
     entries.extend(snapshot_policies::entry(desired, observed, &machines.to_create));
     if let Some(restore) = &desired.restore().cluster {
         entries.push(Entry::Restoring(&restore.backup));
@@ -98,6 +101,9 @@ fn obsolete_keys(comparison: Comparison<'_>) -> Vec<String> {
     keys.extend(ensemble_state.obsolete_initializer_tags(observed));
     for name in &observed.changes_of_others.reinstalled {
         keys.push(TagKind::AdmittedOperators.key_for(name));
+    }
+    if desired.spec.teams.is_empty() && desired.changes.only.is_none() {
+        keys.push(TagKind::Teams.key());
     }
     keys.extend(agent_groups::obsolete_tags(&machines.to_create));
     keys.extend(moves::obsolete_extra_tags(desired, observed));

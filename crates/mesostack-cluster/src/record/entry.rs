@@ -3,10 +3,13 @@
 use std::net::Ipv4Addr;
 
 use cloudstack::Id;
+use mesostack_config::Team;
 use mesostack_node::protection::{LoginChanges, Protection};
+use serde_json::json;
 
 use super::{
     SetUpMark, TagKind,
+    operators::digest,
     snapshots::{Policies, policies_value},
 };
 
@@ -105,6 +108,8 @@ pub(crate) enum Entry<'a> {
     ScaledAgent(&'a str),
     /// `cluster.prevent_destroy` is applied.
     PreventsDestroy,
+    /// A digest of the last applied `[teams]`, whose limits only the nodes know. It is written before the first node gets them.
+    Teams(&'a [Team]),
 }
 
 impl Entry<'_> {
@@ -140,6 +145,7 @@ impl Entry<'_> {
             Self::DiskSource(node, id) => (TagKind::DiskSource.key_for(node), id.to_string()),
             Self::ExtraAgent(node) => (TagKind::ExtraAgent.key_for(node), flag()),
             Self::ScaledAgent(node) => (TagKind::ScaledAgent.key_for(node), flag()),
+            Self::Teams(teams) => (TagKind::Teams.key(), digest(&json!(teams).to_string())),
             Self::PreventsDestroy => (TagKind::PreventsDestroy.key(), flag()),
             Self::Restoring(backup) => (TagKind::Restoring.key(), backup.to_owned()),
             Self::Stopped(time) => (TagKind::Stopped.key(), time.strftime("%F %R UTC").to_string()),

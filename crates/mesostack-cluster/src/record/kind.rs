@@ -55,11 +55,12 @@ pub(crate) enum TagKind {
     OwnHostKey,
     OtherOwnHostKey,
     SecondHostKey,
+    Teams,
 }
 
 /// The key of each kind after [`PREFIX`], in the order of the variants. A key that ends with a dot continues with the tag's
 /// subject, such as a host name or a number.
-const KEYS: [(TagKind, &str); 45] = [
+const KEYS: [(TagKind, &str); 46] = [
     (TagKind::Cluster, "cluster"),
     (TagKind::AdoptedCluster, "adopted"),
     (TagKind::AdoptedAddress, "adopted.address"),
@@ -105,6 +106,7 @@ const KEYS: [(TagKind, &str); 45] = [
     (TagKind::OwnHostKey, "sshkey0."),
     (TagKind::OtherOwnHostKey, "sshkey1."),
     (TagKind::SecondHostKey, "secondkey."),
+    (TagKind::Teams, "teams"),
 ];
 
 impl TagKind {

@@ -18,7 +18,7 @@ pub struct OperatorList(BTreeMap<String, String>);
 /// Part of the digest in a node's tag. Another text makes the next plan admit the operators on all nodes again.
 const NODE_TAG_VERSION: &str = "2";
 
-fn digest(text: &str) -> String {
+pub(super) fn digest(text: &str) -> String {
     hex::encode(&Sha256::digest(text)[..8])
 }
 

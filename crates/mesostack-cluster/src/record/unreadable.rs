@@ -48,7 +48,7 @@ fn is_readable(cluster: &str, key: &str, value: &str) -> bool {
         ReconfiguringMasters | MarathonStopped | Recovering | Operator | RotatesOutput | ZooKeeperLogins => {
             true
         }
-        SnapshotPolicies | Restoring | Stopped | DataRestored | PreventsDestroy => true,
+        SnapshotPolicies | Restoring | Stopped | DataRestored | PreventsDestroy | Teams => true,
         DiskSource | ExtraAgent | ScaledAgent | SecondHostKey | OwnHostKey | OtherOwnHostKey => {
             node.is_some()
         }

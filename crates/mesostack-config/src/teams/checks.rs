@@ -2,14 +2,22 @@
 
 use std::collections::BTreeMap;
 
-use super::{Team, TeamUser};
+use serde_json::Value;
+
+use super::{EXECUTOR_PORTS, Team, TeamUser};
 use crate::{
     MesosValue, Spec, Tasks, entries, mistake::Mistake, section::Findings, task_users::is_name_on_nodes,
 };
 
 /// Flags of agents with which a team's tasks would start in another way than the agents' confinement expects.
-const CONFLICTING_FLAGS: [&str; 5] =
-    ["default_container_info", "docker_mesos_image", "http_command_executor", "launcher_dir", "switch_user"];
+const CONFLICTING_FLAGS: [&str; 6] = [
+    "default_container_info",
+    "docker_mesos_image",
+    "enforce_container_disk_quota",
+    "http_command_executor",
+    "launcher_dir",
+    "switch_user",
+];
 /// Marathon's range of service ports, at which the routes of internal groups listen.
 const SERVICE_PORTS: std::ops::RangeInclusive<u16> = 10_000..=20_000;
 
@@ -41,10 +49,19 @@ pub(crate) fn check(spec: &Spec, found: &mut Findings) {
             report(&format!("{section}.{flag}"), message, "remove the flag");
         }
         if flags.text("resources").is_some_and(offers_executors_ports) {
+            let (first, last) = EXECUTOR_PORTS.into_inner();
             let message = format!(
-                "`{section}.resources` offers ports from 32768 to 60999, to which the tasks of teams cannot connect"
+                "`{section}.resources` offers ports from {first} to {last}, to which the tasks of teams cannot connect"
             );
             report(&format!("{section}.resources"), message, "offer lower ports, such as [20000-32000]");
+        }
+        let lacks_isolator = flags
+            .text("isolation")
+            .is_some_and(|list| !list.contains("disk/du") && !list.contains("disk/xfs"));
+        if lacks_isolator {
+            let message =
+                format!("`{section}.isolation` lacks disk/du, which limits the disk of a team's pod");
+            report(&format!("{section}.isolation"), message, "add disk/du to the list without a space");
         }
     }
     for (at, team) in spec.teams.iter().enumerate() {
@@ -59,17 +76,33 @@ pub(crate) fn check(spec: &Spec, found: &mut Findings) {
             report(&of_first, format!("the users {other} and {name} have the same id"), help);
         }
     }
+    if !spec.task_features().limits {
+        found.warn(
+            &of_first,
+            "without `tasks.limits`, a team's task can use more processors, memory and disk than it asks for",
+        );
+    }
 }
 
 /// Returns true if an agent's resources have a port of the range in which Mesos' executors listen.
 fn offers_executors_ports(resources: &str) -> bool {
-    let mut ports = entries(resources).filter(|(name, _)| name.split('(').next() == Some("ports"));
-    ports.any(|(_, value)| match MesosValue::parse(value) {
-        Ok(MesosValue::Ranges(ranges)) => {
-            ranges.iter().any(|(first, last)| *first <= 60_999 && *last >= 32_768)
-        }
-        _ => false,
-    })
+    let (lowest, highest) = EXECUTOR_PORTS.into_inner();
+    port_ranges(resources).into_iter().any(|(first, last)| first <= highest.into() && last >= lowest.into())
+}
+
+/// Lists the first and the last port of each range in an agent's resources, which are a text or JSON.
+fn port_ranges(resources: &str) -> Vec<(u64, u64)> {
+    if let Ok(Value::Array(list)) = serde_json::from_str(resources) {
+        let ports = list.iter().filter(|one| one["name"] == "ports");
+        let ranges = ports.filter_map(|one| one["ranges"]["range"].as_array()).flatten();
+        return ranges.filter_map(|range| range["begin"].as_u64().zip(range["end"].as_u64())).collect();
+    }
+    let ports = entries(resources).filter(|(name, _)| name.split('(').next() == Some("ports"));
+    let ranges = ports.filter_map(|(_, value)| match MesosValue::parse(value) {
+        Ok(MesosValue::Ranges(ranges)) => Some(ranges),
+        _ => None,
+    });
+    ranges.flatten().collect()
 }
 
 /// Lists a team's problems, each with the end of its key's path and with the advice.

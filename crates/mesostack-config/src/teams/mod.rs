@@ -6,12 +6,16 @@ mod reading;
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt,
+    ops::RangeInclusive,
 };
 
 use serde::{Deserialize, Serialize};
 
 pub(super) use self::{checks::check, reading::read};
 use super::Spec;
+
+/// The ports that Linux gives to a program that asks for any port, as Mesos' executors do.
+pub const EXECUTOR_PORTS: RangeInclusive<u16> = 32_768..=60_999;
 
 /// The limits of the group of applications `/NAME`. Nodes have this type as JSON: see `teams.py`.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
@@ -106,15 +110,22 @@ impl Team {
 
 /// Describes each team whose `wanted` limits are looser than its `applied` ones.
 pub fn looser_limits(applied: &[Team], wanted: &[Team]) -> Vec<String> {
-    let looser = applied.iter().filter_map(|earlier| {
+    let mut looser = Vec::new();
+    for earlier in applied {
         let name = &earlier.name;
         let Some(team) = wanted.iter().find(|team| team.name == *name) else {
-            return Some(format!("/{name} loses all limits, so its logins can become root"));
+            looser.push(format!("/{name} loses all limits, so its logins can become root"));
+            continue;
         };
         let more = team.beyond(earlier);
-        (!more.is_empty()).then(|| format!("/{name} may also have {}", more.join(", ")))
-    });
-    looser.collect()
+        if !more.is_empty() {
+            looser.push(format!("/{name} may also have {}", more.join(", ")));
+        }
+        for user in earlier.users.iter().filter(|user| !team.users.contains(user)) {
+            looser.push(format!("/{name} loses the user {}, whose tasks are then not confined", user.name));
+        }
+    }
+    looser
 }
 
 /// Replaces the teams, and adds their users to those of the agents.

@@ -73,11 +73,31 @@ fn limits_that_would_not_hold_are_refused() {
         ("[teams.shop]\n[security]\nfirewall = false", "needs `security.firewall`"),
         ("[teams.shop]\n[mesos.agent]\nswitch_user = false", "out of their confinement"),
         ("[teams.shop]\n[mesos.agent]\nresources = 'ports:[31000-40000]'", "offers ports from 32768"),
+        (
+            r#"[teams.shop]
+            [mesos.agent]
+            resources = '[{"name":"ports","type":"RANGES","ranges":{"range":[{"begin":31000,"end":40000}]}}]'"#,
+            "offers ports from 32768",
+        ),
+        ("[teams.shop]\n[mesos.agent]\nenforce_container_disk_quota = false", "out of their confinement"),
+        (
+            "[teams.shop]\n[mesos.agent]\nisolation = 'cgroups/all,filesystem/linux,docker/runtime'",
+            "lacks disk/du",
+        ),
     ];
     let with_sections = with_sections.map(|(text, words)| (format!("{SECTIONS}{text}"), words));
     for (text, words) in with_sections.into_iter().chain([("[teams.shop]".to_owned(), "needs `[tasks]`")]) {
         let error = format!("{:?}", parse(&text).expect_err(&text));
         assert!(error.contains(words), "{text}: {error}");
+    }
+}
+
+#[test]
+fn a_share_without_limits_for_tasks_gets_a_warning() {
+    for (limits, count) in [(true, 0), (false, 1)] {
+        let text = format!("{START}[tasks]\nlimits = {limits}\n[teams.shop]");
+        let (_, warnings) = Spec::parse(&text, "mesostack.toml", Path::new("/")).unwrap();
+        assert_eq!(format!("{warnings:?}").matches("than it asks for").count(), count);
     }
 }
 
@@ -88,14 +108,19 @@ fn only_more_rights_count_as_looser() {
     let looser = |keys: &str| looser_limits(&applied, &teams(keys)).join("; ");
     assert_eq!(
         looser(
-            "[teams.shop]\nhosts = ['a.example.org', '*.b.example.org']\ncpus = 1\ndisk_mb = 9\n[teams.new]"
+            "[teams.shop]\nusers = ['db', 'shop']\nhosts = ['a.example.org', '*.b.example.org']\ncpus = 1\ndisk_mb = 9\n[teams.new]"
         ),
         ""
     );
     assert_eq!(looser(""), "/shop loses all limits, so its logins can become root");
-    assert_eq!(looser("[teams.shop]"), "/shop may also have any cpus instead of 2");
     assert_eq!(
-        looser("[teams.shop]\nusers = ['bank']\nhosts = ['example.org']\nports = [5433]\ncpus = 2.5"),
+        looser("[teams.shop]"),
+        "/shop may also have any cpus instead of 2; /shop loses the user db, whose tasks are then not confined"
+    );
+    assert_eq!(
+        looser(
+            "[teams.shop]\nusers = ['shop', 'db', 'bank']\nhosts = ['example.org']\nports = [5433]\ncpus = 2.5"
+        ),
         "/shop may also have the user bank, the host name example.org, the port 5433, cpus = 2.5 instead of 2"
     );
 }

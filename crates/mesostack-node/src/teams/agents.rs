@@ -4,7 +4,7 @@
 
 use std::net::Ipv4Addr;
 
-use mesostack_config::{Spec, Team};
+use mesostack_config::{EXECUTOR_PORTS, Spec, Team};
 use serde::Serialize;
 
 use super::{FOLDER, SERVICE, UNIT, removal};
@@ -25,8 +25,6 @@ const FIREWALL_UNIT: &str = "mesostack-teams-firewall.service";
 const TABLE: &str = "inet mesostack-teams";
 /// The disk of a team's task that names none.
 const DEFAULT_DISK_MB: u32 = 1024;
-/// The ports that Linux gives to a program that asks for any port, as Mesos' executors do.
-const EPHEMERAL_PORTS: &str = "32768-60999";
 /// The programs of Mesos that the agent starts through a script.
 const WRAPPED: [(&str, &str); 3] = [
     ("mesos-containerizer", include_str!("mesos-containerizer.sh")),
@@ -119,7 +117,8 @@ fn rules(spec: &Spec) -> String {
     let network = spec.network.range;
     let of_teams = format!("meta skuid {{ {ids} }}");
     let of_bridges = format!("iifname {{ \"docker0\", \"{BRIDGE}\" }}");
-    let refusal = format!("tcp dport {EPHEMERAL_PORTS} tcp flags & (syn | ack) == syn reject with tcp reset");
+    let (first, last) = EXECUTOR_PORTS.into_inner();
+    let refusal = format!("tcp dport {first}-{last} tcp flags & (syn | ack) == syn reject with tcp reset");
     format!(
         "# Written by mesostack
 table {TABLE}

@@ -104,9 +104,14 @@ impl Harms {
         if !plan.steps.iter().any(|step| step.action.effect() == Effect::ConfiguresNodes) {
             return Ok(());
         }
-        let applied = operation.applied_teams(observed).await?.unwrap_or_default();
-        for looser in looser_limits(&applied, &desired.spec.teams) {
-            self.add(Harm::WiderAccess, format!("~ {looser}"));
+        let looser = match operation.applied_teams(observed).await? {
+            Some(applied) => looser_limits(&applied, &desired.spec.teams),
+            None => vec![
+                "[teams]: no node answers, so the file's limits may be looser than the cluster's".to_owned(),
+            ],
+        };
+        for text in looser {
+            self.add(Harm::WiderAccess, format!("~ {text}"));
         }
         if !desired.spec.masters().iter().any(|master| desired.changes.include(master)) {
             return Ok(());

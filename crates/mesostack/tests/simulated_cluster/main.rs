@@ -47,6 +47,7 @@ mod moves;
 mod network_lock;
 mod networks;
 mod node_answers;
+mod node_calls;
 mod nodes;
 mod one_application;
 mod operators;

@@ -125,3 +125,13 @@ async fn an_outdated_file_lifts_no_limit_of_a_team() {
     run(&cluster, "credentials", &tighter).await.unwrap();
     cluster.assert_complete(&tighter).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn limits_that_no_node_tells_are_not_replaced_by_the_file() {
+    let without_teams = file(3, 1) + "[tasks]\nusers = ['shop']\n";
+    let cluster = TestCluster::running(&(without_teams.clone() + "[teams.shop]\n")).await;
+    cluster.lose_masters().await;
+    cluster.nodes.unreachable.lock().expect("no panic").extend(["master-1", "agent-1"].map(str::to_owned));
+    let refused = cluster.recover(cluster.client(), &without_teams).await.expect_err("limits may be lost");
+    assert!(refused.to_string().contains("[teams]: no node answers"), "{refused}");
+}
