@@ -206,7 +206,7 @@ impl Client {
             )
         })?;
         let mut definition = Definition { kind: of.kind, id: of.id.clone(), json };
-        self.complete_for_teams(std::slice::from_mut(&mut definition)).await?;
+        self.complete_for_return(std::slice::from_mut(&mut definition)).await?;
         definition
             .check()
             .map_err(|defect| UserError::new(defect.problem, "choose another version with --to"))?;

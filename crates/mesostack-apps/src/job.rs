@@ -19,12 +19,12 @@ use mesostack_config::lengthened;
 use mesostack_messages::UserError;
 use mesostack_node::{ApplicationCause, JOB_LABEL, LAUNCHES_PORT, Script, job_script, one_line};
 use miette::Result;
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use self::output::OutputReader;
 use super::{
-    Client, Definition, Line, LogReader, Stream, Task,
+    Client, Definition, Line, LogReader, PlannedCalls, Stream, Task,
     client::soon,
     logs::{JOB_FOLDER, ended_lines},
     tasks::AGENT_TIMEOUT,
@@ -41,6 +41,8 @@ const READ_TIMEOUT: Duration = Duration::from_secs(120);
 #[derive(Debug)]
 pub struct Job {
     pub definition: Definition,
+    /// The `disk` of its application.
+    disk: Option<Value>,
     /// The task whose output is read.
     task: Option<Task>,
     readers: [OutputReader; 2],
@@ -88,6 +90,20 @@ pub enum JobState {
     Lost(String),
 }
 
+/// Plans a job's deployment. In a team's group, the job has its application's `disk`, since it has a limit without that field too.
+///
+/// # Errors
+/// Marathon does not answer, or the job exceeds the limits of this login.
+pub async fn plan_job(client: &Client, job: &Job) -> Result<PlannedCalls> {
+    let mut definition = job.definition.clone();
+    if let Some(disk) = &job.disk
+        && client.teams().await?.have(&definition.id)
+    {
+        definition.json["disk"] = disk.clone();
+    }
+    client.plan_deployment(vec![definition], false).await
+}
+
 impl Job {
     /// Makes the job for the only application of a file, or for the one with this id.
     ///
@@ -127,7 +143,15 @@ impl Job {
         json["unreachableStrategy"] = json!({ "inactiveAfterSeconds": 300, "expungeAfterSeconds": 600 });
         let definition = Definition { kind: DefinitionKind::App, id, json };
         let readers = [Stream::Stdout, Stream::Stderr].map(|stream| OutputReader::new(stream, &random));
-        Ok(Self { definition, task: None, readers, unfinished: Default::default(), failing_since: None })
+        let disk = of.json.get("disk").cloned();
+        Ok(Self {
+            definition,
+            disk,
+            task: None,
+            readers,
+            unfinished: Default::default(),
+            failing_since: None,
+        })
     }
 
     /// Returns the same as [`Self::observe_output`], as lines of text. A job that has lost output does not exit with 0.

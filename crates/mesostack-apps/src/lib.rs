@@ -46,7 +46,7 @@ pub use self::{
     exec::exec_command,
     files::{DefinitionFiles, FileError, Variables, yaml_text},
     gateway_login::GatewayLogin,
-    job::{Job, JobOutput, JobState},
+    job::{Job, JobOutput, JobState, plan_job},
     logs::{FollowedReaders, Line, LogReader, Stream},
     planned::{Action, Change, PlannedCalls},
     refusal::Refusal,

@@ -13,9 +13,19 @@ use serde_json::{Value, json};
 
 use super::{Client, Definition, Refusal, client::soon};
 
-#[derive(Deserialize)]
-struct Teams {
+/// The teams that a login can deploy to.
+#[derive(Default, Deserialize)]
+pub(super) struct Teams {
     teams: Vec<String>,
+    /// True for a team's own login.
+    is_confined: bool,
+}
+
+impl Teams {
+    /// Returns true if the id is in a team's group.
+    pub(super) fn have(&self, id: &str) -> bool {
+        self.teams.iter().any(|team| id.starts_with(&format!("/{team}/")))
+    }
 }
 
 #[derive(Deserialize)]
@@ -26,6 +36,22 @@ enum Judgement {
 }
 
 impl Client {
+    pub(super) async fn teams(&self) -> Result<Teams> {
+        match self.gateway.marathon.page(TEAMS_PATH, soon()).await {
+            // Without teams, Marathon gets the request. The filters of earlier releases refuse it.
+            Err(mesos::Error::Status { status: 403 | 404 | 500, .. }) => Ok(Teams::default()),
+            answer => answer.context("could not ask the gateway for the teams"),
+        }
+    }
+
+    /// Gives earlier definitions the defaults that a team's login gets. An operator can return to a definition from before the limits.
+    pub(super) async fn complete_for_return(&self, definitions: &mut [Definition]) -> Result<()> {
+        if self.teams().await?.is_confined {
+            self.complete_for_teams(definitions).await?;
+        }
+        Ok(())
+    }
+
     /// Gives the definitions in teams' groups their defaults, such as the team's user.
     /// Returns the reason for each definition of an operator that gets no defaults, by id.
     ///
@@ -35,24 +61,16 @@ impl Client {
         &self,
         definitions: &mut [Definition],
     ) -> Result<BTreeMap<String, String>> {
-        let marathon = &self.gateway.marathon;
-        let teams = match marathon.page::<Teams>(TEAMS_PATH, soon()).await {
-            // Without teams, Marathon gets the request. The filters of earlier releases refuse it.
-            Err(mesos::Error::Status { status: 403 | 404 | 500, .. }) => return Ok(BTreeMap::new()),
-            answer => answer.context("could not ask the gateway for the teams")?.teams,
-        };
-        let is_of_team = |definition: &&mut Definition| {
-            let has_team =
-                |one: Definition| teams.iter().any(|team| one.id.starts_with(&format!("/{team}/")));
-            definition.members().into_iter().any(has_team)
-        };
+        let teams = self.teams().await?;
+        let is_of_team =
+            |definition: &&mut Definition| definition.members().iter().any(|one| teams.have(&one.id));
         let mut of_teams = definitions.iter_mut().filter(is_of_team).collect::<Vec<_>>();
         if of_teams.is_empty() {
             return Ok(BTreeMap::new());
         }
         let entries =
             of_teams.iter().map(|one| json!({ "kind": one.kind.name(), "definition": one.json })).collect();
-        let judgement = marathon.post_to_page(TEAMS_PATH, &entries, soon()).await;
+        let judgement = self.gateway.marathon.post_to_page(TEAMS_PATH, &entries, soon()).await;
         match judgement.context("could not let the gateway check the definitions")? {
             Judgement::Completed { definitions: completed, privileged } => {
                 for (definition, json) in of_teams.iter_mut().zip(completed) {

@@ -1,13 +1,13 @@
 //! The return to the last working definitions, after a deployment has failed.
 
 use mesos::{DefinitionKind, RunSpec, StoredDefinitions};
-use mesostack_messages::ErrorContext;
+use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::marathon_definition::cleaned;
 use miette::Result;
 use serde_json::Value;
 
 use super::{
-    Client, Definition, Difference, PlannedCalls,
+    Change, Client, Definition, Difference, PlannedCalls,
     change::{MAX_VERSIONS, return_to},
     client::soon,
     difference::differences,
@@ -67,9 +67,21 @@ impl Client {
     /// Leaves out what Marathon does not have as that plan wanted it: its request was not sent, or somebody else has changed it.
     ///
     /// # Errors
-    /// Marathon does not answer.
+    /// Marathon does not answer, or the limits of this login do not allow the return.
     pub async fn plan_return(&self, failed: &PlannedCalls, working: Vec<Definition>) -> Result<PlannedCalls> {
-        Ok(plan_return(&self.stored().await?, failed, working))
+        let mut allowed = working.clone();
+        self.complete_for_return(&mut allowed).await?;
+        let stored = self.stored().await?;
+        let planned = plan_return(&stored, failed, allowed);
+        let has_effect = |planned: &PlannedCalls| planned.changes.iter().any(Change::has_effect);
+        if !has_effect(&planned) && has_effect(&plan_return(&stored, failed, working)) {
+            return Err(UserError::new(
+                "the last working definition differs only in lacking the team's limits, so only an operator can return to it",
+                "ask an operator for `mesostack apps rollback`, or let the application work with the team's user",
+            )
+            .into());
+        }
+        Ok(planned)
     }
 }
 

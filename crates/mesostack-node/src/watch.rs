@@ -30,7 +30,7 @@ const UNIT: &str = "mesostack-watch.service";
 const WATCH: Program = Program {
     name: "watch",
     folder: "/etc/mesostack/watch",
-    shared: &["daemons", "ingress_state", "systemd", "typed_json"],
+    shared: &["daemons", "http_client", "ingress_state", "systemd", "typed_json"],
 };
 /// The program that shortens elections. It has no unit: systemd runs it before and after the Mesos master and Marathon.
 const ELECTIONS: Program = Program {

@@ -66,7 +66,7 @@ pub use self::{
     node_images::{NodeImage, image_problem},
     node_requests::Services,
     released_names::{Remark, renew},
-    root_logins::root_logins,
+    root_logins::{RootLogins, root_logins},
     saved_volumes::no_snapshots_note,
     snapshot_health::read_snapshot_health,
     time::{CONFIRMATION_TIMEOUT, OBSERVE_TIMEOUT, TimeBudget, cancellable},

@@ -6,7 +6,7 @@ use futures::{StreamExt, stream};
 use mesostack_config::{Node, Role, lengthened, set_teams};
 use mesostack_node::{
     protection::{LoginName, Logins, Protection},
-    teams::RootAccess,
+    teams::{Finding, RootAccess},
 };
 use tokio::time::Instant;
 
@@ -17,13 +17,22 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// Number of nodes that are asked at the same time.
 const MAX_CONCURRENT: usize = 32;
 
-/// Returns the way to root of each login that has one. The nodes are asked only if a login could be a team's.
+/// The ways to root in a cluster.
+#[derive(Debug)]
+pub struct RootLogins {
+    /// The way of each login that has one.
+    pub ways: BTreeMap<LoginName, RootAccess>,
+    /// The applications in teams' groups that have more rights than their team.
+    pub privileged: Vec<String>,
+}
+
+/// Finds the ways to root. The nodes are asked only if a login could be a team's.
 pub async fn root_logins(
     inventory: Inventory<'_>,
     nodes: &dyn Services,
     logins: &Logins,
     protection: Protection,
-) -> BTreeMap<LoginName, RootAccess> {
+) -> RootLogins {
     let mut asked = Vec::new();
     if logins.groups().values().any(|group| RootAccess::team_of(group).is_some()) {
         asked = [Role::Master, Role::Agent].map(|role| inventory.with_machines(role)).concat();
@@ -50,5 +59,9 @@ pub async fn root_logins(
             .or_else(|| RootAccess::through_applications(&RootAccess::team_of(group?)?, findings.as_deref()));
         Some((name.clone(), access?))
     });
-    with_access.collect()
+    let privileged = findings.iter().flatten().filter_map(|finding| match finding {
+        Finding::Locked { id, .. } => Some(id.clone()),
+        _ => None,
+    });
+    RootLogins { ways: with_access.collect(), privileged: privileged.collect() }
 }

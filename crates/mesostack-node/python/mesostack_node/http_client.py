@@ -1,6 +1,7 @@
 """Single HTTP requests, to Marathon and to the other services of a cluster."""
 
 import json
+from base64 import b64encode
 from contextlib import closing
 from dataclasses import dataclass
 from http import HTTPStatus
@@ -24,6 +25,11 @@ class Reply:
 
     def json(self) -> Any:
         return json.loads(self.text())
+
+
+def basic_authorization(login: bytes) -> str:
+    """Returns the value of the header `Authorization` for `USER:PASSWORD`."""
+    return f"Basic {b64encode(login.strip()).decode()}"
 
 
 def request(

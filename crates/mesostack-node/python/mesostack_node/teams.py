@@ -2,6 +2,9 @@
 
 from dataclasses import dataclass
 
+# The label of a team's application whose persistent volumes keep another role. Its value is the team's name.
+TEAM_LABEL = "MESOSTACK_TEAM"
+
 
 @dataclass(frozen=True)
 class User:

@@ -147,16 +147,20 @@ class Decisions(Agent):
         ):
             self.assertEqual(launch.is_confined(self.settings, given, joins=joins), wanted, (given, joins))
 
-    def test_the_disk_is_limited_where_mesos_does_not_limit_it(self) -> None:
-        def limit(kind: str, role: str = "shop", own: float = 0, volume: float = 0) -> Limit | None:
+    def test_the_disk_is_limited_for_each_task_with_a_teams_defaults(self) -> None:
+        def limit(kind: str, role: str = "shop", own: float = 0, volume: float = 0, label: str = "A") -> Limit | None:
             parts: list[tuple[str, float, Any]] = [("cpus", 1, {}), ("disk", own, {}), ("disk", volume, {"persistence": {}})]
             resources = [
                 {"name": name, "scalar": {"value": amount}, "disk": details, "allocation_info": {"role": role}}
                 for name, amount, details in parts
                 if amount
             ]
-            return disk.limit_of(self.settings, {"resources": resources, "container": {"type": kind}})
+            return disk.limit_of(
+                self.settings, {"resources": resources, "container": {"type": kind}, "labels": {"labels": [{"key": label}]}}
+            )
 
         self.assertEqual(limit("MESOS", volume=10), Limit(1034, is_docker=False, has_volumes=True))
         self.assertEqual(limit("DOCKER", own=50, volume=10), Limit(60, is_docker=True, has_volumes=True))
-        self.assertEqual([limit("MESOS", own=50), limit("DOCKER", role="marathon")], [None, None])
+        self.assertEqual(limit("MESOS", own=50), Limit(50, is_docker=False))
+        self.assertIsNone(limit("DOCKER", role="marathon"))
+        self.assertEqual(limit("DOCKER", role="marathon", label="MESOSTACK_TEAM"), Limit(1024, is_docker=True))

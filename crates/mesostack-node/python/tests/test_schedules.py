@@ -36,6 +36,7 @@ SETTINGS = Settings(
     launches_port=5052,
     path="/schedules",
     labels=Labels(job="JOB", schedule="SCHEDULE", time_limit="LIMIT", runs_in="RUNS_IN", run_of="RUN_OF"),
+    teams=["team"],
     fields=["container", "env", "fetch", "networks", "user"],
     script=(Path(__file__).parents[2] / "src/scripts/job.sh").read_text(),
     zookeeper_login_file="/nonexistent/zookeeper",
@@ -362,6 +363,10 @@ class Definitions(unittest.TestCase):
         self.assertEqual((job["id"], job["user"], job["container"]), ("/a/b-run-00000000", "a", container))
         self.assertEqual(set(job["labels"]), {"JOB", "RUN_OF"})
         self.assertNotIn("portDefinitions", job)
+
+    def test_only_a_teams_run_has_the_disk_of_its_schedule(self) -> None:
+        disks = [self.job(id=id, disk=5000).get("disk") for id in ("/team/dump", "/teams/dump", "/team")]
+        self.assertEqual(disks, [5000, None, None])
 
     def test_the_task_runs_the_command_as_written_and_reports_its_exit_code(self) -> None:
         for fields, printed, code in (

@@ -118,7 +118,9 @@ class Definitions(unittest.TestCase):
     def test_a_container_in_the_hosts_network_gets_no_capability(self) -> None:
         container = {"docker": {"image": "web", "parameters": [{"key": "cap-add", "value": "NET_BIND_SERVICE"}]}}
         for networks in ([], [{"mode": "host"}], [{"mode": "host"}, {"mode": "container/bridge"}]):
-            sent = Marathon().gets("POST /v2/apps", app("web", container=container, networks=networks)).body
+            refused = Marathon().refused_field("POST /v2/apps", app("web", container=container, networks=networks))
+            self.assertEqual(refused, "/container/docker/parameters/0")
+            sent = Marathon().gets("POST /v2/apps", app("web", container={"docker": {"image": "web"}}, networks=networks)).body
             self.assertEqual(sent["container"]["docker"]["parameters"], OWN_PARAMETERS)
 
     def test_the_field_user_decides_over_an_earlier_parameter(self) -> None:
@@ -217,7 +219,8 @@ class Updates(unittest.TestCase):
     def test_persistent_volumes_keep_their_role_and_their_owner(self) -> None:
         database = app("db", role="marathon", container={"type": "MESOS", "volumes": [VOLUME]})
         own = Marathon(database | {"user": "shop-db"})
-        self.assertEqual(own.gets("PATCH /v2/apps/shop/db", {"cmd": "new"}).body["role"], "marathon")
+        sent = own.gets("PATCH /v2/apps/shop/db", {"cmd": "new", "labels": {}}).body
+        self.assertEqual((sent["role"], sent["labels"]), ("marathon", {"MESOSTACK_TEAM": "shop"}))
         self.assertEqual(own.refused_field("PATCH /v2/apps/shop/db", {"instances": 5}), "/instances")
         self.assertEqual(Marathon(database).refused_field("PATCH /v2/apps/shop/db", {"cmd": "new"}), "/user")
 
@@ -299,6 +302,12 @@ class Shares(unittest.TestCase):
 
 
 class Review(unittest.TestCase):
+    def test_an_earlier_container_of_the_teams_user_is_named_until_it_has_no_privileges(self) -> None:
+        for parameters, kinds in ((OWN_PARAMETERS[:1], ["other_user"]), (OWN_PARAMETERS, [])):
+            earlier = WEB | {"container": {"docker": {"image": "web", "parameters": parameters}}}
+            found = review.findings(LIMITS, stored.read(TEAM, Marathon(earlier).read))
+            self.assertEqual([one["kind"] for one in found], kinds)
+
     def test_each_application_that_does_not_fit_is_named(self) -> None:
         labels = {"HAPROXY_0_VHOST": "old.example"}
         old = app("old", role="marathon", instances=3, labels=labels, portDefinitions=[{"port": 5433}])

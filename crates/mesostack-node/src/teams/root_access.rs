@@ -84,7 +84,7 @@ impl fmt::Display for RootAccess {
             ),
             Self::EarlierApplications(ids) => write!(
                 f,
-                "it may control the images and downloads of {}, which do not run as the team's user yet; deploy them again",
+                "it may control the images and downloads of {}, which are not confined yet; deploy them again",
                 ids.join(", ")
             ),
             Self::NotReviewed => f.write_str(

@@ -1,17 +1,17 @@
-"""The limit of a team's task on the agent's disk. Mesos enforces none for the type DOCKER, or for a task that names no `disk`."""
+"""The limit of a team's task on the agent's disk. Mesos enforces none for the type DOCKER, without `disk`, or without limits."""
 
 import json
 import os
 import signal
 import subprocess
 import time
-from base64 import b64encode
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 from .. import http_client
+from ..teams import TEAM_LABEL
 from . import sandbox_files
 from .settings import Settings
 
@@ -33,14 +33,15 @@ class Limit:
 
 
 def limit_of(settings: Settings, task: Any) -> Limit | None:
-    """Reads a task of the agent's `GET_TASKS`. Returns None if Mesos limits it, or if it is not in a team's share."""
+    """Reads a task of the agent's `GET_TASKS`. Returns None unless its definition has got a team's defaults."""
     resources = task.get("resources", [])
     roles = {one.get("allocation_info", {}).get("role") for one in resources}
     disks = [one for one in resources if one["name"] == "disk"]
     own = sum(one["scalar"]["value"] for one in disks if "persistence" not in one.get("disk", {}))
     volumes = sum(one["scalar"]["value"] for one in disks) - own
     is_docker = task.get("container", {}).get("type") == "DOCKER"
-    if roles.isdisjoint(team.name for team in settings.teams) or (own and not is_docker):
+    has_label = any(label["key"] == TEAM_LABEL for label in task.get("labels", {}).get("labels", []))
+    if roles.isdisjoint(team.name for team in settings.teams) and not has_label:
         return None
     return Limit((own or settings.default_disk_mb) + volumes, is_docker, has_volumes=volumes > 0)
 
@@ -83,7 +84,7 @@ def _running_sandboxes(settings: Settings, work: Path) -> set[Path]:
 
 
 def _tasks(settings: Settings) -> dict[str, Any]:
-    login = f"Basic {b64encode(Path(settings.login_file).read_bytes().strip()).decode()}"
+    login = http_client.basic_authorization(Path(settings.login_file).read_bytes())
     reply = http_client.request(settings.agent, "/api/v1", 10, "POST", json.dumps({"type": "GET_TASKS"}), login).json()
     return {task["task_id"]["value"]: task for task in reply["get_tasks"].get("launched_tasks", [])}
 

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from . import definitions, fields, routes, share, stored
+from . import definitions, docker, fields, routes, share, stored
 from .definitions import Kind
 from .fields import Json, LimitError
 from .groups import resolve
@@ -47,7 +47,7 @@ class Changes:
     def member(self, kind: Kind, given: Json) -> Json:
         """Judges a complete definition with an absolute id. Returns the definition that Marathon may get."""
         wanted = stored.cleaned(given)
-        present = self.of_kind(kind, wanted["id"])
+        present = stored.of_kind(self.present, kind, wanted["id"])
         with naming(wanted["id"]):
             if present and (reason := lock(self._limits, present)):
                 return self.scale(present, self._as_present(present, wanted, reason))
@@ -76,10 +76,6 @@ class Changes:
         """Judges the definition of a group. Returns it with absolute ids, and with judged applications."""
         self._remove_unlisted(given, parent)
         return self._group(given, parent)
-
-    def of_kind(self, kind: Kind, id: str) -> Member | None:
-        present = self.present.get(id)
-        return present if present and present.kind is kind else None
 
     def _group(self, given: Json, parent: str) -> Json:
         id = absolute(given, parent)
@@ -128,7 +124,7 @@ class Changes:
 
 def for_operator(limits: Limits, kind: Kind, given: Json, present: Members) -> tuple[Json, LimitError | None]:
     """Gives an operator's definition the team's defaults. Returns a privileged one with at most the role, and with the reason."""
-    member = Changes(limits, present).of_kind(kind, given["id"])
+    member = stored.of_kind(present, kind, given["id"])
     earlier = member.definition if member else None
     wanted = stored.cleaned(given)
     try:
@@ -144,7 +140,10 @@ def for_operator(limits: Limits, kind: Kind, given: Json, present: Members) -> t
 
 def _check_owner(limits: Limits, present: Json) -> None:
     if definitions.volume_sizes(present) and not definitions.runs_as_team(limits.team, present):
-        raise LimitError("/user", "is not the team's for all tasks, and the files in the persistent volumes have that owner", "")
+        reason = "is not the team's for all tasks, and the files in the persistent volumes have that owner"
+        if docker.is_docker(present):
+            reason += f" (Docker's parameter `user` with the value {limits.team.users[0].id} chooses the team's user)"
+        raise LimitError("/user", reason, "")
 
 
 def absolute(definition: Json, parent: str) -> str:

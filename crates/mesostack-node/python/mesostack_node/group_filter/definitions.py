@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from enum import Enum
 from typing import Any
 
-from ..teams import Team, User
+from ..teams import TEAM_LABEL, Team, User
 from . import docker, fields
 from .fields import Json, LimitError
 from .settings import Limits
@@ -88,6 +88,8 @@ def _confine_app(team: Team, user: User, app: Json) -> None:
     _check_variables(app, "env", "")
     _check_files(app, "fetch", "")
     _check_argv(app)
+    if app["role"] != team.name:
+        app["labels"] = app.get("labels", {}) | {TEAM_LABEL: team.name}
     for path, uri in entries(app, "uris"):
         _check_uri(uri, path)
     for path, constraint in entries(app, "constraints"):

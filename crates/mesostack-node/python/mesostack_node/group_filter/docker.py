@@ -9,6 +9,7 @@ _SECRETS = "/etc/task-secrets"
 # The options of `docker run` that act only inside the container.
 _OPTIONS = {"add-host", "dns", "dns-option", "dns-search", "entrypoint", "env", "hostname", "init", "pids-limit", "read-only"}
 _OPTIONS |= {"shm-size", "stop-signal", "stop-timeout", "tmpfs", "workdir"}
+_NO_PRIVILEGES = {"security-opt": "no-new-privileges", "cap-drop": "ALL"}
 _LOW_PORTS = "NET_BIND_SERVICE"
 # The options that the gateway replaces with its own, each with the values that a definition may have.
 _OWN_OPTIONS = {"cap-add": _LOW_PORTS, "cap-drop": ".*", "security-opt": "no-new-privileges([:=]true)?"}
@@ -27,6 +28,12 @@ def user_of_parameters(team: Team, app: Json) -> User | None:
     parameters = app.get("container", {}).get("docker", {}).get("parameters", [])
     values = [one.get("value") for one in parameters if one.get("key") == "user"]
     return next((user for user in team.users if values[-1:] in ([f"{user.id}"], [f"{user.id}:{user.id}"])), None)
+
+
+def can_gain_privileges(app: Json) -> bool:
+    """Returns true for a stored container that lacks one of the parameters which `confine` adds."""
+    parameters = app.get("container", {}).get("docker", {}).get("parameters", [])
+    return is_docker(app) and any({"key": key, "value": value} not in parameters for key, value in _NO_PRIVILEGES.items())
 
 
 def named_user(team: Team, definition: Json) -> User:
@@ -57,13 +64,17 @@ def confine(team: Team, user: User, app: Json) -> None:
         if name.startswith(_OF_EXECUTOR):
             advice = f"Give the variable another name, or write Docker's parameter `env` with the value {name}=…"
             raise LimitError(f"/env/{name}", "also configures Mesos' executor, which runs as root", advice)
-    own = {"user": f"{user.id}:{user.id}", "security-opt": "no-new-privileges", "cap-drop": "ALL"}
+    own = {"user": f"{user.id}:{user.id}"} | _NO_PRIVILEGES
     # Linux refuses to start a program such as Caddy, whose file asks for this capability, unless the container has it.
     if _is_in_bridge(app):
         own["cap-add"] = _LOW_PORTS
     for at, parameter in enumerate(docker.get("parameters", [])):
-        _check_parameter(team, parameter, f"/container/docker/parameters/{at}")
-    kept = [one for one in docker.get("parameters", []) if one["key"] not in {*own, "cap-add"}]
+        path = f"/container/docker/parameters/{at}"
+        _check_parameter(team, parameter, path)
+        if parameter["key"] == "cap-add" and "cap-add" not in own:
+            advice = 'Write "networks": [{"mode": "container/bridge"}], or remove the parameter'
+            raise LimitError(path, "would let the container take the agent's own ports", advice)
+    kept = [one for one in docker.get("parameters", []) if one["key"] not in own]
     docker["parameters"] = kept + [{"key": key, "value": value} for key, value in own.items()]
     volumes = container.setdefault("volumes", [])
     for at, volume in enumerate(volumes):

@@ -1,6 +1,6 @@
 """The present definitions of a team's group, compared with limits that a plan would set."""
 
-from . import changes, definitions, routes, share
+from . import changes, definitions, docker, routes, share
 from .fields import Json, LimitError
 from .settings import Limits
 from .stored import Members
@@ -16,7 +16,7 @@ def findings(limits: Limits, present: Members) -> list[Json]:
         has_role = definition.get("role") == team.name
         if reason:
             found.append({"kind": "locked", "id": id, "reason": reason.problem()})
-        elif not definitions.runs_as_team(team, definition):
+        elif not definitions.runs_as_team(team, definition) or docker.can_gain_privileges(definition):
             found.append({"kind": "other_user", "id": id})
         try:
             routes.check(limits, definition, definition)

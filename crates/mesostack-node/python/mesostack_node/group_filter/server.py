@@ -109,7 +109,7 @@ class _Handler(BaseHTTPRequestHandler):
         """Lists the teams that the login can deploy to, or completes definitions."""
         limits = [own] if own else [] if group.names else self.own_settings.limits
         if request.method == "GET":
-            return _json(200, {"teams": [one.team.name for one in limits]})
+            return _json(200, {"teams": [one.team.name for one in limits], "is_confined": own is not None})
         marathon.require_definitions(group, request.body)
         return _json(200, team_requests.completed(limits, request.body, own is None, self._read_marathon))
 

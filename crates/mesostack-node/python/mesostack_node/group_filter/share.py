@@ -1,7 +1,7 @@
 """The resources that a team's definitions ask for, beside the team's share.
 
 Mesos' quota limits what runs. This sum lets the gateway refuse what would wait for ever. It also covers the definitions whose
-persistent volumes have another role, and the time in which the quota is lifted for a move of tasks.
+persistent volumes have another role. It does not count the runs of schedules, which only the quota holds back.
 """
 
 from collections.abc import Iterable

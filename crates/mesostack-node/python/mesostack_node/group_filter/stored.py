@@ -18,6 +18,11 @@ class Member:
 Members = dict[str, Member]
 
 
+def of_kind(members: Members, kind: Kind, id: str) -> Member | None:
+    member = members.get(id)
+    return member if member and member.kind is kind else None
+
+
 def cleaned(definition: Json) -> Json:
     """Removes the fields that a running Marathon adds, and those that are null."""
     return {name: value for name, value in definition.items() if name not in ADDED and value is not None}

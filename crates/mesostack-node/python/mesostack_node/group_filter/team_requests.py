@@ -83,7 +83,7 @@ def completed(limits: list[Limits], entries: Any, is_operator: bool, read: ReadM
 
 
 def _pod(judge: Changes, pod: Json) -> Json:
-    present = judge.of_kind(Kind.POD, pod["id"])
+    present = stored.of_kind(judge.present, Kind.POD, pod["id"])
     if present and changes.only_scales(present, stored.cleaned(pod)):
         return judge.scale(present, pod)
     return judge.member(Kind.POD, pod)
@@ -92,7 +92,7 @@ def _pod(judge: Changes, pod: Json) -> Json:
 def _update_of_apps(judge: Changes, request: Request, updates: list[Json], read: ReadMarathon) -> Request:
     is_partial = request.method == "PATCH" or _is_on(request, "partialUpdate", True)
     wanted = [_merged(judge, request.method, one, read) if is_partial else stored.cleaned(one) for one in updates]
-    present = [judge.of_kind(Kind.APP, one["id"]) for one in wanted]
+    present = [stored.of_kind(judge.present, Kind.APP, one["id"]) for one in wanted]
     scaled = [(old, new) for old, new in zip(present, wanted, strict=True) if old and changes.only_scales(old, new)]
     query = [(name, value) for name, value in request.query if name != "partialUpdate"]
     if is_partial and len(scaled) == len(wanted):
@@ -110,7 +110,7 @@ def _update_of_apps(judge: Changes, request: Request, updates: list[Json], read:
 def _merged(judge: Changes, method: str, update: Json, read: ReadMarathon) -> Json:
     """Returns the definition that Marathon would make of a partial update."""
     id, version = update["id"], update.get("version")
-    present = judge.of_kind(Kind.APP, id)
+    present = stored.of_kind(judge.present, Kind.APP, id)
     given = stored.cleaned(update)
     if present is None:
         if method == "PATCH":

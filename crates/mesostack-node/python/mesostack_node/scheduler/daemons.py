@@ -2,7 +2,6 @@
 
 import json
 import re
-from base64 import b64encode
 from contextlib import suppress
 from http import HTTPStatus
 from typing import Any
@@ -60,7 +59,7 @@ class Agents:
 
     def __init__(self, settings: Settings, login: bytes) -> None:
         self._gateway = f"127.0.0.1:{settings.gateway_port}"
-        self._authorization = f"Basic {b64encode(login).decode()}" if login else ""
+        self._authorization = http_client.basic_authorization(login) if login else ""
         self._pages: dict[str, Any] = {}
         self._silent: set[str] = set()
 

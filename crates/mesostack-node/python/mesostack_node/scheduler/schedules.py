@@ -77,7 +77,9 @@ def definition_of_run(schedule: Schedule, run: Run, settings: Settings) -> Any:
     own = schedule.definition
     command = ["sh", "-c", own["cmd"]] if own.get("cmd") else own["args"]
     variables = f"mesostack_id={run.random()}\nmesostack_seconds={run.longest_seconds}\nmesostack_folder=\n"
-    job = jobs.of_application(own, settings.fields, f"http://127.0.0.1:{settings.launches_port}/once/{run.ticket}")
+    is_of_team = any(own["id"].startswith(f"/{team}/") for team in settings.teams)
+    fields = [*settings.fields, "disk"] if is_of_team else settings.fields
+    job = jobs.of_application(own, fields, f"http://127.0.0.1:{settings.launches_port}/once/{run.ticket}")
     return job | {
         "id": run.id,
         "cmd": f"{shlex.join(['set', '--', *command])}\n{variables}{settings.script}",

@@ -31,6 +31,8 @@ class Settings:
     # The fields that a run takes from its schedule, and the script of a run's task.
     fields: list[str]
     script: str
+    # The names of the teams. A run in a team's group also takes `disk`, since its task has a limit without that field too.
+    teams: list[str]
     # The files with the passwords for ZooKeeper and the gateway. A cluster without protection lacks both files.
     zookeeper_login_file: str
     gateway_login_file: str

@@ -6,7 +6,6 @@
 import json
 import sys
 import time
-from base64 import b64encode
 from pathlib import Path
 from typing import Any
 
@@ -21,7 +20,7 @@ _QUIET_SECONDS = 60
 
 
 def ask(settings: Settings, server: str, path: str, call: object = None) -> Any:
-    login = f"Basic {b64encode(Path(settings.login_file).read_bytes().strip()).decode()}"
+    login = http_client.basic_authorization(Path(settings.login_file).read_bytes())
     reply = http_client.request(server, path, 10, "POST" if call else "GET", json.dumps(call) if call else None, login)
     return json.loads(reply.text() or "null")
 

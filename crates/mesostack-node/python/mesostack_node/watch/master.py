@@ -1,6 +1,5 @@
 """A master's loop: tries its own gateway and ingress, compares them with the other masters', and acts on the decisions."""
 
-import base64
 import http.client
 import json
 import logging
@@ -14,7 +13,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from .. import typed_json
+from .. import http_client, typed_json
 from ..daemons import marathon_leads
 from ..ingress_state import IngressState
 from . import decision, hangs
@@ -130,7 +129,7 @@ class Master:
 
     def _login(self) -> dict[str, str]:
         try:
-            return {"Authorization": f"Basic {base64.b64encode(Path(self._settings.login_file).read_bytes().strip()).decode()}"}
+            return {"Authorization": http_client.basic_authorization(Path(self._settings.login_file).read_bytes())}
         except OSError:
             return {}
 

@@ -3,7 +3,7 @@
 //! `credentials remove` fails for an unknown name even after it has finished the interrupted removal of that name,
 //! because the command cannot tell that name from a mistyped name.
 
-use std::{collections::BTreeMap, path::Path, time::Duration};
+use std::{path::Path, time::Duration};
 
 use mesos::BasicCredentials;
 use mesostack_apps::GatewayLogin;
@@ -15,6 +15,7 @@ use mesostack_node::{
     teams::RootAccess,
 };
 use mesostack_operations::{
+    RootLogins,
     logins::{LoginChange, change_logins},
     root_logins,
 };
@@ -48,7 +49,7 @@ struct ProtectedCluster {
 }
 
 impl ProtectedCluster {
-    async fn root_logins(&self, run: &Run) -> miette::Result<BTreeMap<LoginName, RootAccess>> {
+    async fn root_logins(&self, run: &Run) -> miette::Result<RootLogins> {
         let nodes = self.cluster.nodes()?;
         let inventory = self.cluster.inventory(&self.observed);
         let asking =
@@ -103,7 +104,7 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
                 return Ok(Exit::Done);
             }
             let read = read(run).await?;
-            let access = read.root_logins(run).await?.remove(&name);
+            let access = read.root_logins(run).await?.ways.remove(&name);
             let ProtectedCluster { output, protection, secrets, .. } = read;
             let login = secrets.logins.get(&name).ok_or_else(|| no_such_login(&name))?;
             let ShownLogin { json: mut result, mut text } =
@@ -139,7 +140,7 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
 
 async fn list(run: &Run) -> miette::Result<()> {
     let read = read_with_warnings(run).await?;
-    let to_root = read.root_logins(run).await?;
+    let RootLogins { ways: to_root, privileged } = read.root_logins(run).await?;
     let logins = &read.secrets.logins;
     let mut answer = Vec::new();
     let mut rows = Vec::new();
@@ -165,6 +166,12 @@ async fn list(run: &Run) -> miette::Result<()> {
     })?;
     for (name, access) in to_root.iter().filter(|(_, access)| **access != RootAccess::ByKind) {
         run.print_note(&root_note(name, access));
+    }
+    if !privileged.is_empty() {
+        run.print_note(&format!(
+            "these applications of teams are not confined, so whoever controls their images or downloads can become root: {}",
+            privileged.join(", ")
+        ));
     }
     Ok(())
 }

@@ -6,7 +6,7 @@ use std::{
 };
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use mesostack_apps::{Client, Job, JobOutput, JobState, Line, Stream};
+use mesostack_apps::{Client, Job, JobOutput, JobState, Line, Stream, plan_job};
 use serde::Serialize;
 use serde_json::json;
 use tokio::{
@@ -31,7 +31,7 @@ pub(super) fn time_limit(run: &Run) -> Duration {
 
 pub(super) async fn run_job(run: &Run, client: &mut Client, mut job: Job) -> miette::Result<Exit> {
     let id = job.definition.id.clone();
-    let planned = run.within(TIMEOUT, client.plan_deployment(vec![job.definition.clone()], false)).await?;
+    let planned = run.within(TIMEOUT, plan_job(client, &job)).await?;
     run.within(TIMEOUT, client.check(&planned, false)).await?;
     run.print_note(&format!("the command runs as the application {id}"));
     if let Err(error) = run.run_to_completion(client.send(&planned, false)).await? {
