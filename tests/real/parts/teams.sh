@@ -77,6 +77,11 @@ is_harmless_on_agents() {
     check "a task without disk is ended at 1024 MB" within 60 ends_with 0 "may use 1024 MB" as_team shop logs /shop/filler
     check "the filler has ended" within 30 prints TASK_FAILED state_of_failure shop/filler
     as_team shop remove /shop/link /shop/swap /shop/filler --yes
+    define dump '{id: "/shop/dump", cmd: "fallocate -l 1100M dump && sleep 15", disk: 1200, labels: {MESOSTACK_SCHEDULE: "@daily"}}'
+    as_team shop deploy dump.json
+    check "a scheduled run has the disk that it asks for" as_team shop start /shop/dump
+    check "and so has a job" as_team shop run dump.json -- sh -c 'fallocate -l 1100M dump && sleep 15'
+    as_team shop remove /shop/dump --yes
 }
 
 state_of_failure() { marathon "/v2/apps/$1?embed=app.lastTaskFailure" | jq -r .app.lastTaskFailure.state; }
@@ -147,7 +152,11 @@ starts_teams() {
     check "Mesos has the quota" within 30 quota_is shop '.limit | .cpus == 2 and .mem == 1024 and .disk == 2000'
     check "an earlier application leaves a way to root" ends_with 0 "downloads of /shop/earlier" mesostack credentials list
     check "its next deployment confines it" mesostack apps deploy earlier.json
+    check "an operator can undo that" mesostack apps rollback /shop/earlier
+    check "which the list notices" ends_with 0 "downloads of /shop/earlier" mesostack credentials list
+    mesostack apps deploy earlier.json
     add_team_logins
+    check "the list names the operator's application" ends_with 0 "can become root: /shop/kept, /shop/monitor" mesostack credentials list
     mesostack credentials add ci --kind deploy --group /shop --yes >/dev/null
     check "the list says that the login is confined" guide team confined
 }
@@ -192,13 +201,19 @@ part_teams_time() {
     for login in full bank; do note "100 applications by $login: $(jq -sr 'sort | "median \(.[2]) s of \(.)"' "times-$login.txt")"; done
 }
 
-# The quotas return with new masters, and end with the teams. Continues the part `teams`.
+# The quotas return with new masters and with a restored cluster, and end with the teams. Continues the part `teams`.
 part_teams_lost() {
     local public=198.18.$number.10
     log_in
     need "recover" recover_without master-1 master-2
     check "the quota returns" within 120 quota_is shop '.limit.cpus == 2'
     check "the team deploys again" within 120 as_team bank scale /bank/site 1
+    need "a backup" mesostack backup teams.tar.gz
+    need "the cluster is lost" mesostack destroy --yes --destroy-volumes --delete-data-disks
+    need "restore" mesostack restore teams.tar.gz --yes
+    log_in
+    check "the restored cluster has the quota" within 120 quota_is shop '.limit.cpus == 2'
+    check "and refuses what exceeds the share" ends_with 1 "share is 2" as_team shop scale /shop/many 9
     write_teams_file
     sed -i 's/^\[tasks\]$/&\nusers = ["shop", "shop-db", "bank"]/' mesostack.toml
     need "apply without teams" mesostack apply --yes
