@@ -12,7 +12,7 @@ use super::{
     programs::{Program, unit_file},
     schedules::{RUN_OF_LABEL, RUNS_IN_LABEL, SCHEDULE_LABEL, SCHEDULES_PATH, TIME_LIMIT_LABEL},
     secret_part::ZOOKEEPER_URL_FILE,
-    service::{Inputs, Service, Start},
+    service::{Inputs, Service, Start, restart_when_changed},
     upkeep,
     zookeeper::restoring_file,
 };
@@ -201,10 +201,18 @@ fn scheduler_script(files: &[File]) -> Script {
     if !SCHEDULER_PROGRAM.is_in(files) {
         return Script::default();
     }
+    // systemd forks a process that sets the group of the socket for requests. That process holds all open sockets for a moment,
+    // so the port for tickets would still be taken if both sockets restarted together.
+    let tickets = restart_when_changed(
+        "tickets",
+        &[TICKETS_SOCKET_UNIT],
+        [format!("/etc/systemd/system/{TICKETS_SOCKET_UNIT}")],
+    );
     Script::default()
         .variables(&[("NAME", EARLIER_NAME), ("FOLDER", EARLIER_FOLDER)])
         .text(include_str!("scripts/remove-earlier-scheduler.sh"))
-        .then(SCHEDULER_PROGRAM.script(SCHEDULER.name, &[TIMER, REQUESTS_SOCKET_UNIT, TICKETS_SOCKET_UNIT]))
+        .then(SCHEDULER_PROGRAM.script(SCHEDULER.name, &[TIMER, REQUESTS_SOCKET_UNIT]))
+        .then(tickets)
 }
 
 /// Returns the start of a restore's script, with the variables for the programs that have to see the restored data before Marathon.
