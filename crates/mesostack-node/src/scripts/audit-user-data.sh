@@ -20,10 +20,11 @@ open_ports() {
 }
 
 # Prints the network namespace of one task for each bridge, which the gateway of the namespace identifies.
+# It takes the process with the lowest id, since the later processes of a task can end at any time.
 bridge_namespaces() {
     local own
     own=$(stat -Lc %i "$PROCESSES/self/ns/net")
-    stat -Lc '%i %n' "$PROCESSES"/[0-9]*/ns/net 2>/dev/null | awk -v own="$own" '$1 != own && !seen[$1]++ { print $2 }' |
+    stat -Lc '%i %n' "$PROCESSES"/[0-9]*/ns/net 2>/dev/null | sort -V | awk -v own="$own" '$1 != own && !seen[$1]++ { print $2 }' |
         while read -r namespace; do
             awk -v namespace="$namespace" '$2 == "00000000" { print $3, namespace }' "${namespace%ns/net}net/route" 2>/dev/null
         done | awk '!seen[$1]++ { print $2 }'
