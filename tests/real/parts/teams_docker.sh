@@ -23,11 +23,13 @@ deploys_containers() {
         cmd: \"cd /tmp && echo \$GREETING \$LD_PRELOAD >index.html && ls /etc/task-secrets >users && cat /etc/task-secrets/$team/token-of-$team >token && grep -E '^(Uid|Gid|CapBnd|NoNewPrivs)' /proc/self/status | xargs >rights && exec httpd -f -p 80\",
         fetch: [{uri: \"http://$servers/own.tar.gz\"}], labels: {HAPROXY_GROUP: \"external\", HAPROXY_0_VHOST: \"$team.example\"},
         networks: [{mode: \"container/bridge\"}], container: {portMappings: [{containerPort: 80, hostPort: 0}]},
-        healthChecks: [{protocol: \"COMMAND\", command: {value: \"test \$(id -u) = $id\"}, gracePeriodSeconds: 600, intervalSeconds: 45, timeoutSeconds: 44}]}"
+        healthChecks: [{protocol: \"COMMAND\", command: {value: \"test \$(id -u) = $id\"}, gracePeriodSeconds: 600, intervalSeconds: 120, timeoutSeconds: 110}]}"
     define_container db "{id: \"/$team/db\", cmd: \"exec redis-server --dir /var/lib/db --appendonly yes --appendfsync always --protected-mode no --port \$PORT0\",
         unreachableStrategy: \"disabled\", upgradeStrategy: {minimumHealthCapacity: 0, maximumOverCapacity: 0},
         container: {$redis, volumes: [{containerPath: \"data\", mode: \"RW\", persistent: {size: 10}}, {containerPath: \"/var/lib/db\", hostPath: \"data\", mode: \"RW\"}]}}"
-    check "$team deploys a web server and a database" as_team "$team" deploy --deadline 15m web.json db.json
+    # Mesos gives `docker inspect` five seconds, in which an emulated processor serves only one starting container.
+    check "$team deploys a database" as_team "$team" deploy --deadline 15m db.json
+    check "$team deploys a web server" as_team "$team" deploy --deadline 15m web.json
     define_container nightly "{id: \"/$team/nightly\", labels: {MESOSTACK_SCHEDULE: \"@daily\"}, container: {$redis},
         cmd: \"cat /etc/task-secrets/$team/token-of-$team && redis-cli -u redis://$(addresses "$team/db") incr runs\"}"
     check "$team deploys a nightly job" as_team "$team" deploy nightly.json

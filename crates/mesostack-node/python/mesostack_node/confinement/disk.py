@@ -16,6 +16,9 @@ from . import sandbox_files
 from .settings import Settings
 
 _PAUSE = 5
+# A task with many files is measured less often, so that this takes about a tenth of a processor.
+_PAUSE_FACTOR = 10
+_LONGEST_PAUSE = 60
 _FOR_VOLUMES = (
     "Marathon cannot enlarge a persistent volume, so ask an operator to delete files in it, "
     "or to copy them to an application with a larger volume"
@@ -49,6 +52,7 @@ def limit_of(settings: Settings, task: Any) -> Limit | None:
 def watch(settings: Settings) -> None:
     work = Path(settings.work_directory)
     limits: dict[Path, Limit | None] = {}
+    due_at: dict[Path, float] = {}
     last_problem = ""
     while True:
         time.sleep(_PAUSE)
@@ -64,11 +68,14 @@ def watch(settings: Settings) -> None:
             if str(error) != last_problem:
                 print(f"could not list the tasks, and tries again: {error}", flush=True)
             last_problem = str(error)
+        due_at = {sandbox: due_at.get(sandbox, 0) for sandbox in limits}
         for sandbox, limit in limits.items():
-            # A task can end at any time.
-            with suppress(*_ERRORS):
-                if limit and (used := _used_megabytes(sandbox, limit)) > limit.megabytes:
-                    _end(work, sandbox, limit, used)
+            if limit and (started := time.monotonic()) >= due_at[sandbox]:
+                # A task can end at any time.
+                with suppress(*_ERRORS):
+                    if (used := _used_megabytes(sandbox, limit)) > limit.megabytes:
+                        _end(work, sandbox, limit, used)
+                due_at[sandbox] = started + min(_PAUSE_FACTOR * (time.monotonic() - started), _LONGEST_PAUSE)
 
 
 def _running_sandboxes(settings: Settings, work: Path) -> set[Path]:
