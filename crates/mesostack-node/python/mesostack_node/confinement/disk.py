@@ -3,10 +3,12 @@
 import json
 import os
 import signal
+import socket
 import subprocess
 import time
-from contextlib import suppress
+from contextlib import closing, suppress
 from dataclasses import dataclass
+from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +21,7 @@ _PAUSE = 5
 # A task with many files is measured less often, so that this takes about a tenth of a processor.
 _PAUSE_FACTOR = 10
 _LONGEST_PAUSE = 60
+_TIMEOUT = 120
 _FOR_VOLUMES = (
     "Marathon cannot enlarge a persistent volume, so ask an operator to delete files in it, "
     "or to copy them to an application with a larger volume"
@@ -99,13 +102,23 @@ def _tasks(settings: Settings) -> dict[str, Any]:
 def _used_megabytes(sandbox: Path, limit: Limit) -> float:
     folders, in_container = [str(sandbox)], 0
     if limit.is_docker:
-        container = json.loads(_run("docker", "inspect", "--size", "--type=container", f"mesos-{sandbox.name}"))[0]
+        container = _container(f"mesos-{sandbox.name}")
         # Docker makes a volume for each `VOLUME` of the image.
         folders += [mount["Source"] for mount in container["Mounts"] if mount["Type"] == "volume"]
         in_container = container.get("SizeRw", 0)
     # `du` also fails if a file is deleted meanwhile, and still prints the sum.
     kilobytes = int(_run("du", "--summarize", "--total", "-k", "--", *folders).splitlines()[-1].split()[0])
     return (kilobytes + in_container / 1024) / 1024
+
+
+def _container(name: str) -> Any:
+    """Returns what `docker inspect --size` prints, without the cost of starting that program."""
+    with closing(HTTPConnection("docker")) as connection:
+        connection.sock = socket.socket(socket.AF_UNIX)
+        connection.sock.settimeout(_TIMEOUT)
+        connection.sock.connect("/run/docker.sock")
+        connection.request("GET", f"/containers/{name}/json?size=true")
+        return json.load(connection.getresponse())
 
 
 def _end(work: Path, sandbox: Path, limit: Limit, used: float) -> None:
@@ -121,4 +134,4 @@ def _end(work: Path, sandbox: Path, limit: Limit, used: float) -> None:
 
 
 def _run(*command: str) -> bytes:
-    return subprocess.run(command, capture_output=True, timeout=120).stdout
+    return subprocess.run(command, capture_output=True, timeout=_TIMEOUT).stdout
