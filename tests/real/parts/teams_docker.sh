@@ -27,7 +27,7 @@ deploys_containers() {
     define_container db "{id: \"/$team/db\", cmd: \"exec redis-server --dir /var/lib/db --appendonly yes --appendfsync always --protected-mode no --port \$PORT0\",
         unreachableStrategy: \"disabled\", upgradeStrategy: {minimumHealthCapacity: 0, maximumOverCapacity: 0},
         container: {$redis, volumes: [{containerPath: \"data\", mode: \"RW\", persistent: {size: 10}}, {containerPath: \"/var/lib/db\", hostPath: \"data\", mode: \"RW\"}]}}"
-    # Mesos gives `docker inspect` five seconds, in which an emulated processor serves only one starting container.
+    # Mesos gives `docker inspect` five seconds, in which an emulated processor serves only one starting container, and few running ones.
     check "$team deploys a database" as_team "$team" deploy --deadline 15m db.json
     check "$team deploys a web server" as_team "$team" deploy --deadline 15m web.json
     define_container nightly "{id: \"/$team/nightly\", labels: {MESOSTACK_SCHEDULE: \"@daily\"}, container: {$redis},
@@ -39,9 +39,12 @@ deploys_containers() {
     check "$team's server has its user and no privileges" team_says "$team" rights \
         "Uid: $id $id $id $id Gid: $id $id $id $id CapBnd: 0000000000000400 NoNewPrivs: 1"
     check "the same files are no change for $team" as_team "$team" deploy --dry-run web.json db.json nightly.json
+    check "$team's variables do not reach root" executors_lack_variables
+    as_team "$team" scale "/$team/web" 0
     check "$team's nightly job runs" ends_with 0 "secret of $team" as_team "$team" start "/$team/nightly"
     check "$team restarts its database" as_team "$team" restart --deadline 15m "/$team/db"
     check "which has kept the job's write in its volume" within 120 prints 1 runs_of "$team"
+    as_team "$team" scale "/$team/db" 0
 }
 
 # Succeeds if the executors of Docker run as root, and have none of the tasks' variables.
@@ -61,7 +64,6 @@ serve_own_code() {
 }
 
 confines_containers() {
-    check "the tasks' variables do not reach root" executors_lack_variables
     define_container filler '{id: "/shop/filler", disk: 20, backoffSeconds: 600, cmd: "dd if=/dev/zero of=/tmp/full bs=1M count=30 && exec sleep 600"}'
     sent_by shop /v2/apps -d @filler.json >/dev/null
     check "a container is ended above its disk" within 300 ends_with 0 "may use 20 MB" as_team shop logs /shop/filler

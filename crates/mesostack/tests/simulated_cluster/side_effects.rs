@@ -6,6 +6,7 @@ use mesostack_operations::{
     apply::{ApplyRequest, apply_tags, preview},
     logins::{LoginChange, change_logins},
     protect::{Change, protect},
+    recover::{RecoverRequest, recover},
     revoke::revoke,
     task_secrets::put_secret,
 };
@@ -132,6 +133,10 @@ async fn limits_that_no_node_tells_are_not_replaced_by_the_file() {
     let cluster = TestCluster::running(&(without_teams.clone() + "[teams.shop]\n")).await;
     cluster.lose_masters().await;
     cluster.nodes.unreachable.lock().expect("no panic").extend(["master-1", "agent-1"].map(str::to_owned));
-    let refused = cluster.recover(cluster.client(), &without_teams).await.expect_err("limits may be lost");
+    let mut user = TestCommand::of(&cluster);
+    user.has_yes = true;
+    let operation = user.operation(&cluster, cluster.client(), &without_teams);
+    let request = RecoverRequest { folder: cluster.nodes.disks.folder(), without_data: false };
+    let refused = recover(&operation, request).boxed_local().await.map(drop).expect_err("limits may be lost");
     assert!(refused.to_string().contains("[teams]: no node answers"), "{refused}");
 }
