@@ -18,6 +18,7 @@ use super::{Client, Definition, Refusal, client::soon};
 pub(super) struct Teams {
     teams: Vec<String>,
     /// True for a team's own login.
+    #[serde(default)]
     is_confined: bool,
 }
 

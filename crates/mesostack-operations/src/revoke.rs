@@ -150,6 +150,10 @@ pub async fn revoke(operation: &Operation<'_>) -> Result<Option<Revocation>> {
         Ok(Proposal::ask(question, planned, async move |confirmed, planned| {
             Box::pin(renew_host_keys(confirmed, planned, Role::Master)).await?;
             Box::pin(renew_logins_and_authority(confirmed)).await?;
+            confirmed
+                .operation
+                .command
+                .note("the named logins and the authority are replaced; the other passwords follow");
             let planned = Box::pin(protect::plan(confirmed.operation, ALL_PASSWORDS)).await?;
             Box::pin(renew_host_keys(confirmed, planned, Role::Agent)).await?;
             Box::pin(renew_passwords(confirmed)).await?;
@@ -162,7 +166,9 @@ pub async fn revoke(operation: &Operation<'_>) -> Result<Option<Revocation>> {
 /// Carries out the plan, and gives the nodes of a role new host keys.
 async fn renew_host_keys(confirmed: &Confirmed<'_>, planned: Planned, role: Role) -> Result<()> {
     let planned = logins::repair(confirmed, planned).await?;
-    check_operators(confirmed.operation, &planned)?;
+    if role == Role::Master {
+        check_operators(confirmed.operation, &planned)?;
+    }
     protect::replace_host_keys(confirmed, planned, HostKeyChoice::OfRole(role)).await
 }
 

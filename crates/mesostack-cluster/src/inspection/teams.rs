@@ -20,19 +20,19 @@ const ASKED_AGENTS: usize = 3;
 /// Time for which a plan waits for the nodes' teams.
 const REMARK_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Returns the applied teams. If the tag shows that they differ from the file's, the masters are asked, or else the agents.
-/// Returns `None` if no node answers within the timeout.
+/// Returns the teams that the masters have, or else the agents.
+///
+/// If no node answers within the timeout, the tag counts. Returns `None` if it shows other teams than the file's.
 pub async fn applied_teams(
     desired: &Desired,
     observed: &Observed,
     nodes: &dyn Nodes,
     timeout: Duration,
 ) -> Option<Vec<Team>> {
-    if !observed.record().has(TagKind::Teams) {
+    let wanted = &desired.spec.teams;
+    let is_recorded = observed.record().has(TagKind::Teams);
+    if !is_recorded && wanted.is_empty() {
         return Some(Vec::new());
-    }
-    if observed.record().has_tag(&Entry::Teams(&desired.spec.teams).tag()) {
-        return Some(desired.spec.teams.clone());
     }
     let masters = desired.running_masters(observed);
     let in_service = |role| {
@@ -45,7 +45,11 @@ pub async fn applied_teams(
     }
     let mut agents = in_service(Role::Agent);
     agents.truncate(ASKED_AGENTS);
-    newest_teams(nodes, &agents, timeout).await
+    match newest_teams(nodes, &agents, timeout).await {
+        Some(teams) => Some(teams),
+        None if !is_recorded => Some(Vec::new()),
+        None => observed.record().has_tag(&Entry::Teams(wanted).tag()).then(|| wanted.clone()),
+    }
 }
 
 /// Adds remarks on the limits that change, and on the applications that do not fit them.

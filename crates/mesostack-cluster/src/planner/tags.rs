@@ -68,7 +68,9 @@ fn wanted_tags(comparison: Comparison<'_>, marks: Vec<Tag>) -> Vec<Tag> {
     if desired.adds_zookeeper_logins(observed) {
         entries.push(Entry::ZooKeeperLogins);
     }
-    if !desired.spec.teams.is_empty() {
+    // A plan for some of the nodes can come from an outdated file.
+    let records_teams = desired.changes.only.is_none() || !observed.record().has(TagKind::Teams);
+    if records_teams && !desired.spec.teams.is_empty() {
         entries.push(Entry::Teams(&desired.spec.teams));
     }
     entries.extend(snapshot_policies::entry(desired, observed, &machines.to_create));

@@ -10,14 +10,10 @@ use crate::{
 };
 
 /// Flags of agents with which a team's tasks would start in another way than the agents' confinement expects.
-const CONFLICTING_FLAGS: [&str; 6] = [
-    "default_container_info",
-    "docker_mesos_image",
-    "enforce_container_disk_quota",
-    "http_command_executor",
-    "launcher_dir",
-    "switch_user",
-];
+const CONFLICTING_FLAGS: [&str; 5] =
+    ["default_container_info", "docker_mesos_image", "http_command_executor", "launcher_dir", "switch_user"];
+/// The flag with which an agent ends a task that exceeds its `disk`.
+const DISK_FLAG: &str = "enforce_container_disk_quota";
 /// Marathon's range of service ports, at which the routes of internal groups listen.
 const SERVICE_PORTS: std::ops::RangeInclusive<u16> = 10_000..=20_000;
 
@@ -54,6 +50,11 @@ pub(crate) fn check(spec: &Spec, found: &mut Findings) {
                 "`{section}.resources` offers ports from {first} to {last}, to which the tasks of teams cannot connect"
             );
             report(&format!("{section}.resources"), message, "offer lower ports, such as [20000-32000]");
+        }
+        if flags.iter().any(|(flag, _)| flag == DISK_FLAG) && !flags.is_on(DISK_FLAG) {
+            let message =
+                format!("`{section}.{DISK_FLAG}` would leave the disk of a team's pod without a limit");
+            report(&format!("{section}.{DISK_FLAG}"), message, "remove the flag");
         }
         let lacks_isolator = flags
             .text("isolation")

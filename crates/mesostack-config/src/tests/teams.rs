@@ -79,7 +79,7 @@ fn limits_that_would_not_hold_are_refused() {
             resources = '[{"name":"ports","type":"RANGES","ranges":{"range":[{"begin":31000,"end":40000}]}}]'"#,
             "offers ports from 32768",
         ),
-        ("[teams.shop]\n[mesos.agent]\nenforce_container_disk_quota = false", "out of their confinement"),
+        ("[teams.shop]\n[mesos.agent]\nenforce_container_disk_quota = false", "pod without a limit"),
         (
             "[teams.shop]\n[mesos.agent]\nisolation = 'cgroups/all,filesystem/linux,docker/runtime'",
             "lacks disk/du",

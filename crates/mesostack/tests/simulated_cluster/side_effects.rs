@@ -130,13 +130,23 @@ async fn an_outdated_file_lifts_no_limit_of_a_team() {
 #[tokio::test(start_paused = true)]
 async fn limits_that_no_node_tells_are_not_replaced_by_the_file() {
     let without_teams = file(3, 1) + "[tasks]\nusers = ['shop']\n";
-    let cluster = TestCluster::running(&(without_teams.clone() + "[teams.shop]\n")).await;
+    let present = without_teams.clone() + "[teams.shop]\ncpus = 2\n";
+    let cluster = TestCluster::running(&present).await;
     cluster.lose_masters().await;
     cluster.nodes.unreachable.lock().expect("no panic").extend(["master-1", "agent-1"].map(str::to_owned));
     let mut user = TestCommand::of(&cluster);
     user.has_yes = true;
-    let operation = user.operation(&cluster, cluster.client(), &without_teams);
-    let request = RecoverRequest { folder: cluster.nodes.disks.folder(), without_data: false };
-    let refused = recover(&operation, request).boxed_local().await.map(drop).expect_err("limits may be lost");
-    assert!(refused.to_string().contains("[teams]: no node answers"), "{refused}");
+    user.is_dry_run = true;
+    for (file, is_refused) in
+        [(without_teams, true), (present.replace("cpus = 2", "cpus = 3"), true), (present, false)]
+    {
+        let operation = user.operation(&cluster, cluster.client(), &file);
+        let request = RecoverRequest { folder: cluster.nodes.disks.folder(), without_data: false };
+        let error = recover(&operation, request).boxed_local().await.err().map(|error| error.to_string());
+        assert_eq!(
+            error.as_ref().is_some_and(|text| text.contains("[teams]: no node answers")),
+            is_refused,
+            "{error:?}"
+        );
+    }
 }
