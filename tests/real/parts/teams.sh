@@ -204,13 +204,13 @@ part_teams_time() {
 # The quotas return with new masters and with a restored cluster, and end with the teams. Continues the part `teams`.
 part_teams_lost() {
     local public=198.18.$number.10
-    log_in
     need "recover" recover_without master-1 master-2
+    log_in
     check "the quota returns" within 120 quota_is shop '.limit.cpus == 2'
     check "the team deploys again" within 120 as_team bank scale /bank/site 1
     need "a backup" mesostack backup teams.tar.gz
     need "the cluster is lost" mesostack destroy --yes --destroy-volumes --delete-data-disks
-    need "restore" mesostack restore teams.tar.gz --yes
+    need "restore" mesostack restore teams.tar.gz --empty --yes
     log_in
     check "the restored cluster has the quota" within 120 quota_is shop '.limit.cpus == 2'
     check "and refuses what exceeds the share" ends_with 1 "share is 2" as_team shop scale /shop/many 9
