@@ -30,6 +30,12 @@ fn of_file(text: &str, assignments: &[String]) -> Result<Variables, FileError> {
 }
 
 #[test]
+fn an_empty_file_of_variables_is_no_failed_pipe() {
+    assert!(of_file("", &[]).unwrap().is_empty());
+    assert!(Variables::read(&["/dev/null".into()], &[]).unwrap().is_empty());
+}
+
+#[test]
 fn each_value_of_yaml_has_the_type_of_its_field() {
     let text = "id: 1\napps:\n- id: a\n  cmd: true\n  cpus: .5\n  tty: no\n  env: { A: 1.10, B: no, port: 007 }\n  \
                 constraints: [[rack, MAX_PER, 2]]\n  healthChecks: [{ portIndex: 0 }]\n  resourceLimits: { cpus: unlimited, mem: 9 }";

@@ -137,12 +137,9 @@ impl Harms {
         self.0.keys().copied()
     }
 
-    fn lines(&self) -> String {
-        self.0
-            .values()
-            .flat_map(|lines| lines.iter().take(MAX_LINES))
-            .map(|line| format!("\n  {line}"))
-            .collect()
+    /// Lists the first lines of each harm.
+    fn lines(&self) -> Vec<&str> {
+        self.0.values().flat_map(|lines| lines.iter().take(MAX_LINES)).map(String::as_str).collect()
     }
 
     /// Returns the text that a person reads before the question.
@@ -150,58 +147,84 @@ impl Harms {
         if self.0.is_empty() {
             return None;
         }
-        Some(Warning::OutdatedFile { harmful_steps: self.lines() })
+        Some(Warning::OutdatedFile { harmful_steps: indented(&self.lines()) })
     }
 
     /// Fails unless each harm is `allowed`.
     pub(super) fn check(&self, allowed: &[Harm]) -> Result<(), UserError> {
-        self.check_with_advice(allowed, UPDATE_OR_APPLY)
+        self.refusal(allowed, UPDATE_OR_APPLY).map_or(Ok(()), |refusal| Err(refusal.error()))
     }
 
     /// Fails if there is any harm, for a run with `--yes` that a person could confirm. `apply` can be refused in a broken cluster.
     pub(super) fn check_unread(&self) -> Result<(), UserError> {
-        self.check_with_advice(
-            &[],
-            &format!("{UPDATE_OR_APPLY}, or run this command without --yes and confirm them"),
-        )
+        let advice = format!("{UPDATE_OR_APPLY}, or run this command without --yes and confirm them");
+        self.refusal(&[], &advice).map_or(Ok(()), |refusal| Err(refusal.error()))
     }
 
-    fn check_with_advice(&self, allowed: &[Harm], advice: &str) -> Result<(), UserError> {
-        let Some((harm, lines)) = self.0.iter().find(|(harm, _)| !allowed.contains(harm)) else {
-            return Ok(());
-        };
+    /// Returns what [`Harms::check`] would refuse, as one line.
+    pub(super) fn refusal_line(&self, allowed: &[Harm]) -> Option<String> {
+        self.refusal(allowed, UPDATE_OR_APPLY).map(|refusal| refusal.line())
+    }
+
+    fn refusal<'a>(&'a self, allowed: &[Harm], advice: &'a str) -> Option<RefusedHarm<'a>> {
+        let (harm, lines) = self.0.iter().find(|(harm, _)| !allowed.contains(harm))?;
         let first = &lines[0];
-        Err(match harm {
-            Harm::FewerNodes | Harm::WiderAccess | Harm::FewerSnapshots => UserError::new(
-                format!(
-                    "mesostack.toml differs from the cluster, and this command ends no snapshots, removes no node and widens no access:{}",
-                    self.lines()
-                ),
-                advice,
-            ),
-            Harm::KeptDiskReused => UserError::new(
-                format!(
-                    "mesostack.toml differs from the cluster, and this command brings no removed agent back:{}",
-                    self.lines()
-                ),
-                advice,
-            ),
-            Harm::OtherOperators => UserError::new(
-                format!("the file differs from the cluster in its {first}"),
-                "get the team's present mesostack.toml, or run `mesostack apply` first: no other command changes the operators",
-            ),
-            Harm::UnknownGroup => UserError::new(
-                format!(
-                    "an agent cannot be set up, since mesostack.toml lacks the group {first} with its offering and its flags"
-                ),
-                "get the team's present mesostack.toml, and run the command again. If the group is to be removed, put the group back into the file until this command has finished",
-            ),
-            Harm::LastCopy => UserError::new(
-                format!("the plan was refused, since this command deletes no last copy of data:\n  {first}"),
-                "`mesostack list` shows the disks and the snapshots. Only `apply` and `destroy` delete last copies, with their options",
-            ),
+        Some(match harm {
+            Harm::FewerNodes | Harm::WiderAccess | Harm::FewerSnapshots => RefusedHarm {
+                reason: "mesostack.toml differs from the cluster, and this command ends no snapshots, removes no node and widens no access:".to_owned(),
+                steps: self.lines(),
+                help: advice,
+            },
+            Harm::KeptDiskReused => RefusedHarm {
+                reason: "mesostack.toml differs from the cluster, and this command brings no removed agent back:".to_owned(),
+                steps: self.lines(),
+                help: advice,
+            },
+            Harm::OtherOperators => RefusedHarm {
+                reason: format!("the file differs from the cluster in its {first}"),
+                steps: Vec::new(),
+                help: "get the team's present mesostack.toml, or run `mesostack apply` first: no other command changes the operators",
+            },
+            Harm::UnknownGroup => RefusedHarm {
+                reason: format!("an agent cannot be set up, since mesostack.toml lacks the group {first} with its offering and its flags"),
+                steps: Vec::new(),
+                help: "get the team's present mesostack.toml, and run the command again. If the group is to be removed, put the group back into the file until this command has finished",
+            },
+            Harm::LastCopy => RefusedHarm {
+                reason: "the plan was refused, since this command deletes no last copy of data:".to_owned(),
+                steps: vec![first],
+                help: "`mesostack list` shows the disks and the snapshots. Only `apply` and `destroy` delete last copies, with their options",
+            },
         })
     }
+}
+
+/// The refusal of a harmful plan.
+struct RefusedHarm<'a> {
+    /// Ends with a colon if steps follow.
+    reason: String,
+    steps: Vec<&'a str>,
+    help: &'a str,
+}
+
+impl RefusedHarm<'_> {
+    fn error(&self) -> UserError {
+        UserError::new(format!("{}{}", self.reason, indented(&self.steps)), self.help)
+    }
+
+    fn line(&self) -> String {
+        let Self { reason, steps, help } = self;
+        if steps.is_empty() {
+            format!("{reason} ({help})")
+        } else {
+            format!("{reason} {} ({help})", steps.join("; "))
+        }
+    }
+}
+
+/// Puts a line break and an indentation before each line.
+fn indented(lines: &[&str]) -> String {
+    lines.iter().map(|line| format!("\n  {line}")).collect()
 }
 
 fn line(step: &Step) -> String {

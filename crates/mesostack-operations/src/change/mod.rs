@@ -38,7 +38,7 @@ pub use self::{
 pub(super) use self::{
     confirmed::Confirmed,
     extra_agents::with_extra_agents,
-    planned::{running_image, use_image},
+    planned::{limited_to, read_with_recorded_agents, running_image, use_image, write_with_estimate},
 };
 
 /// The result of a command's first half, which changes nothing.

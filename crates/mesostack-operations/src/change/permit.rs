@@ -189,9 +189,9 @@ impl Permit {
         Ok(self.other_harms(planned, operation.desired.spec()))
     }
 
-    /// Checks the harms that the steps of a plan show, without a run and without the nodes.
-    pub(crate) fn check_steps(&self, planned: &Planned, file: &Spec) -> Result<(), UserError> {
-        self.other_harms(planned, file).check(self.harms_if_read)
+    /// Describes in one line a harm of the plan's steps that the command would refuse, with the next step. Asks no node.
+    pub(crate) fn refused_harm(&self, planned: &Planned, file: &Spec) -> Option<String> {
+        self.other_harms(planned, file).refusal_line(self.harms_if_read)
     }
 
     /// Returns the harms of a plan that this permit does not allow by itself.

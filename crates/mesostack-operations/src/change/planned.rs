@@ -1,12 +1,15 @@
 //! A plan with the states that it was made from, and the image that its new machines get.
 
-use std::{collections::BTreeMap, fmt};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+};
 
 use mesostack_cluster::{
-    Observed, Reads, ResourceRef, desired::Desired, discover, inspection::Draft, plan::Plan,
-    planner::plan_request, read_snapshot_policies,
+    Observed, Reads, RequestedChanges, ResourceRef, desired::Desired, discover, inspection::Draft,
+    plan::Plan, planner::plan_request, read_snapshot_policies,
 };
-use mesostack_config::Role;
+use mesostack_config::{NodeName, Role};
 use mesostack_timeline::Estimate;
 use miette::Result;
 use serde::Serialize;
@@ -80,10 +83,19 @@ impl Planned {
 
 impl fmt::Display for Planned {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.estimate {
-            Some(estimate) => write!(f, "{}\ntakes {estimate}", self.plan),
-            None => self.plan.fmt(f),
-        }
+        write_with_estimate(f, &self.plan, self.estimate)
+    }
+}
+
+/// Writes a plan, and below it the expected duration if there is one.
+pub(crate) fn write_with_estimate(
+    f: &mut fmt::Formatter<'_>,
+    plan: &dyn fmt::Display,
+    estimate: Option<Estimate>,
+) -> fmt::Result {
+    match estimate {
+        Some(estimate) => write!(f, "{plan}\ntakes {estimate}"),
+        None => plan.fmt(f),
     }
 }
 
@@ -100,9 +112,7 @@ impl Operation<'_> {
 
     /// Reads the state of the cloud, with all that a plan for the [recorded agents](Desired::with_recorded_agents) needs.
     pub(crate) async fn observe_for_repair(&self) -> Result<Observed> {
-        let observed = self.observe(&self.desired).await?;
-        let recorded = self.desired.with_recorded_agents(&observed);
-        if recorded.spec() == self.desired.spec() { Ok(observed) } else { self.observe(&recorded).await }
+        read_with_recorded_agents(&self.desired, async |desired| self.observe(desired).await).await
     }
 
     /// Reads what a destruction needs. Rules end with their network, and nothing is created.
@@ -122,6 +132,31 @@ impl Operation<'_> {
         };
         Ok(Planned::with_image(desired, observed, image))
     }
+}
+
+/// Reads the cloud with `read`, and once more if the [recorded agents](Desired::with_recorded_agents) differ from those of the file.
+pub(crate) async fn read_with_recorded_agents<E>(
+    desired: &Desired,
+    read: impl AsyncFn(&Desired) -> Result<Observed, E>,
+) -> Result<Observed, E> {
+    let observed = read(desired).await?;
+    let recorded = desired.with_recorded_agents(&observed);
+    if recorded.spec() == desired.spec() { Ok(observed) } else { read(&recorded).await }
+}
+
+/// Limits the changes to these nodes, in the cluster with the nodes that it had. `replace` gets a new virtual machine.
+pub(crate) fn limited_to(
+    desired: &Desired,
+    observed: &Observed,
+    only: BTreeSet<NodeName>,
+    replace: Option<NodeName>,
+) -> Desired {
+    let replace = replace.into_iter().collect();
+    desired.existing(observed).with_changes(RequestedChanges {
+        only: Some(only),
+        replace,
+        ..RequestedChanges::default()
+    })
 }
 
 /// Makes `image` the image of new machines, if there is one.

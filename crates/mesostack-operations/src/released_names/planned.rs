@@ -6,7 +6,10 @@ use mesostack_cluster::{Desired, Observed, Plan, lease::HeldLease};
 use mesostack_timeline::Estimate;
 use serde::Serialize;
 
-use crate::{Warning, change::Planned as LivePlanned};
+use crate::{
+    Warning,
+    change::{Planned as LivePlanned, write_with_estimate},
+};
 
 /// The view of [`LivePlanned`], which describes the fields and the methods.
 #[deprecated = "mesostack uses `change::Planned`"]
@@ -61,10 +64,7 @@ impl Planned {
 
 impl fmt::Display for Planned {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.estimate {
-            Some(estimate) => write!(f, "{}\ntakes {estimate}", self.plan),
-            None => self.plan.fmt(f),
-        }
+        write_with_estimate(f, &self.plan, self.estimate)
     }
 }
 

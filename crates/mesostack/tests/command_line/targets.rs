@@ -177,6 +177,10 @@ fn an_argument_that_an_empty_variable_has_shortened_is_refused() {
     }
     let unused = [("MESOSTACK_FILE", ".//a"), ("MESOSTACK_LOGIN_FILE", ".//a")];
     assert_outcome(outcome(&place, &unused, "-f mesostack.toml apply --dry-run"), 2, "");
+    // The folder for temporary files of macOS has a slash at its end.
+    let temporary = format!("{}/", place.folder.path().display());
+    let line = format!("-f {temporary}/mesostack.toml apply --dry-run");
+    assert_outcome(outcome(&place, &[("TMPDIR", &temporary)], &line), 2, "");
     for line in ["apps remove /review --yes", "apps show /shop/web/", "apps exec web echo ''"] {
         assert_outcome(outcome(&place, &[], line), 1, "there is no cluster mesos");
     }

@@ -14,10 +14,13 @@ use super::{
     events::HealEvent,
     healer::Examination,
     lost_volumes::can_list_volumes,
-    repair::{Failed, limited_to, plan_repair},
+    repair::{Failed, plan_repair},
     steps,
 };
-use crate::{HEALTH_INTERVAL, OBSERVE_TIMEOUT, change::Planned};
+use crate::{
+    HEALTH_INTERVAL, OBSERVE_TIMEOUT,
+    change::{Planned, limited_to},
+};
 
 /// The repairs that are needed, as they are shown before they are made.
 #[derive(Clone, Debug, Default, Serialize)]

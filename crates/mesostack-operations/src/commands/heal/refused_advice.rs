@@ -4,23 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::Client;
 use mesostack_cluster::{
-    DiskSource, Error, Observed, Obstacle, Request, Restore, desired::Desired, discover,
-    planner::replacement_refusal,
+    Error, Observed, Obstacle, desired::Desired, discover, planner::replacement_refusal,
 };
-use mesostack_config::{NodeName, Role, Spec};
+use mesostack_config::NodeName;
 use mesostack_node::{AdvisedCommand, Cause, Problem, Remedy, Status, host_name_of};
-use miette::Diagnostic as _;
 
-use super::{
-    Repair,
-    repair::{limited_to, plan_repair},
+use super::{Repair, repair::plan_repair};
+use crate::{
+    change::{Planned, permit, read_with_recorded_agents},
+    commands::restore::plan_for_lost_disk,
 };
-use crate::change::{
-    Planned,
-    permit::{self, Permit},
-    running_image,
-};
-use crate::commands::restore::wants_data_disk;
 
 /// An advised command that has a plan. The restarts of `heal` have no plan.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -75,11 +68,8 @@ pub async fn explain_refused_advice(
     if by_change.is_empty() {
         return Ok(());
     }
-    let mut observed = Box::pin(discover(client, desired)).await?;
-    let recorded = desired.with_recorded_agents(&observed);
-    if recorded.spec() != desired.spec() {
-        observed = Box::pin(discover(client, &recorded)).await?;
-    }
+    let read = async |desired: &Desired| Box::pin(discover(client, desired)).await;
+    let mut observed = read_with_recorded_agents(desired, read).await?;
     if by_change.keys().any(|change| matches!(change, AdvisedChange::RestoreDisk(_))) {
         observed.read_snapshot_limits(client).await?;
         observed.read_limits(client).await?;
@@ -88,7 +78,7 @@ pub async fn explain_refused_advice(
     let refusal_of = |planned: &Planned| planned.plan().obstacles().first().map(refusal_text);
     let repair_refusal = |repair| {
         let planned = plan_repair(desired, observed.clone(), &repair, status);
-        let harm = || refused_harm(&permit::HEAL, &planned, desired.spec());
+        let harm = || permit::HEAL.refused_harm(&planned, desired.spec());
         refusal_of(&planned).or_else(|| Some(format!("`heal` refuses the repair: {}", harm()?)))
     };
     for (change, problems) in by_change {
@@ -123,31 +113,16 @@ pub async fn explain_refused_advice(
     Ok(())
 }
 
-/// Returns the obstacle to the restore of an agent's lost disk: from its newest snapshot, or as an empty disk if there is none.
+/// Returns the obstacle to the restore of an agent's lost disk.
 fn refusal_of_restore(desired: &Desired, observed: &Observed, agent: NodeName) -> Option<String> {
-    let host_name = host_name_of(desired.spec(), agent);
-    if !wants_data_disk(&desired.existing(observed), &host_name) {
+    let Some(planned) = plan_for_lost_disk(desired, observed, agent) else {
         return Some(format!(
             "the restore would be refused, since mesostack.toml gives {agent} no data disk"
         ));
-    }
-    let source =
-        observed.snapshot_to_restore(&host_name).cloned().map_or(DiskSource::Empty, DiskSource::Snapshot);
-    let restore = Restore { disks: [(host_name, source)].into(), ..Restore::default() };
-    let request = Request::RestoreDisk { restore, saves_kept_disk: false };
-    let restoring = limited_to(desired, observed, [agent].into(), Some(agent)).with_request(request);
-    let image = running_image(&restoring, observed, Role::Agent, Some(&agent.to_string()));
-    let planned = Planned::with_image(&restoring, observed.clone(), image);
+    };
     let obstacle = planned.plan().obstacles().first().map(Obstacle::with_its_help);
-    let reason = obstacle.or_else(|| refused_harm(&permit::RESTORE_DISK, &planned, desired.spec()))?;
+    let reason = obstacle.or_else(|| permit::RESTORE_DISK.refused_harm(&planned, desired.spec()))?;
     Some(format!("the restore would be refused, since {reason}"))
-}
-
-/// Describes a harm of a plan that the permit does not allow, such as wider access, with the next step.
-fn refused_harm(permit: &Permit, planned: &Planned, file: &Spec) -> Option<String> {
-    let error = permit.check_steps(planned, file).err()?;
-    let message = error.to_string().replace(":\n  ", ": ").replace("\n  ", "; ");
-    Some(format!("{message} ({})", error.help()?))
 }
 
 /// Returns the next step for a problem whose repair has this obstacle.

@@ -6,7 +6,7 @@ use std::{
 };
 
 use futures::{FutureExt, future::join_all};
-use mesostack_cluster::{Observed, Request, RequestedChanges, Unfinished, desired::Desired, plan::Plan};
+use mesostack_cluster::{Observed, Request, Unfinished, desired::Desired, plan::Plan};
 use mesostack_config::{NodeName, Spec, lengthened};
 use mesostack_messages::{ErrorContext, UserError, events::Steps};
 use mesostack_node::{Status, Unit, host_name_of};
@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use super::{Healer, LOST_MASTERS, Repair, events::HealEvent, healer::Finding, keep_running_image};
 use crate::{
     Interrupted, Refusal,
-    change::{Confirmed, Planned, Proposal, permit},
+    change::{Confirmed, Planned, Proposal, limited_to, permit},
     inventory::Inventory,
     operation::Operation,
 };
@@ -230,19 +230,4 @@ pub(super) fn plan_repair(
 /// Returns the group of an agent, if the file lacks that group.
 pub(super) fn unknown_group<'a>(file: &Spec, observed: &'a Observed, node: NodeName) -> Option<&'a str> {
     observed.record().group(&host_name_of(file, node)).filter(|group| file.cluster.group(group).is_none())
-}
-
-/// Limits the changes to these nodes, in the cluster with the nodes that it had. `replace` gets a new virtual machine.
-pub(super) fn limited_to(
-    desired: &Desired,
-    observed: &Observed,
-    only: BTreeSet<NodeName>,
-    replace: Option<NodeName>,
-) -> Desired {
-    let replace = replace.into_iter().collect();
-    desired.existing(observed).with_changes(RequestedChanges {
-        only: Some(only),
-        replace,
-        ..RequestedChanges::default()
-    })
 }

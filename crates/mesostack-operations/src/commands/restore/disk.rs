@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::Id;
 use mesostack_cluster::{
-    DiskSource, Observed, PersistentVolume, Request, RequestedChanges, Restore, Volumes, desired::Desired,
+    DiskSource, Observed, PersistentVolume, Request, Restore, Volumes, desired::Desired,
     volumes::VolumeSearch,
 };
 use mesostack_config::{NodeName, Role};
@@ -22,7 +22,7 @@ use super::{
 };
 use crate::{
     OBSERVE_TIMEOUT,
-    change::{Planned, Proposal, permit, running_image},
+    change::{Planned, Proposal, limited_to, permit, running_image},
     check_obstacles,
     operation::Operation,
 };
@@ -77,8 +77,29 @@ pub async fn restore_data_disk(
     restoring.await
 }
 
+/// Plans the restore of an agent's lost disk from its newest snapshot, or as an empty disk if there is none. Asks no node.
+/// Returns `None` if the file gives the agent no data disk.
+pub(crate) fn plan_for_lost_disk(desired: &Desired, observed: &Observed, node: NodeName) -> Option<Planned> {
+    let agent = host_name_of(desired.spec(), node);
+    let desired = limited_to(desired, observed, [node].into(), Some(node));
+    if !wants_data_disk(&desired, &agent) {
+        return None;
+    }
+    let source =
+        observed.snapshot_to_restore(&agent).cloned().map_or(DiskSource::Empty, DiskSource::Snapshot);
+    let restore = Restore { disks: [(agent, source)].into(), ..Restore::default() };
+    let request = Request::RestoreDisk { restore, saves_kept_disk: false };
+    Some(plan_with_running_image(&desired.with_request(request), observed.clone(), node))
+}
+
+/// Plans a restore in which the agent's new machine gets the image that the agent runs.
+fn plan_with_running_image(desired: &Desired, observed: Observed, node: NodeName) -> Planned {
+    let image = running_image(desired, &observed, Role::Agent, Some(&node.to_string()));
+    Planned::with_image(desired, observed, image)
+}
+
 /// Returns true if the cluster has an agent with this host name, and the file gives that agent a data disk.
-pub(crate) fn wants_data_disk(desired: &Desired, host_name: &str) -> bool {
+fn wants_data_disk(desired: &Desired, host_name: &str) -> bool {
     desired.machine(host_name).is_some_and(|wanted| desired.data_disk_gib(&wanted.node).is_some())
 }
 
@@ -101,9 +122,7 @@ async fn propose(
     permit::RESTORE_DISK.check_state(&observed, &operation.source)?;
     operation.read(observed.read_snapshot_limits(&operation.client)).await?;
     operation.read(observed.read_limits(&operation.client)).await?;
-    let changes =
-        RequestedChanges { only: Some([node].into()), replace: [node].into(), ..RequestedChanges::default() };
-    let desired = operation.desired.existing(&observed).with_changes(changes);
+    let desired = limited_to(&operation.desired, &observed, [node].into(), Some(node));
 
     if !wants_data_disk(&desired, &agent) {
         let help =
@@ -129,7 +148,6 @@ async fn propose(
         if choice.empty && had_data_disk { Volumes::MayBeDestroyed } else { Volumes::MustStay };
     let state = state_text(&observed, &source);
 
-    let image = running_image(&desired, &observed, Role::Agent, Some(&node.to_string()));
     let other_copy = match &source {
         DiskSource::Disk(disk) if choice.kept_disk.is_some() => {
             OtherCopy::of_kept_disk(&observed, &agent, disk, unknown)
@@ -141,7 +159,7 @@ async fn propose(
         restore: Restore { cluster: None, disks, agent_id },
         saves_kept_disk: matches!(other_copy, OtherCopy::Extra(_)),
     };
-    let mut planned = Planned::with_image(&desired.with_request(request), observed, image);
+    let mut planned = plan_with_running_image(&desired.with_request(request), observed, node);
     planned.draft().inspect(operation, present_volumes).await?;
     check_obstacles(&planned.plan().obstacles(), &operation.source)?;
     if planned.plan().steps().iter().all(|step| !step.action.creates_machine()) {

@@ -46,7 +46,7 @@ use crate::{
     operation::Operation,
 };
 
-pub(crate) use self::disk::wants_data_disk;
+pub(crate) use self::disk::plan_for_lost_disk;
 pub use self::{
     app::{AppAction, AppRequest, NotReady, ReplacedData, RestoredApp, SavedData, restore_app},
     applications::{Sent, restore_applications},
