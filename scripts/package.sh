@@ -110,6 +110,7 @@ install -d "$tree"/{bin,share/man/man1} "$doc"
 install -m 755 "$programs/mesostack" "$programs/mesostack-standin" "$tree/bin"
 "$programs/mesostack" man-pages "$tree/share/man/man1"
 gzip -9n "$tree"/share/man/man1/*
+"$programs/mesostack" schemas "$tree/share/mesostack" >/dev/null
 # completions SHELL PATH
 completions() { install -D -m 644 <("$programs/mesostack" completions "$1") "$tree/share/$2"; }
 completions bash bash-completion/completions/mesostack

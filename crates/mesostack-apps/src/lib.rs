@@ -48,7 +48,7 @@ pub use self::{
     deployment::{DeploymentState, Observations},
     difference::Difference,
     exec::exec_command,
-    files::{DefinitionFiles, FileError, Variables, yaml_text},
+    files::{DefinitionFiles, FileError, Variables, json_schema, yaml_text},
     gateway_login::GatewayLogin,
     job::{Job, JobOutput, JobState, plan_job},
     logs::{FollowedReaders, Line, LogReader, Stream},

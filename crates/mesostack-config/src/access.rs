@@ -128,7 +128,7 @@ pub(super) fn read_login(keys: &mut Section<'_, '_>, default: &str) -> String {
 fn read_allow(keys: &mut Section<'_, '_>) -> Vec<Ipv4Net> {
     const HELP: &str = "list the networks of your operators, such as allow = [\"203.0.113.0/24\"]; \
                         allow = [\"0.0.0.0/0\"] opens the cluster to the whole internet";
-    if keys.value("allow").is_none() {
+    if !keys.contains("allow") {
         let message = "`access.allow` is missing: it says which networks can reach the cluster";
         let problem = keys.missing_key(message).help(HELP);
         keys.found.add_problem(problem);

@@ -6,6 +6,7 @@ use toml::de::DeValue;
 
 use super::{
     base_path::BasePath,
+    key_type::KeyType,
     mistake::Mistake,
     packages::is_package,
     section::{Located, Section, wrong_type},
@@ -79,7 +80,7 @@ fn read_package(
 fn read_files(image: &mut Section<'_, '_>, base_path: &BasePath) -> Vec<AddedFile> {
     const PATH: &str = "image.files";
     const EXPECTED: &str = "a list of { source = \"…\", path = \"/…\" }";
-    let Some(list) = image.list("files", EXPECTED) else { return Vec::new() };
+    let Some(list) = image.list("files", KeyType::Table, EXPECTED) else { return Vec::new() };
     let mut files: Vec<AddedFile> = Vec::new();
     for entry in list.value {
         let DeValue::Table(table) = entry.get_ref() else {
@@ -141,6 +142,7 @@ fn wrong_path(path: &str) -> Option<String> {
 
 /// Reads a section whose keys are environment variables.
 pub(super) fn read_environment(variables: &mut Section<'_, '_>) -> BTreeMap<String, String> {
+    variables.set_type(KeyType::named(KeyType::Text));
     let mut environment = BTreeMap::new();
     for (name, value) in variables.entries() {
         let is_name = !name.value.starts_with(|first: char| first.is_ascii_digit())

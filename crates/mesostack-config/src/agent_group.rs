@@ -12,6 +12,7 @@ use super::{
     cluster::Cluster,
     custom_size::{CustomSize, SizeKeys},
     disk_size::DiskSize,
+    key_type::KeyType,
     mistake::Mistake,
     name_rules::MAX_HOST_NAME_LENGTH,
     program_flags::{FlagValues, entries, read_program},
@@ -190,7 +191,7 @@ pub(super) fn read(
     range_keys: &mut RangeKeys,
 ) -> Vec<AgentGroup> {
     const EXPECTED: &str = "a list of groups: write [[cluster.group]] above each";
-    let Some(list) = cluster.list("group", EXPECTED) else { return Vec::new() };
+    let Some(list) = cluster.list("group", KeyType::Table, EXPECTED) else { return Vec::new() };
     let mut groups: Vec<AgentGroup> = Vec::new();
     for entry in list.value {
         let Some(group) = read_group(entry, cluster.found, base_path, EXPECTED, range_keys) else { continue };

@@ -5,6 +5,7 @@ use std::{collections::BTreeMap, fmt, time::Duration};
 use super::{
     AgentGroup, Cluster, Spec,
     durations::readable,
+    key_type::KeyType,
     mistake::Mistake,
     section::{Findings, Section},
 };
@@ -57,10 +58,11 @@ pub(super) struct RangeKeys {
 impl RangeKeys {
     /// Reads the keys of `[cluster]`.
     pub(super) fn read(cluster: &mut Section<'_, '_>) -> Self {
-        let shrink_after = match cluster.value("shrink_after").and_then(|value| value.get_ref().as_str()) {
-            Some("never") => NEVER,
-            _ => cluster.duration("shrink_after", LONGEST_SHRINK_AFTER, DEFAULT_SHRINK_AFTER),
-        };
+        let shrink_after =
+            match cluster.value("shrink_after", KeyType::Text).and_then(|value| value.get_ref().as_str()) {
+                Some("never") => NEVER,
+                _ => cluster.duration("shrink_after", LONGEST_SHRINK_AFTER, DEFAULT_SHRINK_AFTER),
+            };
         let mut keys = Self { shrink_after, maxima: BTreeMap::new() };
         keys.read_maximum(cluster, None);
         keys

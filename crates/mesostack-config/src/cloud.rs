@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use super::{
     base_path::BasePath,
+    key_type::KeyType,
     mistake::Mistake,
     section::{Located, Section},
 };
@@ -65,7 +66,7 @@ impl Cloud {
 
 /// Reads the zone. Without one, reports a problem and returns an empty name.
 fn read_zone(keys: &mut Section<'_, '_>) -> String {
-    if keys.value("zone").is_none() {
+    if !keys.contains("zone") {
         let help = "add zone = \"…\" to [cloud]; `mesostack zone up` starts a local test zone with the name devcloud";
         let problem = keys.missing_key("`cloud.zone` is missing").help(help);
         keys.found.add_problem(problem);
@@ -78,7 +79,7 @@ fn reject_api_keys(keys: &mut Section<'_, '_>) {
         if !keys.contains(key) {
             continue;
         }
-        if let Some(value) = keys.value(key) {
+        if let Some(value) = keys.value(key, KeyType::Text) {
             let problem = Mistake::new(value.span(), format!("`{key}` is not allowed in this file"));
             let help = "set CLOUDSTACK_API_KEY and CLOUDSTACK_SECRET_KEY, or name a source of the keys: `profile`, `ini` or \
                         `command`";
@@ -109,7 +110,8 @@ fn read_api_url(keys: &mut Section<'_, '_>) -> Option<String> {
 fn read_credentials(keys: &mut Section<'_, '_>, base_path: &BasePath) -> Credentials {
     let profile = keys.optional_text("profile");
     let command = keys.texts("command");
-    let ini = keys.value("ini").map(|ini| (ini.span(), read_ini(keys.section("ini"), base_path)));
+    let ini =
+        keys.value("ini", KeyType::Table).map(|ini| (ini.span(), read_ini(keys.section("ini"), base_path)));
     let sources = [
         profile.as_ref().map(|profile| profile.span.clone()),
         command.as_ref().map(|command| command.span.clone()),

@@ -5,6 +5,7 @@ use std::{fmt, num::NonZeroU32, str::FromStr};
 use toml::de::DeValue;
 
 use super::{
+    key_type::KeyType,
     mistake::Mistake,
     program_flags::megabytes,
     section::{Section, wrong_type},
@@ -42,7 +43,7 @@ impl DiskSize {
     /// Reads an optional key. A wrong value is reported and counts as absent.
     pub(super) fn read(keys: &mut Section<'_, '_>, key: &'static str) -> Option<Self> {
         let path = keys.path_of(key);
-        let value = keys.value(key)?;
+        let value = keys.value(key, KeyType::Text)?;
         let (problem, written) = match value.get_ref() {
             DeValue::String(text) => match text.parse() {
                 Ok(size) => return Some(size),
@@ -64,7 +65,9 @@ impl DiskSize {
 
     /// Reads an optional key like [`Self::read`]. `"none"`, `false` and a size of zero count as absent.
     pub(super) fn read_or_none(keys: &mut Section<'_, '_>, key: &'static str) -> Option<Self> {
-        let is_none = match keys.value(key)?.get_ref() {
+        let zero = KeyType::WholeNumber { low: 0, high: 0 };
+        let expected = KeyType::AnyOf(vec![KeyType::Text, KeyType::Boolean, zero]);
+        let is_none = match keys.value(key, expected)?.get_ref() {
             DeValue::String(text) => text.trim().eq_ignore_ascii_case("none") || megabytes(text) == Some(0.0),
             DeValue::Integer(number) => number.as_str() == "0",
             other => other.as_bool() == Some(false),

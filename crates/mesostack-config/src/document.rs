@@ -237,7 +237,7 @@ pub(super) fn all_keys() -> Vec<String> {
     findings_of_sections("[tasks]\n[ingress]").defaults.into_keys().collect()
 }
 
-fn findings_of_sections(text: &str) -> Findings {
+pub(super) fn findings_of_sections(text: &str) -> Findings {
     let mut found = Findings::default();
     let base_path = BasePath { folder: "/".into(), home: None };
     read_sections(DeTable::parse_recoverable(text).0.get_ref(), &mut found, &base_path);

@@ -10,6 +10,7 @@ use super::{
     Acme, AgentAccess, GivenCertificate, NodeName, Role, Spec,
     access::read_network,
     base_path::BasePath,
+    key_type::KeyType,
     logs::is_host,
     mistake::Mistake,
     section::{Findings, Located, Section, wrong_type},
@@ -202,7 +203,7 @@ pub(super) fn certificate_name(text: &str) -> Option<String> {
 }
 
 fn read_allow(keys: &mut Section<'_, '_>) -> Vec<Ipv4Net> {
-    let is_missing = keys.value("allow").is_none();
+    let is_missing = !keys.contains("allow");
     let entries = keys.texts("allow");
     if keys.exists() && (is_missing || entries.as_ref().is_some_and(|entries| entries.value.is_empty())) {
         let problem =
@@ -231,7 +232,9 @@ fn read_texts(
 fn read_ports(keys: &mut Section<'_, '_>) -> BTreeSet<u16> {
     const PATH: &str = "ingress.ports";
     let mut ports = BTreeSet::new();
-    let Some(list) = keys.list("ports", "a list of ports, such as [8000]") else { return ports };
+    let Some(list) = keys.list("ports", KeyType::PORT, "a list of ports, such as [8000]") else {
+        return ports;
+    };
     for entry in list.value {
         let number = entry.get_ref().as_integer();
         let message = match number
@@ -265,7 +268,7 @@ fn read_certificates(section: &mut Section<'_, '_>, base_path: &BasePath) -> Vec
     const PATH: &str = "ingress.certificates";
     const EXPECTED: &str = "a list of { certificate = \"…\", private_key = \"…\" }";
     let mut certificates = Vec::new();
-    let Some(list) = section.list("certificates", EXPECTED) else { return certificates };
+    let Some(list) = section.list("certificates", KeyType::Table, EXPECTED) else { return certificates };
     for entry in list.value {
         let DeValue::Table(table) = entry.get_ref() else {
             section.found.add_problem(wrong_type(PATH, entry.span(), EXPECTED, entry.get_ref()));

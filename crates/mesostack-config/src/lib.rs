@@ -3,8 +3,8 @@
 //! This crate knows nothing of what a cloud or a node has. It reads local files, and opens no connection.
 //!
 //! Each section has a file: its struct, its keys with their defaults, its checks. To add a key, add a field, read it in the
-//! section's `read`, and add a row to docs/reference/mesostack.toml.md. A key that matters to a cluster also belongs in
-//! `saved_plan/facts.rs` of the crate `mesostack-cluster`.
+//! section's `read`, and add a row to docs/reference/mesostack.toml.md. The JSON Schema is made of those two.
+//! A key that matters to a cluster also belongs in `saved_plan/facts.rs` of the crate `mesostack-cluster`.
 //!
 //! Everything that can be checked without the cloud is checked here: names, ranges, ports, numbers, unknown keys. Errors
 //! point at the line of the file.
@@ -34,6 +34,8 @@ mod host_name;
 mod image;
 mod ingress;
 mod isolation_checks;
+mod key_page;
+mod key_type;
 mod logs;
 mod misplaced_secrets;
 mod mistake;
@@ -50,6 +52,7 @@ mod program_flags;
 mod proxy;
 mod public_keys;
 mod released_names;
+mod schema;
 mod section;
 mod security;
 mod settings;
@@ -71,7 +74,6 @@ mod whole_file;
 use std::collections::BTreeMap;
 
 // For the program and the operations only.
-pub use self::whole_file::{write_beside, write_whole};
 pub use self::{
     access::{Access, AgentAccess, Bootstrap},
     acme::Acme,
@@ -120,6 +122,10 @@ pub use self::{
     text_file::{decode_text, is_standard_input, read_bytes, read_text},
     times::{InvalidTime, parse_time},
     unreachable_servers::UnreachableServer,
+};
+pub use self::{
+    schema::json_schema,
+    whole_file::{write_beside, write_whole},
 };
 
 /// The service offering of machines for which the file names none.

@@ -7,6 +7,7 @@ use toml::{Spanned, de::DeValue};
 
 use super::{
     base_path::BasePath,
+    key_type::KeyType,
     mistake::Mistake,
     public_keys::parse,
     section::{Findings, Section, text_of, wrong_type},
@@ -46,7 +47,8 @@ impl Operator {
 
 /// Reads the operators, sorted by name. There are none if the file lacks the key.
 pub(super) fn read(keys: &mut Section<'_, '_>, base_path: &BasePath) -> Vec<Operator> {
-    let Some(value) = keys.value("operators") else { return Vec::new() };
+    let public_keys = KeyType::AnyOf(vec![KeyType::Text, KeyType::list_of(KeyType::Text)]);
+    let Some(value) = keys.value("operators", KeyType::named(public_keys)) else { return Vec::new() };
     let DeValue::Table(table) = value.get_ref() else {
         keys.found.add_problem(wrong_type(
             PATH,

@@ -16,6 +16,7 @@ use toml::{
 use super::{
     base_path::BasePath,
     container_image::ContainerImage,
+    key_type::KeyType,
     mistake::Mistake,
     section::{Findings, Located, Section, wrong_type},
 };
@@ -105,7 +106,8 @@ impl Packages {
     pub(super) fn read(image: &mut Section<'_, '_>, base_path: &BasePath) -> Self {
         image.set_default("packages", "clusterd");
         let path = image.path_of("packages");
-        let Some(value) = image.value("packages") else { return Self::clusterd() };
+        let expected = KeyType::AnyOf(vec![KeyType::Choice(vec!["clusterd", "standin"]), KeyType::Table]);
+        let Some(value) = image.value("packages", expected) else { return Self::clusterd() };
         let problem = match value.get_ref() {
             DeValue::String(name) => match name.as_ref() {
                 "clusterd" => return Self::clusterd(),
@@ -133,7 +135,7 @@ fn read_table(mut keys: Section<'_, '_>, base_path: &BasePath) -> Packages {
         let archive = Archive { package: read_folder(keys, base_path).map(Box::new), ..Archive::default() };
         return Packages::ClusterD { marathon: ContainerImage::last_marathon_release(), archive };
     }
-    let debs = keys.value("debs");
+    let debs = keys.value("debs", KeyType::AnyOf(vec![KeyType::list_of(source_type()), KeyType::Table]));
     if debs.is_none() {
         let problem = Mistake::new(keys.span(), "`image.packages` has neither `debs` nor `clusterd`");
         keys.found.add_problem(problem.help(format!("write {ACCEPTED_FORMS}")));
@@ -187,7 +189,7 @@ fn read_clusterd(mut keys: Section<'_, '_>, base_path: &BasePath) -> Packages {
         }
         archive.version = version.value;
     }
-    if let Some(package) = keys.value("package") {
+    if let Some(package) = keys.value("package", source_type()) {
         archive.package = read_source(&keys.path_of("package"), package, keys.found, base_path).map(Box::new);
         let of_archive =
             ["mirror", "key", "fingerprint", "version"].into_iter().find(|key| keys.contains(key));
@@ -235,6 +237,11 @@ fn read_debs(debs: &Spanned<DeValue<'_>>, found: &mut Findings, base_path: &Base
         }
     };
     entries.iter().filter_map(|entry| read_source(PATH, entry, found, base_path)).collect()
+}
+
+/// Returns the type of the values that [`read_source`] reads.
+fn source_type() -> KeyType {
+    KeyType::AnyOf(vec![KeyType::Text, KeyType::Table])
 }
 
 fn read_source(

@@ -17,6 +17,7 @@ use toml::{
 
 use super::{
     durations::{DURATION_HELP, parse_duration, readable},
+    key_type::KeyType,
     mistake::Mistake,
     source::ValueSpans,
     unknown_keys,
@@ -31,6 +32,8 @@ pub(super) struct Findings {
     /// Every key that was asked for, by path, with its default. `mesostack config` shows them, and tests compare the documents
     /// with them.
     pub(super) defaults: BTreeMap<String, Option<String>>,
+    /// The type of every key that was asked for, by path.
+    pub(super) types: BTreeMap<String, KeyType>,
 }
 
 impl Findings {
@@ -91,7 +94,7 @@ impl<'a, 'f> Section<'a, 'f> {
     /// Returns the section `name` below this one.
     pub(super) fn section(&mut self, name: &'static str) -> Section<'a, '_> {
         let path = self.path_of(name);
-        let value = self.value(name);
+        let value = self.value(name, KeyType::Table);
         let span = value.map_or_else(|| self.span.clone(), Spanned::span);
         let table = match value.map(Spanned::get_ref) {
             None => None,
@@ -150,11 +153,17 @@ impl<'a, 'f> Section<'a, 'f> {
         self.found.defaults.insert(self.path_of(key), Some(default.to_string()));
     }
 
-    /// Returns the value of `key`, of any type.
-    pub(super) fn value(&mut self, key: &'static str) -> Option<&'a Spanned<DeValue<'a>>> {
+    /// Records the type of this section, if its keys are not asked for one by one.
+    pub(super) fn set_type(&mut self, table: KeyType) {
+        self.found.types.insert(self.path.clone(), table);
+    }
+
+    /// Returns the value of `key`, which the caller checks. Records the type `expected`, unless an earlier call has recorded one.
+    pub(super) fn value(&mut self, key: &'static str, expected: KeyType) -> Option<&'a Spanned<DeValue<'a>>> {
         let path = self.path_of(key);
         self.known_keys.insert(key);
         self.found.defaults.entry(path.clone()).or_insert(None);
+        self.found.types.entry(path.clone()).or_insert(expected);
         let value = self.table?.get(key)?;
         self.found.spans.insert(path, value.span());
         Some(value)
@@ -163,7 +172,7 @@ impl<'a, 'f> Section<'a, 'f> {
     /// Reads a text. Empty text and control characters are reported.
     pub(super) fn optional_text(&mut self, key: &'static str) -> Option<Located<String>> {
         let path = self.path_of(key);
-        let value = self.value(key)?;
+        let value = self.value(key, KeyType::Text)?;
         let text = text_of(self.found, &path, value)?;
         if text.value.contains(['\u{a0}', '\u{202f}']) {
             let message = format!(
@@ -181,9 +190,14 @@ impl<'a, 'f> Section<'a, 'f> {
     }
 
     /// Reads a list. `expected` describes the list in the problem about a value of another type.
-    pub(super) fn list(&mut self, key: &'static str, expected: &str) -> Option<Located<&'a DeArray<'a>>> {
+    pub(super) fn list(
+        &mut self,
+        key: &'static str,
+        entry: KeyType,
+        expected: &str,
+    ) -> Option<Located<&'a DeArray<'a>>> {
         let path = self.path_of(key);
-        let value = self.value(key)?;
+        let value = self.value(key, KeyType::list_of(entry))?;
         let DeValue::Array(entries) = value.get_ref() else {
             self.found.add_problem(wrong_type(&path, value.span(), expected, value.get_ref()));
             return None;
@@ -194,7 +208,7 @@ impl<'a, 'f> Section<'a, 'f> {
     /// Reads a list of texts.
     pub(super) fn texts(&mut self, key: &'static str) -> Option<Located<Vec<Located<String>>>> {
         let path = self.path_of(key);
-        let entries = self.list(key, "a list of texts, such as [\"…\"]")?;
+        let entries = self.list(key, KeyType::Text, "a list of texts, such as [\"…\"]")?;
         let texts = entries.value.iter().filter_map(|entry| text_of(self.found, &path, entry)).collect();
         Some(Located { value: texts, span: entries.span })
     }
@@ -207,6 +221,7 @@ impl<'a, 'f> Section<'a, 'f> {
     ) -> T {
         let (default, first) = choices[0];
         self.set_default(key, default);
+        self.found.types.insert(self.path_of(key), KeyType::Choice(choices.map(|(name, _)| name).into()));
         let Some(word) = self.optional_text(key) else { return first };
         if let Some((_, choice)) = choices.iter().find(|(name, _)| *name == word.value) {
             return *choice;
@@ -220,19 +235,21 @@ impl<'a, 'f> Section<'a, 'f> {
     /// Reads a whole number within `range`, with a default.
     pub(super) fn number<T>(&mut self, key: &'static str, range: RangeInclusive<T>, default: T) -> T
     where
-        T: TryFrom<i128> + PartialOrd + Display,
+        T: TryFrom<i128> + Into<u32> + Copy + PartialOrd + Display,
     {
-        self.set_default(key, &default);
+        self.set_default(key, default);
         self.optional_number(key, range).unwrap_or(default)
     }
 
     /// Reads a whole number within `range`.
     pub(super) fn optional_number<T>(&mut self, key: &'static str, range: RangeInclusive<T>) -> Option<T>
     where
-        T: TryFrom<i128> + PartialOrd + Display,
+        T: TryFrom<i128> + Into<u32> + Copy + PartialOrd + Display,
     {
         let path = self.path_of(key);
-        let value = self.value(key)?;
+        let low = (*range.start()).into();
+        let high = (*range.end()).into();
+        let value = self.value(key, KeyType::WholeNumber { low, high })?;
         let DeValue::Integer(integer) = value.get_ref() else {
             self.found.add_problem(wrong_type(&path, value.span(), "a whole number", value.get_ref()));
             return None;
@@ -241,8 +258,6 @@ impl<'a, 'f> Section<'a, 'f> {
         let number =
             number.and_then(|number| T::try_from(number).ok()).filter(|number| range.contains(number));
         if number.is_none() {
-            let low = range.start();
-            let high = range.end();
             let message = format!("`{path}` must be a whole number from {low} to {high}, not {integer}");
             self.found.add_problem(Mistake::new(value.span(), message));
         }
@@ -258,7 +273,7 @@ impl<'a, 'f> Section<'a, 'f> {
     /// Reads `true` or `false`, if the file has the key.
     pub(super) fn optional_boolean(&mut self, key: &'static str) -> Option<bool> {
         let path = self.path_of(key);
-        let value = self.value(key)?;
+        let value = self.value(key, KeyType::Boolean)?;
         let boolean = value.get_ref().as_bool();
         if boolean.is_none() {
             self.found.add_problem(wrong_type(&path, value.span(), "true or false", value.get_ref()));
@@ -274,7 +289,8 @@ impl<'a, 'f> Section<'a, 'f> {
 
     /// Reads a duration from a second to `longest`, if the key has one.
     pub(super) fn optional_duration(&mut self, key: &'static str, longest: Duration) -> Option<Duration> {
-        if let Some(value) = self.value(key).filter(|value| value.get_ref().as_str().is_none()) {
+        if let Some(value) = self.value(key, KeyType::Text).filter(|value| value.get_ref().as_str().is_none())
+        {
             let problem =
                 wrong_type(&self.path_of(key), value.span(), "a duration in quotes", value.get_ref());
             self.found.add_problem(problem.help(DURATION_HELP));

@@ -10,6 +10,7 @@ mod flags;
 mod ingress;
 mod nodes;
 mod package_sources;
+mod schema;
 mod small_clouds;
 mod tasks;
 mod teams;
@@ -23,8 +24,9 @@ use super::*;
 /// The smallest valid file.
 const MINIMAL: &str = "[cloud]\nzone = \"devcloud\"\n[access]\nallow = [\"198.18.0.1\"]\n";
 
-fn parse(text: &str) -> Result<Document, Error> {
-    Document::parse(text, "mesostack.toml", Path::new("/srv/mesos"))
+/// Parses a file. The JSON Schema has to allow each file that is accepted.
+pub(crate) fn parse(text: &str) -> Result<Document, Error> {
+    Document::parse(text, "mesostack.toml", Path::new("/srv/mesos")).inspect(|_| schema::assert_allowed(text))
 }
 
 /// Adds lines such as `cluster: masters = 4` to the smallest valid file.

@@ -114,7 +114,7 @@ impl Program {
     }
 
     /// Returns the old names of flags, each with the current one.
-    fn old_names(self) -> &'static [(&'static str, &'static str)] {
+    pub fn old_names(self) -> &'static [(&'static str, &'static str)] {
         match self {
             Self::Master => master::OLDER,
             Self::Agent => agent::OLDER,

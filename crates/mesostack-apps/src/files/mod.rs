@@ -6,6 +6,7 @@
 mod error;
 mod foreign;
 mod json;
+mod schema;
 mod source;
 #[cfg(test)]
 mod tests;
@@ -25,7 +26,7 @@ use mesos::DefinitionKind;
 use miette::Report;
 use serde_json::Value;
 
-pub use self::{error::FileError, variables::Variables, yaml_text::yaml_text};
+pub use self::{error::FileError, schema::json_schema, variables::Variables, yaml_text::yaml_text};
 use self::{
     error::Mistake,
     source::Source,

@@ -11,6 +11,7 @@ mod logins;
 mod mesos_value;
 mod near_misses;
 mod reserved;
+mod schema;
 #[cfg(test)]
 mod tests;
 mod value;
@@ -26,9 +27,11 @@ pub(super) use self::{
     flag_name::is_flag,
     local_file::is_plain,
     logins::{Conflict, conflicts as login_conflicts},
+    schema::flags_schema,
 };
 use super::{
     base_path::BasePath,
+    key_type::KeyType,
     mistake::{MAX_SHOWN, Mistake},
     section::Section,
     similarity::most_similar,
@@ -188,7 +191,12 @@ fn section_of(program: Program) -> &'static str {
 }
 
 /// Reads the flags of one program.
-pub(super) fn read_program(program: Program, section: Section<'_, '_>, base_path: &BasePath) -> FlagValues {
+pub(super) fn read_program(
+    program: Program,
+    mut section: Section<'_, '_>,
+    base_path: &BasePath,
+) -> FlagValues {
+    section.set_type(KeyType::Flags(program));
     let mut values = BTreeMap::new();
     for (key, written) in section.entries() {
         let path = section.path_of(&key.value);

@@ -1,7 +1,5 @@
 //! Flags as users write them, and as the programs read them.
 
-use std::path::Path;
-
 use mesos::flags::Program;
 use proptest::prelude::*;
 
@@ -11,7 +9,7 @@ use crate::{Document, Error, FlagValue, FlagValues, ProgramFlags};
 const MINIMAL: &str = "[cloud]\nzone = \"z\"\n[access]\nallow = [\"198.18.0.1\"]\n";
 
 fn parse(sections: &str) -> Result<Document, Error> {
-    Document::parse(&format!("{MINIMAL}{sections}"), "mesostack.toml", Path::new("/srv/mesos"))
+    crate::tests::parse(&format!("{MINIMAL}{sections}"))
 }
 
 #[track_caller]

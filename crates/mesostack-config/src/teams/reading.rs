@@ -8,6 +8,7 @@ use super::{Amount, Resource, Team, TeamUser};
 use crate::{
     Tasks,
     ingress::certificate_name,
+    key_type::KeyType,
     mistake::Mistake,
     name_rules::check_host_label,
     section::{Located, Section, wrong_type},
@@ -24,7 +25,8 @@ const MAX_AMOUNT: u32 = 1_000_000_000;
 const RESERVED_NAMES: [&str; 3] = ["restart", "tasks", "versions"];
 
 /// Reads all teams, in the order of their names.
-pub(crate) fn read(section: Section<'_, '_>, tasks: Option<&Tasks>) -> Vec<Team> {
+pub(crate) fn read(mut section: Section<'_, '_>, tasks: Option<&Tasks>) -> Vec<Team> {
+    section.set_type(KeyType::named(KeyType::Table));
     let mut teams = Vec::new();
     for (name, value) in section.entries() {
         let path = section.path_of(&name.value);
@@ -111,7 +113,9 @@ fn texts(keys: &mut Section<'_, '_>, key: &'static str) -> Vec<Located<String>> 
 }
 
 fn read_ports(keys: &mut Section<'_, '_>) -> BTreeSet<u16> {
-    let Some(list) = keys.list("ports", "a list of ports, such as [5432]") else { return BTreeSet::new() };
+    let Some(list) = keys.list("ports", KeyType::PORT, "a list of ports, such as [5432]") else {
+        return BTreeSet::new();
+    };
     let ports = list.value.iter().map(|entry| {
         let number = entry.get_ref().as_integer()?;
         u16::from_str_radix(number.as_str(), number.radix()).ok().filter(|port| *port > 0)
@@ -129,7 +133,7 @@ fn read_ports(keys: &mut Section<'_, '_>) -> BTreeSet<u16> {
 
 fn read_processors(keys: &mut Section<'_, '_>) -> Option<Amount> {
     let key = Resource::Cpus.key();
-    let value = keys.value(key)?;
+    let value = keys.value(key, KeyType::Number)?;
     let number = match value.get_ref() {
         DeValue::Float(number) => number.as_str().parse().ok(),
         DeValue::Integer(number) => u32::from_str_radix(number.as_str(), number.radix()).ok().map(f64::from),

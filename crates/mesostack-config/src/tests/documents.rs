@@ -2,23 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use toml::de::DeTable;
+use super::*;
+use crate::{key_page::key_rows, schema::findings_of_all_tables};
 
-use super::{
-    super::{base_path::BasePath, document::read_spec, section::Findings},
-    *,
-};
-
-const REFERENCE: &str = include_str!("../../../../docs/reference/mesostack.toml.md");
+pub(super) const REFERENCE: &str = include_str!("../../../../docs/reference/mesostack.toml.md");
 const EXAMPLE: &str = include_str!("../../../../examples/mesostack.toml");
 
 /// Returns all keys, such as `cluster.masters`, with their defaults.
 fn defaults() -> BTreeMap<String, Option<String>> {
-    let mut found = Findings::default();
-    let base_path = BasePath { folder: "/".into(), home: None };
-    read_spec(DeTable::parse("").expect("an empty file").get_ref(), &mut found, &base_path);
-    let is_flags = |path: &str| path.starts_with("mesos.");
-    found.defaults.into_iter().filter(|(path, _)| path.contains('.') && !is_flags(path)).collect()
+    findings_of_all_tables().defaults
 }
 
 #[track_caller]
@@ -26,41 +18,27 @@ fn assert_no_differences(differences: &[String]) {
     assert!(differences.is_empty(), "the code has other keys or defaults:\n{}", differences.join("\n"));
 }
 
-/// Tables of keys start with "| key | default |". Only a default of the code is written as `default`.
+/// Only a default of the code is written as `default`.
 #[test]
 fn the_reference_lists_every_key_with_its_default() {
     let mut missing = defaults();
-    let mut section = "";
-    let mut in_table = false;
+    // This default has the name of the team.
+    missing.insert("teams.name.users".to_owned(), None);
     let mut differences = Vec::new();
-    for (line, text) in (1..).zip(REFERENCE.lines()) {
-        if let Some(heading) = text.strip_prefix("## ") {
-            section = heading.trim_matches(['[', ']']);
-        }
-        in_table = text.starts_with("| key | default |") || in_table && text.starts_with('|');
-        if !in_table {
-            continue;
-        }
-        let Some((key, row)) = text.strip_prefix("| `").and_then(|row| row.split_once("` | ")) else {
-            continue;
-        };
-        let difference = match missing.remove(&format!("{section}.{key}")) {
-            Some(Some(default)) if !row.starts_with(&format!("`{default}`")) => {
-                format!("the default of `{key}` is `{default}`")
+    for (path, row) in key_rows(REFERENCE) {
+        differences.push(match missing.remove(&path) {
+            Some(Some(default)) if !row.default.starts_with(&format!("`{default}`")) => {
+                format!("the default of `{path}` is `{default}`")
             }
-            Some(None) if row.starts_with('`') => format!("`{key}` has no default; describe it without `"),
-            None => format!("`{key}` is not a key of [{section}]"),
+            Some(None) if row.default.starts_with('`') => {
+                format!("`{path}` has no default; describe it without `")
+            }
+            Some(_) if row.description.is_empty() => format!("`{path}` has no description"),
+            None => format!("`{path}` is not a key"),
             Some(_) => continue,
-        };
-        differences.push(format!("docs/reference/mesostack.toml.md:{line}: {difference}"));
+        });
     }
-    for (path, default) in missing {
-        let (section, key) = path.split_once('.').expect("a section");
-        let default = default.map(|default| format!("`{default}` ")).unwrap_or_default();
-        differences.push(format!(
-            "docs/reference/mesostack.toml.md: add to [{section}]: | `{key}` | {default}| … |"
-        ));
-    }
+    differences.extend(missing.keys().map(|path| format!("add a row for `{path}`")));
     assert_no_differences(&differences);
 }
 

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 /// Fields that Marathon adds to the definitions of applications and pods.
-const ADDED: &[&str] = &[
+pub const ADDED: &[&str] = &[
     "version",
     "versionInfo",
     "tasks",

@@ -69,6 +69,7 @@ fn the_page_has_the_fields_of_cluster_commands() {
     let backup = concat!(env!("CARGO_MANIFEST_DIR"), "/../mesostack-backup/src/archive/version-1.tar.gz");
     ask("backup --check", &["backup", "--check", backup]);
     ask("completions", &["completions", "zsh"]);
+    ask("schemas", &["schemas"]);
     ask("version", &["version"]);
     ask("destroy", &["destroy", "--yes"]);
 }

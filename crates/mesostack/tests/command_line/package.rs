@@ -25,6 +25,8 @@ const FILES: &[&str] = &[
     "share/fish/vendor_completions.d/mesostack.fish",
     "share/man/man1/mesostack-image-build.1.gz",
     "share/man/man1/mesostack.1.gz",
+    "share/mesostack/definitions.schema.json",
+    "share/mesostack/mesostack.schema.json",
 ];
 
 /// Runs a tool, which must succeed. Returns its standard output.

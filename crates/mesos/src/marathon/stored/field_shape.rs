@@ -63,6 +63,32 @@ impl FieldShape {
         matches!(self.0, Some(Value::Array(_) | Value::Object(_)))
     }
 
+    /// Returns true for a list.
+    pub fn is_list(self) -> bool {
+        self.0.is_some_and(Value::is_array)
+    }
+
+    /// Lists the fields of an object. A map, whose keys the user chooses, has none.
+    pub fn field_names(self) -> impl Iterator<Item = &'static str> {
+        self.0.and_then(Value::as_object).into_iter().flatten().map(|(name, _)| name.as_str())
+    }
+
+    /// Lists the words of a choice, which Marathon reads in upper or lower case. Other fields have none.
+    pub fn choices(self) -> impl Iterator<Item = &'static str> {
+        let words = self.0.and_then(Value::as_str).filter(|words| words.contains('|'));
+        words.unwrap_or_default().split('|').filter(|word| !word.is_empty())
+    }
+
+    /// Returns the value that Marathon takes for an omitted text, number or boolean.
+    pub fn default_value(self) -> Option<Value> {
+        match self.0? {
+            Value::String(name) if name.starts_with('#') => None,
+            Value::String(words) => words.split('|').next().filter(|word| !word.is_empty()).map(Value::from),
+            value @ (Value::Number(_) | Value::Bool(_)) => Some(value.clone()),
+            Value::Null | Value::Array(_) | Value::Object(_) => None,
+        }
+    }
+
     /// Returns true for the field's default, and for an empty list or map.
     pub(super) fn has_default(self, value: &Value) -> bool {
         match (self.0, value) {

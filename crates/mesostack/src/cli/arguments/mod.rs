@@ -307,6 +307,15 @@ pub(crate) enum Command {
         /// The shell
         shell: clap_complete::Shell,
     },
+    /// Write the JSON Schemas with which editors complete and check files
+    ///
+    /// mesostack.schema.json describes mesostack.toml, and definitions.schema.json the files of `apps deploy`. Earlier files with
+    /// these names are replaced, so run the command again after an update of mesostack.
+    Schemas {
+        /// The folder; created if it does not exist
+        #[arg(default_value = ".")]
+        folder: PathBuf,
+    },
     /// Write the manual pages to a folder
     #[command(hide = true)]
     ManPages {

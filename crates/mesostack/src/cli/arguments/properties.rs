@@ -159,6 +159,7 @@ impl Command {
             | Self::Open(_)
             | Self::Version
             | Self::Completions { .. }
+            | Self::Schemas { .. }
             | Self::ManPages { .. } => false,
         }
     }

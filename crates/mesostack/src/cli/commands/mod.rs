@@ -28,6 +28,7 @@ mod protection;
 mod recover;
 mod restore;
 mod restore_app;
+mod schemas;
 mod secrets;
 mod ssh;
 mod status;
@@ -98,6 +99,7 @@ pub(super) async fn perform(run: &Run, command: Command) -> miette::Result<Exit>
             run.print_answer(&json!({ "mesostack": version }), || format!("mesostack {version}"))?;
             Ok(Exit::Done)
         }
+        Command::Schemas { folder } => schemas::write_all(run, &folder),
         Command::ManPages { folder } => man_pages::write(&folder),
     }
 }

@@ -18,7 +18,7 @@ pub(crate) const GROUPS: &[(&str, &[&str])] = &[
     ("Work on nodes", &["ssh", "logs", "copy", "open"]),
     ("Look up", &["output", "export", "list", "timeline", "config"]),
     ("Rehearse without a cloud", &["zone"]),
-    ("Get help", &["help", "version", "completions"]),
+    ("Get help", &["help", "version", "completions", "schemas"]),
 ];
 
 /// Returns the command line with grouped commands in its help.

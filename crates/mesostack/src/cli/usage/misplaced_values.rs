@@ -14,7 +14,7 @@ use mesostack_backup::Recipient;
 use mesostack_config::{DURATION_HELP, parse_duration, parse_time};
 
 /// The commands whose argument is a path that need not exist.
-const COMMANDS_THAT_WRITE: [&str; 3] = ["backup", "packages", "man-pages"];
+const COMMANDS_THAT_WRITE: [&str; 4] = ["backup", "packages", "man-pages", "schemas"];
 /// The most words of a time or a duration.
 const MOST_WORDS: usize = 8;
 

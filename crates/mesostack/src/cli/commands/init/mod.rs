@@ -17,6 +17,7 @@ use mesostack_node::quote as shell_quote;
 use serde::Serialize;
 
 use self::interview::Interview;
+use super::schemas::{FILE_SCHEMA, write_file_schema};
 use crate::cli::{
     arguments::Init,
     run::Run,
@@ -72,9 +73,15 @@ pub(super) async fn init(run: &Run, arguments: Init) -> miette::Result<Exit> {
     chosen.extend(places.map(|(key, first)| format!("{key} = {first}: the default does not fit")));
     let folder = path.parent().unwrap_or(Path::new(""));
     proposal.move_paths(folder);
-    let text = to_toml(&proposal);
+    // Taplo, and the editors that use it, look for the schema in this first line.
+    let text = format!("#:schema ./{FILE_SCHEMA}\n{}", to_toml(&proposal));
     let document = parse(&text, &path)?;
     write(&path, &text, if_exists).context(format!("could not write {}", path.display()))?;
+    if let Err(error) = write_file_schema(parent_folder(&path)) {
+        let cause = error.root_cause();
+        warnings
+            .push(format!("{error}: {cause}. Only editors need that file; `mesostack schemas` writes it"));
+    }
     warnings.extend(document.warnings.iter().map(ToString::to_string));
     if let Some(own) = own.filter(|own| !document.spec.access.lets_in(*own)) {
         warnings.push(format!(
