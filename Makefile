@@ -10,6 +10,7 @@
 # make one IN=config NAME=ports
 #                 the unit tests of one crate whose names contain NAME: for every edit
 # make bench      what the work takes in calls, time and memory: the tables of bench/README.md
+# make site       the manual with navigation and search, in target/site
 # make build      the programs, in target/debug
 # make package    an archive for any Linux and a Debian package, in dist; takes minutes
 # make release    the packages, stored files, promised items and versions of a release of HEAD, or of COMMIT: CONTRIBUTING.md
@@ -20,7 +21,7 @@ export PATH := $(HOME)/.cargo/bin:$(PATH)
 # One selection of packages for everything: another one would have other features, and compile the dependencies again.
 WORKSPACE := --locked --workspace
 
-.PHONY: demo demo-down test test-long test-real test-cloud check one bench build package release setup setup-test
+.PHONY: demo demo-down test test-long test-real test-cloud check one bench site build package release setup setup-test
 
 demo: setup build
 	scripts/demo.sh
@@ -30,6 +31,10 @@ demo-down:
 
 build:
 	cargo build $(WORKSPACE) --bins
+
+site:
+	scripts/host-setup.sh site
+	scripts/site/build.sh
 
 package:
 	cargo deny --locked check bans licenses sources

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Installs missing packages, Rust and the test runner: host-setup.sh demo | test | test-long | real
+# Installs only what builds the manual's site: host-setup.sh site
 # Prints the packages that zones with real machines need: host-setup.sh zone-packages
 #
 # Supports Debian 12 or later and Ubuntu 22.04 or later. Does nothing if everything is installed. No service is started or
@@ -16,6 +17,7 @@ zone_packages=(ca-certificates iproute2 systemd-container mmdebstrap nftables ha
 packages=(gcc libc6-dev make curl "${zone_packages[@]}")
 case $purpose in
 demo) ;;
+site) packages=(python3-venv) ;;
 zone-packages) printf '%s\n' "${zone_packages[@]}" && exit ;;
 # For tests: the library of ZooKeeper without a daemon, podman and skopeo for the image's scripts, Python,
 # linters, the interpreters of completions and of the web interface, the ingress' name server with a client, and an ACME client with an authority.
@@ -31,7 +33,7 @@ real)
     packages+=(age apt-utils docker-registry dosfstools fdisk gnupg jq openssl pebble perl prometheus python3 qemu-system-x86 qemu-utils
         skopeo python3-tomlkit tcpdump time tinyproxy-bin umoci wrk xz-utils)
     ;;
-*) echo "usage: $0 demo|test|test-long|real|zone-packages" >&2 && exit 64 ;;
+*) echo "usage: $0 demo|test|test-long|real|site|zone-packages" >&2 && exit 64 ;;
 esac
 
 say() { printf 'host-setup: %s\n' "$*"; }
@@ -148,21 +150,30 @@ set_up_nextest() {
         --features default-no-update --version "$version" cargo-nextest)
 }
 
-# Installs the pinned linters for Python, and cronsim for a test. Debian 12 has no package of ruff or cronsim.
-set_up_linters() {
-    local venv=target/linters wanted=crates/mesostack-node/python/requirements.txt
-    is_for_tests && ! cmp -s "$wanted" "$venv/installed" || return 0
-    say "installing the linters of $wanted"
-    if python3 -m venv --clear "$venv" && "$venv/bin/pip" install --quiet --no-compile --disable-pip-version-check -r "$wanted"; then
-        cp "$wanted" "$venv/installed"
+# Installs the pinned linters for Python, cronsim for a test, and the site's generator. Debian 12 has no package of ruff or cronsim.
+# They share one environment, because mypy reads the generator's types.
+set_up_python_tools() {
+    local venv=target/linters wanted=(scripts/site/requirements.txt)
+    is_for_tests || [ "$purpose" = site ] || return 0
+    ! is_for_tests || wanted+=(crates/mesostack-node/python/requirements.txt)
+    # Nothing is to do if each wanted line is among the installed ones.
+    if [ -f "$venv/installed" ] && ! grep -qvxFf "$venv/installed" "${wanted[@]}"; then
+        return
+    fi
+    say "installing the tools of ${wanted[*]}"
+    if python3 -m venv --clear "$venv" &&
+        "$venv/bin/pip" install --quiet --disable-pip-version-check "${wanted[@]/#/--requirement=}"; then
+        cat "${wanted[@]}" >"$venv/installed"
     else
-        say "no linters for Python: PyPI cannot be reached, or python3-venv is missing"
+        say "no linters for Python and no generator for the site: PyPI cannot be reached, or python3-venv is missing"
     fi
 }
 
 set_up_packages
-set_up_linters
-set_up_browser
-set_up_rust
-set_up_nextest
+set_up_python_tools
+if [ "$purpose" != site ]; then
+    set_up_browser
+    set_up_rust
+    set_up_nextest
+fi
 say "ready"

@@ -128,7 +128,10 @@ part "formatting" cargo fmt --all --check
 part "scripts" scripts/lint-scripts.sh
 part "the goals of faults" python3 -B -m unittest discover --quiet --start-directory tests/faults
 part "the verdict of aging" python3 -B -m unittest discover --quiet --start-directory tests/real/parts/aging --top-level-directory tests/real/parts
-part "the links and marks of pages" python3 -B -m unittest discover --quiet --start-directory tests/manual
+part "the marks of pages" python3 -B -m unittest discover --quiet --start-directory tests/manual
+if [ "$mode" != quick ] && part "the site and its links" scripts/site/build.sh; then
+    part "the tests of the site" python3 -B -m unittest discover --quiet --start-directory tests/manual/site
+fi
 part "the scripts of a release" python3 -B -m unittest discover --quiet --start-directory tests/release
 part "clippy" cargo clippy --locked --workspace --all-targets -- -D warnings
 if part "build" build; then
@@ -169,7 +172,7 @@ if part "build" build; then
     [ ${#only_loopback[@]} = 0 ] || part "connections to loopback only" no_other_connections
 fi
 
-[ "$mode" != quick ] || left_out "integration tests, tests on machines, and the program without devcloud (make test)"
+[ "$mode" != quick ] || left_out "integration tests, tests on machines, the manual's site and links, and the program without devcloud (make test)"
 if [ "$mode" != long ]; then
     left_out "most kill points, long repetitions, and the checks against the last release and with the oldest Rust (make test-long)"
     left_out "on machines: killed applies, tests/faults, and the imported cluster's own first image (make test-long)"

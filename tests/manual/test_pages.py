@@ -1,10 +1,10 @@
-"""The links of all pages have their targets, and a test runs each block that claims so."""
+"""A test runs each block of a page that claims so."""
 
 import re
 import unittest
 from pathlib import Path
 
-from blocks import FENCED, read_blocks
+from blocks import read_blocks
 
 ROOT = Path(__file__).resolve().parents[2]
 MANUAL = sorted(ROOT.glob("docs/**/*.md"))
@@ -12,22 +12,6 @@ PAGES = [*MANUAL, *ROOT.glob("*.md"), ROOT / "bench/README.md"]
 # Number of blocks of commands that no test runs. A new one needs a reason.
 NOT_TESTED = 12
 PROGRAMS = ("mesostack ", "cargo ", "apt ", "make ", "curl ", "export ", "tar ", "$ ")
-
-
-def prose(page: Path) -> str:
-    return FENCED.sub("", page.read_text(encoding="utf-8"))
-
-
-def anchors(page: Path) -> set[str]:
-    headings = re.findall(r"^#+ (.*)", prose(page), re.MULTILINE)
-    named = re.findall(r'<a (?:id|name)="(.*?)"', prose(page))
-    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings} | set(named)
-
-
-def links(page: Path) -> list[tuple[Path, str]]:
-    """Lists the files and anchors to which the page links."""
-    found = re.findall(r"\]\(([^)#:\s]*)(?:#([^)\s]*))?\)", prose(page))
-    return [((page.parent / file).resolve() if file else page, anchor) for file, anchor in found]
 
 
 def text_of(pattern: str) -> str:
@@ -38,19 +22,6 @@ class Pages(unittest.TestCase):
     def assert_none(self, problems: list[str]) -> None:
         if problems:
             self.fail("\n".join(["", *problems]))
-
-    def test_each_link_has_its_target(self) -> None:
-        broken = []
-        for page in PAGES:
-            for file, anchor in links(page):
-                if not file.exists() or (anchor and anchor not in anchors(file)):
-                    broken.append(f"{page.relative_to(ROOT)}: {file.name}#{anchor}")
-        self.assert_none(broken)
-
-    def test_the_index_has_each_page(self) -> None:
-        index = ROOT / "docs/README.md"
-        listed = {index} | {file for file, _ in links(index)}
-        self.assert_none([str(page.relative_to(ROOT)) for page in MANUAL if page not in listed])
 
     def test_each_block_of_commands_runs_or_says_that_it_does_not(self) -> None:
         real = set(re.findall(r"\bguide ([\w-]+) ([\w-]+)", text_of("tests/real/*/*.sh")))
