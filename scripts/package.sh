@@ -115,7 +115,7 @@ completions() { install -D -m 644 <("$programs/mesostack" completions "$1") "$tr
 completions bash bash-completion/completions/mesostack
 completions zsh zsh/site-functions/_mesostack
 completions fish fish/vendor_completions.d/mesostack.fish
-cp -r --parents {README,CHANGELOG,CONTRIBUTING,ARCHITECTURE,bench/README}.md LICENSE-MIT LICENSE-APACHE docs examples "$doc"
+cp -r --parents {README,CHANGELOG,CONTRIBUTING,ARCHITECTURE,SECURITY,bench/README}.md bench/*.svg LICENSE-{MIT,APACHE} docs examples "$doc"
 { c_library && crates; } >"$staging/components"
 licences <"$staging/components" >"$doc/THIRD-PARTY-LICENSES"
 components "$version" <"$staging/components" >"$doc/mesostack.cdx.json"
