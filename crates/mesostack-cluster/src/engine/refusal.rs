@@ -1,4 +1,4 @@
-//! The causes of CloudStack's refusals, and what users can do about them. docs/reference/refusals.md lists them.
+//! The causes of CloudStack's refusals, and what users can do about them. docs/reference/refusals.md has those that users have to plan for.
 
 use cloudstack::Error;
 

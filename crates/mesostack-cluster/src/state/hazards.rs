@@ -1,6 +1,7 @@
 //! Properties of offerings and templates with which a machine fails, vanishes or misses its user-data.
 //!
-//! docs/reference/offerings-and-templates.md lists them, with the fields that cannot be judged from a list call.
+//! A list call does not show whether a host has room for the other properties: tags, the processor's speed, a deployment planner, a GPU,
+//! the architecture and `requireshvm`. `engine/refusal.rs` explains those after a failed start.
 
 use std::fmt;
 

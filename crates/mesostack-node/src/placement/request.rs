@@ -61,7 +61,7 @@ impl<'a> Request<'a> {
         let (on_root, mut volumes): (Vec<_>, Vec<_>) =
             details.volumes.iter().map(VolumeRequest::new).partition(|one| one.needs.kind == DiskKind::Root);
         volumes.sort_by_key(|volume| Reverse(volume.needs.size));
-        // Marathon takes this number from the version of any one counted instance. The smallest number allows the least.
+        // Marathon takes this number from the version of any one counted instance, which the hashes of their generated ids choose. The smallest number allows the least.
         let counted = spec.instances.iter().filter(|instance| is_counted(instance, details));
         let numbers =
             counted.map(|one| details.wanted_at_launch.get(&one.id).copied().unwrap_or(spec.wanted));

@@ -82,7 +82,7 @@ impl Reader {
                 reader.write("mesostack.toml", FILE_WITH_IMAGE);
                 create_vpc_and_network(zone);
             }
-            "sizes.md" => reader.write("mesostack.toml", FILE_WITH_IMAGE),
+            "sizes.md" | "disks-and-snapshots.md" => reader.write("mesostack.toml", FILE_WITH_IMAGE),
             "stock-accounts.md" => reader.create_cluster(),
             _ => reader.write("mesostack.toml", file),
         }
