@@ -206,6 +206,15 @@ mod tests {
     use super::*;
     use crate::testing::{CallFault, SimulatedCloud};
 
+    #[test]
+    fn high_availability_is_an_obstacle_where_cloudstack_restarts_machines() {
+        let offering = ServiceOffering { offers_ha: true, ..ServiceOffering::default() };
+        let base = |hypervisor: &str| Template { hypervisor: hypervisor.to_owned(), ..Template::default() };
+        let obstacle = restart_obstacle(&offering, &base("KVM")).unwrap();
+        assert!(obstacle.message.contains("has high availability"), "{}", obstacle.message);
+        assert!(restart_obstacle(&offering, &base("VMware")).is_none());
+    }
+
     fn things() -> Vec<(Id, String)> {
         [("1", "Medium Instance"), ("2", "Small Instance"), ("3", "twice"), ("4", "twice")]
             .map(|(id, name)| (Id::from(id), name.to_owned()))

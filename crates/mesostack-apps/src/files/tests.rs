@@ -234,6 +234,17 @@ fn no_error_shows_the_value_of_an_environment_variable() {
 }
 
 #[test]
+fn a_refusal_of_secrets_or_of_an_inner_group_names_another_way() {
+    for (reason, advice) in [
+        ("Object is not valid: /secrets: Feature secrets is not enabled.", "`mesostack secrets set NAME"),
+        ("Object is not valid: /groups(0): enforceRole cannot be modified", "a list, without their groups"),
+    ] {
+        let help = Refusal::new("/shop", reason).help;
+        assert!(help.contains(advice), "{help}");
+    }
+}
+
+#[test]
 fn a_refusal_of_marathon_has_its_line_and_plain_words() {
     let files = read("id: shop\napps:\n- id: web\n  healthChecks:\n  - path: /\n    port: '1'", &[]).unwrap();
     let message = |reason| files.with_line(Refusal::new("/shop/web", reason).into()).to_string();

@@ -393,3 +393,23 @@ impl From<CatalogueObstacle<'_>> for Obstacle {
         Self::new(obstacle.key(), obstacle.to_string()).with_help(obstacle.help())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_image_that_is_not_ready_or_not_tagged_is_refused_with_advice() {
+        for (is_ready, words, advice) in [
+            (false, "is not ready", "when it is ready"),
+            (true, "was not built by mesostack", "add the tag mesostack.image"),
+        ] {
+            let template = Template { name: "copy".to_owned(), is_ready, ..Template::default() };
+            let mut catalogue = Catalogue::default();
+            catalogue.look_up_image("copy", &[template], |_| false);
+            let problem = &catalogue.problems[0];
+            assert!(problem.message.contains(words), "{}", problem.message);
+            assert!(problem.help.as_deref().is_some_and(|help| help.contains(advice)), "{words}");
+        }
+    }
+}

@@ -376,6 +376,19 @@ mod tests {
     }
 
     #[test]
+    fn other_zones_system_templates_and_uefi_are_named() {
+        let zone = Id::from("a");
+        let site = Site { zone: Some(&zone), ..Site::default() };
+        let offering: ServiceOffering = from_value(json!({ "zoneid": "b" })).unwrap();
+        assert!(Hazard::of_offering(&offering, site)[0].to_string().contains("only for other zones"));
+        let template: Template =
+            from_value(json!({ "templatetype": "SYSTEM", "details": { "UEFI": "SECURE" } })).unwrap();
+        let hazards = Hazard::of_template(&template);
+        assert!(hazards[0].to_string().contains("only for the cloud's system VMs"));
+        assert!(hazards[1].to_string().contains("start only on hosts with UEFI"));
+    }
+
+    #[test]
     fn a_base_that_appends_is_accepted_after_a_build_of_the_account() {
         let templates: Vec<Template> = from_value(json!([
             { "id": "base", "userdatapolicy": "APPEND" },

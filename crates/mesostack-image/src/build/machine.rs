@@ -137,3 +137,21 @@ pub(super) fn address(machine: &VirtualMachine) -> Result<Ipv4Addr> {
     let address = machine.nic.iter().find_map(|nic| nic.ip_address);
     address.ok_or_else(|| Error::invalid(format!("the machine {} has no address", machine.name)))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_internal_error_at_a_chosen_address_names_the_routers() {
+        let message = |code, address| {
+            let (command, text) = ("deployVirtualMachine".to_owned(), "refused".to_owned());
+            let source = Box::new(cloudstack::Error::Job { command, code, text, job: "1".into() });
+            naming_address(Error::Cloud { doing: "deploying".to_owned(), source }, address).to_string()
+        };
+        let address = Some(Ipv4Addr::new(172, 16, 0, 3));
+        assert!(message(530, address).contains("at 172.16.0.3 (a redundant router may have that address"));
+        assert!(!message(530, None).contains("router"));
+        assert!(!message(533, address).contains("router"));
+    }
+}

@@ -219,6 +219,7 @@ fn a_private_key_of_age_is_not_printed() {
             ["mesostack backup --check secret $key", "looks like a secret"],
             ["mesostack backup --check secret ${key,,} --json", "looks like a secret"],
             ["mesostack restore secret --identity ${key%?}", "instead of a path"],
+            ["mesostack restore secret --identity $key", "begin it with `./`"],
             [r#"mesostack restore secret --identity "$(cat age)""#, "instead of a path"],
             ["mesostack restore secret --identity ${key/SECRET-KEY/PLUGIN-SE}", "instead of a path"],
             ["MESOSTACK_SSH_KEY=$key mesostack backup --check secret", "instead of a path"],

@@ -404,4 +404,9 @@ async fn destroy_does_not_succeed_beside_an_adopted_cluster_that_has_lost_its_ta
     cluster.delete_network_tags().await;
     let refused = cluster.try_run(cluster.client(), None, &(&file).into()).await.expect_err("a refusal");
     assert!(refused.contains("has no tags of a cluster"), "{refused}");
+    let desired = cluster.desired(&file);
+    let observed = mesostack_cluster::discover_existing(&cluster.client(), &desired).await.expect("lists");
+    let plan = mesostack_cluster::planner::plan_destruction(&desired, &observed);
+    let help = plan.obstacles().iter().filter_map(|obstacle| obstacle.help.as_deref()).collect::<String>();
+    assert!(help.contains("run `mesostack adopt` first"), "{help}");
 }

@@ -98,6 +98,7 @@ async fn a_silent_agent_does_not_count_as_an_agent_without_secrets() {
     let unfinished = cluster.apply_over(cluster.client(), file(1, 1)).await.unwrap_err();
     let failures = unfinished.failures.iter().map(ToString::to_string).collect::<String>();
     assert!(failures.contains("agent-1 may have the only copy"), "{failures}");
+    assert!(failures.contains("To give the secrets up, destroy the agent's machine"), "{failures}");
     cut_off(&cluster, &[]);
     cluster.apply(file(1, 1)).await;
     assert_eq!((kept(&cluster).1, cluster.task_secrets()), (1, vec![SET.to_owned()]));

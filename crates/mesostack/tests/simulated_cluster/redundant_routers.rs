@@ -57,8 +57,10 @@ async fn a_master_whose_address_a_router_has_is_created_after_the_restart_that_t
         let cluster = zone(config).await;
         cluster.apply(file_beside_routers(1, 1, "first_master")).await;
         let grown = file_beside_routers(3, 1, "first_master");
-        let refused = format!("{:?}", cluster.apply_over(cluster.client(), &grown).await.expect_err("taken"));
-        assert!(refused.contains("AddressRefused") && refused.contains("172.16.0.3"), "{refused}");
+        let unfinished = cluster.apply_over(cluster.client(), &grown).await.expect_err("taken");
+        let refused = unfinished.failures.iter().map(ToString::to_string).collect::<String>();
+        assert!(refused.contains("the cloud refuses its address 172.16.0.3"), "{refused}");
+        assert!(refused.contains("restart the network") && refused.contains("clean up"), "{refused}");
         let restart = RestartNetwork::new(cluster.network().await.expect("a network").id).cleanup(true);
         cluster.client().run(&restart, JobLength::Long, soon()).await.expect("restarted");
         cluster.apply(&grown).await;

@@ -124,6 +124,9 @@ fn a_data_disk_that_is_not_mounted_is_an_error() {
     let agent = Agent::new();
     fs::write(agent.path("state/data-disk.used"), "").unwrap();
     assert!(agent.run(&["print_state", PREFIX]).unwrap_err().contains("not mounted"));
+    // After a reboot during a restore, the file with the disk's UUID is still set aside.
+    fs::write(agent.path("state/data-disk.uuid.saved"), "").unwrap();
+    assert!(agent.run(&["print_state", PREFIX]).unwrap_err().contains("with --cancel first"));
 }
 
 /// Kills the swap of two volumes before each of its changes, and repeats the swap.

@@ -423,5 +423,6 @@ async fn status_names_a_lost_disk_although_the_policies_cannot_be_listed() {
     let status = inventory.status(&*cluster.nodes, soon()).await.expect("a status");
     let problems = Vec::from_iter(status.problems.iter().map(ToString::to_string));
     assert!(problems.iter().any(|text| text.contains("is lost, and its newest snapshot")), "{problems:?}");
-    assert!(inventory.unchecked(&[], &[]).contains(&strict::Unchecked::Snapshots));
+    let unchecked = inventory.unchecked(&[], &[]).iter().map(ToString::to_string).collect::<String>();
+    assert!(unchecked.contains("role allows listSnapshots and listSnapshotPolicies"), "{unchecked}");
 }
