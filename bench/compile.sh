@@ -5,10 +5,23 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 [ $# -ge 2 ] || { echo "usage: $0 COMMIT [build] [install] [edit]" >&2 && exit 64; }
-commits=("$(git rev-parse --short=8 "$1")" HEAD)
+commits=("$(git rev-parse --short=8 "$1")" "$(git rev-parse --short=8 HEAD)")
+[ "${commits[0]}" != "${commits[1]}" ] || { echo "$1 is HEAD: name another commit" >&2 && exit 64; }
 shift
+for kind in "$@"; do
+    [[ $kind =~ ^(build|install|edit)$ ]] || { echo "'$kind' is no measurement: name build, install or edit" >&2 && exit 64; }
+done
+
+print_table() {
+    printf '\n| what | commit | median | range |\n| --- | --- | --- | --- |\n'
+    jq -rs 'group_by([.what, .commit])[] | .[0] as {$what, $commit} | map(.seconds * 10 | round / 10) | sort
+        | "| \($what) | \($commit) | \(.[length / 2 | floor]) s | \(.[0]) to \(.[-1]) s |"' "$work/times"
+}
+
 work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
+touch "$work/times"
+# A failed or interrupted run also prints what it has measured.
+trap 'print_table; rm -rf "$work"' EXIT
 trap 'exit 130' INT TERM
 
 # The crates of `make one`, each with the first line of a function that has tests, and a part of those tests' names.
@@ -59,16 +72,7 @@ done
 for kind in "$@"; do
     for _ in $(seq "${ROUNDS:-3}"); do
         for commit in "${commits[@]}"; do
-            case $kind in
-            build) build "$commit" ;;
-            install) install "$commit" ;;
-            edit) edit "$commit" ;;
-            *) echo "'$kind' is no measurement: name build, install or edit" >&2 && exit 64 ;;
-            esac
+            "$kind" "$commit"
         done
     done
 done
-
-printf '\n| what | commit | median | range |\n| --- | --- | --- | --- |\n'
-jq -rs 'group_by([.what, .commit])[] | .[0] as {$what, $commit} | map(.seconds * 10 | round / 10) | sort
-    | "| \($what) | \($commit) | \(.[length / 2 | floor]) s | \(.[0]) to \(.[-1]) s |"' "$work/times"

@@ -66,28 +66,55 @@ fn with_key(line: &str) -> String {
     Vec::from_iter(lines.chain([line])).join("\n")
 }
 
+/// Returns a file in which the key at `path` has this value, with the further keys that its table needs.
+fn with_value(path: &str, value: &str) -> String {
+    let (table, key) = path.rsplit_once('.').unwrap();
+    let fingerprint = format!("fingerprint = '{}'", "A".repeat(40));
+    let sha256 = format!("sha256 = '{}'", "a".repeat(64));
+    let is_source = ["image.packages.debs", "image.packages.clusterd.package"].contains(&table);
+    let (needed, is_list): (&[&str], _) = match (table, key) {
+        ("cluster.group", _) => (&["name = 'a'", "agents = 1"], true),
+        ("image.files", _) => (&["source = 'a'", "path = '/a'"], true),
+        ("ingress.certificates", _) => (&["certificate = 'a'"], true),
+        ("cloud.ini", _) => (&["file = 'a'"], false),
+        (_, "url" | "sha256") if is_source => {
+            (&["url = 'https://a.example'", &sha256], table.ends_with("debs"))
+        }
+        (_, "apt" | "key" | "fingerprint" | "install") if is_source => (
+            &["apt = 'deb https://a.example a main'", "key = 'a'", &fingerprint, "install = ['a']"],
+            table.ends_with("debs"),
+        ),
+        _ => (&[], false),
+    };
+    let own = format!("{key} = {value}");
+    let keys =
+        needed.iter().copied().filter(|other| !other.starts_with(&format!("{key} "))).chain([own.as_str()]);
+    let keys = Vec::from_iter(keys).join(", ");
+    let line = match (needed, is_list) {
+        ([], _) => format!("{path} = {value}"),
+        (_, true) => format!("{table} = [{{ {keys} }}]"),
+        (_, false) => format!("{table} = {{ {keys} }}"),
+    };
+    let others = match path {
+        "ingress.allow" => "",
+        _ if path.starts_with("ingress.") => "ingress.allow = ['198.18.0.1']",
+        _ if path.starts_with("teams.") => "tasks = {}",
+        _ => "",
+    };
+    with_key(&format!("{line}\n{others}"))
+}
+
+/// `parse` asserts that the schema allows each accepted file.
 #[test]
-fn no_accepted_value_of_a_key_is_marked_and_each_key_has_a_marked_value() {
-    let types = findings_of_all_tables().types;
-    for path in types.keys().filter(|path| path.contains('.')) {
-        let files = VALUES.map(|value| match path.split_once('.') {
-            Some(("ingress", key)) if key != "allow" => {
-                with_key(&format!("{path} = {value}\ningress.allow = ['198.18.0.1']"))
-            }
-            _ => match path.strip_prefix("cluster.group.") {
-                Some("name") => with_key(&format!("cluster.group = [{{ agents = 1, name = {value} }}]")),
-                Some("agents") => with_key(&format!("cluster.group = [{{ name = 'a', agents = {value} }}]")),
-                Some(key) => {
-                    with_key(&format!("cluster.group = [{{ name = 'a', agents = 1, {key} = {value} }}]"))
-                }
-                None => with_key(&format!(
-                    "{path} = {value}\n{}",
-                    if path.starts_with("teams.") { "tasks = {}" } else { "" }
-                )),
-            },
-        });
+fn each_key_has_an_allowed_value_and_a_marked_value_and_no_accepted_value_is_marked() {
+    for (path, key_type) in findings_of_all_tables().types.iter().filter(|(path, _)| path.contains('.')) {
+        let files = VALUES.map(|value| with_value(path, value));
         let refused = Vec::from_iter(files.iter().filter(|file| parse(file).is_err()));
         assert!(refused.iter().any(|file| marks(file).is_some()), "{path}");
+        // The values have no word of a choice.
+        let has_value =
+            matches!(key_type, KeyType::Choice(_)) || files.iter().any(|file| marks(file).is_none());
+        assert!(has_value, "{path}");
     }
 }
 

@@ -185,32 +185,30 @@ fn init_with(folder: &TempDir, values: &[&str]) -> (i32, String, String) {
 fn the_new_file_names_a_schema_beside_it() {
     let folder = tempfile::tempdir().unwrap();
     copy_example(&folder);
-    let init = |out: &str| {
-        let arguments = [
-            "init",
-            "--from-terraform",
-            ".",
-            "--set",
-            "access.allow=192.0.2.1",
-            "--set",
-            "cloud.zone=z",
-            "--out",
-            out,
-        ];
-        let (code, output, errors) = run(mesostack(folder.path()).args(arguments));
+    let init = |options: &[&str]| {
+        let arguments =
+            ["init", "--from-terraform", ".", "--set", "access.allow=192.0.2.1", "--set", "cloud.zone=z"];
+        let (code, output, errors) = run(mesostack(folder.path()).args(arguments).args(options));
         assert_eq!(code, 0, "{errors}");
         output
     };
-    init("stage/a.toml");
+    assert!(init(&["--out", "stage/a.toml"]).contains("wrote stage/mesostack.schema.json"));
     let read = |name: &str| std::fs::read_to_string(folder.path().join(name)).unwrap();
     assert!(read("stage/a.toml").starts_with("#:schema ./mesostack.schema.json\n"));
     assert_eq!(run(mesostack(folder.path()).args(["schemas", "other"])).0, 0);
     assert_eq!(read("stage/mesostack.schema.json"), read("other/mesostack.schema.json"));
 
+    std::fs::write(folder.path().join("stage/mesostack.schema.json"), "{}").unwrap();
+    assert!(!init(&["--out", "stage/b.toml"]).contains("schema"));
+    assert_eq!(read("stage/mesostack.schema.json"), "{}");
+
     // A folder has the schema's name.
     std::fs::create_dir(folder.path().join("mesostack.schema.json")).unwrap();
-    let output = init("b.toml");
-    assert!(output.contains("wrote b.toml") && output.contains("Only editors need that file"), "{output}");
+    let output = init(&["--force"]);
+    assert!(
+        output.contains("wrote mesostack.toml") && output.contains("Only editors need that file"),
+        "{output}"
+    );
 }
 
 #[test]

@@ -17,7 +17,7 @@ const DESCRIPTIONS: &str = include_str!("descriptions.toml");
 /// The pattern of a text with a variable.
 const VARIABLE: &str = r"\$\{ *var\.";
 /// Fields that have lists or objects where [`FieldShape`] knows only texts.
-const NESTED_TEXTS: [&str; 6] = ["constraints", "credential", "env", "environment", "options", "secrets"];
+const NESTED_TEXTS: [&str; 5] = ["credential", "env", "environment", "options", "secrets"];
 const BOOLEAN_WORDS: [&str; 6] = ["true", "false", "yes", "no", "on", "off"];
 
 /// Returns the schema of one document of a file.
@@ -64,9 +64,12 @@ impl Fields {
             schema["properties"][name] = json!({ "description": "a field of Marathon's replies, which mesostack does not send", "doNotSuggest": true });
         }
         schema["required"] = json!(["id"]);
-        // A field with the value `null` is not sent.
-        schema["additionalProperties"] =
-            json!({ "type": "null", "errorMessage": "Marathon does not know this field" });
+        schema["additionalProperties"] = match kind {
+            // An unknown field of a group causes no warning, so a file can keep its anchors there.
+            DefinitionKind::Group => json!(true),
+            // A field with the value `null` is not sent.
+            _ => json!({ "type": "null", "errorMessage": "Marathon does not know this field" }),
+        };
         schema
     }
 
@@ -121,11 +124,17 @@ fn scalar(path: &str, name: &str, shape: FieldShape) -> Value {
         Some(ScalarType::Number) if path.contains(".resourceLimits.") => {
             or_text("number", &words_or_variable(&["unlimited"]), "a number, or unlimited")
         }
+        Some(ScalarType::Number) if name == "instances" => {
+            let mut schema = or_text("integer", VARIABLE, "a whole number");
+            schema["minimum"] = 0.into();
+            schema
+        }
         Some(ScalarType::Number) => or_text("number", VARIABLE, "a number"),
         Some(ScalarType::Boolean) => or_text("boolean", &words_or_variable(&BOOLEAN_WORDS), "true or false"),
         Some(ScalarType::Text) if !choices.is_empty() => {
             json!({ "anyOf": [{ "enum": choices }, { "type": ["string", "null"], "pattern": words_or_variable(&choices) }] })
         }
+        Some(ScalarType::Text) if name == "constraints" => json!({ "type": "array" }),
         Some(ScalarType::Text) if !NESTED_TEXTS.contains(&name) => {
             json!({ "type": ["string", "number", "boolean", "null"] })
         }

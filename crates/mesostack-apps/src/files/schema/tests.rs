@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use boon::{Compiler, SchemaIndex, Schemas};
 
 use super::*;
-use crate::{DefinitionFiles, Variables, yaml_text};
+use crate::{Definition, DefinitionFiles, Variables, yaml_text};
 
 struct Validator {
     schemas: Schemas,
@@ -30,7 +30,8 @@ fn is_accepted(text: &str, assignments: &[&str]) -> bool {
     let variables =
         Variables::read(&[], &Vec::from_iter(assignments.iter().map(ToString::to_string))).unwrap();
     DefinitionFiles::of_text("web.yaml", text, &variables).is_ok_and(|files| {
-        files.warnings.is_empty() && files.definitions.iter().all(|one| one.remarks().is_empty())
+        files.warnings.is_empty()
+            && files.definitions.iter().flat_map(Definition::members).all(|one| one.remarks().is_empty())
     })
 }
 
@@ -75,7 +76,7 @@ fn variables_and_values_without_quotes_are_not_marked() {
             &[],
         ),
         (
-            json!({ "id": "a", "groups": [{ "id": "b", "apps": [{ "id": "c" }], "pods": [{ "id": "d", "containers": [{ "name": "e" }] }] }] }),
+            json!({ "id": "a", "x-common": { "mem": 1 }, "groups": [{ "id": "b", "apps": [{ "id": "c" }], "pods": [{ "id": "d", "containers": [{ "name": "e" }] }] }] }),
             &[],
         ),
         (json!({ "app": { "id": "a", "tasksRunning": 1 } }), &[]),
@@ -100,6 +101,9 @@ fn misspelt_fields_and_wrong_types_are_marked() {
         json!({ "cmd": "a" }),
         json!({ "id": "a", "instance": 2 }),
         json!({ "id": "a", "instances": "two" }),
+        json!({ "id": "a", "instances": 1.5 }),
+        json!({ "id": "a", "instances": -1 }),
+        json!({ "id": "a", "constraints": ["hostname", "UNIQUE"] }),
         json!({ "id": "a", "mem": "2GB" }),
         json!({ "id": "a", "cmd": ["a"] }),
         json!({ "id": "a", "tty": "maybe" }),

@@ -9,7 +9,7 @@ use super::{duration, names};
 /// `mesostack status`
 #[derive(Args, Clone, Copy, Debug, Default)]
 pub(crate) struct Status {
-    /// Wait until the cluster is healthy, at most this long
+    /// Wait until the cluster is healthy, and passes --strict if that is given, at most this long
     #[arg(long, value_name = "DURATION", value_parser = duration, conflicts_with = "watch")]
     pub(crate) wait_healthy: Option<Duration>,
     /// Print the status again whenever it changes, until Ctrl-C
@@ -18,7 +18,7 @@ pub(crate) struct Status {
     /// Check the disks and clocks of all agents, as --strict does; otherwise only in clusters of up to 20 agents
     #[arg(long)]
     pub(crate) deep: bool,
-    /// Exit with 3 also if an application lacks instances, a snapshot is overdue or has failed, a certificate ends soon, a disk or ZooKeeper fills up, or one of these could not be checked
+    /// Exit with 3 also if an application lacks instances, a snapshot is overdue or has failed, a certificate ends soon, a disk or ZooKeeper fills up, a backup or the watcher is overdue, a machine's lifetime ends soon, a restore is unfinished, or one of these could not be checked
     #[arg(long, conflicts_with = "watch")]
     pub(crate) strict: bool,
 }

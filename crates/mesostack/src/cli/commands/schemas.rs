@@ -1,6 +1,6 @@
 //! `mesostack schemas`: writes the JSON Schemas with which editors complete and check files.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use mesostack_config::write_whole;
 use serde_json::{Value, json};
@@ -14,21 +14,23 @@ const PAGE_OF_KEYS: &str = include_str!("../../../../../docs/reference/mesostack
 
 pub(super) fn write_all(run: &Run, folder: &Path) -> miette::Result<Exit> {
     std::fs::create_dir_all(folder).context(format!("could not create the folder {}", folder.display()))?;
-    let files =
-        [write_file_schema(folder)?, write(folder, DEFINITIONS_SCHEMA, &mesostack_apps::json_schema())?];
-    let files = files.map(|path| path.display().to_string());
+    let mut files = Vec::new();
+    for (name, text) in
+        [(FILE_SCHEMA, file_schema()), (DEFINITIONS_SCHEMA, text_of(&mesostack_apps::json_schema()))]
+    {
+        let path = folder.join(name);
+        write_whole(&path, &text, 0o666).context(format!("could not write {}", path.display()))?;
+        files.push(path.display().to_string());
+    }
     run.print_answer(&json!({ "files": files }), || format!("wrote {}", files.join(" and ")))?;
     Ok(Exit::Done)
 }
 
-/// Writes the schema of mesostack.toml, in place of an earlier one. Returns its path.
-pub(super) fn write_file_schema(folder: &Path) -> miette::Result<PathBuf> {
-    write(folder, FILE_SCHEMA, &mesostack_config::json_schema(PAGE_OF_KEYS))
+/// Returns the schema of mesostack.toml.
+pub(super) fn file_schema() -> String {
+    text_of(&mesostack_config::json_schema(PAGE_OF_KEYS))
 }
 
-fn write(folder: &Path, name: &str, schema: &Value) -> miette::Result<PathBuf> {
-    let path = folder.join(name);
-    write_whole(&path, &format!("{schema:#}\n"), 0o666)
-        .context(format!("could not write {}", path.display()))?;
-    Ok(path)
+fn text_of(schema: &Value) -> String {
+    format!("{schema:#}\n")
 }

@@ -55,7 +55,7 @@ pub(crate) const MEANINGS: &[(u8, &str)] = &[
     (0, "success; plan: no changes; status: healthy"),
     (1, "failed, completely or in part; the message gives the reason and the next step"),
     (2, "plan, --dry-run (except with adopt): there are changes"),
-    (3, "status, heal, verify, apps: not healthy; audit: not protected; backup: lacks a part"),
+    (3, "status, heal, verify, apps, restore: not healthy; audit: not protected; backup: lacks a part"),
     (4, "another run has the lease of the cluster; nothing was changed"),
     (64, "wrong command line"),
     (130, "interrupted"),

@@ -9,7 +9,7 @@ mod network;
 mod own_address;
 mod profile;
 
-use std::path::Path;
+use std::{io::ErrorKind, path::Path};
 
 use mesostack_config::{Document, Spec, parent_folder, write_beside};
 use mesostack_import::{Proposal, Sources, import, import_cmk, to_toml};
@@ -17,7 +17,7 @@ use mesostack_node::quote as shell_quote;
 use serde::Serialize;
 
 use self::interview::Interview;
-use super::schemas::{FILE_SCHEMA, write_file_schema};
+use super::schemas::{FILE_SCHEMA, file_schema};
 use crate::cli::{
     arguments::Init,
     run::Run,
@@ -38,6 +38,8 @@ enum IfExists {
 #[derive(Debug, Serialize)]
 struct Written {
     file: String,
+    /// The JSON Schema beside the file, if this run has written it.
+    schema: Option<String>,
     /// Values that were chosen here, with the reasons.
     chosen: Vec<String>,
     /// Parts of other tools' files that are not carried over, with their lines.
@@ -77,11 +79,17 @@ pub(super) async fn init(run: &Run, arguments: Init) -> miette::Result<Exit> {
     let text = format!("#:schema ./{FILE_SCHEMA}\n{}", to_toml(&proposal));
     let document = parse(&text, &path)?;
     write(&path, &text, if_exists).context(format!("could not write {}", path.display()))?;
-    if let Err(error) = write_file_schema(parent_folder(&path)) {
-        let cause = error.root_cause();
-        warnings
-            .push(format!("{error}: {cause}. Only editors need that file; `mesostack schemas` writes it"));
-    }
+    let schema_path = path.with_file_name(FILE_SCHEMA);
+    let schema_name = schema_path.display().to_string();
+    let schema = match write(&schema_path, &file_schema(), if_exists) {
+        Ok(()) => Some(schema_name),
+        // Several files in a folder share the schema.
+        Err(error) if error.kind() == ErrorKind::AlreadyExists => None,
+        Err(error) => {
+            warnings.push(format!("could not write {schema_name}: {error}. Only editors need that file; `mesostack schemas` writes it"));
+            None
+        }
+    };
     warnings.extend(document.warnings.iter().map(ToString::to_string));
     if let Some(own) = own.filter(|own| !document.spec.access.lets_in(*own)) {
         warnings.push(format!(
@@ -90,6 +98,7 @@ pub(super) async fn init(run: &Run, arguments: Init) -> miette::Result<Exit> {
     }
     let written = Written {
         file: path.display().to_string(),
+        schema,
         chosen: chosen.iter().map(|line| printable(line)).collect(),
         not_carried_over: proposal.remarks().iter().map(|remark| printable(&remark.to_string())).collect(),
         warnings,
@@ -158,6 +167,9 @@ fn write(path: &Path, text: &str, if_exists: IfExists) -> std::io::Result<()> {
 
 fn describe(written: &Written, spec: &Spec, is_simulated: bool, is_from_terraform: bool) -> String {
     let mut text = format!("wrote {}\n", written.file);
+    if let Some(schema) = &written.schema {
+        text.push_str(&format!("wrote {schema}, with which an editor checks that file\n"));
+    }
     for (heading, lines) in [
         ("chosen", &written.chosen),
         ("not carried over, or not as it was", &written.not_carried_over),
