@@ -62,6 +62,7 @@ impl Reader {
         variables.extend(zone.variables());
         let reader = Self { home, variables };
         let file = "[cloud]\nzone = \"devcloud\"\n[access]\nallow = [\"192.0.2.1\"]\n[cluster]\nmasters = 1\nagents = 1\n";
+        let with_image = format!("{file}[image]\nname = \"Debian 12\"\n");
         match page {
             "adopting.md" => {
                 reader
@@ -75,7 +76,7 @@ impl Reader {
                 }
             }
             "changes-of-others.md" => {
-                reader.create_cluster();
+                reader.create_cluster(FILE_WITH_IMAGE);
                 terraform::delete_tags(zone);
             }
             "networks.md" => {
@@ -83,14 +84,18 @@ impl Reader {
                 create_vpc_and_network(zone);
             }
             "sizes.md" | "disks-and-snapshots.md" => reader.write("mesostack.toml", FILE_WITH_IMAGE),
-            "stock-accounts.md" => reader.create_cluster(),
+            "stock-accounts.md" => reader.create_cluster(FILE_WITH_IMAGE),
+            "plans.md" | "node-changes.md" | "stopped-cluster.md" => reader.create_cluster(&with_image),
+            "certificates.md" | "events.md" | "operators.md" | "refusals.md" | "scaling.md" => {
+                reader.write("mesostack.toml", &with_image);
+            }
             _ => reader.write("mesostack.toml", file),
         }
         reader
     }
 
-    fn create_cluster(&self) {
-        self.write("mesostack.toml", FILE_WITH_IMAGE);
+    fn create_cluster(&self, file: &str) {
+        self.write("mesostack.toml", file);
         let mut command = mesostack(self.home.path());
         command.envs(self.variables.iter().cloned());
         let (code, _, errors) = run(command.args(["apply", "--only", "infrastructure", "--yes"]));

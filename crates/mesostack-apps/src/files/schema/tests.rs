@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use boon::{Compiler, SchemaIndex, Schemas};
 
 use super::*;
-use crate::{Definition, DefinitionFiles, Variables, yaml_text};
+use crate::{Definition, DefinitionFiles, Variables};
 
 struct Validator {
     schemas: Schemas,
@@ -86,7 +86,7 @@ fn variables_and_values_without_quotes_are_not_marked() {
         ),
     ];
     for (file, assignments) in files {
-        assert!(is_accepted(&yaml_text(&file), assignments), "{file}");
+        assert!(is_accepted(&serde_saphyr::to_string(&file).unwrap(), assignments), "{file}");
         assert_eq!(validator.marks(&file), None, "{file}");
     }
     // YAML 1.2 reads these words as texts, and an empty document as `null`.
