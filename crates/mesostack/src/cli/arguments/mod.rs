@@ -248,7 +248,7 @@ pub(crate) enum Command {
     /// Show the health of nodes and applications, with the next step for each problem
     ///
     /// The state of ZooKeeper, the masters, the agents and Marathon is read over SSH. No other port has to be open. Exits with 3
-    /// unless the cluster is healthy, and with 1 if no master can be asked.
+    /// unless the cluster is healthy, and with 1 if a master refuses your SSH key or shows another host key.
     Status(Status),
     /// List, deploy, scale and remove applications and pods; show their logs
     ///
