@@ -9,6 +9,8 @@ from sphinx.domains import ObjType
 from sphinx.util.nodes import make_id
 
 KIND = "row"
+# The rows of this page begin with the names of commands, and would come before the guides to those commands.
+PAGE_OF_OUTPUTS = "docs/reference/json"
 
 
 def heading_of(node: nodes.Element) -> str:
@@ -19,7 +21,7 @@ def heading_of(node: nodes.Element) -> str:
 
 def add_rows(app: Sphinx, page: nodes.document) -> None:
     # The tables of the other pages, such as the changelog, only mention keys and options.
-    if not app.env.docname.startswith("docs/"):
+    if not app.env.docname.startswith("docs/") or app.env.docname == PAGE_OF_OUTPUTS:
         return
     domain = app.env.domains.standard_domain
     domain.object_types[KIND] = ObjType("table")
