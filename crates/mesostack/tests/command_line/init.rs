@@ -192,18 +192,18 @@ fn the_new_file_names_a_schema_beside_it() {
         assert_eq!(code, 0, "{errors}");
         output
     };
-    assert!(init(&["--out", "stage/a.toml"]).contains("wrote stage/mesostack.schema.json"));
+    assert!(init(&["--out", "stage/a.toml"]).contains("wrote stage/mesostack-toml.schema.json"));
     let read = |name: &str| std::fs::read_to_string(folder.path().join(name)).unwrap();
-    assert!(read("stage/a.toml").starts_with("#:schema ./mesostack.schema.json\n"));
+    assert!(read("stage/a.toml").starts_with("#:schema ./mesostack-toml.schema.json\n"));
     assert_eq!(run(mesostack(folder.path()).args(["schemas", "other"])).0, 0);
-    assert_eq!(read("stage/mesostack.schema.json"), read("other/mesostack.schema.json"));
+    assert_eq!(read("stage/mesostack-toml.schema.json"), read("other/mesostack-toml.schema.json"));
 
-    std::fs::write(folder.path().join("stage/mesostack.schema.json"), "{}").unwrap();
+    std::fs::write(folder.path().join("stage/mesostack-toml.schema.json"), "{}").unwrap();
     assert!(!init(&["--out", "stage/b.toml"]).contains("schema"));
-    assert_eq!(read("stage/mesostack.schema.json"), "{}");
+    assert_eq!(read("stage/mesostack-toml.schema.json"), "{}");
 
     // A folder has the schema's name.
-    std::fs::create_dir(folder.path().join("mesostack.schema.json")).unwrap();
+    std::fs::create_dir(folder.path().join("mesostack-toml.schema.json")).unwrap();
     let output = init(&["--force"]);
     assert!(
         output.contains("wrote mesostack.toml") && output.contains("Only editors need that file"),

@@ -26,7 +26,7 @@ const FILES: &[&str] = &[
     "share/man/man1/mesostack-image-build.1.gz",
     "share/man/man1/mesostack.1.gz",
     "share/mesostack/definitions.schema.json",
-    "share/mesostack/mesostack.schema.json",
+    "share/mesostack/mesostack-toml.schema.json",
 ];
 
 /// Runs a tool, which must succeed. Returns its standard output.

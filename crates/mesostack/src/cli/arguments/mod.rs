@@ -309,7 +309,7 @@ pub(crate) enum Command {
     },
     /// Write the JSON Schemas with which editors complete and check files
     ///
-    /// mesostack.schema.json describes mesostack.toml, and definitions.schema.json the files of `apps deploy`. Earlier files with
+    /// mesostack-toml.schema.json describes mesostack.toml, and definitions.schema.json the files of `apps deploy`. Earlier files with
     /// these names are replaced, so run the command again after an update of mesostack.
     Schemas {
         /// The folder; created if it does not exist

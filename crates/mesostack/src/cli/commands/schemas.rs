@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::cli::{run::Run, terminal::report::ErrorContext, usage::exit::Exit};
 
 /// The file name of the schema of mesostack.toml.
-pub(super) const FILE_SCHEMA: &str = "mesostack.schema.json";
+pub(super) const FILE_SCHEMA: &str = "mesostack-toml.schema.json";
 const DEFINITIONS_SCHEMA: &str = "definitions.schema.json";
 const PAGE_OF_KEYS: &str = include_str!("../../../../../docs/reference/mesostack.toml.md");
 
