@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use super::section::join;
 
-/// What the page says about a key, as Markdown.
+/// The default and the description of a key, as Markdown.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct KeyRow<'a> {
     pub(super) default: &'a str,
