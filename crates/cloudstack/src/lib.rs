@@ -45,7 +45,9 @@ pub use id::{Id, JobId};
 pub use jobs::{Finished, JobEvent, JobLength, Jobs, observe_jobs};
 pub use lenient::{Secret, TextList};
 pub use names::is_same_name;
-pub use parameters::{Details, IpToNetworkList, Parameter, Parameters, TagList, UserData};
+pub use parameters::{
+    Details, IpToNetworkList, Parameter, Parameters, TagList, UserData, UserSecurityGroupList,
+};
 #[allow(deprecated, reason = "programs written for earlier releases use them")]
 pub use released_names::{Expect, Fence, JobNews, Over, Until, hearing_of_jobs};
 pub use resource::Success;

@@ -157,6 +157,28 @@ impl Parameter for IpToNetworkList {
     }
 }
 
+/// Security groups, each as the name of its account and its own name:
+/// `usersecuritygrouplist[0].account=…&usersecuritygrouplist[0].group=…`.
+///
+/// The account of a project's group is [`Project::account_name`](crate::resource::Project::account_name).
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct UserSecurityGroupList(pub Vec<(String, String)>);
+
+impl Parameter for UserSecurityGroupList {
+    fn add(&self, name: Cow<'static, str>, to: &mut Parameters) {
+        for (index, (account, group)) in self.0.iter().enumerate() {
+            to.push(format!("{name}[{index}].account"), account);
+            to.push(format!("{name}[{index}].group"), group);
+        }
+    }
+}
+
+impl<A: Into<String>, G: Into<String>> FromIterator<(A, G)> for UserSecurityGroupList {
+    fn from_iter<I: IntoIterator<Item = (A, G)>>(pairs: I) -> Self {
+        Self(pairs.into_iter().map(|(account, group)| (account.into(), group.into())).collect())
+    }
+}
+
 /// User data for the first boot of a virtual machine, sent in Base64. It often contains keys, so it is never printed.
 ///
 /// A server accepts 32,768 characters of Base64 by default (`vm.userdata.max.length`), which is 24,576 bytes. It refuses more

@@ -6,15 +6,18 @@ use crate::parameters::Parameters;
 const PARAMETER: &str = "projectid";
 
 /// Sorted names of the commands that accept a project. Other commands find the project by the id of their resource.
-const PROJECT_COMMANDS: [&str; 35] = [
+const PROJECT_COMMANDS: [&str; 39] = [
     "associateIpAddress",
+    "authorizeSecurityGroupIngress",
     "createAffinityGroup",
     "createNetwork",
     "createSSHKeyPair",
+    "createSecurityGroup",
     "createTemplate",
     "createVolume",
     "deleteAffinityGroup",
     "deleteSSHKeyPair",
+    "deleteSecurityGroup",
     "deployVirtualMachine",
     "listAffinityGroups",
     "listDiskOfferings",
@@ -29,6 +32,7 @@ const PROJECT_COMMANDS: [&str; 35] = [
     "listPublicIpAddresses",
     "listResourceLimits",
     "listSSHKeyPairs",
+    "listSecurityGroups",
     "listServiceOfferings",
     "listSnapshotPolicies",
     "listSnapshots",

@@ -1,4 +1,4 @@
-//! Networks: private ranges with a virtual router.
+//! Networks: address ranges of one account, or shared by several.
 
 use std::net::Ipv4Addr;
 
@@ -15,7 +15,7 @@ word_enum! {
     NetworkState {
         /// Recorded only: no router runs, and changes only change records.
         Allocated = "Allocated",
-        /// Set up without a router.
+        /// Set up by the administrator, with a fixed VLAN. A shared network always has this state.
         Setup = "Setup",
         /// Router being started, with the first virtual machine.
         Implementing = "Implementing",
@@ -43,10 +43,22 @@ reply_struct! {
         "type" type_: String,
         /// Address range, such as `172.16.0.0/24`.
         "cidr" cidr: String,
-        /// Address of the router.
+        /// Address of the gateway. It is the router's address, except in a shared network.
         "gateway" gateway: Option<Ipv4Addr>,
         /// Netmask of the range.
         "netmask" netmask: Option<Ipv4Addr>,
+        /// Range of IPv6 addresses.
+        "ip6cidr" ip6_cidr: Option<String>,
+        /// Address of the gateway for IPv6.
+        "ip6gateway" ip6_gateway: Option<String>,
+        /// `Static` or `Dynamic` for a routed network, which has the type `Isolated` and no public address.
+        "ip4routing" ip4_routing: Option<String>,
+        /// `Domain` when the accounts of a domain share the network, or `Account`.
+        "acltype" acl_type: String,
+        /// True when the accounts of subdomains share the network too.
+        "subdomainaccess" subdomain_access: Option<bool>,
+        /// `Guest` for the networks of virtual machines.
+        "traffictype" traffic_type: String,
         /// DNS domain of the virtual machines.
         "networkdomain" network_domain: Option<String>,
         /// Id of the zone.
@@ -75,8 +87,10 @@ reply_struct! {
         "aclname" acl_name: Option<String>,
         /// True when one public address can be used for several purposes at once.
         "networkofferingconservemode" conserve_mode: Option<bool>,
-        /// Name of the account.
+        /// Name of the account; empty for the network of a domain or of a project.
         "account" account: String,
+        /// Id of the project that owns the network.
+        "projectid" project_id: Option<Id>,
         /// Id of the domain.
         "domainid" domain_id: Id,
         /// Services of the router.
@@ -116,6 +130,10 @@ command! {
         vpc_id: Id,
         /// Id of the tier's ACL list.
         acl_id: Id,
+        /// VLAN of a shared network; for administrators.
+        vlan: String,
+        /// `Domain` or `Account`: who may use a shared network.
+        acl_type: String,
     }
 }
 

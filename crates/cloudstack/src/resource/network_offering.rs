@@ -17,6 +17,8 @@ reply_struct! {
         "state" state: String,
         /// `Isolated`, `L2` or `Shared`.
         "guestiptype" guest_ip_type: String,
+        /// `NATTED` or `ROUTED`; absent in most offerings.
+        "networkmode" network_mode: Option<String>,
         /// `Guest` for all offerings that users can choose.
         "traffictype" traffic_type: String,
         /// True when outgoing traffic is allowed unless an egress rule denies it.

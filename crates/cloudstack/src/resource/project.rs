@@ -18,6 +18,8 @@ reply_struct! {
         "state" state: String,
         /// Id of the domain.
         "domainid" domain_id: Id,
+        /// Name of the account that owns the project's resources. Rules name the project's security groups with it.
+        "projectaccountname" account_name: Option<String>,
     }
 }
 

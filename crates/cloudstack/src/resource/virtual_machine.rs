@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use super::affinity_group::AffinityGroup;
+use super::security_group::SecurityGroup;
 use super::service_offering::LeaseAction;
 use super::tag::Tag;
 use crate::command::command;
@@ -79,6 +80,8 @@ reply_struct! {
         "keypair" key_pair: Option<String>,
         /// Affinity groups.
         "affinitygroup" affinity_group: Vec<AffinityGroup>,
+        /// Security groups, without their rules.
+        "securitygroup" security_groups: Vec<SecurityGroup>,
         /// Tags of the virtual machine.
         "tags" tags: Vec<Tag>,
         /// Details: free fields with a name and a value.
@@ -133,6 +136,8 @@ reply_struct! {
         "netmask" netmask: Option<Ipv4Addr>,
         /// Address of the router.
         "gateway" gateway: Option<Ipv4Addr>,
+        /// IPv6 address of the interface.
+        "ip6address" ip6_address: Option<String>,
         /// MAC address.
         "macaddress" mac_address: String,
         /// True when the default route uses this interface.
@@ -213,6 +218,9 @@ command! {
         affinity_group_names: String,
         /// Names of several key pairs.
         key_pairs: String,
+        /// Ids of security groups; the group `default` when left out. A network without the service
+        /// `SecurityGroup` ignores them without an error.
+        security_group_ids: Id,
     }
     maps {
         /// Networks with an address in each.

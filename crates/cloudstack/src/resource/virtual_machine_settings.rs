@@ -37,6 +37,10 @@ command! {
         /// `true` makes the server refuse to destroy the virtual machine.
         delete_protection: bool,
     }
+    lists {
+        /// Ids of the security groups that replace the present ones. The virtual machine must be stopped.
+        security_group_ids: Id,
+    }
     maps {
         /// New details. They replace the existing ones.
         details: Details,

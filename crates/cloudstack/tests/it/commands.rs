@@ -3,7 +3,9 @@
 use std::net::Ipv4Addr;
 
 use cloudstack::resource::*;
-use cloudstack::{Command, Details, Effect, Id, IpToNetworkList, Method, TagList, UserData};
+use cloudstack::{
+    Command, Details, Effect, Id, IpToNetworkList, Method, TagList, UserData, UserSecurityGroupList,
+};
 use proptest::prelude::*;
 use serde_json::json;
 
@@ -101,6 +103,22 @@ fn rules_name_their_protocol_in_lower_case_and_type_is_type() {
     assert_parameters(
         &CreateAffinityGroup::new("masters", HOST_ANTI_AFFINITY),
         &[("name", "masters"), ("type", "host anti-affinity")],
+    );
+}
+
+#[test]
+fn a_rule_of_a_security_group_numbers_the_groups_that_it_admits() {
+    let groups = UserSecurityGroupList::from_iter([("alice", "masters"), ("bob", "web")]);
+    assert_parameters(
+        &AuthorizeSecurityGroupIngress::new("g", Protocol::All).user_security_group_list(groups),
+        &[
+            ("securitygroupid", "g"),
+            ("protocol", "all"),
+            ("usersecuritygrouplist[0].account", "alice"),
+            ("usersecuritygrouplist[0].group", "masters"),
+            ("usersecuritygrouplist[1].account", "bob"),
+            ("usersecuritygrouplist[1].group", "web"),
+        ],
     );
 }
 

@@ -45,6 +45,25 @@ async fn a_machine_is_read_with_its_interfaces_groups_and_tags() {
 }
 
 #[tokio::test]
+async fn a_security_group_is_read_with_its_rules_and_members() {
+    let groups = list(
+        &ListSecurityGroups::new(),
+        json!({"count": 1, "securitygroup": [{"id": "g", "name": "mesos", "account": "alice", "ingressrule": [
+            {"ruleid": "r1", "protocol": "all", "startport": 0, "endport": 0, "securitygroupname": "mesos",
+             "account": "alice", "tags": []},
+            {"ruleid": "r2", "protocol": "icmp", "icmptype": -1, "icmpcode": -1, "cidr": "192.0.2.0/24"}
+        ], "egressrule": [], "tags": [], "virtualmachinecount": 1, "virtualmachineids": ["v"]}]}),
+    )
+    .await
+    .unwrap();
+    let [own, icmp] = &groups[0].ingress_rules[..] else { panic!("{groups:?}") };
+    assert_eq!((own.id.as_str(), &own.protocol), ("r1", &Protocol::All));
+    assert_eq!((own.account.as_deref(), own.security_group_name.as_deref()), (Some("alice"), Some("mesos")));
+    assert_eq!((icmp.icmp_type, icmp.cidr.as_deref()), (Some(-1), Some("192.0.2.0/24")));
+    assert_eq!(groups[0].virtual_machine_ids, ["v"]);
+}
+
+#[tokio::test]
 async fn numbers_may_be_texts_and_truth_values_words() {
     let rules = list(
         &ListPortForwardingRules::new(),
