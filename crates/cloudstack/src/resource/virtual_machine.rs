@@ -218,8 +218,8 @@ command! {
         affinity_group_names: String,
         /// Names of several key pairs.
         key_pairs: String,
-        /// Ids of security groups; the group `default` when left out. A network without the service
-        /// `SecurityGroup` ignores them without an error.
+        /// Ids of security groups; the group `default` when left out. In a network without the service
+        /// `SecurityGroup`, the server refuses them (431).
         security_group_ids: Id,
     }
     maps {

@@ -38,7 +38,8 @@ command! {
         delete_protection: bool,
     }
     lists {
-        /// Ids of the security groups that replace the present ones. The virtual machine must be stopped.
+        /// Ids of the security groups that replace the present ones. The virtual machine must be stopped (530).
+        /// A network without the service `SecurityGroup` ignores them without an error.
         security_group_ids: Id,
     }
     maps {
