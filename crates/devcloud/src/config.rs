@@ -3,6 +3,7 @@
 //! They are chosen before the zone is opened and can change between two openings. Persistent state is in the
 //! records.
 
+mod shared_network;
 mod storage;
 
 use std::net::Ipv4Addr;
@@ -10,6 +11,7 @@ use std::time::Duration;
 
 use ipnet::Ipv4Net;
 
+pub use self::shared_network::SharedNetwork;
 pub use self::storage::{ImageStore, SnapshotFault, SnapshotMethod, Storage};
 use crate::fault_rules::Faults;
 use crate::latency::ApiLatencies;
@@ -24,7 +26,8 @@ pub struct ZoneConfig {
     pub cloudstack: CloudStackVersion,
     /// Type of the zone. Only an advanced zone has isolated networks.
     pub networking: Networking,
-    /// True to list network offerings of a stock CloudStack that do not fit a network with its own router.
+    /// True to list network offerings of a stock CloudStack in whose networks this zone runs no machines, such as
+    /// those for L2 networks and routed networks.
     pub unsuitable_network_offerings: bool,
     /// Public addresses of the routers.
     pub public: PublicRange,
@@ -81,9 +84,9 @@ pub enum Networking {
     /// An advanced zone: networks are isolated, each with a virtual router.
     #[default]
     Advanced,
-    /// An advanced zone with security groups. Isolated networks are refused.
+    /// An advanced zone with security groups. It has no isolated networks and no public addresses.
     SecurityGroups,
-    /// A basic zone with one network for everybody. Other networks are refused.
+    /// A basic zone. It has only shared networks.
     Basic,
 }
 

@@ -7,6 +7,7 @@
 
 mod acl;
 mod checked_text;
+mod filters;
 mod tuning;
 
 use std::{borrow::Cow, collections::BTreeMap, net::Ipv4Addr, sync::Arc};
@@ -18,6 +19,7 @@ use uuid::Uuid;
 
 pub use self::acl::{Acl, AclRule};
 pub use self::checked_text::{CookieName, HostName, InvalidText, MacAddress, NetworkDomain};
+pub use self::filters::{FilteredMachine, Filters, GroupRule, GroupRules};
 pub use self::tuning::{Capacity, Latencies};
 
 released_names!(driver);
@@ -386,6 +388,14 @@ pub trait Driver: Send + Sync + std::fmt::Debug {
 
     /// Sets the MTUs of single networks, by id. These networks ignore [`Driver::use_small_mtu`].
     fn use_network_mtus(&self, _mtus: BTreeMap<Uuid, u32>) {}
+
+    /// Sets the gateways of the shared networks, by id. The router of such a network is not its gateway.
+    fn use_shared_gateways(&self, _gateways: BTreeMap<Uuid, Ipv4Addr>) {}
+
+    /// Makes a raised network let only this traffic through to and from its machines.
+    async fn filter_network(&self, _network: Uuid, _filters: &Filters) -> Result<(), DriverError> {
+        Ok(())
+    }
 
     /// Ends a router's services and their connections, until [`Driver::raise_network`] is called. Guests still reach
     /// each other.

@@ -137,6 +137,11 @@ impl ApiError {
         Self::new(532, Some(4280), text)
     }
 
+    /// 536: the resource is in use.
+    pub(crate) fn in_use(text: impl Into<String>) -> Self {
+        Self::new(536, Some(9999), text)
+    }
+
     /// 537: two rules conflict.
     pub(crate) fn conflict(text: impl Into<String>) -> Self {
         Self::new(537, Some(4360), text)

@@ -78,8 +78,8 @@ mod zone_name;
 pub use self::clock::ClockStatus;
 pub use self::command::apis;
 pub use self::config::{
-    ClockSource, Delays, ImageStore, Limits, Networking, PublicRange, ServiceOffering, SnapshotFault,
-    SnapshotMethod, Storage, Throttle, ZoneConfig,
+    ClockSource, Delays, ImageStore, Limits, Networking, PublicRange, ServiceOffering, SharedNetwork,
+    SnapshotFault, SnapshotMethod, Storage, Throttle, ZoneConfig,
 };
 pub use self::http_api::{Method, Reply, Request};
 pub use self::records::{MemoryRecords, Records, RecordsError};

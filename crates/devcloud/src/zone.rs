@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use crate::{
     clock::{ClockOffset, ClockStatus, MAX_OFFSET},
-    config::{Storage, ZoneConfig},
+    config::{SharedNetwork, Storage, ZoneConfig},
     driver::{BaseTemplate, Driver, DriverError},
     error::ApiError,
     fault_rules::Faults,
@@ -177,6 +177,14 @@ impl Zone {
     /// Returns an error if the records cannot be written.
     pub async fn register_base_template(&self, template: BaseTemplate) -> Result<(), ZoneError> {
         Ok(self.core.register_base_template(template).await?)
+    }
+
+    /// Creates the network `shared`, unless the zone has it or an administrator has deleted it.
+    ///
+    /// # Errors
+    /// Returns an error if the range is too large or too small, or if the records cannot be written.
+    pub async fn add_shared_network(&self, network: SharedNetwork) -> Result<(), ZoneError> {
+        Ok(self.core.add_shared_network(network).await?)
     }
 
     /// Returns the zone's time. On simulated time, clients must sign with it, since the host's clock soon differs.

@@ -265,6 +265,7 @@ fn create(call: &mut Call<'_>) -> Result<Value, ApiError> {
     };
     let id = account.id;
     call.model.accounts.insert(account);
+    call.model.default_security_group(id);
     answer(call, id)
 }
 

@@ -153,7 +153,8 @@ fn list_capabilities(call: &Call<'_>) -> Result<Value, ApiError> {
     };
     let capability = json!({
         "cloudstackversion": call.settings.differences().release,
-        "securitygroupsenabled": config.networking == Networking::SecurityGroups,
+        "securitygroupsenabled": config.networking == Networking::SecurityGroups
+            || call.model.networks.iter().any(|network| call.model.has_security_groups(network.id)),
         "dynamicrolesenabled": true,
         "userpublictemplateenabled": call.users_may_publish_templates(),
         "supportELB": "false",

@@ -238,6 +238,12 @@ fn remove_if_empty(model: &mut Model, id: Uuid, with_all: bool) -> Result<Vec<Uu
     let inside = model.domains.ids_where(|inner| model.domain_contains(Some(id), Some(inner.id)));
     let accounts = model.accounts.iter().filter(|account| model.domain_contains(Some(id), account.domain));
     let mut accounts: Vec<_> = accounts.map(|account| (account.project.is_none(), account.id)).collect();
+    if model.networks.iter().filter_map(|network| network.sharing_domain()?.id).any(|id| inside.contains(&id))
+    {
+        return Err(ApiError::internal(
+            "Failed to delete domain; it has a shared network. Delete that network first",
+        ));
+    }
     if !with_all && (inside.len() > 1 || !accounts.is_empty()) {
         return Err(ApiError::internal(
             "Failed to delete domain; it has accounts or domains in it. Pass cleanup=true to remove them too",

@@ -67,6 +67,12 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
             network.number
         )));
     }
+    if network.shared.is_some() {
+        return Err(ApiError::internal(format!(
+            "Service Firewall is not supported in the network id={}",
+            network.number
+        )));
+    }
     let guests = network.range;
     let matcher = matcher(call.arguments)?;
     let sources = parse_ranges(call.arguments, "cidrlist")?.unwrap_or_else(|| vec![guests]);

@@ -30,17 +30,6 @@ pub(super) const COMMANDS: &[Command] = &[
     .with_common_parameters(CommonParameters::Paged)
     .for_root_admin(),
     Command::list(
-        "listSecurityGroups",
-        "Lists security groups; this zone has none, because its networks have firewalls",
-        &[
-            Parameter::id("id", Entity::Nothing),
-            Parameter::text("securitygroupname"),
-            Parameter::id("virtualmachineid", Entity::VirtualMachine),
-        ],
-        |call| answer_empty(call, "securitygroup"),
-    )
-    .with_response(&NO_FIELDS),
-    Command::list(
         "listSslCerts",
         "Lists certificates of load balancers; this zone has none",
         &[

@@ -33,6 +33,8 @@ pub(crate) enum Entity {
     PublicIpAddress,
     Role,
     SecondaryIp,
+    SecurityGroup,
+    SecurityGroupRule,
     ServiceOffering,
     Snapshot,
     SnapshotPolicy,
@@ -45,7 +47,7 @@ pub(crate) enum Entity {
     Vpc,
     VpcOffering,
     Zone,
-    /// A resource that this zone does not support, such as security groups and backup offerings.
+    /// A resource that this zone does not support, such as certificates and backup offerings.
     Nothing,
 }
 
@@ -87,6 +89,7 @@ impl Entity {
             Self::OsType => "listOsTypes",
             Self::PortForwardingRule => "listPortForwardingRules",
             Self::PublicIpAddress => "listPublicIpAddresses",
+            Self::SecurityGroup | Self::SecurityGroupRule => "listSecurityGroups",
             Self::ServiceOffering => "listServiceOfferings",
             Self::Template => "listTemplates",
             Self::User => "listUsers",
@@ -204,6 +207,9 @@ impl Entity {
             Self::IpForwardingRule => {
                 kept!(ip_forwarding_rules: model::IpForwardingRule, |rule| Some(rule.account))
             }
+            Self::SecurityGroup => kept!(security_groups: model::SecurityGroup, |group| Some(group.account)),
+            Self::SecurityGroupRule => kept!(security_group_rules: model::SecurityGroupRule, |_| None)
+                .map(|rule| Resolved { owner: model.owner_of_group_rule(rule.id), ..rule }),
             Self::Snapshot => kept!(snapshots: model::Snapshot, |snapshot| Some(snapshot.account)),
             Self::SnapshotPolicy => kept!(snapshot_policies: model::SnapshotPolicy, |_| None)
                 .map(|policy| Resolved { owner: model.owner_of_snapshot_policy(policy.id), ..policy }),

@@ -179,6 +179,13 @@ const EVENT_TYPES: &[EventType] = &[
     EventType::job("createAffinityGroup", "AG.CREATE", "Creating Affinity Group", "Creating Affinity Group").with_created_text("Creating Affinity Group"),
     EventType::job("deleteAffinityGroup", "AG.DELETE", "Deleting Affinity Group with ID: null", "Deleting affinity group"),
     EventType::job("updateVMAffinityGroup", "VM.AG.UPDATE", "Updating Affinity Groups of Instance with ID: {}", "updating VM affinity groups").with_details(INSTANCE),
+    // Security groups.
+    EventType::synchronous("createSecurityGroup", "SG.CREATE", "SecurityGroup", "creating security group"),
+    EventType::synchronous("deleteSecurityGroup", "SG.DELETE", "SecurityGroup", "deleting security group"),
+    EventType::job("authorizeSecurityGroupIngress", "SG.AUTH.INGRESS", "authorizing ingress to group: {}", "Adding Ingress Rule ").reporting_start(),
+    EventType::job("authorizeSecurityGroupEgress", "SG.AUTH.EGRESS", "authorizing egress to group: {}", "Adding Egress Rule ").reporting_start(),
+    EventType::job("revokeSecurityGroupIngress", "SG.REVOKE.INGRESS", "revoking an ingress rule of group: {}", "Revoking Ingress Rule ").reporting_start(),
+    EventType::job("revokeSecurityGroupEgress", "SG.REVOKE.EGRESS", "revoking an egress rule of group: {}", "Revoking Egress Rule ").reporting_start(),
     EventType::without_events("createInstanceGroup"),
     EventType::without_events("updateInstanceGroup"),
     EventType::without_events("deleteInstanceGroup"),

@@ -392,7 +392,7 @@ fn router(view: View<'_>, network: &Network) -> Value {
             "networkdomain": network.domain,
             "gateway": view.settings.config.public.gateway.to_string(),
             "publicip": public,
-            "guestipaddress": network.gateway.to_string(),
+            "guestipaddress": network.router_address().to_string(),
             "guestnetmask": network.range.netmask().to_string(),
             "guestnetworkid": network.id,
             "guestnetworkname": network.name,

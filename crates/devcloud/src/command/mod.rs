@@ -50,6 +50,8 @@ mod resource_details;
 mod resource_limit;
 mod response_fields;
 mod rule_lifecycle;
+mod security_group;
+mod shared_network;
 mod snapshot;
 mod snapshot_policy;
 mod static_nat;
@@ -113,6 +115,8 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Command> {
         registered_user_data::COMMANDS,
         resource_details::COMMANDS,
         resource_limit::COMMANDS,
+        security_group::COMMANDS,
+        security_group::rule::COMMANDS,
         snapshot::COMMANDS,
         snapshot_policy::COMMANDS,
         api_limit::COMMANDS,

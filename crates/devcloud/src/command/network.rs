@@ -6,13 +6,15 @@ use ipnet::Ipv4Net;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::network_view::{NETWORK, view, vlan};
-use super::{AcceptedJob, Call, Command, Entity, JobKind, Listing, Parameter};
+use super::call::Scope;
+use super::network_view::{NETWORK, acl_type, has_room, view, vlan};
+use super::security_group::membership;
+use super::{AcceptedJob, Call, Command, Entity, JobKind, Listing, Parameter, shared_network};
 use crate::catalogue::range_of;
 use crate::config::Networking;
 use crate::driver::NetworkDomain;
 use crate::error::ApiError;
-use crate::model::{Network, NetworkState, Resource, Service};
+use crate::model::{GuestType, Network, NetworkState, Resource, Service, Shared};
 use crate::queues::OperationQueue;
 
 pub(super) const COMMANDS: &[Command] = &[
@@ -32,7 +34,9 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::text("networkdomain"),
             Parameter::id("vpcid", Entity::Vpc),
             Parameter::id("aclid", Entity::AclList).with_description("ACL list of a tier"),
-            Parameter::text("acltype").with_description("Account"),
+            Parameter::text("acltype")
+                .with_description("Account; for a shared network also Domain, its default"),
+            Parameter::boolean("subdomainaccess"),
             Parameter::id("physicalnetworkid", Entity::Infrastructure),
             Parameter::text("account"),
             Parameter::id("domainid", Entity::Domain),
@@ -109,9 +113,32 @@ pub(super) const COMMANDS: &[Command] = &[
 ];
 
 fn create(call: &mut Call<'_>) -> Result<Value, ApiError> {
-    let account = call.owner()?;
     let name = call.arguments.required_text("name")?.to_owned();
     let offering = call.arguments.required_id("networkofferingid")?;
+    let vpc = call.arguments.id("vpcid");
+    let is_shared =
+        call.model.network_offerings.get(offering).is_some_and(|it| it.guest_type == GuestType::Shared);
+    let (account, (gateway, range), shared) = if is_shared {
+        super::network_offering::check_usable(call, offering, vpc.is_some())?;
+        let request = shared_network::request(call)?;
+        (request.owner, (request.gateway, request.range), Some(request.shared))
+    } else {
+        let account = call.owner()?;
+        check_no_shared_parameters(call)?;
+        super::network_offering::check_usable(call, offering, vpc.is_some())?;
+        (account, chosen_range(call)?, None)
+    };
+    let display_text = call.arguments.text("displaytext").unwrap_or(&name).to_owned();
+    let domain = call.arguments.network_domain()?;
+    let wanted = NewNetwork { name, display_text, offering, gateway, range, domain, vpc, shared };
+    let network = insert_network(call, account, wanted)?;
+    let network =
+        call.model.networks.get(network).ok_or_else(|| ApiError::internal("The network is gone"))?;
+    Ok(json!({ "network": view(call.view(), network) }))
+}
+
+/// Checks that the call has no parameter that only a shared network takes.
+fn check_no_shared_parameters(call: &Call<'_>) -> Result<(), ApiError> {
     if call.arguments.text("vlan").is_some() {
         return Err(ApiError::invalid(
             "Only support L2, Shared or Isolated networks with specifyVlan: this offering has it not",
@@ -120,16 +147,7 @@ fn create(call: &mut Call<'_>) -> Result<Value, ApiError> {
     if !call.text_matches("acltype", "Account") {
         return Err(ApiError::invalid("AclType should be Account for network of type Isolated"));
     }
-    super::network_offering::check_usable(call, offering, call.arguments.id("vpcid").is_some())?;
-    let (gateway, range) = chosen_range(call)?;
-    let display_text = call.arguments.text("displaytext").unwrap_or(&name).to_owned();
-    let domain = call.arguments.network_domain()?;
-    let vpc = call.arguments.id("vpcid");
-    let wanted = NewNetwork { name, display_text, offering, gateway, range, domain, vpc };
-    let network = insert_network(call, account, wanted)?;
-    let network =
-        call.model.networks.get(network).ok_or_else(|| ApiError::internal("The network is gone"))?;
-    Ok(json!({ "network": view(call.view(), network) }))
+    Ok(())
 }
 
 struct NewNetwork {
@@ -140,6 +158,7 @@ struct NewNetwork {
     range: Ipv4Net,
     domain: Option<NetworkDomain>,
     vpc: Option<Uuid>,
+    shared: Option<Shared>,
 }
 
 /// Checks that the zone has isolated networks.
@@ -156,12 +175,19 @@ pub(super) fn has_isolated_networks(networking: Networking) -> Result<(), ApiErr
 }
 
 fn insert_network(call: &mut Call<'_>, account: Uuid, wanted: NewNetwork) -> Result<Uuid, ApiError> {
-    has_isolated_networks(call.settings.config.networking)?;
-    call.check_limit(account, Resource::Networks, 1)?;
+    let networking = call.settings.config.networking;
+    let is_l2 =
+        call.model.network_offerings.get(wanted.offering).is_some_and(|it| it.guest_type == GuestType::L2);
+    if wanted.shared.is_none() {
+        if !(is_l2 && networking == Networking::SecurityGroups) {
+            has_isolated_networks(networking)?;
+        }
+        call.check_limit(account, Resource::Networks, 1)?;
+    }
     let vpc = wanted.vpc.and_then(|vpc| call.model.vpcs.get(vpc)).cloned();
     let domain = match wanted.domain.or_else(|| Some(vpc.as_ref()?.domain.clone())) {
         Some(domain) => domain,
-        None => default_domain(call, account)?,
+        None => call.model.default_network_domain(account)?,
     };
     let id = call.model.next_id();
     let number = call.model.next_number();
@@ -182,6 +208,7 @@ fn insert_network(call: &mut Call<'_>, account: Uuid, wanted: NewNetwork) -> Res
         acl: wanted.vpc.and(call.arguments.id("aclid")),
         router_addresses: Vec::new(),
         mtu: Some(call.model.guest_mtu()),
+        shared: wanted.shared,
     };
     if let Some(vpc) = &vpc {
         super::tier::check_new(call, vpc, &network)?;
@@ -190,21 +217,30 @@ fn insert_network(call: &mut Call<'_>, account: Uuid, wanted: NewNetwork) -> Res
     Ok(id)
 }
 
-/// Returns the network domain of the account or its domain, or one derived from the account's number.
-pub(super) fn default_domain(call: &Call<'_>, account: Uuid) -> Result<NetworkDomain, ApiError> {
-    if let Some(domain) = call.model.network_domain_of(account) {
-        return Ok(domain.clone());
-    }
-    let owner = call.model.accounts.get(account).map_or(0, |account| account.number);
-    let domain = format!("cs{owner:x}cloud.internal");
-    domain
-        .parse()
-        .map_err(|error| ApiError::internal(format!("{domain} as the domain of a network: {error}")))
+/// Returns an account's isolated networks, including tiers.
+pub(super) fn isolated_networks<'a>(call: &'a Call<'_>, account: Uuid) -> impl Iterator<Item = &'a Network> {
+    let own = call.model.networks.iter().filter(move |network| network.account == account);
+    own.filter(|network| call.model.type_of(network.id) == GuestType::Isolated)
 }
 
-/// Returns the network for a machine without `networkids`: the account's only network, or a new one.
+/// Returns the network for a machine without `networkids`. That is a network with security groups if the zone or the
+/// call has groups, and otherwise the account's only isolated network, or a new one.
 pub(super) fn default_network(call: &mut Call<'_>, account: Uuid) -> Result<Uuid, ApiError> {
-    let mine = call.model.networks.ids_where(|network| network.account == account);
+    let needs_groups = call.settings.config.networking == Networking::SecurityGroups;
+    if needs_groups || membership::names_ids(call) {
+        let found = call.model.networks.iter().find(|network| {
+            call.model.has_security_groups(network.id)
+                && call.model.may_join(account, network)
+                && has_room(call.model, network)
+        });
+        if found.is_some() || needs_groups {
+            let zone = call.catalogue().zone_id;
+            return found.map(|network| network.id).ok_or_else(|| {
+                ApiError::invalid(format!("No network with security enabled is found in zone id={zone}"))
+            });
+        }
+    }
+    let mine: Vec<Uuid> = isolated_networks(call, account).map(|network| network.id).collect();
     match mine.as_slice() {
         [only] => Ok(*only),
         [] => {
@@ -230,6 +266,7 @@ pub(super) fn default_network(call: &mut Call<'_>, account: Uuid) -> Result<Uuid
                     range,
                     domain: None,
                     vpc: None,
+                    shared: None,
                 },
             )
         }
@@ -249,10 +286,11 @@ fn default_range(call: &Call<'_>) -> (Ipv4Addr, Ipv4Net) {
     (range.hosts().next().unwrap_or(range.network()), range)
 }
 
-fn chosen_range(call: &Call<'_>) -> Result<(Ipv4Addr, Ipv4Net), ApiError> {
+/// Parses `gateway` and `netmask`; `None` if the call names no range.
+pub(super) fn named_range(call: &Call<'_>) -> Result<Option<(Ipv4Addr, Ipv4Net)>, ApiError> {
     let arguments = call.arguments;
     let (gateway, netmask) = match (arguments.text("gateway"), arguments.text("netmask")) {
-        (None, None) if arguments.text("startip").is_none() => return Ok(default_range(call)),
+        (None, None) if arguments.text("startip").is_none() => return Ok(None),
         (Some(gateway), Some(netmask)) => (gateway, netmask),
         _ => {
             return Err(ApiError::invalid(
@@ -268,6 +306,12 @@ fn chosen_range(call: &Call<'_>) -> Result<(Ipv4Addr, Ipv4Net), ApiError> {
     if gateway == range.network() || gateway == range.broadcast() {
         return Err(edge());
     }
+    Ok(Some((gateway, range)))
+}
+
+/// Returns the gateway and the range of a new isolated network.
+fn chosen_range(call: &Call<'_>) -> Result<(Ipv4Addr, Ipv4Net), ApiError> {
+    let Some((gateway, range)) = named_range(call)? else { return Ok(default_range(call)) };
     if !is_private(range) {
         return Err(ApiError::invalid(format!(
             "Virtual Guest Cidr {range} is not RFC 1918 or 6598 compliant"
@@ -296,30 +340,48 @@ fn list(call: &Call<'_>) -> Result<Listing, ApiError> {
     let arguments = call.arguments;
     let by_name = call.settings.differences().finds_networks_by_name;
     let found = call.model.networks.iter().rev().filter(|network| {
-        scope.includes(network.account)
+        is_listed(call, &scope, network)
             && call.id_matches(network.id)
             && (!by_name || call.name_matches(&network.name))
             && call.keyword_matches(&[&network.name])
             && call.tags_match(network.id)
-            && (call.text_matches("type", "isolated") || call.text_matches("type", "all"))
+            && (call.text_matches("type", call.model.type_of(network.id).name())
+                || call.text_matches("type", "all"))
             && call.text_matches("traffictype", "Guest")
             && arguments.id("networkofferingid").is_none_or(|offering| offering == network.offering)
             && arguments.boolean("issystem") != Some(true)
             && arguments.boolean("restartrequired") != Some(true)
             && arguments.boolean("forvpc").is_none_or(|wanted| wanted == network.vpc.is_some())
             && arguments.id("vpcid").is_none_or(|vpc| network.vpc == Some(vpc))
-            && arguments.boolean("specifyipranges") != Some(true)
-            && call.text_matches("acltype", "Account")
+            && arguments.boolean("specifyipranges").is_none_or(|wanted| wanted == network.shared.is_some())
+            && call.text_matches("acltype", acl_type(network))
             && arguments.boolean("displaynetwork") != Some(false)
-            && ["Account", "AccountDomain", "All"].iter().any(|kind| call.text_matches("networkfilter", kind))
+            && [acl_type(network), "AccountDomain", "All"]
+                .iter()
+                .any(|kind| call.text_matches("networkfilter", kind))
             && arguments.text("vlan").is_none_or(|wanted| has_vlan(network, wanted))
             && arguments
                 .id("physicalnetworkid")
                 .is_none_or(|physical| physical == call.catalogue().physical_network)
-            && arguments.boolean("canusefordeploy") != Some(false)
+            && arguments
+                .boolean("canusefordeploy")
+                .is_none_or(|wanted| wanted == has_room(call.model, network))
             && arguments.texts("supportedservices").is_none_or(|wanted| has_services(call, network, wanted))
     });
     Listing::of("network", arguments, found, |network| view(call.view(), network))
+}
+
+/// Returns true if a list for these accounts shows the network: it is their own, or their domain shares it.
+fn is_listed(call: &Call<'_>, scope: &Scope, network: &Network) -> bool {
+    let may_join = |account: &Uuid| call.model.may_join(*account, network);
+    match scope {
+        _ if network.sharing_domain().is_none() => scope.includes(network.account),
+        Scope::Account(account) => may_join(account),
+        Scope::Several(accounts) => {
+            call.caller.root_admin || accounts.iter().chain([&call.caller.account]).any(may_join)
+        }
+        Scope::Everyone => true,
+    }
 }
 
 fn has_vlan(network: &Network, wanted: &str) -> bool {
@@ -336,8 +398,9 @@ fn restart(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let id = call.arguments.required_id("id")?;
     let cleanup = call.arguments.boolean("cleanup") == Some(true);
     Ok(AcceptedJob::new(Some(("Network", None)), OperationQueue::Network(id), move |job| async move {
-        let state = job.core.read(|model| model.networks.get(id).map(|network| network.state));
-        if state != Some(NetworkState::Implemented) {
+        let is_ready =
+            |network: &Network| network.state == NetworkState::Implemented || network.shared.is_some();
+        if !job.core.read(|model| model.networks.get(id).is_some_and(is_ready)) {
             return Err(ApiError::invalid(
                 "Network is not in the right state to be restarted. Correct states are: Implemented, Setup",
             ));

@@ -6,7 +6,7 @@ use uuid::Uuid;
 use super::network_view::{NETWORK, view};
 use super::{AcceptedJob, Arguments, Call, Command, Entity, JobContext, JobKind, Parameter};
 use crate::error::ApiError;
-use crate::model::{Model, NetworkOffering, Service};
+use crate::model::{GuestType, Model, NetworkOffering, Service};
 use crate::queues::OperationQueue;
 
 pub(super) const COMMANDS: &[Command] = &[Command::job(
@@ -129,7 +129,7 @@ fn check_unsupported_changes(arguments: &Arguments) -> Result<(), ApiError> {
 }
 
 /// Checks that a network can change to another offering. The offering has to be enabled, and to have all services that
-/// the network uses.
+/// the network uses. Only isolated networks can change.
 fn check_offering_change(model: &Model, network: Uuid, before: Uuid, wanted: Uuid) -> Result<(), ApiError> {
     let vpc = model.vpc_of(network);
     let offering = model.network_offerings.get(wanted);
@@ -141,7 +141,8 @@ fn check_offering_change(model: &Model, network: Uuid, before: Uuid, wanted: Uui
     if let Some(vpc) = vpc {
         super::tier::check_offering(model, vpc, network, offering)?;
     }
-    if used_services(model, network).all(|service| offering.services.contains(&service)) {
+    let are_isolated = [model.type_of(network), offering.guest_type] == [GuestType::Isolated; 2];
+    if are_isolated && used_services(model, network).all(|service| offering.services.contains(&service)) {
         return Ok(());
     }
     let name = |offering: Option<&NetworkOffering>| offering.map_or_else(String::new, |it| it.name.clone());

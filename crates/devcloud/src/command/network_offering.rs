@@ -1,13 +1,13 @@
-//! Network offerings. All are for isolated networks or tiers of VPCs, with a virtual router.
+//! Network offerings. New ones are for isolated networks or tiers of VPCs, with a virtual router.
 
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::call::{View, format_time};
+use super::call::{View, format_time, merge_objects};
 use super::response_fields::ResponseFields;
 use super::{Call, Command, CommonParameters, Entity, Listing, Parameter};
 use crate::error::ApiError;
-use crate::model::{Entity as _, NetworkOffering, Service};
+use crate::model::{Entity as _, GuestType, NetworkOffering, Service};
 
 pub(super) const COMMANDS: &[Command] = &[
     Command::list(
@@ -30,7 +30,7 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::boolean("sourcenatsupported"),
             Parameter::boolean("istagged"),
             Parameter::text("tags").with_description("matches nothing"),
-            Parameter::text("routingmode").with_description("matches nothing: no network is routed"),
+            Parameter::text("routingmode").with_description("Static, for routed networks"),
             Parameter::id("networkid", Entity::Network).with_description("offerings that the network can change to"),
             Parameter::id("domainid", Entity::Domain),
         ],
@@ -102,10 +102,11 @@ const NETWORK_OFFERING: ResponseFields = ResponseFields::of(&[
     ],
     &["fortungsten", "ispersistent", "egressdefaultpolicy", "supportsstrechedl2subnet", "serviceofferingid"],
     &["supportspublicaccess", "supportsinternallb", "hasannotations", "internetprotocol", "specifyasnumber"],
+    &["networkmode"],
 ])
 .with_nested(&[("service", &super::network_view::SERVICE)]);
 
-/// Services that the routers of this zone provide in every network. A tier has no firewall.
+/// Services that the routers of this zone provide in every isolated network. A tier has no firewall.
 const REQUIRED_SERVICES: [Service; 5] =
     [Service::Dhcp, Service::Dns, Service::UserData, Service::SourceNat, Service::Firewall];
 
@@ -115,21 +116,26 @@ fn list(call: &Call<'_>) -> Result<Listing, ApiError> {
         let has = |wanted: &String| {
             offering.services.iter().any(|service| service.name().eq_ignore_ascii_case(wanted))
         };
+        let is_shared = offering.guest_type == GuestType::Shared;
         call.id_matches(offering.id)
             && call.name_matches(&offering.name)
             && call.keyword_matches(&[&offering.name, &offering.display_text])
             && call.text_matches("displaytext", &offering.display_text)
             && call.text_matches("state", offering.state_name())
-            && call.text_matches("guestiptype", "Isolated")
+            && call.text_matches("guestiptype", offering.guest_type.name())
             && call.text_matches("traffictype", "Guest")
             && call.text_matches("availability", offering.availability())
             && arguments.boolean("forvpc").is_none_or(|wanted| wanted == offering.for_vpc)
-            && arguments.boolean("specifyvlan") != Some(true)
-            && arguments.boolean("specifyipranges") != Some(true)
-            && arguments.boolean("sourcenatsupported") != Some(false)
+            && arguments.boolean("specifyvlan").is_none_or(|wanted| wanted == is_shared)
+            && arguments.boolean("specifyipranges").is_none_or(|wanted| wanted == is_shared)
+            && arguments
+                .boolean("sourcenatsupported")
+                .is_none_or(|wanted| wanted == offering.services.contains(&Service::SourceNat))
             && arguments.boolean("istagged") != Some(true)
             && arguments.text("tags").is_none()
-            && arguments.text("routingmode").is_none()
+            && arguments
+                .text("routingmode")
+                .is_none_or(|mode| offering.routed && mode.eq_ignore_ascii_case("Static"))
             && arguments.id("networkid").is_none_or(|network| can_become(call, network, offering))
             && arguments.boolean("isdefault").is_none_or(|wanted| wanted == offering.default)
             && arguments.texts("supportedservices").is_none_or(|wanted| wanted.iter().all(has))
@@ -137,32 +143,36 @@ fn list(call: &Call<'_>) -> Result<Listing, ApiError> {
     Listing::of("networkoffering", arguments, found, |offering| view(call.view(), offering))
 }
 
-/// Returns whether a network can change to an offering: it is enabled, and not the current one.
+/// Returns whether a network can change to an offering: it is enabled, not the current one, and both are for isolated
+/// networks.
 fn can_become(call: &Call<'_>, network: Uuid, offering: &NetworkOffering) -> bool {
     let network = call.model.networks.get(network);
     network.is_some_and(|network| {
         call.may_use(network.account)
             && offering.enabled
             && network.offering != offering.id
+            && [call.model.type_of(network.id), offering.guest_type] == [GuestType::Isolated; 2]
             && offering.for_vpc == network.vpc.is_some()
     })
 }
 
 fn view(view: View<'_>, offering: &NetworkOffering) -> Value {
-    json!({
+    let is_shared = offering.guest_type == GuestType::Shared;
+    merge_objects([json!({
         "id": offering.id,
         "name": offering.name,
         "displaytext": offering.display_text,
         "created": format_time(offering.created),
         "traffictype": "Guest",
         "isdefault": offering.default,
-        "specifyvlan": false,
+        "specifyvlan": is_shared,
         "conservemode": offering.conserve_mode,
-        "specifyipranges": false,
+        "specifyipranges": is_shared,
         "availability": offering.availability(),
         "networkrate": 200,
         "state": offering.state_name(),
-        "guestiptype": "Isolated",
+        "guestiptype": offering.guest_type.name(),
+        "networkmode": offering.routed.then_some("ROUTED"),
         "serviceofferingid": view.settings.catalogue.router_offering,
         "service": super::network_view::chosen_services(offering),
         "forvpc": offering.for_vpc,
@@ -176,7 +186,7 @@ fn view(view: View<'_>, offering: &NetworkOffering) -> Value {
         "internetprotocol": "IPv4",
         "specifyasnumber": false,
         "hasannotations": false,
-    })
+    })])
 }
 
 fn create(call: &mut Call<'_>) -> Result<Value, ApiError> {
@@ -190,6 +200,8 @@ fn create(call: &mut Call<'_>) -> Result<Value, ApiError> {
         id: call.model.next_id(),
         display_text: arguments.text("displaytext").unwrap_or(&name).to_owned(),
         name,
+        guest_type: GuestType::Isolated,
+        routed: false,
         egress_allowed: arguments.boolean("egressdefaultpolicy").unwrap_or(true),
         required,
         conserve_mode: arguments.boolean("conservemode").unwrap_or(true),
@@ -209,7 +221,7 @@ fn create(call: &mut Call<'_>) -> Result<Value, ApiError> {
     Ok(answer)
 }
 
-/// Checks that the offering is for isolated guest networks, the only type in this zone.
+/// Checks that the offering is for isolated guest networks. Other types have only their stock offerings.
 fn check_kind(call: &Call<'_>) -> Result<(), ApiError> {
     let arguments = call.arguments;
     let traffic = arguments.required_text("traffictype")?;
@@ -226,7 +238,7 @@ fn check_kind(call: &Call<'_>) -> Result<(), ApiError> {
         "isolated" => {}
         "shared" | "l2" => {
             return Err(ApiError::invalid(
-                "This zone supports only isolated networks: pass guestiptype=Isolated",
+                "This zone creates offerings only for isolated networks: pass guestiptype=Isolated, or use a stock offering",
             ));
         }
         _ => {
@@ -252,7 +264,7 @@ fn check_kind(call: &Call<'_>) -> Result<(), ApiError> {
 fn requested_services(call: &Call<'_>) -> Result<Vec<Service>, ApiError> {
     let mut wanted = Vec::new();
     for name in call.arguments.texts("supportedservices").unwrap_or_default() {
-        let service = Service::named(name);
+        let service = Service::named(name).filter(|service| *service != Service::SecurityGroup);
         wanted.push(service.ok_or_else(|| ApiError::invalid(format!("Invalid service {name}")))?);
     }
     for pair in call.arguments.map("serviceproviderlist") {
@@ -360,7 +372,9 @@ pub(super) fn check_usable(call: &Call<'_>, id: Uuid, for_tier: bool) -> Result<
 
 /// Checks that machines can start in a network: its offering has all services that the routers of this zone provide.
 pub(super) fn check_takes_machines(call: &Call<'_>, network: Uuid) -> Result<(), ApiError> {
-    let Some(offering) = call.model.offering_of(network) else { return Ok(()) };
+    let offering =
+        call.model.offering_of(network).filter(|offering| offering.guest_type != GuestType::Shared);
+    let Some(offering) = offering else { return Ok(()) };
     let missing: Vec<&str> = REQUIRED_SERVICES
         .iter()
         .filter(|service| !offering.for_vpc || super::vpc::has_service(**service))

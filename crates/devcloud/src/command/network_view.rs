@@ -2,9 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::call::{View, format_time, merge_objects};
+use super::call::{View, format_time, merge_objects, without_fields};
 use super::response_fields::{OWNER_FIELDS, ResponseFields, ZONE_FIELDS};
-use crate::model::{Network, NetworkOffering, NetworkState, Service};
+use crate::model::{GuestType, Model, Network, NetworkOffering, NetworkState, Service};
 
 /// Response fields of a network.
 pub(super) const NETWORK: ResponseFields = ResponseFields::of(&[
@@ -22,7 +22,7 @@ pub(super) const NETWORK: ResponseFields = ResponseFields::of(&[
     &["ispersistent", "tags:list", "strechedl2subnet", "redundantrouter", "supportsvmautoscaling", "created"],
     &["receivedbytes", "sentbytes", "displaynetwork", "egressdefaultpolicy", "publicmtu", "privatemtu"],
     &["hasannotations", "details", "specifyvlan", "vlan", "broadcasturi", "keepmacaddressonpublicnic"],
-    &["vpcid", "vpcname", "aclid", "aclname"],
+    &["vpcid", "vpcname", "aclid", "aclname", "subdomainaccess", "ip4routing"],
 ])
 .with_nested(&[("service", &SERVICE), ("tags", &super::tag::TAG)]);
 
@@ -56,7 +56,7 @@ fn capabilities(service: Service) -> &'static [(&'static str, &'static str)] {
         Service::NetworkAcl => &[("SupportedProtocols", "tcp,udp,icmp")],
         Service::Dhcp => &[("DhcpAccrossMultipleSubnets", "true")],
         // These services have no capabilities.
-        Service::Vpn | Service::UserData | Service::Gateway => &[],
+        Service::Vpn | Service::UserData | Service::SecurityGroup | Service::Gateway => &[],
     }
 }
 
@@ -113,7 +113,11 @@ fn reported_services(offering: &NetworkOffering) -> impl Iterator<Item = Service
 
 /// Renders a service with its provider.
 pub(super) fn service_fields(service: Service, in_vpc: bool) -> Value {
-    let provider = if in_vpc { "VpcVirtualRouter" } else { "VirtualRouter" };
+    let provider = match service {
+        Service::SecurityGroup => "SecurityGroupProvider",
+        _ if in_vpc => "VpcVirtualRouter",
+        _ => "VirtualRouter",
+    };
     json!({ "name": service.name(), "provider": [{ "name": provider }] })
 }
 
@@ -124,16 +128,30 @@ fn capability((name, value): (&str, &str), to_choose: bool) -> Value {
 /// Number of VLANs for guest networks. The first one is 100.
 pub(super) const VLAN_COUNT: usize = 3900;
 
-/// VLAN of an implemented network.
+/// VLAN of a shared or an implemented network.
 pub(super) fn vlan(network: &Network) -> Option<u64> {
+    if let Some(shared) = network.shared {
+        return Some(shared.vlan.into());
+    }
     (network.state == NetworkState::Implemented).then(|| 100 + network.number % VLAN_COUNT as u64)
+}
+
+pub(super) fn acl_type(network: &Network) -> &'static str {
+    if network.sharing_domain().is_some() { "Domain" } else { "Account" }
+}
+
+/// Returns false for a shared network whose pool is used up.
+pub(super) fn has_room(model: &Model, network: &Network) -> bool {
+    network.shared.is_none() || model.pool_address(network, None).is_some()
 }
 
 pub(super) fn view(view: View<'_>, network: &Network) -> Value {
     let catalogue = &view.settings.catalogue;
     let vlan = vlan(network);
     let offering = view.model.network_offerings.get(network.offering);
-    merge_objects([
+    let (guest_type, is_shared) = (view.model.type_of(network.id), network.shared.is_some());
+    let has_firewall = network.vpc.is_none() && guest_type == GuestType::Isolated;
+    let fields = merge_objects([
         json!({
             "id": network.id,
             "name": network.name,
@@ -149,18 +167,18 @@ pub(super) fn view(view: View<'_>, network: &Network) -> Value {
             "networkofferingconservemode": offering.is_none_or(|offering| offering.conserve_mode),
             "networkofferingavailability": offering.map(NetworkOffering::availability),
             "issystem": false,
-            "state": network.state.name(),
+            "state": if is_shared { "Setup" } else { network.state.name() },
             "related": network.id,
             "dns1": view.settings.config.dns.to_string(),
-            "type": "Isolated",
-            "acltype": "Account",
+            "type": guest_type.name(),
+            "acltype": acl_type(network),
             "service": offering.map(services),
             "networkdomain": network.domain,
             "physicalnetworkid": catalogue.physical_network,
             "restartrequired": false,
-            "specifyvlan": false,
-            "specifyipranges": false,
-            "canusefordeploy": true,
+            "specifyvlan": is_shared,
+            "specifyipranges": is_shared,
+            "canusefordeploy": has_room(view.model, network),
             "ispersistent": false,
             "tags": view.tags(network.id),
         }),
@@ -176,16 +194,22 @@ pub(super) fn view(view: View<'_>, network: &Network) -> Value {
             "vlan": vlan.filter(|_| view.root_admin).map(|vlan| vlan.to_string()),
             "broadcasturi": vlan.filter(|_| view.root_admin).map(|vlan| format!("vlan://{vlan}")),
             "keepmacaddressonpublicnic": true,
-            "egressdefaultpolicy": network.vpc.is_none().then(|| offering.is_some_and(|offering| offering.egress_allowed)),
+            "egressdefaultpolicy": has_firewall.then(|| offering.is_some_and(|offering| offering.egress_allowed)),
             "publicmtu": 1500,
             "privatemtu": network.mtu.unwrap_or_else(|| view.model.guest_mtu()),
             "hasannotations": false,
+            "ip4routing": offering.filter(|offering| offering.routed).map(|_| "Static"),
+            "subdomainaccess": network.sharing_domain().map(|domain| domain.subdomains),
             "vpcid": network.vpc,
             "vpcname": view.model.vpc_of(network.id).map(|vpc| &vpc.name),
             "aclid": network.acl,
             "aclname": network.acl.and_then(|list| view.model.acl_lists.get(list)).map(|list| &list.name),
         }),
         view.zone(),
-        view.ownership(network.account),
-    ])
+        network.sharing_domain().map_or_else(|| view.ownership(network.account), |with| view.domain(with.id)),
+    ]);
+    match guest_type {
+        GuestType::L2 => without_fields(fields, &["gateway", "netmask", "cidr", "networkdomain"]),
+        GuestType::Isolated | GuestType::Shared => fields,
+    }
 }

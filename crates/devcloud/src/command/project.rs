@@ -158,6 +158,7 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
         limits: BTreeMap::new(),
         users: Vec::new(),
     };
+    call.model.default_security_group(own_account.id);
     call.model.accounts.insert(own_account);
     let project = Project {
         number,

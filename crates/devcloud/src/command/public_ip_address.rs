@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::call::{View, format_time, merge_objects};
+use super::network::isolated_networks;
 use super::response_fields::{OWNER_FIELDS, ResponseFields, ZONE_FIELDS};
 use super::{AcceptedJob, Call, Command, Entity, JobKind, Listing, Parameter, vpc_address};
 use crate::error::ApiError;
@@ -124,13 +125,21 @@ fn associate(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let network = match (arguments.id("networkid"), arguments.id("zoneid")) {
         (Some(network), _) => network,
         (None, Some(_)) => {
-            let mut mine = call.model.networks.iter().filter(|network| network.account == account);
+            let mut mine = isolated_networks(call, account);
             match (mine.next(), mine.next()) {
                 (Some(only), None) => only.id,
                 (Some(_), Some(_)) => {
                     return Err(ApiError::invalid("Account has more than one isolated Network in the zone"));
                 }
-                (None, _) => return Err(ApiError::invalid("Account has no isolated Network in the zone")),
+                (None, _) => {
+                    let owner = call.model.accounts.get(account);
+                    return Err(ApiError::invalid(format!(
+                        "Account name={} domain={} doesn't have virtual networks in zone={}",
+                        owner.map_or("", |owner| &owner.name),
+                        call.model.domain_name(owner.and_then(|owner| owner.domain)),
+                        call.catalogue().zone_name
+                    )));
+                }
             }
         }
         (None, None) => {

@@ -52,7 +52,7 @@ pub(super) const COMMANDS: &[Command] = &[
     .with_common_parameters(CommonParameters::AccountOrProject),
 ];
 
-/// Maximum length of a tag's key and value, in characters.
+/// Maximum length of a tag's key and value, in characters. CloudStack cuts longer texts without an error.
 const MAX_LENGTH: usize = 255;
 
 /// Response fields of a tag.
@@ -104,6 +104,8 @@ pub(super) fn owner(model: &Model, kind: TaggedKind, id: Uuid) -> Option<Uuid> {
         }
         TaggedKind::Volume => model.volumes.get(id).map(|volume| volume.account),
         TaggedKind::Network => model.networks.get(id).map(|network| network.account),
+        TaggedKind::SecurityGroup => model.security_groups.get(id).map(|group| group.account),
+        TaggedKind::SecurityGroupRule => model.owner_of_group_rule(id),
         TaggedKind::Vpc => model.vpcs.get(id).map(|vpc| vpc.account),
         TaggedKind::NetworkAcl => model.owner_of_acl_list(model.acl_rules.get(id)?.list),
         TaggedKind::LoadBalancer => model.load_balancer_rules.get(id).map(|rule| rule.account),
@@ -138,22 +140,16 @@ fn add_tag(
     key: &str,
     value: &str,
 ) -> Result<(), ApiError> {
-    for (column, text) in [("key", key), ("value", value)] {
-        if text.chars().count() > MAX_LENGTH {
-            return Err(ApiError::internal(format!(
-                "DB Exception on: resource_tags: Data truncation: Data too long for column '{column}' at row 1"
-            )));
-        }
-    }
+    let [key, value] = [key, value].map(|text| text.chars().take(MAX_LENGTH).collect::<String>());
     if !model.tags.contains(resource) {
         let number = model.next_number();
         model.tags.insert(TagSet { number, resource, kind, account, tags: Vec::new() });
     }
     let set = model.tags.edit(resource).ok_or_else(|| ApiError::internal("Failed to create tags"))?;
-    if set.tags.iter().any(|(old, _)| old == key) {
+    if set.tags.iter().any(|(old, _)| *old == key) {
         return Err(ApiError::internal(format!("tag {key} already on {} with id {resource}", kind.name())));
     }
-    set.tags.push((key.to_owned(), value.to_owned()));
+    set.tags.push((key, value));
     Ok(())
 }
 

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::call::{View, format_time, merge_objects};
-use super::network::{default_domain, has_isolated_networks, is_private};
+use super::network::{has_isolated_networks, is_private};
 use super::network_view::{self, SERVICE};
 use super::response_fields::{OWNER_FIELDS, ResponseFields, ZONE_FIELDS};
 use super::{AcceptedJob, Call, Command, CommonParameters, Entity, JobContext, JobKind, Listing, Parameter};
@@ -179,7 +179,8 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     has_isolated_networks(call.settings.config.networking)?;
     call.check_limit(account, Resource::Vpcs, 1)?;
     let range = requested_range(call)?;
-    let domain = arguments.network_domain()?.map_or_else(|| default_domain(call, account), Ok)?;
+    let domain =
+        arguments.network_domain()?.map_or_else(|| call.model.default_network_domain(account), Ok)?;
     let name = arguments.required_text("name")?.to_owned();
     let display_text = arguments.text("displaytext").unwrap_or(&name).to_owned();
     let (number, id) = (call.model.next_number(), call.model.next_id());

@@ -18,12 +18,14 @@ mod snapshot;
 mod status;
 mod stock_settings;
 mod up;
+mod variant;
 
 use std::path::PathBuf;
 
 use ipnet::Ipv4Net;
 use serde::{Deserialize, Serialize};
 
+use crate::config::SharedNetwork;
 use crate::faults_file::FaultsFile;
 use crate::version::CloudStackVersion;
 
@@ -34,12 +36,13 @@ pub use self::exec::exec;
 pub use self::isolation::{Cut, Direction, Isolation, Peers, isolate};
 pub use self::qemu::{QEMU_OFFERING, can_run_qemu, enable_qemu};
 pub use self::requirements::{can_run_machines, missing_packages};
-pub use self::serve::{serve, serve_as};
+pub use self::serve::{serve, serve_as, serve_variant};
 pub use self::served_zone::{advance_clock, clock, console, faults, running, set_faults};
 pub use self::snapshot::{InvalidSnapshotName, SnapshotName, reset, snapshot};
 pub use self::status::{Credentials, Status, credentials, log, status};
 pub use self::stock_settings::{use_external_dns, use_stock_settings};
-pub use self::up::{up, up_as};
+pub use self::up::{up, up_as, up_variant};
+pub use self::variant::{Variant, shared_network};
 pub use crate::zone_name::{InvalidZoneName, ZoneName};
 
 released_names!(host);
@@ -71,12 +74,15 @@ struct Settings {
     /// Text of the fault file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     faults: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    shared_network: Option<SharedNetwork>,
 }
 
 impl Options {
-    fn settings(&self, cloudstack: CloudStackVersion) -> Settings {
+    fn settings(&self, variant: Variant) -> Settings {
         Settings {
-            cloudstack,
+            cloudstack: variant.cloudstack,
+            shared_network: variant.shared_network,
             port: self.port,
             public_range: self.public_range,
             simulator: self.simulator,

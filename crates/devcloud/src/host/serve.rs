@@ -11,12 +11,12 @@ use tokio_util::sync::CancellationToken;
 
 use super::directories::{ZoneFiles, write_whole};
 use super::status::KeyFile;
-use super::{Error, Options, Result, ZoneDirectories, lock};
+use super::{Error, Options, Result, Variant, ZoneDirectories, lock};
 use crate::driver::Driver;
 use crate::faults_file::FaultsFile;
 use crate::simulator::Simulator;
 use crate::version::CloudStackVersion;
-use crate::{PublicRange, Records, Zone, ZoneConfig};
+use crate::{Networking, PublicRange, Records, Zone, ZoneConfig};
 
 /// Time for running jobs to finish when the zone is stopped. The next start cleans up after the others.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
@@ -49,8 +49,24 @@ pub async fn serve_as(
     cloudstack: CloudStackVersion,
     shutdown: CancellationToken,
 ) -> Result<()> {
-    let config = ZoneConfig { cloudstack, ..config(options)? };
+    serve_variant(places, options, Variant::new(cloudstack, None), shutdown).await
+}
+
+/// Serves the zone like [`serve`], as this kind of cloud.
+///
+/// # Errors
+/// Returns the errors of [`serve`], and an error if the zone was created with another shared network.
+pub async fn serve_variant(
+    places: &ZoneDirectories,
+    options: &Options,
+    variant: Variant,
+    shutdown: CancellationToken,
+) -> Result<()> {
     let place = places.zone(&options.name);
+    let variant = variant.keeping(&options.name, place.settings()?)?;
+    let has_groups = variant.shared_network.is_some_and(|network| network.security_groups);
+    let networking = if has_groups { Networking::SecurityGroups } else { Networking::Advanced };
+    let config = ZoneConfig { cloudstack: variant.cloudstack, networking, ..config(options)? };
     place.make()?;
     let Some(mut held) = lock::lock_within(&place.serving(), PROBE_TIMEOUT).await? else {
         let process = lock::holder_process(&place.serving()).unwrap_or_default();
@@ -62,9 +78,12 @@ pub async fn serve_as(
         .await
         .map_err(|source| Error::Port { port: options.port, source })?;
     place.remove_unfinished()?;
-    place.write_settings(&options.settings(cloudstack))?;
+    place.write_settings(&options.settings(variant))?;
     let driver = driver(places, &place, options).await?;
     let zone = Zone::open(config, driver, Records::file(&place.records())?).await?;
+    if let Some(network) = variant.shared_network {
+        zone.add_shared_network(network).await?;
+    }
     if let Some(file) = &options.faults {
         zone.apply_faults_file(file)?;
     }

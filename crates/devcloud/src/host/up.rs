@@ -7,9 +7,11 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
+use ipnet::Ipv4Net;
+
 use super::directories::{ZoneFiles, tail, write_whole};
 use super::status::{KeyFile, Status, status};
-use super::{At, Error, Options, Result, Settings, ZoneDirectories, lock, requirements};
+use super::{At, Error, Options, Result, Settings, Variant, ZoneDirectories, lock, requirements};
 use crate::version::CloudStackVersion;
 
 /// Time to wait for another `up` or `down` of the same zone.
@@ -43,8 +45,29 @@ pub async fn up_as(
     cloudstack: CloudStackVersion,
     progress: impl Fn(&str) + Clone + Send + 'static,
 ) -> Result<Status> {
-    let settings = options.settings(cloudstack);
+    up_variant(places, options, Variant::new(cloudstack, None), progress).await
+}
+
+/// Creates the zone like [`up`], as this kind of cloud.
+///
+/// # Errors
+/// Returns the errors of [`up`], and an error if the zone was created with another shared network.
+pub async fn up_variant(
+    places: &ZoneDirectories,
+    options: &Options,
+    variant: Variant,
+    progress: impl Fn(&str) + Clone + Send + 'static,
+) -> Result<Status> {
     super::serve::public_range(options.public_range)?;
+    if let Some(network) = variant.shared_network {
+        network.addresses().map_err(Error::Option)?;
+        if overlap(network.range, options.public_range) {
+            return Err(Error::Option(format!(
+                "the shared range {} overlaps the public range {}; choose another with --shared-range",
+                network.range, options.public_range
+            )));
+        }
+    }
     if !options.simulator {
         requirements::check()?;
     }
@@ -57,6 +80,7 @@ pub async fn up_as(
             taken => break taken?.ok_or_else(|| Error::Busy(options.name.clone()))?,
         }
     };
+    let settings = options.settings(variant.keeping(&options.name, place.settings()?)?);
     if let Some(process) = lock::holder_process(&place.serving()) {
         check_same(&place, options, &settings)?;
         wait_until_served(&place, options, process, std::future::pending()).await?;
@@ -64,12 +88,13 @@ pub async fn up_as(
     }
     prepare(places, &place, options, &settings, progress.clone()).await?;
     progress("its API to answer");
-    start_serving(&place, options, cloudstack).await?;
+    start_serving(&place, options, variant.cloudstack).await?;
     drop(lock_held);
     status(places, &options.name)
 }
 
-/// Starts a background process that serves the zone, and waits until it answers.
+/// Starts a background process that serves the zone, and waits until it answers. That process finds the shared
+/// network in the zone's stored settings.
 pub(super) async fn start_serving(
     place: &ZoneFiles,
     options: &Options,
@@ -124,17 +149,24 @@ fn check_same(place: &ZoneFiles, options: &Options, wanted: &Settings) -> Result
     }
 }
 
-/// Checks that no other zone uses the same port or public addresses, whether it is served or not.
-fn check_others(others: &[(String, Settings)], options: &Options) -> Result<()> {
+fn overlap(one: Ipv4Net, other: Ipv4Net) -> bool {
+    one.contains(&other.network()) || other.contains(&one.network())
+}
+
+/// Returns the ranges that this host routes to a zone. The addresses of a simulated zone are only records.
+fn routed_ranges(settings: &Settings) -> impl Iterator<Item = Ipv4Net> {
+    let shared = settings.shared_network.map(|network| network.range);
+    std::iter::once(settings.public_range).chain(shared).filter(|_| !settings.simulator)
+}
+
+/// Checks that no other zone uses the same port or addresses, whether it is served or not.
+fn check_others(others: &[(String, Settings)], wanted: &Settings) -> Result<()> {
     for (name, other) in others {
-        let overlap = other.public_range.contains(&options.public_range.network())
-            || options.public_range.contains(&other.public_range.network());
-        let taken = match () {
-            () if other.port == options.port => format!("port {}", other.port),
-            () if overlap && !other.simulator && !options.simulator => {
-                format!("range {}", other.public_range)
-            }
-            () => continue,
+        let range = routed_ranges(other).find(|range| routed_ranges(wanted).any(|own| overlap(own, *range)));
+        let taken = match range {
+            _ if other.port == wanted.port => format!("port {}", other.port),
+            Some(range) => format!("range {range}"),
+            None => continue,
         };
         return Err(Error::Option(format!(
             "zone {name} on this host already uses {taken}; choose another, or take that zone down first"
@@ -166,7 +198,7 @@ async fn prepare(
             if settings.simulator { "the simulator" } else { "machines" }
         )));
     }
-    check_others(&places.others(&options.name), options)?;
+    check_others(&places.others(&options.name), wanted)?;
     #[cfg(target_os = "linux")]
     if !options.simulator {
         crate::machines::check_public_range(&options.name, options.public_range)?;
@@ -215,22 +247,25 @@ async fn wait_until_served(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::SharedNetwork;
 
     #[test]
     fn two_zones_cannot_share_a_port_or_a_range() {
-        let other = |port, range: &str, simulator| {
-            let public_range = range.parse().expect("a range");
-            let cloudstack = CloudStackVersion::default();
-            [("other".to_owned(), Settings { port, public_range, simulator, cloudstack, faults: None })]
-        };
-        let options = Options {
-            name: "mine".parse().expect("a name"),
-            port: 8880,
-            public_range: "198.18.0.0/24".parse().expect("a range"),
-            simulator: false,
+        let settings = |port, range: &str, simulator| Settings {
+            port,
+            public_range: range.parse().expect("a range"),
+            simulator,
+            cloudstack: CloudStackVersion::default(),
             faults: None,
+            shared_network: None,
         };
-        let refused = |others: &[_]| check_others(others, &options).is_err();
+        let other = |port, range, simulator| [("other".to_owned(), settings(port, range, simulator))];
+        let shared_network = Some(SharedNetwork::new(SharedNetwork::DEFAULT_RANGE, false));
+        let wanted = Settings { shared_network, ..settings(8880, "198.18.0.0/24", false) };
+        let refused = |others: &[_]| check_others(others, &wanted).is_err();
+        assert!(refused(&other(8881, "198.19.0.0/24", false)));
+        let with_shared = Settings { shared_network, ..settings(8881, "198.18.1.0/24", false) };
+        assert!(refused(&[("other".to_owned(), with_shared)]));
         assert!(refused(&other(8880, "198.18.1.0/24", false)));
         assert!(refused(&other(8881, "198.18.0.128/25", false)));
         assert!(refused(&other(8881, "198.18.0.0/16", false)));

@@ -84,7 +84,10 @@ impl super::Model {
                 let address = self.public_ip_addresses.get(id)?;
                 Some(ResourceInfo { name: None, owner: address.account })
             }
-            "Network" => self.networks.get(id).map(|network| of(&network.name, network.account)),
+            "Network" => self.networks.get(id).map(|network| ResourceInfo {
+                name: Some(network.name.clone()),
+                owner: Some(network.account).filter(|_| network.sharing_domain().is_none()),
+            }),
             "NetworkAcl" => {
                 let list = self.acl_lists.get(id)?;
                 Some(ResourceInfo { name: Some(list.name.clone()), owner: self.owner_of_acl_list(id) })
@@ -97,6 +100,7 @@ impl super::Model {
                 offering.map(|offering| ResourceInfo { name: Some(offering.name.clone()), owner: None })
             }
             "Project" => self.projects.get(id).map(|project| of(&project.name, project.account)),
+            "SecurityGroup" => self.security_groups.get(id).map(|group| of(&group.name, group.account)),
             "SSHKeyPair" => self.key_pairs.get(id).map(|pair| of(&pair.name, pair.account)),
             "ServiceOffering" => {
                 let offering = self.service_offerings.get(id);

@@ -217,7 +217,8 @@ impl Model {
                 self.projects.iter().filter(|project| project.members.first() == Some(&account)).count(),
             ),
             Resource::Networks => {
-                count(self.networks.iter().filter(|network| network.account == account).count())
+                let own = self.networks.iter().filter(|network| network.account == account);
+                count(own.filter(|network| network.shared.is_none()).count())
             }
             Resource::Vpcs => count(self.vpcs.iter().filter(|vpc| vpc.account == account).count()),
             Resource::Processors => {

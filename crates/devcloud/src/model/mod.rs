@@ -29,7 +29,9 @@ mod public_ip_address;
 mod resource_details;
 mod router;
 mod secret;
+mod security_group;
 mod setting;
+mod shared_network;
 mod snapshot;
 mod snapshot_policy;
 mod table;
@@ -66,7 +68,7 @@ pub(crate) use self::limit::{RESOURCE_TYPES, Resource};
 pub(crate) use self::load_balancer_rule::{LoadBalancerRule, Member, StickinessPolicy};
 pub(crate) use self::network::{Network, NetworkState};
 pub(crate) use self::network_acl::{AclList, AclRule};
-pub(crate) use self::network_offering::{NetworkOffering, Service};
+pub(crate) use self::network_offering::{GuestType, NetworkOffering, Service};
 pub(crate) use self::offering::{DiskOffering, QEMU_HOST_TAG, ServiceOffering, Size, SizeBounds};
 pub(crate) use self::placement::choose_host;
 pub(crate) use self::port_forwarding_rule::{PortForwardingRule, PortUser};
@@ -75,7 +77,9 @@ pub(crate) use self::project::Project;
 pub(crate) use self::public_ip_address::{AddressState, PublicIpAddress, StaticNat};
 pub(crate) use self::resource_details::ResourceDetails;
 pub(crate) use self::router::ProgrammedGuests;
+pub(crate) use self::security_group::{DEFAULT_GROUP, Peer, SecurityGroup, SecurityGroupRule, Traffic};
 pub(crate) use self::setting::Setting;
+pub(crate) use self::shared_network::{SYSTEM_ACCOUNT, Shared, SharingDomain};
 pub(crate) use self::snapshot::{Snapshot, SnapshotLocation, SnapshotProgress};
 pub(crate) use self::snapshot_policy::{INTERVALS, MAX_SNAPS, Schedule, SnapshotPolicy};
 use self::table::entity;
@@ -194,6 +198,8 @@ tables! {
     public_ip_addresses: PublicIpAddress,
     removed: Removed,
     resource_details: ResourceDetails,
+    security_group_rules: SecurityGroupRule,
+    security_groups: SecurityGroup,
     service_offerings: ServiceOffering,
     settings: Setting,
     snapshot_policies: SnapshotPolicy,
@@ -450,10 +456,10 @@ impl Model {
 
     /// Allocates the source NAT addresses that a network's router needs and lacks. Returns `None` if too few are free.
     pub(crate) fn take_source_nat(&mut self, network: Uuid, now: Timestamp) -> Option<()> {
-        if self.source_nat_of(network).is_some() {
+        let &Network { account, vpc, shared, .. } = self.networks.get(network)?;
+        if shared.is_some() || self.source_nat_of(network).is_some() {
             return Some(());
         }
-        let &Network { account, vpc, .. } = self.networks.get(network)?;
         let id = match vpc {
             Some(vpc) => self.start_vpc(vpc, now).and_then(|()| self.take_router_address(network))?,
             None => self.take_address(account, Some(network), None, now)?,

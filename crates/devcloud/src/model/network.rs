@@ -7,10 +7,11 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::entity;
+use super::{Model, Shared, entity};
 use crate::driver::NetworkDomain;
+use crate::error::ApiError;
 
-/// An isolated network, or a tier of a VPC.
+/// An isolated network, a tier of a VPC, or a shared network.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Network {
     pub(crate) number: u64,
@@ -42,6 +43,8 @@ pub(crate) struct Network {
     /// MTU that the zone had when the network was created. A network of an older release follows the zone's setting.
     #[serde(default)]
     pub(crate) mtu: Option<u32>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) shared: Option<Shared>,
 }
 
 /// State of a network, with CloudStack's names.
@@ -69,3 +72,18 @@ impl NetworkState {
 }
 
 entity!(Network, "network");
+
+impl Model {
+    /// Returns the network domain of the account or its domain, or one derived from the account's number. The system's
+    /// account has the number 1.
+    pub(crate) fn default_network_domain(&self, account: Uuid) -> Result<NetworkDomain, ApiError> {
+        if let Some(domain) = self.network_domain_of(account) {
+            return Ok(domain.clone());
+        }
+        let owner = self.accounts.get(account).map_or(1, |account| account.number);
+        let domain = format!("cs{owner:x}cloud.internal");
+        domain
+            .parse()
+            .map_err(|error| ApiError::internal(format!("{domain} as the domain of a network: {error}")))
+    }
+}

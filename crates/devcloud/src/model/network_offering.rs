@@ -1,4 +1,4 @@
-//! Network offerings: types of isolated networks, with the services of their virtual routers. Some exist in
+//! Network offerings: types of networks, with the services of their virtual routers. Some exist in
 //! every zone; root admins can create more.
 
 use jiff::Timestamp;
@@ -14,6 +14,11 @@ pub(crate) struct NetworkOffering {
     pub(crate) id: Uuid,
     pub(crate) name: String,
     pub(crate) display_text: String,
+    #[serde(default, skip_serializing_if = "GuestType::is_isolated")]
+    pub(crate) guest_type: GuestType,
+    /// True if the router passes the guests' own addresses on, and does not translate them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) routed: bool,
     /// True if traffic to the outside is allowed by default.
     pub(crate) egress_allowed: bool,
     /// True for the default offering of new networks. There is at most one.
@@ -35,7 +40,31 @@ pub(crate) struct NetworkOffering {
     pub(crate) created: Timestamp,
 }
 
-/// Service of a virtual router.
+/// Type of a network, with CloudStack's names.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum GuestType {
+    #[default]
+    Isolated,
+    Shared,
+    /// A network without addresses and services.
+    L2,
+}
+
+impl GuestType {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Isolated => "Isolated",
+            Self::Shared => "Shared",
+            Self::L2 => "L2",
+        }
+    }
+
+    fn is_isolated(&self) -> bool {
+        *self == Self::Isolated
+    }
+}
+
+/// Service of a network. The virtual router provides all except `SecurityGroup`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Service {
     SourceNat,
@@ -48,13 +77,14 @@ pub(crate) enum Service {
     PortForwarding,
     StaticNat,
     NetworkAcl,
+    SecurityGroup,
     /// Not in answers, since every router is a gateway.
     Gateway,
 }
 
 impl Service {
     /// All services, in the order of the answer.
-    pub(crate) const ALL: [Self; 11] = [
+    pub(crate) const ALL: [Self; 12] = [
         Self::SourceNat,
         Self::Dns,
         Self::Firewall,
@@ -65,6 +95,7 @@ impl Service {
         Self::PortForwarding,
         Self::StaticNat,
         Self::NetworkAcl,
+        Self::SecurityGroup,
         Self::Gateway,
     ];
 
@@ -80,6 +111,7 @@ impl Service {
             Self::PortForwarding => "PortForwarding",
             Self::StaticNat => "StaticNat",
             Self::NetworkAcl => "NetworkACL",
+            Self::SecurityGroup => "SecurityGroup",
             Self::Gateway => "Gateway",
         }
     }
@@ -106,6 +138,11 @@ impl Model {
     /// Returns the offering of a network.
     pub(crate) fn offering_of(&self, network: Uuid) -> Option<&NetworkOffering> {
         self.network_offerings.get(self.networks.get(network)?.offering)
+    }
+
+    /// Returns the type of a network.
+    pub(crate) fn type_of(&self, network: Uuid) -> GuestType {
+        self.offering_of(network).map(|offering| offering.guest_type).unwrap_or_default()
     }
 
     /// Returns the purpose of a public address.

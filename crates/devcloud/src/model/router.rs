@@ -48,7 +48,7 @@ impl Model {
         Some(driver::Network {
             id: network.id,
             range: network.range,
-            gateway: network.gateway,
+            gateway: network.router_address(),
             domain: network.domain.clone(),
             addresses: addresses
                 .iter()
@@ -208,7 +208,7 @@ fn guest(
     catalogue: &Catalogue,
 ) -> Option<driver::Guest> {
     let nic = machine.nic_in(network.id)?;
-    let public = public.map(|address| address.to_string());
+    let public = public.or(network.shared.map(|_| nic.address)).map(|address| address.to_string());
     let keys = machine.public_keys.join("\n");
     let metadata = [
         ("service-offering", offering.map(|offering| offering.name.clone())),

@@ -38,10 +38,12 @@ pub(crate) enum TaggedKind {
     User,
     Vpc,
     NetworkAcl,
+    SecurityGroup,
+    SecurityGroupRule,
 }
 
 impl TaggedKind {
-    const ALL: [Self; 17] = [
+    const ALL: [Self; 19] = [
         Self::UserVm,
         Self::Template,
         Self::Iso,
@@ -59,6 +61,8 @@ impl TaggedKind {
         Self::User,
         Self::Vpc,
         Self::NetworkAcl,
+        Self::SecurityGroup,
+        Self::SecurityGroupRule,
     ];
 
     /// Returns the name in the API.
@@ -81,6 +85,8 @@ impl TaggedKind {
             Self::User => "User",
             Self::Vpc => "Vpc",
             Self::NetworkAcl => "NetworkACL",
+            Self::SecurityGroup => "SecurityGroup",
+            Self::SecurityGroupRule => "SecurityGroupRule",
         }
     }
 

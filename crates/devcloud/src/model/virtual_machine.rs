@@ -38,6 +38,8 @@ pub(crate) struct VirtualMachine {
     pub(crate) key_pairs: Vec<String>,
     pub(crate) public_keys: Vec<String>,
     pub(crate) affinity_groups: Vec<Uuid>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) security_groups: Vec<Uuid>,
     pub(crate) details: BTreeMap<String, String>,
     pub(crate) group: Option<String>,
     /// Attached ISOs.

@@ -72,6 +72,9 @@ impl Model {
         for template in self.templates.remove_all(|template| template.account == Some(account)) {
             self.tags.remove(template);
         }
+        for group in self.security_groups.ids_where(|group| group.account == account) {
+            self.remove_security_group(group);
+        }
         for vpc in self.vpcs.ids_where(|vpc| vpc.account == account) {
             self.remove_vpc(vpc);
         }
@@ -151,6 +154,7 @@ impl Core {
             let (machines, networks, busy) = match left {
                 Remaining::Nothing(layers) => {
                     self.remove_unused_layers(layers).await;
+                    self.try_refresh_filters().await;
                     return Ok(());
                 }
                 Remaining::Resources { machines, networks, busy } => (machines, networks, busy),

@@ -86,6 +86,7 @@ impl Core {
             })
             .await?;
             tracing::info!(machine = %id, "a machine stopped by itself");
+            self.try_refresh_filters().await;
             // Releases what the stopped machine still uses, such as a disk that another machine may get.
             if let Err(error) = self.driver().stop_machine(id, Stop::Forced).await {
                 tracing::warn!(machine = %id, %error, "the remains of a stopped machine could not be removed");
@@ -154,6 +155,7 @@ impl Core {
         let unneeded: BTreeSet<Uuid> = self.read(|model| {
             let networks = model.networks.iter().filter(|network| network.state == NetworkState::Implemented);
             networks
+                .filter(|network| network.shared.is_none())
                 .map(|network| network.id)
                 .filter(|network| !model.machines_in(*network).any(|machine| needed(machine.state)))
                 .collect()

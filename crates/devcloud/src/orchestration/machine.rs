@@ -32,7 +32,9 @@ fn set_state(model: &mut Model, id: Uuid, state: MachineState, now: Timestamp) -
 
 impl Core {
     pub(crate) async fn set_machine_state(&self, id: Uuid, state: MachineState) -> Result<(), ApiError> {
-        self.change(|model, now| set_state(model, id, state, now)).await
+        self.change(|model, now| set_state(model, id, state, now)).await?;
+        self.try_refresh_filters().await;
+        Ok(())
     }
 
     fn machine_state(&self, id: Uuid) -> Result<MachineState, ApiError> {
@@ -118,6 +120,7 @@ impl Core {
             self.undo_start(id, after_failure).await?;
             return Err(error);
         }
+        self.try_refresh_filters().await;
         if let Some(MachineFault::Dies(after)) = fault {
             self.stop_after(id, after);
         }
@@ -175,6 +178,7 @@ impl Core {
         })
         .await?;
         let started = async {
+            self.refresh_filters().await?;
             self.randomize_encrypted_disks(&machine).await?;
             let is_from_image = self.driver().disk_image_bytes(&machine.layers).await?.is_some();
             match self.read(|model| model.qemu_root_bytes(id, is_from_image)) {

@@ -7,11 +7,13 @@
 mod account;
 mod background_tasks;
 mod data_disk;
+mod filters;
 mod lease;
 mod machine;
 mod recovery;
 pub(crate) mod router;
 mod seed_data;
+mod shared_network;
 mod snapshot;
 mod snapshot_copy;
 mod snapshot_policy;

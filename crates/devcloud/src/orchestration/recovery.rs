@@ -79,6 +79,7 @@ impl Core {
             Ok(())
         })
         .await?;
+        self.try_refresh_filters().await;
         self.remove_unfinished_snapshots().await?;
         self.finish_captures().await;
         self.finish_expunging().await;

@@ -40,7 +40,7 @@ impl Core {
         .await
     }
 
-    /// Tells the driver the zone's settings for networks, and the MTU of each network.
+    /// Tells the driver the zone's settings for networks, the MTU of each network, and the gateways of shared ones.
     pub(super) fn pass_network_settings(&self) {
         self.driver().use_external_dns(self.read(Model::uses_external_dns));
         self.driver().use_small_mtu(self.read(Model::small_guest_mtu));
@@ -48,6 +48,8 @@ impl Core {
         self.read(|model| {
             let mtus = model.networks.iter().filter_map(|network| Some((network.id, network.mtu?)));
             self.driver().use_network_mtus(mtus.collect());
+            let shared = model.networks.iter().filter(|network| network.shared.is_some());
+            self.driver().use_shared_gateways(shared.map(|network| (network.id, network.gateway)).collect());
         });
     }
 
@@ -184,6 +186,7 @@ impl Core {
             placed.await.map_err(|error| DriverError::Failed(error.to_string()))?;
             self.driver().stop_router_services(network).await?;
             self.driver().raise_network(&configuration).await?;
+            self.refresh_filters().await?;
         }
         self.program_if_outdated(network, &mut programmed).await
     }

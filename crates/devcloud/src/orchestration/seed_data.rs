@@ -1,4 +1,5 @@
-//! Seed data that every zone has from its first opening: accounts, offerings, ACL lists and public addresses.
+//! Seed data that every zone has from its first opening: accounts, offerings, ACL lists, public addresses and
+//! default security groups.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -7,10 +8,12 @@ use jiff::Timestamp;
 use secrecy::SecretString;
 use uuid::Uuid;
 
+use super::shared_network::seed_shared_offerings;
+use crate::config::Networking;
 use crate::error::ApiError;
 use crate::model::{
-    Account, AccountState, AclList, AclRule, AddressState, ApiKeyAccess, Direction, DiskOffering, Model,
-    NetworkOffering, PublicIpAddress, Service, ServiceOffering, Size, User,
+    Account, AccountState, AclList, AclRule, AddressState, ApiKeyAccess, Direction, DiskOffering, GuestType,
+    Model, NetworkOffering, PublicIpAddress, Service, ServiceOffering, Size, User,
 };
 use crate::zone_core::Core;
 
@@ -39,7 +42,8 @@ impl Core {
             let (first, last) = (u32::from(config.public.first), u32::from(config.public.last));
             let known: BTreeSet<Ipv4Addr> =
                 model.public_ip_addresses.iter().map(|known| known.address).collect();
-            for address in (first..=last).map(Ipv4Addr::from).filter(|address| !known.contains(address)) {
+            let public = (first..=last).filter(|_| config.networking == Networking::Advanced);
+            for address in public.map(Ipv4Addr::from).filter(|address| !known.contains(address)) {
                 let address = PublicIpAddress {
                     number: model.next_number(),
                     id: model.next_id(),
@@ -56,6 +60,10 @@ impl Core {
             }
             seed_tier_offerings(model, now, settings.differences().tiers_conserve, own_id);
             seed_acl_lists(model, |kind, name| settings.catalogue.built_in_id(kind, name));
+            seed_shared_offerings(model, now, own_id);
+            for account in model.accounts.ids_where(|_| true) {
+                model.default_security_group(account);
+            }
             Ok(())
         })
         .await
@@ -161,13 +169,15 @@ fn seed_network_offerings(model: &mut Model, now: Timestamp, own_id: impl Fn(&st
 }
 
 /// Returns a default network offering with all services of an isolated network. Its number is set when it is added.
-fn network_offering(id: Uuid, name: &str, now: Timestamp) -> NetworkOffering {
+pub(super) fn network_offering(id: Uuid, name: &str, now: Timestamp) -> NetworkOffering {
     NetworkOffering {
         number: 0,
         id,
         name: name.to_owned(),
         display_text: name.to_owned(),
         egress_allowed: true,
+        guest_type: GuestType::Isolated,
+        routed: false,
         required: false,
         conserve_mode: true,
         for_vpc: false,
@@ -180,13 +190,15 @@ fn network_offering(id: Uuid, name: &str, now: Timestamp) -> NetworkOffering {
 }
 
 /// Adds a network offering, unless the zone has it or it was deleted.
-fn add_network_offering(model: &mut Model, offering: NetworkOffering) {
+pub(super) fn add_network_offering(model: &mut Model, offering: NetworkOffering) {
     if model.network_offerings.contains(offering.id) || model.removed.contains(offering.id) {
         return;
     }
     let number = model.next_number();
     model.network_offerings.insert(NetworkOffering { number, ..offering });
 }
+
+const ROUTED: &str = "DefaultRoutedNSXNetworkOffering";
 
 /// Network offerings of a stock CloudStack without all services: name and missing services.
 const UNSUITABLE: [(&str, &[Service]); 2] = [
@@ -203,7 +215,7 @@ const UNSUITABLE: [(&str, &[Service]); 2] = [
         ],
     ),
     (
-        "DefaultRoutedNSXNetworkOffering",
+        ROUTED,
         &[
             Service::SourceNat,
             Service::Lb,
@@ -219,12 +231,21 @@ fn seed_unsuitable_offerings(model: &mut Model, now: Timestamp, own_id: impl Fn(
     for (name, lacking) in UNSUITABLE {
         let mut offering = network_offering(own_id(name), name, now);
         offering.services.retain(|service| !lacking.contains(service));
+        offering.routed = name == ROUTED;
         add_network_offering(model, offering);
     }
+    let name = "DefaultL2NetworkOffering";
+    let offering = network_offering(own_id(name), name, now);
+    add_network_offering(
+        model,
+        NetworkOffering { guest_type: GuestType::L2, services: Vec::new(), ..offering },
+    );
 }
 
+/// Returns the services of a virtual router, except these.
 fn services_except(lacking: &[Service]) -> Vec<Service> {
-    Service::ALL.into_iter().filter(|service| !lacking.contains(service)).collect()
+    let of_router = Service::ALL.into_iter().filter(|service| *service != Service::SecurityGroup);
+    of_router.filter(|service| !lacking.contains(service)).collect()
 }
 
 /// Creates the stock offerings for tiers of VPCs. `conserves` is the conserve mode of the offering with load balancing.

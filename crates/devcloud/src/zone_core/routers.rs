@@ -8,9 +8,13 @@ use uuid::Uuid;
 
 use crate::model::ProgrammedGuests;
 
-/// Last configuration of each network's router.
 #[derive(Debug, Default)]
-pub(crate) struct Routers(Mutex<BTreeMap<Uuid, Arc<RouterLock>>>);
+pub(crate) struct Routers {
+    /// Last configuration of each network's router.
+    programmed: Mutex<BTreeMap<Uuid, Arc<RouterLock>>>,
+    /// Locked while the driver gets the filters of a network. A job that changes a filter waits for no router.
+    pub(crate) filtering: tokio::sync::Mutex<()>,
+}
 
 /// Locked during each operation on a router, so that they run one at a time.
 type RouterLock = tokio::sync::Mutex<Programmed>;
@@ -26,11 +30,11 @@ pub(crate) struct Programmed {
 
 impl Routers {
     pub(crate) fn of(&self, network: Uuid) -> Arc<RouterLock> {
-        Arc::clone(self.0.lock().unwrap_or_else(PoisonError::into_inner).entry(network).or_default())
+        Arc::clone(self.programmed.lock().unwrap_or_else(PoisonError::into_inner).entry(network).or_default())
     }
 
     pub(crate) fn remove(&self, network: Uuid) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).remove(&network);
+        self.programmed.lock().unwrap_or_else(PoisonError::into_inner).remove(&network);
     }
 }
 

@@ -161,7 +161,6 @@ async fn unsupported_deployment_parameters_are_refused() {
         "datadiskofferinglist[0].datadisktemplateid",
         "dhcpoptionsnetworklist[0].networkid",
         "overridediskofferingid",
-        "securitygroupids",
         "extraconfig",
         "volumeid",
         "snapshotid",

@@ -44,7 +44,7 @@ async fn a_filter_without_matches_returns_an_empty_list() {
         ("listNetworks", ("acltype", "Account"), ("acltype", "Domain")),
         ("listNetworks", ("vlan", &vlan), ("vlan", "4094")),
         ("listNetworks", ("specifyipranges", "false"), ("specifyipranges", "true")),
-        ("listNetworkOfferings", ("specifyvlan", "false"), ("specifyvlan", "true")),
+        ("listNetworkOfferings", ("guestiptype", "Shared"), ("guestiptype", "L2")),
         ("listServiceOfferings", ("storagetype", "shared"), ("storagetype", "local")),
         ("listVirtualMachines", ("arch", "x86_64"), ("arch", "aarch64")),
         ("listVirtualMachines", ("leased", "false"), ("leased", "true")),

@@ -41,6 +41,8 @@ mod response_fields;
 mod restart;
 mod rules;
 mod schema;
+mod security_groups;
+mod shared_networks;
 mod snapshot_policies;
 mod source_audit;
 mod storage;

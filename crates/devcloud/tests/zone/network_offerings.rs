@@ -150,7 +150,7 @@ async fn only_unused_non_default_offerings_can_be_deleted() {
         json!({}),
         "the id of a removed offering is still known"
     );
-    let default = [("isdefault", "true"), ("forvpc", "false")];
+    let default = [("isdefault", "true"), ("forvpc", "false"), ("guestiptype", "Isolated")];
     let default = text(&user.only("listNetworkOfferings", "networkoffering", &default).await["id"]);
     let (code, _, why) = admin.refused("deleteNetworkOffering", &[("id", &default)]).await;
     assert_eq!((code, why.as_str()), (431, "Default network offering can't be deleted"));
@@ -172,7 +172,7 @@ async fn unsupported_offerings_and_calls_of_users_are_refused() {
             "Nonsense",
             "Invalid \"type\" parameter is given; can have Shared and Isolated values",
         ),
-        ("guestiptype", "Shared", "This zone supports only isolated networks"),
+        ("guestiptype", "Shared", "This zone creates offerings only for isolated networks"),
         ("supportedservices", "Dhcp,Nonsense", "Invalid service Nonsense"),
         ("supportedservices", "Dns", "Service Dhcp is not enabled for the network offering, can't add a "),
         ("serviceproviderlist[0].provider", "Nonsense", "Invalid service provider: Nonsense"),
@@ -194,7 +194,7 @@ async fn unsupported_offerings_and_calls_of_users_are_refused() {
         assert!(why.starts_with(expected), "{name}={value}: {why}");
     }
     let all = admin.call("listNetworkOfferings", &[]).await;
-    assert_eq!(all["count"], json!(4), "nothing was made");
+    assert_eq!(all["count"], json!(6), "nothing was made");
 }
 
 #[tokio::test(start_paused = true)]
@@ -217,6 +217,6 @@ async fn offerings_and_their_deletion_survive_a_restart() {
         .iter()
         .filter_map(|o| o["id"].as_str())
         .collect();
-    assert_eq!(ids.len(), 4);
+    assert_eq!(ids.len(), 6);
     assert!(ids.contains(&id.as_str()) && !ids.contains(&own.as_str()));
 }

@@ -64,7 +64,9 @@ fn fits(kind: &str, value: &Value) -> bool {
 
 /// Commands whose response has more fields than `listApis` shows, as in CloudStack. Another command with the same
 /// response is used for the comparison.
-const SAME_RESPONSE_AS: [(&str, &str); 3] = [
+const SAME_RESPONSE_AS: [(&str, &str); 5] = [
+    ("authorizeSecurityGroupEgress", "listSecurityGroups"),
+    ("authorizeSecurityGroupIngress", "listSecurityGroups"),
     ("scaleVirtualMachine", "startVirtualMachine"),
     ("registerUserData", "listUserData"),
     ("updateNetworkACLList", "listNetworkACLLists"),

@@ -210,7 +210,7 @@ async fn a_suspended_project_accepts_no_new_resources() {
 async fn lists_of_unsupported_resources_are_empty() {
     let world = kit::world().await;
     for caller in [world.user(), world.admin()] {
-        for command in ["listSecurityGroups", "listSslCerts", "listVpnGateways", "listVpnConnections"] {
+        for command in ["listSslCerts", "listVpnGateways", "listVpnConnections"] {
             assert_eq!(caller.call(command, &[]).await, json!({}), "{command}");
         }
         assert_eq!(caller.only("listRegions", "region", &[]).await["name"], json!("Local"));

@@ -61,3 +61,22 @@ async fn a_network_without_source_nat_accepts_no_addresses_or_machines() {
     let machine = user.machine(&network, "m").await;
     assert_eq!(user.refused("deployVirtualMachine", &kit::borrowed(&machine, &[])).await.0, 530);
 }
+
+#[tokio::test(start_paused = true)]
+async fn l2_networks_and_routed_networks_are_listed_and_take_no_machines() {
+    let config = ZoneConfig { unsuitable_network_offerings: true, ..ZoneConfig::simulated_time() };
+    let user = world(config).await.user();
+    for (offering, expected) in [
+        ("DefaultL2NetworkOffering", json!(["L2", null, null])),
+        ("DefaultRoutedNSXNetworkOffering", json!(["Isolated", "10.1.1.0/24", "Static"])),
+    ] {
+        let offering = user.only("listNetworkOfferings", "networkoffering", &[("name", offering)]).await;
+        let (offering, zone) = (text(&offering["id"]), user.zone_id().await);
+        let wanted = [("name", "n"), ("zoneid", zone.as_str()), ("networkofferingid", &offering)];
+        let id = text(&user.call("createNetwork", &wanted).await["network"]["id"]);
+        let network = user.only("listNetworks", "network", &[("id", &id)]).await;
+        assert_eq!(json!([network["type"], network["cidr"], network["ip4routing"]]), expected);
+        let machine = user.machine(&id, "m").await;
+        assert_eq!(user.refused("deployVirtualMachine", &kit::borrowed(&machine, &[])).await.0, 530);
+    }
+}

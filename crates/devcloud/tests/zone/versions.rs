@@ -85,24 +85,12 @@ async fn host_names_can_be_unique_in_an_account_since_4_22() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_tag_longer_than_255_characters_fails_in_its_job() {
+async fn a_tag_is_cut_at_255_characters() {
     let user = kit::world().await.user();
-    let network = user.network("n").await;
-    let tag = |value: String| {
-        let (user, network) = (user.clone(), network.clone());
-        async move {
-            let tag = [
-                ("resourceids", network.as_str()),
-                ("resourcetype", "Network"),
-                ("tags[0].key", "k"),
-                ("tags[0].value", value.as_str()),
-            ];
-            let job = user.call("createTags", &tag).await["jobid"].clone();
-            user.wait(&kit::text(&job)).await["jobresultcode"].clone()
-        }
-    };
-    assert_eq!(tag("ä".repeat(256)).await, json!(530));
-    assert_eq!(tag("ä".repeat(255)).await, json!(0));
+    let (network, value) = (user.network("n").await, "ä".repeat(256));
+    let resource = [("resourceids", network.as_str()), ("resourcetype", "Network")];
+    user.run("createTags", &[resource, [("tags[0].key", "k"), ("tags[0].value", &value)]].concat()).await;
+    assert_eq!(user.only("listTags", "tag", &[]).await["value"], json!("ä".repeat(255)));
 }
 
 #[tokio::test(start_paused = true)]

@@ -7,6 +7,7 @@ use super::deploy::requested_keys;
 use super::host_name::check_unique_name;
 use super::size::wanted_size;
 use super::{user_data, view};
+use crate::command::security_group::membership;
 use crate::command::{AcceptedJob, Call, lease};
 use crate::driver::HostName;
 use crate::error::ApiError;
@@ -58,6 +59,7 @@ pub(super) fn update(call: &mut Call<'_>) -> Result<Value, ApiError> {
         }
     }
     let lease = lease::updated(call, machine)?;
+    let security_groups = membership::after_update(call, machine)?;
     let new_user_data_requested =
         arguments.text("userdata").is_some() || arguments.id("userdataid").is_some();
     let new_user_data =
@@ -93,6 +95,7 @@ pub(super) fn update(call: &mut Call<'_>) -> Result<Value, ApiError> {
         machine.dynamically_scalable = scalable;
     }
     machine.lease = lease;
+    machine.security_groups = security_groups;
     machine.ha = arguments.boolean("haenable").unwrap_or(machine.ha);
     machine.os_type = arguments.id("ostypeid").or(machine.os_type);
     if arguments.boolean("cleanupdetails") == Some(true) {

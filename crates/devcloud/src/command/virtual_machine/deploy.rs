@@ -10,6 +10,7 @@ use super::host_name::check_unique_name;
 use super::lifecycle::wanted_host;
 use super::size::wanted_size;
 use super::{MACHINE, disks, password, user_data};
+use crate::command::security_group::membership;
 use crate::command::{
     AcceptedJob, Call, Command, Entity, EventRecorder, JobKind, Parameter, affinity_group, disk_properties,
     lease, network, network_offering,
@@ -44,6 +45,8 @@ pub(in crate::command) const COMMANDS: &[Command] = &[Command::job(
         Parameter::map("userdatadetails"),
         Parameter::ids("affinitygroupids", Entity::AffinityGroup),
         Parameter::texts("affinitygroupnames"),
+        Parameter::ids("securitygroupids", Entity::SecurityGroup),
+        Parameter::texts("securitygroupnames"),
         Parameter::id("diskofferingid", Entity::DiskOffering),
         Parameter::long("size")
             .with_description("size of the data disk in GiB, if its offering is customized"),
@@ -77,8 +80,6 @@ pub(in crate::command) const COMMANDS: &[Command] = &[Command::job(
 .refusing_parameters(&[
     "datadiskofferinglist",
     "overridediskofferingid",
-    "securitygroupids",
-    "securitygroupnames",
     "dhcpoptionsnetworklist",
     "nicnetworklist",
     "properties",
@@ -117,6 +118,8 @@ fn deploy(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let user_data = user_data::requested_user_data(call, template.user_data.as_ref())?;
     let groups = affinity_group::requested_groups(call, account)?;
     let wanted = requested_nics(call, account)?;
+    let networks: Vec<Uuid> = wanted.iter().map(|wanted| wanted.network).collect();
+    let security_groups = membership::of_new_machine(call, account, &networks)?;
     let id = call.model.next_id();
     let name = named.unwrap_or_else(|| format!("VM-{id}"));
     for wanted in &wanted {
@@ -200,6 +203,7 @@ fn deploy(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
         key_pairs,
         public_keys,
         affinity_groups: groups,
+        security_groups,
         details,
         group: arguments.text("group").map(str::to_owned),
         password_due: password.is_some(),
@@ -227,8 +231,8 @@ fn deploy(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     }
     call.model.virtual_machines.insert(machine);
     EventRecorder::record_root_volume(call.model, call.now, call.caller, root, id);
-    for wanted in wanted {
-        call.model.router_changed(wanted.network);
+    for network in networks {
+        call.model.router_changed(network);
     }
     let job =
         AcceptedJob::creating(id, "VirtualMachine", OperationQueue::Machine(id), move |job| async move {
@@ -272,9 +276,9 @@ fn check_template_ready(call: &Call<'_>, template: &Template, machine: Uuid) -> 
 fn machine_in_error(machine: VirtualMachine, now: Timestamp) -> VirtualMachine {
     let mut details = machine.details;
     details.insert("deployvm".to_owned(), "true".to_owned());
-    let (affinity_groups, isos) = (Vec::new(), Vec::new());
+    let (affinity_groups, security_groups, isos) = (Vec::new(), Vec::new(), Vec::new());
     let (state, updated) = (MachineState::Error, Some(now));
-    VirtualMachine { state, updated, affinity_groups, isos, details, ..machine }
+    VirtualMachine { state, updated, affinity_groups, security_groups, isos, details, ..machine }
 }
 
 /// Finds the template, and checks that the account may use it.
@@ -398,7 +402,7 @@ fn requested_nics(call: &mut Call<'_>, account: Uuid) -> Result<Vec<RequestedNic
     for RequestedNic { network: id, .. } in &wanted {
         let network =
             call.model.networks.get(*id).ok_or_else(|| ApiError::invalid("Unable to find network"))?;
-        if network.account != account {
+        if !call.model.may_join(account, network) {
             return Err(ApiError::permission(format!(
                 "Unable to use network with id= {id}, permission denied"
             )));
@@ -452,6 +456,7 @@ pub(super) fn guest_address(
 ) -> Result<Ipv4Addr, ApiError> {
     let mut taken = call.model.taken_addresses(network);
     let found = match wanted {
+        _ if network.shared.is_some() => call.model.pool_address(network, wanted),
         Some(address) => Some(address).filter(|address| {
             usable(network.range, network.gateway, *address) && !taken.any(|other| other == *address)
         }),

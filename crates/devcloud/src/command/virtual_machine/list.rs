@@ -8,6 +8,7 @@ use crate::command::call::{View, format_time, merge_objects, without_fields};
 use crate::command::infrastructure::matches_only_instance;
 use crate::command::network_view::vlan;
 use crate::command::response_fields::{OWNER_FIELDS, ResponseFields, ZONE_FIELDS};
+use crate::command::security_group::{self, membership};
 use crate::command::{Call, Listing, lease};
 use crate::error::ApiError;
 use crate::model::{MachineState, Nic, VirtualMachine};
@@ -48,7 +49,12 @@ pub(in crate::command) const MACHINE: ResponseFields = ResponseFields::of(&[
     ],
     &["instancename", "hostid", "hostname", "arch", "password"],
 ])
-.with_nested(&[("nic", &NIC_OF_MACHINE), ("affinitygroup", &AFFINITY), ("tags", &crate::command::tag::TAG)]);
+.with_nested(&[
+    ("nic", &NIC_OF_MACHINE),
+    ("affinitygroup", &AFFINITY),
+    ("securitygroup", &security_group::GROUP),
+    ("tags", &crate::command::tag::TAG),
+]);
 
 /// Response fields of a NIC.
 pub(super) const NIC: ResponseFields = ResponseFields::of(&[NIC_FIELDS, &["virtualmachineid"]]);
@@ -119,6 +125,7 @@ pub(super) fn list(call: &Call<'_>) -> Result<Listing, ApiError> {
             && arguments.id("templateid").is_none_or(|template| machine.template == template)
             && arguments.id("serviceofferingid").is_none_or(|offering| machine.offering == offering)
             && arguments.id("affinitygroupid").is_none_or(|group| machine.affinity_groups.contains(&group))
+            && arguments.id("securitygroupid").is_none_or(|group| machine.security_groups.contains(&group))
             && arguments
                 .id("groupid")
                 .is_none_or(|group| call.model.group_of(machine).is_some_and(|own| own.id == group))
@@ -175,9 +182,12 @@ pub(super) fn list_nics(call: &Call<'_>) -> Result<Listing, ApiError> {
 
 pub(super) fn nic_view(view: View<'_>, machine: &VirtualMachine, number: usize, nic: &Nic) -> Value {
     let network = view.model.networks.get(nic.network);
-    // A NIC has a VLAN only while its machine is up.
+    // A NIC has a VLAN only while its machine is up, except in a shared network.
     let on = machine.state.is_up();
-    let vlan = network.filter(|_| on).and_then(vlan).map(|vlan| format!("vlan://{vlan}"));
+    let vlan = network
+        .filter(|network| on || network.shared.is_some())
+        .and_then(vlan)
+        .map(|vlan| format!("vlan://{vlan}"));
     let secondary: Vec<Value> = nic
         .secondary
         .iter()
@@ -195,7 +205,7 @@ pub(super) fn nic_view(view: View<'_>, machine: &VirtualMachine, number: usize, 
         "isolationuri": vlan.as_ref(),
         "broadcasturi": vlan,
         "traffictype": "Guest",
-        "type": "Isolated",
+        "type": view.model.type_of(nic.network).name(),
         "isdefault": number == 0,
         "macaddress": nic.mac,
         "secondaryip": secondary,
@@ -270,7 +280,7 @@ pub(crate) fn view(view: View<'_>, machine: &VirtualMachine) -> Value {
         json!({
             "rootdeviceid": has_disk.then_some(0),
             "rootdevicetype": has_disk.then_some("ROOT"),
-            "securitygroup": [],
+            "securitygroup": membership::view(view, machine),
             "nic": machine.nics.iter().enumerate().map(|(number, nic)| nic_view(view, machine, number, nic)).collect::<Vec<_>>(),
             "hypervisor": catalogue.hypervisor,
             "ipaddress": machine.nics.first().map(|nic| nic.address.to_string()),

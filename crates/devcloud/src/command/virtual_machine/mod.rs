@@ -51,7 +51,7 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::boolean("displayvm"),
             Parameter::boolean("haenable"),
             Parameter::id("userid", Entity::User),
-            Parameter::id("securitygroupid", Entity::Nothing),
+            Parameter::id("securitygroupid", Entity::SecurityGroup),
             Parameter::id("hostid", Entity::Infrastructure)
                 .with_description("root admins only, like the next three"),
             Parameter::id("podid", Entity::Infrastructure),
@@ -155,6 +155,9 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::boolean("displayvm")
                 .with_description("false: hides the machine from users (root admins only)"),
             Parameter::id("ostypeid", Entity::OsType),
+            Parameter::ids("securitygroupids", Entity::SecurityGroup)
+                .with_description("replaces the groups of a stopped machine"),
+            Parameter::texts("securitygroupnames"),
             Parameter::id("userdataid", Entity::UserData),
             Parameter::map("userdatadetails"),
         ],

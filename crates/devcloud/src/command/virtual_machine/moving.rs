@@ -6,6 +6,7 @@ use uuid::Uuid;
 use super::deploy::new_nic;
 use super::host_name::check_unique_name;
 use super::{MACHINE, view};
+use crate::command::security_group::membership;
 use crate::command::{AcceptedJob, Call, Command, Entity, JobContext, JobKind, Parameter, network};
 use crate::error::ApiError;
 use crate::model::{AccountState, MachineState, Model, Nic, Resource, VirtualMachine};
@@ -57,6 +58,7 @@ fn assign(call: &mut Call<'_>) -> Result<Value, ApiError> {
     check_may_leave(call, &machine)?;
     check_new_owner(call, owner, &machine)?;
     let networks = requested_networks(call, owner)?;
+    let security_groups = membership::of_new_machine(call, owner, &networks)?;
     for network in &networks {
         check_unique_name(call, *network, &machine.name, Some(id))?;
     }
@@ -72,6 +74,7 @@ fn assign(call: &mut Call<'_>) -> Result<Value, ApiError> {
     // Groups belong to the old account. The machine keeps its keys and user-data.
     (moved.account, moved.nics, moved.group) = (owner, nics, None);
     moved.affinity_groups.clear();
+    moved.security_groups = security_groups;
     moved.user = None;
     moved.updated = Some(call.now);
     if let Some(tags) = call.model.tags.edit(id) {
@@ -168,7 +171,7 @@ fn requested_networks(call: &mut Call<'_>, owner: Uuid) -> Result<Vec<Uuid>, Api
     let named = call.arguments.ids("networkids").unwrap_or_default();
     let mut networks: Vec<Uuid> = Vec::new();
     for id in named {
-        let its = call.model.networks.get(*id).is_some_and(|network| network.account == owner);
+        let its = call.model.networks.get(*id).is_some_and(|network| call.model.may_join(owner, network));
         if !its {
             return Err(ApiError::permission(format!(
                 "Unable to use network with id= {id}, permission denied"

@@ -22,7 +22,7 @@ pub(in crate::command) const COMMANDS: &[Command] = &[
         "Adds a machine to another network",
         JobKind::new("user.vm.AddNicToVMCmd").with_admin_class("admin.vm.AddNicToVMCmdByAdmin"),
         &[
-            Parameter::id("networkid", Entity::Network).required(),
+            Parameter::id("networkid", Entity::Network).required().without_owner_check(),
             Parameter::id("virtualmachineid", Entity::VirtualMachine).required(),
             Parameter::text("ipaddress"),
             Parameter::text("macaddress"),
@@ -147,6 +147,11 @@ fn parse_address(text: Option<&str>) -> Result<Option<Ipv4Addr>, ApiError> {
 fn add(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let id = call.arguments.required_id("virtualmachineid")?;
     let network = call.arguments.required_id("networkid")?;
+    let known = call.model.networks.get(network).ok_or_else(not_found)?;
+    let owner = call.model.virtual_machines.get(id).ok_or_else(not_found)?.account;
+    if !call.model.may_join(owner, known) {
+        call.check_may_use(known.account)?;
+    }
     let wanted = parse_address(call.arguments.text("ipaddress"))?;
     let arguments = call.arguments.clone();
     Ok(AcceptedJob::new(instance(id), OperationQueue::Machine(id), move |job| {
@@ -232,6 +237,7 @@ fn add_address(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
         address_id,
         OperationQueue::Network(network),
         move |job| async move {
+            job.core.try_refresh_filters().await;
             job.change_as_caller(&arguments, |call| {
                 let machine = machine_of_nic(call.model, nic).ok_or_else(not_found)?;
                 let own = machine.nics.iter().position(|own| own.id == nic).ok_or_else(not_found)?;
@@ -258,7 +264,9 @@ async fn remove_secondary_address(job: JobContext, machine: Uuid, address: Uuid)
         }
         Ok(())
     });
-    removing.await
+    removing.await?;
+    job.core.try_refresh_filters().await;
+    Ok(())
 }
 
 fn remove_address(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {

@@ -17,7 +17,7 @@ use crate::kit::{self, Caller, PUBLIC_KEY, World, text};
 pub(super) const MARK: &str = "quokka";
 
 /// Lists with ids that commands accept, and the parameters these lists need.
-const POOLS: [List; 25] = [
+const POOLS: [List; 26] = [
     ("listAccounts", "account", &[]),
     ("listAffinityGroups", "affinitygroup", &[]),
     ("listDiskOfferings", "diskoffering", &[]),
@@ -34,6 +34,7 @@ const POOLS: [List; 25] = [
     ("listPortForwardingRules", "portforwardingrule", &[]),
     ("listProjects", "project", &[]),
     ("listPublicIpAddresses", "publicipaddress", &[]),
+    ("listSecurityGroups", "securitygroup", &[]),
     ("listServiceOfferings", "serviceoffering", &[]),
     ("listSnapshots", "snapshot", &[]),
     ("listSSHKeyPairs", "sshkeypair", &[]),
