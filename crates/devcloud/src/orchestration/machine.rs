@@ -74,6 +74,11 @@ impl Core {
             let host = wanted.or_else(|| choose_host(model, machine, hosts));
             let networks: Vec<Uuid> = machine.nics.iter().map(|nic| nic.network).collect();
             let (name, description) = (machine.name.clone(), model.describe_machine(id));
+            if machine.security_groups.is_empty() && networks.iter().any(|it| model.has_security_groups(*it))
+            {
+                let default = model.default_security_group(machine.account);
+                edit(model, id)?.security_groups.push(default);
+            }
             let machine = edit(model, id)?;
             machine.updated = Some(now);
             match host {

@@ -18,7 +18,7 @@ pub(super) const COMMANDS: &[Command] = &[
         "Creates a security group without rules",
         &[
             Parameter::text("name").required(),
-            Parameter::text("description").length(4096),
+            Parameter::text("description"),
             Parameter::text("account"),
             Parameter::id("domainid", Entity::Domain),
             Parameter::project(),

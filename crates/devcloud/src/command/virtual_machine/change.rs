@@ -55,7 +55,9 @@ pub(super) fn update(call: &mut Call<'_>) -> Result<Value, ApiError> {
             return Err(ApiError::invalid(format!("Invalid name {name}: it is not a legal host name")));
         }
         for network in networks {
-            check_unique_name(call, network, name, Some(id))?;
+            check_unique_name(call, network, name, Some(id)).map_err(|error| {
+                ApiError::internal(format!("Failed to update VM, due to: {}", error.text))
+            })?;
         }
     }
     let lease = lease::updated(call, machine)?;
