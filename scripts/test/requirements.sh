@@ -33,6 +33,8 @@ select_tests() {
     need machines "no machines: they need root on Linux, the zone's packages, and MESOSTACK_TEST_NO_MACHINES unset" \
         "$on_machines" machines_can_run
     need qemu "no QEMU for x86-64; $long_setup" 'test(/^guests::qemu::/)' has_qemu
+    need br_netfilter "security groups need br_netfilter; run modprobe br_netfilter" \
+        'test(/^guests::shared_networks::security_groups/) or (package(conformance) and binary(=machines))' test -d /proc/sys/net/bridge
     # sshd gives a terminal to the group tty, which needs root unless /dev/pts is mounted with that group.
     need root "not root" '(binary(=sshd) and test(/^(delivery::|shell::a_shell_gets_the_terminal)/)) or test(/^ssh::transfer::tests::a_folder_that_the_user_may_not/)' is_root
     need sshd "no sshd; $setup" \

@@ -26,6 +26,14 @@ pub(crate) struct NameServers {
     pub(crate) only_outside: bool,
 }
 
+/// What a guest gets with its address.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Lease {
+    pub(crate) servers: NameServers,
+    pub(crate) default_route: Ipv4Addr,
+    pub(crate) mtu: u32,
+}
+
 /// Configuration of dnsmasq: a part that is read at the start, and parts that are read again on a reload.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Configuration {
@@ -35,7 +43,8 @@ struct Configuration {
 }
 
 impl Configuration {
-    fn of(network: &Network, directory: &Path, servers: NameServers, mtu: u32) -> Self {
+    fn of(network: &Network, directory: &Path, lease: Lease) -> Self {
+        let Lease { servers, default_route, mtu } = lease;
         let Network { gateway, domain, range, .. } = network;
         let (directory, upstream) = (directory.display(), servers.outside);
         let offered =
@@ -47,7 +56,7 @@ impl Configuration {
              addn-hosts={directory}/hosts\n\
              dhcp-authoritative\ndhcp-leasefile={directory}/leases\ndhcp-range={},static,{},infinite\n\
              dhcp-hostsfile={directory}/dhcp-hosts\n\
-             dhcp-option=option:router,{gateway}\ndhcp-option=option:dns-server,{offered}\n\
+             dhcp-option=option:router,{default_route}\ndhcp-option=option:dns-server,{offered}\n\
              dhcp-option=option:mtu,{mtu}\n",
             range.network(),
             range.netmask(),
@@ -89,10 +98,9 @@ pub(crate) fn serve(
     directory: &Path,
     namespace: &str,
     group: &Group,
-    servers: NameServers,
-    mtu: u32,
+    lease: Lease,
 ) -> Result<()> {
-    let wanted = Configuration::of(network, directory, servers, mtu);
+    let wanted = Configuration::of(network, directory, lease);
     let applied_file = directory.join("dnsmasq.told");
     let applied = fs::read(&applied_file).ok().filter(|_| group.populated());
     let applied = applied.and_then(|text| serde_json::from_slice::<Configuration>(&text).ok());
@@ -161,13 +169,16 @@ mod tests {
         Configuration { fixed: "interface=guests\n".into(), leases: leases.into(), hosts: String::new() }
     }
 
+    fn fixed(network: &Network, servers: NameServers) -> String {
+        let lease = Lease { servers, default_route: network.gateway, mtu: 1500 };
+        Configuration::of(network, Path::new("/x"), lease).fixed
+    }
+
     #[test]
     fn guests_get_the_router_and_then_the_zone_s_name_server() {
         let (network, outside) = (super::super::firewall::tests::network(), Ipv4Addr::new(198, 18, 0, 1));
         for (only_outside, offered) in [(false, "172.16.0.1,198.18.0.1"), (true, "198.18.0.1")] {
-            let fixed =
-                Configuration::of(&network, Path::new("/x"), NameServers { outside, only_outside }, 1500)
-                    .fixed;
+            let fixed = fixed(&network, NameServers { outside, only_outside });
             assert!(fixed.contains(&format!("option:dns-server,{offered}\n")), "{fixed}");
         }
     }
@@ -197,7 +208,7 @@ mod tests {
     fn short_names_are_not_passed_on() {
         let network = super::super::firewall::tests::network();
         let servers = NameServers { outside: Ipv4Addr::new(198, 18, 0, 1), only_outside: false };
-        let fixed = Configuration::of(&network, Path::new("/x"), servers, 1500).fixed;
+        let fixed = fixed(&network, servers);
         assert!(fixed.lines().any(|line| line == "domain-needed"), "{fixed}");
     }
 }

@@ -2,6 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
+    net::Ipv4Addr,
     sync::{
         Arc, Mutex, PoisonError,
         atomic::{AtomicBool, AtomicU32, Ordering},
@@ -25,8 +26,8 @@ use super::{
     uplink::{self, Uplink},
 };
 use crate::driver::{
-    BaseTemplate, CapturedLayer, DataDisk, Driver, DriverError, LayerId, Machine, Network, Recovered, Stop,
-    Stored,
+    BaseTemplate, CapturedLayer, DataDisk, Driver, DriverError, Filters, LayerId, Machine, Network,
+    Recovered, Stop, Stored,
 };
 
 /// Maximum number of concurrent operations on the host. More would only wait for each other in the kernel.
@@ -64,6 +65,7 @@ impl Machines {
             mtu: uplink::host_mtu()?,
             small_mtu: AtomicU32::new(0),
             network_mtus: Mutex::default(),
+            shared_gateways: Mutex::default(),
             external_dns: AtomicBool::new(false),
             link_lock: Mutex::new(()),
             config,
@@ -228,6 +230,16 @@ impl Driver for Machines {
         self.host.small_mtu.store(mtu.unwrap_or_default(), Ordering::Relaxed);
     }
 
+    fn use_shared_gateways(&self, gateways: BTreeMap<Uuid, Ipv4Addr>) {
+        *self.host.shared_gateways.lock().unwrap_or_else(PoisonError::into_inner) = gateways;
+    }
+
+    async fn filter_network(&self, network: Uuid, filters: &Filters) -> Result<(), DriverError> {
+        let _turn = self.lock(network).await;
+        let filters = filters.clone();
+        self.on_host(move |host| host.router(network).filter(&filters)).await
+    }
+
     async fn stop_router_services(&self, network: Uuid) -> Result<(), DriverError> {
         let _turn = self.lock(network).await;
         self.on_host(move |host| host.router(network).stop_daemons()).await
@@ -243,7 +255,8 @@ impl Driver for Machines {
     }
 
     async fn start_machine(&self, machine: &Machine) -> Result<(), DriverError> {
-        self.start(machine, Runtime::Nspawn).await
+        let has_ipv6 = machine.interfaces.iter().any(|it| self.host.shared_gateway(it.network).is_some());
+        self.start(machine, Runtime::Nspawn { has_ipv6 }).await
     }
 
     async fn start_qemu_machine(&self, machine: &Machine, root_bytes: u64) -> Result<(), DriverError> {

@@ -138,7 +138,7 @@ fn write_script(out: &mut String, network: &Network) -> fmt::Result {
     Ok(())
 }
 
-fn chain(
+pub(super) fn chain(
     out: &mut String,
     name: &str,
     hook: &str,
@@ -239,7 +239,7 @@ fn protocol_matches(protocol: Protocol, range: Option<Ports>, icmp: Option<(i16,
     }
 }
 
-fn ports(range: Ports) -> String {
+pub(super) fn ports(range: Ports) -> String {
     if range.first == range.last {
         range.first.to_string()
     } else {
@@ -265,7 +265,7 @@ fn ranges_match(side: &str, ranges: &[Ipv4Net]) -> String {
     format!("ip {side} {} ", set(&ranges))
 }
 
-fn set<T: fmt::Display>(items: &[T]) -> String {
+pub(super) fn set<T: fmt::Display>(items: &[T]) -> String {
     let items: Vec<_> = items.iter().map(ToString::to_string).collect();
     format!("{{ {} }}", items.join(", "))
 }
@@ -302,7 +302,7 @@ pub(crate) fn host_script(
          iifname {bridge} ip saddr != {range} drop\n\
          iifname {bridge} ip daddr {{ {CLOSED} }} drop\n}}\n\
          chain postrouting {{ type nat hook postrouting priority srcnat; policy accept;\n\
-         ip saddr {range} oifname != {bridge} masquerade\n}}\n}}\n",
+         ip saddr {range} ip saddr != {host} oifname != {bridge} masquerade\n}}\n}}\n",
         range = range.trunc(),
     )
 }

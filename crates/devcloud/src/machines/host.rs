@@ -3,6 +3,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
+    net::Ipv4Addr,
     sync::{
         Mutex, PoisonError,
         atomic::{AtomicBool, AtomicU32, Ordering},
@@ -41,6 +42,8 @@ pub(super) struct Host {
     pub(super) small_mtu: AtomicU32,
     /// The MTUs of the networks that do not follow that setting.
     pub(super) network_mtus: Mutex<BTreeMap<Uuid, u32>>,
+    /// The gateways of the shared networks.
+    pub(super) shared_gateways: Mutex<BTreeMap<Uuid, Ipv4Addr>>,
     /// The value of the setting `use.external.dns`.
     pub(super) external_dns: AtomicBool,
     /// Held while links are created, since a router's repair and a starting machine may create the same one.
@@ -57,7 +60,13 @@ impl Host {
             state: &self.config.state,
             external_dns,
             has_small_mtu: self.small_mtu_of(network).is_some(),
+            shared_gateway: self.shared_gateway(network),
         }
+    }
+
+    /// Returns the gateway of a network, if the network is shared.
+    pub(super) fn shared_gateway(&self, network: Uuid) -> Option<Ipv4Addr> {
+        self.shared_gateways.lock().unwrap_or_else(PoisonError::into_inner).get(&network).copied()
     }
 
     /// Returns the MTU of a network, if that MTU is below Ethernet's.

@@ -15,7 +15,7 @@ use super::error::{At, HostError, Result};
 use super::machine::{HostMachine, group_of};
 use super::names::guest_link;
 use super::program::Program;
-use super::{files, namespace, router};
+use super::{files, gateway, namespace, router};
 use crate::host::{Cut, Direction, Peers};
 use crate::zone_name::ZoneName;
 
@@ -133,7 +133,7 @@ fn script(table: &str, own: u32, cut: &Cut<u32>) -> String {
         let _ = write!(condition, "numgen random mod 100 < {} ", cut.percent);
     }
     let mut text = format!("{}table bridge {table} {{\n", removal(table));
-    // Only packets between two guests pass the hook `forward`.
+    // Only packets between two guests, and those of a shared network's gateway, pass the hook `forward`.
     for (direction, name, hook, side, other_side) in [
         (Direction::Outgoing, "outgoing", "prerouting", "iif", "oif"),
         (Direction::Incoming, "incoming", "postrouting", "oif", "iif"),
@@ -143,7 +143,7 @@ fn script(table: &str, own: u32, cut: &Cut<u32>) -> String {
         }
         let (hook, peers) = match &cut.from {
             Peers::Everything => (hook, vec![String::new()]),
-            Peers::Machines => ("forward", vec![String::new()]),
+            Peers::Machines => ("forward", vec![format!("{other_side}name != \"{}\" ", gateway::PORT)]),
             Peers::Named(peers) => {
                 ("forward", peers.iter().map(|peer| format!("{other_side} {peer} ")).collect())
             }

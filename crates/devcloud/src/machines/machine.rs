@@ -2,7 +2,7 @@
 //! [`qemu`].
 
 use std::fs;
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -25,6 +25,13 @@ const START_TIMEOUT: Duration = Duration::from_secs(20);
 /// Repeats that if the exit status says that the machine has rebooted.
 const START_SCRIPT: &str = include_str!("scripts/start-machine.sh");
 
+/// Addition to the base template's network settings that turns link-local IPv6 on, and its path in the machine. It is
+/// mounted, so that it does not become part of a template.
+const LINK_LOCAL: (&str, &str) = (
+    "[Network]\nLinkLocalAddressing=ipv6\nIPv6DuplicateAddressDetection=0\n",
+    "/run/systemd/network/10-eth0.network.d/link-local.conf",
+);
+
 /// Directory in which systemd-nspawn keeps data about machines.
 const NSPAWN_RUN: &str = "/run/systemd/nspawn";
 
@@ -42,11 +49,10 @@ pub(crate) struct HostMachine<'a> {
 /// Program that runs a machine.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Runtime {
-    Nspawn,
+    /// systemd-nspawn. With `has_ipv6`, the interfaces get link-local addresses.
+    Nspawn { has_ipv6: bool },
     /// QEMU, with a root disk of this size.
-    Qemu {
-        root_bytes: u64,
-    },
+    Qemu { root_bytes: u64 },
 }
 
 /// Prefix of the names of machines' control groups.
@@ -127,14 +133,18 @@ impl HostMachine<'_> {
         let started = (|| {
             namespace::ensure(&self.namespace())?;
             let connect = || connect(&self.namespace());
-            if let Runtime::Qemu { root_bytes } = runtime {
-                return self.spawn_qemu(machine, root_bytes, disks, mtu, connect);
-            }
+            let options = match runtime {
+                Runtime::Qemu { root_bytes } => {
+                    return self.spawn_qemu(machine, root_bytes, disks, mtu, connect);
+                }
+                Runtime::Nspawn { has_ipv6: true } => vec![self.enable_ipv6()?],
+                Runtime::Nspawn { has_ipv6: false } => Vec::new(),
+            };
             disks.check_not_of_qemu(machine.volume)?;
             connect()?;
             disks.mount(machine.volume, &machine.layers, &self.root())?;
             self.provide(machine, disks)?;
-            self.spawn(machine)
+            self.spawn(machine, options)
         })();
         if started.is_err() {
             // Only the first error is returned.
@@ -145,7 +155,17 @@ impl HostMachine<'_> {
         started
     }
 
-    fn spawn(&self, machine: &Machine) -> Result<()> {
+    /// Turns IPv6 on in the machine's namespace. Returns the option with which systemd-nspawn mounts [`LINK_LOCAL`].
+    fn enable_ipv6(&self) -> Result<String> {
+        namespace::write_sysctl(&self.namespace(), "net/ipv6/conf/all/disable_ipv6", "0")?;
+        let ((text, seen_at), file) = (LINK_LOCAL, self.directory().join("link-local.conf"));
+        fs::write(&file, text).at("write", &file)?;
+        // networkd does not run as root.
+        fs::set_permissions(&file, fs::Permissions::from_mode(0o644)).at("open", &file)?;
+        Ok(format!("--bind-ro={}:{seen_at}", file.display()))
+    }
+
+    fn spawn(&self, machine: &Machine, options: Vec<String>) -> Result<()> {
         let group = self.group();
         let log = &self.console();
         let hardware = self.hardware();
@@ -175,6 +195,7 @@ impl HostMachine<'_> {
             "--link-journal=no".into(),
         ];
         command.extend(hardware.options(machine));
+        command.extend(options);
         let limits =
             Limits { memory: Some(machine.memory_mib << 20), processors: Some(machine.processors.max(1)) };
         let environment = &[

@@ -1,4 +1,4 @@
-//! Metadata and password service of a network's router, at the guests' gateway.
+//! Metadata and password service of a network's router, at the router's address in the guest range.
 //!
 //! A guest is identified by its address and gets only its own data. A listing contains only names with a
 //! value: cloud-init discards everything if one listed name answers 404.
@@ -54,7 +54,7 @@ impl Drop for Service {
 }
 
 impl Service {
-    /// Starts the service at the network's gateway in the router's namespace. Sockets stay in the namespace
+    /// Starts the service in the router's namespace. Sockets stay in the namespace
     /// in which they were created, so the runtime can serve them from outside.
     pub(crate) fn start(network: &Network, router: &str, taken: TakenPasswords) -> Result<Self> {
         let gateway = network.gateway;

@@ -20,6 +20,7 @@ mod enter;
 mod error;
 mod files;
 mod firewall;
+mod gateway;
 mod haproxy;
 mod hardware;
 mod host;
@@ -38,6 +39,7 @@ mod process;
 mod program;
 pub(crate) mod qemu;
 mod router;
+mod security_groups;
 mod uplink;
 
 use ipnet::Ipv4Net;

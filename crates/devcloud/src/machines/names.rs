@@ -54,7 +54,7 @@ impl ZoneName {
         self.link_prefix()
     }
 
-    /// Returns the name of the host's end of a router's public link.
+    /// Returns the name of the host's end of a router's public link, or of the link of a shared network's gateway.
     pub(crate) fn public_link(&self, network: Uuid) -> String {
         format!("{}{}", self.link_prefix(), short(network.as_bytes(), 7))
     }
@@ -68,6 +68,16 @@ impl ZoneName {
     pub(crate) fn table(&self) -> String {
         format!("mesostack-{self}")
     }
+
+    /// Returns the name of the host's nftables table for the gateway of a shared network, which has this link.
+    pub(crate) fn gateway_table(&self, link: &str) -> String {
+        format!("{}-{link}", self.table())
+    }
+
+    /// Returns the link of a gateway's table; `None` if the table is not that of a gateway of this zone.
+    pub(crate) fn link_of_gateway_table<'t>(&self, table: &'t str) -> Option<&'t str> {
+        table.strip_prefix(&self.gateway_table("")).filter(|link| self.owns_link(link))
+    }
 }
 
 /// Owner of a namespace.
@@ -77,10 +87,13 @@ pub(crate) enum Owner {
     Machine(Uuid),
 }
 
+/// Prefix of the names of [`guest_link`].
+pub(crate) const GUEST_LINK_PREFIX: &str = "g-";
+
 /// Returns the name of the router's end of a guest's link. It is unique within the router and contains the
 /// guest's address.
 pub(crate) fn guest_link(address: Ipv4Addr) -> String {
-    format!("g-{:08x}", u32::from(address))
+    format!("{GUEST_LINK_PREFIX}{:08x}", u32::from(address))
 }
 
 /// Parses an id in a name: exactly 32 lower-case hexadecimal digits. Otherwise the name of one zone could
@@ -119,6 +132,10 @@ mod tests {
         assert_eq!(short.owner(&long.machine_namespace(id)), None);
         assert!(short.owns_nspawn_machine(&short.nspawn_machine(id)));
         assert!(!short.owns_nspawn_machine(&long.nspawn_machine(id)));
+        let link = long.public_link(id);
+        assert_eq!(long.link_of_gateway_table(&long.gateway_table(&link)), Some(link.as_str()));
+        assert_eq!(short.link_of_gateway_table(&long.gateway_table(&link)), None);
+        assert_eq!(short.link_of_gateway_table(&long.table()), None);
     }
 
     proptest! {

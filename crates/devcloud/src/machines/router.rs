@@ -1,4 +1,6 @@
 //! A network's virtual router: a namespace between the zone's public range and the network's guests.
+//!
+//! The router of a shared network has no public side and routes nothing. It serves only leases, names and metadata.
 
 use std::fs;
 use std::net::Ipv4Addr;
@@ -9,13 +11,13 @@ use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
 use super::cgroup::Group;
-use super::dnsmasq::NameServers;
+use super::dnsmasq::{Lease, NameServers};
 use super::error::{At, HostError, Result};
 use super::firewall::{self, GUESTS, PUBLIC};
 use super::names::guest_link;
 use super::program::{Program, ip, ip_in};
 use super::uplink::Uplink;
-use super::{dnsmasq, files, haproxy, namespace};
+use super::{dnsmasq, files, gateway, haproxy, namespace};
 use crate::driver::{ETHERNET_MTU, MacAddress, Network};
 use crate::zone_name::ZoneName;
 
@@ -32,6 +34,8 @@ pub(crate) struct Router<'a> {
     pub(crate) external_dns: bool,
     /// True if the guests' MTU is below that of the public side, and senders are not told so.
     pub(crate) has_small_mtu: bool,
+    /// Address of the gateway, if the network is shared.
+    pub(crate) shared_gateway: Option<Ipv4Addr>,
 }
 
 impl Router<'_> {
@@ -51,11 +55,14 @@ impl Router<'_> {
     /// Creates the router, or repairs missing parts, and configures everything except the metadata service.
     pub(crate) fn raise(&self, network: &Network, uplink: &Uplink, mtu: u32) -> Result<()> {
         let router = &self.namespace();
-        namespace::ensure(router)?;
-        namespace::write_sysctl(router, "net/ipv4/ip_forward", "1")?;
+        let is_new = namespace::ensure(router)?;
+        let is_shared = self.shared_gateway.is_some();
+        namespace::write_sysctl(router, "net/ipv4/ip_forward", if is_shared { "0" } else { "1" })?;
         // Bridged traffic between guests must not pass the router's rules, whatever the host's setting for
-        // bridges is.
-        namespace::write_sysctl(router, "net/bridge/bridge-nf-call-iptables", "0")?;
+        // bridges is. Security groups turn this on, and must keep filtering while their router is repaired.
+        if is_new || !is_shared {
+            namespace::write_sysctl(router, "net/bridge/bridge-nf-call-iptables", "0")?;
+        }
         let gateway = format!("{}/{}", network.gateway, network.range.prefix_len());
         if !link_exists_in(router, GUESTS)? {
             ip_in(router, "link add").args([GUESTS]).line("type bridge").run()?;
@@ -64,7 +71,18 @@ impl Router<'_> {
         let hardware = hardware_address(self.network.as_bytes());
         ip_in(router, "link set").args([GUESTS]).line(&format!("address {hardware} mtu {mtu} up")).run()?;
         ip_in(router, "address replace").args([&gateway, "dev", GUESTS]).run()?;
-        let (bridge, public_link) = (uplink.zone.public_bridge(), self.zone.public_link(self.network));
+        match self.shared_gateway {
+            Some(gateway) => self.raise_gateway(network, gateway, uplink, mtu)?,
+            None => self.raise_public_link(mtu)?,
+        }
+        self.program(network, uplink, mtu)?;
+        self.reconnect(network, mtu)
+    }
+
+    /// Connects the router to the zone's public range.
+    fn raise_public_link(&self, mtu: u32) -> Result<()> {
+        let router = &self.namespace();
+        let (bridge, public_link) = (self.zone.public_bridge(), self.zone.public_link(self.network));
         if !link_exists_in(router, PUBLIC)? {
             let mtu = if self.has_small_mtu { ETHERNET_MTU } else { mtu };
             ip("link add")
@@ -76,8 +94,7 @@ impl Router<'_> {
         let alias = format!("mesostack zone {} network {}", self.zone, self.network);
         ip("link set").args([&public_link, "alias", &alias, "master", &bridge, "up"]).run()?;
         ip_in(router, "link set").args([PUBLIC, "up"]).run()?;
-        self.program(network, uplink, mtu)?;
-        self.reconnect(network, mtu)
+        Ok(())
     }
 
     /// Makes the existing router's addresses, rules and daemons match the network.
@@ -90,7 +107,8 @@ impl Router<'_> {
         Program::new("nft").args(["-f", "-"]).in_namespace(router).run_with(script.as_bytes())?;
         self.assign_addresses(network, uplink)?;
         let servers = NameServers { outside: uplink.host_address(), only_outside: self.external_dns };
-        dnsmasq::serve(network, &directory, router, &self.daemons("dnsmasq"), servers, mtu)?;
+        let lease = Lease { servers, default_route: self.shared_gateway.unwrap_or(network.gateway), mtu };
+        dnsmasq::serve(network, &directory, router, &self.daemons("dnsmasq"), lease)?;
         haproxy::serve(network, &directory, router, &self.daemons("haproxy"))
     }
 
@@ -193,6 +211,7 @@ impl Router<'_> {
         if super::uplink::link_exists(&public_link) {
             ip("link delete").args([&public_link]).run()?;
         }
+        gateway::remove_rules(&self.zone.gateway_table(&public_link))?;
         namespace::remove(router)?;
         let bridge = self.zone.public_bridge();
         for address in held.iter().filter(|_| super::uplink::link_exists(&bridge)) {

@@ -9,8 +9,8 @@ use ipnet::Ipv4Net;
 use serde::Deserialize;
 
 use super::error::{At, HostError, Result};
-use super::firewall;
 use super::program::{Program, ip};
+use super::{firewall, gateway};
 use crate::zone_name::ZoneName;
 
 /// Metric of the route that catches traffic to the zone while it is down. It is so high that the bridge's own
@@ -50,28 +50,7 @@ impl Uplink {
 
     /// Checks that nothing else on the host uses the range.
     pub(crate) fn check_free(&self) -> Result<()> {
-        let routes = routes(&ip("-json -4 route show table all").run()?)?;
-        let bridge = self.zone.public_bridge();
-        let in_the_way = routes.iter().find(|route| {
-            let Ok(taken) =
-                route.dst.parse::<Ipv4Net>().or_else(|_| route.dst.parse::<Ipv4Addr>().map(Ipv4Net::from))
-            else {
-                return false; // "default"
-            };
-            let overlaps =
-                taken.prefix_len() > 0 && (taken.contains(&self.range) || self.range.contains(&taken));
-            overlaps && route.dev.as_deref() != Some(&bridge) && !is_catch_all(route, self.range)
-        });
-        match in_the_way {
-            None => Ok(()),
-            Some(route) => Err(HostError::Other(format!(
-                "the public range {} is in use on this host: there is a route to {}{}; take another range for zone {}",
-                self.range,
-                route.dst,
-                route.dev.as_ref().map(|device| format!(" by {device}")).unwrap_or_default(),
-                self.zone
-            ))),
-        }
+        check_range("public", self.range, &self.zone.public_bridge(), &self.zone)
     }
 
     /// Creates the bridge, its address, the routes and the rules. Keeps what exists.
@@ -89,10 +68,7 @@ impl Uplink {
             .line(&format!("address {hardware} mtu {mtu} up"))
             .run()?;
         // The zone does not use IPv6, so the host need not announce itself to guests.
-        let setting = format!("/proc/sys/net/ipv6/conf/{bridge}/disable_ipv6");
-        if Path::new(&setting).exists() {
-            fs::write(&setting, "1").at("write", Path::new(&setting))?;
-        }
+        disable_ipv6(&bridge)?;
         ip("address replace").args([&address, "dev", &bridge]).run()?;
         let range = self.range.trunc().to_string();
         ip("route replace unreachable").args([&range, "metric", CATCH_ALL_METRIC]).run()?;
@@ -108,6 +84,34 @@ impl Uplink {
     }
 }
 
+/// Checks that no link of the host except `own` has a route into the range. `kind` names the range in the error.
+pub(super) fn check_range(kind: &str, range: Ipv4Net, own: &str, zone: &ZoneName) -> Result<()> {
+    let routes = routes(&ip("-json -4 route show table all").run()?)?;
+    let in_the_way = routes.iter().find(|route| {
+        let Ok(taken) =
+            route.dst.parse::<Ipv4Net>().or_else(|_| route.dst.parse::<Ipv4Addr>().map(Ipv4Net::from))
+        else {
+            return false; // "default"
+        };
+        let overlaps = taken.prefix_len() > 0 && (taken.contains(&range) || range.contains(&taken));
+        overlaps && route.dev.as_deref() != Some(own) && !is_catch_all(route, range)
+    });
+    match in_the_way {
+        None => Ok(()),
+        Some(route) => Err(HostError::Other(format!(
+            "the {kind} range {range} is in use on this host: there is a route to {}{}; take another range for zone {zone}",
+            route.dst,
+            route.dev.as_ref().map(|device| format!(" by {device}")).unwrap_or_default(),
+        ))),
+    }
+}
+
+/// Turns IPv6 off on a link of the host.
+pub(super) fn disable_ipv6(link: &str) -> Result<()> {
+    let setting = Path::new("/proc/sys/net/ipv6/conf").join(link).join("disable_ipv6");
+    super::files::ignore_absent(fs::write(&setting, "1")).at("write", &setting)
+}
+
 /// Removes the bridge, the routes, the rules and all other interfaces of the zone in the host's namespace.
 pub(crate) fn lower(zone: &ZoneName, range: Option<Ipv4Net>) -> Result<()> {
     for link in links()?.iter().filter(|link| zone.owns_link(link)) {
@@ -118,9 +122,8 @@ pub(crate) fn lower(zone: &ZoneName, range: Option<Ipv4Net>) -> Result<()> {
             return Err(error);
         }
     }
-    let table = zone.table();
-    let script = format!("table ip {table} {{}}\ndelete table ip {table}\n");
-    Program::new("nft").args(["-f", "-"]).run_with(script.as_bytes())?;
+    gateway::remove_rules(&zone.table())?;
+    gateway::remove_unused_rules(zone)?;
     if let Some(range) = range {
         let routes = routes(&ip("-json -4 route show").run()?)?;
         if routes.iter().any(|route| is_catch_all(route, range)) {

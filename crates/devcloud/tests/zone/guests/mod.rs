@@ -6,6 +6,7 @@ mod data_disks;
 mod disk_and_password;
 mod hardware;
 mod qemu;
+mod shared_networks;
 
 use std::fs;
 use std::path::{Path, PathBuf};
