@@ -140,6 +140,23 @@ fn users_of_a_zone_with_stock_settings_may_not_expunge() {
 }
 
 #[test]
+fn a_zone_with_security_groups_keeps_its_shared_network_after_a_reset() {
+    let folder = TempDir::new().unwrap();
+    let zone = Zone { folder: &folder, name: format!("test-groups-{}", std::process::id()) };
+    let port = free_port().to_string();
+    let with = |option| ["--simulator", "--port", &port, option];
+    let text = zone.ok("up", &with("--security-groups"));
+    assert!(text.contains("shared     198.19.0.0/24, with security groups"), "{text}");
+    let refusal = zone.refused("up", &with("--shared-network"));
+    assert!(refusal.contains("was created with the shared network 198.19.0.0/24, with"), "{refusal}");
+    zone.ok("reset", &[]);
+    let (runtime, client) = (tokio::runtime::Runtime::new().unwrap(), zone.client());
+    let list = |command| runtime.block_on(client.raw(command, Effect::Read, &[])).unwrap();
+    assert_eq!(list("listZones")["zone"][0]["securitygroupsenabled"], true);
+    assert_eq!(list("listNetworks")["network"][0]["name"], "shared");
+}
+
+#[test]
 fn the_zones_of_this_host_are_listed() {
     let folder = tempfile::tempdir().unwrap();
     let zone = Zone::up(&folder, "list");

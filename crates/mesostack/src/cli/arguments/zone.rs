@@ -3,7 +3,7 @@
 use std::{path::PathBuf, time::Duration};
 
 use clap::{Args, Subcommand, ValueEnum};
-use devcloud::{CloudStackVersion, host};
+use devcloud::{CloudStackVersion, SharedNetwork, host};
 use serde::Serialize;
 
 use crate::cli::{cluster::file::DEMO_FOLDER, commands::completion::names};
@@ -178,6 +178,32 @@ pub(crate) struct ZoneUp {
     /// File with speed, limits and faults of the simulated zone
     #[arg(long, value_name = "FILE", requires = "simulator")]
     pub(crate) faults: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) shared: ZoneShared,
+}
+
+/// Options of `mesostack zone up` for the network `shared`
+#[derive(Args, Clone, Debug, Default)]
+pub(crate) struct ZoneShared {
+    /// Add the network `shared`, which all accounts may use
+    #[arg(long)]
+    shared_network: bool,
+    /// Give the zone security groups in place of isolated networks and public addresses; implies --shared-network
+    #[arg(long)]
+    security_groups: bool,
+    /// Range of the network `shared`; implies --shared-network [default: 198.19.0.0/24]
+    #[arg(long, value_name = "RANGE")]
+    shared_range: Option<ipnet::Ipv4Net>,
+}
+
+impl ZoneUp {
+    /// Returns the kind of cloud that the options ask for.
+    pub(crate) fn variant(&self) -> host::Variant {
+        let ZoneShared { shared_network, security_groups, shared_range } = self.shared;
+        let range =
+            shared_range.or((shared_network || security_groups).then_some(SharedNetwork::DEFAULT_RANGE));
+        host::Variant::new(self.cloudstack, range.map(|range| SharedNetwork::new(range, security_groups)))
+    }
 }
 
 /// `mesostack zone faults`

@@ -144,6 +144,7 @@ fn zone_of(arguments: &Demo) -> arguments::ZoneUp {
         // Hosts that cannot run machines use the simulator.
         simulator: arguments.simulator || host::can_run_machines().is_err(),
         faults: None,
+        shared: Default::default(),
     }
 }
 

@@ -8,7 +8,10 @@ mod state;
 
 use std::time::{Duration, Instant};
 
-use devcloud::host::{self, Isolation, Options, Status, ZoneDirectories};
+use devcloud::{
+    SharedNetwork,
+    host::{self, Isolation, Options, Status, ZoneDirectories},
+};
 use futures::FutureExt;
 use ipnet::Ipv4Net;
 use mesostack_messages::{
@@ -77,7 +80,7 @@ pub(super) async fn zone(run: &Run, command: arguments::Zone) -> miette::Result<
         arguments::Zone::Reset { zone, snapshot } => state::reset(run, &zone.name, snapshot.as_ref()).await,
         arguments::Zone::Serve(up) => {
             let served =
-                host::serve_as(&host_folders()?, &options(&up)?, up.cloudstack, run.stop.clone()).await;
+                host::serve_variant(&host_folders()?, &options(&up)?, up.variant(), run.stop.clone()).await;
             served.context("the zone cannot be served")?;
             Ok(Exit::Done)
         }
@@ -90,6 +93,8 @@ pub(super) struct Zone {
     pub(super) name: String,
     pub(super) api_url: String,
     pub(super) public_range: Ipv4Net,
+    #[serde(skip)]
+    shared_network: Option<SharedNetwork>,
     /// True if machines are simulated.
     pub(super) simulated: bool,
     /// The process that serves the zone, if it is running.
@@ -102,7 +107,9 @@ pub(super) struct Zone {
 
 impl Zone {
     fn of(status: Status) -> Self {
+        let places = ZoneDirectories::standard();
         Self {
+            shared_network: places.and_then(|it| host::shared_network(&it, &status.name)).unwrap_or_default(),
             name: status.name.to_string(),
             api_url: status.url,
             public_range: status.public_range,
@@ -123,8 +130,9 @@ fn text(zone: &Zone) -> String {
     let simulated = if zone.simulated { ", simulated" } else { "" };
     let machines = format!("{} running, {}{simulated}", zone.machines, counted(zone.routers, "router"));
     let page = zone.api_url.trim_end_matches("client/api");
+    let shared = zone.shared_network.map(|network| format!("shared     {network}\n")).unwrap_or_default();
     format!(
-        "zone       {name}, {served}\nAPI        {}\npage       {page}\npublic     {}\nmachines   {machines}\nkeys       mesostack zone credentials --name {name}\n",
+        "zone       {name}, {served}\nAPI        {}\npage       {page}\npublic     {}\n{shared}machines   {machines}\nkeys       mesostack zone credentials --name {name}\n",
         zone.api_url, zone.public_range
     )
 }
@@ -154,7 +162,7 @@ pub(super) async fn start(run: &Run, up: &ZoneUp, extras: &ZoneExtras) -> miette
         }
     };
     let raising = run.within(START_TIMEOUT, async {
-        let raised = host::up_as(&places, &options, up.cloudstack, progress.clone()).await;
+        let raised = host::up_variant(&places, &options, up.variant(), progress.clone()).await;
         let status = raised.context(format!("zone {} was not started", options.name))?;
         if qemu || template.is_some() {
             let enabled = host::enable_qemu(&places, &options.name, progress.clone()).await;
