@@ -24,6 +24,7 @@ pub(crate) enum ResourceKind {
     Vpc,
     NetworkOffering,
     AffinityGroup,
+    SecurityGroup,
     KeyPair,
 }
 
@@ -48,7 +49,7 @@ pub(crate) struct Remover {
 }
 
 impl ResourceKind {
-    const ALL: [Self; 9] = [
+    const ALL: [Self; 10] = [
         Self::VirtualMachine,
         Self::Snapshot,
         Self::Template,
@@ -57,6 +58,7 @@ impl ResourceKind {
         Self::Vpc,
         Self::NetworkOffering,
         Self::AffinityGroup,
+        Self::SecurityGroup,
         Self::KeyPair,
     ];
 
@@ -71,6 +73,7 @@ impl ResourceKind {
             Self::Vpc => ("listVPCs", "vpc", None),
             Self::NetworkOffering => ("listNetworkOfferings", "networkoffering", None),
             Self::AffinityGroup => ("listAffinityGroups", "affinitygroup", None),
+            Self::SecurityGroup => ("listSecurityGroups", "securitygroup", None),
             Self::KeyPair => ("listSSHKeyPairs", "sshkeypair", None),
         }
     }
@@ -85,6 +88,7 @@ impl ResourceKind {
             Self::Vpc => "VPC",
             Self::NetworkOffering => "network offering",
             Self::AffinityGroup => "affinity group",
+            Self::SecurityGroup => "security group",
             Self::KeyPair => "key pair",
         }
     }
@@ -150,6 +154,7 @@ impl Remover {
         let id = resource.id.as_str();
         match resource.kind {
             ResourceKind::VirtualMachine => self.remove_machine(id).await,
+            ResourceKind::SecurityGroup => self.ignore_missing(self.remove_security_group(id).await),
             ResourceKind::KeyPair => {
                 self.ignore_missing(self.caller.call("deleteSSHKeyPair", &[("name", id)]).await)
             }
@@ -174,6 +179,18 @@ impl Remover {
                 self.ignore_missing(self.caller.run("deleteAffinityGroup", &[("id", id)]).await)
             }
         }
+    }
+
+    /// Deletes a security group, and before that its rules that name groups.
+    async fn remove_security_group(&self, id: &str) -> Verdict<Value> {
+        for group in self.caller.list("listSecurityGroups", "securitygroup", &[("id", id)]).await? {
+            for rule in group["ingressrule"].as_array().into_iter().flatten() {
+                if let (Some(rule), Some(_)) = (rule["ruleid"].as_str(), rule.get("securitygroupname")) {
+                    self.caller.run("revokeSecurityGroupIngress", &[("id", rule)]).await?;
+                }
+            }
+        }
+        self.caller.call("deleteSecurityGroup", &[("id", id)]).await
     }
 
     async fn remove_machine(&self, id: &str) -> Verdict {

@@ -39,10 +39,11 @@ impl ServerInfo {
         let account = choose(caller.list("listAccounts", "account", &[]).await?, "account", None, |_| 0)?;
         let capabilities = caller.call("listCapabilities", &[]).await?["capability"].clone();
         let zones = caller.list("listZones", "zone", &[]).await?;
-        // Root admins also see disabled zones.
+        // Root admins also see disabled zones. Most behaviours need isolated networks, so a zone with security groups
+        // is used only on request.
         let usable = |zone: &Value| {
             zone["networktype"] == "Advanced"
-                && zone["securitygroupsenabled"] != true
+                && (zone["securitygroupsenabled"] != true || preferences.zone.is_some())
                 && zone["allocationstate"] != "Disabled"
         };
         let zones = zones.into_iter().filter(usable).collect();

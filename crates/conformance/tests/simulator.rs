@@ -6,7 +6,7 @@ mod zone;
 use std::sync::Arc;
 
 use devcloud::simulator::{Capacity, Latencies, Simulator};
-use devcloud::{CloudStackVersion, ZoneConfig};
+use devcloud::{CloudStackVersion, Networking, ZoneConfig};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_simulated_zone_behaves_like_a_cloudstack() {
@@ -26,4 +26,13 @@ async fn refused_expunges_have_the_text_of_each_version() {
         zone::assert_fine(&report);
         assert_eq!(report.counts(), (1, 0, 0), "{version}: {report:?}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_zone_with_security_groups_behaves_like_a_cloudstack() {
+    let driver = Simulator::new(Latencies::NONE, Capacity::default());
+    let config = ZoneConfig { networking: Networking::SecurityGroups, ..zone::config() };
+    let report = zone::run_behaviours(vec!["security-groups/".to_owned()], Arc::new(driver), config).await;
+    zone::assert_fine(&report);
+    assert_eq!(report.counts(), (9, 0, 0), "{report:?}");
 }

@@ -11,7 +11,9 @@ mod load_balancers;
 mod networks;
 mod requests;
 mod rules;
+mod security_groups;
 mod sessions;
+mod shared_networks;
 mod storage;
 mod virtual_machines;
 mod vpcs;
@@ -33,6 +35,8 @@ pub fn all() -> impl Iterator<Item = &'static Behaviour> {
         deployments::BEHAVIOURS,
         virtual_machines::BEHAVIOURS,
         keys_groups_tags::BEHAVIOURS,
+        shared_networks::BEHAVIOURS,
+        security_groups::BEHAVIOURS,
         storage::BEHAVIOURS,
         accounts::BEHAVIOURS,
     ]

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use cloudstack::Credentials;
+use cloudstack::resource::{CreateNetwork, ListNetworkOfferings, ListZones};
+use cloudstack::{Client, Credentials};
 use conformance::{Login, Outcome, Preferences, Report, Settings};
 use devcloud::driver::Driver;
-use devcloud::{Keys, MemoryRecords, Records, Zone, ZoneConfig};
+use devcloud::{Keys, MemoryRecords, Records, SharedNetwork, Zone, ZoneConfig};
 use tokio_util::sync::CancellationToken;
 
 /// Settings with CloudStack's defaults instead of devcloud's more permissive ones.
@@ -33,6 +34,7 @@ pub(crate) async fn run_suite(label: &str, driver: Arc<dyn Driver>, config: Zone
 
 /// Runs the behaviours with one of these texts in their names against a zone; all if `only` is empty.
 pub(crate) async fn run_behaviours(only: Vec<String>, driver: Arc<dyn Driver>, config: ZoneConfig) -> Report {
+    let preferences = Preferences { zone: Some(config.name.clone()), ..Preferences::default() };
     let zone = Zone::open(config, driver, Records::memory(MemoryRecords::default())).await.expect("a zone");
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = listener.local_addr().expect("an address");
@@ -47,17 +49,35 @@ pub(crate) async fn run_behaviours(only: Vec<String>, driver: Arc<dyn Driver>, c
         other: Some(credentials(&keys("another"))),
         admin: Some(credentials(&keys("admin"))),
         login: Some(Login { user: login.account, password: login.password, domain: "/".to_owned() }),
-        preferences: Preferences::default(),
+        preferences,
         only,
         skip: Vec::new(),
         timeout: Duration::from_secs(120),
         removal_timeout: Duration::from_secs(120),
     };
+    add_shared_networks(&zone, &settings).await;
     let report =
         conformance::run(&settings, |_, _| (), std::future::pending()).await.expect("the zone can be asked");
     shutdown.cancel();
     served.await.expect("no panic").expect("served to the end");
     report
+}
+
+/// Gives the zone a shared network with security groups, and one without.
+async fn add_shared_networks(zone: &Zone, settings: &Settings) {
+    let with_groups = SharedNetwork::new("198.19.75.0/24".parse().expect("a range"), true);
+    zone.add_shared_network(with_groups).await.expect("a network");
+    let keys = settings.admin.clone().expect("an admin");
+    let admin = Client::builder(settings.endpoint.clone(), keys).build().expect("a client");
+    let offerings = admin.list(&ListNetworkOfferings::new().name("DefaultSharedNetworkOffering")).await;
+    let zones = admin.list(&ListZones::new()).await.expect("zones");
+    let plain = CreateNetwork::new("plain", &offerings.expect("offerings")[0].id, &zones[0].id)
+        .vlan("30")
+        .gateway([198, 19, 76, 1])
+        .netmask([255, 255, 255, 0])
+        .start_ip([198, 19, 76, 10])
+        .end_ip([198, 19, 76, 99]);
+    admin.call(&plain).await.expect("a network");
 }
 
 fn credentials(keys: &Keys) -> Credentials {
