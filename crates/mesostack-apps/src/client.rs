@@ -53,11 +53,18 @@ impl Client {
     /// # Errors
     /// No gateway answers, its certificate is not trusted, or it refuses the login.
     pub async fn log_in(login: &GatewayLogin) -> Result<Self> {
-        let connect = login.connections().context("the login's certificate cannot be used")?;
-        let host = &login.host;
-        let gateway = Gateway::at(connect, host, MESOS_PORT, MARATHON_PORT);
+        let host = login.hosts().join(", ");
         let user = &login.credentials.user;
-        if let Err(error) = gateway.marathon.info(soon()).await {
+        let mut first = 0;
+        let gateway = loop {
+            let connect = login.connections(first).context("the login's certificate cannot be used")?;
+            let gateway = Gateway::at(connect, login.host(), MESOS_PORT, MARATHON_PORT);
+            let Err(error) = gateway.marathon.info(soon()).await else { break gateway };
+            // A master that is cut off from the others answers, and finds no leader.
+            first += 1;
+            if matches!(error, mesos::Error::Status { status: 503, .. }) && first < login.hosts().len() {
+                continue;
+            }
             let new_file = format!(
                 "an operator writes the present login with `mesostack credentials --login {user} --login-file FILE`. `mesostack rotate --revoke` \
                  makes all earlier files useless"
@@ -74,7 +81,7 @@ impl Client {
             return Err(UserError::new(format!("could not use Marathon at {host} as {user}"), help)
                 .caused_by(error)
                 .into());
-        }
+        };
         Ok(Self { nodes: SshNodes::new(user, Identity::generate()), masters: Vec::new(), gateway })
     }
 

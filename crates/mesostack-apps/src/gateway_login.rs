@@ -1,16 +1,16 @@
 //! A login with the address of its cluster: all that a client needs to use the gateways without SSH.
 
-use std::{io, path::Path, sync::Arc};
+use std::{path::Path, sync::Arc};
 
-use async_trait::async_trait;
 use base64::{Engine, prelude::BASE64_STANDARD};
-use mesos::{BasicCredentials, Connect, Stream, TcpConnect};
+use mesos::{BasicCredentials, Connect};
 use mesostack_config::{MARATHON_PORT, MESOS_PORT, looks_like_secret, read_text};
 use mesostack_messages::UserError;
-use rustls::{ClientConfig, RootCertStore, pki_types::ServerName};
+use rustls::{ClientConfig, RootCertStore};
 use secrecy::{ExposeSecret, SecretString};
-use tokio_rustls::TlsConnector;
 use url::Url;
+
+use super::gateway_connections::ToGateways;
 
 /// Version of the file.
 const VERSION: i64 = 1;
@@ -21,7 +21,8 @@ const FILE_HELP: &str =
 /// A login, and the way to its cluster.
 #[derive(Clone, Debug)]
 pub struct GatewayLogin {
-    pub(super) host: String,
+    /// The names and addresses at which the cluster answers. There is at least one.
+    hosts: Vec<String>,
     has_tls: bool,
     pub(super) credentials: BasicCredentials,
     /// The certificates to trust. Without any, those of this computer's authorities count.
@@ -30,7 +31,7 @@ pub struct GatewayLogin {
 
 impl GatewayLogin {
     /// Checks the parts of a login. `address` is the cluster's public address or a name for it, after `http://` for a cluster
-    /// without TLS. `certificate` is a text in PEM format.
+    /// without TLS. Further names and addresses can follow after commas. `certificate` is a text in PEM format.
     ///
     /// # Errors
     /// The address, the user or the certificate cannot be used.
@@ -39,7 +40,17 @@ impl GatewayLogin {
         credentials: BasicCredentials,
         certificate: Option<&str>,
     ) -> Result<Self, UserError> {
-        let GatewayAddress { host, has_tls } = parse_address(address)?;
+        let (first, others) = address.split_once(',').unwrap_or((address, ""));
+        let GatewayAddress { host, has_tls } = parse_address(first.trim())?;
+        let mut hosts = vec![host];
+        for text in others.split(',').map(str::trim).filter(|text| !text.is_empty()) {
+            let other = parse_address(text)?;
+            if text.contains("://") && other.has_tls != has_tls {
+                let message = "the login has addresses with TLS and addresses without TLS";
+                return Err(UserError::new(message, "write the same scheme before all addresses"));
+            }
+            hosts.push(other.host);
+        }
         // Errors name the user, and the gateway logs that name.
         if looks_like_secret(&credentials.user) {
             return Err(UserError::new(
@@ -55,7 +66,7 @@ impl GatewayLogin {
                 "`mesostack credentials --certificate FILE` writes it",
             )
         })?;
-        Ok(Self { host, has_tls, credentials, certificates })
+        Ok(Self { hosts, has_tls, credentials, certificates })
     }
 
     /// Reads a file with the contents of [`Self::to_text`].
@@ -81,17 +92,22 @@ impl GatewayLogin {
         let required = |key: &str| optional(key).ok_or_else(|| unusable(format!("it has no `{key}`")));
         let credentials =
             BasicCredentials { user: required("user")?.to_owned(), password: required("password")?.into() };
-        Self::new(required("address")?, credentials, optional("certificate"))
+        let addresses =
+            format!("{},{}", required("address")?, optional("other_addresses").unwrap_or_default());
+        Self::new(&addresses, credentials, optional("certificate"))
     }
 
     /// Returns the contents of a file that works on any computer.
     pub fn to_text(&self) -> SecretString {
         let scheme = if self.has_tls { "https" } else { "http" };
-        let address = format!("{scheme}://{}", self.host);
+        let address = format!("{scheme}://{}", self.host());
+        // Earlier releases ignore this key, and use the first address.
+        let other_addresses = self.hosts[1..].join(",");
         let certificate = pem::encode_many(&self.certificates).replace('\r', "");
         let BasicCredentials { user, password } = &self.credentials;
         let keys = [
             ("address", address.as_str()),
+            ("other_addresses", &other_addresses),
             ("user", user),
             ("password", password.expose_secret()),
             ("certificate", &certificate),
@@ -104,7 +120,12 @@ impl GatewayLogin {
 
     /// Returns the cluster's public address, or its name.
     pub fn host(&self) -> &str {
-        &self.host
+        &self.hosts[0]
+    }
+
+    /// Returns all names and addresses of the cluster. In a shared network, each master has an address.
+    pub fn hosts(&self) -> &[String] {
+        &self.hosts
     }
 
     /// Returns the name of the login.
@@ -112,8 +133,8 @@ impl GatewayLogin {
         &self.credentials.user
     }
 
-    /// Returns the connections to the cluster's public address.
-    pub(super) fn connections(&self) -> Result<Arc<dyn Connect>, rustls::Error> {
+    /// Returns the connections to the cluster. They try the host with the index `first` before the others.
+    pub(super) fn connections(&self, first: usize) -> Result<Arc<dyn Connect>, rustls::Error> {
         let mut roots = RootCertStore::empty();
         for block in &self.certificates {
             roots.add(block.contents().into())?;
@@ -128,7 +149,7 @@ impl GatewayLogin {
             .with_root_certificates(roots)
             .with_no_client_auth();
         let tls = self.has_tls.then(|| Arc::new(settings).into());
-        Ok(Arc::new(ToGateway { tls, credentials: self.credentials.clone() }))
+        Ok(Arc::new(ToGateways::new(self.hosts.clone(), first, tls, self.credentials.clone())))
     }
 }
 
@@ -181,7 +202,7 @@ fn keys_of_changed_file(text: &str) -> Option<toml::Table> {
     let line = Some(as_one_line(text)).filter(|line| line.starts_with(HEADING))?;
     let after = |key: &str| Some(line.split_once(&format!(" {key} = "))?.1);
     let word = |key: &str| after(key)?.split(' ').next();
-    let texts = ["address", "user", "password"].map(|key| (key, word(key)));
+    let texts = ["address", "other_addresses", "user", "password"].map(|key| (key, word(key)));
     let texts = texts.into_iter().chain([("certificate", after("certificate"))]);
     let version = ("version".to_owned(), toml::Value::Integer(word("version")?.parse().ok()?));
     Some(
@@ -190,25 +211,6 @@ fn keys_of_changed_file(text: &str) -> Option<toml::Table> {
             .chain([version])
             .collect(),
     )
-}
-
-struct ToGateway {
-    tls: Option<TlsConnector>,
-    credentials: BasicCredentials,
-}
-
-#[async_trait]
-impl Connect for ToGateway {
-    async fn connect(&self, host: &str, port: u16) -> io::Result<Box<dyn Stream>> {
-        let stream = TcpConnect.connect(host, port).await?;
-        let Some(tls) = &self.tls else { return Ok(stream) };
-        let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
-        Ok(Box::new(tls.connect(name, stream).await?))
-    }
-
-    fn credentials(&self) -> Option<BasicCredentials> {
-        Some(self.credentials.clone())
-    }
 }
 
 #[cfg(test)]
@@ -249,6 +251,17 @@ mod tests {
         for saved in [format!("\u{feff}{}", text.replace('\n', "\r\n")).into_bytes(), utf_16] {
             assert_eq!(read(&saved).unwrap(), text);
         }
+    }
+
+    #[test]
+    fn a_file_keeps_all_addresses_and_has_the_first_one_for_earlier_releases() {
+        let several = login("https://mesos.example.org:8080, 192.0.2.1,https://192.0.2.2,", None).unwrap();
+        assert_eq!(several.hosts(), ["mesos.example.org", "192.0.2.1", "192.0.2.2"]);
+        let text = several.to_text().expose_secret().to_owned();
+        assert!(text.contains("version = 1\naddress = \"https://mesos.example.org\"\n"), "{text}");
+        assert_eq!(read(text.as_bytes()).unwrap(), text);
+        assert_eq!(read(text.replace('\n', " ").as_bytes()).unwrap(), text);
+        assert!(login("http://192.0.2.1,https://192.0.2.2", None).is_err());
     }
 
     #[test]

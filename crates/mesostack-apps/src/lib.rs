@@ -13,6 +13,7 @@ mod deployment;
 mod difference;
 mod exec;
 mod files;
+mod gateway_connections;
 mod gateway_login;
 mod images;
 mod job;
