@@ -62,6 +62,16 @@ impl Volumes {
         agents.collect()
     }
 
+    /// Gives a registered agent a volume. An earlier agent of that name may have left Mesos.
+    pub(crate) fn add(&mut self, agent: &str, address: Ipv4Addr, id: &'static str) {
+        self.unregistered.remove(agent);
+        self.all.push((agent.to_owned(), address, id));
+    }
+
+    pub(crate) fn remove(&mut self, id: &str) {
+        self.all.retain(|(.., other)| *other != id);
+    }
+
     pub(crate) fn on_disk(&self, name: &str) -> Vec<String> {
         self.all.iter().filter(|(agent, ..)| agent == name).map(|(.., id)| (*id).to_owned()).collect()
     }

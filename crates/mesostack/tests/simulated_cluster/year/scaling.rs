@@ -74,6 +74,16 @@ impl World {
         let other_agents = self.cloud.serving_disks().len();
         let host = format!("mesos-{}", self.cloud.web_agents().last().expect("the range's minimum"));
         self.cluster.deploy_resident(definition(UPLOADS, 1, &["data"]), &[&host]).await;
+        // Mesos lists the volume too, so that the watcher has to keep its agent.
+        let (.., observed) =
+            self.cluster.plan(&self.cluster.client(), self.cron_file.text(&self.cluster.key)).await;
+        let address = observed.machine(&host).and_then(|machine| machine.address).expect("an address");
+        let volume = &*self.volume_of(UPLOADS).leak();
+        self.cluster.nodes.volumes.lock().expect("no panic").add(
+            &host.replace("mesos-", ""),
+            address,
+            volume,
+        );
         for needed in needed_agents {
             tokio::time::advance(5 * 60 * MINUTE).await;
             let instances =
@@ -102,6 +112,7 @@ impl World {
         }
         self.cluster.scheduler(|scheduler| scheduler.applications.remove("/web"));
         self.cluster.nodes.residents().remove(UPLOADS);
+        self.cluster.nodes.volumes.lock().expect("no panic").remove(volume);
         note("days with a changing load", 1);
         Ok(())
     }
