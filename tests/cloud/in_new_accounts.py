@@ -22,7 +22,7 @@ from cloud_api import CloudError, Keys, call, run_job
 ROOT = Path(__file__).resolve().parents[2]
 # The parts with a cluster, and the names of their kinds of network in the test.
 PLACES = {"isolated": "Isolated", "existing-network": "ExistingNetwork", "vpc": "Vpc", "existing-tier": "ExistingTier"}
-PARTS = ["conformance", *PLACES, "snapshots", "project-snapshots"]
+PARTS = ["conformance", *PLACES, "shared", "snapshots", "project-snapshots"]
 PART_TIMEOUT = 120 * 60
 # The account types of CloudStack.
 USER, ROOT_ADMIN = 0, 1
@@ -71,13 +71,25 @@ def check_conformance(admin: Keys, is_root: bool) -> tuple[bool, list[str]]:
     return passed, lines[-1:]
 
 
-def check_life(admin: Keys, place: str) -> tuple[bool, list[str]]:
+def check_life(admin: Keys, place: str, zone: str | None = None) -> tuple[bool, list[str]]:
     test = ["cargo", "test", "--locked", "--workspace", "--quiet", "--test", "simulated_cluster", "--"]
     test += ["--ignored", "--exact", "--nocapture", "each_network_kind::on_the_cloud_of_the_environment"]
     with new_account(admin, f"Aa1-{secrets.token_hex(12)}") as (_, keys):
-        passed, lines = run(test, keys.variables() | {"CLOUDSTACK_PLACE": place})
+        passed, lines = run(test, keys.variables() | {"CLOUDSTACK_PLACE": place} | ({"CLOUDSTACK_ZONE": zone} if zone else {}))
     stages = [line for line in lines if line.startswith("passed: ")]
     return passed and bool(stages), stages
+
+
+def check_shared_networks(admin: Keys) -> tuple[bool, list[str]]:
+    """Runs a cluster's life in each Advanced zone in which a new account sees a shared network."""
+    with new_account(admin, f"Aa1-{secrets.token_hex(12)}") as (_, keys):
+        networks = call(keys, "listNetworks", type="Shared").get("network", [])
+    zones = {network["zonename"] for network in networks if "cidr" in network}
+    if wanted := os.environ.get("CLOUDSTACK_ZONE"):
+        zones &= {wanted}
+    results = {zone: check_life(admin, "Shared", zone) for zone in sorted(zones)}
+    lines = [f"{zone}: {line}" for zone, (_, stages) in results.items() for line in stages]
+    return all(passed for passed, _ in results.values()), lines
 
 
 def check_snapshots(admin: Keys, in_project: bool) -> tuple[bool, list[str]]:
@@ -111,6 +123,8 @@ def main(parts: list[str]) -> int:
             began = time.monotonic()
             if part in PLACES:
                 passed, lines = check_life(admin, PLACES[part])
+            elif part == "shared":
+                passed, lines = check_shared_networks(admin)
             elif part == "conformance":
                 passed, lines = check_conformance(admin, ROOT_ADMIN in types)
             else:

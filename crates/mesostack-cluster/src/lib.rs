@@ -41,12 +41,12 @@ mod storage;
 #[cfg(test)]
 mod test_model;
 
-pub(crate) use self::record::{add_deleted_tags, data_disks, host_name_of, left_by};
+pub(crate) use self::record::{data_disks, host_name_of, left_by};
 pub use self::{
     apply::{Applied, Failure, MissingNode, Unfinished, UnfinishedRun},
     desired::{
-        ClusterChange, ClusterRestore, DiskSource, OperatorKey, Reads, Request, RequestedChanges, Restore,
-        WantedLoadBalancerRule, WantedMachine,
+        ClusterChange, ClusterRestore, DiskSource, Entrance, OperatorKey, Reads, Request, RequestedChanges,
+        Restore, WantedLoadBalancerRule, WantedMachine,
         operator_key::{find_key, find_or_make_key},
     },
     discovery::{
@@ -60,7 +60,8 @@ pub use self::{
         Capacity, InstanceLoss, LossCause, MayLeave, Way, crowded_applications, other_frameworks_resources,
     },
     networks::suitable::{
-        ISOLATED_SERVICES, TIER_SERVICES, network_offering_problem, network_problem, zone_problem,
+        ISOLATED_SERVICES, TIER_SERVICES, basic_zone_problem, network_offering_problem, network_problem,
+        zone_problem, zone_problem_for,
     },
     output::{Endpoint, Output, export, export::collect_export, interface_url},
     plan::{

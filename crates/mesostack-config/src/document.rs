@@ -276,6 +276,7 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
     let access = Access::read(root.section("access"), base_path, default_login(table));
     let mut keys = root.section("network");
     let proxy = Proxy::read(&mut keys, base_path);
+    let public_names = super::network::read_public_names(&mut keys);
     let network = Network::read(keys);
     let mut keys = root.section("image");
     let installs_updates = keys.boolean("updates", true);
@@ -292,7 +293,10 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
     let parallel = Parallel::read(root.section("parallel"));
     let logs = Logs::read(root.section("logs"));
     let program_flags = ProgramFlags::read(&mut root, base_path);
-    let security = Security::read(root.section("security"), &program_flags, base_path);
+    let keys = root.section("security");
+    let has_encryption_key = keys.contains("encryption");
+    let security = Security::read(keys, &program_flags, base_path);
+    let refuses_encryption = has_encryption_key && !security.measures.encryption;
     let tasks = Tasks::read(root.section("tasks"), &program_flags.marathon, base_path);
     let daemons = Daemons::read(&mut root);
     let ingress = Ingress::read(root.section("ingress"), base_path);
@@ -322,6 +326,9 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
         agent_ranges,
         teams: Vec::new(),
         expected_routines,
+        public_names,
+        refuses_encryption,
+        shared_network: None,
     };
     teams::set_teams(&mut spec, teams);
     spec

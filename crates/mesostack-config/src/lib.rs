@@ -56,6 +56,7 @@ mod schema;
 mod section;
 mod security;
 mod settings;
+mod shared_network;
 mod similarity;
 mod snapshots;
 mod source;
@@ -102,6 +103,7 @@ pub use self::{
     },
     mistake::{Error, Invalid, Mistake, Warning},
     monitoring::{ExpectedRoutines, Routine, RoutineInterval},
+    network::DEFAULT_RANGE,
     network::Network,
     node::{InvalidNodeName, Node, NodeName, Role},
     operators::Operator,
@@ -114,6 +116,7 @@ pub use self::{
     public_keys::{parse as parse_public_keys, public_key_format_problem},
     security::{Measures, Security},
     settings::{Setting, without_passwords},
+    shared_network::{AdmittedSources, SharedNetwork},
     similarity::most_similar,
     snapshots::SnapshotInterval,
     source::Source,
@@ -176,6 +179,12 @@ pub struct Spec {
     pub teams: Vec<Team>,
     /// `[monitoring]`: how often a backup and a watcher are expected.
     pub expected_routines: ExpectedRoutines,
+    /// `network.public_names`: the user's DNS names and balancers for the cluster, which its certificates have.
+    pub public_names: Vec<String>,
+    /// True if the file says `security.encryption = false`. Without the key, only a shared network turns encryption on.
+    pub refuses_encryption: bool,
+    /// The shared network that the cluster is in. `None` in other networks, and until the cloud has been read.
+    pub shared_network: Option<SharedNetwork>,
 }
 
 /// Returns how many of `members` are a majority: half of them, rounded down, plus one.
@@ -206,6 +215,7 @@ impl Spec {
             Role::Agent => self.cluster.first_agent,
         };
         let first_port = match (role, self.access.agents) {
+            _ if self.shared_network.is_some() => None,
             (Role::Master, _) => Some(self.access.first_master_port),
             (Role::Agent, AgentAccess::PortForwarding) => Some(self.access.first_agent_port),
             (Role::Agent, AgentAccess::Bastion) => None,

@@ -6,11 +6,13 @@ use ipnet::Ipv4Net;
 
 use super::{
     Spec,
+    ingress::certificate_name,
     mistake::Mistake,
-    section::{Findings, Section, defaults},
+    section::{Findings, Located, Section, defaults},
 };
 
-const DEFAULT_RANGE: &str = "172.16.0.0/24";
+/// The default of `network.range`.
+pub const DEFAULT_RANGE: &str = "172.16.0.0/24";
 
 /// The shortest prefix that an ordinary account of a stock CloudStack can use (`network.guest.cidr.limit`). Root admins and
 /// other clouds can have wider networks.
@@ -28,7 +30,7 @@ const PRIVATE: [(Ipv4Addr, u8); 4] = [
     (Ipv4Addr::new(100, 64, 0, 0), 10),
 ];
 
-/// The network of the cluster: an isolated network, or a tier of a VPC.
+/// The network of the cluster: an isolated network, a tier of a VPC, or a shared network.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Network {
     /// Name of the network. An existing network can be named by its id too.
@@ -37,7 +39,7 @@ pub struct Network {
     pub existing: bool,
     /// Name or id of the VPC of which the network is a tier.
     pub vpc: Option<String>,
-    /// Address range. The first address belongs to the virtual router.
+    /// Range of the nodes' addresses. The first address belongs to the virtual router.
     pub range: Ipv4Net,
     /// Name or id of the network offering.
     pub offering: String,
@@ -53,7 +55,7 @@ impl Network {
         let network = Self {
             name,
             existing,
-            range: read_range(&mut keys),
+            range: read_range(&mut keys, existing),
             offering: keys.text("offering", Self::default_offering(vpc.is_some())),
             vpc,
             public_address: read_public_address(&mut keys),
@@ -94,7 +96,32 @@ fn read_public_address(keys: &mut Section<'_, '_>) -> Option<Ipv4Addr> {
     address
 }
 
-fn read_range(keys: &mut Section<'_, '_>) -> Ipv4Net {
+/// Reads `public_names`. An entry is a host name or an IPv4 address.
+pub(super) fn read_public_names(keys: &mut Section<'_, '_>) -> Vec<String> {
+    let entries = keys.texts("public_names").map(|entries| entries.value).unwrap_or_default();
+    let mut names = Vec::new();
+    for Located { value, span } in entries {
+        let name = match value.parse::<Ipv4Addr>() {
+            Ok(address) => Some(address.to_string()),
+            Err(_) => {
+                certificate_name(&value).filter(|name| !name.starts_with('*')).map(|name| name.to_lowercase())
+            }
+        };
+        match name {
+            Some(name) => names.push(name),
+            None => {
+                let problem =
+                    Mistake::new(span, format!("`{value}` is neither a host name nor an IPv4 address"));
+                keys.found.add_problem(
+                    problem.help("write it without a scheme or a port, like \"mesos.example.org\""),
+                );
+            }
+        }
+    }
+    names
+}
+
+fn read_range(keys: &mut Section<'_, '_>, is_existing: bool) -> Ipv4Net {
     let text = keys.text("range", DEFAULT_RANGE);
     let span = keys.found.spans.of("network.range");
     let Ok(range) = Ipv4Net::from_str(&text) else {
@@ -103,6 +130,10 @@ fn read_range(keys: &mut Section<'_, '_>) -> Ipv4Net {
         return Ipv4Net::default();
     };
     match check_range(range) {
+        Err(message) if is_existing => {
+            let help = "for a shared network, remove the key: mesostack reads that range from the cloud";
+            keys.found.add_problem(Mistake::new(span, message).help(help));
+        }
         Err(message) => keys.found.add_problem(Mistake::new(span, message)),
         Ok(()) if range.prefix_len() < STOCK_SHORTEST_PREFIX => {
             let message = format!(
@@ -157,6 +188,25 @@ pub(super) fn check(spec: &Spec, found: &mut Findings) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn public_names_are_host_names_or_addresses() {
+        let read = |names: &str| {
+            let text =
+                format!("cloud.zone = 'z'\naccess.allow = ['192.0.2.1']\nnetwork.public_names = {names}");
+            Spec::parse(&text, "mesostack.toml", std::path::Path::new("/"))
+                .ok()
+                .map(|(spec, _)| spec.public_names)
+        };
+        assert_eq!(
+            read("['Mesos.Example.org', '192.0.2.9']").expect("names"),
+            ["mesos.example.org", "192.0.2.9"]
+        );
+        for name in ["https://mesos.example.org", "mesos.example.org:5050", "*.example.org", "a b", "a,b", ""]
+        {
+            assert_eq!(read(&format!("['{name}']")), None, "{name}");
+        }
+    }
 
     #[test]
     fn ranges_that_cloudstack_rejects_are_rejected() {

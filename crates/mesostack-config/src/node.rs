@@ -32,9 +32,9 @@ pub struct Node {
     pub role: Role,
     /// Number within the role, from 1.
     pub number: u16,
-    /// Address in the isolated network.
+    /// Address in `network.range`.
     pub address: Ipv4Addr,
-    /// Forwarded SSH port on the public address. `None` for an agent that is reached through the masters.
+    /// Forwarded SSH port on the public address. `None` for an agent that is reached through the masters, and in a shared network.
     pub ssh_port: Option<u16>,
     /// Name of an agent's group in the file. `None` for masters and for agents without a group.
     #[serde(skip_serializing_if = "Option::is_none")]

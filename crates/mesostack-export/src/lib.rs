@@ -9,7 +9,7 @@ mod prometheus;
 mod ssh;
 mod terraform;
 
-use std::{net::Ipv4Addr, path::PathBuf};
+use std::{collections::BTreeMap, net::Ipv4Addr, path::PathBuf};
 
 use mesostack_config::ExpectedRoutines;
 use serde::Serialize;
@@ -38,6 +38,24 @@ pub struct ExportedCluster {
     pub has_ingress: bool,
     pub resources: Vec<Resource>,
     pub project: Option<String>,
+}
+
+/// The further facts about a cluster that some formats need.
+#[derive(Clone, Debug, Default)]
+pub struct ExportDetails {
+    /// The routines that get an alert.
+    pub routines: ExpectedRoutines,
+    /// The addresses of the machines in a shared network, by their nodes' host names.
+    pub machine_addresses: BTreeMap<String, Ipv4Addr>,
+    /// The user's DNS name or balancer for the masters.
+    pub public_name: Option<String>,
+}
+
+impl ExportDetails {
+    /// Returns the address that has a node's SSH port.
+    fn ssh_address(&self, cluster: &ExportedCluster, node: &ExportedNode) -> Ipv4Addr {
+        self.machine_addresses.get(&node.endpoint.host_name).copied().unwrap_or(cluster.public_address)
+    }
 }
 
 /// A node, and how to connect to it.
@@ -104,14 +122,22 @@ impl ExportedCluster {
 
     /// Writes the cluster in a format. The alerts include one for each of these routines.
     pub fn render_with_routines(&self, format: Format, routines: &ExpectedRoutines) -> String {
+        self.render_with_details(
+            format,
+            &ExportDetails { routines: routines.clone(), ..ExportDetails::default() },
+        )
+    }
+
+    /// Writes the cluster in a format.
+    pub fn render_with_details(&self, format: Format, details: &ExportDetails) -> String {
         match format {
-            Format::SshConfig => ssh::config(self),
-            Format::KnownHosts => ssh::known_hosts(self),
-            Format::Ansible => ansible::inventory(self),
+            Format::SshConfig => ssh::config(self, details),
+            Format::KnownHosts => ssh::known_hosts(self, details),
+            Format::Ansible => ansible::inventory(self, details),
             Format::Hosts => self.hosts(),
             Format::Prometheus => prometheus::targets(self),
-            Format::PrometheusConfig => prometheus::scrape_configuration(self),
-            Format::Alerts => alerts::of_cluster(self, routines),
+            Format::PrometheusConfig => prometheus::scrape_configuration(self, details),
+            Format::Alerts => alerts::of_cluster(self, &details.routines),
             Format::Dashboard => dashboard(&self.name),
             Format::Terraform => terraform::import_blocks(&self.resources, self.project.as_deref()),
         }

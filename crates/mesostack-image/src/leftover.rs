@@ -7,13 +7,13 @@ use std::{collections::BTreeMap, net::Ipv4Addr, time::Duration};
 
 use cloudstack::{
     Client, Id,
-    resource::{ListNetworks, ListTemplates, ListVirtualMachines, TemplateFilter},
+    resource::{ListNetworks, ListSecurityGroups, ListTemplates, ListVirtualMachines, TemplateFilter},
 };
 use jiff::{SignedDuration, Timestamp};
-use mesostack_cluster::{ResourceRef, resource_ref};
+use mesostack_cluster::{ResourceRef, networks::shared, resource_ref};
 use serde::Serialize;
 
-pub(super) use self::removal::{Deletion, close_ports, destroy_machine};
+pub(super) use self::removal::{Deletion, close_ports, delete_security_group, destroy_machine};
 pub use self::removal::{RemovalOutcome, remove};
 use super::{
     build::{BuildId, Purpose},
@@ -25,6 +25,9 @@ use super::{
 const MAX_CLOCK_DIFFERENCE: SignedDuration = SignedDuration::from_mins(10);
 /// Assumed time limit of a build whose own limit is unknown.
 const UNKNOWN_LIFETIME: Duration = Duration::from_secs(4 * 3600);
+
+/// The text before the time in the description of a security group.
+const SINCE: &str = ", since ";
 
 /// Resources in the cloud that one build has left.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -63,6 +66,8 @@ pub enum Kind {
     Template,
     /// Temporary network with its address and rules.
     Network,
+    /// Temporary security group in a shared network.
+    SecurityGroup,
 }
 
 impl Leftovers {
@@ -91,12 +96,13 @@ impl std::fmt::Display for LeftoverResource {
             Kind::Machine => "machine",
             Kind::Template => "template",
             Kind::Network => "network",
+            Kind::SecurityGroup => "security group",
         };
         write!(f, "{kind} {} ({})", self.name, self.id)
     }
 }
 
-/// Finds the leftovers of all builds. Makes three calls.
+/// Finds the leftovers of all builds. Makes three calls, and one more if the account sees a network with security groups.
 ///
 /// # Errors
 /// [`Error::Cloud`] if a call fails.
@@ -106,6 +112,22 @@ pub async fn find(client: &Client) -> Result<Vec<Leftovers>> {
     let networks = ListNetworks::new();
     let found = tokio::try_join!(client.list(&machines), client.list(&templates), client.list(&networks));
     let (machines, templates, networks) = found.map_err(Error::cloud("search for leftovers of builds"))?;
+    let mut groups = Vec::new();
+    if networks.iter().any(shared::has_security_groups) {
+        groups = match client.list(&ListSecurityGroups::new().keyword(BuildId::PREFIX)).await {
+            // A role without the command has made no group.
+            Err(error) if error.is_forbidden() => Vec::new(),
+            listed => listed.map_err(Error::cloud("search for security groups of builds"))?,
+        };
+    }
+    let groups = groups.into_iter().map(|it| FoundResource {
+        kind: Kind::SecurityGroup,
+        id: it.id,
+        name: it.name,
+        created: it.description.as_ref().and_then(|text| text.rsplit_once(SINCE)?.1.parse().ok()),
+        description: it.description.unwrap_or_default(),
+        zone: resource_ref(&Id::default(), ""),
+    });
     let machines = machines.into_iter().map(|it| FoundResource {
         kind: Kind::Machine,
         id: it.id,
@@ -130,7 +152,12 @@ pub async fn find(client: &Client) -> Result<Vec<Leftovers>> {
         created: it.created,
         zone: resource_ref(&it.zone_id, &it.zone_name),
     });
-    Ok(group(machines.chain(templates).chain(networks)))
+    Ok(group(machines.chain(templates).chain(networks).chain(groups)))
+}
+
+/// Returns the description of a security group. It has the time, since CloudStack does not tell a group's age.
+pub(super) fn description_with_time(purpose: &Purpose, now: Timestamp) -> String {
+    format!("{purpose}{SINCE}{now:.0}")
 }
 
 /// Finds the leftovers in the zone with this name or id.

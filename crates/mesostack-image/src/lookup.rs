@@ -13,7 +13,7 @@ use mesostack_cluster::{
     networks::image_build::{self, BuildNetwork},
     resource_ref,
     templates::is_simulator,
-    zone_in_templates, zone_problem,
+    zone_in_templates, zone_problem_for,
 };
 use mesostack_config::{BuildAccess, CustomSize, Spec};
 
@@ -88,11 +88,11 @@ pub(super) async fn look_up(client: &Client, spec: &Spec, machine_use: MachineUs
     let mut obstacles = Obstacles::default();
     let wanted = &spec.cloud.zone;
     let zone = match (&zones, zone_in_templates(wanted, &templates)) {
-        (Some(zones), _) => obstacles.record(find_zone(wanted, zones, ZoneNeeds::IsolatedNetworks)),
+        (Some(zones), _) => obstacles.record(find_zone(spec, zones, ZoneNeeds::NetworkOfFile)),
         (None, Some(zone)) => Some(zone),
         (None, None) => {
             let zones = client.list(&ListZones::new()).await.map_err(failed)?;
-            obstacles.record(find_zone(wanted, &zones, ZoneNeeds::Nothing))
+            obstacles.record(find_zone(spec, &zones, ZoneNeeds::Nothing))
         }
     };
     let in_zone = |id: &Id| zone.as_ref().is_none_or(|zone| id.is_empty() || *id == zone.id);
@@ -178,20 +178,20 @@ impl Obstacles {
 /// The features that a build needs of its zone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum ZoneNeeds {
-    /// The build can need a temporary network.
-    IsolatedNetworks,
-    /// The build uses an existing network.
+    /// The build uses the cluster's network, or a temporary one.
+    NetworkOfFile,
+    /// The build uses the network of `image.network`.
     Nothing,
 }
 
-/// Finds the zone with this name. Refuses a zone without isolated networks if the build can need a temporary network.
-fn find_zone(wanted: &str, zones: &[Zone], needs: ZoneNeeds) -> std::result::Result<ResourceRef, Obstacle> {
+/// Finds the zone with this name. Refuses a zone that cannot have the network that the build needs.
+fn find_zone(spec: &Spec, zones: &[Zone], needs: ZoneNeeds) -> std::result::Result<ResourceRef, Obstacle> {
     let reference = |zone: &Zone| resource_ref(&zone.id, &zone.name);
     let problem = |zone: &Zone| match needs {
-        ZoneNeeds::IsolatedNetworks => zone_problem(zone).map(str::to_owned),
+        ZoneNeeds::NetworkOfFile => zone_problem_for(&spec.network, zone).map(str::to_owned),
         ZoneNeeds::Nothing => None,
     };
-    let named = NamedResource { path: "cloud.zone", kind: "zone", wanted };
+    let named = NamedResource { path: "cloud.zone", kind: "zone", wanted: spec.cloud.zone.as_str() };
     find_suitable(named, zones.iter(), reference, problem).map(reference)
 }
 
@@ -240,8 +240,10 @@ mod tests {
             let zone = serde_json::json!({ "id": name, "name": name, "networktype": kind });
             serde_json::from_value::<Zone>(zone).expect("a zone")
         };
-        let pick = |wanted| {
-            find_zone(wanted, &[zone("old", "Basic"), zone("new", "Advanced")], ZoneNeeds::IsolatedNetworks)
+        let pick = |wanted: &str| {
+            let mut spec = crate::testing::spec();
+            spec.cloud.zone = wanted.to_owned();
+            find_zone(&spec, &[zone("old", "Basic"), zone("new", "Advanced")], ZoneNeeds::NetworkOfFile)
         };
         assert_eq!(pick("new").map(|zone| zone.name).as_deref(), Ok("new"));
         let obstacle = pick("old").unwrap_err();

@@ -89,6 +89,15 @@ pub const VPC: &[&str] = &[
     ReplaceNetworkAclList::NAME,
 ];
 
+/// Further commands for a cluster in a shared network.
+pub const SHARED_NETWORK: &[&str] = &[
+    AuthorizeSecurityGroupIngress::NAME,
+    CreateSecurityGroup::NAME,
+    DeleteSecurityGroup::NAME,
+    ListSecurityGroups::NAME,
+    RevokeSecurityGroupIngress::NAME,
+];
+
 /// Further commands for a given public address.
 pub const GIVEN_ADDRESS: &[&str] = &[ReleaseIpAddress::NAME, ReserveIpAddress::NAME];
 

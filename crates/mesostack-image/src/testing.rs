@@ -44,6 +44,7 @@ pub(crate) struct SimulatedCloud {
     pub(crate) admin: Client,
     pub(crate) transport: Arc<RecordingTransport>,
     pub(crate) simulator: Arc<Simulator>,
+    pub(crate) zone: Arc<Zone>,
 }
 
 impl SimulatedCloud {
@@ -89,7 +90,7 @@ impl SimulatedCloud {
         };
         let client = client_of("mesostack");
         let admin = client_of("admin");
-        Self { client, admin, transport, simulator }
+        Self { client, admin, transport, simulator, zone }
     }
 
     /// Names of all resources that a build could have left.

@@ -6,8 +6,9 @@ use cloudstack::{
 };
 pub use mesostack_cluster::is_network_of;
 use mesostack_cluster::{
-    Hazard, ISOLATED_SERVICES, Record, TIER_SERVICES, fitting_offerings, network_offering_problem,
-    network_problem, offering_size, resource_ref, tags_of, templates::is_own_image, zone_problem,
+    Hazard, ISOLATED_SERVICES, Record, TIER_SERVICES, basic_zone_problem, fitting_offerings,
+    network_offering_problem, network_problem, offering_size, resource_ref, tags_of, templates::is_own_image,
+    zone_problem,
 };
 use mesostack_config::{self as config, login_of};
 use mesostack_image::Release;
@@ -77,11 +78,14 @@ impl Question {
     }
 }
 
-/// Lists the zones with isolated networks. Several zones have no best one.
+/// Lists the zones that can have a cluster, those with isolated networks first. Several of those have no best one.
 pub fn zones(zones: &[Zone]) -> Question {
-    let usable = zones.iter().filter(|zone| zone_problem(zone).is_none());
-    let choices = usable.map(|zone| choice(&zone.id, &zone.name, String::new())).collect::<Vec<_>>();
-    Question { key: "cloud.zone", kind: "zone", has_best: choices.len() == 1, choices }
+    let usable = zones.iter().filter(|zone| basic_zone_problem(zone).is_none());
+    let (isolated, shared): (Vec<_>, Vec<_>) = usable.partition(|zone| zone_problem(zone).is_none());
+    let has_best = isolated.len() == 1 || isolated.len() + shared.len() == 1;
+    let isolated = isolated.iter().map(|zone| choice(&zone.id, &zone.name, String::new()));
+    let shared = shared.iter().map(|zone| choice(&zone.id, &zone.name, "only shared networks".to_owned()));
+    Question { key: "cloud.zone", kind: "zone", has_best, choices: isolated.chain(shared).collect() }
 }
 
 /// Lists the offerings for an isolated network that a cluster can use, CloudStack's own one first.

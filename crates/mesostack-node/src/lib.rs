@@ -56,6 +56,7 @@ pub use self::{
         facts::{AuditFacts, AuditProblem},
         measures::judge,
         script::audit_script,
+        shared_network::{judge_shared_network, shared_network_audit_script},
         updates::{
             MAX_IMAGE_DAYS, MAX_LISTS_DAYS, UPDATE_METRICS_PROGRAM, UpdateRemark, WAITING_UPDATES_SCRIPT,
         },
@@ -98,6 +99,7 @@ pub use self::{
     },
     services::{
         data_disk::DataDiskMount,
+        encryption::TUNNEL_PORTS,
         firewall::further_masters_accepted,
         gateway::metrics::path as metrics_path,
         marathon::MARATHON_JAVA_VARIABLES,

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use jiff::Timestamp;
 use mesostack_cluster::{
-    LostDisk, MachineState, Observed, VirtualMachine,
+    Entrance, LostDisk, MachineState, Observed, VirtualMachine,
     desired::Desired,
     planner::has_lost_masters,
     scaling::{Decision, settled_load, situation::Situation},
@@ -69,8 +69,8 @@ impl<'a> Inventory<'a> {
                 obstacle.as_deref().unwrap_or("`mesostack apply` creates missing resources"),
             )
         };
-        let public_address = observed.public_address().ok_or_else(|| missing("public address"))?.address;
         let host_name = node::host_name(spec, &node);
+        let entrance = Entrance::of(observed, &host_name).ok_or_else(|| missing("public address"))?;
         let record = observed.record();
         record.host_key(&host_name).ok_or_else(|| missing(&format!("host key for {}", node.name())))?;
         let host_key = record.trusted_host_key(&host_name).ok_or_else(|| {
@@ -85,7 +85,7 @@ impl<'a> Inventory<'a> {
             // Connections go only through masters with a known host key.
             Role::Agent => spec.masters().into_iter().flat_map(|master| self.endpoint(master)).collect(),
         };
-        Ok(NodeEndpoint { node, public_address, host_key, masters: masters.into() })
+        Ok(entrance.endpoint(node, host_key, masters.into()))
     }
 
     /// Returns the endpoints of those of these nodes that have a virtual machine.

@@ -152,8 +152,9 @@ struct PhaseProgress {
 impl<'a> Run<'a> {
     fn new(plan: &'a Plan, context: &'a Context, volume_loss: &'a VolumeLoss) -> Self {
         let actions = || plan.steps.iter().map(|step| &step.action);
-        let machine_jobs =
-            if actions().any(Action::creates_machine) { InitialLimit::Low } else { InitialLimit::Maximum };
+        // Only a new network has refused machines that came at once, and a shared network is never new.
+        let is_cautious = actions().any(Action::creates_machine) && context.observed.shared_network.is_none();
+        let machine_jobs = if is_cautious { InitialLimit::Low } else { InitialLimit::Maximum };
         let engine = Engine::new(
             context.client.clone(),
             context.limits.clone(),

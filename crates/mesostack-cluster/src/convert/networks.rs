@@ -8,10 +8,15 @@ use crate::{
 };
 
 pub(crate) fn network(network: &resource::Network) -> Network {
+    let tags = record::tags_of(network);
     Network {
         reference: ResourceRef { id: network.id.clone(), name: network.name.clone() },
         state: NetworkState::of(network.state.as_str()),
-        range: network.cidr.parse().ok(),
+        range: if is_shared(network) {
+            record::Record::of(&tags).nodes_range()
+        } else {
+            network.cidr.parse().ok()
+        },
         zone: ResourceRef { id: network.zone_id.clone(), name: network.zone_name.clone() },
         offering: ResourceRef {
             id: network.network_offering_id.clone(),
@@ -23,8 +28,13 @@ pub(crate) fn network(network: &resource::Network) -> Network {
             vpc: ResourceRef { name: network.vpc_name.clone().unwrap_or_else(|| id.to_string()), id },
             acl_list: network.acl_id.clone(),
         }),
-        tags: record::tags_of(network),
+        tags,
     }
+}
+
+/// Returns true for a network of the type `Shared`.
+pub fn is_shared(network: &resource::Network) -> bool {
+    network.type_.eq_ignore_ascii_case("Shared")
 }
 
 pub(crate) fn address(address: resource::PublicIpAddress) -> Option<PublicAddress> {

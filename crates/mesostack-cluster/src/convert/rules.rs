@@ -67,6 +67,21 @@ pub(crate) fn firewall_rule(rule: resource::FirewallRule, ours: Option<&Id>) -> 
     }
 }
 
+/// Converts a rule of a security group for incoming traffic.
+pub(crate) fn group_rule(rule: &resource::SecurityGroupRule) -> FirewallRule {
+    let ports = port_range(rule.start_port, rule.end_port);
+    let protocol = protocol(&rule.protocol);
+    let source = rule.cidr.as_deref().and_then(parse_source).map(|source| source.trunc());
+    let tcp_source = source.filter(|_| protocol == Protocol::Tcp);
+    let opening = tcp_source.map(|source| OpenPortRange::new(*ports.start(), *ports.end(), [source]));
+    let text = match (&opening, &rule.security_group_name) {
+        (Some(opening), _) => opening.to_string(),
+        (None, Some(group)) => format!("{protocol} from the security group {group}"),
+        (None, None) => format!("{protocol} from {}", rule.cidr.as_deref().unwrap_or_default()),
+    };
+    FirewallRule { id: rule.id.clone(), open_ports: opening, listed_sources: Vec::from_iter(source), text }
+}
+
 /// Converts an egress rule; none if it is being removed. CloudStack returns the source 0.0.0.0/0 as the guest
 /// range, so both mean every guest.
 pub(crate) fn egress_rule(rule: resource::EgressFirewallRule, guests: Ipv4Net) -> Option<EgressRule> {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use mesostack_config::{Node, NodeName, Role};
 use mesostack_node::NodeEndpoint;
 
-use super::Desired;
+use super::{Desired, Entrance};
 use crate::state::{MachineState, Observed, VirtualMachine};
 
 impl Desired {
@@ -37,11 +37,8 @@ impl Desired {
         if machine.state != MachineState::Running {
             return None;
         }
-        Some(NodeEndpoint {
-            node: self.node_of(machine)?,
-            public_address: observed.public_address()?.address,
-            host_key: observed.record().trusted_host_key(&machine.reference.name)?,
-            masters: Arc::clone(masters),
-        })
+        let name = &machine.reference.name;
+        let host_key = observed.record().trusted_host_key(name)?;
+        Some(Entrance::of(observed, name)?.endpoint(self.node_of(machine)?, host_key, Arc::clone(masters)))
     }
 }

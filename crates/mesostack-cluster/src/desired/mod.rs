@@ -5,6 +5,7 @@ mod agents;
 mod client_addresses;
 mod data_disks;
 mod endpoints;
+mod entrance;
 mod existing;
 mod hosts;
 mod moves;
@@ -18,6 +19,7 @@ mod reinstall;
 mod request;
 mod restore;
 mod rotation;
+mod shared_network;
 mod sizes;
 mod spare_addresses;
 
@@ -33,9 +35,12 @@ use crate::{
     state::{HasName, NameIndex, Observed, OpenPortRange, VirtualMachine, identity},
 };
 
-pub(super) use self::{agents::AgentChoice, hosts::hosts_mark, needs::Removal};
+pub(super) use self::{
+    agents::AgentChoice, entrance::SSH, hosts::hosts_mark, needs::Removal, shared_network::admitted_sources,
+};
 pub use self::{
     agents::RequestedChanges,
+    entrance::Entrance,
     moves::MoveOptions,
     needs::Needs,
     ranges::Resize,
@@ -219,10 +224,13 @@ impl Desired {
     /// Chooses the agents again, for the existing ones: they keep their names while they are needed.
     ///
     /// Leaves out the load balancer rules that adopted masters cannot serve. Chooses `ingress.client_addresses` and
-    /// `logs.task_output_mb` if the file does not.
+    /// `logs.task_output_mb` if the file does not, and adds the settings of a shared network.
     #[must_use]
     pub fn with_existing_agents(&self, observed: &Observed) -> Self {
-        let mut desired = self.clone().with_agents(self.agents(observed));
+        let mut desired = self.clone();
+        desired.adapt_to_shared_network(observed);
+        let agents = desired.agents(observed);
+        let mut desired = desired.with_agents(agents);
         desired.open_ports_of_ranges(observed);
         desired.add_leaving_masters(observed);
         desired.choose_client_addresses(observed);
@@ -268,12 +276,12 @@ impl Desired {
         if self.changes.protection.is_some() {
             return self.changes.protection;
         }
-        let exists = observed.record().own_keys().next().is_some();
+        let exists = observed.record().describes_nodes();
         match observed.protection() {
             Some(current) if self.has_lost_secrets(observed) => Some(current.with_lost_secrets()),
             Some(current) => Some(current),
             None if exists => None,
-            None => Protection::of_new_cluster(self.spec.security.measures),
+            None => Protection::of_new_cluster(self.measures(observed)),
         }
     }
 

@@ -84,9 +84,9 @@ impl Needs {
             needs.add(Volumes, 1, expunged);
             needs.add(PrimaryStorage, gib, old_gib * expunged);
         }
-        let has_address = observed.public_address().is_some()
+        let has_address = !observed.lacks_public_address()
             || observed.given_address.as_ref().is_some_and(GivenAddress::is_in_account);
-        let needs_source_nat = observed.public_address().is_none() && observed.surroundings.lacks_source_nat;
+        let needs_source_nat = observed.lacks_public_address() && observed.surroundings.lacks_source_nat;
         needs.add_new(Networks, observed.present_network().is_none().into());
         needs.add_new(Addresses, u64::from(!has_address) + u64::from(needs_source_nat));
         needs

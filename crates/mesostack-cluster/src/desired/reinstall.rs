@@ -29,7 +29,7 @@ impl Desired {
     ) -> bool {
         machine.offering.id == *offering
             && machine.size.differing_from(size).is_none()
-            && machine.address == Some(node.address)
+            && (machine.address == Some(node.address) || self.spec.shared_network.is_some())
             && !machine.in_other_networks
             && self.spec.access.used_key_pair().and_then(|name| machine.uses_key_pair(name)) != Some(false)
             && (!self.is_in_affinity_group(node) || machine.affinity_groups.contains(&self.affinity_group))

@@ -68,7 +68,11 @@ pub async fn discover_for_adoption(
     network.change_record(&[Entry::AdoptedAddress(&address).tag()], &[]);
     let observed =
         Observed { network: Some(network), ..Observed::default() }.with_key_pairs(desired, key_pairs);
-    let existing = ClusterResources { observed: observed.with_record_copy(copies), balancers };
+    let existing = ClusterResources {
+        observed: observed.with_record_copy(copies),
+        balancers,
+        shared: Default::default(),
+    };
     let mut observed = Observed::read_details(client, desired, existing, &made_from).await?;
     observed.set_root_disks(&volumes);
     let disks = volumes.iter().filter(|volume| volume.type_ == "DATADISK").map(DataDisk::of);

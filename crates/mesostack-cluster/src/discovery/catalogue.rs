@@ -11,7 +11,9 @@ use crate::{
         BuildDisk, ClusterResources, Error, TemplatesAndOfferings, find_base, find_newest, find_only,
         list_all, resource_ref, unsuitable,
     },
-    networks::suitable::{self, ISOLATED_SERVICES, TIER_SERVICES, network_offering_problem, zone_problem},
+    networks::suitable::{
+        self, ISOLATED_SERVICES, TIER_SERVICES, network_offering_problem, zone_problem_for,
+    },
     record::templates::{
         is_simulator, is_unmanaged, lacks_wireguard, marathon_version, simulated_zone_help, task_features,
     },
@@ -40,7 +42,7 @@ pub(crate) async fn read_for_validation(
         async { list_all(client, ListNetworkOfferings::new()).await.map_err(Error::from) },
     )?;
     let mut catalogue = Catalogue::default();
-    catalogue.look_up_zone(&spec.cloud.zone, &zones);
+    catalogue.look_up_zone(spec, &zones);
     if !catalogue.is_zone_unsuitable() {
         catalogue.look_up_network_offering(&spec.network, &network_offerings);
     }
@@ -121,7 +123,9 @@ pub fn zone_in_templates(wanted: &str, templates: &[Template]) -> Option<Resourc
 }
 
 impl Catalogue {
-    pub(super) fn look_up_zone(&mut self, wanted: &str, zones: &[Zone]) {
+    pub(super) fn look_up_zone(&mut self, spec: &config::Spec, zones: &[Zone]) {
+        let wanted = spec.cloud.zone.as_str();
+        let zone_problem = |zone: &Zone| zone_problem_for(&spec.network, zone);
         let names = zones.iter().map(|zone| resource_ref(&zone.id, &zone.name)).collect::<Vec<_>>();
         self.zone = self.look_up("cloud.zone", "zone", wanted, &names);
         let found = zones.iter().find(|zone| self.zone.as_ref().is_some_and(|found| found.id == zone.id));
@@ -132,7 +136,7 @@ impl Catalogue {
         }
     }
 
-    /// Returns true if the zone exists and has no isolated networks.
+    /// Returns true if the zone exists and cannot have the file's network.
     pub(super) fn is_zone_unsuitable(&self) -> bool {
         self.zone.is_some() && self.problems.iter().any(|absent| absent.path == "cloud.zone")
     }

@@ -14,6 +14,8 @@
 //! - Snapshot policies take one more call, and another three if a policy is missing.
 //! - A given public address takes up to two more calls while the cluster does not have it.
 //! - A tier has no egress rules, and takes up to three more calls: for VPCs, for ACL lists and for the server's version.
+//! - In a shared network, the second round has only the machines and the security groups. A cluster that does not exist lists
+//!   the groups too if the account sees a shared network.
 //! - An offering with local storage takes one more call, for the zones.
 //! - An image with a lease takes one more call, which tells whether the cloud has leases turned on.
 //! - Redundant routers take one more call, for the server's version.
@@ -37,6 +39,7 @@ mod removed;
 mod replaced_machines;
 mod root_disks;
 pub(super) mod separated_machines;
+mod shared_network;
 mod snapshot_health;
 pub(crate) mod snapshot_locations;
 mod snapshots;
@@ -46,6 +49,7 @@ use cloudstack::{Client, ListCommand, resource::*};
 use futures::try_join;
 use mesostack_config::{AntiAffinity, Spec};
 
+use self::shared_network::SharedLists;
 use crate::{
     convert,
     desired::Desired,
@@ -89,8 +93,12 @@ pub async fn discover(client: &Client, desired: &Desired) -> Result<Observed, Er
 /// # Errors
 /// The API keys are rejected, or a list call fails.
 pub async fn discover_existing(client: &Client, desired: &Desired) -> Result<Observed, Error> {
-    let ClusterResources { mut observed, mut balancers } = ClusterResources::read(client, desired).await?;
-    if let Some(id) = observed.network.as_ref().map(|network| network.reference.id.clone()) {
+    let ClusterResources { mut observed, mut balancers, shared } =
+        ClusterResources::read(client, desired).await?;
+    let id = observed.network.as_ref().map(|network| network.reference.id.clone());
+    if let Some(id) = id.as_ref().filter(|_| observed.shared_network.is_some()) {
+        observed.read_shared_machines(client, desired, id, shared).await?;
+    } else if let Some(id) = id {
         // In an existing network, the cluster's address is released alone, and others may have rules on it.
         let rules = async {
             if observed.is_in_existing_network() {
@@ -116,7 +124,7 @@ pub async fn discover_existing(client: &Client, desired: &Desired) -> Result<Obs
         let (affinity_group, zones) = try_join!(list_affinity_group(client, desired), zones)?;
         observed.affinity_group = affinity_group;
         if observed.catalogue.zone.is_none() {
-            observed.catalogue.look_up_zone(&desired.spec.cloud.zone, &zones);
+            observed.catalogue.look_up_zone(&desired.spec, &zones);
         }
     }
     observed.find_machines_without_record(client, desired).await?;
@@ -134,16 +142,21 @@ impl Observed {
         made_from: &TemplatesAndOfferings,
     ) -> Result<Self, Error> {
         let spec = &desired.spec;
-        let ClusterResources { mut observed, balancers } = existing;
+        let ClusterResources { mut observed, balancers, shared } = existing;
         observed.network_kind().check(client, spec, &mut observed.surroundings).await?;
         observed.check_redundant_routers(client).await?;
         let mut catalogue = match observed.present_network() {
             Some(network) => {
                 let id = network.reference.id.clone();
                 let zone = network.zone.clone();
-                observed.read_network(client, desired, &id, balancers).await?;
+                if observed.shared_network.is_some() {
+                    let machines = observed.read_shared_machines(client, desired, &id, shared).await?;
+                    observed.read_root_disks(client, desired, &machines).await?;
+                } else {
+                    observed.read_network(client, desired, &id, balancers).await?;
+                }
                 if adds_resources(&desired.with_existing_agents(&observed), &observed) {
-                    let zone_of_new_address = observed.public_address().is_none().then_some(&zone.id);
+                    let zone_of_new_address = observed.lacks_public_address().then_some(&zone.id);
                     observed.allowance = account::allowance(client, zone_of_new_address).await?;
                     observed.has_read_allowance = true;
                 }
@@ -211,7 +224,7 @@ impl Observed {
                 if zones.is_empty() {
                     zones = list_all(client, ListZones::new()).await?;
                 }
-                catalogue.look_up_zone(&spec.cloud.zone, &zones);
+                catalogue.look_up_zone(spec, &zones);
             }
         }
         if catalogue.is_zone_unsuitable() {
@@ -230,12 +243,13 @@ impl Observed {
     }
 }
 
-/// First round: the resources that show whether the cluster exists. 3 calls, and 2 more for a VPC.
+/// First round: the resources that show whether the cluster exists. 3 calls, and 2 more for a VPC or a shared network.
 struct ClusterResources {
     /// The cluster with its network and its key pair, and nothing else yet.
     observed: Observed,
     /// Load balancer rules in all networks of the account.
     balancers: Vec<LoadBalancerRule>,
+    shared: SharedLists,
 }
 
 impl ClusterResources {
@@ -246,11 +260,14 @@ impl ClusterResources {
             list_all(client, ListLoadBalancerRules::new()),
             user_resources::Vpcs::read(client, desired),
         )?;
-        let copies = record::add_deleted_tags(&mut networks, &balancers);
+        let mut copies = record::add_deleted_tags(&mut networks, &balancers);
+        let shared = Box::pin(SharedLists::read(client, desired, &networks)).await?;
+        copies.extend(shared.add_records(desired.cluster(), &mut networks));
         let observed = network::find(desired, &networks, vpcs.named(desired))?
-            .with_surroundings(desired, &networks, &vpcs);
+            .with_surroundings(desired, &networks, &vpcs)
+            .with_shared_network(desired, &networks, &shared);
         let observed = observed.with_key_pairs(desired, key_pairs).with_record_copy(copies);
-        Ok(Self { observed, balancers })
+        Ok(Self { observed, balancers, shared })
     }
 }
 
@@ -272,7 +289,7 @@ impl TemplatesAndOfferings {
 
 /// Returns true if a plan would create or replace something, so that the account's limits matter.
 pub(super) fn adds_resources(desired: &Desired, observed: &Observed) -> bool {
-    observed.public_address().is_none()
+    observed.lacks_public_address()
         || desired.machines.iter().any(|wanted| {
             observed.machine(&wanted.host_name).is_none_or(|machine| {
                 !machine.state.is_usable() || desired.must_replace(wanted, observed, machine)

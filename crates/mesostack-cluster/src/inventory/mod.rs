@@ -1,5 +1,6 @@
 //! The clusters of an account.
 
+mod networks;
 mod snapshots;
 
 use std::{collections::BTreeMap, net::Ipv4Addr};
@@ -7,8 +8,8 @@ use std::{collections::BTreeMap, net::Ipv4Addr};
 use cloudstack::{
     Client, Error, Id,
     resource::{
-        ListLoadBalancerRules, ListNetworks, ListPublicIpAddresses, ListVirtualMachines, ListVolumes,
-        Network, VirtualMachine, Volume,
+        ListNetworks, ListPublicIpAddresses, ListVirtualMachines, ListVolumes, Network, VirtualMachine,
+        Volume,
     },
 };
 use jiff::Timestamp;
@@ -16,7 +17,7 @@ use mesostack_config::{NodeName, Role};
 use serde::Serialize;
 
 use crate::{
-    Record, add_deleted_tags,
+    Record,
     data_disks::{agent_of_unused_copy, former_agent, tagged_agent},
     host_name_of, left_by,
     record::app_restore::is_temporary_disk,
@@ -46,17 +47,14 @@ pub struct ClusterSummary {
     pub created: Option<Timestamp>,
 }
 
-/// Lists the account's clusters in all zones, by name. Three calls, and one more for each further page.
+/// Lists the account's clusters in all zones, by name. Three calls, one more if the account sees a shared network, and one more
+/// for each further page.
 ///
 /// # Errors
 /// The first call that failed.
 pub async fn clusters(client: &Client) -> Result<Vec<ClusterSummary>, Error> {
-    let networks = ListNetworks::new();
     let machines = ListVirtualMachines::new();
-    let rules = ListLoadBalancerRules::new();
-    let (mut networks, machines, rules) =
-        tokio::try_join!(client.list(&networks), client.list(&machines), client.list(&rules))?;
-    add_deleted_tags(&mut networks, &rules);
+    let (networks, machines) = tokio::try_join!(networks::with_records(client), client.list(&machines))?;
     Ok(summarize(&networks, &machines))
 }
 

@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::{
     Client, Error, Id,
-    resource::{self, ListLoadBalancerRules, ListNetworks, ListSnapshots, ListVolumes, Volume},
+    resource::{self, ListSnapshots, ListVolumes, Volume},
 };
 use mesostack_config::{HostName, Role};
 
 use super::cluster_of;
 use crate::{
-    DataDisks, Observed, Snapshot, add_deleted_tags, convert,
+    DataDisks, Observed, Snapshot, convert,
     data_disks::{former_agent, tagged_agent},
     discovery::snapshot_locations::of_zone,
     record::snapshots::agent_of,
@@ -37,8 +37,7 @@ pub async fn judged_snapshots(client: &Client) -> Result<BTreeMap<String, Vec<Ju
         return Ok(by_agent);
     }
     let volumes = unless_forbidden(client.list(&ListVolumes::new().type_("DATADISK")).await)?;
-    let mut networks = client.list(&ListNetworks::new()).await?;
-    add_deleted_tags(&mut networks, &client.list(&ListLoadBalancerRules::new()).await?);
+    let networks = super::networks::with_records(client).await?;
     let mut seen = BTreeSet::new();
     let mut clusters = Vec::from_iter(clusters_with_data(&listed, &volumes));
     clusters.sort_by_key(|cluster| cluster.zone.is_empty());

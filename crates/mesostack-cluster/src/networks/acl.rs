@@ -7,11 +7,12 @@ use cloudstack::{
 use ipnet::Ipv4Net;
 
 use super::{
-    ListedRule, SSH,
+    ListedRule,
     obstacles::{AccessObstacle, AccessRemark},
 };
 use crate::{
     convert,
+    desired::SSH,
     state::{AclRule, FirewallRule, Obstacle, OpenPortRange},
 };
 

@@ -108,7 +108,10 @@ impl Observed {
         let address = self.public_address().map(|address| address.id.clone());
         let surroundings = &mut self.surroundings;
         for machine in &others {
-            surroundings.machine_names.insert(machine.name.to_lowercase());
+            // In a shared network, a node's machine has its host name only as its display name.
+            let name =
+                if self.shared_network.is_some() { record::host_name_of(machine) } else { &machine.name };
+            surroundings.machine_names.insert(name.to_lowercase());
             for nic in machine.nic.iter().filter(|nic| nic.network_id == *network) {
                 let further = nic.secondary_ips.iter().filter_map(|further| further.ip_address.parse().ok());
                 let addresses = nic.ip_address.into_iter().chain(further);

@@ -12,6 +12,7 @@ use mesostack_config::{BuildAccess, Spec};
 use super::{
     acl, existing,
     obstacles::AccessObstacle,
+    shared,
     suitable::{ISOLATED_SERVICES, Services, TIER_SERVICES, build_services, find_offering},
     tier,
 };
@@ -36,6 +37,15 @@ pub struct BuildNetwork {
     /// CloudStack's list `default_allow`, for a temporary tier. The port forwarding rules have the sources, so that no ACL list can
     /// be left over.
     acl_list: Option<Id>,
+    /// The facts of a shared network in which the build has to keep the neighbours out.
+    pub neighbours: Option<Neighbours>,
+}
+
+/// A shared network. No router stands before the machines of a build there, so they are reached at their own addresses.
+#[derive(Clone, Copy, Debug)]
+pub struct Neighbours {
+    pub range: Ipv4Net,
+    pub has_security_groups: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -105,6 +115,10 @@ pub async fn choose(client: &Client, spec: &Spec) -> Chosen {
         Err(problem) => return Ok(Err(problem)),
     };
     match existing::choose(spec, vpc, &networks) {
+        Ok(network) if wanted.existing && shared::is_shared(network) => {
+            in_existing(client, spec, network).await
+        }
+        Ok(network) if shared::is_shared(network) => temporary_isolated(client, spec).await,
         Ok(network) if network.vpc_id.is_none() && !existing::lets_traffic_out(client, network).await? => {
             let chosen = temporary_isolated(client, spec).await?;
             Ok(chosen.map_err(|temporary| {
@@ -123,6 +137,17 @@ pub async fn choose(client: &Client, spec: &Spec) -> Chosen {
 }
 
 async fn in_existing(client: &Client, spec: &Spec, network: &Network) -> Chosen {
+    // With `image.network` and another access, the user arranges who reaches the machines, and `access.allow` does not apply.
+    let is_guarded = spec.image.network.is_none() || spec.image.access == BuildAccess::PortForwarding;
+    if shared::is_shared(network)
+        && is_guarded
+        && let Ok(range) = network.cidr.parse()
+    {
+        let neighbours =
+            Some(Neighbours { range, has_security_groups: shared::has_security_groups(network) });
+        let origin = Origin::Existing { id: network.id.clone(), spare_addresses: Vec::new() };
+        return Ok(Ok(BuildNetwork { origin, vpc: None, acl_list: None, neighbours }));
+    }
     if network.vpc_id.is_some() && spec.image.access == BuildAccess::PortForwarding {
         let rules = acl::acl_rules(client, network.acl_id.as_ref()).await?;
         if let Some(problem) =
@@ -142,7 +167,7 @@ async fn in_existing(client: &Client, spec: &Spec, network: &Network) -> Chosen 
         spare_addresses.retain(|address| taken.insert(*address));
     }
     let origin = Origin::Existing { id: network.id.clone(), spare_addresses };
-    Ok(Ok(BuildNetwork { origin, vpc: network.vpc_id.clone(), acl_list: None }))
+    Ok(Ok(BuildNetwork { origin, vpc: network.vpc_id.clone(), acl_list: None, neighbours: None }))
 }
 
 /// Returns an obstacle if the server cannot limit the build's port forwarding rules in a tier to `access.allow`.
@@ -178,6 +203,7 @@ async fn temporary_isolated(client: &Client, spec: &Spec) -> Chosen {
         origin: Origin::Temporary { offering, range: spec.network.range },
         vpc: None,
         acl_list: None,
+        neighbours: None,
     }))
 }
 
@@ -204,7 +230,7 @@ async fn temporary_tier(client: &Client, spec: &Spec, vpc: &Vpc, networks: &[Net
         return Ok(Err(BuildNetworkObstacle::AclListMissing { vpc: &vpc.name }.into()));
     };
     let origin = Origin::Temporary { offering, range };
-    Ok(Ok(BuildNetwork { origin, vpc: Some(vpc.id.clone()), acl_list: Some(list.id) }))
+    Ok(Ok(BuildNetwork { origin, vpc: Some(vpc.id.clone()), acl_list: Some(list.id), neighbours: None }))
 }
 
 /// The reason why an image build has no network.

@@ -6,6 +6,7 @@
 //! | isolated, existing | an address of its own | firewall rules |
 //! | tier, the cluster's own | an address of its own | the ACL list for SSH; each load balancer rule has its sources |
 //! | tier, existing | an address of its own | each port forwarding rule and each load balancer rule has its sources |
+//! | shared | none | each node's own firewall, and a security group if the network has groups |
 //!
 //! The planner and the image build ask these modules what to do, and never which kind a network is.
 
@@ -14,6 +15,7 @@ pub(super) mod existing;
 pub mod image_build;
 mod isolated;
 mod obstacles;
+pub mod shared;
 pub(crate) mod suitable;
 pub mod tier;
 
@@ -25,24 +27,31 @@ use cloudstack::{
 use ipnet::Ipv4Net;
 use mesostack_config::Spec;
 
-use self::{isolated::Isolated, obstacles::MoveObstacle, tier::VpcTier};
+use self::{isolated::Isolated, obstacles::MoveObstacle, shared::Shared, tier::VpcTier};
 use crate::{
     convert::EVERYWHERE,
     desired::Desired,
     engine::Engine,
     state::{
-        AclRule, EgressRule, FirewallRule, Observed, Obstacle, OpenPortRange, ResourceRef, UserResources,
+        AclRule, EgressRule, FirewallRule, GroupUse, Observed, Obstacle, OpenPortRange, ResourceRef,
+        UserResources,
     },
 };
-
-/// The port of SSH on every node.
-pub(crate) const SSH: u16 = 22;
 
 /// The calls and rules that differ between the kinds of networks. The steps repeat the calls that fail.
 #[async_trait]
 pub(crate) trait NetworkKind: Send + Sync {
     /// Returns the firewall rules or ACL rules that enforce `access.allow` and `ingress.allow`.
     fn firewall(&self, desired: &Desired) -> Firewall;
+
+    /// Returns true if the `open` ports show that the rule for an opening was created.
+    fn has_opened(&self, opening: &OpenPortRange, open: &[OpenPortRange]) -> bool {
+        open.iter().any(|rule| {
+            let has_ports = rule.first <= opening.first && opening.last <= rule.last;
+            has_ports
+                && opening.sources.iter().all(|source| rule.sources.iter().any(|open| open.contains(source)))
+        })
+    }
 
     /// Returns the sources that a port forwarding rule itself has to accept. Returns `None` if they do not matter.
     fn forward_sources(&self, _: &Desired, _: &Observed) -> Option<Vec<Ipv4Net>> {
@@ -89,8 +98,8 @@ pub(crate) trait NetworkKind: Send + Sync {
         guests: Ipv4Net,
     ) -> Result<Option<Vec<EgressRule>>, Error>;
 
-    /// Creates a rule that opens ports of [`Firewall::ports`].
-    async fn open_ports(&self, engine: &Engine, address: &Id, opening: &OpenPortRange) -> Result<(), Error>;
+    /// Creates a rule that opens ports of [`Firewall::ports`]. `guarded` is the public address, or the security group of the nodes.
+    async fn open_ports(&self, engine: &Engine, guarded: &Id, opening: &OpenPortRange) -> Result<(), Error>;
 
     /// Deletes a rule of [`Self::firewall_rules`].
     async fn close_ports(&self, engine: &Engine, rule: &Id) -> Result<(), Error>;
@@ -180,11 +189,15 @@ impl Observed {
 
     /// Returns the kind of the cluster's network, also before the network exists. The cloud decides, and not the file.
     pub(crate) fn network_kind(&self) -> Box<dyn NetworkKind> {
-        self.network_kind_with(self.acl_lists.first().cloned())
+        let group = self.shared_network.as_ref().and_then(|shared| shared.groups.get(&GroupUse::Nodes));
+        self.network_kind_with(self.acl_lists.first().cloned(), group.cloned())
     }
 
-    /// Returns the kind of the network with the cluster's ACL list, which a run may have created.
-    pub(crate) fn network_kind_with(&self, own_list: Option<Id>) -> Box<dyn NetworkKind> {
+    /// Returns the kind of the network with the cluster's ACL list or the security group of its nodes, which a run may have created.
+    pub(crate) fn network_kind_with(&self, own_list: Option<Id>, group: Option<Id>) -> Box<dyn NetworkKind> {
+        if let Some(shared) = &self.shared_network {
+            return Box::new(Shared { has_security_groups: shared.has_security_groups, group });
+        }
         let is_existing = self.is_in_existing_network();
         let tier = self.present_network().and_then(|network| network.tier.as_ref());
         let vpc = match self.present_network() {

@@ -2,12 +2,19 @@
 //! refuses them only when the network is created or its first machine starts.
 
 use cloudstack::resource::{Network, NetworkOffering, NetworkService, Zone};
-use mesostack_config::BuildAccess;
+use mesostack_config::{self as config, BuildAccess};
 
-use crate::state::{
-    Obstacle,
-    names::{NamedResource, find_suitable, resource_ref},
+use crate::{
+    convert,
+    state::{
+        Obstacle,
+        names::{NamedResource, find_suitable, resource_ref},
+    },
 };
+
+/// The end of the reasons for which a whole kind of network is refused.
+const ASK_FOR_NETWORK: &str = "Ask the cloud's administrator for a shared network with DHCP and user-data in an Advanced zone, or \
+    for an isolated network with source NAT";
 
 /// A service of a network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,6 +41,9 @@ pub const ISOLATED_SERVICES: Services =
 /// The same services for a tier, which has ACL lists instead of a firewall.
 pub const TIER_SERVICES: Services = &[DHCP, DNS, USER_DATA, SOURCE_NAT, ACL, PORT_FORWARDING, LOAD_BALANCING];
 
+/// The services that a cluster needs in a shared network.
+const SHARED_SERVICES: Services = &[DHCP, USER_DATA];
+
 /// Returns the services that a build needs. No build has a load balancer rule, and only one kind of access has a port
 /// forwarding rule.
 pub(super) fn build_services(access: BuildAccess, of_cluster: Services) -> Services {
@@ -43,10 +53,21 @@ pub(super) fn build_services(access: BuildAccess, of_cluster: Services) -> Servi
 
 /// Returns the reason if a zone has no isolated networks.
 pub fn zone_problem(zone: &Zone) -> Option<&'static str> {
-    if zone.network_type.eq_ignore_ascii_case("Basic") {
-        return Some("is of type Basic, which has no isolated networks");
-    }
-    zone.security_groups_enabled.then_some("has security groups and no isolated networks")
+    let only_shared = "has security groups and no isolated networks. Use one of its shared networks: write `existing = true` \
+        and the network's `name` into [network]";
+    basic_zone_problem(zone).or(zone.security_groups_enabled.then_some(only_shared))
+}
+
+/// Returns the reason if no cluster can be in a zone.
+pub fn basic_zone_problem(zone: &Zone) -> Option<&'static str> {
+    let reason = "is of type Basic, which has no isolated networks, and in which a machine does not keep its address. Ask the \
+        cloud's administrator for access to an Advanced zone";
+    zone.network_type.eq_ignore_ascii_case("Basic").then_some(reason)
+}
+
+/// Returns the reason if a zone cannot have the file's network.
+pub fn zone_problem_for(network: &config::Network, zone: &Zone) -> Option<&'static str> {
+    if network.existing { basic_zone_problem(zone) } else { zone_problem(zone) }
 }
 
 /// Finds the offering that `network.offering` names, and refuses an offering without the needed services.
@@ -116,11 +137,15 @@ fn check_offering(offering: &NetworkOffering, needed: Services) -> Result<(), Of
 
 /// Returns the reason if a cluster cannot be in a network that exists.
 pub fn network_problem(network: &Network) -> Option<String> {
-    if !network.type_.eq_ignore_ascii_case("Isolated") {
-        return Some(format!("is of type {}, and neither isolated nor a tier of a VPC", network.type_));
+    if let Some(kind) = refused_kind(network) {
+        return Some(format!("{kind}. {ASK_FOR_NETWORK}"));
     }
     if network.can_use_for_deploy == Some(false) {
         return Some("takes no machines of this account, or has no free address".to_owned());
+    }
+    if convert::is_shared(network) {
+        let lacking = lacking_services(&network.service, SHARED_SERVICES);
+        return (!lacking.is_empty()).then(|| format!("lacks {}. {ASK_FOR_NETWORK}", lacking.join(", ")));
     }
     let offering = NetworkOffering {
         for_vpc: network.vpc_id.is_some(),
@@ -130,6 +155,21 @@ pub fn network_problem(network: &Network) -> Option<String> {
     };
     let needed = if offering.for_vpc { TIER_SERVICES } else { ISOLATED_SERVICES };
     network_offering_problem(&offering, needed)
+}
+
+/// Describes the kind of a network if no cluster can be in any network of that kind.
+fn refused_kind(network: &Network) -> Option<String> {
+    if convert::is_shared(network) {
+        let has_range = network.cidr.parse::<ipnet::Ipv4Net>().is_ok();
+        (!has_range).then(|| "has no range of IPv4 addresses, like the network of a Basic zone".to_owned())
+    } else if !network.type_.eq_ignore_ascii_case("Isolated") {
+        Some(format!("is of type {}, in which CloudStack gives the machines no addresses", network.type_))
+    } else {
+        network
+            .ip4_routing
+            .as_ref()
+            .map(|_| "is routed, and has neither public addresses nor a load balancer".to_owned())
+    }
 }
 
 /// Names the needed services that are not among `present`. A resource without a list of services may have all of them.

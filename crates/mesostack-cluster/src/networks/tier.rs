@@ -15,14 +15,14 @@ use ipnet::Ipv4Net;
 use mesostack_config::Spec;
 
 use super::{
-    Firewall, ListedRule, NetworkKind, SSH,
+    Firewall, ListedRule, NetworkKind,
     acl::{acl_rules, check_ssh, denies_egress, listed},
     cidr_list,
     obstacles::{AccessObstacle, AccessRemark, VpcObstacle},
     suitable::{LOAD_BALANCING, TIER_SERVICES, lacking_services},
 };
 use crate::{
-    desired::Desired,
+    desired::{Desired, SSH},
     engine::Engine,
     state::{
         EgressRule, Observed, Obstacle, OpenPortRange, ResourceRef, UserResources, cloud_version,
@@ -82,6 +82,11 @@ impl NetworkKind for VpcTier {
         let has_list =
             observed.acl_lists.first().is_some_and(|own| attached.is_none_or(|list| list == Some(own)));
         if self.is_existing || has_list { None } else { observed.surroundings.vpc.clone() }
+    }
+
+    /// Compares the whole rule, since a wider rule is removed only after the step.
+    fn has_opened(&self, opening: &OpenPortRange, open: &[OpenPortRange]) -> bool {
+        open.contains(opening)
     }
 
     fn has_own_address(&self) -> bool {

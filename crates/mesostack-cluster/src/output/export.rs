@@ -1,19 +1,18 @@
 //! The facts about a cluster from which the crate `mesostack-export` writes the formats of other tools.
 
-use mesostack_config::ExpectedRoutines;
-use mesostack_export::{ExportedCluster, ExportedNode, Format, Resource, ResourceKind};
+use mesostack_export::{ExportDetails, ExportedCluster, ExportedNode, Format, Resource, ResourceKind};
 // The tests of 0.1.5 use these two functions under this path.
 #[doc(hidden)]
 pub use mesostack_export::{alerts, dashboard};
 
-use super::{Endpoint, output};
+use super::{Endpoint, machine_addresses, output};
 use crate::{desired::Desired, state::Observed};
 
 /// A running cluster, as other tools need it.
 #[derive(Clone, Debug)]
 pub struct Export {
     cluster: ExportedCluster,
-    routines: ExpectedRoutines,
+    details: ExportDetails,
 }
 
 /// Collects what other tools need. Gives nothing for a cluster without a public address.
@@ -43,13 +42,18 @@ pub fn collect_export(desired: &Desired, observed: &Observed) -> Option<Export> 
         resources: resources(desired.cluster(), observed),
         project: spec.cloud.project.clone(),
     };
-    Some(Export { cluster, routines: observed.expected_routines(spec) })
+    let details = ExportDetails {
+        routines: observed.expected_routines(spec),
+        machine_addresses: machine_addresses(observed),
+        public_name: spec.public_names.first().cloned(),
+    };
+    Some(Export { cluster, details })
 }
 
 impl Export {
     /// Writes the cluster in a format.
     pub fn render(&self, format: Format) -> String {
-        self.cluster.render_with_routines(format, &self.routines)
+        self.cluster.render_with_details(format, &self.details)
     }
 }
 

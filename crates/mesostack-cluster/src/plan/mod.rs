@@ -233,7 +233,10 @@ impl Plan {
     /// Returns true if the plan removes or replaces a rule or an ACL list that can have let operators in, in any kind of network.
     pub fn closes_ports(&self) -> bool {
         self.steps.iter().any(|step| match &step.action {
-            Action::ClosePorts(_) | Action::DeletePortForwardingRule(_) | Action::RemoveRule(_) => true,
+            Action::ClosePorts(_)
+            | Action::RefuseSources(_)
+            | Action::DeletePortForwardingRule(_)
+            | Action::RemoveRule(_) => true,
             Action::CreateLoadBalancerRule(step) => step.replaces.is_some(),
             Action::ProvideAclList(step) => step.tier.is_some(),
             _ => false,

@@ -51,7 +51,15 @@ pub(super) fn exclude(desired: &Desired, observed: &Observed, network: &[usize],
         });
         let memberships = memberships.collect::<Vec<_>>();
         if !memberships.is_empty() || !observed.has_outdated_logins(host_name) {
-            plan.add(ExcludeMaster { host_name: host_name.clone(), memberships }, network.to_vec(), []);
+            plan.add(
+                ExcludeMaster {
+                    host_name: host_name.clone(),
+                    memberships,
+                    is_reached_directly: desired.spec.shared_network.is_some(),
+                },
+                network.to_vec(),
+                [],
+            );
         }
     }
 }

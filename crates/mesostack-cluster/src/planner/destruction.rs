@@ -64,7 +64,7 @@ pub fn plan_destruction(desired: &Desired, observed: &Observed) -> Plan {
             [],
         ));
     }
-    network::removal_steps(observed, before, disbanded, &mut plan);
+    network::removal_steps(desired, observed, before, disbanded, &mut plan);
     given_address::reserve_step(desired, observed, &mut plan);
     super::data_disks::insert_destruction(desired, observed, &mut plan);
     if plan.obstacles.is_empty() {

@@ -9,6 +9,7 @@
 
 mod absent_masters;
 mod acl_denials;
+mod admitted_sources;
 mod adopted_nodes;
 mod adopted_rules;
 mod adoption;
@@ -86,6 +87,7 @@ use mesostack_node::{self as node, protection::Protection};
 use self::{delete_protection::protection_obstacle, ensemble::EnsembleState};
 use crate::{
     desired::Desired,
+    networks::shared::warnings_of_neighbours,
     plan::{ObstacleEntry, Plan, Remark},
     planner::machines::MachineChanges,
     state::{Observed, Obstacle},
@@ -209,6 +211,9 @@ fn add_remarks(desired: &Desired, observed: &Observed, machines: &MachineChanges
     plan.add_worded_remarks(observed.surroundings.remarks.iter().cloned());
     if desired.spec.cluster.anti_affinity == AntiAffinity::Strict {
         plan.add_worded_remarks(observed.masters_on_one_host(desired.cluster()));
+    }
+    if !machines.to_create.is_empty() {
+        plan.add_worded_remarks(warnings_of_neighbours(&desired.spec, observed));
     }
     hazards::add_remarks(desired, observed, &machines.to_create, plan);
     machine_sizes::add_memory_remarks(desired, &observed.catalogue, plan);

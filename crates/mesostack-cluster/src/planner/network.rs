@@ -1,7 +1,7 @@
 //! The cluster's network and its public address: what prevents a plan, and the steps that provide and remove both.
 //!
 //! A cluster has one public address. In the cluster's own isolated network, that is the source NAT address. In other
-//! networks the cluster acquires an address.
+//! networks the cluster acquires an address, except in a shared network.
 
 use cloudstack::Id;
 use ipnet::Ipv4Net;
@@ -14,7 +14,8 @@ use crate::{
     state::{Observed, Obstacle, join_first_few},
     steps::{
         AcquireAddress, AcquireGivenAddress, AcquireOwnAddress, AwaitNetwork, CreateNetwork, DeleteAclList,
-        DeleteNetwork, JoinNetwork, LeaveNetwork, ProvideAclList, ReleaseOwnAddress,
+        DeleteNetwork, DeleteSecurityGroups, JoinNetwork, JoinSharedNetwork, LeaveNetwork, ProvideAclList,
+        ProvideSecurityGroup, ReleaseOwnAddress,
     },
 };
 
@@ -23,6 +24,7 @@ pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<
     obstacles.extend(
         observed.surroundings.problems.iter().cloned().chain(observed.network_kind_obstacle(desired)),
     );
+    obstacles.extend(observed.shared_network_obstacles(desired));
     let Some(network) = observed.present_network() else {
         obstacles.extend(observed.networks_of_same_name.first().map(|id| taken_name(desired, observed, id)));
         if let Some(proxy) = desired.spec.unreachable_proxy() {
@@ -127,7 +129,16 @@ fn taken_name(desired: &Desired, observed: &Observed, network: &Id) -> Obstacle 
 /// Adds the steps after which the network is the cluster's, and its router is not changing.
 pub(super) fn steps(desired: &Desired, observed: &Observed, plan: &mut Plan) -> Vec<usize> {
     let to_join = observed.surroundings.network.as_ref().map(|network| network.reference.clone());
-    let mut steps = Vec::from_iter(to_join.map(|network| plan.add(JoinNetwork { network }, [], [])));
+    let mut steps = Vec::from_iter(to_join.map(|network| {
+        if observed.keeps_record_on_groups() {
+            plan.add(JoinSharedNetwork { network, range: desired.range() }, [], [])
+        } else {
+            plan.add(JoinNetwork { network }, [], [])
+        }
+    }));
+    if observed.lacks_group_of_nodes() {
+        steps.push(plan.add(ProvideSecurityGroup {}, [], []));
+    }
     if observed.router_is_changing() {
         steps = vec![plan.add(AwaitNetwork, steps, [])];
     }
@@ -159,7 +170,7 @@ pub(super) fn address_steps(
     network: Vec<usize>,
     plan: &mut Plan,
 ) -> Vec<usize> {
-    if observed.public_address().is_some() {
+    if !observed.lacks_public_address() {
         return network;
     }
     vec![match desired.spec.network.public_address {
@@ -171,9 +182,10 @@ pub(super) fn address_steps(
     }]
 }
 
-/// Adds the steps that remove the cluster's address, network and ACL lists, after the steps `before`. An existing network
+/// Adds the steps that remove the cluster's address, network, ACL lists and security groups, after the steps `before`. An existing network
 /// only loses its tags.
 pub(super) fn removal_steps(
+    desired: &Desired,
     observed: &Observed,
     mut before: Vec<usize>,
     disbanded: Option<usize>,
@@ -196,6 +208,10 @@ pub(super) fn removal_steps(
     let everything = (0..plan.steps.len()).collect::<Vec<_>>();
     for list in &observed.acl_lists {
         plan.add(DeleteAclList { list: list.clone() }, everything.clone(), []);
+    }
+    let names = observed.security_group_names(desired.cluster());
+    if !names.is_empty() {
+        plan.add(DeleteSecurityGroups { names }, everything, []);
     }
 }
 

@@ -23,8 +23,14 @@ pub(super) fn add_step(desired: &Desired, observed: &Observed, plan: &mut Plan) 
     } else {
         observed.changes_of_others.untagged_disks.clone()
     };
-    let step = RepairRecord { deleted: copy.deleted.clone(), data_disks };
-    if copy.rule.is_some() && !copy.is_current || !step.data_disks.is_empty() {
+    let step = RepairRecord {
+        deleted: copy.deleted.clone(),
+        data_disks,
+        is_on_group: observed.keeps_record_on_groups(),
+    };
+    // The step creates a missing group for the copy.
+    let can_copy = copy.rule.is_some() || observed.keeps_record_on_groups() && observed.network.is_some();
+    if can_copy && !copy.is_current || !step.data_disks.is_empty() {
         plan.add(step, [], []);
     }
 }

@@ -6,7 +6,7 @@ use mesostack_node::{self as node, Ensemble, protection::Protection};
 
 use super::{Comparison, ensemble, reasons};
 use crate::{
-    desired::{Desired, WantedMachine, adopted},
+    desired::{Desired, Entrance, WantedMachine, adopted},
     plan::Plan,
     record::{Entry, SetUpMark, Tag},
     state::Observed,
@@ -310,9 +310,8 @@ pub(super) fn wanted_mark(
     ensemble: Ensemble,
 ) -> Option<SetUpMark> {
     let machine = observed.machine(&wanted.host_name)?;
-    let address = observed.public_address()?;
     let facts = node::Facts {
-        public_address: address.address,
+        public_address: Entrance::of(observed, &wanted.host_name)?.address()?,
         template: Some(machine.template.id.to_string()),
         protection: desired.protection(observed),
     };

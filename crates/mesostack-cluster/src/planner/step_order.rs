@@ -3,8 +3,9 @@
 use cloudstack::Id;
 
 use super::{
-    Comparison, Prerequisites, absent_masters, adopted_rules, affinity_group, client_addresses,
-    delete_duplicate_networks, ensemble, firewall, former_masters, key_pairs, machines, moves, network,
+    Comparison, Prerequisites, absent_masters, admitted_sources, adopted_rules, affinity_group,
+    client_addresses, delete_duplicate_networks, ensemble, firewall, former_masters, key_pairs, machines,
+    moves, network,
     obsolete_agent_rules::ObsoleteAgentRules,
     removal, rules,
     set_up::{self, AccessSteps, NodesToConfigure, SetUpSteps},
@@ -30,6 +31,7 @@ pub(super) fn add_steps(
 
     let pruned = unmanaged.remove_rules(desired, &before, plan);
     let ports = firewall::steps(desired, observed, leftovers, &before, &pruned, plan);
+    let admitted = admitted_sources::steps(desired, observed, &before, plan);
     let (changing, staying) = client_addresses::split_rules(desired, observed, &machines.blocked);
     let balancers = rules::load_balancer_steps(desired, observed, &staying, &before, plan);
     let deployed = machines::deploy(desired, observed, machines, &before, plan);
@@ -50,7 +52,7 @@ pub(super) fn add_steps(
     let mut access_steps = AccessSteps {
         start_machine: started,
         port_forwarding: forwards,
-        open_ports: ports.opened,
+        open_ports: [ports.opened, admitted].concat(),
         create_masters,
         update_marks: before.tags,
         discard_masters: removal::discarded_masters(desired, &before.discarded),

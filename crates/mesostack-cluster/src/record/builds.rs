@@ -16,7 +16,6 @@ use std::{
 use serde::Serialize;
 use uuid::Uuid;
 
-const PREFIX: &str = "mesostack-build-";
 const TEST_MACHINE_SUFFIX: &str = "-try";
 const EARLIER_MACHINE_SUFFIX: &str = "-old";
 const DIGITS: usize = 12;
@@ -32,6 +31,9 @@ pub struct BuildId(String);
 pub struct InvalidBuildId;
 
 impl BuildId {
+    /// The start of the names of all builds' resources.
+    pub const PREFIX: &str = "mesostack-build-";
+
     /// Creates a random id.
     pub fn random() -> Self {
         Self(Uuid::new_v4().simple().to_string()[..DIGITS].to_owned())
@@ -39,7 +41,7 @@ impl BuildId {
 
     /// Parses the id from a resource's name. Returns `None` if the resource belongs to no build.
     pub fn from_name(name: &str) -> Option<Self> {
-        let rest = name.strip_prefix(PREFIX)?;
+        let rest = name.strip_prefix(Self::PREFIX)?;
         rest.strip_suffix(TEST_MACHINE_SUFFIX)
             .or(rest.strip_suffix(EARLIER_MACHINE_SUFFIX))
             .unwrap_or(rest)
@@ -49,7 +51,7 @@ impl BuildId {
 
     /// Name of the build's network, machine and unfinished template.
     pub fn name(&self) -> String {
-        format!("{PREFIX}{}", self.0)
+        format!("{}{}", Self::PREFIX, self.0)
     }
 
     /// Path of the SSH key of a kept build machine.
@@ -71,12 +73,12 @@ impl BuildId {
 
     /// Name of the machine from which the packages of an earlier image are copied.
     pub fn earlier_machine_name(&self) -> String {
-        format!("{PREFIX}{}{EARLIER_MACHINE_SUFFIX}", self.0)
+        format!("{}{EARLIER_MACHINE_SUFFIX}", self.name())
     }
 
     /// Name of the test machine.
     pub fn test_machine_name(&self) -> String {
-        format!("{PREFIX}{}{TEST_MACHINE_SUFFIX}", self.0)
+        format!("{}{TEST_MACHINE_SUFFIX}", self.name())
     }
 }
 

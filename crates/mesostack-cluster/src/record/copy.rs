@@ -48,15 +48,15 @@ pub(crate) fn add_deleted_tags(
     let rules = rules.map(|rule| (&rule.network_id, rule)).collect::<BTreeMap<_, _>>();
     let mut copies = BTreeMap::new();
     for network in networks.iter_mut().filter(|network| left_by(network).is_none()) {
-        let rule = rules.get(&network.id).copied();
+        let rule = rules.get(&network.id).map(|rule| (&rule.id, rule.tags.as_slice()));
         copies.insert(network.id.clone(), complete_from_copy(network, rule));
     }
     copies
 }
 
-/// Gives a network the tags that others have deleted, from the rule that has the copy. Returns the copy.
-fn complete_from_copy(network: &mut Network, rule: Option<&LoadBalancerRule>) -> RecordCopy {
-    let tags = rule.map(|rule| own_tags(&rule.tags)).unwrap_or_default();
+/// Gives a network the tags that others have deleted, from the id and the tags of the resource with the copy. Returns the copy.
+pub(super) fn complete_from_copy(network: &mut Network, holder: Option<(&Id, &[Tag])>) -> RecordCopy {
+    let tags = holder.map(|(_, tags)| own_tags(tags)).unwrap_or_default();
     let on_network = own_tags(&network.tags);
     let mut deleted = tags.clone();
     deleted.retain(|key, _| key != LAST_SET_UP && !on_network.contains_key(key));
@@ -73,7 +73,7 @@ fn complete_from_copy(network: &mut Network, rule: Option<&LoadBalancerRule>) ->
         deleted.iter().map(|(key, value)| Tag { key: key.clone(), value: value.clone(), ..Tag::default() });
     network.tags.extend(restored);
     RecordCopy {
-        rule: rule.map(|rule| rule.id.clone()),
+        rule: holder.map(|(id, _)| id.clone()),
         is_current: has_all && deleted.is_empty() && !lacks_time,
         is_whole_record: on_network.is_empty() && has_lost_name,
         deleted: deleted.into_keys().collect(),

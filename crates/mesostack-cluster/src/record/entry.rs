@@ -3,6 +3,7 @@
 use std::net::Ipv4Addr;
 
 use cloudstack::Id;
+use ipnet::Ipv4Net;
 use mesostack_config::{Routine, RoutineInterval, Team};
 use mesostack_node::protection::{LoginChanges, Protection};
 use serde_json::json;
@@ -114,6 +115,13 @@ pub(crate) enum Entry<'a> {
     ExpectedRoutine(Routine, RoutineInterval),
     /// `mesostack rotate --revoke` has not finished. It is written before the first secret changes.
     Revoking,
+    /// `network.range` of a cluster in a shared network, whose own range is another one. It is written with the cluster's name.
+    NodesRange(Ipv4Net),
+    /// The nodes in a shared network admit this source at this TCP port. It is written before the first node does.
+    AdmittedSource(u16, Ipv4Net),
+    /// The address of a master's machine in a shared network, for which the master's next machine asks. It is written with
+    /// WireGuard's keys.
+    MachineAddress(&'a str, Ipv4Addr),
 }
 
 impl Entry<'_> {
@@ -152,6 +160,13 @@ impl Entry<'_> {
             Self::Teams(teams) => (TagKind::Teams.key(), digest(&json!(teams).to_string())),
             Self::ExpectedRoutine(routine, interval) => {
                 (TagKind::ExpectedRoutine.key_for(routine.name()), interval.seconds.to_string())
+            }
+            Self::NodesRange(range) => (TagKind::NodesRange.key(), range.to_string()),
+            Self::AdmittedSource(port, source) => {
+                (TagKind::AdmittedSource.key_for(format!("{port}-{source}")), flag())
+            }
+            Self::MachineAddress(node, address) => {
+                (TagKind::MachineAddress.key_for(node), address.to_string())
             }
             Self::Revoking => (TagKind::Revoking.key(), flag()),
             Self::PreventsDestroy => (TagKind::PreventsDestroy.key(), flag()),

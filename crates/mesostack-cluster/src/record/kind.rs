@@ -58,11 +58,14 @@ pub(crate) enum TagKind {
     Teams,
     ExpectedRoutine,
     Revoking,
+    NodesRange,
+    AdmittedSource,
+    MachineAddress,
 }
 
 /// The key of each kind after [`PREFIX`], in the order of the variants. A key that ends with a dot continues with the tag's
 /// subject, such as a host name or a number.
-const KEYS: [(TagKind, &str); 48] = [
+const KEYS: [(TagKind, &str); 51] = [
     (TagKind::Cluster, "cluster"),
     (TagKind::AdoptedCluster, "adopted"),
     (TagKind::AdoptedAddress, "adopted.address"),
@@ -111,11 +114,14 @@ const KEYS: [(TagKind, &str); 48] = [
     (TagKind::Teams, "teams"),
     (TagKind::ExpectedRoutine, "expects."),
     (TagKind::Revoking, "revoking"),
+    (TagKind::NodesRange, "nodes-range"),
+    (TagKind::AdmittedSource, "allow."),
+    (TagKind::MachineAddress, "machine-address."),
 ];
 
 impl TagKind {
     /// The kinds that are about one node, and that are removed with the node.
-    pub(super) const OF_NODES: [Self; 16] = [
+    pub(super) const OF_NODES: [Self; 17] = [
         Self::HostKey,
         Self::SecondHostKey,
         Self::OwnHostKey,
@@ -132,6 +138,7 @@ impl TagKind {
         Self::DiskSource,
         Self::ExtraAgent,
         Self::ScaledAgent,
+        Self::MachineAddress,
     ];
 
     /// The two kinds for the host keys that are not in user-data.

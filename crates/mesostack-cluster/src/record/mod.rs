@@ -6,6 +6,7 @@
 //! - [`Record`] reads the tags of the cluster's network, and [`Observed::roster`] joins them with the machines to a list of nodes.
 //! - [`Entry`] spells a tag, and [`TagKind`] the key of a tag to remove. Plans carry both as text, which they never look into.
 //! - [`Recorder`] changes the tags during a run, and keeps a [copy] of them on a load balancer rule.
+//! - In a shared network, the tags and their copy are on [security groups](shared_network). Other code sees them as the network's.
 //!
 //! [`Observed::roster`]: super::Observed::roster
 
@@ -28,6 +29,7 @@ pub(crate) mod ranges;
 mod recorder;
 mod roster;
 mod set_up_mark;
+mod shared_network;
 pub(crate) mod snapshots;
 pub mod templates;
 mod unreadable;
@@ -37,6 +39,7 @@ pub(crate) use self::{
     copy::add_deleted_tags,
     display_names::{host_name_of, left_by},
     network::Tags,
+    shared_network::take_record_of_groups,
 };
 pub(super) use self::{
     display_names::{

@@ -109,6 +109,10 @@ impl<'a> Record<'a> {
         self.value(TagKind::ExtraAgent, host_name).is_some()
     }
 
+    pub(crate) fn has_outdated_logins(self, host_name: &str) -> bool {
+        self.value(TagKind::OutdatedLogins, host_name).is_some()
+    }
+
     /// Returns true if an unfinished restore of the cluster has given the masters their data.
     pub fn has_restored_data(self) -> bool {
         self.has(TagKind::DataRestored)
@@ -156,6 +160,12 @@ impl<'a> Record<'a> {
     /// Lists the keys of all tags that mesostack has written.
     pub(crate) fn own_keys(self) -> impl Iterator<Item = String> + use<'a> {
         self.starting_with(PREFIX.to_owned()).map(|(key, _)| key.to_owned())
+    }
+
+    /// Returns true unless the record has only the tags that a new cluster can get before its protection is recorded.
+    pub(crate) fn describes_nodes(self) -> bool {
+        let of_joining = [TagKind::GuestCluster, TagKind::NodesRange, TagKind::OwnAddress].map(TagKind::key);
+        self.own_keys().any(|key| !of_joining.contains(&key))
     }
 
     /// Lists the keys of the tags that are removed with their node, each with the node.
@@ -281,7 +291,7 @@ impl Observed {
 
     /// Returns true if a master has missed the removal of a login. Its secrets are never read, and its gateway gets no public requests.
     pub fn has_outdated_logins(&self, host_name: &str) -> bool {
-        self.record().value(TagKind::OutdatedLogins, host_name).is_some()
+        self.record().has_outdated_logins(host_name)
     }
 
     /// Returns whether an upgrade has stopped Marathon on masters, and was interrupted.
@@ -298,6 +308,11 @@ impl Observed {
         let adopted = if self.replaces_adopted_rules { None } else { self.record().adopted_address() };
         let adopted = self.public_addresses.iter().find(|address| Some(address.id.as_str()) == adopted);
         adopted.or_else(|| self.public_addresses.iter().find(|address| address.source_nat))
+    }
+
+    /// Returns true if the cluster needs a public address, and has none.
+    pub(crate) fn lacks_public_address(&self) -> bool {
+        self.shared_network.is_none() && self.public_address().is_none()
     }
 
     /// Returns true if the firewall rules that others made stay as they are.

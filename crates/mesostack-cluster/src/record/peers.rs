@@ -45,6 +45,15 @@ impl PublicKey {
     }
 }
 
+/// The machine of a node in the list of peers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum PeerMachine {
+    /// The machine has the node's address.
+    AtNodeAddress,
+    /// The machine has this address in a shared network.
+    At(Ipv4Addr),
+}
+
 /// The list of peers that the masters have got.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Published {
@@ -96,14 +105,18 @@ impl Record<'_> {
         Published::read(self.value(TagKind::Peers, "")?)
     }
 
-    /// Returns the list of the machines that have keys and that `exist`, with the recorded serial number.
-    pub(crate) fn peer_list(self, exists: impl Fn(&str) -> bool) -> PeerList {
+    /// Returns the list of the nodes that have keys and that `machine_of` knows, with the recorded serial number.
+    pub(crate) fn peer_list(self, machine_of: impl Fn(&str) -> Option<PeerMachine>) -> PeerList {
         let names = self.all(TagKind::EvenKey).chain(self.all(TagKind::OddKey)).map(|(name, _)| name);
-        let lines = BTreeSet::from_iter(names).into_iter().filter(|name| exists(name)).filter_map(|name| {
+        let lines = BTreeSet::from_iter(names).into_iter().filter_map(|name| {
+            let machine = machine_of(name)?;
             let keys = self.public_keys(name);
             let mut line = format!("{} {}", NodeName::of_host(self.cluster()?, name)?, keys.first()?.address);
             for PublicKey { generation, key, .. } in &keys {
                 line.push_str(&format!(" {generation}:{key}"));
+            }
+            if let PeerMachine::At(address) = machine {
+                line.push_str(&format!(" machine={address}"));
             }
             Some(line + "\n")
         });
@@ -117,9 +130,27 @@ impl Record<'_> {
 impl Observed {
     /// Returns the list of peers that the nodes need. Returns `None` for a cluster without encryption.
     pub fn peer_list(&self) -> Option<PeerList> {
-        let exists =
-            |name: &str| self.machine(name).is_some_and(|machine| machine.state != MachineState::Failed);
-        if self.protection()?.accepted.encryption { Some(self.record().peer_list(exists)) } else { None }
+        let machine_of = |name: &str| {
+            let machine = self.machine(name).filter(|machine| machine.state != MachineState::Failed)?;
+            self.peer_machine(self.machine_address(machine), self.has_outdated_logins(name))
+        };
+        if self.protection()?.accepted.encryption { Some(self.record().peer_list(machine_of)) } else { None }
+    }
+
+    /// Decides how a machine is in the list of peers. `address` is its address in a shared network.
+    ///
+    /// Clients reach a master in a shared network directly. So a master with outdated logins is no peer there: its gateway then
+    /// reaches no leader, and a removed login gets nothing from it.
+    pub(crate) fn peer_machine(
+        &self,
+        address: Option<Ipv4Addr>,
+        has_outdated_logins: bool,
+    ) -> Option<PeerMachine> {
+        match self.shared_network {
+            None => Some(PeerMachine::AtNodeAddress),
+            Some(_) if has_outdated_logins => None,
+            Some(_) => address.map(PeerMachine::At),
+        }
     }
 
     /// Returns true if a node's present machine has published its key of this generation.
@@ -146,9 +177,13 @@ mod tests {
             tags.extend([Entry::HostKey(name, host_key).tag()]);
             tags.extend([1, 2, 3].map(|generation| key(generation).tag(name, Some(host_key))));
         }
-        assert_eq!(Record::of(&tags).peer_list(|_| true).lines.lines().count(), 3);
+        assert_eq!(
+            Record::of(&tags).peer_list(|_| Some(PeerMachine::AtNodeAddress)).lines.lines().count(),
+            3
+        );
         tags.extend([Entry::HostKey("mesos-agent-1", "ssh-ed25519 AAAAsecondmachine").tag()]);
-        let list = Record::of(&tags).peer_list(|name| name != "mesos-agent-2");
+        let list = Record::of(&tags)
+            .peer_list(|name| (name != "mesos-agent-2").then_some(PeerMachine::AtNodeAddress));
         assert_eq!(list.lines, format!("master-1 172.16.0.11 2:{} 3:{}\n", key(2).key, key(3).key));
     }
 

@@ -8,7 +8,10 @@ use std::{
 
 use cloudstack::{
     Error, Id, JobLength, TagList,
-    resource::{CreateTags, DeleteTags, ListLoadBalancerRules, ListTags},
+    resource::{
+        CreateTags, DeleteTags, ListLoadBalancerRules, ListSecurityGroups, ListTags,
+        SECURITY_GROUP_RESOURCE_TYPE,
+    },
 };
 use jiff::Timestamp;
 use mesostack_messages::events::Work;
@@ -22,15 +25,51 @@ use super::{
 };
 use crate::{
     engine::{Engine, StepError, retry_policy, retry_policy::Verdict},
-    state::Observed,
+    state::{GroupUse, Observed},
 };
 
 /// The most tags in one call. The form then has about 40 kB, and fewer than the 1,000 keys that a server may accept.
 const TAGS_PER_CALL: usize = 400;
-/// The resource type of a network in tag calls.
-const NETWORK: &str = "Network";
-/// The resource type of a load balancer rule in tag calls.
-const RULE: &str = "LoadBalancer";
+
+/// The resources that have the tags and their copy.
+#[derive(Clone, Copy, Debug)]
+enum Holders {
+    NetworkAndRule,
+    SecurityGroups,
+}
+
+impl Holders {
+    /// Returns the resource type for the calls about the tags.
+    fn type_of_record(self) -> &'static str {
+        match self {
+            Self::NetworkAndRule => "Network",
+            Self::SecurityGroups => SECURITY_GROUP_RESOURCE_TYPE,
+        }
+    }
+
+    /// Returns the resource type for the calls about the copy.
+    fn type_of_copy(self) -> &'static str {
+        match self {
+            Self::NetworkAndRule => "LoadBalancer",
+            Self::SecurityGroups => SECURITY_GROUP_RESOURCE_TYPE,
+        }
+    }
+
+    /// Reads the copy. Returns `None` if the cloud does not list its resource.
+    async fn read_copy(self, engine: &Engine, id: &Id) -> Result<Option<Tags>, Error> {
+        let client = &engine.client;
+        Ok(match self {
+            Self::NetworkAndRule => {
+                let rules = client.list(&ListLoadBalancerRules::new()).await?;
+                rules.iter().find(|rule| rule.id == *id).map(|rule| own_tags(&rule.tags))
+            }
+            Self::SecurityGroups => {
+                let groups = client.list(&ListSecurityGroups::new().keyword(GroupUse::PREFIX)).await?;
+                groups.iter().find(|group| group.id == *id).map(|group| own_tags(&group.tags))
+            }
+        })
+    }
+}
 
 /// The network's tags during a run.
 #[derive(Debug)]
@@ -46,8 +85,9 @@ pub(crate) struct Recorder {
 /// The tags of mesostack that the cloud is known to have.
 #[derive(Debug)]
 struct StoredTags {
+    holders: Holders,
     network: Tags,
-    /// The load balancer rule with the copy, while there is such a rule.
+    /// The load balancer rule or the security group with the copy, while there is one.
     rule: Option<Id>,
     copy: Tags,
     /// False if updates delete the copy.
@@ -68,8 +108,15 @@ impl Recorder {
         let copy = observed.record_copy.clone();
         let earliest_set_up = Mutex::new(last_set_up_in(&copy).max(copy.newest_root_disk));
         let network = copy.on_network.unwrap_or_else(|| tags.clone());
-        let stored =
-            AsyncMutex::new(StoredTags { network, rule: copy.rule, copy: copy.tags, keeps_copy: true });
+        let holders =
+            if observed.shared_network.is_some() { Holders::SecurityGroups } else { Holders::NetworkAndRule };
+        let stored = AsyncMutex::new(StoredTags {
+            holders,
+            network,
+            rule: copy.rule,
+            copy: copy.tags,
+            keeps_copy: true,
+        });
         Self { tags: Mutex::new(tags), stored, queue: TagQueue::default(), earliest_set_up }
     }
 
@@ -140,8 +187,12 @@ impl Recorder {
                 };
                 let Some(pause) = pause else { return Err(error.into()) };
                 engine.wait_before_retry(work, error, pause).await?;
-                let listed =
-                    engine.client.list(&ListTags::new().resource_type(NETWORK).resource_id(network)).await?;
+                let listed = engine
+                    .client
+                    .list(
+                        &ListTags::new().resource_type(stored.holders.type_of_record()).resource_id(network),
+                    )
+                    .await?;
                 stored.network = own_tags(&listed);
                 // Others may have deleted tags since the plan was made.
                 let mut tags = self.tags();
@@ -170,10 +221,11 @@ impl Recorder {
         wanted.extend(set.clone());
         let copy = stored.wanted_copy(&wanted, set, now);
 
+        let kind = stored.holders.type_of_record();
         stored.change_copy(engine, TagCall::Delete, &copy).await?;
-        TagCall::Delete.send(engine, NETWORK, network, &mut stored.network, &wanted).await?;
+        TagCall::Delete.send(engine, kind, network, &mut stored.network, &wanted).await?;
         self.tags().retain(|key, value| wanted.get(key) == Some(value));
-        TagCall::Create.send(engine, NETWORK, network, &mut stored.network, &wanted).await?;
+        TagCall::Create.send(engine, kind, network, &mut stored.network, &wanted).await?;
         *self.tags() = wanted;
         stored.change_copy(engine, TagCall::Create, &copy).await
     }
@@ -187,10 +239,13 @@ impl StoredTags {
     /// Makes one half of a change to the copy. Does nothing if the rule is gone: the step that creates the next rule writes the copy.
     async fn change_copy(&mut self, engine: &Engine, call: TagCall, wanted: &Tags) -> Result<(), Error> {
         let Some(id) = self.rule.clone() else { return Ok(()) };
-        let Err(error) = call.send(engine, RULE, &id, &mut self.copy, wanted).await else { return Ok(()) };
-        let Ok(rules) = engine.client.list(&ListLoadBalancerRules::new()).await else { return Err(error) };
-        match rules.into_iter().find(|rule| rule.id == id) {
-            Some(rule) => self.copy = own_tags(&rule.tags),
+        let Err(error) = call.send(engine, self.holders.type_of_copy(), &id, &mut self.copy, wanted).await
+        else {
+            return Ok(());
+        };
+        let Ok(listed) = self.holders.read_copy(engine, &id).await else { return Err(error) };
+        match listed {
+            Some(copy) => self.copy = copy,
             // Lists can show a new rule late.
             None if error.is_outcome_unknown() || error.is_conflict() => {}
             None => self.rule = None,

@@ -199,7 +199,8 @@ impl Observed {
 
     /// Returns the address of a node's machine, if that is a substitute.
     pub(crate) fn substitute_address(&self, host_name: &str) -> Option<Ipv4Addr> {
-        let machine = self.machine(host_name)?;
+        // In a shared network, every machine has another name, and a node's address does not depend on its machine.
+        let machine = self.machine(host_name).filter(|_| self.shared_network.is_none())?;
         let is_substitute = machine.name_in_cloud.is_some() && !self.is_adopted(machine);
         if is_substitute { machine.address } else { None }
     }

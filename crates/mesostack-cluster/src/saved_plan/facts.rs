@@ -143,6 +143,9 @@ fn cloud_settings(spec: &Spec) -> Vec<(String, String)> {
     if let Some(address) = spec.network.public_address {
         settings.push(("network.public_address".to_owned(), address.to_string()));
     }
+    if !spec.public_names.is_empty() {
+        settings.push(("network.public_names".to_owned(), spec.public_names.join(", ")));
+    }
     if spec.network.existing {
         settings.push(("network.existing".to_owned(), "true".to_owned()));
     }
@@ -184,6 +187,11 @@ fn digest(spec: &Spec) -> String {
         prevents_destroy: _,
         agent_ranges: _,
         expected_routines: _,
+        // `cloud_settings` lists the names.
+        public_names: _,
+        // The key only refuses a plan, and the shared network is a fact of the cloud.
+        refuses_encryption: _,
+        shared_network: _,
         teams,
     } = spec;
     let bootstrap = match access.bootstrap {

@@ -18,6 +18,7 @@ pub(crate) mod open_ports;
 mod reading;
 mod record_copy;
 pub(crate) mod removed;
+mod shared_network;
 pub(crate) mod snapshot_progress;
 mod snapshots;
 mod user_resources;
@@ -49,5 +50,6 @@ pub use self::{
 pub(crate) use self::{
     changes_of_others::{AclRule, UnresolvedChange},
     first_few::join_first_few,
+    shared_network::{GroupUse, SharedNetwork},
     snapshots::{SnapshotLocation, SnapshotPolicy},
 };

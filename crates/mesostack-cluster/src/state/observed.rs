@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Allowance, ChangesOfOthers, DataDisks, GivenAddress, HasName, Hazard, MachineLease, NameIndex, Obstacle,
-    OfferedSizes, OpenPortRange, RecordCopy, Removed, Size, Snapshots, Tier, UserResources,
+    OfferedSizes, OpenPortRange, RecordCopy, Removed, SharedNetwork, Size, Snapshots, Tier, UserResources,
 };
 
 /// The cluster's existing resources, and the offerings and templates that new ones are created from.
@@ -20,6 +20,8 @@ use super::{
 pub struct Observed {
     pub network: Option<Network>,
     pub surroundings: UserResources,
+    /// The further facts of a shared network.
+    pub(crate) shared_network: Option<SharedNetwork>,
     /// The copy of the network's tags.
     pub record_copy: RecordCopy,
     /// Changes by another user or tool that a comparison with the file does not show.
@@ -41,7 +43,7 @@ pub struct Observed {
     pub public_addresses: Vec<PublicAddress>,
     /// The address that the file gives; none if the cluster has it, or if the file gives none.
     pub given_address: Option<GivenAddress>,
-    /// Firewall rules of the public addresses, or the rules of the cluster's ACL list.
+    /// Firewall rules of the public addresses, or the rules of the cluster's ACL list or of its security group.
     pub firewall_rules: Vec<FirewallRule>,
     pub egress_rules: Vec<EgressRule>,
     pub port_forwarding_rules: Vec<PortForwardingRule>,
@@ -133,7 +135,7 @@ impl ResourceRef {
 pub struct Network {
     pub reference: ResourceRef,
     pub state: NetworkState,
-    /// IPv4 range; none if the cloud reports one that cannot be parsed.
+    /// Range of the nodes' addresses; none if the cloud reports one that cannot be parsed. In a shared network, the record has it.
     pub range: Option<Ipv4Net>,
     pub zone: ResourceRef,
     pub offering: ResourceRef,
@@ -262,7 +264,7 @@ pub struct VirtualMachine {
     /// The machine's name in the cloud, if the machine was adopted under another name, was renamed, or is a substitute.
     pub name_in_cloud: Option<String>,
     pub state: MachineState,
-    /// Address in the cluster's network.
+    /// Address in the cluster's network. In a shared network, it is the node's address inside of WireGuard, once the node has one.
     pub address: Option<Ipv4Addr>,
     /// True if the machine has a NIC in another network too.
     pub in_other_networks: bool,
@@ -355,6 +357,11 @@ impl Observed {
     /// Returns the zone of the cluster's network, or else the zone that the file names.
     pub(crate) fn cluster_zone(&self) -> Option<&ResourceRef> {
         self.network.as_ref().map(|network| &network.zone).or(self.catalogue.zone.as_ref())
+    }
+
+    /// Returns a machine's address in a shared network. Returns `None` in other networks.
+    pub(crate) fn machine_address(&self, machine: &VirtualMachine) -> Option<Ipv4Addr> {
+        self.shared_network.as_ref()?.machine_addresses.get(&machine.reference.id).copied()
     }
 
     /// Indexes the machines by id.

@@ -7,7 +7,7 @@ use cloudstack::Id;
 /// The copy of the network's tags, and its differences from the network.
 #[derive(Clone, Debug, Default)]
 pub struct RecordCopy {
-    /// The load balancer rule that has the copy as its tags, or that is to get the copy.
+    /// The load balancer rule that has the copy as its tags, or that is to get the copy. In a shared network, it is a security group.
     pub(crate) rule: Option<Id>,
     /// The tags of mesostack on that rule.
     pub(crate) tags: BTreeMap<String, String>,

@@ -21,11 +21,11 @@ use super::{
     agents::{departure::AgentsAway, move_tasks::Moves},
 };
 use crate::{
-    desired::Desired,
+    desired::{Desired, Entrance},
     engine::{Engine, StepError},
     networks::NetworkKind,
     record::{Recorder, SetUpMark, Tags},
-    state::{MachineState, NetworkState, Observed, ResourceRef, VolumeLoss},
+    state::{GroupUse, MachineState, NetworkState, Observed, ResourceRef, VolumeLoss},
     storage::volumes::VolumeSearch,
 };
 
@@ -50,6 +50,8 @@ pub(crate) struct RunContext<'a> {
     pub(super) moves: Moves,
     /// The network's tags.
     pub(super) record: Recorder,
+    /// The security group with the tags in a shared network, after the first step needed it.
+    pub(super) record_group: OnceCell<Id>,
     /// Masters that join others in this run.
     pub(super) joining_masters: Vec<Node>,
     /// The protection that nodes are configured with.
@@ -79,13 +81,15 @@ impl<'a> RunContext<'a> {
             _ => None,
         });
         let state = observed.network.as_ref().map(|network| network.state);
+        // The state of a shared network says nothing about its router.
+        let needs_first_start = state != Some(NetworkState::Implemented) && observed.shared_network.is_none();
         Self {
             moves: Moves::new(&with_agents, observed, &actions, &engine.limits),
             known: Mutex::new(KnownResources::of(&with_agents, observed)),
             desired: with_agents,
             observed,
             nodes,
-            needs_first_start: tokio::sync::Mutex::new(state != Some(NetworkState::Implemented)),
+            needs_first_start: tokio::sync::Mutex::new(needs_first_start),
             health_check_slots: Semaphore::new(engine.limits.nodes.max(1)),
             protection: desired.protection(observed),
             secrets: OnceCell::new(),
@@ -93,6 +97,7 @@ impl<'a> RunContext<'a> {
             last_peers: tokio::sync::Mutex::default(),
             agents_away: AgentsAway::default(),
             record: Recorder::new(observed),
+            record_group: OnceCell::new(),
             joining_masters: joining_masters.flatten().flat_map(|stage| stage.nodes.clone()).collect(),
             volume_loss,
             volume_search: VolumeSearch::new(desired, observed, nodes),
@@ -100,9 +105,20 @@ impl<'a> RunContext<'a> {
         }
     }
 
-    /// Returns the cluster's public address, if it has one by now.
+    /// Returns the cluster's public address, if it has one by now. In a shared network, returns that of the first master's machine.
     pub(crate) fn public_address(&self) -> Option<Ipv4Addr> {
-        self.known().address.as_ref().map(|public| public.address)
+        self.desired.masters().find_map(|master| self.entrance(&master.host_name).ok()?.address())
+    }
+
+    /// Returns the way from outside to a node.
+    pub(super) fn entrance(&self, host_name: &str) -> Result<Entrance, StepError> {
+        let known = self.known();
+        if self.observed.shared_network.is_some() {
+            let address = known.machines.get(host_name).and_then(|machine| machine.address);
+            return Ok(address.map_or(Entrance::NoMachine, Entrance::Machine));
+        }
+        let public = known.address.as_ref().ok_or_else(|| StepError::unknown("the public address"))?;
+        Ok(Entrance::PublicAddress(public.address))
     }
 
     /// Returns the known resources. The lock must not be held across an `await`.
@@ -116,7 +132,9 @@ impl<'a> RunContext<'a> {
 
     /// Returns the kind of the cluster's network.
     pub(super) fn network_kind(&self) -> Box<dyn NetworkKind> {
-        self.observed.network_kind_with(self.known().acl_list.clone())
+        let known = self.known();
+        self.observed
+            .network_kind_with(known.acl_list.clone(), known.security_groups.get(&GroupUse::Nodes).cloned())
     }
 
     /// Returns the id of the public address.
@@ -137,11 +155,11 @@ impl<'a> RunContext<'a> {
 
     /// Returns what only the cloud knows about a node.
     pub(super) fn facts(&self, host_name: &str) -> Result<node::Facts, StepError> {
+        let entrance = self.entrance(host_name)?;
         let known = self.known();
-        let public_address =
-            known.address.as_ref().ok_or_else(|| StepError::unknown("the public address"))?.address;
-        let machine = known.machines.get(host_name);
-        let machine = machine.ok_or_else(|| StepError::unknown(format!("the machine {host_name}")))?;
+        let found = known.machines.get(host_name).zip(entrance.address());
+        let (machine, public_address) =
+            found.ok_or_else(|| StepError::unknown(format!("the machine {host_name}")))?;
         let template = Some(machine.template.to_string());
         Ok(node::Facts { public_address, template, protection: self.protection })
     }
@@ -153,7 +171,9 @@ impl<'a> RunContext<'a> {
     /// Returns how a node is reached.
     pub(super) fn endpoint(&self, node: &Node) -> Result<NodeEndpoint, StepError> {
         let host_name = &self.host_name(node);
-        let public_address = self.facts(host_name)?.public_address;
+        let entrance = self.entrance(host_name)?;
+        // A node without a machine has no endpoint.
+        self.machine_id(host_name)?;
         let generated = || self.known().host_keys.get(host_name).map(|pair| pair.public.clone());
         let host_key = self.record.read(|record| record.trusted_host_key(host_name)).or_else(generated);
         let host_key = host_key.ok_or_else(|| StepError::unknown(format!("the host key of {host_name}")))?;
@@ -162,7 +182,7 @@ impl<'a> RunContext<'a> {
             Role::Agent => self.reachable_masters(),
         };
         let node = self.at_its_address(host_name, node);
-        Ok(NodeEndpoint { node, public_address, host_key, masters: masters.into() })
+        Ok(entrance.endpoint(node, host_key, masters.into()))
     }
 
     /// Notes that a step for this machine has failed, so that others do not wait for it.
@@ -207,6 +227,7 @@ impl<'a> RunContext<'a> {
 pub(super) struct KnownResources {
     pub(super) network: Option<Id>,
     pub(super) acl_list: Option<Id>,
+    pub(super) security_groups: BTreeMap<GroupUse, Id>,
     pub(super) address: Option<KnownAddress>,
     pub(super) affinity_group: Option<Id>,
     /// Machines by host name.
@@ -233,6 +254,8 @@ pub(super) struct KnownResources {
     pub(super) with_new_host_key: BTreeSet<String>,
     /// Tags with WireGuard's keys that the next publication writes.
     pub(super) new_peers: Tags,
+    /// Masters that had outdated logins, and that this run has given the present ones.
+    pub(super) with_present_logins: BTreeSet<String>,
     /// Machines that are being recreated, with everything that belongs to them.
     pub(super) recreating: BTreeSet<String>,
     /// Machines for which a step of this run has failed.
@@ -262,6 +285,8 @@ pub(super) struct KnownMachine {
     pub(super) id: Id,
     /// The template that the machine was created from.
     pub(super) template: Id,
+    /// The machine's address, if it is in a shared network.
+    pub(super) address: Option<Ipv4Addr>,
 }
 
 impl KnownResources {
@@ -269,8 +294,11 @@ impl KnownResources {
         // A machine whose first start failed never runs: it counts as missing.
         let usable = observed.machines.iter().filter(|machine| machine.state != MachineState::Failed);
         let machines = usable.map(|machine| {
-            let known =
-                KnownMachine { id: machine.reference.id.clone(), template: machine.template.id.clone() };
+            let known = KnownMachine {
+                id: machine.reference.id.clone(),
+                template: machine.template.id.clone(),
+                address: observed.machine_address(machine),
+            };
             (machine.reference.name.clone(), known)
         });
         let retired = observed.removed.retired.iter();
@@ -282,6 +310,11 @@ impl KnownResources {
             data_disks: disks.map(|(agent, disk)| (agent.clone(), disk.reference.id.clone())).collect(),
             network: observed.network.as_ref().map(|network| network.reference.id.clone()),
             acl_list: observed.acl_lists.first().cloned(),
+            security_groups: observed
+                .shared_network
+                .as_ref()
+                .map(|shared| shared.groups.clone())
+                .unwrap_or_default(),
             address: address.map(|address| KnownAddress { id: address.id.clone(), address: address.address }),
             affinity_group: observed.affinity_group.as_ref().map(|group| group.id.clone()),
             machines: machines.collect(),
@@ -301,7 +334,8 @@ impl KnownResources {
         is_substitute: bool,
     ) {
         self.substitutes.remove(host_name);
-        if is_substitute {
+        // A node in a shared network has its own address on any machine.
+        if is_substitute && machine.address.is_none() {
             self.substitutes.insert(host_name.to_owned(), address);
         }
         self.machines.insert(host_name.to_owned(), machine);

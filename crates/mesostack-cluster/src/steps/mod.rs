@@ -34,7 +34,7 @@ mod agents {
     use super::{Action, Check, Deadline, Effect, Line, Phase, RunContext, StepKind, StepResult, wait::Wait};
 }
 
-/// Steps for the network, its public addresses, the key pair and the affinity group.
+/// Steps for the network, its public addresses, the key pair, the affinity group and the security groups.
 mod cloud {
     pub(super) mod acl_list;
     pub(super) mod adopt_network;
@@ -46,6 +46,7 @@ mod cloud {
     pub(super) mod own_address;
     pub(super) mod public_address;
     pub(super) mod records_written;
+    pub(super) mod security_groups;
 
     use super::{Check, Deadline, Effect, Line, Phase, RunContext, StepKind, StepResult};
 }
@@ -62,6 +63,7 @@ mod machines {
     pub(super) mod remove_machine;
     pub(super) mod restore_disk;
     mod retire;
+    mod shared_network;
     pub(super) mod snapshot;
     pub(super) mod start_machine;
     pub(super) mod stop_machine;
@@ -105,6 +107,7 @@ mod nodes {
 
 /// Steps for the rules of the firewall, of port forwarding and of the load balancer.
 mod rules {
+    pub(super) mod admitted_sources;
     pub(super) mod firewall;
     pub(super) mod label;
     pub(super) mod load_balancer;
@@ -128,7 +131,7 @@ pub(super) use self::{
     rules::label::RuleLabel,
 };
 pub use self::{effect::Effect, masters::configure_masters::Stage, rules::unmanaged_rule::RuleKind};
-pub(super) use crate::networks::SSH;
+pub(super) use crate::desired::SSH;
 #[cfg(test)]
 use crate::test_model::TestCloud;
 
@@ -268,6 +271,11 @@ steps! {
     cloud::network => DeleteNetwork,
     cloud::existing_network => JoinNetwork,
     cloud::existing_network => LeaveNetwork,
+    cloud::security_groups => JoinSharedNetwork,
+    cloud::security_groups => ProvideSecurityGroup,
+    cloud::security_groups => DeleteSecurityGroups,
+    rules::admitted_sources => AdmitSources,
+    rules::admitted_sources => RefuseSources,
     cloud::acl_list => ProvideAclList,
     cloud::acl_list => DeleteAclList,
     cloud::adopt_network => AdoptNetwork,

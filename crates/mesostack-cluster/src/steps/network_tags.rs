@@ -208,7 +208,7 @@ impl RunContext<'_> {
         set: &[Tag],
         drop: &[String],
     ) -> Result<(), StepError> {
-        self.record.update(&self.engine, work, &self.network_id()?, set, drop, None).await
+        self.record.update(&self.engine, work, &self.record_holder(work).await?, set, drop, None).await
     }
 
     /// Like [`Self::update_tags`], but lets another step's change take this one along. Writes it alone after some seconds.
@@ -218,7 +218,9 @@ impl RunContext<'_> {
         set: &[Tag],
         drop: &[String],
     ) -> Result<(), StepError> {
-        self.record.update(&self.engine, work, &self.network_id()?, set, drop, Some(TAG_DELAY)).await
+        self.record
+            .update(&self.engine, work, &self.record_holder(work).await?, set, drop, Some(TAG_DELAY))
+            .await
     }
 
     /// Returns the tag that says that a node's machine is set up for an ensemble of masters.

@@ -13,6 +13,9 @@ pub struct RepairRecord {
     pub deleted: Vec<String>,
     /// The agents whose data disks get their tag again.
     pub data_disks: Vec<String>,
+    /// True if the copy is on a security group.
+    #[serde(skip)]
+    pub is_on_group: bool,
 }
 
 impl StepKind for RepairRecord {
@@ -26,6 +29,7 @@ impl StepKind for RepairRecord {
     fn line(&self) -> Option<Line> {
         let disks = self.data_disks.iter().map(|agent| format!("the tag of the data disk of {agent}"));
         let line = match self.deleted.len() + self.data_disks.len() {
+            0 if self.is_on_group => "copy of the cluster's tags, on a second security group".to_owned(),
             0 => "copy of the network's tags, on the load balancer rule for Mesos".to_owned(),
             count => {
                 let tags = join_first_few(self.deleted.iter().cloned().chain(disks));

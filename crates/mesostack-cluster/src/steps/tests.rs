@@ -234,6 +234,17 @@ fn of_data_disks() -> Vec<Action> {
     ]
 }
 
+fn of_shared_networks() -> [Action; 5] {
+    let opening = desired(1, 0).open_ports[0].clone();
+    [
+        JoinSharedNetwork { network: named("shared"), range: desired(1, 0).range() }.into(),
+        ProvideSecurityGroup {}.into(),
+        DeleteSecurityGroups { names: vec!["mesostack-mesos-1-record".to_owned()] }.into(),
+        AdmitSources { opening: opening.clone() }.into(),
+        RefuseSources { opening }.into(),
+    ]
+}
+
 #[test]
 fn plans_and_events_of_each_kind_of_step_are_pinned() {
     let of_stops = [
@@ -261,6 +272,7 @@ fn plans_and_events_of_each_kind_of_step_are_pinned() {
         .chain([PreventDestruction.into(), AllowDestruction.into(), range.into()])
         .chain([ReplaceHostKeys { host_names: vec!["mesos-agent-1".to_owned()] }.into()])
         .chain([routine.into()])
+        .chain(of_shared_networks())
         .map(|action| {
             let mut plan = Plan::default();
             plan.add(action.clone(), [], []);

@@ -120,8 +120,14 @@ impl Build<'_> {
         let run = &self.run;
         let user = &self.spec.image.user;
         let key = self.identity.public_openssh();
-        let packed = user_data::attended(host_key, &key, user, self.options.lifetime)
-            .map_err(|error| Error::invalid(error.to_string()))?;
+        let packed = user_data::attended(
+            host_key,
+            &key,
+            user,
+            self.options.lifetime,
+            site.closing_command(&self.spec.access.allow),
+        )
+        .map_err(|error| Error::invalid(error.to_string()))?;
         let description = site.purpose(&self.purpose).to_string();
         let name = kind.name(&self.options.build);
         let order = NewMachine {

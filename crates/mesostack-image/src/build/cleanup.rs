@@ -68,6 +68,11 @@ impl Build<'_> {
             }
             client.run(&DeleteNetwork::new(&site.network), JobLength::Long, deadline).await?;
         }
+        if let Some(group) = &site.security_group
+            && leftover::delete_security_group(client, group, deadline).await? == Deletion::Deferred
+        {
+            return Ok(None);
+        }
         Ok(Some(RemovalOutcome::Complete))
     }
 

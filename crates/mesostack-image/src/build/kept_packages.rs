@@ -1,6 +1,9 @@
 //! The way of kept packages to the build machine: from a machine of an earlier image, or from the user's folder.
 
+use std::net::Ipv4Addr;
+
 use cloudstack::{Id, JobLength, UserData, resource::VirtualMachine};
+use ipnet::Ipv4Net;
 use remote::{HostKeyPair, Identity};
 use secrecy::ExposeSecret as _;
 
@@ -100,9 +103,17 @@ impl Build<'_> {
         let run = &self.run;
         let user = &self.spec.image.user;
         let keys = CopyKeys::generate();
-        let packed =
-            user_data::attended(&keys.host, &keys.login.public_openssh(), user, self.options.lifetime)
-                .map_err(|error| Error::invalid(error.to_string()))?;
+        // A machine that builds itself is created later, so its address is not known.
+        let build_machine = self.reachable.get().and_then(|target| target.host.parse::<Ipv4Addr>().ok());
+        let closing = site.closing_command(build_machine.map(Ipv4Net::from).or(site.neighbours).as_slice());
+        let packed = user_data::attended(
+            &keys.host,
+            &keys.login.public_openssh(),
+            user,
+            self.options.lifetime,
+            closing,
+        )
+        .map_err(|error| Error::invalid(error.to_string()))?;
         let order = NewMachine {
             kind: MachineKind::Earlier,
             build: &self.options.build,

@@ -63,6 +63,7 @@ pub(super) async fn deploy(
         .name(&name)
         .display_name(order.description)
         .network_ids([&site.network])
+        .security_group_ids(&site.security_group)
         .user_data(order.user_data.clone())
         .details(inputs.size.details())
         .start_vm(order.start);

@@ -16,6 +16,7 @@ mod export;
 mod graph;
 mod kept_packages;
 mod machine;
+mod neighbours;
 mod options;
 mod power_off;
 mod root_file_system;

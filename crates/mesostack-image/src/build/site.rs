@@ -33,6 +33,7 @@ use serde::de::DeserializeOwned;
 use tokio::time::sleep;
 
 use super::{
+    neighbours,
     run::Run,
     temporary::{BuildId, Purpose, first_port},
 };
@@ -60,6 +61,9 @@ pub(super) struct Site {
     pub(super) public_ports: Option<PublicPorts>,
     /// Addresses for the build machine and the test machine. CloudStack chooses those that are missing.
     pub(super) addresses: Vec<Ipv4Addr>,
+    /// The range of a shared network, whose other machines are strangers.
+    pub(super) neighbours: Option<Ipv4Net>,
+    pub(super) security_group: Option<Id>,
 }
 
 /// Public address with two free ports: one for the build machine, one for the test machine.
@@ -114,7 +118,7 @@ impl Site {
             Origin::Existing { id, .. } => id.clone(),
         };
         let public_ports = match chosen.own_address() {
-            _ if spec.image.access != BuildAccess::PortForwarding => None,
+            _ if spec.image.access != BuildAccess::PortForwarding || chosen.neighbours.is_some() => None,
             Some(command) => Some(choose_address(run, spec, inputs, build, command).await?),
             None if is_temporary => Some(acquire_address(run, &network).await?),
             None => {
@@ -130,7 +134,17 @@ impl Site {
             Origin::Temporary { .. } => Vec::new(),
             Origin::Existing { spare_addresses, .. } => spare_addresses.clone(),
         };
-        Ok(Self { network, is_temporary, public_ports, addresses })
+        let security_group = match chosen.neighbours.filter(|shared| shared.has_security_groups) {
+            Some(_) => Some(neighbours::create_group(run, build, purpose, &spec.access.allow).await?),
+            None => None,
+        };
+        let neighbours = chosen.neighbours.map(|shared| shared.range);
+        Ok(Self { network, is_temporary, public_ports, addresses, neighbours, security_group })
+    }
+
+    /// Returns the command that closes a machine in a shared network, except for SSH from these sources.
+    pub(super) fn closing_command(&self, ssh_sources: &[Ipv4Net]) -> Option<String> {
+        self.neighbours.map(|_| neighbours::closing_command(ssh_sources))
     }
 
     /// Returns the public ports unless the deletion of a temporary network removes them.

@@ -21,6 +21,7 @@ mod existing_network;
 mod hazards;
 mod kept_packages;
 mod limits;
+mod shared_network;
 mod stops;
 mod tiers;
 mod updates;

@@ -44,7 +44,7 @@ pub(crate) fn check_user_data(image: &str, recipe: &Recipe) -> Result<(), TooLon
     };
     let copy = CopyKeys::generate().copy_step(&unknown(), &unknown(), &unknown(), recipe.digest());
     let steps = steps(recipe, head, Some(copy));
-    user_data::unattended(recipe.files(), &steps, &unknown(), Duration::from_secs(3600)).map(drop)
+    user_data::unattended(recipe.files(), &steps, &unknown(), Duration::from_secs(3600), None).map(drop)
 }
 
 /// Lists the recipe's steps, with the step that copies the packages of an earlier image.
@@ -61,12 +61,21 @@ impl Build<'_> {
         let site = self.prepare_site().await?;
         let earlier = self.get_kept_packages(&site, None).await?;
         let steps = steps(self.recipe, self.head(), earlier.as_ref().map(|machine| machine.copy.clone()));
-        let work =
-            user_data::unattended(self.recipe.files(), &steps, &self.spec.image.user, self.options.lifetime)
-                .map_err(too_long)?;
+        let work = user_data::unattended(
+            self.recipe.files(),
+            &steps,
+            &self.spec.image.user,
+            self.options.lifetime,
+            site.closing_command(&[]),
+        )
+        .map_err(too_long)?;
         let name = self.options.build.test_machine_name();
-        let check = user_data::unattended_check(&self.recipe.smoke_check(&name), self.options.lifetime)
-            .map_err(too_long)?;
+        let check = user_data::unattended_check(
+            &self.recipe.smoke_check(&name),
+            self.options.lifetime,
+            site.closing_command(&[]),
+        )
+        .map_err(too_long)?;
         let work = UserData::new(&*work);
         let check = UserData::new(&*check);
 

@@ -40,6 +40,7 @@ pub(super) fn attended(
     authorized_key: &str,
     user: &str,
     lifetime: Duration,
+    boot_command: Option<String>,
 ) -> Result<Packed, TooLong> {
     let config = json!({
         "ssh_deletekeys": true,
@@ -56,7 +57,7 @@ pub(super) fn attended(
         "resize_rootfs": true,
         "runcmd": [power_off_timer(lifetime)],
     });
-    encode(&with_login(config, user))
+    encode(with_login(config, user), boot_command)
 }
 
 /// Defines the build's login. Sealing finds the login by the mark on its sudo rule.
@@ -75,6 +76,7 @@ pub(super) fn unattended(
     steps: &[Step],
     user: &str,
     lifetime: Duration,
+    boot_command: Option<String>,
 ) -> Result<Packed, TooLong> {
     let mut write_files: Vec<Value> =
         files.iter().map(|file| write_file(&file.path, file.mode, &file.contents)).collect();
@@ -97,17 +99,22 @@ pub(super) fn unattended(
         "write_files": write_files,
         "runcmd": [power_off_timer(lifetime), after_boot("mesostack-build", &format!("{BUILD_DIRECTORY}/run.sh"))],
     });
-    encode(&with_login(config, user))
+    encode(with_login(config, user), boot_command)
 }
 
 /// User-data of a machine that powers itself off only if `check` succeeds.
-pub(super) fn unattended_check(check: &str, lifetime: Duration) -> Result<Packed, TooLong> {
+pub(super) fn unattended_check(
+    check: &str,
+    lifetime: Duration,
+    boot_command: Option<String>,
+) -> Result<Packed, TooLong> {
     const PATH: &str = "/run/mesostack-try.sh";
     let script = format!("{check}\nsystemctl poweroff\n");
-    encode(&json!({
+    let config = json!({
         "write_files": [write_file(PATH, 0o600, script.as_bytes())],
         "runcmd": [power_off_timer(lifetime), after_boot("mesostack-try", PATH)],
-    }))
+    });
+    encode(config, boot_command)
 }
 
 fn after_boot(unit: &str, script: &str) -> Value {
@@ -149,7 +156,10 @@ fn write_file(path: &str, mode: u32, contents: &[u8]) -> Value {
 }
 
 /// Compresses the text only if it is too large otherwise. cloud-init can read both, a person only plain text.
-fn encode(config: &Value) -> Result<Packed, TooLong> {
+fn encode(mut config: Value, boot_command: Option<String>) -> Result<Packed, TooLong> {
+    if let Some(command) = boot_command {
+        config["bootcmd"] = json!([command]);
+    }
     let text = Zeroizing::new(
         format!("#cloud-config\n{}\n", *Zeroizing::new(config.to_string().replace('…', "\\u2026")))
             .into_bytes(),
@@ -193,7 +203,8 @@ mod tests {
     #[test]
     fn the_machine_gets_the_host_key_that_the_builder_expects() {
         let pair = HostKeyPair::generate();
-        let config = read(&attended(&pair, "ssh-ed25519 AAAA", "debian", Duration::from_secs(3600)).unwrap());
+        let config =
+            read(&attended(&pair, "ssh-ed25519 AAAA", "debian", Duration::from_secs(3600), None).unwrap());
         assert_eq!(config["ssh_keys"]["ed25519_public"], pair.public.to_string());
         assert_eq!(config["ssh_authorized_keys"][0], "ssh-ed25519 AAAA");
         assert_eq!(config["disable_root"], true);
@@ -205,9 +216,9 @@ mod tests {
         let pair = HostKeyPair::generate();
         let lifetime = Duration::from_secs(60);
         let login = json!({ "name": "ops", "primary_group": "ops", "sudo": "ALL=(ALL) NOPASSWD:ALL # mesostack-build" });
-        assert_eq!(read(&attended(&pair, "key", "ops", lifetime).unwrap())["user"], login);
-        assert_eq!(read(&unattended(&[], &[], "ops", lifetime).unwrap())["user"], login);
-        let of_root = read(&attended(&pair, "key", "root", lifetime).unwrap());
+        assert_eq!(read(&attended(&pair, "key", "ops", lifetime, None).unwrap())["user"], login);
+        assert_eq!(read(&unattended(&[], &[], "ops", lifetime, None).unwrap())["user"], login);
+        let of_root = read(&attended(&pair, "key", "root", lifetime, None).unwrap());
         assert_eq!((of_root.get("user"), &of_root["disable_root"]), (None, &json!(false)));
     }
 
@@ -215,7 +226,7 @@ mod tests {
     fn an_unattended_build_carries_every_step_in_order_and_ends_with_power_off() {
         let steps: Vec<Step> =
             (0..12).map(|at| Step { name: "step", kind: "step", script: format!("echo {at}") }).collect();
-        let config = read(&unattended(&[], &steps, "debian", Duration::from_secs(60)).unwrap());
+        let config = read(&unattended(&[], &steps, "debian", Duration::from_secs(60), None).unwrap());
         let files = config["write_files"].as_array().unwrap();
         let paths: Vec<_> = files.iter().map(|file| file["path"].as_str().unwrap()).collect();
         let mut sorted = paths[..12].to_vec();
@@ -228,10 +239,11 @@ mod tests {
     #[test]
     fn large_user_data_is_compressed_and_refused_when_still_too_large() {
         let file = |contents: Vec<u8>| File { path: "/x".into(), mode: 0o644, contents: contents.into() };
-        let long = unattended(&[file(vec![b'x'; 60_000])], &[], "debian", Duration::from_secs(60)).unwrap();
+        let long =
+            unattended(&[file(vec![b'x'; 60_000])], &[], "debian", Duration::from_secs(60), None).unwrap();
         assert!(long.len() < 2_000);
         assert_eq!(read(&long)["write_files"][0]["path"], "/x");
         let noise: Vec<u8> = (0..2_000u32).flat_map(|at| Sha256::digest(at.to_be_bytes())).collect();
-        assert!(unattended(&[file(noise)], &[], "debian", Duration::from_secs(60)).is_err());
+        assert!(unattended(&[file(noise)], &[], "debian", Duration::from_secs(60), None).is_err());
     }
 }

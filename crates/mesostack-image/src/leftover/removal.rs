@@ -5,14 +5,15 @@ use std::{collections::BTreeSet, net::Ipv4Addr, time::Duration};
 use cloudstack::{
     Client, Id, JobLength,
     resource::{
-        DeleteFirewallRule, DeleteNetwork, DeletePortForwardingRule, DeleteTemplate, DestroyVirtualMachine,
-        DisassociateIpAddress, ListCapabilities, ListFirewallRules, ListLoadBalancerRules,
-        ListPortForwardingRules, ListPublicIpAddresses, PortForwardingRule,
+        DeleteFirewallRule, DeleteNetwork, DeletePortForwardingRule, DeleteSecurityGroup, DeleteTemplate,
+        DestroyVirtualMachine, DisassociateIpAddress, ListCapabilities, ListFirewallRules,
+        ListLoadBalancerRules, ListPortForwardingRules, ListPublicIpAddresses, ListSecurityGroups,
+        PortForwardingRule, RevokeSecurityGroupIngress,
     },
 };
 use futures::future::{join, join_all};
 use jiff::{SignedDuration, Timestamp};
-use mesostack_cluster::accept_not_found;
+use mesostack_cluster::{accept_not_found, networks::shared::GROUP_IN_USE};
 use tokio::time::{Instant, sleep};
 
 use super::{Kind, LeftoverResource, Leftovers, find};
@@ -32,7 +33,7 @@ const ACQUISITION_TIME: SignedDuration = SignedDuration::from_mins(5);
 pub enum RemovalOutcome {
     /// All resources are removed.
     Complete,
-    /// All are removed except these networks. They remain until the cloud has expunged the destroyed machines
+    /// All are removed except these networks and security groups. They remain until the cloud has expunged the destroyed machines
     /// in them. Users may not do that. A later removal deletes them.
     Deferred(Vec<LeftoverResource>),
 }
@@ -126,7 +127,7 @@ pub async fn remove(
 }
 
 /// Runs one round: first closes the ports on shared addresses, because only the other resources record them.
-/// Then deletes the machines concurrently, then templates and networks. Returns what can only be deleted
+/// Then deletes the machines concurrently, then templates, networks and security groups. Returns what can only be deleted
 /// later.
 async fn remove_once(
     client: &Client,
@@ -148,7 +149,11 @@ async fn remove_once(
     });
     let (templates, networks) = join(join_all(templates), join_all(networks)).await;
     templates.into_iter().collect::<Result<(), _>>()?;
-    let later = networks.into_iter().collect::<Result<Vec<_>, _>>()?;
+    let groups = of(Kind::SecurityGroup).map(|group| async {
+        Ok((delete_security_group(client, &group.id, deadline).await? == Deletion::Deferred)
+            .then(|| group.clone()))
+    });
+    let later = networks.into_iter().chain(join_all(groups).await).collect::<Result<Vec<_>, _>>()?;
     Ok(later.into_iter().flatten().collect())
 }
 
@@ -184,6 +189,32 @@ async fn delete_network(
             _ => Err(error),
         },
         outcome => outcome.map(|()| Deletion::Done),
+    }
+}
+
+/// Deletes a build's security group. CloudStack refuses while the group has a machine that is not expunged.
+pub(crate) async fn delete_security_group(
+    client: &Client,
+    id: &Id,
+    deadline: Instant,
+) -> Result<Deletion, cloudstack::Error> {
+    let Some(group) = client
+        .list(&ListSecurityGroups::new().keyword(BuildId::PREFIX))
+        .await?
+        .into_iter()
+        .find(|group| group.id == *id)
+    else {
+        return Ok(Deletion::Done);
+    };
+    // A group's own rule for its members prevents its deletion too.
+    for rule in group.ingress_rules.iter().filter(|rule| rule.security_group_name.is_some()) {
+        accept_not_found(
+            client.run(&RevokeSecurityGroupIngress::new(&rule.id), JobLength::Short, deadline).await,
+        )?;
+    }
+    match accept_not_found(client.call(&DeleteSecurityGroup::new(id)).await) {
+        Err(error) if error.code() == Some(GROUP_IN_USE) => Ok(Deletion::Deferred),
+        deleted => deleted.map(|()| Deletion::Done),
     }
 }
 

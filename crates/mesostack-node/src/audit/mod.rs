@@ -4,5 +4,6 @@ pub(crate) mod facts;
 pub(crate) mod measures;
 pub(crate) mod root_access;
 pub(crate) mod script;
+pub(crate) mod shared_network;
 pub(crate) mod updates;
 pub(crate) mod user_data;

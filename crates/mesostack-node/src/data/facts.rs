@@ -10,7 +10,7 @@ use crate::protection::Protection;
 /// Data that only the cloud knows.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Facts {
-    /// Public address of the cluster.
+    /// Public address of the cluster. In a shared network, it is the address of the node's machine.
     pub public_address: Ipv4Addr,
     /// Id of the template that the node was created from. Agents report it as the attribute `image`.
     pub template: Option<String>,

@@ -8,6 +8,7 @@ pub struct PeerList {
     /// Number of the list. A node takes the list with the highest number.
     pub serial: u64,
     /// A line for each node: its name, its address, and each public key after its generation and a colon.
+    /// In a shared network, `machine=` and the address of the node's machine follow.
     pub lines: String,
 }
 

@@ -64,6 +64,8 @@ pub enum SecretPart {
     TaskSecrets { changes: u32 },
     /// Certificate of the gateway.
     Certificate { addresses: Vec<Ipv4Addr>, generation: u32 },
+    /// Certificate of the gateway, which also has the user's names for the cluster.
+    CertificateWithNames { addresses: Vec<Ipv4Addr>, names: Vec<String>, generation: u32 },
     /// Certificate of the ingress.
     IngressCertificate { address: Ipv4Addr, names: Vec<String>, generation: u32 },
 }

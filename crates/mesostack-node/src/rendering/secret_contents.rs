@@ -122,7 +122,10 @@ impl SecretPart {
             }
             Self::TaskSecrets { .. } => json!(secrets.of_tasks).to_string(),
             Self::Certificate { addresses, .. } => {
-                secrets.issue_certificate(addresses, today)?.expose_secret().to_owned()
+                secrets.issue_certificate(addresses, &[], today)?.expose_secret().to_owned()
+            }
+            Self::CertificateWithNames { addresses, names, .. } => {
+                secrets.issue_certificate(addresses, names, today)?.expose_secret().to_owned()
             }
             Self::IngressCertificate { address, names, .. } => {
                 secrets.issue_ingress_certificate(*address, names, today)?.expose_secret().to_owned()

@@ -20,7 +20,7 @@ use crate::{
         shell::{Script, quote},
     },
     files::{configuration::Configuration, file::File},
-    services::data_disk::DataDiskMount,
+    services::{data_disk::DataDiskMount, shared_network::first_boot_command},
 };
 
 /// Largest text for CloudStack's default limit of 32 KiB in base64, without its first line. A larger configuration goes over SSH.
@@ -69,6 +69,9 @@ pub fn user_data_with_disk(
     if spec.cluster.root_disk_of(node).1.is_some() {
         config.insert("growpart".to_owned(), json!({ "mode": "auto", "devices": ["/"] }));
         config.insert("resize_rootfs".to_owned(), json!(true));
+    }
+    if let Some(command) = first_boot_command(spec) {
+        config.insert("bootcmd".to_owned(), json!([command]));
     }
     if let Some(disk) = disk {
         write_files(&mut config, &disk.files());

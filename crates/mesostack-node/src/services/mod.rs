@@ -23,8 +23,10 @@ pub(crate) mod marathon;
 pub(crate) mod mesos;
 pub(crate) mod own_znodes;
 pub(crate) mod proxy;
+mod relay;
 mod rotation;
 pub(crate) mod scheduler;
+pub(crate) mod shared_network;
 pub(crate) mod task_secrets;
 mod tasks;
 pub(crate) mod teams;
@@ -48,6 +50,8 @@ pub(crate) const BASIC: &[Service] = &[
 
 /// The services that are not part of the image. Their files are the last ones of a node.
 pub(crate) const ADDED: &[Service] = &[
+    // Other services listen at the address that this one gives to the node.
+    shared_network::SERVICE,
     firewall::SERVICE,
     logs::SERVICE,
     ingress::SERVICE,
@@ -61,6 +65,7 @@ pub(crate) const ADDED: &[Service] = &[
     proxy::SERVICE,
     acme::SERVICE,
     teams::SERVICE,
+    relay::SERVICE,
 ];
 
 impl Service {

@@ -10,7 +10,7 @@ use remote::HostKey;
 pub struct NodeEndpoint {
     /// The node. Its `ssh_port`, if set, is forwarded to it from the public address.
     pub node: Node,
-    /// Public address of the cluster.
+    /// Public address of the cluster. In a shared network, it is the address of the node's machine, and 0.0.0.0 without a machine.
     pub public_address: Ipv4Addr,
     /// Expected host key.
     pub host_key: HostKey,

@@ -24,6 +24,12 @@ pub enum Error {
         /// Short name of the node.
         node: String,
     },
+    /// A node in a shared network has no virtual machine, and so no address.
+    #[error("{node} has no virtual machine; `mesostack apply` creates missing machines")]
+    NoMachine {
+        /// Short name of the node.
+        node: String,
+    },
     /// The node's virtual machine is simulated.
     #[error("the virtual machine of {node} is simulated: there is nothing to connect to")]
     Simulated {

@@ -26,9 +26,8 @@ use super::{
     changed_host_keys::ChangedHostKeys, endpoint::NodeEndpoint, error::Error, leading_master::DrainState,
     operator_password::OperatorPasswords, refused_logins::LoginResults,
 };
+use crate::data::ports::SSH_PORT;
 
-/// SSH port of every node.
-const SSH_PORT: u16 = 22;
 const PREFERRED_MASTER_TIMEOUT: Duration = Duration::from_secs(2);
 /// Pause after a node has repeatedly refused our key.
 const PAUSE_AFTER_REFUSED_KEY: Duration = Duration::from_secs(10);
@@ -142,6 +141,9 @@ impl SshNodes {
         let wait = wait.into().lengthened(deadline_factor());
         if at.node.ssh_port.is_some() {
             return self.reach_directly(at, wait).await.map_err(at.error());
+        }
+        if at.public_address.is_unspecified() {
+            return Err(Error::NoMachine { node: at.node.name() });
         }
         if at.masters.is_empty() {
             return Err(Error::NoMaster { node: at.node.name() });

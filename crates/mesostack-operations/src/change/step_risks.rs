@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mesostack_cluster::{Action, OpenPortRange, missing_ports};
+use mesostack_cluster::{Action, OpenPortRange, missing_ports, networks::shared::is_admitted};
 use mesostack_config::{Role, Spec};
 
 use super::Planned;
@@ -111,6 +111,7 @@ impl<'a> StepRisks<'a> {
         let observed = &self.planned.observed;
         match action {
             Action::OpenPorts(step) => self.opening_widens_access(&step.opening),
+            Action::AdmitSources(step) => !is_admitted(observed, &step.opening),
             // In a VPC, the rule itself has the sources.
             Action::CreateLoadBalancerRule(step) => {
                 let earlier = observed

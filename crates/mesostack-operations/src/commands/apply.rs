@@ -1,11 +1,11 @@
 //! The commands that show one plan and apply it: `apply`, `replace`, `destroy` and `adopt`.
 
-use std::time::Duration;
+use std::{net::Ipv4Addr, time::Duration};
 
 use futures::FutureExt;
 use mesostack_cluster::{Applied, ClusterChange, PlanOptions, Request, SavedPlan, Volumes, lease};
 use mesostack_config::lengthened;
-use mesostack_messages::events::Event;
+use mesostack_messages::{UserError, events::Event};
 use miette::Result;
 use tokio::time::Instant;
 
@@ -160,7 +160,7 @@ async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned) -> Result<Ap
 /// Returns a warning if the plan blocks the access of this run to the cluster. The masters are asked only if the plan closes ports.
 ///
 /// # Errors
-/// The run was interrupted.
+/// The run was interrupted, or the cluster is in a shared network, where only a run with access could undo the change.
 pub(crate) async fn warning_of_lock_out(
     operation: &Operation<'_>,
     planned: &Planned,
@@ -175,10 +175,23 @@ pub(crate) async fn warning_of_lock_out(
     let asking = async { Ok(operation.command.caller_address(&planned.observed, deadline).await) };
     match operation.cancellable(OBSERVE_TIMEOUT, asking).await? {
         Some(address) if !planned.desired.spec().access.lets_in(address) => {
+            if planned.desired.with_existing_agents(&planned.observed).spec().shared_network.is_some() {
+                return Err(lock_out_in_shared_network(address).into());
+            }
             Ok(Some(Warning::AddressLockedOut { address }))
         }
         _ => Ok(None),
     }
+}
+
+fn lock_out_in_shared_network(address: Ipv4Addr) -> UserError {
+    UserError::new(
+        format!(
+            "`access.allow` lacks the address of this computer, {address}, which has to reach each node to change its firewall"
+        ),
+        "nothing was changed. First apply a list with both the old and the new networks. Then remove the old ones, from a computer \
+         in a new one",
+    )
 }
 
 /// Creates the operator's key, if the plan of a new cluster needs a key and there is none.

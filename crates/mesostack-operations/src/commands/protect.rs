@@ -125,7 +125,7 @@ pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option
                 .note("the cloud's limits allow no new machines, so only the existing nodes are changed");
         }
         let current = protection_of(&planned);
-        let goal = change.goal(current, operation.desired.spec());
+        let goal = change.goal(current, operation.desired.with_existing_agents(&planned.observed).spec());
         if goal.measures.encryption {
             let obstacle = encryption_obstacle(&planned.desired, &planned.observed);
             check_obstacles(obstacle.as_slice(), &operation.source)?;

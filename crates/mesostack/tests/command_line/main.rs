@@ -26,6 +26,7 @@ mod private_keys;
 mod public_keys;
 mod released_names;
 mod settings;
+mod shared_networks;
 mod simulated_machines;
 mod targets;
 mod terminal;

@@ -83,6 +83,13 @@ impl Reader {
                 reader.write("mesostack.toml", FILE_WITH_IMAGE);
                 create_vpc_and_network(zone);
             }
+            "shared-network.md" => {
+                reader.write("mesostack.toml", FILE_WITH_IMAGE);
+                zone.add_shared_network(devcloud::SharedNetwork::new(
+                    devcloud::SharedNetwork::DEFAULT_RANGE,
+                    true,
+                ));
+            }
             "sizes.md" | "disks-and-snapshots.md" => reader.write("mesostack.toml", FILE_WITH_IMAGE),
             "stock-accounts.md" => reader.create_cluster(FILE_WITH_IMAGE),
             "plans.md" | "node-changes.md" | "stopped-cluster.md" => reader.create_cluster(&with_image),

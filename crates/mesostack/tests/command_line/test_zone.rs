@@ -11,7 +11,7 @@ use std::{
 use async_trait::async_trait;
 use cloudstack::{Client, Credentials, Effect};
 use devcloud::{
-    Limits, MemoryRecords, PublicRange, Records, Zone, ZoneConfig, serve,
+    Limits, MemoryRecords, Networking, PublicRange, Records, SharedNetwork, Zone, ZoneConfig, serve,
     simulator::{Capacity, Latencies, Simulator},
 };
 use ipnet::Ipv4Net;
@@ -188,6 +188,7 @@ pub(super) struct TestZone {
     pub(super) url: String,
     pub(super) keys: devcloud::Keys,
     pub(super) administrator: devcloud::Keys,
+    zone: Arc<Zone>,
     stop: CancellationToken,
 }
 
@@ -272,10 +273,23 @@ impl TestZone {
         let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
         let url = format!("http://{}/client/api", listener.local_addr().unwrap());
         let stop = CancellationToken::new();
-        runtime.spawn(serve(zone, listener, stop.clone()));
-        let place = Self { runtime, folder: tempfile::tempdir().unwrap(), url, keys, administrator, stop };
+        runtime.spawn(serve(Arc::clone(&zone), listener, stop.clone()));
+        let place =
+            Self { runtime, folder: tempfile::tempdir().unwrap(), url, keys, administrator, zone, stop };
         place.write(1, 1);
         place
+    }
+
+    /// Opens a zone of this kind that has the network `shared`.
+    pub(super) fn with_shared_network(networking: Networking, network: SharedNetwork) -> Self {
+        let config = ZoneConfig { networking, unsuitable_network_offerings: true, ..ZoneConfig::default() };
+        let place = Self::start(config, 18, Simulator::default());
+        place.add_shared_network(network);
+        place
+    }
+
+    pub(super) fn add_shared_network(&self, network: SharedNetwork) {
+        self.runtime.block_on(self.zone.add_shared_network(network)).unwrap();
     }
 
     pub(super) fn path(&self, name: &str) -> std::path::PathBuf {

@@ -13,12 +13,16 @@ use crate::{
     request::Request,
     rewritten_replies::RewrittenReplies,
     runs::apply_or_replace,
+    shared_network::Filtering,
     test_cluster::{TestCluster, stock_settings},
 };
 
 /// Creates a cluster with one master and one agent. Returns its file too.
 pub(crate) async fn cluster_in(place: Place) -> (TestCluster, Account, String) {
     let zone = TestCluster::for_operations(stock_settings()).await;
+    if place == Place::Shared {
+        zone.add_shared_network(Filtering::SecurityGroups).await;
+    }
     let mut account = Account::open(zone.client(), zone.key.clone(), |_| None).await;
     account.nodes = zone.nodes.clone();
     account.prepare(place).await;
@@ -50,7 +54,7 @@ async fn warns(zone: &TestCluster, file: &str, prune: bool) -> bool {
 
 #[tokio::test(start_paused = true)]
 async fn an_operator_who_is_about_to_lose_access_is_warned_in_each_kind_of_network() {
-    for place in Place::ALL {
+    for place in Place::WITH_ROUTER {
         let (zone, _account, file) = cluster_in(place).await;
         assert!(warns(&zone, &file.replace(ALLOW, "allow = ['192.0.2.0/24']"), false).await, "{place:?}");
         assert!(!warns(&zone, &file.replace(ALLOW, "allow = ['198.18.0.1']"), false).await, "{place:?}");

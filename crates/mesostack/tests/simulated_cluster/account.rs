@@ -32,10 +32,17 @@ pub(crate) enum Place {
     ExistingNetwork,
     Vpc,
     ExistingTier,
+    /// A network of the administrator, with or without security groups.
+    Shared,
 }
 
 impl Place {
-    pub(crate) const ALL: [Self; 4] = [Self::Isolated, Self::ExistingNetwork, Self::Vpc, Self::ExistingTier];
+    pub(crate) const ALL: [Self; 5] =
+        [Self::Isolated, Self::ExistingNetwork, Self::Vpc, Self::ExistingTier, Self::Shared];
+
+    /// The kinds with a router and a public address.
+    pub(crate) const WITH_ROUTER: [Self; 4] =
+        [Self::Isolated, Self::ExistingNetwork, Self::Vpc, Self::ExistingTier];
 
     pub(crate) fn is_existing(self) -> bool {
         matches!(self, Self::ExistingNetwork | Self::ExistingTier)
@@ -54,6 +61,8 @@ pub(crate) struct Account {
     zone: Id,
     offering: Id,
     template: Id,
+    /// The first shared network in the zone.
+    pub(crate) shared_network: Option<Network>,
 }
 
 impl Account {
@@ -81,17 +90,23 @@ impl Account {
             client.list(&ListTemplates::new(filter).zone_id(&zone)).await.expect("templates").into_iter();
         let template =
             templates.find(|one| one.is_ready && fits("TEMPLATE", &one.name, true)).expect("a template").id;
-        Self { client, nodes: Arc::default(), key, zone, offering, template }
+        let networks = client.list(&ListNetworks::new().zone_id(&zone)).await.expect("networks");
+        let shared_network = networks.into_iter().find(|network| network.type_ == "Shared");
+        Self { client, nodes: Arc::default(), key, zone, offering, template, shared_network }
     }
 
     /// Returns the file of a cluster with three masters in a place.
     pub(crate) fn file(&self, place: Place, agents: u16) -> String {
         let Self { zone, offering, template, .. } = self;
-        let existing = place.is_existing();
+        let existing = place.is_existing() || place == Place::Shared;
+        let name = match place {
+            Place::Shared => self.shared_network.as_ref().expect("a shared network in the zone").id.as_str(),
+            _ => "office",
+        };
         let vpc = if place == Place::Vpc { "vpc = 'shop'" } else { "" };
         format!(
             "[cloud]\nzone = '{zone}'\n[access]\n{ALLOW}\n[image]\nname = '{template}'\n\
-             [network]\nname = 'office'\nrange = '{RANGE}'\nexisting = {existing}\n{vpc}\n[ingress]\nallow = ['203.0.113.0/24']\n\
+             [network]\nname = '{name}'\nrange = '{RANGE}'\nexisting = {existing}\n{vpc}\n[ingress]\nallow = ['203.0.113.0/24']\n\
              [cluster]\nanti_affinity = 'none'\nmaster_offering = '{offering}'\nagent_offering = '{offering}'\n\
              masters = 3\nagents = {agents}\n"
         )
@@ -187,6 +202,7 @@ impl Account {
             ("listNetworkACLLists", &["name"]),
             ("listNetworkACLs", &["number", "cidrlist"]),
             ("listSSHKeyPairs", &["name"]),
+            ("listSecurityGroups", &["name", "ingressrule"]),
             ("listTags", &["key"]),
         ] {
             let reply = self.client.raw(command, Effect::Read, &[]).await.expect(command);

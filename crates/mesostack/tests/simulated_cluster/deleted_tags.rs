@@ -80,7 +80,7 @@ fn assert_refused<T>(ended: miette::Result<T>, words: &str) {
 
 #[tokio::test(start_paused = true)]
 async fn one_command_writes_the_tags_back_in_each_kind_of_network_and_no_other_changes_anything() {
-    for place in Place::ALL {
+    for place in Place::WITH_ROUTER {
         let PlacedCluster { zone, file, .. } = PlacedCluster::new(stock_settings(), place).await;
         let tags = zone.network_tags().await;
         let set_ups = zone.nodes.change_counts();

@@ -1,15 +1,19 @@
 //! The cloud's side of a cluster's life in each kind of network: on devcloud, and with `make test-cloud` on any CloudStack.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use cloudstack::{Client, Credentials, Effect, Id, JobLength, resource::*};
 use devcloud::ZoneConfig;
-use mesostack_cluster::{Observed, OperatorKey, RequestedChanges};
+use mesostack_cluster::{Entrance, Observed, OperatorKey, RequestedChanges, networks::shared};
 use remote::Identity;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
     account::{ALLOW, Account, Place},
+    shared_network::Filtering,
     test_cluster::{TestCluster, stock_settings},
 };
 
@@ -60,7 +64,47 @@ async fn sources(account: &Account, observed: &Observed, place: Place, port: u16
     sources
 }
 
+/// Asserts that the record has the sources that the nodes admit. If the network has security groups, asserts that each machine is
+/// in one group, with the same rules.
+async fn assert_guarded_in_shared_network(account: &Account, observed: &Observed, operators: &[&str]) {
+    let of_operators = [22, 5050, 8080]
+        .into_iter()
+        .flat_map(|port| operators.iter().map(move |source| format!("{port}-{source}")));
+    let wanted =
+        of_operators.chain([80, 443].map(|port| format!("{port}-203.0.113.0/24"))).collect::<BTreeSet<_>>();
+    let tags = observed.network.as_ref().expect("a network").tags.keys();
+    assert_eq!(
+        tags.filter_map(|key| key.strip_prefix("mesostack.allow."))
+            .map(str::to_owned)
+            .collect::<BTreeSet<_>>(),
+        wanted
+    );
+    let groups = account.client.list(&ListSecurityGroups::new()).await.expect("groups");
+    assert!(groups.iter().all(|group| group.tags.is_empty() || group.ingress_rules.is_empty()));
+    let group = groups.iter().find(|group| group.name.ends_with("-nodes"));
+    assert_eq!(group.is_some(), account.shared_network.as_ref().is_some_and(shared::has_security_groups));
+    let Some(group) = group else { return };
+    let rules = group
+        .ingress_rules
+        .iter()
+        .filter_map(|rule| Some(format!("{}-{}", rule.start_port?, rule.cidr.as_ref()?)));
+    assert_eq!(rules.collect::<BTreeSet<_>>(), wanted);
+    assert_eq!(group.ingress_rules.len(), wanted.len() + 1, "and the rule for WireGuard");
+    let machines = account.client.list(&ListVirtualMachines::new()).await.expect("machines");
+    for machine in machines.iter().filter(|machine| machine.state.as_str() == "Running") {
+        assert_eq!(
+            Vec::from_iter(machine.security_groups.iter().map(|one| &one.id)),
+            [&group.id],
+            "{}",
+            machine.name
+        );
+    }
+}
+
 async fn assert_guarded(account: &Account, observed: &Observed, place: Place, operators: &[&str]) {
+    if place == Place::Shared {
+        return assert_guarded_in_shared_network(account, observed, operators).await;
+    }
     for port in [1222, 2222, 5050] {
         assert_eq!(sources(account, observed, place, port).await, operators, "port {port}");
     }
@@ -112,16 +156,26 @@ async fn live(account: &Account, place: Place, mut passed: impl FnMut(&str)) {
     assert_guarded(account, &observed, place, &["192.0.2.0/25"]).await;
     passed("a replaced or reinstalled machine");
 
+    let addresses = Entrance::of_clients(&observed);
+    let old_disk = root_disk(&account.client, &id(&observed, "mesos-master-2")).await;
+    let replace = ["master-2".parse().expect("a name")].into();
+    let observed = account.apply(&file, RequestedChanges { replace, ..nothing() }).await;
+    assert_ne!(root_disk(&account.client, &id(&observed, "mesos-master-2")).await, old_disk);
+    assert_eq!(Entrance::of_clients(&observed), addresses);
+    passed("a replaced master, with the same address for clients");
+
     let network = observed.network.as_ref().expect("a network");
-    account.run(DeleteTags::new(vec![network.reference.id.clone()], "Network")).await;
+    let groups = account.client.list(&ListSecurityGroups::new().keyword("-record")).await.expect("groups");
+    let holder = groups.first().map_or(&network.reference.id, |group| &group.id);
+    let kind = if place == Place::Shared { SECURITY_GROUP_RESOURCE_TYPE } else { "Network" };
+    account.run(DeleteTags::new(vec![holder.clone()], kind)).await;
     for (plan, ..) in [account.plan(&file, nothing()).await, account.plan_destruction(&file).await] {
         let obstacles = plan.obstacles();
         let advice = obstacles.iter().filter_map(|obstacle| obstacle.help.as_deref()).collect::<String>();
         assert!(plan.is_empty() && advice.contains("`mesostack repair-tags`"), "{plan}");
     }
     account.recover_tags(&file).await;
-    let listed =
-        account.client.list(&ListTags::new().resource_id(&network.reference.id)).await.expect("tags");
+    let listed = account.client.list(&ListTags::new().resource_id(holder)).await.expect("tags");
     assert_eq!(listed.into_iter().map(|tag| (tag.key, tag.value)).collect::<BTreeMap<_, _>>(), network.tags);
     passed("deleted tags of the network");
 
@@ -143,7 +197,11 @@ async fn live(account: &Account, place: Place, mut passed: impl FnMut(&str)) {
     );
     // The cluster's own network stays until the cloud has expunged the destroyed machines.
     let is_left = after.iter().any(|one| one.contains("office-destroyed"));
-    let may_stay = |one: &str| is_left && (!place.is_tier() || one.starts_with("listNetwork"));
+    // A machine that somebody else has destroyed stays in its security group until then.
+    let may_stay = |one: &str| {
+        is_left && (!place.is_tier() || one.starts_with("listNetwork"))
+            || !may_expunge && one.contains("-nodes\" ")
+    };
     assert_eq!(
         after.iter().filter(|one| !before.contains(one) && !may_stay(one)).collect::<Vec<_>>(),
         [] as [&String; 0],
@@ -155,6 +213,9 @@ async fn live(account: &Account, place: Place, mut passed: impl FnMut(&str)) {
 async fn live_on_devcloud(config: ZoneConfig) {
     for place in Place::ALL {
         let zone = TestCluster::with(config.clone()).await;
+        if place == Place::Shared {
+            zone.add_shared_network(Filtering::SecurityGroups).await;
+        }
         Box::pin(live(&Account::open(zone.client(), zone.key.clone(), |_| None).await, place, |_| {})).await;
     }
 }

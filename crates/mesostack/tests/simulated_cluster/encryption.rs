@@ -53,6 +53,11 @@ impl Machine {
 }
 
 impl Tunnels {
+    /// Returns the lines of the list that a node was given last.
+    pub(crate) fn lines_of(&self, node: &str) -> &str {
+        &self.machines[node].peers.lines
+    }
+
     fn machine(&mut self, at: &NodeEndpoint) -> &mut Machine {
         let machine = self.machines.entry(at.node.name()).or_default();
         let host_key = machine_of(at);
@@ -112,12 +117,12 @@ fn encrypted(file: &str) -> String {
 }
 
 impl TestCluster {
-    fn tunnels(&self) -> Tunnels {
+    pub(crate) fn tunnels(&self) -> Tunnels {
         self.nodes.tunnels.lock().expect("no panic").clone()
     }
 
     /// Asserts that each node requires WireGuard, and knows the keys of the present machines and no others. Returns these keys.
-    async fn assert_encrypted(&self, file: &str) -> BTreeSet<String> {
+    pub(crate) async fn assert_encrypted(&self, file: &str) -> BTreeSet<String> {
         self.assert_complete(file).await;
         let (_, desired, _) = self.plan(&self.client(), file).await;
         let present = desired.machines().iter().map(|machine| machine.node.name()).collect::<BTreeSet<_>>();
@@ -134,7 +139,7 @@ impl TestCluster {
         keys
     }
 
-    async fn change_protection(&self, file: &str, change: Change) {
+    pub(crate) async fn change_protection(&self, file: &str, change: Change) {
         self.protect(&TestCommand::of(self), self.client(), file, change).await;
     }
 }

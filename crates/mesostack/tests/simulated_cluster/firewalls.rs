@@ -18,8 +18,12 @@ pub(crate) struct Firewalls {
 
 impl Firewalls {
     pub(crate) fn replace_rules(&mut self, at: &NodeEndpoint, configuration: &Configuration) {
-        // The source of the watch has rules too, for faults.
-        let files = configuration.files.iter().filter(|file| !file.path.starts_with("/etc/mesostack/watch/"));
+        // The source of the watch has rules too, for faults. Those of a shared network are about its other machines.
+        let others = ["/etc/mesostack/watch/", "/etc/mesostack/shared-network/"];
+        let files = configuration
+            .files
+            .iter()
+            .filter(|file| !others.iter().any(|folder| file.path.starts_with(folder)));
         let mut lines = files.flat_map(|file| file.contents.lines());
         let rule = lines.find(|line| line.contains("ip saddr"));
         self.rules.extend(rule.map(|rule| (at.node.name(), rule.to_owned())));

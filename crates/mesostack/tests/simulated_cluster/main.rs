@@ -85,6 +85,7 @@ mod scheduler;
 #[cfg(test)]
 #[path = "../../../mesostack-node/src/scripted_http.rs"]
 mod scripted_http;
+mod shared_network;
 mod side_effects;
 mod snapshots;
 mod speed;

@@ -13,7 +13,7 @@ use tokio::time::Instant;
 
 use crate::test_cluster::TestCluster;
 
-fn soon() -> Instant {
+pub(crate) fn soon() -> Instant {
     Instant::now() + Duration::from_secs(600)
 }
 

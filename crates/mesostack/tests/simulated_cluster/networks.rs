@@ -118,6 +118,16 @@ async fn a_network_that_has_never_run_gets_a_source_nat_address_beside_the_clust
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_cluster_whose_first_run_has_only_joined_its_network_is_protected() {
+    let (_zone, account) = prepared(stock_settings(), Place::ExistingNetwork).await;
+    let network = account.client.list(&ListNetworks::new()).await.expect("a list").remove(0).id;
+    let tags = [("mesostack.existing", "mesos")].into_iter().collect::<cloudstack::TagList>();
+    account.run(CreateTags::new(vec![network], "Network", tags)).await;
+    let observed = account.apply(&account.file(Place::ExistingNetwork, 0), RequestedChanges::default()).await;
+    assert!(observed.protection().is_some_and(|protection| protection.required.password));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_file_that_names_another_kind_of_network_neither_changes_nor_destroys_the_cluster() {
     for (place, other, help) in [
         (Place::ExistingNetwork, Place::Isolated, "write `existing = true`"),

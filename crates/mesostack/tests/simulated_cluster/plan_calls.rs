@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// The duration of a call and its reply.
-const ROUND_TRIP: Duration = Duration::from_millis(100);
+pub(crate) const ROUND_TRIP: Duration = Duration::from_millis(100);
 
 /// A transport with a fixed latency. It refuses some commands, as for a role that may not call them.
 #[derive(Debug)]

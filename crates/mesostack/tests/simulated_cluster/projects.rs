@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use crate::test_cluster::{TestCluster, file};
 
 /// Creates a project, and returns a client for it.
-async fn project(cluster: &TestCluster, name: &str) -> Client {
+pub(crate) async fn project(cluster: &TestCluster, name: &str) -> Client {
     let client = cluster.client();
     let job = client.raw("createProject", Effect::Write, &[("name", name), ("displaytext", name)]).await;
     let job = job.expect("a project")["jobid"].as_str().map(JobId::from).expect("a job");

@@ -14,9 +14,9 @@ use crate::{
     test_cluster::{TestCluster, file, stock_settings},
 };
 
-const ROUTER: Duration = Duration::from_secs(20);
-const START: Duration = Duration::from_secs(8);
-const WORKERS: u16 = 25;
+pub(crate) const ROUTER: Duration = Duration::from_secs(20);
+pub(crate) const START: Duration = Duration::from_secs(8);
+pub(crate) const WORKERS: u16 = 25;
 
 #[tokio::test(start_paused = true)]
 async fn all_machines_run_within_115_percent_of_the_zones_own_time() {

@@ -24,6 +24,7 @@ use mesostack_cluster::{
     desired::Desired,
     discover, discover_existing, host_key_tag,
     lease::{self, Holder, Lease, LeaseError, LeaseRequest},
+    output::machine_addresses,
     plan::Plan,
     planner::{plan_destruction, plan_request},
 };
@@ -143,6 +144,19 @@ impl TestCluster {
             key,
             api_url: "http://zone.invalid/client/api".to_owned(),
             records,
+            next_lease_seed: AtomicU64::new(1),
+        }
+    }
+
+    /// Returns the same zone with new fake nodes, for a further cluster in it.
+    pub(crate) fn with_other_nodes(&self) -> Self {
+        Self {
+            zone: Arc::clone(&self.zone),
+            simulator: Arc::clone(&self.simulator),
+            nodes: Arc::default(),
+            key: self.key.clone(),
+            api_url: self.api_url.clone(),
+            records: self.records.clone(),
             next_lease_seed: AtomicU64::new(1),
         }
     }
@@ -319,9 +333,11 @@ impl TestCluster {
         assert!(plan.is_empty() && plan.obstacles().is_empty(), "{plan}");
         assert!(plan.drift().is_empty(), "{:?}", plan.drift());
         assert_eq!(observed.machines.len(), desired.machines().len());
+        let is_shared = !machine_addresses(&observed).is_empty();
+        let desired = desired.with_existing_agents(&observed);
         let forwarded = desired.machines().iter().filter(|machine| machine.node.ssh_port.is_some());
         assert_eq!(observed.port_forwarding_rules.len(), forwarded.count());
-        assert_eq!(observed.public_addresses.len(), 1);
+        assert_eq!(observed.public_addresses.len(), usize::from(!is_shared));
         for machine in &observed.machines {
             let data =
                 client.call(&GetVirtualMachineUserData::new(&machine.reference.id)).await.expect("user-data");
@@ -395,9 +411,12 @@ impl TestCluster {
     pub(crate) async fn inventory(&self) -> BTreeMap<&'static str, usize> {
         use cloudstack::resource::*;
         let client = self.client();
+        let networks = client.list(&ListNetworks::new()).await.expect("a list");
+        let groups = client.list(&ListSecurityGroups::new()).await.expect("a list");
         BTreeMap::from([
+            ("security groups", groups.iter().filter(|group| group.name != DEFAULT_SECURITY_GROUP).count()),
             ("machines", count(&client, ListVirtualMachines::new()).await),
-            ("networks", count(&client, ListNetworks::new()).await),
+            ("networks", networks.iter().filter(|network| network.type_ != "Shared").count()),
             ("addresses", count(&client, ListPublicIpAddresses::new()).await),
             ("firewall rules", count(&client, ListFirewallRules::new()).await),
             ("forwards", count(&client, ListPortForwardingRules::new()).await),
@@ -418,8 +437,14 @@ impl TestCluster {
     }
 
     pub(crate) async fn machine(&self, host_name: &str) -> Id {
-        let machines = self.client().list(&ListVirtualMachines::new().name(host_name)).await.expect("a list");
-        machines.into_iter().next().expect("a machine").id
+        let machines = self.client().list(&ListVirtualMachines::new()).await.expect("a list");
+        let named = machines.iter().find(|machine| machine.name == host_name);
+        // In a shared network, only the display name is the node's.
+        named
+            .or(machines.iter().find(|machine| machine.display_name == host_name))
+            .expect("a machine")
+            .id
+            .clone()
     }
 
     /// Returns the id of a virtual machine's root disk. A replacement changes it, also if the machine is reinstalled.

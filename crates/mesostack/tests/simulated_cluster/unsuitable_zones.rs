@@ -61,7 +61,7 @@ async fn offerings_that_cannot_carry_the_rules_are_refused_and_the_right_ones_na
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_zone_with_security_groups_is_refused() {
+async fn a_zone_with_security_groups_is_refused_for_a_new_network() {
     // A zone with security groups has no public addresses for routers, so the only address is used up here.
     let mut config = ZoneConfig::simulated_time();
     config.public.last = config.public.first;
@@ -76,7 +76,8 @@ async fn a_zone_with_security_groups_is_refused() {
     assert!(client.list(&ListZones::new()).await.expect("a list")[0].security_groups_enabled);
     for problems in problems(&cluster, &client, &file(1, 1)).await {
         let problems = problems.iter().map(|it| (it.path.as_str(), it.message.as_str())).collect::<Vec<_>>();
-        let expected = "the zone devcloud has security groups and no isolated networks";
+        let expected = "the zone devcloud has security groups and no isolated networks. Use one of its shared networks: \
+                        write `existing = true` and the network's `name` into [network]";
         assert_eq!(problems, [("cloud.zone", expected)]);
     }
 }

@@ -1,7 +1,7 @@
 //! The contents of a zone, in a form that allows to compare two zones: ids are replaced by names, random values by
 //! placeholders, and lists are sorted.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::{Client, Effect};
 use devcloud::driver::LoadBalancerRule;
@@ -103,6 +103,34 @@ pub(crate) async fn census(cluster: &TestCluster) -> Census {
         rows.sort_by_key(Value::to_string);
     }
     rows
+}
+
+/// Reads the contents of a zone with a shared network, without the addresses and the ids, which the cloud chooses anew each time.
+pub(crate) async fn census_in_shared_network(cluster: &TestCluster) -> Census {
+    cluster.expunge_destroyed_machines().await;
+    let client = cluster.client();
+    let sorted = |rows: &Value, fields: &[&str]| {
+        let row = |row: &Value| Value::from_iter(fields.iter().map(|field| row[*field].clone()));
+        let mut rows = rows.as_array().into_iter().flatten().map(row).collect::<Vec<_>>();
+        rows.sort_by_key(Value::to_string);
+        rows
+    };
+    let machines = Value::from(list(&client, "listVirtualMachines", "virtualmachine", &[]).await);
+    let mut groups = list(&client, "listSecurityGroups", "securitygroup", &[]).await;
+    groups.sort_by_key(|group| group["name"].to_string());
+    let groups = groups.iter().map(|group| {
+        let rules = sorted(&group["ingressrule"], &["protocol", "startport", "endport", "cidr", "securitygroupname"]);
+        // A node's own key moves between two tags with each change.
+        let tags = Value::from(sorted(&group["tags"], &["key"])).to_string().replace("sshkey1", "sshkey0");
+        let tags = tags.split(',').collect::<BTreeSet<_>>();
+        serde_json::json!({ "name": group["name"], "rules": rules, "tags": tags, "members": group["virtualmachinecount"] })
+    });
+    let volumes = Value::from(list(&client, "listVolumes", "volume", &[]).await);
+    Census::from([
+        ("machines", sorted(&machines, &["displayname", "state"])),
+        ("groups", groups.collect()),
+        ("volumes", sorted(&volumes, &["type", "vmdisplayname"])),
+    ])
 }
 
 /// All resources by id, as the root admin sees them, without volatile fields.

@@ -1,6 +1,6 @@
 //! The deployment of a machine: its attempts, and the substitutes for a name or an address that is taken.
 
-use std::time::Duration;
+use std::{net::Ipv4Addr, time::Duration};
 
 use cloudstack::{Id, JobLength, resource::*};
 use mesostack_config::{Node, Role};
@@ -9,6 +9,7 @@ use tokio::time::Instant;
 
 use super::{Deploy, RunContext, context::KnownMachine};
 use crate::{
+    desired::Entrance,
     engine::{
         StepError,
         retry_policy::{self, Verdict},
@@ -41,13 +42,17 @@ struct DeployProgress {
     node: Node,
     /// The number of the substitute; 0 while the node's own name is requested.
     substitute: usize,
+    /// The number that is added to it in the name.
+    offset_of_names: usize,
+    /// The address for which the machine asks in a shared network. Without one, the cloud chooses.
+    earlier_address: Option<Ipv4Addr>,
 }
 
 impl DeployProgress {
     /// Continues with the next substitute's name.
     fn rename(&mut self, host_name: &str) {
         self.substitute += 1;
-        self.name = record::substitute_name(host_name, self.substitute);
+        self.name = record::substitute_name(host_name, self.offset_of_names + self.substitute);
         self.attempt = 1;
         self.may_be_created = false;
     }
@@ -94,7 +99,9 @@ impl RunContext<'_> {
     /// Names the address that the step's machine has got, and the reason if the plan has another address.
     fn describe_address(&self, step: &Deploy) -> String {
         let address = self.at_its_address(&step.host_name, &step.node).address;
-        if address == step.node.address {
+        if let Ok(Entrance::Machine(of_machine)) = self.entrance(&step.host_name) {
+            of_machine.to_string()
+        } else if address == step.node.address {
             address.to_string()
         } else {
             format!("{address}, since another machine still has {}", step.node.address)
@@ -113,6 +120,7 @@ impl RunContext<'_> {
         let network = self.network_id()?;
         let host_name = step.host_name.as_str();
         let exists = |state| !matches!(state, MachineState::Failed | MachineState::BeingDestroyed);
+        let is_shared = self.observed.shared_network.is_some();
         let mut progress = DeployProgress {
             attempt: 1,
             may_be_created: false,
@@ -120,15 +128,19 @@ impl RunContext<'_> {
             name: host_name.to_owned(),
             node: step.node.clone(),
             substitute: 0,
+            offset_of_names: if is_shared { self.number_in_names(work).await? } else { 0 },
+            earlier_address: self.earlier_address(host_name),
         };
         let in_file = self.desired.spec.node(step.node.role, step.node.number).map(|node| node.address);
-        if in_file != Some(progress.node.address) {
+        if is_shared || in_file != Some(progress.node.address) {
             // Only its name tells later runs why a machine has another address than the file says.
             progress.rename(host_name);
         }
         let mut wrong_addresses = 1;
         let machine = loop {
-            let command = self.deploy_command(step, &progress.node)?.name(&progress.name);
+            let mut command = self.deploy_command(step, &progress.node)?.name(&progress.name);
+            command.ip_address =
+                if is_shared { progress.earlier_address } else { Some(progress.node.address) };
             let deployed = if mode == DeployMode::Started {
                 self.run_start_job(work, &command, None).await?
             } else {
@@ -146,11 +158,15 @@ impl RunContext<'_> {
                     machine
                 }
             };
-            let Some(error) = wrong_address(&machine, &network, &progress.node) else { break machine };
+            let Some(error) = wrong_address(&machine, &network, &progress.node).filter(|_| !is_shared) else {
+                break machine;
+            };
             self.remove_with_wrong_address(work, host_name, &machine.id, error, wrong_addresses).await?;
             wrong_addresses += 1;
         };
-        let created = KnownMachine { id: machine.id, template: step.template.id.clone() };
+        let address = self.address_in_shared_network(&machine)?;
+        self.warn_of_other_address(host_name, address);
+        let created = KnownMachine { id: machine.id, template: step.template.id.clone(), address };
         let is_substitute = progress.substitute > 0;
         self.known().add_created(host_name, created, progress.node.address, is_substitute);
         Ok(MachineState::of(machine.state.as_str()))
@@ -175,7 +191,14 @@ impl RunContext<'_> {
             // CloudStack does not tell users that an address is in use. It only leaves such a record.
             let is_rejected = self.remove_rejected_record(work, host_name, &progress.name).await?;
             let is_last = progress.substitute > 0 || verdict == Verdict::FailStep;
-            if is_rejected && is_last {
+            if self.observed.shared_network.is_some() {
+                // An address that has left the network's pool gives the same error, and no record.
+                if (is_rejected || verdict == Verdict::FailStep) && progress.earlier_address.take().is_some()
+                {
+                    progress.attempt = 1;
+                    return Ok(None);
+                }
+            } else if is_rejected && is_last {
                 if progress.node.role == Role::Agent {
                     self.try_substitute(host_name, progress, error)?;
                     return Ok(None);
@@ -251,17 +274,17 @@ impl RunContext<'_> {
     /// Continues with the next substitute, since a destroyed machine keeps the name, or such a machine or a redundant router has the
     /// address. Fails after the last one.
     ///
-    /// A master keeps its address, which is in every node's configuration.
+    /// A master keeps its address, which is in every node's configuration. In a shared network, every node keeps its address.
     fn try_substitute(
         &self,
         host_name: &str,
         progress: &mut DeployProgress,
         error: cloudstack::Error,
     ) -> Result<(), StepError> {
-        let address = match progress.node.role {
-            Role::Master if progress.substitute < MAX_SUBSTITUTES => Some(progress.node.address),
-            Role::Master => None,
-            Role::Agent => self.desired.spare_addresses(host_name).get(progress.substitute).copied(),
+        let address = if progress.node.role == Role::Master || self.observed.shared_network.is_some() {
+            (progress.substitute < MAX_SUBSTITUTES).then_some(progress.node.address)
+        } else {
+            self.desired.spare_addresses(host_name).get(progress.substitute).copied()
         };
         progress.node.address = address.ok_or(error)?;
         progress.rename(host_name);
@@ -282,18 +305,19 @@ impl RunContext<'_> {
         Err(StepError::Conflict { what: format!("the host name {host_name}"), problem })
     }
 
-    /// Returns the command that deploys the step's machine at the address of `node`. It still lacks the machine's name.
+    /// Returns the command that deploys the step's machine for `node`. It still lacks the machine's name and address.
     fn deploy_command(&self, step: &Deploy, node: &Node) -> Result<DeployVirtualMachine, StepError> {
         let zone = self.zone_id()?;
         let network = self.network_id()?;
         let host_name = &step.host_name;
         let template = &step.template.id;
         let user_data = self.user_data(host_name, node, template)?;
+        let security_group = self.group_of_nodes()?;
         let known = self.known();
         let mut command = DeployVirtualMachine::new(zone, &step.offering.id)
             .template_id(template)
             .display_name(host_name)
-            .ip_address(node.address)
+            .security_group_ids(security_group)
             .user_data(user_data)
             .details(step.size.details())
             .network_ids([&network]);

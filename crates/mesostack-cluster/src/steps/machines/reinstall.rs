@@ -34,6 +34,7 @@ impl RunContext<'_> {
         let Some(listed) = self.find_machine(work, &id).await? else { return Ok(false) };
         let is_substitute = record::is_substitute(&listed, host_name);
         let has_name = is_substitute || listed.name == host_name;
+        let shared_address = self.address_in_shared_network(&listed)?;
         let machine = convert::virtual_machine(listed, &self.network_id()?);
         if machine.state != MachineState::Stopped {
             // Somebody has started it. A restore would start it again, with the old user-data.
@@ -42,6 +43,7 @@ impl RunContext<'_> {
         let mut node = step.node.clone();
         // An agent's substitute keeps its address.
         if is_substitute
+            && shared_address.is_none()
             && node.role == Role::Agent
             && let Some(address) = machine.address
         {
@@ -75,7 +77,7 @@ impl RunContext<'_> {
         let user_data = self.user_data(host_name, &node, template)?;
         let command = UpdateVirtualMachine::new(&id).display_name(host_name).user_data(user_data);
         self.update_machine(work, &command).await?;
-        let known = KnownMachine { id, template: template.clone() };
+        let known = KnownMachine { id, template: template.clone(), address: shared_address };
         self.known().add_created(host_name, known, node.address, is_substitute);
         Ok(true)
     }

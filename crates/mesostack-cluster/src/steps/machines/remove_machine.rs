@@ -175,7 +175,10 @@ impl RunContext<'_> {
         fallback: IfNotExpunged,
         check: impl AsyncFn() -> Result<(), StepError>,
     ) -> StepResult {
-        let is_expunged = self.destroy_if(work, id, Expunge::Now, &check).await?;
+        // In a shared network, somebody else could take the address of an expunged master before its next machine does.
+        let keeps_address =
+            fallback == IfNotExpunged::KeepForReinstall && self.earlier_address(host_name).is_some();
+        let is_expunged = !keeps_address && self.destroy_if(work, id, Expunge::Now, &check).await?;
         let is_retired = !is_expunged && self.retire_if(work, host_name, id, &check).await?;
         self.known().machines.remove(host_name);
         self.known().substitutes.remove(host_name);

@@ -61,7 +61,10 @@ impl RunContext<'_> {
         let Some(machine) = self.find_machine(work, id).await? else { return Ok(()) };
         if MachineState::of(machine.state.as_str()).is_usable() {
             let network = self.network_id()?;
-            if let Some(nic) = machine.nic.iter().find(|nic| nic.network_id == network)
+            let mut update = UpdateVirtualMachine::new(id).name(format!("removed-{id}"));
+            if self.observed.shared_network.is_some() {
+                update = update.security_group_ids(self.leave_shared_network(work, &machine).await?);
+            } else if let Some(nic) = machine.nic.iter().find(|nic| nic.network_id == network)
                 && !self.move_to_spare_address(work, &nic.id).await?
                 && self.desired.masters().any(|master| Some(master.node.address) == nic.ip_address)
             {
@@ -73,13 +76,16 @@ impl RunContext<'_> {
                 );
                 return Err(StepError::Conflict { what: format!("the machine {}", machine.name), problem });
             }
-            self.update_machine(work, &UpdateVirtualMachine::new(id).name(format!("removed-{id}"))).await?;
+            self.update_machine(work, &update).await?;
         }
         self.destroy(work, id).await
     }
 
     /// Deletes a machine's port forwarding rules, and removes it from the cluster's load balancer rules.
     pub(super) async fn remove_rules_of(&self, work: &Work, id: &Id) -> Result<(), StepError> {
+        if self.observed.shared_network.is_some() {
+            return Ok(());
+        }
         let command = ListPortForwardingRules::new().network_id(&self.network_id()?);
         let mut forwards = self.engine.client.list(&command).await?;
         forwards.retain(|rule| rule.virtual_machine_id == *id);

@@ -17,6 +17,9 @@ pub struct ExcludeMaster {
     /// The rules that have the master, each with its machine.
     #[serde(skip)]
     pub memberships: Vec<RuleMember>,
+    /// True if clients reach the master without a load balancer. It then leaves the list of peers instead.
+    #[serde(skip)]
+    pub is_reached_directly: bool,
 }
 
 /// A machine in a load balancer rule.
@@ -36,17 +39,21 @@ impl StepKind for ExcludeMaster {
     }
 
     fn line(&self) -> Option<Line> {
-        let line = format!(
-            "load balancer rules of Mesos and Marathon: without {} until it is set up again",
-            self.host_name
-        );
-        Some(Line::change(line))
+        let place = if self.is_reached_directly {
+            "list of peers"
+        } else {
+            "load balancer rules of Mesos and Marathon"
+        };
+        Some(Line::change(format!("{place}: without {} until it is set up again", self.host_name)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         run.update_tags(work, &[Entry::OutdatedLogins(&self.host_name).tag()], &[]).await?;
         for RuleMember { rule, machine } in &self.memberships {
             run.remove_member(work, rule, machine).await?;
+        }
+        if self.is_reached_directly {
+            run.update_peers(work).await?;
         }
         Ok(None)
     }

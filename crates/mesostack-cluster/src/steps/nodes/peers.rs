@@ -1,10 +1,10 @@
 //! The keys of the nodes for WireGuard, and the list of peers that is made of them.
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use futures::{StreamExt, stream};
 use jiff::Timestamp;
-use mesostack_config::lengthened;
+use mesostack_config::{Role, lengthened};
 use mesostack_messages::events::Work;
 use mesostack_node::{NodeEndpoint, PeerList};
 use serde::Serialize;
@@ -12,9 +12,9 @@ use tokio::time::{Instant, timeout};
 
 use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 use crate::{
-    desired::WantedMachine,
+    desired::{Entrance, WantedMachine},
     engine::StepError,
-    record::{PublicKey, Published, TagKind},
+    record::{Entry, PublicKey, Published, TagKind},
 };
 
 /// Time limit for the list of one node. A node that misses it fetches the list from a master later.
@@ -84,7 +84,10 @@ impl RunContext<'_> {
             let key = PublicKey { address: at.node.address, generation, key };
             self.record.read(|record| key.tag(&host_name, record.host_key(&host_name)))
         });
-        let tags = tags.collect::<Vec<_>>();
+        let mut tags = tags.collect::<Vec<_>>();
+        if let (Role::Master, Entrance::Machine(address)) = (at.node.role, self.entrance(&host_name)?) {
+            tags.push(Entry::MachineAddress(&host_name, address).tag());
+        }
         let is_known = || self.record.read(|record| tags.iter().all(|tag| record.has_tag(tag)));
         if !is_known() {
             self.known().new_peers.extend(tags.clone());
@@ -96,7 +99,50 @@ impl RunContext<'_> {
             _ => self.publish_peers(work, &mut last).await?.list,
         };
         drop(last);
+        if self.is_no_peer(&host_name) {
+            let with_itself = PeerList { serial: list.serial, ..self.list_of_peers(Some(&host_name)) };
+            return Ok(self.nodes()?.give_peers(at, &with_itself, deadline()).await?);
+        }
         Ok(self.nodes()?.give_peers(at, &list, deadline()).await?)
+    }
+
+    /// Makes a master in a shared network a peer again after its set-up, if its logins were outdated.
+    pub(super) async fn readmit_peer(&self, work: &Work, at: &NodeEndpoint) -> Result<(), StepError> {
+        let host_name = self.host_name(&at.node);
+        if !self.is_no_peer(&host_name) {
+            return Ok(());
+        }
+        self.known().with_present_logins.insert(host_name);
+        self.update_peers(work).await
+    }
+
+    /// Returns true for a master in a shared network that still has outdated logins.
+    fn is_no_peer(&self, host_name: &str) -> bool {
+        self.observed.shared_network.is_some()
+            && self.record.read(|record| record.has_outdated_logins(host_name))
+            && !self.known().with_present_logins.contains(host_name)
+    }
+
+    /// Lists the peers, and the node `also` even if it has outdated logins.
+    fn list_of_peers(&self, also: Option<&str>) -> PeerList {
+        let machines = self
+            .known()
+            .machines
+            .iter()
+            .map(|(name, machine)| (name.clone(), machine.address))
+            .collect::<Vec<_>>();
+        let peers = machines.into_iter().filter_map(|(name, address)| {
+            let machine =
+                self.observed.peer_machine(address, also != Some(&name) && self.is_no_peer(&name))?;
+            Some((name, machine))
+        });
+        let peers = peers.collect::<BTreeMap<_, _>>();
+        self.record.read(|record| record.peer_list(|name| peers.get(name).copied()))
+    }
+
+    /// Sends the present list of peers to the nodes. Fails unless a master has got it.
+    pub(in crate::steps) async fn update_peers(&self, work: &Work) -> Result<(), StepError> {
+        self.publish_peers(work, &mut *self.last_peers.lock().await).await?.reached_master
     }
 
     /// Records the new keys, and sends the list to the masters. The agents get it too if a master's key has changed, since they
@@ -115,8 +161,7 @@ impl RunContext<'_> {
             self.update_tags(work, &tags, &[]).await?;
             self.known().new_peers.retain(|key, value| new.get(key) != Some(value));
         }
-        let machines = self.known().machines.keys().cloned().collect::<BTreeSet<_>>();
-        let mut list = self.record.read(|record| record.peer_list(|name| machines.contains(name)));
+        let mut list = self.list_of_peers(None);
         let now = Published::of(&list);
         let earlier = earlier.unwrap_or_else(|| Published::changing(None));
         list.serial = earlier.serial;
@@ -127,7 +172,8 @@ impl RunContext<'_> {
         }
         let recipients = self.desired.machines.iter().filter(|wanted| {
             (wanted.is_master() || now.masters != earlier.masters)
-                && machines.contains(&wanted.host_name)
+                && self.machine_id(&wanted.host_name).is_ok()
+                && !self.is_no_peer(&wanted.host_name)
                 && self.record.read(|record| !record.public_keys(&wanted.host_name).is_empty())
         });
         let sent = recipients.map(|wanted| self.give_peers(wanted, &list)).collect::<Vec<_>>();

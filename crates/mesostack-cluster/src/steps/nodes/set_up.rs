@@ -109,7 +109,9 @@ impl RunContext<'_> {
         };
         let done = done.await;
         self.note_answer(done.is_ok(), began);
-        done
+        let done = done?;
+        Box::pin(self.readmit_peer(work, at)).await?;
+        Ok(done)
     }
 
     /// Notes whether nodes have answered a request that was first sent at `began`.
@@ -126,7 +128,7 @@ impl RunContext<'_> {
         let at = self.endpoint(node)?;
         let ensemble = Ensemble::of(self.desired.spec.cluster.masters);
         let configuration = self.configuration(work, host_name, node, ensemble).await?;
-        let waits_for = match node.ssh_port {
+        let waits_for = match at.node.ssh_port {
             Some(port) => format!("{host_name} to answer on port {port} and to finish its set-up"),
             None => format!("{host_name} to answer through a master and to finish its set-up"),
         };

@@ -1,4 +1,4 @@
-//! Firewall rules of the public address, the ACL rules that a tier has instead, and egress rules of the network.
+//! Firewall rules of the public address, the rules that an ACL list or a security group has instead, and egress rules.
 
 use cloudstack::{Id, resource::*};
 use ipnet::Ipv4Net;
@@ -43,23 +43,20 @@ impl StepKind for OpenPorts {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let opening = &self.opening;
-        let address = run.address_id()?;
+        let guarded = match run.group_of_nodes()? {
+            Some(group) => group,
+            None => run.address_id()?,
+        };
         let network = run.network_id()?;
         let kind = run.network_kind();
         let find = async || {
             let rules = kind.firewall_rules(&run.engine.client, &network).await?.into_iter();
-            let mut open = rules
+            let open = rules
                 .filter(|rule| !rule.is_being_removed)
-                .filter_map(|rule| rule.for_address(Some(&address)).open_ports);
-            let covers = |rule: OpenPortRange| {
-                let has_ports = rule.first <= opening.first && opening.last <= rule.last;
-                let allows = |source: &Ipv4Net| rule.sources.iter().any(|open| open.contains(source));
-                // A wider ACL rule is removed only after this step.
-                if self.is_acl { rule == *opening } else { has_ports && opening.sources.iter().all(allows) }
-            };
-            Ok(open.any(covers).then_some(()))
+                .filter_map(|rule| rule.for_address(Some(&guarded)).open_ports);
+            Ok(kind.has_opened(opening, &open.collect::<Vec<_>>()).then_some(()))
         };
-        let create = async || kind.open_ports(&run.engine, &address, opening).await;
+        let create = async || kind.open_ports(&run.engine, &guarded, opening).await;
         run.engine.create_once(work, find, create).await?;
         Ok(None)
     }

@@ -12,8 +12,9 @@ use super::{Effect, Line, RunContext, StepKind, StepResult};
 use crate::test_model::TestCloud;
 use crate::{
     convert,
+    desired::SSH,
     engine::{ConcurrencyGroup, StepError},
-    networks::{SSH, cidr_list},
+    networks::cidr_list,
     state::PortForwardingRule,
 };
 

@@ -7,7 +7,7 @@ use crate::{data::one_line::one_line, protection::Protection, services::firewall
 
 /// Returns the script that tries to reach the user-data as a task's user. It needs root and bash, and changes nothing.
 pub fn user_data_audit_script(spec: &Spec) -> String {
-    let range = spec.network.range;
+    let range = spec.shared_network.as_ref().map_or(spec.network.range, |shared| shared.range);
     places()
         .deadline_factor()
         .variable("FIRST", range.network().to_bits())

@@ -49,6 +49,7 @@ const SOURCES: &[(&str, &str)] = modules![
     "scheduler/records", "scheduler/report", "scheduler/rounds", "scheduler/runs", "scheduler/schedules", "scheduler/server",
     "scheduler/settings", "scheduler/single_request", "scheduler/store", "scheduler/ticket_server",
     "secret_files/__init__", "secret_files/__main__", "secret_files/settings",
+    "shared_network/__init__", "shared_network/__main__", "shared_network/machines", "shared_network/settings",
     "shares/__init__", "shares/__main__", "shares/quotas", "shares/settings",
     "upkeep/__init__", "upkeep/__main__", "upkeep/large_deletions", "upkeep/marathon_formats",
     "upkeep/marathon_heap", "upkeep/old_versions", "upkeep/own_marathon", "upkeep/renewal", "upkeep/retention",

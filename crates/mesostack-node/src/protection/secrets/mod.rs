@@ -214,9 +214,10 @@ impl Secrets {
     pub(crate) fn issue_certificate(
         &self,
         addresses: &[Ipv4Addr],
+        names: &[String],
         today: Date,
     ) -> Result<SecretString, rcgen::Error> {
-        self.authority.issue("gateway", addresses, &[], today)
+        self.authority.issue("gateway", addresses, names, today)
     }
 
     /// Issues a certificate for the public address and the host names of applications, with its private key.
@@ -439,7 +440,7 @@ mod tests {
         let secrets = secrets();
         let address = Ipv4Addr::new(198, 18, 0, 10);
         let issued =
-            secrets.issue_certificate(&[address], Date::constant(2026, 12, 18)).expect("a certificate");
+            secrets.issue_certificate(&[address], &[], Date::constant(2026, 12, 18)).expect("a certificate");
         let chain = rustls::pki_types::CertificateDer::pem_slice_iter(issued.expose_secret().as_bytes());
         let chain = chain.collect::<Result<Vec<_>, _>>().expect("certificates");
         assert_eq!(chain.len(), 2);

@@ -7,7 +7,7 @@
 //! The encryption is in the network and not in the programs, since Mesos' ZooKeeper client has no TLS. IPsec instead of
 //! WireGuard would need a separate kernel for each test.
 
-use std::net::Ipv4Addr;
+use std::{net::Ipv4Addr, ops::RangeInclusive};
 
 use mesostack_config::Role;
 use serde::Serialize;
@@ -24,11 +24,15 @@ use crate::{
     },
 };
 
-/// Port for the lists of peers. WireGuard has the next two. Only root can use them.
+/// Port for the lists of peers. Only root can use it.
 const PORT: u16 = 506;
+/// UDP ports of WireGuard, one for each of its two devices.
+pub const TUNNEL_PORTS: RangeInclusive<u16> = PORT + 1..=PORT + 2;
+/// Pattern of the names of these devices.
+pub(super) const DEVICES: &str = "mesostack-wg*";
 /// Folder with the program, its settings, the private keys and the lists of peers.
 pub(crate) const FOLDER: &str = "/etc/mesostack/encryption";
-const UNIT: &str = "mesostack-encryption.service";
+pub(super) const UNIT: &str = "mesostack-encryption.service";
 /// Pattern of the units in which the service runs `wireguard-go`, if the kernel has no WireGuard.
 const WIREGUARD_GO_UNITS: &str = "mesostack-wg?.service";
 /// Unit that drops unencrypted packets from the start of a boot on, whether or not the program starts.

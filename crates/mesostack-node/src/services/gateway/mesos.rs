@@ -10,8 +10,6 @@
 //! The gateway refuses frameworks that use libprocess. The master could not connect to such a framework, and would
 //! still offer all resources to that framework.
 
-use std::net::Ipv4Addr;
-
 use mesostack_config::{MESOS_PORT, Node};
 
 use super::{agents, group_filter, guard::PortGuard, leader_backend, metrics};
@@ -50,7 +48,7 @@ pub(super) fn frontend(guard: &PortGuard) -> String {
 /// Backend with all masters. More than one counts as elected just after the gateway's start, before the first
 /// checks, and briefly during a change of leader. A master that does not lead answers with 307. The leader
 /// does that only at `/redirect`.
-pub(super) fn backend(masters: &[Node], public_address: Ipv4Addr, guard: &PortGuard) -> String {
+pub(super) fn backend(masters: &[Node], public_host: &str, guard: &PortGuard) -> String {
     let unknown = "content-type text/plain string \"No Mesos master leads at the moment. Ask again in a few seconds.\\n\" \
                    hdr Retry-After 2";
     let rules = format!(
@@ -59,7 +57,7 @@ pub(super) fn backend(masters: &[Node], public_address: Ipv4Addr, guard: &PortGu
          \x20   http-error status 503 {unknown}\n\
          \x20   http-request return status 503 {unknown} if {{ nbsrv gt 1 }}\n\
          \x20   http-response return status 503 {unknown} if {{ status 307 }} !{{ var(txn.path) -m end /redirect }}\n\
-         \x20   http-response replace-header Location ^//[^/]*(.*) //{public_address}:{MESOS_PORT}\\1\n{}",
+         \x20   http-response replace-header Location ^//[^/]*(.*) //{public_host}:{MESOS_PORT}\\1\n{}",
         guard.check_header("MASTER_AUTHORIZATION"),
         guard.master_authorization("MASTER_AUTHORIZATION"),
     );

@@ -140,7 +140,11 @@ fn files(spec: &Spec, masters: &[Node], facts: &Facts) -> Vec<File> {
         Some(given) => file("gateway.pem", given.contents().expose_secret().to_owned()),
         None => {
             let addresses = vec![facts.public_address, Ipv4Addr::LOCALHOST];
-            let secret = SecretPart::Certificate { addresses, generation: protection.generation };
+            let generation = protection.generation;
+            let secret = match spec.public_names.as_slice() {
+                [] => SecretPart::Certificate { addresses, generation },
+                names => SecretPart::CertificateWithNames { addresses, names: names.to_vec(), generation },
+            };
             // Each set-up issues another certificate, which alone is no reason for a restart.
             File {
                 restart_relevant: Some(String::new()),
@@ -153,10 +157,11 @@ fn files(spec: &Spec, masters: &[Node], facts: &Facts) -> Vec<File> {
 
 /// Creates the text of `gateway.cfg`, without its secrets.
 fn configuration(spec: &Spec, masters: &[Node], facts: &Facts, guard: &PortGuard) -> String {
+    let public_host = spec.public_names.first().cloned().unwrap_or_else(|| facts.public_address.to_string());
     let mut sections = vec![
         guard.settings(SETTINGS),
         mesos::frontend(guard),
-        mesos::backend(masters, facts.public_address, guard),
+        mesos::backend(masters, &public_host, guard),
         agents::backend(spec, masters, guard),
         metrics::backend(spec, masters),
         marathon_defaults(),

@@ -141,7 +141,7 @@ fn files(node: Inputs<'_>) -> Vec<File> {
 /// Creates the follower with its settings, the units of a master, and the certificates.
 fn files_of_master(node: Inputs<'_>, ingress: &Ingress) -> Vec<File> {
     let Inputs { spec, own, facts, .. } = node;
-    let certificates = certificates(ingress, facts);
+    let certificates = certificates(ingress, &spec.public_names, facts);
     let mut files = PROGRAM.files(&FollowerSettings {
         address: own.address,
         masters: node.master_addresses(),
@@ -194,7 +194,7 @@ fn hang_checks(Inputs { spec, own, .. }: Inputs<'_>) -> Vec<HangCheck> {
 }
 
 /// Creates the files with certificates. HAProxy chooses by host name, and takes the first file for unknown names.
-fn certificates(ingress: &Ingress, facts: &Facts) -> Vec<File> {
+fn certificates(ingress: &Ingress, public_names: &[String], facts: &Facts) -> Vec<File> {
     let path = |name: &str| format!("{DIRECTORY}/delivered/{name}.pem");
     let given = (1..).zip(&ingress.certificates).map(|(number, given): (u32, _)| File {
         mode: 0o600,
@@ -202,7 +202,7 @@ fn certificates(ingress: &Ingress, facts: &Facts) -> Vec<File> {
     });
     let issued = facts.protection.map(|protection| {
         let address = facts.public_address;
-        let names = ingress.names.clone();
+        let names = [&ingress.names, public_names].concat();
         let secret = SecretPart::IngressCertificate { address, names, generation: protection.generation };
         File::secret(path("000"), "root:root", secret, &[])
     });

@@ -136,14 +136,14 @@ async fn propose(
         );
     }
     operation.read(observed.read_snapshots(&operation.client)).await?;
-    let desired = with_backup(operation.desired.clone(), manifest, secrets);
+    let desired = with_backup(operation.desired.clone(), &observed, manifest, secrets);
     let disks = choice.for_cluster(&desired, &observed, manifest)?;
 
     let has_secrets = secrets.is_some();
     let overview = Overview {
         backup: Summary::of(manifest),
         disks: &disks,
-        not_returned: not_returned(&desired, backup, has_secrets),
+        not_returned: not_returned(&desired.with_existing_agents(&observed), backup, has_secrets),
         continues: observed.interrupted_restore().is_some(),
         has_secrets,
     };
@@ -164,7 +164,12 @@ async fn propose(
 }
 
 /// Adds the backup's agents, and the numbers of changes of its secrets, to the file's cluster.
-fn with_backup(mut desired: Desired, manifest: &Manifest, secrets: Option<&Secrets>) -> Desired {
+fn with_backup(
+    mut desired: Desired,
+    observed: &Observed,
+    manifest: &Manifest,
+    secrets: Option<&Secrets>,
+) -> Desired {
     let agents = manifest
         .of_cluster
         .agents
@@ -172,7 +177,7 @@ fn with_backup(mut desired: Desired, manifest: &Manifest, secrets: Option<&Secre
         .map(|saved| (NodeName::agent(saved.number).host_name(desired.cluster()), saved.group.clone()));
     let backup = format!("{} from {:.0}", manifest.cluster, manifest.created);
     let cluster = Some(ClusterRestore { backup, agents: agents.collect() });
-    let first = Protection::of_new_cluster(desired.spec().security.measures);
+    let first = Protection::of_new_cluster(desired.with_existing_agents(observed).spec().security.measures);
     desired.changes_mut().protection = first.zip(secrets).map(|(first, secrets)| {
         let ChangeCounts { logins, task_secrets } = secrets.changes();
         Protection { logins, task_secrets, ..first }
@@ -273,7 +278,9 @@ async fn finish_first_start(
 fn not_returned(desired: &Desired, backup: &Backup, has_secrets: bool) -> Vec<String> {
     let part = &backup.manifest.of_cluster;
     let mut texts = Vec::new();
-    if part.public_address.is_none() || part.public_address != desired.spec().network.public_address {
+    if desired.spec().shared_network.is_some() {
+        texts.push("the masters' addresses. Write the new ones into DNS and into login files".to_owned());
+    } else if part.public_address.is_none() || part.public_address != desired.spec().network.public_address {
         let address = part.public_address.map(|address| format!(" {address}")).unwrap_or_default();
         let advice = if backup.manifest.cluster == desired.cluster() {
             "Write the new address into DNS and into login files, or first set network.public_address"

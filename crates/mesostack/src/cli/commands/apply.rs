@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mesostack_cluster::{
-    Applied, ClusterChange, ExistingSnapshots, Observed, PlanOptions, Volumes, interface_url,
+    Applied, ClusterChange, ExistingSnapshots, Observed, PlanOptions, Volumes, output::url_for_clients,
 };
 use mesostack_config::{MARATHON_PORT, MESOS_PORT, lengthened};
 use mesostack_messages::counted;
@@ -198,7 +198,7 @@ fn addresses(planned: &Planned, applied: &Applied, scope: Scope) -> String {
         return String::new();
     };
     let protection = planned.desired.protection(&planned.observed);
-    let url = |port| interface_url(address, port, protection);
+    let url = |port| url_for_clients(planned.desired.spec(), address, port, protection);
     let password = if protection.is_some_and(|protection| protection.required.password) {
         ", and `mesostack credentials` prints the password for Mesos and Marathon"
     } else {

@@ -8,7 +8,7 @@ use std::{
 };
 
 use futures::{StreamExt, stream};
-use mesostack_cluster::{Observed, planner::HostKeyChoice};
+use mesostack_cluster::{Entrance, Observed, networks::shared, planner::HostKeyChoice};
 use mesostack_config::{MARATHON_PORT, MESOS_PORT, NodeName, Role, lengthened};
 use mesostack_messages::{counted, first_few};
 use mesostack_node::{
@@ -48,7 +48,7 @@ struct Audit {
     protected: bool,
     nodes: usize,
     problems: Vec<Weakness>,
-    /// The statistics of a VPC's router, open znodes of users, and routes that serve more than their labels suggest. The user can have meant that, so they do not change the exit code.
+    /// The neighbours in a shared network, the statistics of a VPC's router, open znodes of users, and routes that serve more than their labels suggest. The user can have meant that, so they do not change the exit code.
     warnings: Vec<String>,
     /// Outdated software on nodes. The remarks do not change the exit code.
     remarks: Vec<Remark>,
@@ -87,16 +87,18 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
             format!("the audit needs the public key of the operator {}, which cannot be read", operator.name);
         return Err(UserError::new(message, "`mesostack validate --offline` shows the reason").into());
     }
-    let wanted = cluster.spec().security.measures;
+    let desired = cluster.desired.with_existing_agents(&observed);
+    let spec = desired.spec();
+    let wanted = spec.security.measures;
     let mut endpoints = cluster.select_endpoints(&observed, &NodeSelection::Masters)?;
     let masters = endpoints.iter().map(|endpoint| endpoint.node.clone()).collect::<Vec<_>>();
     endpoints.extend(cluster.select_endpoints(&observed, &NodeSelection::Agents).unwrap_or_default());
     let nodes = cluster.nodes()?;
-    let of_user_data =
-        if wanted.firewall { node::user_data_audit_script(cluster.spec()) } else { String::new() };
+    let of_user_data = if wanted.firewall { node::user_data_audit_script(spec) } else { String::new() };
+    let of_network = node::shared_network_audit_script(spec);
     let found = stream::iter(&endpoints)
         .map(|endpoint| async {
-            let script = node::audit_script(&endpoint.node, &masters) + &of_user_data;
+            let script = node::audit_script(&endpoint.node, &masters) + &of_network + &of_user_data;
             (&endpoint.node, collect(&nodes, endpoint, script, deadline).await)
         })
         .buffered(CONCURRENT_NODES)
@@ -118,11 +120,14 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
     if !wanted.is_empty() {
         problems.extend(keys_in_user_data(&cluster, &observed));
     }
-    if let Some(address) = observed.public_address()
-        && wanted.tls
-    {
-        problems.extend(outside(address.address, protection).await);
+    for address in Entrance::of_clients(&observed).into_iter().filter(|_| wanted.tls) {
+        problems.extend(outside(address, protection).await);
     }
+    problems.extend(shared::weaknesses_of_groups(spec, &observed).into_iter().map(|message| Weakness {
+        place: "cluster".to_owned(),
+        message,
+        cure: "`mesostack plan --prune` shows how to undo that".to_owned(),
+    }));
     let peers = observed.peer_list();
     let mut not_checked = Vec::new();
     let mut open_znodes = BTreeSet::new();
@@ -142,14 +147,15 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
         let lacking = lacking
             .chain(peers.as_ref().and_then(|peers| facts.judge_peers(peers)))
             .chain(facts.judge_keys(operators))
-            .chain(facts.judge_user_data(protection));
+            .chain(facts.judge_user_data(protection))
+            .chain(node::judge_shared_network(&facts, spec, node.role));
         problems.extend(lacking.map(|problem| Weakness {
             place: node.name(),
             message: problem.message,
             cure: problem.cure.to_owned(),
         }));
     }
-    let mut warnings = Vec::new();
+    let mut warnings = shared::warnings_of_neighbours(spec, &observed);
     if observed.network.as_ref().is_some_and(|network| network.tier.is_some()) {
         warnings.push(ROUTER_STATISTICS.to_owned());
     }

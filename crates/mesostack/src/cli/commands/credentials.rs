@@ -7,7 +7,7 @@ use std::{path::Path, time::Duration};
 
 use mesos::BasicCredentials;
 use mesostack_apps::GatewayLogin;
-use mesostack_cluster::{self as cluster, Output};
+use mesostack_cluster::{self as cluster, Entrance, Output};
 use mesostack_config::{NodeName, lengthened, write_whole};
 use mesostack_node::{
     GATEWAY_USER,
@@ -50,6 +50,13 @@ struct ProtectedCluster {
 }
 
 impl ProtectedCluster {
+    /// Returns the cluster's names and addresses for a login file. Marathon's URL has the first of them, and the scheme.
+    fn addresses(&self) -> String {
+        let addresses = Entrance::of_clients(&self.observed).into_iter().map(|address| address.to_string());
+        let others = self.cluster.spec().public_names.iter().cloned().chain(addresses).skip(1);
+        others.fold(self.output.marathon_url.clone(), |all, host| format!("{all},{host}"))
+    }
+
     async fn root_logins(&self, run: &Run) -> miette::Result<RootLogins> {
         let nodes = self.cluster.nodes()?;
         let inventory = self.cluster.inventory(&self.observed);
@@ -68,16 +75,16 @@ struct ShownLogin {
 pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Result<Exit> {
     match arguments.logins {
         None => {
-            let ProtectedCluster { output, protection, secrets, .. } = read(run).await?;
+            let read = read(run).await?;
+            let ProtectedCluster { output, protection, secrets, .. } = &read;
             let user = arguments.login.as_ref().map_or_else(|| GATEWAY_USER.to_owned(), ToString::to_string);
             let password = match &arguments.login {
                 Some(name) => &secrets.logins.get(name).ok_or_else(|| no_such_login(name))?.password,
-                None => own_password(&secrets, protection)?,
+                None => own_password(secrets, *protection)?,
             };
-            let ShownLogin { json: answer, text } =
-                hand_out(run, &output, &secrets, &user, password, &arguments.files)?;
+            let ShownLogin { json: answer, text } = hand_out(run, &read, &user, password, &arguments.files)?;
             run.print_answer(&answer, || text)?;
-            print_hint(run, &output, protection, &arguments.files);
+            print_hint(run, output, *protection, &arguments.files);
         }
         Some(Logins::List) => list(run).await?,
         Some(Logins::Add { name, kind, group, files, options }) => {
@@ -106,10 +113,10 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
             }
             let read = read(run).await?;
             let access = read.root_logins(run).await?.ways.remove(&name);
-            let ProtectedCluster { output, protection, secrets, .. } = read;
+            let ProtectedCluster { output, protection, secrets, .. } = &read;
             let login = secrets.logins.get(&name).ok_or_else(|| no_such_login(&name))?;
             let ShownLogin { json: mut result, mut text } =
-                hand_out(run, &output, &secrets, &name.to_string(), &login.password, &files)?;
+                hand_out(run, &read, &name.to_string(), &login.password, &files)?;
             result["changed"] = json!(changed);
             add_root_access(&mut result, access.as_ref());
             if login.kind == LoginKind::Framework {
@@ -121,7 +128,7 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
                 Some(access) => run.print_note(&root_note(&name, access)),
                 None => run.print_note(&format!("the login {name} cannot become root")),
             }
-            print_hint(run, &output, protection, &files);
+            print_hint(run, output, *protection, &files);
         }
         Some(Logins::Remove { name, options }) => {
             let terminal = Terminal::open(run, options).await?;
@@ -203,12 +210,12 @@ fn own_password(secrets: &Secrets, protection: Protection) -> Result<&SecretStri
 /// Writes a name and a password to the files. Returns them as JSON and as text.
 fn hand_out(
     run: &Run,
-    output: &Output,
-    secrets: &Secrets,
+    read: &ProtectedCluster,
     user: &str,
     password: &SecretString,
     files: &LoginFiles,
 ) -> miette::Result<ShownLogin> {
+    let ProtectedCluster { output, secrets, .. } = read;
     let password = password.expose_secret();
     let certificate = secrets.authority_certificate();
     if let Some(path) = &files.certificate {
@@ -228,7 +235,7 @@ fn hand_out(
             run.document.get().is_some_and(|document| document.spec.security.certificate.is_some());
         let credentials = BasicCredentials { user: user.to_owned(), password: password.into() };
         let login = GatewayLogin::new(
-            files.address.as_ref().unwrap_or(marathon),
+            files.address.as_ref().unwrap_or(&read.addresses()),
             credentials,
             (!is_given).then_some(certificate),
         )?;

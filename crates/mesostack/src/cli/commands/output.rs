@@ -1,8 +1,9 @@
 //! `mesostack output`: prints the addresses of the cluster.
 
-use std::{fmt::Write, time::Duration};
+use std::{collections::BTreeMap, fmt::Write, net::Ipv4Addr, time::Duration};
 
-use mesostack_cluster::{self as cluster, Output};
+use mesostack_cluster::{self as cluster, Entrance, Output};
+use mesostack_config::{MARATHON_PORT, MESOS_PORT, Spec};
 use mesostack_node::quote as shell_quote;
 
 use crate::cli::{cluster::Cluster, run::Run, usage::exit::Exit};
@@ -11,11 +12,19 @@ use crate::cli::{cluster::Cluster, run::Run, usage::exit::Exit};
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) async fn output(run: &Run) -> miette::Result<Exit> {
-    let (output, cluster) = run.within(TIMEOUT, read_output(run)).await?;
+    let (cluster, observed) = run.within(TIMEOUT, Cluster::open_existing(run)).await?;
+    let output = cluster::output::output(&cluster.desired, &observed).ok_or_else(|| cluster.no_address())?;
+    let machines = cluster::output::machine_addresses(&observed);
+    let addresses = Entrance::of_clients(&observed);
     let mut answer = serde_json::json!(output);
     answer["frameworks_url"] = output.frameworks_url().into();
+    answer["public_addresses"] = serde_json::json!(addresses);
+    answer["machine_addresses"] = serde_json::json!(machines);
     run.print_answer(&answer, || {
-        let text = text(&output, &cluster.spec().access.private_key.display().to_string());
+        let mut text = text(&output, &machines, &cluster.spec().access.private_key.display().to_string());
+        if !machines.is_empty() || !cluster.spec().public_names.is_empty() {
+            text += &advice_for_dns(cluster.spec(), &addresses);
+        }
         text + &cluster.openssh_remark().map(|remark| format!("\n{remark}\n")).unwrap_or_default()
     })?;
     Ok(Exit::Done)
@@ -27,9 +36,24 @@ pub(super) async fn read_output(run: &Run) -> miette::Result<(Output, Cluster)> 
     Ok((cluster::output::output(&cluster.desired, &observed).ok_or_else(|| cluster.no_address())?, cluster))
 }
 
+/// Says what the user enters into DNS or into a balancer.
+fn advice_for_dns(spec: &Spec, addresses: &[Ipv4Addr]) -> String {
+    let addresses = addresses.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+    let of_ingress = spec.ingress.iter().flat_map(|ingress| ingress.public_ports());
+    let ports = [MESOS_PORT, MARATHON_PORT].into_iter().chain(of_ingress).map(|port| port.to_string());
+    let ports = ports.collect::<Vec<_>>().join(", ");
+    let names = match spec.public_names.as_slice() {
+        [] => "a name in `network.public_names`".to_owned(),
+        names => names.join(", "),
+    };
+    format!(
+        "\nEnter {addresses} as the A records of {names}, or as the servers of your balancer for the TCP ports {ports}.\n"
+    )
+}
+
 /// The addresses, and a command for each node. ssh offers a key of another name than its own only with `-i`, and `-J` would
 /// not take it along.
-fn text(output: &Output, key: &str) -> String {
+fn text(output: &Output, machines: &BTreeMap<String, Ipv4Addr>, key: &str) -> String {
     let key = format!("-i {}", shell_quote(key));
     let mut text = format!(
         "public_ip  {}\nMesos      {}\nMarathon   {}\nframeworks {}\n",
@@ -45,6 +69,10 @@ fn text(output: &Output, key: &str) -> String {
         let user = &node.user;
         let public = output.public_ip;
         let ssh = match (node.ssh_port, jump) {
+            _ if !machines.is_empty() => match machines.get(&node.host_name) {
+                Some(address) => format!("ssh {key} {user}@{address}"),
+                None => "no machine".to_owned(),
+            },
             (Some(port), _) => format!("ssh {key} -p {port} {user}@{public}"),
             (None, Some(jump)) => {
                 let proxy = format!("ProxyCommand=ssh {key} -p {jump} -W %h:%p {user}@{public}");

@@ -232,9 +232,11 @@ pub(super) const CHANGES: &[(&str, &str)] = &[
 ];
 
 /// The other commands of the user's API that change something. Each leaves the resources of an existing cluster as they are.
+/// Security groups matter only in a shared network, and `shared_network` tests their changes.
 pub(super) const OF_OTHER_RESOURCES: &str = "\
     activateProject addAccountToProject archiveEvents copyIso copyTemplate createConsoleEndpoint createInstanceGroup createNetwork \
     createProject createTemplate createVPC deleteAccountFromProject deleteEvents deleteInstanceGroup deleteIso deleteProject \
     deleteSnapshot deleteUserData extractIso extractTemplate linkUserDataToTemplate login logout registerSSHKeyPair registerTemplate \
     registerUserData registerUserKeys reserveIpAddress suspendProject updateInstanceGroup updateIso updateIsoPermissions \
-    updateProject updateUser createSnapshotPolicy deleteSnapshotPolicies";
+    updateProject updateUser createSnapshotPolicy deleteSnapshotPolicies createSecurityGroup deleteSecurityGroup \
+    authorizeSecurityGroupIngress authorizeSecurityGroupEgress revokeSecurityGroupIngress revokeSecurityGroupEgress";

@@ -86,7 +86,7 @@ pub(crate) fn seeds(long: u64, thread: u64) -> impl Iterator<Item = u64> {
 
 /// Kills the scenario's run at random moments, up to three times in a row. Meanwhile calls are lost, jobs fail or hang,
 /// virtual machines end in `Error` or crash, lists are late and calls are limited. The last run has no faults.
-async fn kill_at_random(scenario: Scenario, max_polls: usize, seeds: impl Iterator<Item = u64>) {
+pub(super) async fn kill_at_random(scenario: Scenario, max_polls: usize, seeds: impl Iterator<Item = u64>) {
     let expected = scenario.expected_contents().await;
     let prepared = scenario.prepare().await;
     let mut kills = 0;

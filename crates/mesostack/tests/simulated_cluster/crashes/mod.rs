@@ -7,6 +7,7 @@ pub(crate) mod kill;
 mod logins;
 pub(crate) mod operations;
 mod scenario;
+mod shared_network;
 mod surge;
 mod task_secrets;
 

@@ -8,9 +8,10 @@ use tokio::time::{Instant, sleep};
 
 use crate::{
     request::Request,
+    shared_network::Filtering,
     test_cluster::{TestCluster, file, stock_settings},
     transport::NetworkFaults,
-    zone_contents::{Census, census, difference},
+    zone_contents::{Census, census, census_in_shared_network, difference},
 };
 
 /// The time after which all jobs of a killed run have ended.
@@ -30,6 +31,8 @@ pub(crate) struct Scenario {
     may_expunge: bool,
     /// A virtual machine that its user destroys before that run, without expunging it.
     destroyed: Option<&'static str>,
+    /// The shared network that the files name.
+    shared: Option<Filtering>,
     /// The request of the run that is killed; none for a destruction.
     target: Option<Request>,
 }
@@ -44,6 +47,7 @@ impl Scenario {
             highest_leads: false,
             may_expunge: false,
             destroyed: None,
+            shared: None,
             target: Some(target.into()),
         }
     }
@@ -74,6 +78,15 @@ impl Scenario {
         Self { destroyed: Some(host_name), ..self }
     }
 
+    /// Gives the zone a shared network.
+    pub(super) fn with_shared_network(self, filtering: Filtering) -> Self {
+        Self { shared: Some(filtering), ..self }
+    }
+
+    async fn contents(&self, cluster: &TestCluster) -> Census {
+        if self.shared.is_some() { census_in_shared_network(cluster).await } else { census(cluster).await }
+    }
+
     /// Lets users expunge virtual machines.
     pub(super) fn with_expunge(self) -> Self {
         Self { may_expunge: true, ..self }
@@ -97,6 +110,9 @@ impl Scenario {
     pub(super) async fn prepare(&self) -> TestCluster {
         let settings = ZoneConfig { users_may_expunge: self.may_expunge, ..stock_settings() };
         let cluster = TestCluster::for_operations(settings).await;
+        if let Some(filtering) = self.shared {
+            cluster.add_shared_network(filtering).await;
+        }
         cluster.nodes.voters.lock().expect("no panic").highest_leads_zookeeper = self.highest_leads;
         for before in &self.before {
             cluster.apply(before).await;
@@ -121,7 +137,7 @@ impl Scenario {
         let cluster = self.prepare().await;
         self.run(&cluster, NetworkFaults::default()).await.expect("an undisturbed run");
         self.assert_finished(&cluster).await;
-        census(&cluster).await
+        self.contents(&cluster).await
     }
 
     /// Repeats the run without faults, and compares the contents of the zone with `expected`. `at` describes the kill.
@@ -131,7 +147,7 @@ impl Scenario {
         self.assert_finished(cluster).await;
         // A rule of the killed run is listed before the router has it.
         sleep(JOBS_FINISHED).await;
-        let found = difference(&census(cluster).await, expected);
+        let found = difference(&self.contents(cluster).await, expected);
         assert!(found.is_empty(), "{at}:\n{}", found.join("\n"));
     }
 

@@ -4,7 +4,6 @@ use cloudstack::Id;
 
 use super::{
     Checked, Rule,
-    cloud::field,
     file::{EVE, File, OFFICE},
     program::Exit,
     world::Finished,
@@ -51,7 +50,7 @@ impl Agreed {
             return Rule::ProtectedClusterStays.broken("destroy was not refused");
         }
         if !self.file.allows_office
-            && after.firewall_rules.iter().any(|rule| field(rule, "cidrlist").contains(OFFICE))
+            && after.sources.iter().chain(after.tags.keys()).any(|text| text.contains(OFFICE))
         {
             return Rule::NoMoreAccess.broken(format!("the firewall admits {OFFICE}"));
         }

@@ -11,13 +11,15 @@ use crate::test_cluster::TestCluster;
 pub(super) struct Cloud {
     /// The tags of the cluster's network.
     pub(super) tags: BTreeMap<String, String>,
-    pub(super) network: Option<String>,
+    /// The id and the type of the resource with these tags. In a shared network, that is a security group.
+    pub(super) holder: Option<(String, String)>,
     pub(super) machines: Vec<Value>,
     pub(super) disks: Vec<Value>,
     /// The finished snapshots, the oldest first.
     pub(super) snapshots: Vec<Value>,
     pub(super) policies: Vec<Value>,
-    pub(super) firewall_rules: Vec<Value>,
+    /// The sources of the rules of the firewall or of the security group.
+    pub(super) sources: Vec<String>,
 }
 
 /// Returns a field of a listed resource, or an empty text.
@@ -36,9 +38,14 @@ pub(super) async fn list(cluster: &TestCluster, command: &str, parameters: &[(&s
 
 impl Cloud {
     pub(super) async fn read(cluster: &TestCluster) -> Self {
-        let tags = list(cluster, "listTags", &[("resourcetype", "Network")]).await;
-        let name_tag = tags.iter().find(|tag| tag["key"] == "mesostack.cluster");
+        let groups = list(cluster, "listSecurityGroups", &[]).await;
+        let of_record = groups.iter().find(|group| field(group, "name").ends_with("-record"));
+        let mut tags = list(cluster, "listTags", &[("resourcetype", "Network")]).await;
+        tags.extend(of_record.and_then(|group| group["tags"].as_array()).into_iter().flatten().cloned());
+        let name_tag =
+            tags.iter().find(|tag| ["mesostack.cluster", "mesostack.existing"].contains(&field(tag, "key")));
         let network = name_tag.map(|tag| field(tag, "resourceid").to_owned());
+        let holder = network.clone().zip(name_tag.map(|tag| field(tag, "resourcetype").to_owned()));
         let tags = tags.iter().filter(|tag| tag["resourceid"].as_str() == network.as_deref());
         let mut disks = list(cluster, "listVolumes", &[("type", "DATADISK")]).await;
         disks.retain(|disk| !["Destroy", "Expunged"].contains(&field(disk, "state")));
@@ -47,14 +54,19 @@ impl Cloud {
         snapshots.sort_by_key(|snapshot| field(snapshot, "created").to_owned());
         let mut firewall_rules = list(cluster, "listFirewallRules", &[]).await;
         firewall_rules.retain(|rule| rule["networkid"].as_str() == network.as_deref());
+        let of_groups = groups.iter().filter_map(|group| group["ingressrule"].as_array()).flatten();
+        let sources = firewall_rules
+            .iter()
+            .map(|rule| field(rule, "cidrlist"))
+            .chain(of_groups.map(|rule| field(rule, "cidr")));
         Self {
+            sources: sources.map(str::to_owned).collect(),
             tags: tags.map(|tag| (field(tag, "key").to_owned(), field(tag, "value").to_owned())).collect(),
             machines: list(cluster, "listVirtualMachines", &[]).await,
             policies: list(cluster, "listSnapshotPolicies", &[]).await,
-            network,
+            holder,
             disks,
             snapshots,
-            firewall_rules,
         }
     }
 

@@ -82,10 +82,10 @@ impl World {
             }
             Fault::TagsDeleted => {
                 // Only a cluster that a run has finished has a complete copy of its tags.
-                if let Some(network) =
-                    self.cloud.network.as_deref().filter(|_| self.healthy_state == self.cloud.state())
+                if let Some((id, kind)) =
+                    self.cloud.holder.as_ref().filter(|_| self.healthy_state == self.cloud.state())
                 {
-                    let command = DeleteTags::new(vec![Id::from(network)], "Network");
+                    let command = DeleteTags::new(vec![Id::from(id.as_str())], kind);
                     client.run(&command, JobLength::Short, after_copies()).await.expect("deleted");
                 }
             }

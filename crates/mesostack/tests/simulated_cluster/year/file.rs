@@ -4,7 +4,10 @@ use std::sync::LazyLock;
 
 use mesostack_cluster::OperatorKey;
 
-use crate::operators::{file_with, new_key};
+use crate::{
+    operators::{file_with, new_key},
+    shared_network::SHARED_NETWORK,
+};
 
 /// The key of the operator who is added and removed.
 pub(super) static EVE: LazyLock<OperatorKey> = LazyLock::new(new_key);
@@ -22,6 +25,7 @@ pub(super) struct File {
     pub(super) allows_office: bool,
     pub(super) lists_eve: bool,
     pub(super) prevents_destroy: bool,
+    pub(super) has_shared_network: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -44,6 +48,7 @@ impl File {
         allows_office: true,
         lists_eve: true,
         prevents_destroy: false,
+        has_shared_network: false,
     };
 
     pub(super) fn edit(&mut self, edit: Edit) {
@@ -68,6 +73,7 @@ impl File {
             allows_office: self.allows_office || other.allows_office,
             lists_eve: self.lists_eve || other.lists_eve,
             prevents_destroy: self.prevents_destroy && other.prevents_destroy,
+            ..self
         }
     }
 
@@ -93,6 +99,9 @@ impl File {
         }
         if self.daily > 0 {
             text += &format!("[snapshots]\ndaily = {}\n", self.daily);
+        }
+        if self.has_shared_network {
+            text += SHARED_NETWORK;
         }
         text
     }

@@ -29,6 +29,7 @@ use self::{event::Event, world::World};
 use crate::{
     counts::note,
     sample::{environment_number, is_long, seed},
+    shared_network::Filtering,
 };
 
 /// A promise that holds after each command.
@@ -73,9 +74,9 @@ struct Failure {
     log: String,
 }
 
-/// Carries out the events on a new cluster, in the zone of a seed.
-async fn play(seed: u64, events: &[Event]) -> Result<World, Failure> {
-    let mut world = World::new(calendar::zone(seed)).await;
+/// Carries out the events on a new cluster, in the zone of a seed, and in an isolated network unless `shared` is given.
+async fn play(seed: u64, shared: Option<Filtering>, events: &[Event]) -> Result<World, Failure> {
+    let mut world = World::new(calendar::zone(seed), shared).await;
     for (index, event) in events.iter().enumerate() {
         let checked = AssertUnwindSafe(world.handle(event).boxed_local()).catch_unwind().await;
         if let Err(violation) = checked.unwrap_or_else(|_| Rule::NothingPanics.broken("see the panic above"))
@@ -87,7 +88,7 @@ async fn play(seed: u64, events: &[Event]) -> Result<World, Failure> {
 }
 
 /// Leaves out events as long as the same rule is broken. No single event of the result can be left out.
-async fn shrink(seed: u64, mut failure: Failure) -> Failure {
+async fn shrink(seed: u64, shared: Option<Filtering>, mut failure: Failure) -> Failure {
     let mut length = failure.events.len().div_ceil(2);
     loop {
         let before = failure.events.len();
@@ -95,7 +96,7 @@ async fn shrink(seed: u64, mut failure: Failure) -> Failure {
         while first + length < failure.events.len() {
             let mut fewer = failure.events.clone();
             fewer.drain(first..first + length);
-            match play(seed, &fewer).await {
+            match play(seed, shared, &fewer).await {
                 Err(shorter) if shorter.violation.rule == failure.violation.rule => failure = shorter,
                 _ => first += length,
             }
@@ -115,14 +116,24 @@ impl Failure {
 
 #[tokio::test(start_paused = true)]
 async fn a_year_with_cron_loses_no_data_and_lets_nobody_back_in() {
+    play_years(|_| None).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_year_in_a_shared_network_loses_no_data_and_lets_nobody_back_in() {
+    play_years(|seed| Some(if seed % 3 == 0 { Filtering::None } else { Filtering::SecurityGroups })).await;
+}
+
+async fn play_years(network_of: fn(u64) -> Option<Filtering>) {
     let years = environment_number("MESOSTACK_YEARS").unwrap_or(if is_long() { 20 } else { 1 });
     for seed in seed()..seed() + years {
-        match play(seed, &calendar::year(seed)).await {
+        let shared = network_of(seed);
+        match play(seed, shared, &calendar::year(seed)).await {
             Ok(world) => note("commands in years with cron", world.commands),
             Err(failure) if std::env::var_os("MESOSTACK_NO_SHRINKING").is_some() => {
                 panic!("seed {seed}:\n{}", failure.text())
             }
-            Err(failure) => panic!("seed {seed}:\n{}", shrink(seed, failure).await.text()),
+            Err(failure) => panic!("seed {seed}:\n{}", shrink(seed, shared, failure).await.text()),
         }
     }
     note("years with cron", years);

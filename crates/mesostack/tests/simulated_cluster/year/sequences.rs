@@ -28,7 +28,7 @@ fn killed(line: &str, step: &'static str) -> Event {
 
 /// Carries out the events on a new cluster, and asserts that no rule is broken.
 async fn after(events: &[Event]) -> World {
-    play(0, events).await.unwrap_or_else(|failure| panic!("{}", failure.text()))
+    play(0, None, events).await.unwrap_or_else(|failure| panic!("{}", failure.text()))
 }
 
 impl World {

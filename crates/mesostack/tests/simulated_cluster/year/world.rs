@@ -22,7 +22,7 @@ use super::{
 };
 use crate::{
     absent_masters::cut_off, command::TestCommand, limits::scenario::all_text, master_disks::Disk,
-    test_cluster::TestCluster,
+    shared_network::Filtering, test_cluster::TestCluster,
 };
 
 const DAY: u64 = 86_400;
@@ -69,12 +69,17 @@ pub(super) struct Finished<'a> {
 }
 
 impl World {
-    pub(super) async fn new(zone: ZoneConfig) -> Self {
+    pub(super) async fn new(zone: ZoneConfig, shared: Option<Filtering>) -> Self {
+        let cluster = TestCluster::for_operations(zone).await;
+        if let Some(filtering) = shared {
+            cluster.add_shared_network(filtering).await;
+        }
+        let file = File { has_shared_network: shared.is_some(), ..File::FIRST };
         let mut world = Self {
-            cluster: TestCluster::for_operations(zone).await,
+            cluster,
             cloud: Cloud::default(),
-            team_file: File::FIRST,
-            cron_file: File::FIRST,
+            team_file: file,
+            cron_file: file,
             data: Data::default(),
             agreed: Agreed::FIRST,
             snapshot_limit: SNAPSHOT_LIMIT,
@@ -82,7 +87,7 @@ impl World {
             healthy_state: String::new(),
             advised_state: String::new(),
             commands: 0,
-            log: format!("# both files: {:?}\n", File::FIRST),
+            log: format!("# both files: {file:?}\n"),
         };
         world.run(&Run::by_operator("apply --yes")).await.expect("a cluster");
         world.deploy_applications().await;

@@ -95,7 +95,8 @@ pub(super) fn given(run: &Run, file: Option<&Path>) -> miette::Result<Option<Giv
 fn has_other_address(of_file: &GatewayLogin) -> bool {
     let credentials = BasicCredentials { user: USER.name.to_owned(), password: PASSWORD.name.into() };
     value(ADDRESS.name).is_some_and(|address| {
-        !GatewayLogin::new(&address, credentials, None).is_ok_and(|other| other.host() == of_file.host())
+        !GatewayLogin::new(&address, credentials, None)
+            .is_ok_and(|other| of_file.hosts().iter().any(|host| host == other.host()))
     })
 }
 

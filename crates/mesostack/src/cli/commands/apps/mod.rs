@@ -25,7 +25,7 @@ use mesostack_apps::{
     Activity, Client, DefinitionFiles, FileError, GatewayLogin, Job, PlannedCalls, Task, Variables,
     exec_command, refuse_schedule,
 };
-use mesostack_cluster::Observed;
+use mesostack_cluster::{Entrance, Observed};
 
 use self::{change::Allowed, login::GivenLogin};
 use super::ssh;
@@ -165,8 +165,12 @@ async fn open_target(run: &Run, given: Option<GivenLogin>, needs_ssh: bool) -> m
         Err(error) => return Err(given.conflict(run, &format!("may name another one: {error}")).into()),
         Ok(found) => found,
     };
-    let of_file = observed.public_address().map(|public| public.address);
-    if of_file.is_none() || of_file != address_of(&given.login).await {
+    let of_file = Entrance::of_clients(&observed);
+    let has_name = given.login.hosts().iter().any(|host| cluster.spec().public_names.contains(host));
+    // The address of one lost master in a shared network can belong to another cluster by now.
+    let of_login = addresses_of(&given.login).await;
+    let common = of_login.iter().filter(|address| of_file.contains(address)).count();
+    if !has_name && 2 * common <= of_login.len() {
         return Err(given
             .conflict(run, &format!("names the other cluster {}", cluster.desired.cluster()))
             .into());
@@ -198,15 +202,22 @@ async fn connect(cluster: Cluster, observed: Observed) -> miette::Result<Opened>
     })
 }
 
-async fn address_of(login: &GatewayLogin) -> Option<Ipv4Addr> {
-    let mut addresses = tokio::net::lookup_host((login.host(), 0)).await.ok()?;
-    addresses.find_map(|address| if let IpAddr::V4(address) = address.ip() { Some(address) } else { None })
+/// Resolves the names of a login.
+async fn addresses_of(login: &GatewayLogin) -> Vec<Ipv4Addr> {
+    let mut addresses = Vec::new();
+    for host in login.hosts() {
+        let found = tokio::net::lookup_host((host.as_str(), 0)).await.into_iter().flatten();
+        addresses.extend(
+            found.filter_map(|found| if let IpAddr::V4(address) = found.ip() { Some(address) } else { None }),
+        );
+    }
+    addresses
 }
 
 async fn log_in(run: &Run, login: &GatewayLogin) -> miette::Result<Opened> {
     run.note_target(&format!("the cluster at {}", login.host()));
     let client = Client::log_in(login).await?;
-    let public_address = address_of(login).await.unwrap_or(Ipv4Addr::UNSPECIFIED);
+    let public_address = addresses_of(login).await.first().copied().unwrap_or(Ipv4Addr::UNSPECIFIED);
     let has_ingress = client.routes().await.is_some();
     Ok(Opened { client, name: login.host().to_owned(), public_address, has_ingress, of_operator: None })
 }

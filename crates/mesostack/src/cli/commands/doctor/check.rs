@@ -29,12 +29,13 @@ pub(super) const PLAN: &str = "cluster";
 const PERMISSIONS: &str = "permissions";
 
 /// The commands of features that not every cluster uses, each with its purpose.
-const FEATURES: [(&[&str], &str); 5] = [
+const FEATURES: [(&[&str], &str); 6] = [
     (permissions::IMAGE, "build images"),
     (permissions::DATA_DISKS, "use data disks"),
     (permissions::SNAPSHOTS, "take snapshots"),
     (permissions::GIVEN_ADDRESS, "keep a given public address"),
     (permissions::VPC, "put a cluster into a VPC"),
+    (permissions::SHARED_NETWORK, "put a cluster into a shared network"),
 ];
 
 /// The commands that name neither a project nor a resource of one. A role in a project does not apply to them.
@@ -249,6 +250,11 @@ pub(super) fn names(validation: &Validation) -> Vec<Check> {
         if problems.is_empty() && topic == PLAN && validation.problems.iter().any(stops_plan) {
             return Check::not_checked(topic, "the failed checks above come first");
         }
+        let is_unusable =
+            |problem: &Obstacle| ["cloud.zone", "network.name"].contains(&problem.path.as_str());
+        if problems.is_empty() && topic == "network" && validation.problems.iter().any(is_unusable) {
+            return Check::not_checked(topic, "needs a network that the cluster can use");
+        }
         let mut hazards = validation.observed.hazards.iter();
         if problems.is_empty()
             && let Some((_, hazard)) =
@@ -326,6 +332,7 @@ mod tests {
             permissions::SNAPSHOTS,
             permissions::GIVEN_ADDRESS,
             permissions::VPC,
+            permissions::SHARED_NETWORK,
         ]
         .concat();
         let without = |missing: &str| {

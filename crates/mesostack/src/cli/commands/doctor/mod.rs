@@ -11,7 +11,7 @@ use cloudstack::{Client, Effect, Proxy, resource::ListZones};
 use futures::{StreamExt, stream};
 use jiff::Timestamp;
 use mesostack_cluster::{
-    self as cluster, Observed, OperatorKey, Validation, desired::Desired, find_key, in_project,
+    self as cluster, Entrance, Observed, OperatorKey, Validation, desired::Desired, find_key, in_project,
 };
 use mesostack_config::{Document, SLOW_MACHINE_HELP, lengthened};
 use mesostack_messages::counted;
@@ -373,8 +373,8 @@ async fn examine_nodes(cluster: &Cluster, observed: &Observed) -> Vec<Check> {
 /// Returns the address that this machine uses on the way to the cluster, or to the API. Nothing is sent.
 async fn local_address(cluster: &Cluster, observed: &Observed) -> Option<std::net::Ipv4Addr> {
     let endpoint = cluster.client.endpoint();
-    let target = match observed.public_address() {
-        Some(address) => address.address.to_string(),
+    let target = match Entrance::of_clients(observed).first() {
+        Some(address) => address.to_string(),
         None => endpoint.host_str()?.to_owned(),
     };
     let socket = UdpSocket::bind("0.0.0.0:0").await.ok()?;

@@ -9,7 +9,7 @@ use cloudstack::{
         ListZones, Template, TemplateFilter, Zone,
     },
 };
-use mesostack_cluster::{Site, resource_ref};
+use mesostack_cluster::{Site, basic_zone_problem, resource_ref, zone_problem};
 use mesostack_config::{CustomSize, login_of};
 use mesostack_import::{Question, base_templates, default_login, service_offerings, zones};
 use toml::Value;
@@ -78,7 +78,7 @@ pub(super) async fn complete(interview: &mut Interview<'_>, path: &Path) -> miet
             }
         }
         interview.proposal.forget_missing("cloud.api_url");
-        let zone = choose_zone(interview, &zones(found)).await?;
+        let zone = choose_zone(interview, found).await?;
         choose_rest(interview, client, found).await?;
         own = own_address(client.endpoint(), &zone).await;
     }
@@ -121,12 +121,22 @@ async fn open(interview: &Interview<'_>, path: &Path) -> miette::Result<(Client,
 }
 
 /// Chooses the zone, and returns its name.
-async fn choose_zone(interview: &mut Interview<'_>, found: &Question) -> miette::Result<String> {
-    if let Some((zone, _)) = interview.choose(found).await? {
+async fn choose_zone(interview: &mut Interview<'_>, found: &[Zone]) -> miette::Result<String> {
+    let refusal =
+        |zone: &Zone| Some(printable(&format!("the zone {} {}", zone.name, basic_zone_problem(zone)?)));
+    let wanted = interview.proposal.text("cloud.zone").filter(|_| interview.is_fixed("cloud.zone"));
+    let named = found
+        .iter()
+        .find(|zone| wanted.is_some_and(|wanted| resource_ref(&zone.id, &zone.name).matches(wanted)));
+    if named.and_then(refusal).is_none()
+        && let Some((zone, _)) = interview.choose(&zones(found)).await?
+    {
         return Ok(zone.name);
     }
-    let message = "the cloud has no zone with isolated networks";
-    Err(UserError::new(message, "a cluster needs a zone of type Advanced without security groups").into())
+    let reason = named.or(found.first()).and_then(refusal);
+    let help =
+        reason.unwrap_or_else(|| "ask the cloud's administrator for access to an Advanced zone".to_owned());
+    Err(UserError::new("there is no usable zone", help).into())
 }
 
 async fn choose_rest(interview: &mut Interview<'_>, client: &Client, zones: &[Zone]) -> miette::Result<()> {
@@ -213,7 +223,9 @@ async fn choose_rest(interview: &mut Interview<'_>, client: &Client, zones: &[Zo
         }
     }
     hazards::adapt_to_containers(interview, &offerings, &templates);
-    network::choose(interview, Account { networks: &existing, vpcs: &vpcs, offerings: &networks }).await?;
+    let can_create_network = zones.iter().any(|zone| is_here(&zone.id) && zone_problem(zone).is_none());
+    let account = Account { networks: &existing, vpcs: &vpcs, offerings: &networks, can_create_network };
+    network::choose(interview, account).await?;
     let has_network = |name: &str| {
         existing
             .iter()

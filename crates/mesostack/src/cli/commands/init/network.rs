@@ -5,7 +5,7 @@ use cloudstack::{
     resource::{Network, NetworkOffering, Vpc},
 };
 use ipnet::Ipv4Net;
-use mesostack_cluster::inventory::cluster_of;
+use mesostack_cluster::{inventory::cluster_of, network_problem, networks::shared, resource_ref};
 use mesostack_config as config;
 use mesostack_import::{
     Question, balancing_tier, existing_networks, is_network_of, network_offerings, tier_offerings,
@@ -13,6 +13,7 @@ use mesostack_import::{
 };
 
 use super::{interview::Interview, printable};
+use crate::cli::terminal::report::UserError;
 
 const NAME: &str = "network.name";
 const EXISTING: &str = "network.existing";
@@ -27,6 +28,8 @@ pub(super) struct Account<'a> {
     pub(super) networks: &'a [Network],
     pub(super) vpcs: &'a [Vpc],
     pub(super) offerings: &'a [NetworkOffering],
+    /// False in a zone that has only shared networks.
+    pub(super) can_create_network: bool,
 }
 
 /// Completes the keys of `[network]`.
@@ -38,7 +41,16 @@ pub(super) async fn choose(interview: &mut Interview<'_>, account: Account<'_>) 
         .extend(account.networks.iter().filter_map(|network| name_warning(network, &cluster, &zone)));
     let networks = existing_networks(account.networks, &zone, &cluster);
     let in_zone = vpcs(account.vpcs, &zone);
-    if [NAME, EXISTING, VPC].iter().all(|key| interview.proposal.get(key).is_none()) {
+    let has_offering = !network_offerings(account.offerings).choices.is_empty();
+    let is_open = [NAME, EXISTING, VPC].iter().all(|key| interview.proposal.get(key).is_none());
+    let needs_existing = !account.can_create_network
+        || is_open && !has_offering && in_zone.choices.is_empty() && !networks.choices.is_empty();
+    if needs_existing && interview.proposal.get(EXISTING).is_none() {
+        interview
+            .chosen
+            .push(format!("{EXISTING} = true: the account can create no network for a cluster in this zone"));
+        interview.proposal.set(EXISTING, true);
+    } else if is_open {
         offer(interview, &networks, &in_zone).await?;
     }
     let vpc = match interview.proposal.get(VPC) {
@@ -46,8 +58,16 @@ pub(super) async fn choose(interview: &mut Interview<'_>, account: Account<'_>) 
         None => None,
     };
     if interview.proposal.get(EXISTING).is_some_and(|given| given.value.as_bool() == Some(true)) {
-        if let Some((network, _)) = interview.choose(&networks).await? {
-            set_range(interview, &network.details);
+        check_existing(interview, &networks, account.networks, &zone)?;
+        if let Some((chosen, _)) = interview.choose(&networks).await? {
+            match account
+                .networks
+                .iter()
+                .find(|network| network.id == *chosen.id() && shared::is_shared(network))
+            {
+                Some(network) => keep_range_apart(interview, network),
+                None => set_range(interview, &chosen.details),
+            }
         }
         if interview.proposal.get(ENCRYPTION).is_none() {
             interview.chosen.push(format!("{ENCRYPTION} = true: other machines share the network"));
@@ -75,6 +95,44 @@ pub(super) async fn choose(interview: &mut Interview<'_>, account: Account<'_>) 
     }
     choose_name(interview, account.networks, &cluster);
     Ok(())
+}
+
+/// Refuses with the reason if no cluster can be in the network that the user has named, or in any network of the zone.
+fn check_existing(
+    interview: &Interview<'_>,
+    usable: &Question,
+    networks: &[Network],
+    zone: &str,
+) -> Result<(), UserError> {
+    let wanted = interview.proposal.text(NAME).filter(|_| interview.is_fixed(NAME));
+    if wanted.map_or(!usable.choices.is_empty(), |wanted| usable.find(wanted).is_some()) {
+        return Ok(());
+    }
+    let is_meant = |network: &&Network| {
+        resource_ref(&network.zone_id, &network.zone_name).matches(zone)
+            && wanted.is_none_or(|wanted| resource_ref(&network.id, &network.name).matches(wanted))
+    };
+    let refusal =
+        |network: &Network| Some(format!("the network {} {}", network.name, network_problem(network)?));
+    match networks.iter().filter(is_meant).find_map(refusal) {
+        Some(reason) => Err(UserError::new("there is no usable network", printable(&reason))),
+        None => Ok(()),
+    }
+}
+
+/// Chooses another range for the nodes if a shared network has addresses of the present one.
+fn keep_range_apart(interview: &mut Interview<'_>, network: &Network) {
+    let Ok(of_machines) = network.cidr.parse::<Ipv4Net>() else { return };
+    let range = interview.proposal.text(RANGE).unwrap_or(config::DEFAULT_RANGE).parse::<Ipv4Net>().ok();
+    if let Some(range) =
+        range.filter(|range| shared::overlap(*range, of_machines) && !interview.is_fixed(RANGE))
+        && let Some(free) = shared::free_nodes_range(of_machines, &[], range.prefix_len())
+    {
+        interview.chosen.push(format!(
+            "{RANGE} = \"{free}\": the nodes' own addresses have to differ from the shared network's"
+        ));
+        interview.proposal.set(RANGE, free.to_string());
+    }
 }
 
 /// Gives the new tier the offering of another tier with a load balancer. CloudStack refuses a second such offering in a VPC.

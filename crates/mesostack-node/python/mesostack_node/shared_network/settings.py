@@ -1,0 +1,16 @@
+"""Settings of a node in a shared network, which mesostack writes as JSON."""
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True)
+class Settings:
+    # Address of the node in `network.range`.
+    address: str
+    # Family and name of nftables' table, and the file with its rules.
+    table: str
+    rules_file: str
+    # File that gets the table as `nft` lists it after each change. `mesostack audit` reads that file.
+    loaded_file: str
+    # Folder with the lists of peers.
+    peers_folder: str

@@ -1,0 +1,30 @@
+"""The machines of the nodes in a shared network."""
+
+import unittest
+
+from mesostack_node.encryption.peers import PeerList
+from mesostack_node.shared_network import machines
+
+KEY = "a" * 43 + "="
+
+
+def listed(*ends: str) -> PeerList:
+    lines = (f"agent-{number} 172.16.0.{number} 1:{KEY}{end}\n" for number, end in enumerate(ends, start=1))
+    return PeerList.parse("7\n" + "".join(lines))
+
+
+class Machines(unittest.TestCase):
+    def test_each_node_leads_to_its_machine(self) -> None:
+        found = machines.of_nodes(listed(" machine=192.0.2.9", " machine=192.0.2.4"))
+        self.assertEqual(
+            machines.elements("inet t", found),
+            "add element inet t machines { 172.16.0.1 : 192.0.2.9, 172.16.0.2 : 192.0.2.4 }\n"
+            "add element inet t machine_addresses { 192.0.2.4, 192.0.2.9 }\n",
+        )
+
+    def test_only_an_address_reaches_the_firewall(self) -> None:
+        found = machines.of_nodes(listed("", " machine=192.0.2.0/24", " machine=192.0.2.1};flush", " machine=192.0.2.4"))
+        self.assertEqual(found, {"172.16.0.4": "192.0.2.4"})
+
+    def test_a_list_without_machines_adds_nothing(self) -> None:
+        self.assertEqual(machines.elements("inet t", machines.of_nodes(listed())), "")

@@ -1,0 +1,82 @@
+//! The HAProxy that takes the ingress' connections at a master's address in a shared network.
+//!
+//! The ingress knows a client from outside by the PROXY header that a router's load balancer sends, and keeps such a client from
+//! its internal routes. A shared network has no load balancer, so this service sends that header. It leads only to its own master,
+//! and stops with that master's ingress. So a client gets a refusal there, and tries the next address.
+
+use mesostack_config::{Ingress, Role};
+
+use super::ingress::{USER, units::HAPROXY};
+use crate::files::{
+    file::File,
+    restarts::{remove_service, restart_when_changed},
+    service::{Inputs, Service, Start},
+    unit_files::unit_file,
+};
+
+const UNIT: &str = "mesostack-relay.service";
+const CONFIGURATION_PATH: &str = "/etc/mesostack/relay.cfg";
+
+pub(super) const SERVICE: Service = Service {
+    name: "relay",
+    about: Some("Passes the clients in a shared network to the ingress"),
+    units: &[UNIT],
+    role: Some(Role::Master),
+    files,
+    start: Start::BeforeDaemons(|files| {
+        let has = |path: &str| files.iter().any(|file| file.path == path);
+        let unit_path = format!("/etc/systemd/system/{UNIT}");
+        let paths = [CONFIGURATION_PATH, &unit_path];
+        if has(CONFIGURATION_PATH) {
+            restart_when_changed(SERVICE.name, &[UNIT], paths)
+        } else if has(super::shared_network::RULES_PATH) {
+            remove_service(SERVICE.name, &[UNIT], paths)
+        } else {
+            Default::default()
+        }
+    }),
+    ..Service::DEFAULTS
+};
+
+/// The ingress has the shorter limits for idle connections.
+const SETTINGS: &str = "\
+# Written by mesostack
+global
+    maxconn 8192
+    no strict-limits
+
+defaults
+    mode tcp
+    option clitcpka
+    timeout connect 10s
+    timeout client 2h
+    timeout server 2h
+    timeout client-fin 1m
+";
+
+fn files(Inputs { spec, own, facts, .. }: Inputs<'_>) -> Vec<File> {
+    let Some(ingress) = spec.ingress.as_ref().filter(|_| spec.shared_network.is_some()) else {
+        return Vec::new();
+    };
+    let listener = |port: u16| {
+        let private_port = Ingress::private_port(port, true);
+        format!(
+            "\nlisten port-{port}\n    bind {}:{port}\n    server ingress {}:{private_port} send-proxy\n",
+            facts.public_address, own.address
+        )
+    };
+    let configuration = SETTINGS.to_owned() + &ingress.public_ports().map(listener).collect::<String>();
+    // A new ingress listens only once it has routes. Until then, a client has to get a refusal.
+    let address = format!("{}:{}", own.address, Ingress::private_port(80, true));
+    let start = format!(
+        "until ss -Hltn src {address} | grep -q .; do sleep 0.2; done; exec /usr/sbin/haproxy -W -f {CONFIGURATION_PATH}"
+    );
+    // After SIGUSR1, HAProxy stops listening and keeps its connections until they end.
+    let section = format!(
+        "Wants=network-online.target\nAfter=network-online.target\nPartOf={HAPROXY}\n\n\
+         [Service]\nUser={USER}\nNoNewPrivileges=yes\nAmbientCapabilities=CAP_NET_BIND_SERVICE\n\
+         ExecStart=/bin/sh -c '{start}'\nLimitNOFILE=65536\nKillMode=mixed\nKillSignal=SIGUSR1\n\
+         SuccessExitStatus=SIGUSR1\nTimeoutStopSec=30\nRestart=always\nRestartSec=1\n\n[Install]\nWantedBy={HAPROXY}\n"
+    );
+    vec![File::public(CONFIGURATION_PATH, configuration, &[]), unit_file(UNIT, &SERVICE, &section)]
+}

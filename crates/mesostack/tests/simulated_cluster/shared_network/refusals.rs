@@ -1,0 +1,75 @@
+//! Files that a shared network does not allow.
+
+use mesostack_cluster::PlanOptions;
+use mesostack_operations::commands::apply::change_cluster;
+
+use super::{Filtering, SHARED_NETWORK, shared_file};
+use crate::{
+    command::TestCommand,
+    runs::change_of,
+    test_cluster::{TestCluster, file},
+};
+
+#[tokio::test(start_paused = true)]
+async fn each_refusal_says_what_to_write() {
+    let cluster = TestCluster::shared(Filtering::None, false).await;
+    let in_network = |line: &str| format!("{SHARED_NETWORK}{line}\n{}", file(1, 1));
+    let with_security = |line: &str| format!("{}[security]\n{line}\n", shared_file(1, 1));
+    let long_name = format!("[cluster]\nname = '{}'", "a".repeat(47));
+    for (file, advice) in [
+        (with_security("encryption = false"), "write `encryption = true`"),
+        (with_security("firewall = false"), "write `firewall = true`"),
+        (in_network("public_address = '198.18.0.77'"), "`network.public_names`"),
+        (shared_file(1, 1).replace("10.0.0.0/8", "172.16.0.9"), "write `range = \"172.16.1.0/24\"`"),
+        (shared_file(1, 1).replace("[cluster]", &long_name), "a shorter name"),
+    ] {
+        let (plan, ..) = cluster.plan(&cluster.client(), &file).await;
+        let help = plan.obstacles().into_iter().filter_map(|obstacle| obstacle.help).collect::<String>();
+        assert!(plan.is_empty() && help.contains(advice), "{advice}: {plan}");
+    }
+    cluster.assert_empty().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_network_with_the_addresses_of_the_containers_bridge_needs_another_range() {
+    let cluster = TestCluster::new().await;
+    let network = devcloud::SharedNetwork::new("192.168.254.0/24".parse().expect("a range"), false);
+    cluster.zone.add_shared_network(network).await.expect("a network");
+    let (plan, ..) = cluster.plan(&cluster.client(), shared_file(1, 1)).await;
+    assert_eq!(
+        plan.obstacles()[0].help.as_deref(),
+        Some("write `range = \"192.168.0.0/24\"` into [network]")
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_list_without_the_own_computer_is_refused_before_any_change() {
+    let cluster = TestCluster::shared(Filtering::SecurityGroups, false).await;
+    cluster.apply(shared_file(1, 1)).await;
+    let mut command = TestCommand::of(&cluster);
+    command.caller_address = Some([198, 18, 0, 1].into());
+    let operation =
+        command.operation(&cluster, cluster.client(), &shared_file(1, 1).replace("198.18.0.1", "198.18.0.2"));
+    let ended =
+        Box::pin(change_cluster(&operation, change_of(&operation, false), PlanOptions::default())).await;
+    assert!(ended.is_err_and(|error| error.to_string().contains("lacks the address of this computer")));
+    cluster.assert_complete(shared_file(1, 1)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_range_of_the_nodes_cannot_change() {
+    let cluster = TestCluster::shared(Filtering::None, false).await;
+    cluster.apply(shared_file(1, 1)).await;
+    let moved = format!("{SHARED_NETWORK}range = '172.16.9.0/24'\n{}", file(1, 1));
+    let (plan, ..) = cluster.plan(&cluster.client(), &moved).await;
+    assert!(plan.is_empty() && plan.obstacles()[0].path == "network.range", "{plan}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_file_without_the_network_still_finds_the_cluster() {
+    let cluster = TestCluster::shared(Filtering::None, false).await;
+    cluster.apply(shared_file(1, 1)).await;
+    let (plan, _, observed) = cluster.plan(&cluster.client(), file(1, 1)).await;
+    assert_eq!(observed.machines.len(), 2);
+    assert!(plan.is_empty() && !plan.obstacles().is_empty(), "{plan}");
+}
