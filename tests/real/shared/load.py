@@ -1,5 +1,6 @@
-"""Sends 50 requests a second until SIGTERM, each on a new connection: load.py ADDRESS HOST
+"""Sends 50 requests a second until SIGTERM, each on a new connection: load.py ADDRESS[,ADDRESS…] HOST
 
+Like a browser with several A records, a request takes the next address if it gets no connection.
 Prints the number of failed requests, and then a summary. Standard error has the times of the failures.
 """
 
@@ -10,17 +11,28 @@ import threading
 import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import closing, suppress
 
 RATE = 50
 # CloudStack's router takes 5 s to give up on a lost master.
 TIMEOUT = 20
 
 
+def connect(addresses: str) -> http.client.HTTPConnection:
+    *others, last = addresses.split(",")
+    for address in others:
+        connection = http.client.HTTPConnection(address, timeout=1)
+        with suppress(OSError):
+            connection.connect()
+            connection.sock.settimeout(TIMEOUT)
+            return connection
+    return http.client.HTTPConnection(last, timeout=TIMEOUT)
+
+
 def request(address: str, host: str) -> tuple[str, float]:
     start = time.monotonic()
     try:
-        with closing(http.client.HTTPConnection(address, timeout=TIMEOUT)) as connection:
+        with closing(connect(address)) as connection:
             connection.request("GET", "/", headers={"Host": host})
             reply = connection.getresponse()
             reply.read()

@@ -21,7 +21,7 @@ as_admin() {
     other_keys=$(jq -c '.keys.admin | {api_key: .[0], secret_key: .[1]}' "/var/lib/mesostack/zones/$zone/keys.json") "$@"
 }
 
-machine_id() { cloud listVirtualMachines | jq -r --arg name "mesos-$1" '.[].virtualmachine[] | select(.name == $name) | .id'; }
+machine_id() { cloud listVirtualMachines | jq -r --arg name "mesos-$1" '.[].virtualmachine[] | select(.name == $name or .displayname == $name) | .id'; }
 has_succeeded() { cloud queryAsyncJobResult "jobid=$1" | jq -e '.[].jobstatus == 1' >/dev/null; }
 
 # cloud_job COMMAND [NAME=VALUE…]: calls the zone's API, waits for the job, and prints the id of the resource.
