@@ -30,7 +30,8 @@ pub(super) async fn output(run: &Run) -> miette::Result<Exit> {
     Ok(Exit::Done)
 }
 
-/// Reads the addresses of the file's cluster.
+/// Reads the addresses of the file's cluster, for `demo`.
+#[cfg(feature = "devcloud")]
 pub(super) async fn read_output(run: &Run) -> miette::Result<(Output, Cluster)> {
     let (cluster, observed) = Cluster::open_existing(run).await?;
     Ok((cluster::output::output(&cluster.desired, &observed).ok_or_else(|| cluster.no_address())?, cluster))
