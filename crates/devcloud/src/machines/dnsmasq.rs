@@ -26,7 +26,7 @@ pub(crate) struct NameServers {
     pub(crate) only_outside: bool,
 }
 
-/// What a guest gets with its address.
+/// The settings that a guest gets with its address.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Lease {
     pub(crate) servers: NameServers,
