@@ -13,6 +13,8 @@ use crate::settings::Preferences;
 pub(crate) struct ServerInfo {
     pub(crate) zone: String,
     pub(crate) zone_name: String,
+    /// Set if the user has chosen the zone.
+    pub(crate) is_zone_named: bool,
     pub(crate) offering: String,
     /// A second service offering, if the server has one.
     pub(crate) other_offering: Option<String>,
@@ -90,6 +92,7 @@ impl ServerInfo {
         Ok(Self {
             zone: zone_id,
             zone_name: text(&zone, "name")?.to_owned(),
+            is_zone_named: preferences.zone.is_some(),
             offering: text(&offering, "id")?.to_owned(),
             other_offering,
             template: text(&template, "id")?.to_owned(),

@@ -36,3 +36,11 @@ async fn a_zone_with_security_groups_behaves_like_a_cloudstack() {
     zone::assert_fine(&report);
     assert_eq!(report.counts(), (9, 0, 0), "{report:?}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_behaviour_of_shared_networks_is_skipped() {
+    let driver = Simulator::new(Latencies::NONE, Capacity::default());
+    let only = vec!["shared-networks/".to_owned()];
+    let report = zone::run_behaviours(only, Arc::new(driver), zone::config()).await;
+    assert_eq!(report.counts(), (7, 0, 0), "{report:?}");
+}

@@ -15,7 +15,7 @@ word_enum! {
     NetworkState {
         /// Recorded only: no router runs, and changes only change records.
         Allocated = "Allocated",
-        /// Set up by the administrator, with a fixed VLAN. A shared network always has this state.
+        /// Set up by the administrator, with a fixed VLAN. A shared network with a stock offering always has this state.
         Setup = "Setup",
         /// Router being started, with the first virtual machine.
         Implementing = "Implementing",

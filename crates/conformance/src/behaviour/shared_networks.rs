@@ -10,7 +10,7 @@ use crate::finding::{Verdict, ensure, has, is, lacks, shown, skipped, text};
 use crate::fixture::{Fixture, Lifetime};
 
 behaviours! { "shared-networks":
-    listed "A shared network is always Setup, and a user sees its range but no account and no VLAN",
+    listed "A shared network without a balancer is always Setup, and a user sees its range but no account and no VLAN",
         SourceCode("ApiResponseHelper, createNetworkResponse"), ["listNetworks"];
     no_tags_and_no_public_address "A user may neither tag a domain's network nor give it a public address",
         SourceCode("TaggedResourceManagerImpl; NetworkServiceImpl, allocateIP"), ["createTags", "associateIpAddress"];
@@ -20,7 +20,7 @@ behaviours! { "shared-networks":
         SourceCode("IpAddressManagerImpl, allocateDirectIp"), ["deployVirtualMachine"];
     neighbours "Another account does not see a virtual machine in a shared network, and cannot use its name",
         SourceCode("UserVmManagerImpl, checkIfHostNameUniqueInNtwkDomain"), ["deployVirtualMachine"];
-    renaming_to_taken_name "A change to a host name that is in use is an internal error",
+    renaming_to_taken_name "A change to a host name that is in use or not legal is an internal error",
         SourceCode("UpdateVMCmd, execute"), ["updateVirtualMachine"];
     groups_without_service "A network without security groups ignores their names, and refuses their ids",
         SourceCode("UserVmManagerImpl, createVirtualMachine"), ["deployVirtualMachine", "listSecurityGroups"];
@@ -37,14 +37,25 @@ pub(super) struct SharedNetwork {
 }
 
 impl SharedNetwork {
-    /// Finds a network with security groups in any zone, or one without groups in the suite's zone.
+    /// Finds a network whose router forwards nothing. A zone with security groups is the suite's zone only on request, so a network
+    /// with groups can be in another zone unless the user has named one.
     pub(super) async fn find(fixture: &Fixture, with_groups: bool) -> Verdict<Self> {
         let filter = [("type", "Shared"), ("canusefordeploy", "true")];
+        let server = &fixture.server;
+        let template = [("templatefilter", "executable"), ("id", server.template.as_str())];
+        let copies = fixture.user.list("listTemplates", "template", &template).await?;
+        let is_in_usable_zone = |network: &Value| {
+            let has_template = copies.iter().any(|copy| copy["zoneid"] == network["zoneid"]);
+            network["zoneid"] == server.zone.as_str()
+                || (with_groups && !server.is_zone_named && has_template)
+        };
         let suits = |network: &Value| {
-            let mut services = network["service"].as_array().into_iter().flatten();
+            let services = network["service"].as_array().into_iter().flatten();
+            let has = |name: &str| services.clone().any(|service| service["name"] == name);
             network["acltype"] == "Domain"
-                && services.any(|service| service["name"] == "SecurityGroup") == with_groups
-                && (with_groups || network["zoneid"] == fixture.server.zone.as_str())
+                && has("SecurityGroup") == with_groups
+                && !["SourceNat", "StaticNat", "Firewall", "PortForwarding", "Lb"].into_iter().any(has)
+                && is_in_usable_zone(network)
         };
         let listed = fixture.user.list("listNetworks", "network", &filter).await?.into_iter().find(suits);
         let kind = if with_groups { "with" } else { "without" };
@@ -154,7 +165,12 @@ async fn renaming_to_taken_name(fixture: &Fixture) -> Verdict {
     let network = SharedNetwork::find(fixture, false).await?;
     let (first, second) = (network.deploy(fixture, &[]).await?, network.deploy(fixture, &[]).await?);
     let change = [("id", text(&second, "id")?), ("name", text(&first, "name")?)];
-    fixture.user.refused("updateVirtualMachine", &change, INTERNAL).await.map(drop)
+    fixture.user.refused("updateVirtualMachine", &change, INTERNAL).await?;
+    fixture
+        .user
+        .refused("updateVirtualMachine", &[change[0], ("name", "no_host_name")], INTERNAL)
+        .await
+        .map(drop)
 }
 
 async fn groups_without_service(fixture: &Fixture) -> Verdict {

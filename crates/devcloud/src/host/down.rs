@@ -34,8 +34,12 @@ pub async fn down(places: &ZoneDirectories, name: &ZoneName) -> Result<bool> {
     }
     let simulated = settings.as_ref().is_some_and(|settings| settings.simulator);
     if !simulated {
-        let range = settings.map(|settings| settings.public_range);
+        let range = settings.as_ref().map(|settings| settings.public_range);
         remove_machines(name, &place.directory, range).await?;
+        #[cfg(target_os = "linux")]
+        if let Some(network) = settings.and_then(|settings| settings.shared_network) {
+            crate::machines::remove_catch_all(network.range)?;
+        }
     }
     match std::fs::remove_dir_all(&place.directory) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
@@ -71,7 +75,7 @@ fn has_host_resources(name: &ZoneName) -> bool {
 }
 
 #[cfg(not(target_os = "linux"))]
-fn stands(_: &ZoneName) -> bool {
+fn has_host_resources(_: &ZoneName) -> bool {
     false
 }
 

@@ -163,13 +163,15 @@ fn routed_ranges(settings: &Settings) -> impl Iterator<Item = Ipv4Net> {
 fn check_others(others: &[(String, Settings)], wanted: &Settings) -> Result<()> {
     for (name, other) in others {
         let range = routed_ranges(other).find(|range| routed_ranges(wanted).any(|own| overlap(own, *range)));
-        let taken = match range {
-            _ if other.port == wanted.port => format!("port {}", other.port),
-            Some(range) => format!("range {range}"),
+        let overlaps_public = range.is_some_and(|range| overlap(range, wanted.public_range));
+        let (taken, option) = match range {
+            _ if other.port == wanted.port => (format!("port {}", other.port), "--port"),
+            Some(range) if overlaps_public => (format!("range {range}"), "--public-range"),
+            Some(range) => (format!("range {range}"), "--shared-range"),
             None => continue,
         };
         return Err(Error::Option(format!(
-            "zone {name} on this host already uses {taken}; choose another, or take that zone down first"
+            "zone {name} on this host already uses {taken}; choose another with {option}, or take that zone down first"
         )));
     }
     Ok(())
@@ -202,8 +204,15 @@ async fn prepare(
     #[cfg(target_os = "linux")]
     if !options.simulator {
         crate::machines::check_public_range(&options.name, options.public_range)?;
+        if let Some(network) = wanted.shared_network {
+            crate::machines::check_shared_network(&options.name, network)?;
+        }
         place.make()?;
         place.write_settings(wanted)?;
+        if let Some(network) = wanted.shared_network {
+            // The host has a route to the machines only after the first of them has started.
+            crate::machines::add_catch_all(network.range)?;
+        }
         let (cache, layers) = (places.cache.clone(), place.directory.join("layers"));
         tokio::task::spawn_blocking(move || crate::base::prepare(&cache, &layers, &progress)).await??;
         return Ok(());

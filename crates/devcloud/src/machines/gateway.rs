@@ -27,7 +27,7 @@ impl Router<'_> {
     ) -> Result<()> {
         let (router, link) = (&self.namespace(), &self.zone.public_link(self.network));
         let (range, host) = (network.range.trunc(), uplink.host_address());
-        uplink::check_range("shared", range, link, self.zone)?;
+        uplink::check_range("shared", range, |other| other == link, self.zone)?;
         // Rules come before the link, so that the host is not open for a moment.
         let table = self.zone.gateway_table(link);
         let script = firewall::host_script(&table, link, range, host, &uplink.reachable)

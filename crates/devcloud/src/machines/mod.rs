@@ -52,6 +52,8 @@ pub use self::driver::Machines;
 pub(crate) use self::enter::Entrance;
 pub use self::error::HostError;
 use self::uplink::Uplink;
+pub(crate) use self::uplink::{add_catch_all, remove_catch_all};
+use crate::SharedNetwork;
 use crate::zone_name::ZoneName;
 
 released_names!(machines);
@@ -77,4 +79,12 @@ pub fn join_zone(zone: &ZoneName) -> Result<(), HostError> {
 /// Returns an error that names the user of the range, or says why the host's routes cannot be read.
 pub fn check_public_range(zone: &ZoneName, range: Ipv4Net) -> Result<(), HostError> {
     Uplink { zone: zone.clone(), range, reachable: Vec::new() }.check_free()
+}
+
+/// Checks that this host can run a zone's shared network.
+pub(crate) fn check_shared_network(zone: &ZoneName, network: SharedNetwork) -> Result<(), HostError> {
+    if network.security_groups {
+        security_groups::check_kernel()?;
+    }
+    uplink::check_range("shared", network.range.trunc(), |link| zone.owns_link(link), zone)
 }

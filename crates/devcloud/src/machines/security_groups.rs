@@ -18,9 +18,11 @@ use super::program::Program;
 use super::router::Router;
 use crate::driver::{FilteredMachine, Filters, GroupRule, GroupRules, MacAddress};
 
-/// Messages without which IPv6 does not work. They need no rule.
-const NEEDED_ICMPV6: &str = "icmpv6 type { destination-unreachable, packet-too-big, time-exceeded, parameter-problem, \
-    nd-router-solicit, nd-router-advert, nd-neighbor-solicit, nd-neighbor-advert, mld2-listener-report }";
+/// Messages without which IPv6 does not work. A machine gets them without a rule.
+const NEEDED_ICMPV6: [&str; 2] = [
+    "icmpv6 type { destination-unreachable, packet-too-big, time-exceeded, parameter-problem }",
+    "icmpv6 type { nd-router-advert, nd-neighbor-solicit, nd-neighbor-advert } ip6 hoplimit 255",
+];
 
 impl Router<'_> {
     /// Replaces the rules of the network's security groups, if the network has a router.
@@ -28,13 +30,7 @@ impl Router<'_> {
         if !self.exists() {
             return Ok(());
         }
-        if !Path::new("/proc/sys/net/bridge").exists() {
-            return Err(HostError::Other(
-                "security groups cannot filter, since this host's kernel has not loaded br_netfilter: run \
-                 `modprobe br_netfilter`"
-                    .to_owned(),
-            ));
-        }
+        check_kernel()?;
         let router = &self.namespace();
         for setting in ["net/bridge/bridge-nf-call-iptables", "net/bridge/bridge-nf-call-ip6tables"] {
             namespace::write_sysctl(router, setting, "1")?;
@@ -44,6 +40,17 @@ impl Router<'_> {
         let _ = write_addresses(&mut script, filters).and_then(|()| write_groups(&mut script, filters));
         Program::new("nft").args(["-f", "-"]).in_namespace(router).run_with(script.as_bytes()).map(drop)
     }
+}
+
+/// Checks that the host's kernel can filter bridged packets.
+pub(super) fn check_kernel() -> Result<()> {
+    if Path::new("/proc/sys/net/bridge").exists() {
+        return Ok(());
+    }
+    Err(HostError::Other(
+        "security groups cannot filter, since this host's kernel has not loaded br_netfilter: run `modprobe br_netfilter`"
+            .to_owned(),
+    ))
 }
 
 /// Returns the link-local address that follows from a hardware address (modified EUI-64).
@@ -83,7 +90,7 @@ fn write_addresses(out: &mut String, filters: &Filters) -> fmt::Result {
             writeln!(out, "udp sport 67 udp dport 68 accept")?;
             writeln!(out, "ip daddr {own} accept")?;
             writeln!(out, "ip6 daddr {own6} accept")?;
-            writeln!(out, "{NEEDED_ICMPV6} accept")
+            NEEDED_ICMPV6.iter().try_for_each(|message| writeln!(out, "{message} accept"))
         })?;
     }
     for (purpose, hook, side) in [("from", "prerouting", "iifname"), ("to", "postrouting", "oifname")] {
@@ -131,7 +138,7 @@ fn write_groups(out: &mut String, filters: &Filters) -> fmt::Result {
         writeln!(out, "ct state established,related accept")?;
         writeln!(out, "udp sport 67 udp dport 68 accept")?;
         writeln!(out, "ip daddr 255.255.255.255 udp sport 68 udp dport 67 accept")?;
-        writeln!(out, "{NEEDED_ICMPV6} accept")?;
+        NEEDED_ICMPV6.iter().try_for_each(|message| writeln!(out, "{message} accept"))?;
         for (purpose, side) in [("egress", "saddr"), ("ingress", "daddr")] {
             for machine in &filters.machines {
                 let chain = chain_of(purpose, machine);
@@ -166,7 +173,8 @@ fn write_rules(out: &mut String, rules: &[&GroupRule], side: &str) -> fmt::Resul
                 continue;
             }
             let traffic = match (rule.protocol, rule.ports, rule.icmp) {
-                (None, ..) => String::new(),
+                // iptables takes the protocol 0 for all protocols.
+                (None | Some(0), ..) => String::new(),
                 (_, _, Some((-1, _))) => format!("meta l4proto {icmp}"),
                 (_, _, Some((kind, code))) => format!("{icmp} type {kind} {icmp} code {code}"),
                 (Some(number), Some(range), _) => format!("meta l4proto {number} th dport {}", ports(range)),

@@ -50,7 +50,7 @@ impl Uplink {
 
     /// Checks that nothing else on the host uses the range.
     pub(crate) fn check_free(&self) -> Result<()> {
-        check_range("public", self.range, &self.zone.public_bridge(), &self.zone)
+        check_range("public", self.range, |link| link == self.zone.public_bridge(), &self.zone)
     }
 
     /// Creates the bridge, its address, the routes and the rules. Keeps what exists.
@@ -70,8 +70,7 @@ impl Uplink {
         // The zone does not use IPv6, so the host need not announce itself to guests.
         disable_ipv6(&bridge)?;
         ip("address replace").args([&address, "dev", &bridge]).run()?;
-        let range = self.range.trunc().to_string();
-        ip("route replace unreachable").args([&range, "metric", CATCH_ALL_METRIC]).run()?;
+        add_catch_all(self.range)?;
         let script = firewall::host_script(
             &self.zone.table(),
             &bridge,
@@ -84,8 +83,13 @@ impl Uplink {
     }
 }
 
-/// Checks that no link of the host except `own` has a route into the range. `kind` names the range in the error.
-pub(super) fn check_range(kind: &str, range: Ipv4Net, own: &str, zone: &ZoneName) -> Result<()> {
+/// Checks that no link of the host except the own ones has a route into the range. `kind` names the range in the error.
+pub(super) fn check_range(
+    kind: &str,
+    range: Ipv4Net,
+    is_own: impl Fn(&str) -> bool,
+    zone: &ZoneName,
+) -> Result<()> {
     let routes = routes(&ip("-json -4 route show table all").run()?)?;
     let in_the_way = routes.iter().find(|route| {
         let Ok(taken) =
@@ -94,7 +98,7 @@ pub(super) fn check_range(kind: &str, range: Ipv4Net, own: &str, zone: &ZoneName
             return false; // "default"
         };
         let overlaps = taken.prefix_len() > 0 && (taken.contains(&range) || range.contains(&taken));
-        overlaps && route.dev.as_deref() != Some(own) && !is_catch_all(route, range)
+        overlaps && !route.dev.as_deref().is_some_and(&is_own) && !is_catch_all(route, range)
     });
     match in_the_way {
         None => Ok(()),
@@ -124,14 +128,26 @@ pub(crate) fn lower(zone: &ZoneName, range: Option<Ipv4Net>) -> Result<()> {
     }
     gateway::remove_rules(&zone.table())?;
     gateway::remove_unused_rules(zone)?;
-    if let Some(range) = range {
-        let routes = routes(&ip("-json -4 route show").run()?)?;
-        if routes.iter().any(|route| is_catch_all(route, range)) {
-            let range = range.trunc().to_string();
-            ip("route delete unreachable").args([&range, "metric", CATCH_ALL_METRIC]).run()?;
-        }
-    }
+    range.map_or(Ok(()), remove_catch_all)?;
     restore_forwarding()
+}
+
+/// Adds the route that keeps traffic for a zone's range from the host's default route.
+pub(crate) fn add_catch_all(range: Ipv4Net) -> Result<()> {
+    ip("route replace unreachable")
+        .args([&range.trunc().to_string(), "metric", CATCH_ALL_METRIC])
+        .run()
+        .map(drop)
+}
+
+/// Removes that route, if it exists.
+pub(crate) fn remove_catch_all(range: Ipv4Net) -> Result<()> {
+    if routes(&ip("-json -4 route show").run()?)?.iter().any(|route| is_catch_all(route, range)) {
+        ip("route delete unreachable")
+            .args([&range.trunc().to_string(), "metric", CATCH_ALL_METRIC])
+            .run()?;
+    }
+    Ok(())
 }
 
 /// Returns true if this is the route that catches traffic to a zone that is down.

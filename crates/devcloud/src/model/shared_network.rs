@@ -53,7 +53,7 @@ impl Model {
         })
     }
 
-    /// Returns the wanted address of a shared network's pool if it is free. Without a wish, returns any free address.
+    /// Returns the wanted address of a shared network's pool if it is free. If no address is wanted, returns any free one.
     /// The choice has no order that a client could rely on, and is the same in zones with the same seed and history.
     pub(crate) fn pool_address(&self, network: &Network, wanted: Option<Ipv4Addr>) -> Option<Ipv4Addr> {
         /// An odd factor that spreads consecutive numbers over the pool.

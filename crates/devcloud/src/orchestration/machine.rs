@@ -183,7 +183,7 @@ impl Core {
         })
         .await?;
         let started = async {
-            self.refresh_filters().await?;
+            self.refresh_filters(networks).await?;
             self.randomize_encrypted_disks(&machine).await?;
             let is_from_image = self.driver().disk_image_bytes(&machine.layers).await?.is_some();
             match self.read(|model| model.qemu_root_bytes(id, is_from_image)) {

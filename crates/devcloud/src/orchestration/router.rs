@@ -117,9 +117,12 @@ impl Core {
     }
 
     /// Starts the network's router if it does not run, and updates it. Only a network without a running router is locked.
+    /// CloudStack counts a shared network as implemented from its creation, so starts there only wait for the router.
     pub(crate) async fn start_router(&self, network: Uuid) -> Result<(), ApiError> {
+        let is_shared = self.read(|model| model.networks.get(network).is_some_and(|it| it.shared.is_some()));
         let _lock = match self.network_state(network) {
             Some((NetworkState::Implemented, _)) | None => None,
+            Some(_) if is_shared => None,
             Some(_) => Some(self.lock_network(network).await?),
         };
         let router = self.routers().of(network);
@@ -186,7 +189,7 @@ impl Core {
             placed.await.map_err(|error| DriverError::Failed(error.to_string()))?;
             self.driver().stop_router_services(network).await?;
             self.driver().raise_network(&configuration).await?;
-            self.refresh_filters().await?;
+            self.refresh_filters(&[network]).await?;
         }
         self.program_if_outdated(network, &mut programmed).await
     }

@@ -12,7 +12,7 @@ use crate::model::ProgrammedGuests;
 pub(crate) struct Routers {
     /// Last configuration of each network's router.
     programmed: Mutex<BTreeMap<Uuid, Arc<RouterLock>>>,
-    /// Locked while the driver gets the filters of a network. A job that changes a filter waits for no router.
+    /// Locked while the driver gets the filters of a network.
     pub(crate) filtering: tokio::sync::Mutex<()>,
 }
 

@@ -27,7 +27,7 @@ async fn a_destroyed_machine_keeps_its_address_and_not_its_data_disk() {
     assert_eq!(user.refused("deployVirtualMachine", &borrowed(&second, &[address])).await.0, 530);
     let refused = user.only("listVirtualMachines", "virtualmachine", &[]).await;
     let rename = [("id", refused["id"].as_str().expect("an id")), ("name", "other")];
-    assert_eq!(user.refused("updateVirtualMachine", &rename).await.0, 431, "its state is Error");
+    assert_eq!(user.refused("updateVirtualMachine", &rename).await.0, 530, "its state is Error");
 }
 
 #[tokio::test(start_paused = true)]

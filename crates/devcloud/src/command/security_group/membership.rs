@@ -80,14 +80,15 @@ pub(in crate::command) fn after_update(
     call: &Call<'_>,
     machine: &VirtualMachine,
 ) -> Result<Vec<Uuid>, ApiError> {
-    // CloudStack reports every refusal of this command as an internal error.
-    let failed = |why: String| ApiError::internal(format!("Failed to update VM, due to: {why}"));
-    let named = named_groups(call, machine.account).map_err(|error| failed(error.text))?;
+    let named = named_groups(call, machine.account)?;
     let has_groups = machine.nics.iter().any(|nic| call.model.has_security_groups(nic.network));
     match named.filter(|_| has_groups) {
         None => Ok(machine.security_groups.clone()),
         Some(named) if machine.state == MachineState::Stopped => Ok(named),
-        Some(_) => Err(failed(format!("VM {} must be stopped prior to update security groups", machine.id))),
+        Some(_) => Err(ApiError::invalid(format!(
+            "VM {} must be stopped prior to update security groups",
+            machine.id
+        ))),
     }
 }
 

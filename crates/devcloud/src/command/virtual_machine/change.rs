@@ -43,8 +43,15 @@ fn refresh_routers(call: &mut Call<'_>, id: Uuid) {
 }
 
 pub(super) fn update(call: &mut Call<'_>) -> Result<Value, ApiError> {
+    let id = call.arguments.required_id("id")?;
+    find(call, id)?;
+    // CloudStack reports every further refusal of this command as an internal error.
+    update_found(call, id)
+        .map_err(|error| ApiError::internal(format!("Failed to update VM, due to: {}", error.text)))
+}
+
+fn update_found(call: &mut Call<'_>, id: Uuid) -> Result<Value, ApiError> {
     let arguments = call.arguments;
-    let id = arguments.required_id("id")?;
     let machine = find(call, id)?;
     if matches!(machine.state, MachineState::Error | MachineState::Expunging) {
         return Err(ApiError::invalid(format!("Vm with id {id} is not in the right state")));
@@ -55,9 +62,7 @@ pub(super) fn update(call: &mut Call<'_>) -> Result<Value, ApiError> {
             return Err(ApiError::invalid(format!("Invalid name {name}: it is not a legal host name")));
         }
         for network in networks {
-            check_unique_name(call, network, name, Some(id)).map_err(|error| {
-                ApiError::internal(format!("Failed to update VM, due to: {}", error.text))
-            })?;
+            check_unique_name(call, network, name, Some(id))?;
         }
     }
     let lease = lease::updated(call, machine)?;

@@ -124,6 +124,7 @@ async fn change(
             Ok(networks)
         })
         .await?;
+    job.core.try_refresh_filters().await;
     for network in networks {
         let refreshed = job.core.refresh_router(network).await;
         refreshed

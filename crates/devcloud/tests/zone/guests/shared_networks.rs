@@ -1,11 +1,12 @@
 //! Packets in shared networks, with and without security groups.
 
 use std::net::TcpStream;
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use super::{World, text};
+use super::{RAISED, World, text};
 
 /// Address of this host in the zone's public range.
 const HOST: &str = "198.19.17.1";
@@ -35,6 +36,30 @@ impl World {
         let source = if source.is_empty() { "None".to_owned() } else { format!("('{source}', 0)") };
         let connection = format!("socket.create_connection(('{address}', {port}), 3, {source})");
         self.holds(machine, &format!("python3 -c \"import socket; {connection}\" 2>/dev/null")).await
+    }
+
+    /// Returns whether a datagram from the address `source` reaches the UDP port 4000 of `server`. That needs no reply.
+    async fn sends(&self, machine: &str, source: &str, server: &str) -> bool {
+        let udp = "import socket; s = socket.socket(type=socket.SOCK_DGRAM); s.settimeout(5)";
+        let receiving = format!("python3 -c \"{udp}; s.bind(('', 4000)); s.recv(1)\" 2>/dev/null");
+        let sending =
+            format!("python3 -c \"{udp}; s.bind(('{source}', 0)); s.sendto(b'x', ('{server}', 4000))\"");
+        // The first request tells the sender the server's hardware address, which a forged request would not.
+        assert!(!self.connects(machine, "", (server, 4000)).await);
+        let repeated = format!("for _ in 1 2 3 4 5 6; do {sending} && sleep 0.5 || exit; done");
+        let (has_arrived, is_sent) =
+            tokio::join!(self.holds("server", &receiving), self.holds(machine, &repeated));
+        assert!(is_sent);
+        has_arrived
+    }
+
+    /// Runs `nft` in the namespace of the network's router, and returns the output.
+    fn nft(&self, command: &str) -> String {
+        let namespace = format!("{}-r-{}", RAISED.name, self.network.replace('-', ""));
+        let ended =
+            Command::new("ip").args(["netns", "exec", &namespace, "nft", command]).output().expect("ip");
+        assert!(ended.status.success(), "{ended:?}");
+        String::from_utf8_lossy(&ended.stdout).into_owned()
     }
 
     /// Adds a rule to the group `web`, and returns the rule's id. `direction` is `Ingress` or `Egress`.
@@ -128,17 +153,29 @@ async fn security_groups_filter_packets() {
     world.allow("Ingress", &ssh("198.19.20.50/32")).await;
     assert!(world.holds("stranger", &format!("ip address add {SECOND}/32 dev eth0")).await);
     assert!(!world.connects("stranger", SECOND, SERVER).await);
+    let udp =
+        [("protocol", "udp"), ("startport", "4000"), ("endport", "4000"), ("cidrlist", "198.19.20.50/32")];
+    world.allow("Ingress", &udp).await;
+    assert!(!world.sends("stranger", SECOND, SERVER.0).await);
     let stranger = world.first("listVirtualMachines", "virtualmachine", &[("name", "stranger")]).await;
     world.run("addIpToNic", &[("nicid", &text(&stranger["nic"][0]["id"])), ("ipaddress", SECOND)]).await;
     let deadline = Instant::now() + Duration::from_secs(60);
     while !world.connects("stranger", SECOND, SERVER).await {
         assert!(Instant::now() < deadline, "a secondary address may send");
     }
+    assert!(world.sends("stranger", SECOND, SERVER.0).await);
+
+    let mentions_of_member =
+        |world: &World| world.nft("list chain inet groups ingress_c6131414").matches(MEMBER).count();
+    assert_ne!(mentions_of_member(&world), 0);
+    world.run("stopVirtualMachine", &[("id", &text(&member["id"])), ("forced", "true")]).await;
+    assert_eq!(mentions_of_member(&world), 0, "a stopped member is not admitted");
 
     // The address of an expunged member is admitted no longer, also after a restart of the zone.
     world.run("destroyVirtualMachine", &[("id", &text(&member["id"])), ("expunge", "true")]).await;
     world.deploy("successor", &template, &[("ipaddress", MEMBER)]).await;
     world.wait_for_boot("successor").await;
+    world.nft("delete table inet groups; delete table bridge groups");
     world.kill().await;
     assert!(world.connects("successor", "", STRANGER).await);
     assert!(!world.connects("successor", "", SERVER).await);

@@ -93,7 +93,7 @@ pub(super) struct Zone {
     pub(super) name: String,
     pub(super) api_url: String,
     pub(super) public_range: Ipv4Net,
-    #[serde(skip)]
+    #[serde(skip_serializing_if = "Option::is_none")]
     shared_network: Option<SharedNetwork>,
     /// True if machines are simulated.
     pub(super) simulated: bool,
