@@ -73,7 +73,7 @@ pub use self::{
         peers::{PeerList, is_public_key},
         ports::{
             AGENT_PORT, GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, LAUNCHES_PORT, MARATHON_PORT, MASTER_PORT,
-            ZOOKEEPER_PORT,
+            SSH_PORT, ZOOKEEPER_PORT,
         },
         roles::{
             DEFAULT_ROLE, RoleChange, RoleConflict, StoredRoles, marathon_role, marathon_user, set_role,

@@ -1,7 +1,7 @@
 //! The ports of a node that several services and their clients share.
 
 /// SSH port of every node.
-pub(crate) const SSH_PORT: u16 = 22;
+pub const SSH_PORT: u16 = 22;
 /// Client port of ZooKeeper.
 pub const ZOOKEEPER_PORT: u16 = 2181;
 /// Port of the Mesos master.

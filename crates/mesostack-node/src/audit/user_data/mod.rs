@@ -1,5 +1,6 @@
 //! The check whether a task reaches its node's user-data.
 
+use ipnet::Ipv4Net;
 use mesostack_config::Spec;
 
 use super::facts::{AuditFacts, AuditProblem, NEW_IMAGE, SECURE};
@@ -7,7 +8,8 @@ use crate::{data::one_line::one_line, protection::Protection, services::firewall
 
 /// Returns the script that tries to reach the user-data as a task's user. It needs root and bash, and changes nothing.
 pub fn user_data_audit_script(spec: &Spec) -> String {
-    let range = spec.shared_network.as_ref().map_or(spec.network.range, |shared| shared.range);
+    // A shared network can have several ranges, of which CloudStack shows only the first.
+    let range = if spec.shared_network.is_some() { Ipv4Net::default() } else { spec.network.range };
     places()
         .deadline_factor()
         .variable("FIRST", range.network().to_bits())

@@ -131,7 +131,7 @@ fn files(node: Inputs<'_>) -> Vec<File> {
     files.extend(units::of_all_nodes());
     if own.role == Role::Agent {
         files.push(file("bridge-dns.sh", include_str!("bridge-dns.sh")));
-        files.push(file("mesos-agent.conf", units::agent_drop_in(address)));
+        files.push(file("mesos-agent.conf", units::agent_drop_in(spec, address)));
     } else {
         files.extend(files_of_master(node, ingress));
     }

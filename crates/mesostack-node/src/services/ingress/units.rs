@@ -2,6 +2,7 @@
 
 use std::net::Ipv4Addr;
 
+use mesostack_config::Spec;
 use serde_json::json;
 
 use super::{DIRECTORY, PROGRAM, USER};
@@ -46,8 +47,13 @@ pub(super) fn of_all_nodes() -> [File; 3] {
 
 /// Creates the agent's settings for containers in bridge networks. They get no other name server than the node's: musl would ask
 /// all at once, and believe the router that a name in `mesos` does not exist.
-pub(super) fn agent_drop_in(address: Ipv4Addr) -> String {
-    let of_docker = json!({ "docker": [{ "network_mode": "BRIDGE", "dns": { "nameservers": [address] } }] });
+pub(super) fn agent_drop_in(spec: &Spec, address: Ipv4Addr) -> String {
+    let mut dns = json!({ "nameservers": [address] });
+    if spec.shared_network.is_some() {
+        // With the network's domain, the router would answer for a node's host name, which a neighbour's machine can have.
+        dns["search"] = json!(["."]);
+    }
+    let of_docker = json!({ "docker": [{ "network_mode": "BRIDGE", "dns": dns }] });
     format!(
         "# Written by mesostack\n[Service]\nEnvironment='MESOS_DEFAULT_CONTAINER_DNS={of_docker}'\n\
          ExecStartPre=/bin/sh {DIRECTORY}/bridge-dns.sh\n"

@@ -7,15 +7,20 @@
 use mesostack_config::{Ingress, Role};
 
 use super::ingress::{USER, units::HAPROXY};
-use crate::files::{
-    file::File,
-    restarts::{remove_service, restart_when_changed},
-    service::{Inputs, Service, Start},
-    unit_files::unit_file,
+use crate::{
+    data::shell::Script,
+    files::{
+        file::File,
+        restarts::{remove_service, restart_when_changed},
+        service::{Inputs, Service, Start},
+        unit_files::unit_file,
+    },
 };
 
 const UNIT: &str = "mesostack-relay.service";
 const CONFIGURATION_PATH: &str = "/etc/mesostack/relay.cfg";
+/// Copy of the configuration that the running service has.
+const LOADED_PATH: &str = "/etc/mesostack/relay.loaded";
 
 pub(super) const SERVICE: Service = Service {
     name: "relay",
@@ -26,11 +31,16 @@ pub(super) const SERVICE: Service = Service {
     start: Start::BeforeDaemons(|files| {
         let has = |path: &str| files.iter().any(|file| file.path == path);
         let unit_path = format!("/etc/systemd/system/{UNIT}");
-        let paths = [CONFIGURATION_PATH, &unit_path];
         if has(CONFIGURATION_PATH) {
-            restart_when_changed(SERVICE.name, &[UNIT], paths)
+            let reload = Script::default().variables(&[
+                ("RELAY", UNIT),
+                ("SETTINGS", CONFIGURATION_PATH),
+                ("LOADED", LOADED_PATH),
+            ]);
+            restart_when_changed(SERVICE.name, &[UNIT], [unit_path])
+                .then(reload.text(include_str!("reload.sh")))
         } else if has(super::shared_network::RULES_PATH) {
-            remove_service(SERVICE.name, &[UNIT], paths)
+            remove_service(SERVICE.name, &[UNIT], [CONFIGURATION_PATH, LOADED_PATH, &unit_path])
         } else {
             Default::default()
         }
@@ -75,7 +85,7 @@ fn files(Inputs { spec, own, facts, .. }: Inputs<'_>) -> Vec<File> {
     let section = format!(
         "Wants=network-online.target\nAfter=network-online.target\nPartOf={HAPROXY}\n\n\
          [Service]\nUser={USER}\nNoNewPrivileges=yes\nAmbientCapabilities=CAP_NET_BIND_SERVICE\n\
-         ExecStart=/bin/sh -c '{start}'\nLimitNOFILE=65536\nKillMode=mixed\nKillSignal=SIGUSR1\n\
+         ExecStart=/bin/sh -c '{start}'\nExecReload=/bin/sh -c 'kill -USR2 $$MAINPID'\nLimitNOFILE=65536\nKillMode=mixed\nKillSignal=SIGUSR1\n\
          SuccessExitStatus=SIGUSR1\nTimeoutStopSec=30\nRestart=always\nRestartSec=1\n\n[Install]\nWantedBy={HAPROXY}\n"
     );
     vec![File::public(CONFIGURATION_PATH, configuration, &[]), unit_file(UNIT, &SERVICE, &section)]
