@@ -124,7 +124,7 @@ pub use self::{
     teams::{EXECUTOR_PORTS, Team, TeamUser, looser_limits, set_teams},
     text_file::{decode_text, is_standard_input, read_bytes, read_text},
     times::{InvalidTime, parse_time},
-    unreachable_servers::UnreachableServer,
+    unreachable_servers::{UnreachableServer, unreachable_servers},
 };
 pub use self::{
     schema::json_schema,

@@ -26,6 +26,13 @@ impl Spec {
 }
 
 pub(super) fn check(spec: &Spec, found: &mut Findings) {
+    for UnreachableServer { path, message, help } in unreachable_servers(spec) {
+        found.warn(path, format!("{message}; {help}"));
+    }
+}
+
+/// Lists the servers that the nodes of a new or a shared network cannot reach.
+pub fn unreachable_servers(spec: &Spec) -> Vec<UnreachableServer> {
     let syslog = spec.logs.syslog.as_ref().map(|server| server.host.as_str());
     let acme = spec.ingress.as_ref().and_then(|ingress| Url::parse(&ingress.acme.as_ref()?.directory).ok());
     // Unlike the proxy, these servers can be tasks of the cluster.
@@ -34,15 +41,14 @@ pub(super) fn check(spec: &Spec, found: &mut Findings) {
     let others = [("logs.syslog", syslog), ("ingress.acme_directory", acme.as_ref().and_then(Url::host_str))]
         .into_iter()
         .filter_map(|(path, host)| unreachable(spec, path, host.filter(|host| !is_node(host))?));
-    for UnreachableServer { path, message, help } in others.chain(spec.unreachable_proxy()) {
-        found.warn(path, format!("{message}; {help}"));
-    }
+    others.chain(spec.unreachable_proxy()).collect()
 }
 
 fn unreachable(spec: &Spec, path: &'static str, host: &str) -> Option<UnreachableServer> {
     let range = spec.network.range;
     let address: Ipv4Addr = host.parse().ok()?;
-    (!spec.network.existing && range.contains(&address)).then(|| UnreachableServer {
+    let has_only_nodes = !spec.network.existing || spec.shared_network.is_some();
+    (has_only_nodes && range.contains(&address)).then(|| UnreachableServer {
         path,
         message: format!(
             "`{path}` has the address {address} in `network.range` ({range}), so nodes look for that server only in the cluster's own network"

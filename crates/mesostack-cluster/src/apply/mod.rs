@@ -152,8 +152,9 @@ struct PhaseProgress {
 impl<'a> Run<'a> {
     fn new(plan: &'a Plan, context: &'a Context, volume_loss: &'a VolumeLoss) -> Self {
         let actions = || plan.steps.iter().map(|step| &step.action);
-        // Only a new network has refused machines that came at once, and a shared network is never new.
-        let is_cautious = actions().any(Action::creates_machine) && context.observed.shared_network.is_none();
+        // Only a network with a new router has refused machines that came at once.
+        let is_cautious =
+            actions().any(Action::creates_machine) && context.observed.network_kind().is_behind_router();
         let machine_jobs = if is_cautious { InitialLimit::Low } else { InitialLimit::Maximum };
         let engine = Engine::new(
             context.client.clone(),

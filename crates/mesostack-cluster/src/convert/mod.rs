@@ -7,7 +7,7 @@ mod rules;
 pub use self::networks::is_shared;
 pub(super) use self::{
     machines::{affinity_group, affinity_group_of, virtual_machine, virtual_machines},
-    networks::{address, network},
+    networks::{address, is_in_zone, network},
     rules::{
         EVERYWHERE, egress_rule, firewall_rule, group_rule, load_balancer_rule, parse_sources,
         port_forwarding_rule, port_range, protocol,

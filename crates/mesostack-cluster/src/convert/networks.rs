@@ -4,8 +4,13 @@ use cloudstack::resource;
 
 use crate::{
     record,
-    state::{Network, NetworkState, PublicAddress, ResourceRef, Tier},
+    state::{Network, NetworkState, PublicAddress, ResourceRef, Tier, names::resource_ref},
 };
+
+/// Returns true if a network is in the zone with this name or id.
+pub(crate) fn is_in_zone(network: &resource::Network, zone: &str) -> bool {
+    resource_ref(&network.zone_id, &network.zone_name).matches(zone)
+}
 
 pub(crate) fn network(network: &resource::Network) -> Network {
     let tags = record::tags_of(network);

@@ -3,13 +3,10 @@
 use std::{net::Ipv4Addr, sync::Arc};
 
 use mesostack_config::{Node, NodeName, Role};
-use mesostack_node::NodeEndpoint;
+use mesostack_node::{NodeEndpoint, SSH_PORT};
 use remote::HostKey;
 
 use crate::state::{MachineState, Observed};
-
-/// The port of SSH on every node.
-pub(crate) const SSH: u16 = 22;
 
 /// The way from outside to one node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,11 +22,21 @@ pub enum Entrance {
 impl Entrance {
     /// Returns the way to the node with this host name. Returns `None` if the cluster lacks its public address.
     pub fn of(observed: &Observed, host_name: &str) -> Option<Self> {
-        if observed.shared_network.is_none() {
-            return observed.public_address().map(|public| Self::PublicAddress(public.address));
+        let public = observed.public_address().map(|public| public.address);
+        let of_machine = observed.machine(host_name).and_then(|machine| observed.machine_address(machine));
+        Self::choose(observed, public, of_machine)
+    }
+
+    /// Chooses between the cluster's public address and the address of a node's machine, either of which a run may have changed.
+    pub(crate) fn choose(
+        observed: &Observed,
+        public: Option<Ipv4Addr>,
+        of_machine: Option<Ipv4Addr>,
+    ) -> Option<Self> {
+        match observed.shared_network {
+            None => public.map(Self::PublicAddress),
+            Some(_) => Some(of_machine.map_or(Self::NoMachine, Self::Machine)),
         }
-        let address = observed.machine(host_name).and_then(|machine| observed.machine_address(machine));
-        Some(address.map_or(Self::NoMachine, Self::Machine))
     }
 
     /// Lists the addresses at which Mesos, Marathon and the ingress answer: the public address, or else the addresses of the
@@ -60,7 +67,7 @@ impl Entrance {
     pub(crate) fn ssh_port(self, node: &Node) -> Option<u16> {
         match self {
             Self::PublicAddress(_) => node.ssh_port,
-            Self::Machine(_) => Some(SSH),
+            Self::Machine(_) => Some(SSH_PORT),
             Self::NoMachine => None,
         }
     }

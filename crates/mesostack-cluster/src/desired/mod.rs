@@ -36,7 +36,7 @@ use crate::{
 };
 
 pub(super) use self::{
-    agents::AgentChoice, entrance::SSH, hosts::hosts_mark, needs::Removal, shared_network::admitted_sources,
+    agents::AgentChoice, hosts::hosts_mark, needs::Removal, shared_network::admitted_sources,
 };
 pub use self::{
     agents::RequestedChanges,

@@ -1,8 +1,9 @@
 //! The settings that follow from a shared network.
 
 use mesostack_config::{self as config, AdmittedSources, Measures, Spec};
+use mesostack_node::SSH_PORT;
 
-use super::{Desired, SSH, ports_to_open};
+use super::{Desired, ports_to_open};
 use crate::state::{Observed, OpenPortRange};
 
 impl Desired {
@@ -20,7 +21,7 @@ impl Desired {
         self.spec.security.measures = self.measures(observed);
         // A killed first run can have created machines before it has recorded a source.
         let recorded =
-            Some(observed.record().admitted_sources()).filter(|recorded| recorded.contains_key(&SSH));
+            Some(observed.record().admitted_sources()).filter(|recorded| recorded.contains_key(&SSH_PORT));
         let admitted =
             recorded.filter(|_| self.changes.only.is_some()).unwrap_or_else(|| admitted_sources(&self.spec));
         self.spec.shared_network = Some(config::SharedNetwork::new(shared.range, admitted));
@@ -33,7 +34,7 @@ impl Desired {
 
 /// Returns the sources that the file admits at each port of a machine in a shared network.
 pub(crate) fn admitted_sources(spec: &Spec) -> AdmittedSources {
-    let ssh = OpenPortRange::new(SSH, SSH, spec.access.allow.iter().copied());
+    let ssh = OpenPortRange::new(SSH_PORT, SSH_PORT, spec.access.allow.iter().copied());
     let ports = ports_to_open(spec, &[], &[]).into_iter().chain([ssh]);
     ports.map(|opening| (opening.first, opening.sources)).collect()
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use cloudstack::{Client, Id, resource::*};
 use futures::try_join;
+use mesostack_node::SSH_PORT;
 
 use super::{ClusterResources, TemplatesAndOfferings, list_all};
 use crate::{
@@ -13,9 +14,6 @@ use crate::{
     record::{Entry, add_deleted_tags},
     state::{DataDisk, Network, Observed, Obstacle},
 };
-
-/// SSH port of every node.
-const SSH: u16 = 22;
 
 /// The network whose cluster is adopted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -85,7 +83,7 @@ pub async fn discover_for_adoption(
 /// Returns the address with most port forwarding rules for SSH; the source NAT address if there is none.
 fn address_of_nodes(forwards: &[PortForwardingRule], addresses: &[PublicIpAddress]) -> Option<Id> {
     let mut rules = BTreeMap::<&Id, usize>::new();
-    for forward in forwards.iter().filter(|forward| forward.private_port == SSH) {
+    for forward in forwards.iter().filter(|forward| forward.private_port == SSH_PORT) {
         *rules.entry(&forward.ip_address_id).or_default() += 1;
     }
     let address = addresses

@@ -22,7 +22,9 @@ pub(super) async fn read(
     observed: &mut Observed,
 ) -> Result<Option<GivenAddress>, Error> {
     let Some(given) = desired.spec.network.public_address else { return Ok(None) };
-    if observed.shared_network.is_some() || observed.public_addresses.iter().any(|own| own.address == given) {
+    if !observed.network_kind().is_behind_router()
+        || observed.public_addresses.iter().any(|own| own.address == given)
+    {
         return Ok(None);
     }
     let Some(zone) = observed.cluster_zone() else { return Ok(None) };

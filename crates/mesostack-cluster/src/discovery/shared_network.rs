@@ -34,7 +34,7 @@ impl SharedLists {
         networks: &[Network],
     ) -> Result<Self, Error> {
         let spec = &desired.spec;
-        let mut in_zone = networks.iter().filter(|network| is_in_zone(network, desired));
+        let mut in_zone = networks.iter().filter(|network| convert::is_in_zone(network, &spec.cloud.zone));
         let has_cluster =
             |network: &Network| Record::of(&record::tags_of(network)).cluster() == Some(desired.cluster());
         if !networks.iter().any(convert::is_shared) || in_zone.clone().any(has_cluster) {
@@ -73,10 +73,6 @@ impl SharedLists {
     }
 }
 
-fn is_in_zone(network: &Network, desired: &Desired) -> bool {
-    resource_ref(&network.zone_id, &network.zone_name).matches(&desired.spec.cloud.zone)
-}
-
 async fn machines_in(
     client: &Client,
     desired: &Desired,
@@ -101,18 +97,21 @@ impl Observed {
         else {
             return self;
         };
-        let group = |of: GroupUse| {
-            lists
-                .groups
-                .iter()
-                .find(|group| of.cluster_in(&group.name, &listed.id) == Some(desired.cluster()))
-        };
+        let group = |of: GroupUse| of.find(&lists.groups, desired.cluster(), &listed.id);
         let mut admits_members = false;
         if let Some(group) = group(GroupUse::Nodes) {
             let (for_members, others): (Vec<_>, Vec<_>) =
                 group.ingress_rules.iter().partition(|rule| is_rule_for_members(rule, group));
             admits_members = !for_members.is_empty();
             self.firewall_rules = others.into_iter().map(convert::group_rule).collect();
+            if !group.egress_rules.is_empty() {
+                self.changes_of_others.unresolved.push(UnresolvedChange {
+                    what: format!("security group {}: egress rules", group.name),
+                    remedy: "with an egress rule, a group blocks all other outgoing traffic, also between the nodes. Delete these \
+                             rules in CloudStack"
+                        .to_owned(),
+                });
+            }
         }
         // The nodes send the PROXY header themselves.
         self.surroundings.lacks_tcp_proxy = false;

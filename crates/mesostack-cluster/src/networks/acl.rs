@@ -5,6 +5,7 @@ use cloudstack::{
     resource::{ListNetworkAcls, NetworkAcl, Protocol},
 };
 use ipnet::Ipv4Net;
+use mesostack_node::SSH_PORT;
 
 use super::{
     ListedRule,
@@ -12,7 +13,6 @@ use super::{
 };
 use crate::{
     convert,
-    desired::SSH,
     state::{AclRule, FirewallRule, Obstacle, OpenPortRange},
 };
 
@@ -141,7 +141,7 @@ fn ssh_access(rules: &[NetworkAcl], wanted: &Ipv4Net) -> SshAccess {
 /// Returns the sources whose connections to SSH a rule decides about.
 fn ssh_sources(rule: &NetworkAcl) -> Vec<Ipv4Net> {
     match matched(rule) {
-        Some(ports) if (ports.first..=ports.last).contains(&SSH) => ports.sources,
+        Some(ports) if (ports.first..=ports.last).contains(&SSH_PORT) => ports.sources,
         _ => Vec::new(),
     }
 }

@@ -31,7 +31,7 @@ pub(crate) fn choose<'a>(
     networks: &'a [Network],
 ) -> Result<&'a Network, Obstacle> {
     let is_here = |network: &&Network| {
-        resource_ref(&network.zone_id, &network.zone_name).matches(&spec.cloud.zone)
+        convert::is_in_zone(network, &spec.cloud.zone)
             && vpc.is_none_or(|vpc| network.vpc_id.as_ref() == Some(&vpc.id))
     };
     let problem = |network: &Network| {

@@ -17,6 +17,7 @@ use super::{
     tier,
 };
 use crate::{
+    convert,
     desired::Desired,
     record::is_network_of,
     state::{
@@ -97,10 +98,8 @@ pub async fn choose(client: &Client, spec: &Spec) -> Chosen {
     }
     let networks = client.list(&ListNetworks::new()).await?;
     if let Some(name) = &spec.image.network {
-        let is_here = |network: &&Network| {
-            network.zone_id.is_empty()
-                || resource_ref(&network.zone_id, &network.zone_name).matches(&spec.cloud.zone)
-        };
+        let is_here =
+            |network: &&Network| network.zone_id.is_empty() || convert::is_in_zone(network, &spec.cloud.zone);
         let here = networks.iter().filter(is_here);
         let named = NamedResource { path: "image.network", kind: "network", wanted: name.as_str() };
         return match find_suitable(named, here, |network| resource_ref(&network.id, &network.name), |_| None)

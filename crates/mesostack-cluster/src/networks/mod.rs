@@ -8,7 +8,7 @@
 //! | tier, existing | an address of its own | each port forwarding rule and each load balancer rule has its sources |
 //! | shared | none | each node's own firewall, and a security group if the network has groups |
 //!
-//! The planner and the image build ask these modules what to do, and never which kind a network is.
+//! The planner, the steps and the image build ask these modules what to do, and never which kind a network is.
 
 mod acl;
 pub(super) mod existing;
@@ -34,7 +34,7 @@ use crate::{
     engine::Engine,
     state::{
         AclRule, EgressRule, FirewallRule, GroupUse, Observed, Obstacle, OpenPortRange, ResourceRef,
-        UserResources,
+        RuleLabel, UserResources,
     },
 };
 
@@ -70,6 +70,16 @@ pub(crate) trait NetworkKind: Send + Sync {
 
     /// Returns true if a plan has to add an egress rule, so that the nodes can reach other servers.
     fn needs_egress_rule(&self, _: &Observed) -> bool {
+        false
+    }
+
+    /// Returns true if clients and operators reach the machines through the rules of a router, which starts with the first machine.
+    fn is_behind_router(&self) -> bool {
+        true
+    }
+
+    /// Returns true if the cloud chooses the address of each machine. Otherwise a machine has to get its node's address.
+    fn chooses_addresses(&self) -> bool {
         false
     }
 
@@ -123,8 +133,8 @@ pub(crate) struct Firewall {
     pub(crate) guards_load_balancer: bool,
     /// True if a new rule can be created before the rule that it replaces is removed.
     pub(crate) opens_before_closing: bool,
-    /// The value for the steps that open and close ports, which name the rules by it.
-    pub(crate) is_acl: bool,
+    /// The kind of the rules, by which a plan names them.
+    pub(crate) label: RuleLabel,
 }
 
 /// Returns the parameter `cidrlist` for these sources. A rule without the parameter accepts all sources, on every server.

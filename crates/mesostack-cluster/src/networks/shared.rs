@@ -9,29 +9,30 @@ use async_trait::async_trait;
 use cloudstack::{
     Client, Error, Id, UserSecurityGroupList,
     resource::{
-        AssociateIpAddress, AuthorizeSecurityGroupIngress, ListProjects, ListPublicIpAddresses,
-        ListSecurityGroups, Network, Protocol, RevokeSecurityGroupIngress, SECURITY_GROUP_SERVICE,
-        SecurityGroup, SecurityGroupRule,
+        AssociateIpAddress, AuthorizeSecurityGroupIngress, DeleteSecurityGroup, ListProjects,
+        ListPublicIpAddresses, ListSecurityGroups, Network, Protocol, RevokeSecurityGroupIngress,
+        SECURITY_GROUP_SERVICE, SecurityGroup, SecurityGroupRule,
     },
 };
 use ipnet::Ipv4Net;
-use mesostack_config::{NodeName, Spec};
+use mesostack_config::{NodeName, Role, Spec, unreachable_servers};
 use mesostack_node::TUNNEL_PORTS;
 
 use super::{Firewall, ListedRule, NetworkKind};
 use crate::{
     convert,
     desired::{Desired, admitted_sources},
-    engine::Engine,
+    engine::{Engine, accept_not_found},
     state::{
-        EgressRule, GroupUse, Observed, Obstacle, OpenPortRange, UserResources, join_first_few, open_ports,
+        EgressRule, GroupUse, Observed, Obstacle, OpenPortRange, RuleLabel, UserResources, VirtualMachine,
+        join_first_few, open_ports,
     },
 };
 
 pub use crate::convert::is_shared;
 
 /// CloudStack's code for the deletion of a security group that a machine or a rule still uses.
-pub const GROUP_IN_USE: u16 = 536;
+const GROUP_IN_USE: u16 = 536;
 /// The most characters that the cloud's name of a machine has after the node's host name.
 const LONGEST_NAME_SUFFIX: usize = 8;
 /// The longest host name that CloudStack accepts.
@@ -48,7 +49,7 @@ pub(super) struct Shared {
 impl NetworkKind for Shared {
     fn firewall(&self, desired: &Desired) -> Firewall {
         let ports = if self.has_security_groups { wanted_rules(&desired.spec) } else { Vec::new() };
-        Firewall { ports, opens_before_closing: true, ..Firewall::default() }
+        Firewall { ports, opens_before_closing: true, label: RuleLabel::SecurityGroup, ..Firewall::default() }
     }
 
     /// Compares each source, since a group has a rule for each, and a wider rule is removed only after the step.
@@ -56,6 +57,14 @@ impl NetworkKind for Shared {
         let has_rule =
             |source: &Ipv4Net| open.contains(&OpenPortRange { sources: vec![*source], ..*opening });
         opening.sources.iter().all(has_rule)
+    }
+
+    fn is_behind_router(&self) -> bool {
+        false
+    }
+
+    fn chooses_addresses(&self) -> bool {
+        true
     }
 
     fn has_own_address(&self) -> bool {
@@ -137,6 +146,23 @@ pub async fn members_of(client: &Client, group: &SecurityGroup) -> Result<UserSe
     Ok(UserSecurityGroupList(vec![(account.unwrap_or_else(|| group.account.clone()), group.name.clone())]))
 }
 
+/// Lists the commands that have to precede a group's deletion. A group's own rule for its members prevents that deletion.
+pub fn revocations(group: &SecurityGroup) -> Vec<RevokeSecurityGroupIngress> {
+    let rules = group.ingress_rules.iter().filter(|rule| rule.security_group_name.is_some());
+    rules.map(|rule| RevokeSecurityGroupIngress::new(&rule.id)).collect()
+}
+
+/// Deletes a group, which may be gone already. Returns false if a machine or a rule still uses the group.
+///
+/// # Errors
+/// The call failed for another reason.
+pub async fn delete_unused_group(client: &Client, group: &Id) -> Result<bool, Error> {
+    match accept_not_found(client.call(&DeleteSecurityGroup::new(group)).await) {
+        Err(error) if error.code() == Some(GROUP_IN_USE) => Ok(false),
+        deleted => deleted.map(|()| true),
+    }
+}
+
 /// Returns the first range for the nodes' addresses that neither the network nor the file's sources have.
 pub fn free_nodes_range(network: Ipv4Net, sources: &[Ipv4Net], prefix: u8) -> Option<Ipv4Net> {
     let private = ["172.16.0.0/16", "192.168.0.0/16", "100.64.0.0/16"].into_iter();
@@ -200,6 +226,12 @@ pub fn warnings_of_neighbours(spec: &Spec, observed: &Observed) -> Vec<String> {
              not trust all accounts in the network, ask the cloud's administrator for a network with security groups"
         ));
     }
+    if spec.ingress.is_none() && spec.tasks.as_ref().is_some_and(|tasks| tasks.docker) {
+        warnings.push(format!(
+            "tasks in bridge networks ask the router of the shared network {network} for the nodes' host names, and another account \
+             can give these names to its machines. If such tasks connect to each other, add [ingress], whose resolver knows the nodes"
+        ));
+    }
     let is_wide =
         |source: &&Ipv4Net| overlap(**source, shared.range) && source.prefix_len() < source.max_prefix_len();
     warnings.extend(spec.access.allow.iter().filter(is_wide).map(|source| {
@@ -209,6 +241,24 @@ pub fn warnings_of_neighbours(spec: &Spec, observed: &Observed) -> Vec<String> {
         )
     }));
     warnings
+}
+
+/// Warns that others can get the addresses of the masters' machines among these, which a plan removes. No other network has this risk.
+pub(crate) fn warning_of_freed_addresses<'a>(
+    desired: &Desired,
+    observed: &Observed,
+    removed: impl IntoIterator<Item = &'a VirtualMachine>,
+) -> Option<String> {
+    let is_master = |machine: &&VirtualMachine| {
+        NodeName::of_host(desired.cluster(), &machine.reference.name)
+            .is_some_and(|node| node.role == Role::Master)
+    };
+    let addresses =
+        removed.into_iter().filter(is_master).filter_map(|machine| observed.machine_address(machine));
+    let addresses = addresses.map(|address| address.to_string()).collect::<Vec<_>>();
+    (!addresses.is_empty()).then(|| {
+        format!("first remove {} from your DNS records and balancers, since another account can get a freed address", addresses.join(", "))
+    })
 }
 
 impl Observed {
@@ -261,7 +311,9 @@ impl Observed {
         {
             obstacles.push(SharedObstacle::LongName);
         }
-        obstacles.into_iter().map(Obstacle::from).collect()
+        let servers = unreachable_servers(spec).into_iter();
+        let servers = servers.map(|server| Obstacle::new(server.path, server.message).with_help(server.help));
+        obstacles.into_iter().map(Obstacle::from).chain(servers).collect()
     }
 }
 

@@ -13,6 +13,7 @@ use cloudstack::{
 };
 use ipnet::Ipv4Net;
 use mesostack_config::Spec;
+use mesostack_node::SSH_PORT;
 
 use super::{
     Firewall, ListedRule, NetworkKind,
@@ -22,10 +23,10 @@ use super::{
     suitable::{LOAD_BALANCING, TIER_SERVICES, lacking_services},
 };
 use crate::{
-    desired::{Desired, SSH},
+    desired::Desired,
     engine::Engine,
     state::{
-        EgressRule, Observed, Obstacle, OpenPortRange, ResourceRef, UserResources, cloud_version,
+        EgressRule, Observed, Obstacle, OpenPortRange, ResourceRef, RuleLabel, UserResources, cloud_version,
         names::{find_only, resource_ref},
     },
 };
@@ -50,9 +51,9 @@ impl VpcTier {
 impl NetworkKind for VpcTier {
     fn firewall(&self, desired: &Desired) -> Firewall {
         // An ACL rule sees the port of the machine, so one rule is for all nodes.
-        let ssh = OpenPortRange::new(SSH, SSH, desired.spec.access.allow.iter().copied());
+        let ssh = OpenPortRange::new(SSH_PORT, SSH_PORT, desired.spec.access.allow.iter().copied());
         let ports = if self.is_existing { Vec::new() } else { vec![ssh] };
-        Firewall { ports, opens_before_closing: true, is_acl: true, ..Firewall::default() }
+        Firewall { ports, opens_before_closing: true, label: RuleLabel::Acl, ..Firewall::default() }
     }
 
     /// Gives a repair the sources of the nodes' present rules, since the file can have an edit that nobody has applied.

@@ -5,10 +5,7 @@ use std::fmt;
 use serde::Serialize;
 
 use super::Plan;
-use crate::{
-    steps::{RuleLabel, Sign},
-    storage::lost_disks::DiskLoss,
-};
+use crate::{state::RuleLabel, steps::Sign, storage::lost_disks::DiskLoss};
 
 /// A difference from the file that is left as it is.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

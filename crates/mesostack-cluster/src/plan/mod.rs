@@ -243,6 +243,11 @@ impl Plan {
         })
     }
 
+    /// Returns true if the nodes' own firewalls admit fewer sources after this plan.
+    pub fn narrows_firewalls_of_nodes(&self) -> bool {
+        self.steps.iter().any(|step| matches!(step.action, Action::RefuseSources(_)))
+    }
+
     /// Returns true if the nodes refuse the key in use after this plan.
     pub fn removes_key_in_use(&self, desired: &Desired, observed: &Observed) -> bool {
         self.steps.iter().any(|step| matches!(step.action, Action::AdmitOperators(_)))

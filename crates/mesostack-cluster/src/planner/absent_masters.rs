@@ -55,7 +55,7 @@ pub(super) fn exclude(desired: &Desired, observed: &Observed, network: &[usize],
                 ExcludeMaster {
                     host_name: host_name.clone(),
                     memberships,
-                    is_reached_directly: desired.spec.shared_network.is_some(),
+                    is_reached_directly: !observed.network_kind().is_behind_router(),
                 },
                 network.to_vec(),
                 [],

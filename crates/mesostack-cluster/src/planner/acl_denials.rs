@@ -5,8 +5,8 @@ use ipnet::Ipv4Net;
 use crate::{
     desired::Desired,
     plan::{Drift, DriftEntry, Plan},
-    state::{AclRule, Observed, Obstacle, open_ports::join_ranges},
-    steps::{Action, RuleLabel},
+    state::{AclRule, Observed, Obstacle, RuleLabel, open_ports::join_ranges},
+    steps::Action,
 };
 
 const REMEDY: &str = "in CloudStack, give the rule a number far above the other rules; or `mesostack apply --prune` removes the rule";

@@ -9,8 +9,8 @@ use super::{Prerequisites, adopted_nodes, rules};
 use crate::{
     desired::Desired,
     plan::{Plan, Remark},
-    state::{Observed, PublicAddress, open_ports},
-    steps::{CreatePortForwardingRule, OwnRules, RuleLabel},
+    state::{Observed, PublicAddress, RuleLabel, open_ports},
+    steps::{CreatePortForwardingRule, OwnRules},
 };
 
 /// Returns the public address that others chose, if it is not the source NAT address.

@@ -4,6 +4,7 @@
 //! no agent waits for the slowest agent of a batch.
 
 use mesostack_config::{Node, NodeName};
+use mesostack_node::SSH_PORT;
 
 use super::machines::creation;
 use crate::{
@@ -12,9 +13,7 @@ use crate::{
     plan::Plan,
     record::{PendingRemoval, Tag},
     state::{MachineState, Observed, VirtualMachine},
-    steps::{
-        Action, CreatePortForwardingRule, Discard, Drain, Leave, RenewHostKey, Return, SSH, SetUp, Start,
-    },
+    steps::{Action, CreatePortForwardingRule, Discard, Drain, Leave, RenewHostKey, Return, SetUp, Start},
 };
 
 /// Plans new machines for agents of a cluster that matches the file. At most `at_a_time` of them are away at the same time, and
@@ -80,8 +79,11 @@ fn add_replacement(
         reachable.push(last);
     } else {
         if let Some(public_port) = node.ssh_port {
-            let forward =
-                CreatePortForwardingRule { host_name: host_name.clone(), public_port, private_port: SSH };
+            let forward = CreatePortForwardingRule {
+                host_name: host_name.clone(),
+                public_port,
+                private_port: SSH_PORT,
+            };
             reachable.push(plan.add(forward, [last], []));
         }
         reachable.push(plan.add(Start { host_name: host_name.clone(), fresh: true }, [last], []));

@@ -5,6 +5,7 @@ use super::{
 };
 use crate::{
     desired::Desired,
+    networks::shared::warning_of_freed_addresses,
     plan::{Plan, Remark},
     state::{MachineState, Observed, Obstacle, VirtualMachine, identity, join_first_few},
     steps::{
@@ -29,6 +30,7 @@ pub fn plan_destruction(desired: &Desired, observed: &Observed) -> Plan {
     if !plan.obstacles.is_empty() {
         return plan;
     }
+    plan.add_worded_remarks(warning_of_freed_addresses(desired, observed, ours.iter().copied()));
     delete_duplicate_networks(desired, observed, &mut plan);
     for network in &observed.removed.networks {
         let name = format!("{} ({})", network.name, network.id);

@@ -47,11 +47,11 @@ pub(super) fn steps(
     let rules = rules.collect::<Vec<_>>();
     let present = rules.iter().map(|(_, opening)| opening.clone()).collect::<Vec<_>>();
     let kind = observed.network_kind();
-    let Firewall { ports: wanted, repair_ports, opens_before_closing, is_acl, .. } = kind.firewall(desired);
+    let Firewall { ports: wanted, repair_ports, opens_before_closing, label, .. } = kind.firewall(desired);
     if desired.changes.only.is_some() {
         let missing = open_ports::missing(&repair_ports, &present).into_iter();
         let opened =
-            missing.map(|opening| plan.add(OpenPorts { opening, is_acl }, before.address.clone(), []));
+            missing.map(|opening| plan.add(OpenPorts::new(opening, label), before.address.clone(), []));
         return FirewallSteps { opened: opened.collect(), ..FirewallSteps::default() };
     }
     let closing = rules_to_close(desired, observed, &wanted, leftovers);
@@ -60,12 +60,6 @@ pub(super) fn steps(
     let kept = rules.iter().filter(|(rule, _)| !gone.contains(&rule.id));
     let kept = kept.map(|(_, opening)| opening.clone()).collect::<Vec<_>>();
     let openings = open_ports::missing(&wanted, &kept);
-    let close = |rule: &FirewallRule, why: &str| ClosePorts {
-        rule: rule.id.clone(),
-        text: rule.text.clone(),
-        why: why.to_owned(),
-        is_acl,
-    };
     // CloudStack refuses a rule that shares a port and a source with an existing one.
     let conflicts = |rule: &FirewallRule| openings.iter().any(|opening| rule.conflicts_with(opening));
     let may_close_last = observed.replaces_adopted_rules || opens_before_closing;
@@ -84,17 +78,17 @@ pub(super) fn steps(
             why = CLOSED_FOR_A_MOMENT;
             announced.push(rule.id.clone());
         }
-        closed.push(plan.add(close(rule, why), before.network.clone(), recorded));
+        closed.push(plan.add(ClosePorts::new(rule, why, label), before.network.clone(), recorded));
     }
     let after = before.address.iter().chain(&closed).chain(pruned.firewall.values());
     let after = after.copied().collect::<Vec<_>>();
     let opened = openings
         .iter()
-        .map(|opening| plan.add(OpenPorts { opening: opening.clone(), is_acl }, after.clone(), recorded))
+        .map(|opening| plan.add(OpenPorts::new(opening.clone(), label), after.clone(), recorded))
         .collect::<Vec<_>>();
     let after = before.network.iter().chain(&opened).copied().collect::<Vec<_>>();
     for (rule, why) in last {
-        closed.push(plan.add(close(rule, why), after.clone(), []));
+        closed.push(plan.add(ClosePorts::new(rule, why, label), after.clone(), []));
     }
 
     if kind.needs_egress_rule(observed) {

@@ -12,7 +12,7 @@ use super::{firewall::FirewallSteps, obsolete_agent_rules::ObsoleteAgentRules};
 use crate::{
     desired::Desired,
     plan::Plan,
-    state::{FirewallRule, Observed, OpenPortRange, open_ports},
+    state::{FirewallRule, Observed, OpenPortRange, RuleLabel, open_ports},
     steps::{Action, ClosePorts, OpenPorts},
 };
 
@@ -82,16 +82,16 @@ pub(super) fn close_ports(
     let ids = left.iter().map(|rule| &rule.id).collect::<BTreeSet<_>>();
     let before = (0..plan.steps.len()).collect::<Vec<_>>();
     let closed = left.iter().map(|rule| {
-        let why = "no master uses it any more".to_owned();
-        let action = ClosePorts { rule: rule.id.clone(), text: rule.text.clone(), why, is_acl: false };
+        let action = ClosePorts::new(rule, "no master uses it any more", RuleLabel::Firewall);
         plan.add(action, gone.to_vec(), before.clone())
     });
     let closed = closed.collect::<Vec<_>>();
     let kept = observed.firewall_rules.iter().filter(|rule| !ids.contains(&rule.id));
     let kept = kept.filter_map(|rule| rule.open_ports.clone()).collect::<Vec<_>>();
     let missing = open_ports::missing(&[wanted_range(desired)], &kept);
-    let opened =
-        missing.into_iter().map(|opening| plan.add(OpenPorts { opening, is_acl: false }, closed.clone(), []));
+    let opened = missing
+        .into_iter()
+        .map(|opening| plan.add(OpenPorts::new(opening, RuleLabel::Firewall), closed.clone(), []));
     let opened = opened.collect();
     FirewallSteps { closed, opened, announced: Vec::new() }
 }

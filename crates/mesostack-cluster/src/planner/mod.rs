@@ -87,7 +87,7 @@ use mesostack_node::{self as node, protection::Protection};
 use self::{delete_protection::protection_obstacle, ensemble::EnsembleState};
 use crate::{
     desired::Desired,
-    networks::shared::warnings_of_neighbours,
+    networks::shared::{warning_of_freed_addresses, warnings_of_neighbours},
     plan::{ObstacleEntry, Plan, Remark},
     planner::machines::MachineChanges,
     state::{Observed, Obstacle},
@@ -215,6 +215,11 @@ fn add_remarks(desired: &Desired, observed: &Observed, machines: &MachineChanges
     if !machines.to_create.is_empty() {
         plan.add_worded_remarks(warnings_of_neighbours(&desired.spec, observed));
     }
+    plan.add_worded_remarks(warning_of_freed_addresses(
+        desired,
+        observed,
+        machines.leaving_masters.iter().copied(),
+    ));
     hazards::add_remarks(desired, observed, &machines.to_create, plan);
     machine_sizes::add_memory_remarks(desired, &observed.catalogue, plan);
     for difference in machine_sizes::unlike_other_nodes(desired, observed, &machines.to_create) {

@@ -10,13 +10,14 @@ use std::ops::RangeInclusive;
 
 use cloudstack::Id;
 use mesostack_config::{AgentAccess, NodeName, Role};
+use mesostack_node::SSH_PORT;
 
 use super::{Prerequisites, former_masters, public_address_id};
 use crate::{
     desired::Desired,
     plan::Plan,
     state::{FirewallRule, Observed, OpenPortRange, PortForwardingRule, VirtualMachine},
-    steps::{DeletePortForwardingRule, SSH},
+    steps::DeletePortForwardingRule,
 };
 
 /// Reasons for the removal, as a plan shows them.
@@ -145,7 +146,7 @@ fn ssh_target(
     let first = if role == Role::Master { access.first_master_port } else { access.first_agent_port };
     let is_single_ssh_port = forward.protocol == "tcp"
         && forward.public_ports.0 == forward.public_ports.1
-        && forward.private_port == SSH;
+        && forward.private_port == SSH_PORT;
     if !is_single_ssh_port {
         return None;
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use cloudstack::Id;
 use ipnet::Ipv4Net;
+use mesostack_node::SSH_PORT;
 
 use super::{
     Comparison, Prerequisites, machines::MachineChanges, obsolete_agent_rules::ObsoleteAgentRules,
@@ -12,10 +13,9 @@ use super::{
 use crate::{
     desired::{Desired, WantedLoadBalancerRule, WantedMachine, adopted},
     plan::Plan,
-    state::{LoadBalancerRule, Observed, Obstacle, PortForwardingRule},
+    state::{LoadBalancerRule, Observed, Obstacle, PortForwardingRule, RuleLabel},
     steps::{
         AssignLoadBalancerRule, CreateLoadBalancerRule, CreatePortForwardingRule, DeletePortForwardingRule,
-        RuleLabel, SSH,
     },
 };
 
@@ -33,7 +33,7 @@ pub(super) fn check(
         let forward = port_forwarding_rule_at(observed, port).filter(|forward| {
             let elsewhere = machine != Some(&forward.machine)
                 || forward.public_ports.0 != port
-                || forward.private_port != SSH;
+                || forward.private_port != SSH_PORT;
             elsewhere
                 && !leftovers.has_port_forwarding_rule(&forward.id)
                 && !is_stale(observed, wanted, forward)
@@ -75,7 +75,7 @@ fn is_stale(observed: &Observed, wanted: &WantedMachine, forward: &PortForwardin
     let own = observed.machine(&wanted.host_name).map(|machine| &machine.reference.id);
     own != Some(&forward.machine)
         && wanted.node.ssh_port.is_some_and(|port| forward.public_ports == (port, port))
-        && forward.private_port == SSH
+        && forward.private_port == SSH_PORT
         && machine_name(observed, &forward.machine).is_none()
 }
 
@@ -249,7 +249,7 @@ pub(super) fn port_forwarding_steps(
             plan.add(action, before.network.clone(), [])
         });
         let action =
-            CreatePortForwardingRule { host_name: host_name.clone(), public_port, private_port: SSH };
+            CreatePortForwardingRule { host_name: host_name.clone(), public_port, private_port: SSH_PORT };
         let after = before.address.iter().copied().chain(deploy).chain(freed).collect::<Vec<_>>();
         steps.insert(host_name, plan.add(action, after, []));
     }

@@ -109,7 +109,7 @@ fn add_wait_for_records(
     plan: &mut Plan,
 ) -> Option<usize> {
     let Comparison { desired, observed, machines, .. } = comparison;
-    if !observed.nothing_runs() || !machines.any_to_start() {
+    if !observed.nothing_runs() || !machines.any_to_start() || !observed.network_kind().is_behind_router() {
         return None;
     }
     // A router that starts without an address takes any free one.

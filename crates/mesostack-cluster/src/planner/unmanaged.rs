@@ -9,8 +9,8 @@ use super::{Prerequisites, image_builds::ImageBuilds};
 use crate::{
     desired::Desired,
     plan::{Drift, DriftEntry, Plan},
-    state::{Observed, PublicAddress},
-    steps::{Action, Discard, ReleaseAddress, RemoveMember, RemoveRule, RuleKind, RuleLabel},
+    state::{Observed, PublicAddress, RuleLabel},
+    steps::{Action, Discard, ReleaseAddress, RemoveMember, RemoveRule, RuleKind},
 };
 
 /// An unmanaged resource.

@@ -15,10 +15,10 @@ use crate::{
     networks::Firewall,
     planner::machines::MachineChanges,
     state::{
-        EgressRule, LoadBalancerRule, Observed, OpenPortRange, PortForwardingRule, ResourceRef,
+        EgressRule, LoadBalancerRule, Observed, OpenPortRange, PortForwardingRule, ResourceRef, RuleLabel,
         VirtualMachine, open_ports,
     },
-    steps::{RuleKind, RuleLabel},
+    steps::RuleKind,
 };
 
 /// Collects unmanaged rules.
@@ -44,7 +44,7 @@ fn add_firewall_rules(
     builds: &ImageBuilds<'_>,
     unmanaged: &mut Unmanaged,
 ) {
-    let Firewall { ports: needed_ports, is_acl, .. } = observed.network_kind().firewall(desired);
+    let Firewall { ports: needed_ports, label, .. } = observed.network_kind().firewall(desired);
 
     // A disallowed range has its own step that closes it.
     let unasked = |opening: &OpenPortRange| {
@@ -54,7 +54,6 @@ fn add_firewall_rules(
     };
     let firewall = observed.firewall_rules.iter().filter(|rule| !leftovers.has_firewall_rule(&rule.id));
     for rule in firewall.filter(|rule| rule.open_ports.as_ref().is_none_or(unasked)) {
-        let label = RuleLabel::of_firewall(is_acl);
         let details = &rule.text;
         if builds.has_firewall_rule(rule) {
             unmanaged.add_protected_rule(label, details, ImageBuilds::NOTE)

@@ -9,7 +9,7 @@ use std::{
 use cloudstack::{
     Error, Id, JobLength, TagList,
     resource::{
-        CreateTags, DeleteTags, ListLoadBalancerRules, ListSecurityGroups, ListTags,
+        CreateTags, DeleteTags, ListLoadBalancerRules, ListNetworks, ListSecurityGroups,
         SECURITY_GROUP_RESOURCE_TYPE,
     },
 };
@@ -55,20 +55,34 @@ impl Holders {
         }
     }
 
+    /// Reads the tags with their resource, since CloudStack loses rows between the pages of `listTags`. Returns `None` if the
+    /// cloud does not list that resource.
+    async fn read_record(self, engine: &Engine, id: &Id) -> Result<Option<Tags>, Error> {
+        match self {
+            Self::NetworkAndRule => {
+                let networks = engine.client.list(&ListNetworks::new()).await?;
+                Ok(networks.iter().find(|network| network.id == *id).map(|network| own_tags(&network.tags)))
+            }
+            Self::SecurityGroups => read_group(engine, id).await,
+        }
+    }
+
     /// Reads the copy. Returns `None` if the cloud does not list its resource.
     async fn read_copy(self, engine: &Engine, id: &Id) -> Result<Option<Tags>, Error> {
-        let client = &engine.client;
-        Ok(match self {
+        match self {
             Self::NetworkAndRule => {
-                let rules = client.list(&ListLoadBalancerRules::new()).await?;
-                rules.iter().find(|rule| rule.id == *id).map(|rule| own_tags(&rule.tags))
+                let rules = engine.client.list(&ListLoadBalancerRules::new()).await?;
+                Ok(rules.iter().find(|rule| rule.id == *id).map(|rule| own_tags(&rule.tags)))
             }
-            Self::SecurityGroups => {
-                let groups = client.list(&ListSecurityGroups::new().keyword(GroupUse::PREFIX)).await?;
-                groups.iter().find(|group| group.id == *id).map(|group| own_tags(&group.tags))
-            }
-        })
+            Self::SecurityGroups => read_group(engine, id).await,
+        }
     }
+}
+
+/// Reads the tags of a security group. Returns `None` if the cloud does not list the group.
+async fn read_group(engine: &Engine, id: &Id) -> Result<Option<Tags>, Error> {
+    let groups = engine.client.list(&ListSecurityGroups::new().keyword(GroupUse::PREFIX)).await?;
+    Ok(groups.iter().find(|group| group.id == *id).map(|group| own_tags(&group.tags)))
 }
 
 /// The network's tags during a run.
@@ -187,13 +201,10 @@ impl Recorder {
                 };
                 let Some(pause) = pause else { return Err(error.into()) };
                 engine.wait_before_retry(work, error, pause).await?;
-                let listed = engine
-                    .client
-                    .list(
-                        &ListTags::new().resource_type(stored.holders.type_of_record()).resource_id(network),
-                    )
-                    .await?;
-                stored.network = own_tags(&listed);
+                // Lists can show a new resource late. Such a resource has no tags that this run does not know.
+                if let Some(listed) = stored.holders.read_record(engine, network).await? {
+                    stored.network = listed;
+                }
                 // Others may have deleted tags since the plan was made.
                 let mut tags = self.tags();
                 tags.retain(|key, value| stored.copy.get(key) == Some(value));

@@ -18,8 +18,7 @@ pub(crate) fn take_record_of_groups(
     cluster: &str,
     groups: &[SecurityGroup],
 ) -> RecordCopy {
-    let group =
-        |of: GroupUse| groups.iter().find(|group| of.cluster_in(&group.name, &network.id) == Some(cluster));
+    let group = |of: GroupUse| of.find(groups, cluster, &network.id);
     let tags = group(GroupUse::Record).map(|group| group.tags.clone());
     let copy = group(GroupUse::Copy).map(|group| (&group.id, group.tags.as_slice()));
     network.tags = tags.unwrap_or_default();

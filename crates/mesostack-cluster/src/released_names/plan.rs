@@ -13,8 +13,8 @@ use crate::{
         ServiceEffects, Step, Totals,
     },
     planner::add_destroy_protection,
-    state::{Observed, Obstacle, VolumeLoss},
-    steps::{Action, RuleLabel, Sign},
+    state::{Observed, Obstacle, RuleLabel, VolumeLoss},
+    steps::{Action, Sign},
     storage::retention::CleanUp,
 };
 

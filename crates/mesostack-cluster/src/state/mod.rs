@@ -18,6 +18,7 @@ pub(crate) mod open_ports;
 mod reading;
 mod record_copy;
 pub(crate) mod removed;
+mod rule_label;
 mod shared_network;
 pub(crate) mod snapshot_progress;
 mod snapshots;
@@ -50,6 +51,7 @@ pub use self::{
 pub(crate) use self::{
     changes_of_others::{AclRule, UnresolvedChange},
     first_few::join_first_few,
+    rule_label::RuleLabel,
     shared_network::{GroupUse, SharedNetwork},
     snapshots::{SnapshotLocation, SnapshotPolicy},
 };

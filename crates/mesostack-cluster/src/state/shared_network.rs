@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
-use cloudstack::Id;
+use cloudstack::{Id, resource::SecurityGroup};
 use ipnet::Ipv4Net;
 
 /// The shared network that the cluster is in, or that its file names.
@@ -49,6 +49,17 @@ impl GroupUse {
             Self::Nodes => "nodes",
         };
         format!("{}{cluster}-{network}-{word}", Self::PREFIX)
+    }
+
+    /// Finds the cluster's group that has this purpose in this network.
+    pub(crate) fn find<'a>(
+        self,
+        groups: &'a [SecurityGroup],
+        cluster: &str,
+        network: &Id,
+    ) -> Option<&'a SecurityGroup> {
+        let name = self.name(cluster, network);
+        groups.iter().find(|group| group.name == name)
     }
 
     /// Returns the cluster in the name of a group that has this purpose in this network.

@@ -81,8 +81,8 @@ impl<'a> RunContext<'a> {
             _ => None,
         });
         let state = observed.network.as_ref().map(|network| network.state);
-        // The state of a shared network says nothing about its router.
-        let needs_first_start = state != Some(NetworkState::Implemented) && observed.shared_network.is_none();
+        let needs_first_start =
+            state != Some(NetworkState::Implemented) && observed.network_kind().is_behind_router();
         Self {
             moves: Moves::new(&with_agents, observed, &actions, &engine.limits),
             known: Mutex::new(KnownResources::of(&with_agents, observed)),
@@ -113,12 +113,10 @@ impl<'a> RunContext<'a> {
     /// Returns the way from outside to a node.
     pub(super) fn entrance(&self, host_name: &str) -> Result<Entrance, StepError> {
         let known = self.known();
-        if self.observed.shared_network.is_some() {
-            let address = known.machines.get(host_name).and_then(|machine| machine.address);
-            return Ok(address.map_or(Entrance::NoMachine, Entrance::Machine));
-        }
-        let public = known.address.as_ref().ok_or_else(|| StepError::unknown("the public address"))?;
-        Ok(Entrance::PublicAddress(public.address))
+        let public = known.address.as_ref().map(|public| public.address);
+        let of_machine = known.machines.get(host_name).and_then(|machine| machine.address);
+        Entrance::choose(self.observed, public, of_machine)
+            .ok_or_else(|| StepError::unknown("the public address"))
     }
 
     /// Returns the known resources. The lock must not be held across an `await`.

@@ -73,7 +73,7 @@ mod machines {
     mod user_data;
 
     use super::{
-        Action, Check, Deadline, Deploy, Effect, Line, Phase, RunContext, SSH, StepKind, StepResult, context,
+        Action, Check, Deadline, Deploy, Effect, Line, Phase, RunContext, StepKind, StepResult, context,
     };
 }
 
@@ -109,7 +109,6 @@ mod nodes {
 mod rules {
     pub(super) mod admitted_sources;
     pub(super) mod firewall;
-    pub(super) mod label;
     pub(super) mod load_balancer;
     pub(super) mod own_rules;
     pub(super) mod port_forwarding;
@@ -128,10 +127,8 @@ use crate::engine::{ConcurrencyGroup, StepError};
 
 pub(super) use self::{
     context::RunContext, machines::restore_disk::smaller_disk_remark, masters::outdated_logins::RuleMember,
-    rules::label::RuleLabel,
 };
 pub use self::{effect::Effect, masters::configure_masters::Stage, rules::unmanaged_rule::RuleKind};
-pub(super) use crate::desired::SSH;
 #[cfg(test)]
 use crate::test_model::TestCloud;
 

@@ -5,13 +5,13 @@ use std::net::Ipv4Addr;
 use cloudstack::Id;
 use jiff::Timestamp;
 use mesostack_config::{Node, SnapshotInterval};
-use mesostack_node::Ensemble;
+use mesostack_node::{Ensemble, SSH_PORT};
 use serde_json::json;
 
 use super::*;
 use crate::{
     plan::Plan,
-    state::{Snapshot, SnapshotOrigin},
+    state::{FirewallRule, RuleLabel, Snapshot, SnapshotOrigin},
     test_model::{desired, named},
 };
 
@@ -50,13 +50,12 @@ fn one_of_each() -> Vec<Action> {
         Action::AcquireAddress(AcquireAddress),
         Action::AcquireGivenAddress(AcquireGivenAddress { address: [198, 18, 0, 7].into() }),
         Action::ReserveAddress(ReserveAddress { id: id("1"), address: [198, 18, 0, 7].into() }),
-        Action::ClosePorts(ClosePorts {
-            rule: id("1"),
-            text: text("tcp 80"),
-            why: text("not needed"),
-            is_acl: false,
-        }),
-        Action::OpenPorts(OpenPorts { opening: desired.open_ports[0].clone(), is_acl: false }),
+        Action::ClosePorts(ClosePorts::new(
+            &FirewallRule { id: id("1"), open_ports: None, listed_sources: Vec::new(), text: text("tcp 80") },
+            "not needed",
+            RuleLabel::Firewall,
+        )),
+        Action::OpenPorts(OpenPorts::new(desired.open_ports[0].clone(), RuleLabel::Firewall)),
         Action::OpenEgress(OpenEgress { range: desired.range() }),
         Action::CreateLoadBalancerRule(CreateLoadBalancerRule {
             name: text("mesos"),
@@ -116,7 +115,7 @@ fn one_of_each() -> Vec<Action> {
         Action::CreatePortForwardingRule(CreatePortForwardingRule {
             host_name: text("mesos-master-1"),
             public_port: 2201,
-            private_port: SSH,
+            private_port: SSH_PORT,
         }),
         Action::CreatePortForwardingRule(CreatePortForwardingRule {
             host_name: text("mesos-master-1"),
@@ -178,7 +177,7 @@ fn one_of_each() -> Vec<Action> {
         Action::DeleteAclList(DeleteAclList { list: id("1") }),
         Action::AcquireOwnAddress(AcquireOwnAddress { address: None }),
         Action::ReleaseOwnAddress(ReleaseOwnAddress { id: id("1"), address: [198, 18, 0, 7].into() }),
-        Action::OpenPorts(OpenPorts { opening: desired.open_ports[0].clone(), is_acl: true }),
+        Action::OpenPorts(OpenPorts::new(desired.open_ports[0].clone(), RuleLabel::Acl)),
         Action::CreateLoadBalancerRule(CreateLoadBalancerRule {
             name: text("mesos"),
             public_port: 5050,

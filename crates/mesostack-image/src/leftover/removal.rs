@@ -5,15 +5,18 @@ use std::{collections::BTreeSet, net::Ipv4Addr, time::Duration};
 use cloudstack::{
     Client, Id, JobLength,
     resource::{
-        DeleteFirewallRule, DeleteNetwork, DeletePortForwardingRule, DeleteSecurityGroup, DeleteTemplate,
+        DEFAULT_SECURITY_GROUP, DeleteFirewallRule, DeleteNetwork, DeletePortForwardingRule, DeleteTemplate,
         DestroyVirtualMachine, DisassociateIpAddress, ListCapabilities, ListFirewallRules,
         ListLoadBalancerRules, ListPortForwardingRules, ListPublicIpAddresses, ListSecurityGroups,
-        PortForwardingRule, RevokeSecurityGroupIngress,
+        ListVirtualMachines, PortForwardingRule, StopVirtualMachine, UpdateVirtualMachine,
     },
 };
 use futures::future::{join, join_all};
 use jiff::{SignedDuration, Timestamp};
-use mesostack_cluster::{accept_not_found, networks::shared::GROUP_IN_USE};
+use mesostack_cluster::{
+    accept_not_found,
+    networks::shared::{delete_unused_group, revocations},
+};
 use tokio::time::{Instant, sleep};
 
 use super::{Kind, LeftoverResource, Leftovers, find};
@@ -166,6 +169,8 @@ pub(crate) async fn destroy_machine(
     let for_good = DestroyVirtualMachine::new(machine).expunge(true);
     match client.run(&for_good, JobLength::Long, deadline).await {
         Err(error) if error.is_expunge_refused() => {
+            // If this fails, a later removal deletes the group.
+            leave_security_groups(client, machine, deadline).await.ok();
             accept_not_found(
                 client.run(&DestroyVirtualMachine::new(machine), JobLength::Long, deadline).await,
             )?;
@@ -173,6 +178,24 @@ pub(crate) async fn destroy_machine(
         }
         outcome => accept_not_found(outcome).map(|()| Deletion::Done),
     }
+}
+
+/// Stops a machine that is in security groups, and moves it to the account's default group. A destroyed member would prevent the
+/// deletion of the build's group.
+async fn leave_security_groups(
+    client: &Client,
+    machine: &Id,
+    deadline: Instant,
+) -> Result<(), cloudstack::Error> {
+    let listed = client.list(&ListVirtualMachines::new().id(machine)).await?;
+    if listed.iter().all(|machine| machine.security_groups.is_empty()) {
+        return Ok(());
+    }
+    let default = client.list(&ListSecurityGroups::new().security_group_name(DEFAULT_SECURITY_GROUP)).await?;
+    client.run(&StopVirtualMachine::new(machine).forced(true), JobLength::Long, deadline).await?;
+    let update =
+        UpdateVirtualMachine::new(machine).security_group_ids(default.into_iter().map(|group| group.id));
+    client.call(&update).await.map(drop)
 }
 
 /// Deletes a build's temporary network. CloudStack refuses without a reason while the network has a machine
@@ -198,24 +221,15 @@ pub(crate) async fn delete_security_group(
     id: &Id,
     deadline: Instant,
 ) -> Result<Deletion, cloudstack::Error> {
-    let Some(group) = client
-        .list(&ListSecurityGroups::new().keyword(BuildId::PREFIX))
-        .await?
-        .into_iter()
-        .find(|group| group.id == *id)
-    else {
-        return Ok(Deletion::Done);
+    let listed = match client.list(&ListSecurityGroups::new().id(id)).await {
+        Err(error) if error.is_not_found() => Vec::new(),
+        listed => listed?,
     };
-    // A group's own rule for its members prevents its deletion too.
-    for rule in group.ingress_rules.iter().filter(|rule| rule.security_group_name.is_some()) {
-        accept_not_found(
-            client.run(&RevokeSecurityGroupIngress::new(&rule.id), JobLength::Short, deadline).await,
-        )?;
+    for command in listed.iter().flat_map(revocations) {
+        accept_not_found(client.run(&command, JobLength::Short, deadline).await)?;
     }
-    match accept_not_found(client.call(&DeleteSecurityGroup::new(id)).await) {
-        Err(error) if error.code() == Some(GROUP_IN_USE) => Ok(Deletion::Deferred),
-        deleted => deleted.map(|()| Deletion::Done),
-    }
+    let is_deleted = delete_unused_group(client, id).await?;
+    Ok(if is_deleted { Deletion::Done } else { Deletion::Deferred })
 }
 
 /// Deletes an unfinished template. Only the test machine can use it, and that is destroyed. If it is not

@@ -14,7 +14,7 @@ use mesostack_cluster::{
     planner::{after_adoption, plan},
 };
 use mesostack_config::{NodeName, Role};
-use mesostack_node::host_name_of;
+use mesostack_node::{SSH_PORT, host_name_of};
 use serde::Serialize;
 
 use super::{
@@ -24,9 +24,6 @@ use super::{
     roles::Candidate,
     terraform_state::TerraformState,
 };
-
-/// The SSH port of every node.
-const SSH: u16 = 22;
 
 /// Effects of an adoption.
 #[derive(Clone, Debug, Serialize)]
@@ -223,7 +220,7 @@ fn ssh_port(observed: &Observed, address: &Id, machine: &VirtualMachine) -> Opti
     let rule = rules.find(|rule| {
         rule.machine == machine.reference.id
             && rule.address == *address
-            && rule.private_port == SSH
+            && rule.private_port == SSH_PORT
             && rule.protocol == "tcp"
     });
     rule.map(|rule| rule.public_ports.0)

@@ -70,6 +70,7 @@ impl Operation<'_> {
         if !self.command.waits_for_answers() {
             harms.check_unread()?;
         }
+        self.check_own_access(planned).await?;
         Ok(harms)
     }
 

@@ -17,6 +17,10 @@ use super::{
 };
 use crate::{Interrupted, operation::Operation};
 
+/// The advice for nodes in a shared network that do not answer.
+const EARLIER_LIST_HINT: &str = "in a shared network, a machine admits only the list with which it was created or last set up. Apply \
+    the new list from a computer in that earlier list. If the cluster has never run, `mesostack destroy` and `mesostack apply` work too";
+
 /// An operation that the user has confirmed. Nothing else applies plans.
 pub(crate) struct Confirmed<'a> {
     pub(crate) operation: &'a Operation<'a>,
@@ -51,6 +55,7 @@ impl<'a> Confirmed<'a> {
     pub(crate) async fn try_apply(&self, planned: Planned) -> Result<Result<Applied, UnfinishedRun>> {
         let operation = self.operation;
         self.check(&planned)?;
+        operation.check_own_access(&planned).await?;
         let Planned { desired, observed, plan, estimate, .. } = planned;
         let nodes = match operation.any_nodes(&observed) {
             Err(no_key) if plan.needs_key() => return Err(no_key),
@@ -86,6 +91,9 @@ impl<'a> Confirmed<'a> {
                 && let Some(hint) = allowed_networks_hint(&context.desired.spec().access)
             {
                 operation.command.note(&format!("some nodes do not answer. {hint}"));
+                if context.desired.with_existing_agents(&context.observed).spec().shared_network.is_some() {
+                    operation.command.note(EARLIER_LIST_HINT);
+                }
             }
         }
         Ok(applied)

@@ -14,6 +14,7 @@ mod confirmed;
 mod consent;
 mod extra_agents;
 mod harm;
+mod own_access;
 pub(super) mod permit;
 mod planned;
 mod requester;

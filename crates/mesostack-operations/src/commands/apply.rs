@@ -1,16 +1,12 @@
 //! The commands that show one plan and apply it: `apply`, `replace`, `destroy` and `adopt`.
 
-use std::{net::Ipv4Addr, time::Duration};
-
 use futures::FutureExt;
 use mesostack_cluster::{Applied, ClusterChange, PlanOptions, Request, SavedPlan, Volumes, lease};
-use mesostack_config::lengthened;
-use mesostack_messages::{UserError, events::Event};
+use mesostack_messages::events::Event;
 use miette::Result;
-use tokio::time::Instant;
 
 use crate::{
-    OBSERVE_TIMEOUT, Warning,
+    Warning,
     change::{
         Confirmed, Planned, Proposal,
         permit::{self, Permit},
@@ -18,9 +14,6 @@ use crate::{
     check_obstacles,
     operation::Operation,
 };
-
-/// Time limit for the masters to return the address that this run connects from.
-const CALLER_ADDRESS_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The end of a command.
 #[derive(Clone, Debug)]
@@ -171,27 +164,9 @@ pub(crate) async fn warning_of_lock_out(
     if !planned.plan().closes_ports() {
         return Ok(None);
     }
-    let deadline = Instant::now() + lengthened(CALLER_ADDRESS_TIMEOUT);
-    let asking = async { Ok(operation.command.caller_address(&planned.observed, deadline).await) };
-    match operation.cancellable(OBSERVE_TIMEOUT, asking).await? {
-        Some(address) if !planned.desired.spec().access.lets_in(address) => {
-            if planned.desired.with_existing_agents(&planned.observed).spec().shared_network.is_some() {
-                return Err(lock_out_in_shared_network(address).into());
-            }
-            Ok(Some(Warning::AddressLockedOut { address }))
-        }
-        _ => Ok(None),
-    }
-}
-
-fn lock_out_in_shared_network(address: Ipv4Addr) -> UserError {
-    UserError::new(
-        format!(
-            "`access.allow` lacks the address of this computer, {address}, which has to reach each node to change its firewall"
-        ),
-        "nothing was changed. First apply a list with both the old and the new networks. Then remove the old ones, from a computer \
-         in a new one",
-    )
+    operation.check_own_access(planned).await?;
+    let address = operation.own_address_unless_admitted(planned).await?;
+    Ok(address.map(|address| Warning::AddressLockedOut { address }))
 }
 
 /// Creates the operator's key, if the plan of a new cluster needs a key and there is none.

@@ -41,7 +41,7 @@ fn init_offers_a_shared_network_and_takes_it_where_there_is_no_other_kind() {
 #[test]
 fn output_and_exports_have_the_addresses_of_the_machines() {
     let zone = zone(Networking::SecurityGroups, "198.19.0.0/24");
-    init(&zone, &["cluster.agents=1"]);
+    init(&zone, &["cluster.agents=1", r#"network.public_names=["192.0.2.9", "mesos.example"]"#]);
     let (code, text) = said(&zone, &["apply", "--yes", "--only", "infrastructure"]);
     assert_eq!(code, 0, "{text}");
     let output: Value = serde_json::from_str(&zone.run(&["output", "--json"]).1).unwrap();
@@ -50,7 +50,7 @@ fn output_and_exports_have_the_addresses_of_the_machines() {
     assert_eq!(output["public_addresses"], Value::from_iter(masters));
     let agent = address("agent-1");
     for (command, wanted) in [
-        (&["output"][..], format!("Enter {} as the A records", masters.join(", "))),
+        (&["output"][..], format!("Enter {} as the A records of mesos.example, or", masters.join(", "))),
         (&["output"], format!("debian@{agent}")),
         (&["export", "ssh-config"], format!("Host mesos-agent-1 agent-1 HostName {agent} Port 22")),
         (&["export", "known-hosts"], format!("mesos-agent-1,{agent} ssh-ed25519")),

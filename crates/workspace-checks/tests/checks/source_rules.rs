@@ -78,7 +78,8 @@ fn the_modules_of_the_cluster_import_each_other_in_one_direction() {
 fn the_planner_and_the_image_build_do_not_ask_for_the_kind_of_a_network() {
     let asks = Regex::new(concat!(
         r"\b(Isolated|VpcTier|is_existing|is_in_existing_network|is_tier|vpc_id)\b|\b(tier|isolated|existing)::",
-        r"|(network|wanted)\s*\.(existing|vpc|tier)\b|\b(vpc|tier)\s*\.(is_some|is_none)|(if|match|!|&&|\|\|) *(\w+\.)?is_acl"
+        r"|(network|wanted)\s*\.(existing|vpc|tier)\b|\b(vpc|tier)\s*\.(is_some|is_none)|(if|match|!|&&|\|\|) *(\w+\.)?is_acl",
+        r"|shared_network\s*\.is_(some|none)\("
     ))
     .expect("a pattern");
     let all = product_sources();
@@ -102,6 +103,8 @@ fn the_planner_and_the_image_build_do_not_ask_for_the_kind_of_a_network() {
         ]),
         [] as [String; 0]
     );
+    let in_runs = uses_in(&["../mesostack-cluster/src/steps", "../mesostack-cluster/src/apply"]);
+    assert!(!in_runs.iter().any(|found| found.contains(": shared_network")), "{in_runs:?}");
 }
 
 #[test]

@@ -10,12 +10,12 @@ use serde::Serialize;
 use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 use crate::{
     engine::{StepError, accept_not_found},
-    networks::shared::{GROUP_IN_USE, is_rule_for_members, members_of},
+    networks::shared::{delete_unused_group, is_rule_for_members, members_of, revocations},
     record::Entry,
     state::{GroupUse, ResourceRef, identity},
 };
 
-/// Creates the groups for the record, and writes the tags that say that the cluster is in the network.
+/// Creates the groups for the record. Their first tags say that the cluster is in the network.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct JoinSharedNetwork {
     pub network: ResourceRef,
@@ -43,7 +43,9 @@ impl StepKind for JoinSharedNetwork {
         run.known().network = Some(self.network.id.clone());
         let tags =
             [Entry::GuestCluster(run.desired.cluster()), Entry::NodesRange(self.range)].map(Entry::tag);
-        run.update_tags(work, &tags, &[]).await?;
+        run.record_holder(work).await?;
+        // Each plan for a new cluster writes further tags next.
+        run.record.add_to_next_update(&tags, &[]);
         Ok(None)
     }
 }
@@ -109,10 +111,7 @@ impl StepKind for DeleteSecurityGroups {
         let groups = run.known().security_groups.clone();
         for (of, id) in groups {
             let name = run.group_name(of)?;
-            // A group's own rule for its members prevents its deletion.
-            let rules = run.find_group(&name).await?.into_iter().flat_map(|group| group.ingress_rules);
-            for rule in rules.filter(|rule| rule.security_group_name.is_some()) {
-                let command = RevokeSecurityGroupIngress::new(&rule.id);
+            for command in run.find_group(&name).await?.as_ref().map(revocations).unwrap_or_default() {
                 let revoke = async || accept_not_found(run.engine.run_network_job(&command).await);
                 run.engine.create_once(work, async || Ok(None), revoke).await?;
             }
@@ -181,11 +180,7 @@ impl RunContext<'_> {
     /// Deletes a group. Returns false if something still uses the group.
     async fn delete_group(&self, work: &Work, name: &str, id: &Id) -> Result<bool, StepError> {
         let find = async || Ok(self.find_group(name).await?.is_none().then_some(true));
-        let delete =
-            async || match accept_not_found(self.engine.client.call(&DeleteSecurityGroup::new(id)).await) {
-                Err(error) if error.code() == Some(GROUP_IN_USE) => Ok(false),
-                deleted => deleted.map(|()| true),
-            };
+        let delete = async || delete_unused_group(&self.engine.client, id).await;
         self.engine.create_once(work, find, delete).await
     }
 }

@@ -120,7 +120,7 @@ impl RunContext<'_> {
         let network = self.network_id()?;
         let host_name = step.host_name.as_str();
         let exists = |state| !matches!(state, MachineState::Failed | MachineState::BeingDestroyed);
-        let is_shared = self.observed.shared_network.is_some();
+        let cloud_chooses = self.network_kind().chooses_addresses();
         let mut progress = DeployProgress {
             attempt: 1,
             may_be_created: false,
@@ -128,11 +128,11 @@ impl RunContext<'_> {
             name: host_name.to_owned(),
             node: step.node.clone(),
             substitute: 0,
-            offset_of_names: if is_shared { self.number_in_names(work).await? } else { 0 },
+            offset_of_names: if cloud_chooses { self.number_in_names(work).await? } else { 0 },
             earlier_address: self.earlier_address(host_name),
         };
         let in_file = self.desired.spec.node(step.node.role, step.node.number).map(|node| node.address);
-        if is_shared || in_file != Some(progress.node.address) {
+        if cloud_chooses || in_file != Some(progress.node.address) {
             // Only its name tells later runs why a machine has another address than the file says.
             progress.rename(host_name);
         }
@@ -140,7 +140,7 @@ impl RunContext<'_> {
         let machine = loop {
             let mut command = self.deploy_command(step, &progress.node)?.name(&progress.name);
             command.ip_address =
-                if is_shared { progress.earlier_address } else { Some(progress.node.address) };
+                if cloud_chooses { progress.earlier_address } else { Some(progress.node.address) };
             let deployed = if mode == DeployMode::Started {
                 self.run_start_job(work, &command, None).await?
             } else {
@@ -158,7 +158,8 @@ impl RunContext<'_> {
                     machine
                 }
             };
-            let Some(error) = wrong_address(&machine, &network, &progress.node).filter(|_| !is_shared) else {
+            let Some(error) = wrong_address(&machine, &network, &progress.node).filter(|_| !cloud_chooses)
+            else {
                 break machine;
             };
             self.remove_with_wrong_address(work, host_name, &machine.id, error, wrong_addresses).await?;
@@ -191,7 +192,7 @@ impl RunContext<'_> {
             // CloudStack does not tell users that an address is in use. It only leaves such a record.
             let is_rejected = self.remove_rejected_record(work, host_name, &progress.name).await?;
             let is_last = progress.substitute > 0 || verdict == Verdict::FailStep;
-            if self.observed.shared_network.is_some() {
+            if self.network_kind().chooses_addresses() {
                 // An address that has left the network's pool gives the same error, and no record.
                 if (is_rejected || verdict == Verdict::FailStep) && progress.earlier_address.take().is_some()
                 {
@@ -281,7 +282,7 @@ impl RunContext<'_> {
         progress: &mut DeployProgress,
         error: cloudstack::Error,
     ) -> Result<(), StepError> {
-        let address = if progress.node.role == Role::Master || self.observed.shared_network.is_some() {
+        let address = if progress.node.role == Role::Master || self.network_kind().chooses_addresses() {
             (progress.substitute < MAX_SUBSTITUTES).then_some(progress.node.address)
         } else {
             self.desired.spare_addresses(host_name).get(progress.substitute).copied()

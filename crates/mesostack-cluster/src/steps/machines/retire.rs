@@ -62,7 +62,7 @@ impl RunContext<'_> {
         if MachineState::of(machine.state.as_str()).is_usable() {
             let network = self.network_id()?;
             let mut update = UpdateVirtualMachine::new(id).name(format!("removed-{id}"));
-            if self.observed.shared_network.is_some() {
+            if self.network_kind().chooses_addresses() {
                 update = update.security_group_ids(self.leave_shared_network(work, &machine).await?);
             } else if let Some(nic) = machine.nic.iter().find(|nic| nic.network_id == network)
                 && !self.move_to_spare_address(work, &nic.id).await?
@@ -83,7 +83,7 @@ impl RunContext<'_> {
 
     /// Deletes a machine's port forwarding rules, and removes it from the cluster's load balancer rules.
     pub(super) async fn remove_rules_of(&self, work: &Work, id: &Id) -> Result<(), StepError> {
-        if self.observed.shared_network.is_some() {
+        if !self.network_kind().is_behind_router() {
             return Ok(());
         }
         let command = ListPortForwardingRules::new().network_id(&self.network_id()?);

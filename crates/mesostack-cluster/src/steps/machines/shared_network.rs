@@ -34,9 +34,18 @@ impl RunContext<'_> {
         let Some(shared) = &self.observed.shared_network else { return Ok(None) };
         let address =
             machine.nic.iter().find(|nic| nic.network_id == shared.id).and_then(|nic| nic.ip_address);
-        address
-            .map(Some)
-            .ok_or_else(|| StepError::unknown(format!("the address of the machine {}", machine.name)))
+        let address = address
+            .ok_or_else(|| StepError::unknown(format!("the address of the machine {}", machine.name)))?;
+        // The plan has compared only the network's first range, since CloudStack shows users no other.
+        let range = self.desired.range();
+        if range.contains(&address) {
+            let problem = format!(
+                "the cloud has given it the address {address}, which is in `network.range` ({range}). Ask the cloud's administrator \
+                 for all ranges of the network, and create the cluster with a `network.range` outside of them"
+            );
+            return Err(StepError::Conflict { what: format!("the machine {}", machine.name), problem });
+        }
+        Ok(Some(address))
     }
 
     /// Warns if a master's new machine has another address than clients know.

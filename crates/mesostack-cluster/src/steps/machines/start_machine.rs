@@ -5,10 +5,11 @@ use std::time::Duration;
 use cloudstack::{Id, resource::*};
 use mesostack_config::AntiAffinity;
 use mesostack_messages::{counted, events::Work};
+use mesostack_node::SSH_PORT;
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Check, Deploy, Effect, Line, RunContext, SSH, StepKind, StepResult};
+use super::{Check, Deploy, Effect, Line, RunContext, StepKind, StepResult};
 use crate::{
     desired::WantedMachine,
     engine::{
@@ -251,7 +252,7 @@ impl RunContext<'_> {
         // Other machines are starting, perhaps the first ones of the network: its router accepts no rules meanwhile.
         self.await_network(work).await?;
         if let Some(port) = wanted.node.ssh_port {
-            self.create_port_forwarding_rule(work, host_name, port, SSH).await?;
+            self.create_port_forwarding_rule(work, host_name, port, SSH_PORT).await?;
         }
         if wanted.is_master() {
             for rule in &self.desired.load_balancer_rules {

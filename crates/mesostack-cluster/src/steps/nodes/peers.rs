@@ -118,7 +118,7 @@ impl RunContext<'_> {
 
     /// Returns true for a master in a shared network that still has outdated logins.
     fn is_no_peer(&self, host_name: &str) -> bool {
-        self.observed.shared_network.is_some()
+        !self.network_kind().is_behind_router()
             && self.record.read(|record| record.has_outdated_logins(host_name))
             && !self.known().with_present_logins.contains(host_name)
     }

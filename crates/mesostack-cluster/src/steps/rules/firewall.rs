@@ -5,15 +5,13 @@ use ipnet::Ipv4Net;
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Effect, Line, RunContext, StepKind, StepResult, label::RuleLabel};
+use super::{Effect, Line, RunContext, StepKind, StepResult};
 use crate::{
     convert,
     engine::{ConcurrencyGroup, StepError, accept_not_found},
-    state::OpenPortRange,
+    state::{FirewallRule, OpenPortRange, RuleLabel},
 };
 
-#[cfg(test)]
-use crate::state;
 #[cfg(test)]
 use crate::state::EgressRule;
 #[cfg(test)]
@@ -26,6 +24,14 @@ pub struct OpenPorts {
     /// True for a rule of the tier's ACL list.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_acl: bool,
+    #[serde(skip)]
+    label: RuleLabel,
+}
+
+impl OpenPorts {
+    pub(crate) fn new(opening: OpenPortRange, label: RuleLabel) -> Self {
+        Self { opening, is_acl: label == RuleLabel::Acl, label }
+    }
 }
 
 impl StepKind for OpenPorts {
@@ -38,7 +44,7 @@ impl StepKind for OpenPorts {
     }
 
     fn line(&self) -> Option<Line> {
-        Some(Line::add(RuleLabel::of_firewall(self.is_acl).describe(&self.opening)))
+        Some(Line::add(self.label.describe(&self.opening)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -64,7 +70,7 @@ impl StepKind for OpenPorts {
     #[cfg(test)]
     fn simulate(&self, cloud: &mut TestCloud<'_>) {
         let rules = &mut cloud.observed.firewall_rules;
-        rules.push(state::FirewallRule {
+        rules.push(FirewallRule {
             id: Id::from(format!("rule-{}-{}", rules.len(), self.opening)),
             open_ports: Some(self.opening.clone()),
             listed_sources: self.opening.sources.clone(),
@@ -82,6 +88,15 @@ pub struct ClosePorts {
     /// True for a rule of the tier's ACL list.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_acl: bool,
+    #[serde(skip)]
+    label: RuleLabel,
+}
+
+impl ClosePorts {
+    pub(crate) fn new(rule: &FirewallRule, why: &str, label: RuleLabel) -> Self {
+        let is_acl = label == RuleLabel::Acl;
+        Self { rule: rule.id.clone(), text: rule.text.clone(), why: why.to_owned(), is_acl, label }
+    }
 }
 
 impl StepKind for ClosePorts {
@@ -94,7 +109,7 @@ impl StepKind for ClosePorts {
     }
 
     fn line(&self) -> Option<Line> {
-        let rule = RuleLabel::of_firewall(self.is_acl).describe(&self.text);
+        let rule = self.label.describe(&self.text);
         Some(Line::remove(format!("{rule} ({})", self.why)))
     }
 

@@ -5,6 +5,7 @@ use cloudstack::{
     resource::{self, ListPortForwardingRules, Protocol},
 };
 use mesostack_messages::events::Work;
+use mesostack_node::SSH_PORT;
 use serde::Serialize;
 
 use super::{Effect, Line, RunContext, StepKind, StepResult};
@@ -12,7 +13,6 @@ use super::{Effect, Line, RunContext, StepKind, StepResult};
 use crate::test_model::TestCloud;
 use crate::{
     convert,
-    desired::SSH,
     engine::{ConcurrencyGroup, StepError},
     networks::cidr_list,
     state::PortForwardingRule,
@@ -30,7 +30,7 @@ pub struct CreatePortForwardingRule {
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
 fn is_ssh(port: &u16) -> bool {
-    *port == SSH
+    *port == SSH_PORT
 }
 
 impl StepKind for CreatePortForwardingRule {

@@ -1,6 +1,6 @@
 //! Builds in a shared network, where no router stands before the machines.
 
-use cloudstack::resource::ListSecurityGroups;
+use cloudstack::resource::{DestroyVirtualMachine, ListSecurityGroups};
 use devcloud::SharedNetwork;
 
 use super::*;
@@ -20,8 +20,12 @@ async fn in_shared_network(cloud: &SimulatedCloud, has_groups: bool) -> Spec {
 
 #[tokio::test(start_paused = true)]
 async fn a_build_needs_no_address_and_leaves_nothing() {
-    for has_groups in [false, true] {
-        let cloud = SimulatedCloud::start().await;
+    for (has_groups, may_expunge) in [(false, true), (true, true), (true, false)] {
+        let cloud = if may_expunge {
+            SimulatedCloud::start().await
+        } else {
+            SimulatedCloud::without_user_expunge().await
+        };
         let spec = in_shared_network(&cloud, has_groups).await;
         let built =
             cloud.builder(&FakeMachines::default()).build(&spec, &recipe().await, &options()).await.unwrap();
@@ -58,6 +62,8 @@ async fn the_group_of_a_failed_build_admits_only_ssh_and_is_removed_after_the_ex
     rules.sort();
     assert_eq!(rules, [(Some(22), Some(22), None), (Some(22), Some(22), Some("198.18.0.1/32"))]);
 
+    // Somebody else destroys the machine, which stays in the group.
+    cloud.client.run(&DestroyVirtualMachine::new(&machine.id), JobLength::Long, in_a_while()).await.unwrap();
     let removed = leftover::remove(&cloud.client, &options.build, in_a_while(), |_| {}).await.unwrap();
     assert!(removed.remark().unwrap().starts_with("security group"), "{removed:?}");
     sleep(EXPUNGE_DELAY * 2).await;

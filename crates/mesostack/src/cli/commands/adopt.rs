@@ -11,7 +11,7 @@ use mesostack_config::{Node, NodeName, Role, lengthened};
 use mesostack_import::adopt::{
     GivenHostKey, KnownHosts, ProposedNode, TerraformState, fits_into_tag, proposal::Proposal,
 };
-use mesostack_node::NodeEndpoint;
+use mesostack_node::{NodeEndpoint, SSH_PORT};
 use mesostack_operations::{
     OBSERVE_TIMEOUT, change::Planned, check_obstacles, commands::apply::apply_tags, operation::Operation,
 };
@@ -35,8 +35,6 @@ use crate::cli::{
 const HOST_KEY_TIMEOUT: Duration = Duration::from_secs(20);
 /// Time limit for comparing host keys.
 const COMPARISON_TIMEOUT: Duration = Duration::from_secs(60 * 60);
-/// The SSH port of every node.
-const SSH: u16 = 22;
 
 pub(super) async fn adopt(run: &Run, arguments: Adopt) -> miette::Result<Exit> {
     check_named_once(&arguments.node)?;
@@ -153,7 +151,7 @@ impl HostKeys<'_> {
             return KnownHosts::of_user().find(public_address, port);
         }
         let address = node.address?;
-        KnownHosts::of_user().find(address, SSH)
+        KnownHosts::of_user().find(address, SSH_PORT)
     }
 
     async fn of_nodes<'n>(
@@ -220,7 +218,7 @@ impl HostKeys<'_> {
             }
             (None, Some(jump)) => {
                 let address = node.address.ok_or_else(unreachable)?;
-                shown_host_key_through(jump, &address.to_string(), SSH, deadline).await
+                shown_host_key_through(jump, &address.to_string(), SSH_PORT, deadline).await
             }
             (None, None) => return Err(unreachable().into()),
         };

@@ -43,7 +43,8 @@ fn advice_for_dns(spec: &Spec, addresses: &[Ipv4Addr]) -> String {
     let of_ingress = spec.ingress.iter().flat_map(|ingress| ingress.public_ports());
     let ports = [MESOS_PORT, MARATHON_PORT].into_iter().chain(of_ingress).map(|port| port.to_string());
     let ports = ports.collect::<Vec<_>>().join(", ");
-    let names = match spec.public_names.as_slice() {
+    let names = spec.public_names.iter().map(String::as_str).filter(|name| name.parse::<Ipv4Addr>().is_err());
+    let names = match names.collect::<Vec<_>>().as_slice() {
         [] => "a name in `network.public_names`".to_owned(),
         names => names.join(", "),
     };

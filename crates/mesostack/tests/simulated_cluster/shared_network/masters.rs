@@ -104,6 +104,20 @@ async fn a_lost_master_whose_address_a_stranger_has_returns_at_another_one() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_plan_names_the_addresses_that_leaving_masters_free() {
+    let cluster = TestCluster::shared(Filtering::None, false).await;
+    cluster.apply(shared_file(3, 1)).await;
+    let addresses = cluster.machine_addresses(&shared_file(3, 1)).await;
+    let (fewer, desired, observed) = cluster.plan(&cluster.client(), shared_file(1, 1)).await;
+    let destruction = mesostack_cluster::planner::plan_destruction(&desired, &observed);
+    for (plan, count) in [(fewer.to_string(), 2), (destruction.to_string(), 3)] {
+        let warning = plan.lines().find(|line| line.contains("from your DNS records")).expect("a warning");
+        assert!(warning.contains(&addresses[MASTER].to_string()), "{warning}");
+        assert_eq!(warning.matches("198.19.0.").count(), count, "{warning}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn masters_join_and_leave_and_all_keys_change() {
     let cluster = TestCluster::shared(Filtering::SecurityGroups, false).await;
     for masters in [1, 3, 5, 3] {

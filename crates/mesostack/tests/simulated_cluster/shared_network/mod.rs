@@ -1,5 +1,6 @@
 //! Clusters in a shared network, beside the machines of other accounts.
 
+mod changes_of_others;
 mod masters;
 mod refusals;
 mod speed;
@@ -8,13 +9,10 @@ use std::{collections::BTreeMap, net::Ipv4Addr};
 
 use cloudstack::{Client, resource::*};
 use devcloud::{SharedNetwork, ZoneConfig};
-use mesostack_cluster::{
-    RequestedChanges, inventory::clusters, networks::shared::weaknesses_of_groups, output::machine_addresses,
-};
+use mesostack_cluster::{inventory::clusters, output::machine_addresses};
 
 use crate::{
     projects::project,
-    request::Request,
     test_cluster::{TestCluster, file, stock_settings},
 };
 
@@ -63,10 +61,6 @@ impl TestCluster {
     }
 }
 
-async fn group_of_nodes(client: &Client) -> SecurityGroup {
-    client.list(&ListSecurityGroups::new().keyword("-nodes")).await.expect("a list").remove(0)
-}
-
 #[tokio::test(start_paused = true)]
 async fn a_cluster_is_encrypted_without_a_key_for_that_and_leaves_nothing() {
     for filtering in Filtering::BOTH {
@@ -107,6 +101,17 @@ async fn a_plan_warns_of_a_source_that_has_the_neighbours() {
         let (plan, ..) =
             cluster.plan(&cluster.client(), shared_file(1, 1).replace("10.0.0.0/8", source)).await;
         assert_eq!(plan.to_string().contains("machines of other accounts reach SSH"), warns, "{plan}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_plan_warns_of_bridge_networks_without_a_resolver() {
+    let cluster = TestCluster::shared(Filtering::SecurityGroups, false).await;
+    for (sections, warns) in
+        [("", false), ("[tasks]\n", true), ("[tasks]\n[ingress]\nallow = ['192.0.2.1']\n", false)]
+    {
+        let (plan, ..) = cluster.plan(&cluster.client(), shared_file(1, 1) + sections).await;
+        assert_eq!(plan.to_string().contains("can give these names to its machines"), warns, "{plan}");
     }
 }
 
@@ -156,52 +161,5 @@ async fn clusters_of_one_account_of_a_project_and_of_a_neighbour_share_the_netwo
         let groups = client.list(&ListSecurityGroups::new()).await.expect("a list");
         assert_eq!(Vec::from_iter(groups.iter().map(|group| group.name.as_str())), [DEFAULT_SECURITY_GROUP]);
         assert!(client.list(&ListVirtualMachines::new()).await.expect("a list").is_empty());
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_rule_of_somebody_else_is_a_weakness_until_it_is_pruned() {
-    let cluster = TestCluster::shared(Filtering::SecurityGroups, false).await;
-    let client = cluster.client();
-    let file = &shared_file(1, 1);
-    cluster.apply(file).await;
-    let everything = AuthorizeSecurityGroupIngress::new(&group_of_nodes(&client).await.id, Protocol::All)
-        .cidr_list(["0.0.0.0/0"]);
-    client
-        .run(&everything, cloudstack::JobLength::Short, crate::manual_changes::soon())
-        .await
-        .expect("a rule");
-    let weaknesses = async || {
-        let (_, desired, observed) = cluster.plan(&client, file).await;
-        weaknesses_of_groups(desired.spec(), &observed)
-    };
-    assert_eq!(weaknesses().await, ["the security group of the nodes admits all from 0.0.0.0/0"]);
-    cluster
-        .apply(Request {
-            file: file.clone(),
-            changes: RequestedChanges { prune: true, ..Default::default() },
-        })
-        .await;
-    assert_eq!(weaknesses().await, [] as [String; 0]);
-    cluster.assert_complete(file).await;
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_deleted_group_of_the_record_is_restored_from_the_copy() {
-    let cluster = TestCluster::shared(Filtering::None, false).await;
-    let client = cluster.client();
-    let file = &shared_file(1, 1);
-    cluster.apply(file).await;
-    for word in ["-record", "-copy"] {
-        let group = client.list(&ListSecurityGroups::new().keyword(word)).await.expect("a list").remove(0);
-        client.call(&DeleteSecurityGroup::new(&group.id)).await.expect("deleted");
-        let (_, desired, observed) = cluster.plan(&client, file).await;
-        let (plan, observed) = mesostack_cluster::planner::plan_record_repair(&desired, observed);
-        crate::runs::apply(&plan, &cluster.context(client.clone(), desired, observed))
-            .await
-            .expect("a repair");
-        cluster.assert_complete(file).await;
-        let restored = client.list(&ListSecurityGroups::new().keyword(word)).await.expect("a list").remove(0);
-        assert_eq!(restored.tags.len(), group.tags.len(), "{word}");
     }
 }

@@ -1,7 +1,10 @@
 //! Files that a shared network does not allow.
 
 use mesostack_cluster::PlanOptions;
-use mesostack_operations::commands::apply::change_cluster;
+use mesostack_operations::commands::{
+    apply::change_cluster,
+    protect::{Change, protect},
+};
 
 use super::{Filtering, SHARED_NETWORK, shared_file};
 use crate::{
@@ -21,6 +24,7 @@ async fn each_refusal_says_what_to_write() {
         (with_security("firewall = false"), "write `firewall = true`"),
         (in_network("public_address = '198.18.0.77'"), "`network.public_names`"),
         (shared_file(1, 1).replace("10.0.0.0/8", "172.16.0.9"), "write `range = \"172.16.1.0/24\"`"),
+        (in_network("proxy = 'http://172.16.0.5:3128'"), "a `network.range` without its address"),
         (shared_file(1, 1).replace("[cluster]", &long_name), "a shorter name"),
     ] {
         let (plan, ..) = cluster.plan(&cluster.client(), &file).await;
@@ -54,6 +58,22 @@ async fn a_list_without_the_own_computer_is_refused_before_any_change() {
         Box::pin(change_cluster(&operation, change_of(&operation, false), PlanOptions::default())).await;
     assert!(ended.is_err_and(|error| error.to_string().contains("lacks the address of this computer")));
     cluster.assert_complete(shared_file(1, 1)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn other_commands_refuse_an_outdated_list_without_the_own_computer() {
+    let cluster = TestCluster::shared(Filtering::None, false).await;
+    let outdated = &shared_file(1, 1);
+    let present = outdated.replace("10.0.0.0/8", r#"10.0.0.0/8", "192.0.2.0/24"#);
+    cluster.apply(&present).await;
+    let mut command = TestCommand::of(&cluster);
+    command.caller_address = Some([192, 0, 2, 7].into());
+    let operation = command.operation(&cluster, cluster.client(), outdated);
+    for change in [Change::NewPasswords { all: true }, Change::ToFile] {
+        let error = Box::pin(protect(&operation, change)).await.expect_err("a refusal");
+        assert!(error.to_string().contains("lacks the address of this computer"), "{error}");
+        cluster.assert_complete(&present).await;
+    }
 }
 
 #[tokio::test(start_paused = true)]

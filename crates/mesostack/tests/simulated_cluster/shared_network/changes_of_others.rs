@@ -1,0 +1,95 @@
+//! Changes that somebody else makes to a cluster's security groups.
+
+use cloudstack::{Client, JobLength, resource::*};
+use mesostack_cluster::{RequestedChanges, networks::shared::weaknesses_of_groups};
+
+use super::{Filtering, shared_file};
+use crate::{manual_changes::soon, request::Request, test_cluster::TestCluster};
+
+async fn group_of_nodes(client: &Client) -> SecurityGroup {
+    client.list(&ListSecurityGroups::new().keyword("-nodes")).await.expect("a list").remove(0)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_rule_of_somebody_else_is_a_weakness_until_it_is_pruned() {
+    let cluster = TestCluster::shared(Filtering::SecurityGroups, false).await;
+    let client = cluster.client();
+    let file = &shared_file(1, 1);
+    cluster.apply(file).await;
+    let everything = AuthorizeSecurityGroupIngress::new(&group_of_nodes(&client).await.id, Protocol::All)
+        .cidr_list(["0.0.0.0/0"]);
+    client.run(&everything, JobLength::Short, soon()).await.expect("a rule");
+    let weaknesses = async || {
+        let (_, desired, observed) = cluster.plan(&client, file).await;
+        weaknesses_of_groups(desired.spec(), &observed)
+    };
+    assert_eq!(weaknesses().await, ["the security group of the nodes admits all from 0.0.0.0/0"]);
+    cluster
+        .apply(Request {
+            file: file.clone(),
+            changes: RequestedChanges { prune: true, ..Default::default() },
+        })
+        .await;
+    assert_eq!(weaknesses().await, [] as [String; 0]);
+    cluster.assert_complete(file).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_deleted_group_of_the_record_is_restored_from_the_copy() {
+    let cluster = TestCluster::shared(Filtering::None, false).await;
+    let client = cluster.client();
+    let file = &shared_file(1, 1);
+    cluster.apply(file).await;
+    for word in ["-record", "-copy"] {
+        let group = client.list(&ListSecurityGroups::new().keyword(word)).await.expect("a list").remove(0);
+        client.call(&DeleteSecurityGroup::new(&group.id)).await.expect("deleted");
+        let (_, desired, observed) = cluster.plan(&client, file).await;
+        let (plan, observed) = mesostack_cluster::planner::plan_record_repair(&desired, observed);
+        crate::runs::apply(&plan, &cluster.context(client.clone(), desired, observed))
+            .await
+            .expect("a repair");
+        cluster.assert_complete(file).await;
+        let restored = client.list(&ListSecurityGroups::new().keyword(word)).await.expect("a list").remove(0);
+        assert_eq!(restored.tags.len(), group.tags.len(), "{word}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn revoked_rules_return_with_the_next_apply() {
+    let cluster = TestCluster::shared(Filtering::SecurityGroups, false).await;
+    let client = cluster.client();
+    let file = &shared_file(1, 1);
+    cluster.apply(file).await;
+    let rules = group_of_nodes(&client).await.ingress_rules;
+    for rule in &rules {
+        client
+            .run(&RevokeSecurityGroupIngress::new(&rule.id), JobLength::Short, soon())
+            .await
+            .expect("revoked");
+    }
+    cluster.apply(file).await;
+    assert_eq!(group_of_nodes(&client).await.ingress_rules.len(), rules.len());
+    cluster.assert_complete(file).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_plan_names_an_egress_rule_and_a_machine_in_another_group() {
+    let cluster = TestCluster::shared(Filtering::SecurityGroups, false).await;
+    let client = cluster.client();
+    let file = &shared_file(1, 1);
+    cluster.apply(file).await;
+    let group = group_of_nodes(&client).await.id;
+    let rule = [("securitygroupid", group.as_str()), ("protocol", "all"), ("cidrlist", "10.0.0.0/8")];
+    client.raw("authorizeSecurityGroupEgress", cloudstack::Effect::Write, &rule).await.expect("a rule");
+    let agent = client.list(&ListVirtualMachines::new().keyword("agent-1")).await.expect("a list").remove(0);
+    let other = client.call(&CreateSecurityGroup::new("other")).await.expect("a group");
+    client.run(&StopVirtualMachine::new(&agent.id), JobLength::Long, soon()).await.expect("stopped");
+    let update = UpdateVirtualMachine::new(&agent.id).security_group_ids([other.id]);
+    client.call(&update).await.expect("updated");
+
+    let (plan, desired, observed) = cluster.plan(&client, file).await;
+    for part in ["-nodes: egress rules", ": security groups [other]", "2 not corrected by apply"] {
+        assert!(plan.to_string().contains(part), "{part}: {plan}");
+    }
+    assert_eq!(weaknesses_of_groups(desired.spec(), &observed).len(), 1);
+}
