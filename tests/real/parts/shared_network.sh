@@ -9,12 +9,40 @@ keeps_addresses() {
     before=$(masters_addresses) && "$@" && [ "$(masters_addresses)" = "$before" ]
 }
 
-# deploy_stranger ADDRESS: the root admin's account is another account too.
+# deploy_stranger [ipaddress=ADDRESS]: the root admin's account is another account too. Sets `stranger_id`.
 deploy_stranger() {
-    as_admin cloud_job deployVirtualMachine name=stranger "ipaddress=$1" "zoneid=$(first_id true listZones)" \
+    stranger_id=$(as_admin cloud_job deployVirtualMachine name=stranger "$@" "zoneid=$(first_id true listZones)" \
         "networkids=$(first_id true listNetworks)" "serviceofferingid=$(first_id '.name == "t1.small"' listServiceOfferings)" \
-        "templateid=$(first_id '.name == "Debian 12"' listTemplates templatefilter=featured)" >/dev/null &&
+        "templateid=$(first_id '.name == "Debian 12"' listTemplates templatefilter=featured)") &&
         within 120 as_stranger systemctl is-active --quiet ssh </dev/null
+}
+
+# Prints the name and the address of the account's first machine, which has to run.
+first_machine() { cloud listVirtualMachines state=Running | jq -er 'first(.[].virtualmachine[]?) | "\(.name) \(.nic[0].ipaddress)"'; }
+
+# Gives that machine a server at a low and at a high port, and scans the machine once it has a firewall.
+first_machine_is_closed() {
+    local name address link port
+    within 300 first_machine >machine.txt && read -r name address <machine.txt || return
+    local inside=(mesostack zone exec --name "$zone" "$name" --)
+    within 600 eval '"${inside[@]}" nft list tables </dev/null | grep -q mesostack' || return
+    for port in 8000 40000; do
+        "${inside[@]}" systemd-run --property RuntimeMaxSec=60 python3 -m http.server --bind :: "$port" </dev/null &&
+            within 30 "${inside[@]}" bash -c ": </dev/tcp/$address/$port" </dev/null || return
+    done
+    link=$("${inside[@]}" ip -json -6 address show dev eth0 scope link </dev/null | jq -er 'first(.[].addr_info[].local // empty)') &&
+        as_stranger python3 - "$address" "$link%eth0" <"$here/parts/open_ports.py" >open.txt || return
+    note "open ports of $name: [$(paste -sd, open.txt)]"
+    # An empty list counts only if the servers have run until now.
+    [ ! -s open.txt ] && "${inside[@]}" bash -c ": </dev/tcp/$address/40000" </dev/null
+}
+
+build_beside_stranger() {
+    deploy_stranger || return
+    build_image "$program" &
+    local build=$!
+    check "the stranger finds no open port of the build machine" first_machine_is_closed
+    wait "$build"
 }
 
 # Scans each machine, the link-local IPv6 addresses of two nodes, and their addresses inside of WireGuard.
@@ -62,6 +90,31 @@ serves_public_names() {
     done
 }
 
+# A client that keeps a connection open must not delay the new port, or lose its connection.
+gets_further_port() {
+    local first client started
+    first=$(machine_address_of master-1)
+    sed -i 's/^\[ingress\]$/&\nports = [10001]/' mesostack.toml
+    started=$(as_root_on master-1 systemctl show --property ExecMainStartTimestamp mesostack-relay)
+    exec {client}<>"/dev/tcp/$first/80"
+    mesostack apply --yes && within 10 bash -c ": </dev/tcp/$first/10001" &&
+        prints "$started" as_root_on master-1 systemctl show --property ExecMainStartTimestamp mesostack-relay
+    local status=$?
+    exec {client}>&-
+    return "$status"
+}
+
+is_refused() { ends_with 1 'Connection refused' timeout 5 bash -c ": </dev/tcp/$1/$2"; }
+
+# Clients then try another master at once.
+cut_master_refuses() {
+    local address status=0
+    address=$(machine_address_of master-3)
+    as_root_on master-3 nft "'table inet cut { chain all { type filter hook input priority 0; udp dport 507-508 drop; }; }'" &&
+        within 60 is_refused "$address" 80 && within 60 is_refused "$address" 8080 || status=1
+    as_root_on master-3 nft delete table inet cut && mesostack status --wait-healthy 5m && return "$status"
+}
+
 reboots() { restart_machine "$1" && sleep 15 && mesostack status --wait-healthy 5m; }
 has_no_groups_or_machines() {
     cloud listSecurityGroups | jq -e '[.[].securitygroup[].name] == ["default"]' && cloud listVirtualMachines | jq -e '.[].virtualmachine == null'
@@ -75,7 +128,10 @@ create_in_shared_network() {
     start_servers
     write_file 3 2 'agent_data_disk = "2GB"' '[mesos.agent]' 'resources = { mem = "1GB" }' '[tasks]' 'limits = false' 'docker = false' \
         '[ingress]' "allow = [\"198.18.$number.1\"]" '[network]' 'existing = true' 'name = "shared"'
-    need "image build" build_image "$program"
+    need "image build" build_beside_stranger
+    need "the machines" mesostack apply --yes --only infrastructure
+    check "the stranger finds no open port of a node before its set-up" first_machine_is_closed
+    as_admin cloud_job destroyVirtualMachine "id=$stranger_id" expunge=true >/dev/null
     need "apply" mesostack apply --yes
     log_in
     start_with_labels web '{HAPROXY_0_VHOST: "web.example"}' '.instances = 3 | .cpus = 0.1'
@@ -89,7 +145,8 @@ create_in_shared_network() {
 upgrade_in_shared_network() {
     local public
     public=$(masters_addresses)
-    need "image build beside the cluster" mesostack image build
+    add_to_image 'access = "none"'
+    need "image build without SSH, beside the cluster" mesostack image build --deadline 20m
     keeps_rows "an upgrade under load" keeps_addresses fails_no_request upgrade mesostack upgrade --yes
 }
 
@@ -98,7 +155,7 @@ lose_master_to_stranger() {
     local lost
     lost=$(machine_address_of master-1)
     destroy_machine master-1
-    need "a stranger takes the address of a destroyed master" deploy_stranger "$lost"
+    need "a stranger takes the address of a destroyed master" deploy_stranger "ipaddress=$lost"
     check "the login file works meanwhile" within 120 ends_with 0 /web mesostack apps --login-file login.toml
     check "heal gives the master another address" ends_with 0 "has refused its earlier address $lost" mesostack heal --yes
     check "the cluster is healthy" mesostack status --wait-healthy 5m
@@ -107,14 +164,26 @@ lose_master_to_stranger() {
     check "the stranger finds no open port" stranger_finds_no_port "$lost"
 }
 
+lose_cluster_in_shared_network() {
+    check "recover after the loss of two masters" eval 'recover_without master-2 master-3 && log_in'
+    check "each master routes to the web server" every_master_routes
+    need "backup" mesostack backup shared.tar.gz
+    need "destroy keeps the data disks" mesostack destroy --yes
+    keeps_rows "the restore of the cluster" mesostack restore shared.tar.gz --yes
+    check "each master routes to the web server" every_master_routes
+}
+
 live_in_shared_network() {
-    local rows='' failures
+    local rows='' failures stranger_id
     create_in_shared_network "$1"
     upgrade_in_shared_network
     lose_master_to_stranger
     check "a master and an agent return after a reboot" eval 'reboots master-2 && reboots agent-1'
+    check "a master that is cut off from the nodes refuses clients" cut_master_refuses
+    check "a further port of the ingress needs no restart" gets_further_port
     check "verify" mesostack verify
     check "audit" mesostack audit
+    lose_cluster_in_shared_network
     check "the certificates get the public names" serves_public_names
     need "destroy" mesostack destroy --yes --delete-data-disks --destroy-volumes
     check "the account has no machine and no group" has_no_groups_or_machines
