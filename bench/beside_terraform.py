@@ -65,27 +65,37 @@ def apply_mesostack(options: argparse.Namespace, run: Run) -> list[float]:
         f"[cluster]\nmasters = {options.masters}\nagents = {options.agents}\n"
         f"master_offering = '{options.offering}'\nagent_offering = '{options.offering}'\n"
         f"[deadlines]\nrecord = '{JOB_TIMEOUT}s'\nmachine = '{JOB_TIMEOUT}s'\nnetwork = '{JOB_TIMEOUT}s'\n"
+        + (f"[network]\nexisting = true\nname = '{options.shared_network}'\n" if options.shared_network else "")
     )
     return run.time([options.mesostack, "apply", "--only", "infrastructure", "--yes"])
 
 
 def apply_terraform(options: argparse.Namespace, run: Run) -> list[float]:
-    shutil.copy(Path(__file__).with_name("cluster.tf"), run.folder)
+    shutil.copy(Path(__file__).parent / ("shared/cluster.tf" if options.shared_network else "cluster.tf"), run.folder)
     run.time([options.terraform, "init", f"-plugin-dir={options.plugin_dir}"])
     values = [f"-var={name}={getattr(options, name)}" for name in ["zone", "offering", "template", "masters", "agents"]]
     values += [f"-var=allow={ALLOW}", f"-var=job_timeout={JOB_TIMEOUT}"]
+    values += [f"-var=network_id={options.shared_network}"] if options.shared_network else []
     command = [options.terraform, "apply", "-auto-approve", "-no-color", *values]
-    return run.time(command, TERRAFORM_APPLIES)
+    return run.time(command, 1 if options.shared_network else TERRAFORM_APPLIES)
 
 
 Tool = Callable[[argparse.Namespace, Run], list[float]]
 TOOLS: dict[str, Tool] = {"mesostack": apply_mesostack, "Terraform": apply_terraform}
 
 
-def check_cluster(keys: Keys, machines: int) -> None:
+def check_cluster(keys: Keys, machines: int, is_shared: bool) -> None:
     """Fails unless the account has all machines and rules, so that both tools have done the same work."""
-    wanted = {"PortForwardingRules": machines, "FirewallRules": 4, "LoadBalancerRules": 2, "PublicIpAddresses": 1}
-    found = {kind: call(keys, f"list{kind}").get("count", 0) for kind in wanted}
+    if is_shared:
+        groups = call(keys, "listSecurityGroups", keyword="nodes").get("securitygroup", [])
+        wanted = {"rules": 4, "members": machines}
+        found = {
+            "rules": sum(len(group.get("ingressrule", [])) for group in groups),
+            "members": sum(group.get("virtualmachinecount", 0) for group in groups),
+        }
+    else:
+        wanted = {"PortForwardingRules": machines, "FirewallRules": 4, "LoadBalancerRules": 2, "PublicIpAddresses": 1}
+        found = {kind: call(keys, f"list{kind}").get("count", 0) for kind in wanted}
     running = call(keys, "listVirtualMachines", state="Running", details="min").get("count", 0)
     if (running, found) != (machines, wanted):
         raise RunError(f"{running} of {machines} machines run, and the account has {found} instead of {wanted}")
@@ -108,7 +118,7 @@ def measure(admin: Keys, options: argparse.Namespace, tool: Tool) -> list[float]
         variables = {name: os.environ[name] for name in ["PATH", "CLOUDSTACK_API_URL"]}
         time.sleep(random.uniform(0, QUEUE_INTERVAL))
         seconds = tool(options, Run(Path(folder), variables | keys.variables() | {"HOME": folder, "CHECKPOINT_DISABLE": "1"}))
-        check_cluster(keys, options.masters + options.agents)
+        check_cluster(keys, options.masters + options.agents, bool(options.shared_network))
         machines = call(keys, "listVirtualMachines", details="min")["virtualmachine"]
         # A guest that is still booting ignores the request to shut down, and the hypervisor would wait for minutes.
         for machine in machines:
@@ -136,6 +146,7 @@ def parse_options() -> argparse.Namespace:
     )
     for name in ["zone", "offering", "template"]:
         parser.add_argument(f"--{name}", required=True, help="its name in the cloud")
+    parser.add_argument("--shared-network", metavar="ID", help="a shared network with security groups, instead of a new network")
     parser.add_argument("--masters", type=int, default=3, choices=[1, 3, 5], help="each needs a host of its own")
     parser.add_argument("--agents", type=int, default=3, choices=range(1, 151), metavar="1..150")
     parser.add_argument("--runs", type=int, default=7, choices=range(1, 100), metavar="1..99", help="for each tool")
