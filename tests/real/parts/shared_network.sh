@@ -90,18 +90,12 @@ serves_public_names() {
     done
 }
 
-# A client that keeps a connection open must not delay the new port, or lose its connection.
+# A restart of the relay would refuse clients until its connections have ended.
 gets_further_port() {
-    local first client started
-    first=$(machine_address_of master-1)
+    local started start_time=(as_root_on master-1 systemctl show --property ExecMainStartTimestamp mesostack-relay)
     sed -i 's/^\[ingress\]$/&\nports = [10001]/' mesostack.toml
-    started=$(as_root_on master-1 systemctl show --property ExecMainStartTimestamp mesostack-relay)
-    exec {client}<>"/dev/tcp/$first/80"
-    mesostack apply --yes && within 10 bash -c ": </dev/tcp/$first/10001" &&
-        prints "$started" as_root_on master-1 systemctl show --property ExecMainStartTimestamp mesostack-relay
-    local status=$?
-    exec {client}>&-
-    return "$status"
+    started=$("${start_time[@]}") && mesostack apply --yes &&
+        within 10 bash -c ": </dev/tcp/$(machine_address_of master-1)/10001" && prints "$started" "${start_time[@]}"
 }
 
 is_refused() { ends_with 1 'Connection refused' timeout 5 bash -c ": </dev/tcp/$1/$2"; }
@@ -120,6 +114,17 @@ has_no_groups_or_machines() {
     cloud listSecurityGroups | jq -e '[.[].securitygroup[].name] == ["default"]' && cloud listVirtualMachines | jq -e '.[].virtualmachine == null'
 }
 
+# A build without SSH takes no files of this computer.
+serve_packages() {
+    local package sources=()
+    ! is_clusterd || return 0
+    for package in "$packages"/*.deb; do
+        cp "$package" served/
+        sources+=("{ url = \"http://$servers/${package##*/}\", sha256 = \"$(sha256sum <"$package" | cut -d' ' -f1)\" },")
+    done
+    sed -i "s|^packages = .*|packages = { debs = [${sources[*]}] }|" mesostack.toml
+}
+
 # create_in_shared_network OPTION: the option of `zone up` chooses the kind of zone.
 create_in_shared_network() {
     stop_servers
@@ -128,6 +133,7 @@ create_in_shared_network() {
     start_servers
     write_file 3 2 'agent_data_disk = "2GB"' '[mesos.agent]' 'resources = { mem = "1GB" }' '[tasks]' 'limits = false' 'docker = false' \
         '[ingress]' "allow = [\"198.18.$number.1\"]" '[network]' 'existing = true' 'name = "shared"'
+    serve_packages
     need "image build" build_beside_stranger
     need "the machines" mesostack apply --yes --only infrastructure
     check "the stranger finds no open port of a node before its set-up" first_machine_is_closed

@@ -20,6 +20,8 @@ start_servers() {
     ip link add "servers$number" master "$bridge" up type veth peer name eth0 netns "$namespace"
     ip -n "$namespace" address add "$servers/24" dev eth0
     ip -n "$namespace" link set eth0 up
+    # This host is the gateway of a shared network.
+    ip -n "$namespace" route add "198.19.$number.0/24" via "198.18.$number.1"
     [ -e served/ready ] || make_files
     serve ./busybox httpd -f -p "$servers:80" -h served
     serve_registry "$open_registry" ''

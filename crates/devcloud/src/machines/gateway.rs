@@ -30,9 +30,12 @@ impl Router<'_> {
         uplink::check_range("shared", range, |other| other == link, self.zone)?;
         // Rules come before the link, so that the host is not open for a moment.
         let table = self.zone.gateway_table(link);
+        let public = uplink.range.trunc();
         let script = firewall::host_script(&table, link, range, host, &uplink.reachable)
             + &format!(
-                "insert rule ip {table} input iifname {link} ip daddr {gateway} icmp type echo-request accept\n"
+                "insert rule ip {table} input iifname {link} ip daddr {gateway} icmp type echo-request accept\n\
+                 insert rule ip {table} forward iifname {link} ip saddr {range} ip daddr {public} accept\n\
+                 insert rule ip {table} postrouting ip daddr {public} return\n"
             );
         Program::new("nft").args(["-f", "-"]).run_with(script.as_bytes())?;
         if super::router::link_index(router, PORT)?.is_none() {

@@ -71,13 +71,13 @@ impl Uplink {
         disable_ipv6(&bridge)?;
         ip("address replace").args([&address, "dev", &bridge]).run()?;
         add_catch_all(self.range)?;
-        let script = firewall::host_script(
-            &self.zone.table(),
-            &bridge,
-            self.range,
-            self.host_address(),
-            &self.reachable,
-        );
+        let table = self.zone.table();
+        // The links of the zone's shared networks have names that begin like the bridge's.
+        let script = firewall::host_script(&table, &bridge, self.range, self.host_address(), &self.reachable)
+            + &format!(
+                "insert rule ip {table} forward iifname \"{bridge}*\" oifname {bridge} accept\n\
+                 insert rule ip {table} forward iifname {bridge} oifname \"{bridge}*\" ct state established,related accept\n"
+            );
         Program::new("nft").args(["-f", "-"]).run_with(script.as_bytes())?;
         enable_forwarding()
     }

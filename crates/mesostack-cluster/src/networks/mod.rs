@@ -8,7 +8,7 @@
 //! | tier, existing | an address of its own | each port forwarding rule and each load balancer rule has its sources |
 //! | shared | none | each node's own firewall, and a security group if the network has groups |
 //!
-//! The planner, the steps and the image build ask these modules what to do, and never which kind a network is.
+//! The planner and the image build ask these modules what to do, and never which kind a network is.
 
 mod acl;
 pub(super) mod existing;

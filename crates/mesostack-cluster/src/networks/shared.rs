@@ -23,6 +23,7 @@ use crate::{
     convert,
     desired::{Desired, admitted_sources},
     engine::{Engine, accept_not_found},
+    record::Entry,
     state::{
         EgressRule, GroupUse, Observed, Obstacle, OpenPortRange, RuleLabel, UserResources, VirtualMachine,
         join_first_few, open_ports,
@@ -274,6 +275,12 @@ impl Observed {
         self.shared_network.is_some()
     }
 
+    /// Returns the entry with the range of the nodes' addresses, if the record needs that entry and lacks it.
+    pub(crate) fn missing_range_entry(&self, desired: &Desired) -> Option<Entry<'static>> {
+        (self.shared_network.is_some() && self.record().nodes_range().is_none())
+            .then(|| Entry::NodesRange(desired.range()))
+    }
+
     /// Lists the names of the cluster's security groups that exist.
     pub(crate) fn security_group_names(&self, cluster: &str) -> Vec<String> {
         let Some(shared) = &self.shared_network else { return Vec::new() };
@@ -297,6 +304,15 @@ impl Observed {
             sources.iter().filter(|source| range.contains(*source)).copied().collect::<BTreeSet<_>>();
         if overlap(range, shared.range) {
             obstacles.push(SharedObstacle::RangeOfMachines { range, machines: shared.range, free });
+        } else if let Some(address) =
+            shared.machine_addresses.values().find(|address| range.contains(*address))
+        {
+            // CloudStack shows users only the first of a network's ranges.
+            obstacles.push(SharedObstacle::RangeOfMachines {
+                range,
+                machines: (*address).into(),
+                free: None,
+            });
         } else if overlap(bridge_subnet(range), shared.range) && self.network.is_none() {
             obstacles.push(SharedObstacle::BridgeOfContainers { bridge: bridge_subnet(range), free });
         } else if !hidden.is_empty() {

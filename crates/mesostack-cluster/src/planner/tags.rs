@@ -57,6 +57,7 @@ pub(super) fn add_step(
 fn wanted_tags(comparison: Comparison<'_>, marks: Vec<Tag>) -> Vec<Tag> {
     let Comparison { desired, observed, machines, ensemble_state } = comparison;
     let mut entries = Vec::from_iter(observed.name_entry(desired.cluster()));
+    entries.extend(observed.missing_range_entry(desired));
     if let Some(protection) = desired.protection(observed)
         && observed.protection() != Some(protection)
     {

@@ -201,7 +201,7 @@ impl Recorder {
                 };
                 let Some(pause) = pause else { return Err(error.into()) };
                 engine.wait_before_retry(work, error, pause).await?;
-                // Lists can show a new resource late. Such a resource has no tags that this run does not know.
+                // Lists can show a new resource late. If it has unknown tags, the next attempt fails and reads again.
                 if let Some(listed) = stored.holders.read_record(engine, network).await? {
                     stored.network = listed;
                 }

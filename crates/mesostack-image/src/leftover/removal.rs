@@ -180,15 +180,16 @@ pub(crate) async fn destroy_machine(
     }
 }
 
-/// Stops a machine that is in security groups, and moves it to the account's default group. A destroyed member would prevent the
-/// deletion of the build's group.
+/// Stops a machine that is in a build's security group, and moves it to the account's default group. A destroyed member would
+/// prevent the deletion of the build's group.
 async fn leave_security_groups(
     client: &Client,
     machine: &Id,
     deadline: Instant,
 ) -> Result<(), cloudstack::Error> {
     let listed = client.list(&ListVirtualMachines::new().id(machine)).await?;
-    if listed.iter().all(|machine| machine.security_groups.is_empty()) {
+    let mut groups = listed.iter().flat_map(|machine| &machine.security_groups);
+    if !groups.any(|group| group.name.starts_with(BuildId::PREFIX)) {
         return Ok(());
     }
     let default = client.list(&ListSecurityGroups::new().security_group_name(DEFAULT_SECURITY_GROUP)).await?;

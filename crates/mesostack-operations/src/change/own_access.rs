@@ -4,6 +4,7 @@ use std::{net::Ipv4Addr, time::Duration};
 
 use mesostack_config::lengthened;
 use mesostack_messages::UserError;
+use mesostack_node::host_name;
 use miette::Result;
 use tokio::time::Instant;
 
@@ -14,12 +15,11 @@ use crate::{OBSERVE_TIMEOUT, operation::Operation};
 const CALLER_ADDRESS_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Operation<'_> {
-    /// Returns the address of this computer as the masters see it, if `access.allow` lacks that address.
-    pub(crate) async fn own_address_unless_admitted(&self, planned: &Planned) -> Result<Option<Ipv4Addr>> {
+    /// Returns the address of this computer as the masters see it, unless no master answers.
+    pub(crate) async fn own_address(&self, planned: &Planned) -> Result<Option<Ipv4Addr>> {
         let deadline = Instant::now() + lengthened(CALLER_ADDRESS_TIMEOUT);
         let asking = async { Ok(self.command.caller_address(&planned.observed, deadline).await) };
-        let address = self.cancellable(OBSERVE_TIMEOUT, asking).await?;
-        Ok(address.filter(|address| !planned.desired.spec().access.lets_in(*address)))
+        self.cancellable(OBSERVE_TIMEOUT, asking).await
     }
 
     /// Refuses a plan that makes the nodes' own firewalls drop this computer, since only a run with access could undo that.
@@ -27,12 +27,26 @@ impl Operation<'_> {
         if !planned.plan.narrows_firewalls_of_nodes() {
             return Ok(());
         }
-        let Some(address) = self.own_address_unless_admitted(planned).await? else { return Ok(()) };
-        let message = format!(
-            "`access.allow` lacks the address of this computer, {address}, which has to reach each node to change its firewall"
-        );
+        let message = match self.own_address(planned).await? {
+            Some(address) if planned.desired.spec().access.lets_in(address) => return Ok(()),
+            Some(address) => format!(
+                "`access.allow` lacks the address of this computer, {address}, which has to reach each node to change its firewall"
+            ),
+            None if !has_real_master(planned) => return Ok(()),
+            None => {
+                "the plan removes networks from the nodes' firewalls, and no master answers this computer"
+                    .to_owned()
+            }
+        };
         let help = "if the file is outdated, get the present one. Otherwise first apply a list with both the old and the new \
-                    networks. Then remove the old ones, from a computer in a new one";
+                    networks, from a computer in an old one. Then remove the old ones, from a computer in a new one";
         Err(UserError::new(message, help).into())
     }
+}
+
+/// Returns true if a master runs that should answer.
+fn has_real_master(Planned { desired, observed, .. }: &Planned) -> bool {
+    let spec = desired.spec();
+    !observed.is_simulated
+        && spec.masters().iter().any(|master| observed.is_in_service(&host_name(spec, master)))
 }

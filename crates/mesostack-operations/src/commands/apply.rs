@@ -165,7 +165,8 @@ pub(crate) async fn warning_of_lock_out(
         return Ok(None);
     }
     operation.check_own_access(planned).await?;
-    let address = operation.own_address_unless_admitted(planned).await?;
+    let address = operation.own_address(planned).await?;
+    let address = address.filter(|address| !planned.desired.spec().access.lets_in(*address));
     Ok(address.map(|address| Warning::AddressLockedOut { address }))
 }
 

@@ -39,7 +39,6 @@ pub(crate) async fn cluster_in(place: Place) -> (TestCluster, Account, String) {
 async fn warns(zone: &TestCluster, file: &str, prune: bool) -> bool {
     let mut command = TestCommand::of(zone);
     command.is_dry_run = true;
-    command.caller_address = Some([198, 18, 0, 1].into());
     let mut operation = command.operation(zone, zone.client(), file);
     operation.desired.changes_mut().prune = prune;
     let outcome = Box::pin(apply_or_replace(&operation)).await.expect("a plan");

@@ -92,7 +92,7 @@ impl TestCommand {
             journals: Arc::default(),
             is_dry_run: false,
             has_yes: false,
-            caller_address: None,
+            caller_address: Some([198, 18, 0, 1].into()),
             declined_question: None,
             answers_after: Duration::ZERO,
             events: RefCell::default(),

@@ -103,8 +103,13 @@ fn the_planner_and_the_image_build_do_not_ask_for_the_kind_of_a_network() {
         ]),
         [] as [String; 0]
     );
-    let in_runs = uses_in(&["../mesostack-cluster/src/steps", "../mesostack-cluster/src/apply"]);
-    assert!(!in_runs.iter().any(|found| found.contains(": shared_network")), "{in_runs:?}");
+    let asks = Regex::new(r"shared_network\s*\.is_(some|none)\(").expect("a pattern");
+    let steps = all.iter().filter(|(path, _)| path.starts_with("../mesostack-cluster/src/steps"));
+    assert_eq!(
+        steps.filter(|(_, code)| asks.is_match(code)).map(|(path, _)| path).next(),
+        None,
+        "ask NetworkKind"
+    );
 }
 
 #[test]

@@ -135,3 +135,20 @@ fn a_range_gets_remarks_on_the_addresses_and_ports_that_others_have() {
         );
     }
 }
+
+#[test]
+fn a_machine_in_a_further_range_of_a_shared_network_may_not_have_an_address_of_the_nodes() {
+    let desired = desired(1, 1);
+    let mut observed = complete_cluster(&desired);
+    let machine = observed.machine("mesos-agent-1").expect("a machine").reference.id.clone();
+    observed.shared_network = Some(SharedNetwork {
+        id: Id::from("shared"),
+        range: "198.19.0.0/24".parse().expect("a range"),
+        has_security_groups: false,
+        groups: Default::default(),
+        admits_members: false,
+        machine_addresses: [(machine, [172, 16, 0, 7].into())].into(),
+        machines_in_other_groups: Vec::new(),
+    });
+    blocked(&plan(&desired, &observed), "overlaps the machines' range 172.16.0.7/32");
+}

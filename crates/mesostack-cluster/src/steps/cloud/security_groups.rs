@@ -41,11 +41,9 @@ impl StepKind for JoinSharedNetwork {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         run.known().network = Some(self.network.id.clone());
-        let tags =
-            [Entry::GuestCluster(run.desired.cluster()), Entry::NodesRange(self.range)].map(Entry::tag);
         run.record_holder(work).await?;
         // Each plan for a new cluster writes further tags next.
-        run.record.add_to_next_update(&tags, &[]);
+        run.record.add_to_next_update(&[Entry::GuestCluster(run.desired.cluster()).tag()], &[]);
         Ok(None)
     }
 }

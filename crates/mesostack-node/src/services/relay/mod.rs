@@ -79,7 +79,7 @@ fn files(Inputs { spec, own, facts, .. }: Inputs<'_>) -> Vec<File> {
     // A new ingress listens only once it has routes. Until then, a client has to get a refusal.
     let address = format!("{}:{}", own.address, Ingress::private_port(80, true));
     let start = format!(
-        "until ss -Hltn src {address} | grep -q .; do sleep 0.2; done; exec /usr/sbin/haproxy -W -f {CONFIGURATION_PATH}"
+        "trap \"\" USR2; until ss -Hltn src {address} | grep -q .; do sleep 0.2; done; exec /usr/sbin/haproxy -W -f {CONFIGURATION_PATH}"
     );
     // After SIGUSR1, HAProxy stops listening and keeps its connections until they end.
     let section = format!(

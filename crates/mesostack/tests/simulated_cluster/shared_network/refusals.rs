@@ -51,13 +51,17 @@ async fn a_list_without_the_own_computer_is_refused_before_any_change() {
     let cluster = TestCluster::shared(Filtering::SecurityGroups, false).await;
     cluster.apply(shared_file(1, 1)).await;
     let mut command = TestCommand::of(&cluster);
-    command.caller_address = Some([198, 18, 0, 1].into());
-    let operation =
-        command.operation(&cluster, cluster.client(), &shared_file(1, 1).replace("198.18.0.1", "198.18.0.2"));
-    let ended =
-        Box::pin(change_cluster(&operation, change_of(&operation, false), PlanOptions::default())).await;
-    assert!(ended.is_err_and(|error| error.to_string().contains("lacks the address of this computer")));
-    cluster.assert_complete(shared_file(1, 1)).await;
+    let moved = shared_file(1, 1).replace("198.18.0.1", "198.18.0.2");
+    for (address, reason) in
+        [(Some([198, 18, 0, 1].into()), "lacks the address of this computer"), (None, "no master answers")]
+    {
+        command.caller_address = address;
+        let operation = command.operation(&cluster, cluster.client(), &moved);
+        let ended =
+            Box::pin(change_cluster(&operation, change_of(&operation, false), PlanOptions::default())).await;
+        assert!(ended.is_err_and(|error| error.to_string().contains(reason)), "{reason}");
+        cluster.assert_complete(shared_file(1, 1)).await;
+    }
 }
 
 #[tokio::test(start_paused = true)]

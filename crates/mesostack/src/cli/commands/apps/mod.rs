@@ -170,7 +170,9 @@ async fn open_target(run: &Run, given: Option<GivenLogin>, needs_ssh: bool) -> m
     // The address of one lost master in a shared network can belong to another cluster by now.
     let of_login = addresses_of(&given.login).await;
     let common = of_login.iter().filter(|address| of_file.contains(address)).count();
-    if !has_name && 2 * common <= of_login.len().min(of_file.len()) {
+    let has_addresses =
+        if observed.public_address().is_some() { common > 0 } else { 2 * common > of_login.len() };
+    if !has_name && !has_addresses {
         return Err(given
             .conflict(run, &format!("names the other cluster {}", cluster.desired.cluster()))
             .into());
