@@ -9,9 +9,9 @@ keeps_addresses() {
     before=$(masters_addresses) && "$@" && [ "$(masters_addresses)" = "$before" ]
 }
 
-# deploy_stranger [ipaddress=ADDRESS]: the root admin's account is another account too. Sets `stranger_id`.
+# deploy_stranger ADDRESS: the root admin's account is another account too. Sets `stranger_id`.
 deploy_stranger() {
-    stranger_id=$(as_admin cloud_job deployVirtualMachine name=stranger "$@" "zoneid=$(first_id true listZones)" \
+    stranger_id=$(as_admin cloud_job deployVirtualMachine name=stranger "ipaddress=$1" "zoneid=$(first_id true listZones)" \
         "networkids=$(first_id true listNetworks)" "serviceofferingid=$(first_id '.name == "t1.small"' listServiceOfferings)" \
         "templateid=$(first_id '.name == "Debian 12"' listTemplates templatefilter=featured)") &&
         within 120 as_stranger systemctl is-active --quiet ssh </dev/null
@@ -25,7 +25,7 @@ first_machine_is_closed() {
     local name address link port
     within 300 first_machine >machine.txt && read -r name address <machine.txt || return
     local inside=(mesostack zone exec --name "$zone" "$name" --)
-    within 600 eval '"${inside[@]}" nft list tables </dev/null | grep -q mesostack' || return
+    within 600 "${inside[@]}" sh -c 'nft list tables | grep -q mesostack' </dev/null || return
     for port in 8000 40000; do
         "${inside[@]}" systemd-run --property RuntimeMaxSec=60 python3 -m http.server --bind :: "$port" </dev/null &&
             within 30 "${inside[@]}" bash -c ": </dev/tcp/$address/$port" </dev/null || return
@@ -38,7 +38,7 @@ first_machine_is_closed() {
 }
 
 build_beside_stranger() {
-    deploy_stranger || return
+    deploy_stranger "198.19.$number.200" || return
     build_image "$program" &
     local build=$!
     check "the stranger finds no open port of the build machine" first_machine_is_closed
@@ -98,14 +98,14 @@ gets_further_port() {
         within 10 bash -c ": </dev/tcp/$(machine_address_of master-1)/10001" && prints "$started" "${start_time[@]}"
 }
 
-is_refused() { ends_with 1 'Connection refused' timeout 5 bash -c ": </dev/tcp/$1/$2"; }
+refuses_connections() { ends_with 1 'Connection refused' timeout 5 bash -c ": </dev/tcp/$1/$2"; }
 
 # Clients then try another master at once.
 cut_master_refuses() {
     local address status=0
     address=$(machine_address_of master-3)
-    as_root_on master-3 nft "'table inet cut { chain all { type filter hook input priority 0; udp dport 507-508 drop; }; }'" &&
-        within 60 is_refused "$address" 80 && within 60 is_refused "$address" 8080 || status=1
+    as_root_on master-3 nft "'table inet cut { chain tunnels { type filter hook input priority 0; udp dport 507-508 drop; }; }'" &&
+        within 60 refuses_connections "$address" 80 && within 60 refuses_connections "$address" 8080 || status=1
     as_root_on master-3 nft delete table inet cut && mesostack status --wait-healthy 5m && return "$status"
 }
 
@@ -161,7 +161,7 @@ lose_master_to_stranger() {
     local lost
     lost=$(machine_address_of master-1)
     destroy_machine master-1
-    need "a stranger takes the address of a destroyed master" deploy_stranger "ipaddress=$lost"
+    need "a stranger takes the address of a destroyed master" deploy_stranger "$lost"
     check "the login file works meanwhile" within 120 ends_with 0 /web mesostack apps --login-file login.toml
     check "heal gives the master another address" ends_with 0 "has refused its earlier address $lost" mesostack heal --yes
     check "the cluster is healthy" mesostack status --wait-healthy 5m
