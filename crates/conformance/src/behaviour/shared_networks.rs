@@ -20,7 +20,7 @@ behaviours! { "shared-networks":
         SourceCode("IpAddressManagerImpl, allocateDirectIp"), ["deployVirtualMachine"];
     neighbours "Another account does not see a virtual machine in a shared network, and cannot use its name",
         SourceCode("UserVmManagerImpl, checkIfHostNameUniqueInNtwkDomain"), ["deployVirtualMachine"];
-    renaming_to_taken_name "A change to a host name that is in use or not legal is an internal error",
+    renaming_to_taken_name "A change to a host name that is in use is an internal error, unlike a change to an illegal one",
         SourceCode("UpdateVMCmd, execute"), ["updateVirtualMachine"];
     groups_without_service "A network without security groups ignores their names, and refuses their ids",
         SourceCode("UserVmManagerImpl, createVirtualMachine"), ["deployVirtualMachine", "listSecurityGroups"];
@@ -139,6 +139,8 @@ async fn unavailable_address(fixture: &Fixture) -> Verdict {
         fixture.record(ResourceKind::VirtualMachine, text(&left, "id")?, &name, Lifetime::Behaviour);
         is(&left, "state", "Error")?;
         lacks(&left, &["ipaddress"])?;
+        let change = [("id", text(&left, "id")?), ("displayname", "other")];
+        fixture.user.refused("updateVirtualMachine", &change, INTERNAL).await?;
     }
     Ok(())
 }
@@ -166,9 +168,10 @@ async fn renaming_to_taken_name(fixture: &Fixture) -> Verdict {
     let (first, second) = (network.deploy(fixture, &[]).await?, network.deploy(fixture, &[]).await?);
     let change = [("id", text(&second, "id")?), ("name", text(&first, "name")?)];
     fixture.user.refused("updateVirtualMachine", &change, INTERNAL).await?;
+    let illegal = [change[0], ("name", "no_host_name")];
     fixture
         .user
-        .refused("updateVirtualMachine", &[change[0], ("name", "no_host_name")], INTERNAL)
+        .refused("updateVirtualMachine", &illegal, refusal(431, 9999, "due to invalid value"))
         .await
         .map(drop)
 }

@@ -3,13 +3,12 @@
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::deploy::requested_keys;
+use super::deploy::{check_legal_name, requested_keys};
 use super::host_name::check_unique_name;
 use super::size::wanted_size;
 use super::{user_data, view};
 use crate::command::security_group::membership;
 use crate::command::{AcceptedJob, Call, lease};
-use crate::driver::HostName;
 use crate::error::ApiError;
 use crate::model::{MachineState, Model, Resource, VirtualMachine};
 use crate::queues::OperationQueue;
@@ -45,6 +44,7 @@ fn refresh_routers(call: &mut Call<'_>, id: Uuid) {
 pub(super) fn update(call: &mut Call<'_>) -> Result<Value, ApiError> {
     let id = call.arguments.required_id("id")?;
     find(call, id)?;
+    check_legal_name("updatevirtualmachine", call.arguments.text("name"))?;
     // CloudStack reports every further refusal of this command as an internal error.
     update_found(call, id)
         .map_err(|error| ApiError::internal(format!("Failed to update VM, due to: {}", error.text)))
@@ -58,9 +58,6 @@ fn update_found(call: &mut Call<'_>, id: Uuid) -> Result<Value, ApiError> {
     }
     let networks: Vec<Uuid> = machine.nics.iter().map(|nic| nic.network).collect();
     if let Some(name) = arguments.text("name") {
-        if name.parse::<HostName>().is_err() {
-            return Err(ApiError::invalid(format!("Invalid name {name}: it is not a legal host name")));
-        }
         for network in networks {
             check_unique_name(call, network, name, Some(id))?;
         }

@@ -91,9 +91,17 @@ pub(in crate::command) const COMMANDS: &[Command] = &[Command::job(
     "rootdiskkmskeyid",
 ])];
 
-const NAME_RULE: &str = "Unable to execute API command deployvirtualmachine due to invalid value. Invalid value provided for API \
-    arg: name - it can contain ASCII letters 'a' through 'z', the digits '0' through '9', and the hyphen ('-'), must be between \
-    1 and 63 characters long, and can't start or end with \"-\" and can't start with digit";
+/// Refuses a name that is no host name. `command` is in lower case.
+pub(super) fn check_legal_name(command: &str, name: Option<&str>) -> Result<(), ApiError> {
+    if name.is_none_or(|name| name.parse::<HostName>().is_ok()) {
+        return Ok(());
+    }
+    Err(ApiError::parameter(format!(
+        "Unable to execute API command {command} due to invalid value. Invalid value provided for API arg: name - it can \
+         contain ASCII letters 'a' through 'z', the digits '0' through '9', and the hyphen ('-'), must be between 1 and 63 \
+         characters long, and can't start or end with \"-\" and can't start with digit"
+    )))
+}
 
 fn deploy(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let arguments = call.arguments;
@@ -101,9 +109,7 @@ fn deploy(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     check_boot_parameters(call)?;
     let account = call.owner()?;
     let named = arguments.text("name").filter(|name| !name.is_empty()).map(str::to_owned);
-    if named.as_deref().is_some_and(|name| name.parse::<HostName>().is_err()) {
-        return Err(ApiError::parameter(NAME_RULE));
-    }
+    check_legal_name("deployvirtualmachine", named.as_deref())?;
     let offering = arguments.required_id("serviceofferingid")?;
     let (size, own_size) = wanted_size(call, offering, None)?;
     let offered = call.model.service_offerings.get(offering);
