@@ -1,6 +1,6 @@
 //! docs/reference/json.md has the fields that the commands print.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, path::Path};
 
 use devcloud::Limits;
 use serde_json::Value;
@@ -74,10 +74,23 @@ fn the_page_has_the_fields_of_cluster_commands() {
     ask("destroy", &["destroy", "--yes"]);
 }
 
+/// A zone that is taken down on drop, also when the test fails.
+struct RemovedZone<'a> {
+    folder: &'a Path,
+    name: &'a str,
+}
+
+impl Drop for RemovedZone<'_> {
+    fn drop(&mut self) {
+        run(mesostack(self.folder).args(["zone", "down", "--name", self.name]));
+    }
+}
+
 #[test]
 fn the_page_has_the_fields_of_zone_commands() {
     let folder = tempfile::tempdir().unwrap();
     let name = format!("test-json-{}", std::process::id());
+    let _zone = RemovedZone { folder: folder.path(), name: &name };
     let ask = |command: &str, arguments: &[&str]| {
         let mut all = vec!["zone", command, "--name", &name, "--json"];
         all.extend(arguments);

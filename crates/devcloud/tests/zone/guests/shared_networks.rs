@@ -165,11 +165,12 @@ async fn security_groups_filter_packets() {
     }
     assert!(world.sends("stranger", SECOND, SERVER.0).await);
 
-    let mentions_of_member =
-        |world: &World| world.nft("list chain inet groups ingress_c6131414").matches(MEMBER).count();
-    assert_ne!(mentions_of_member(&world), 0);
+    // The server's chain has the addresses of both members as one range.
+    let admits_both =
+        |world: &World| world.nft("list chain inet groups ingress_c6131414").contains("198.19.20.20/31");
+    assert!(admits_both(&world));
     world.run("stopVirtualMachine", &[("id", &text(&member["id"])), ("forced", "true")]).await;
-    assert_eq!(mentions_of_member(&world), 0, "a stopped member is not admitted");
+    assert!(!admits_both(&world), "a stopped member is not admitted");
 
     // The address of an expunged member is admitted no longer, also after a restart of the zone.
     world.run("destroyVirtualMachine", &[("id", &text(&member["id"])), ("expunge", "true")]).await;
