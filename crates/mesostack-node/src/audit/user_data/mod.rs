@@ -10,7 +10,7 @@ use crate::{data::one_line::one_line, protection::Protection, services::firewall
 pub fn user_data_audit_script(spec: &Spec) -> String {
     // A shared network can have several ranges, of which CloudStack shows only the first.
     let range = if spec.shared_network.is_some() { Ipv4Net::default() } else { spec.network.range };
-    places()
+    places(spec)
         .deadline_factor()
         .variable("FIRST", range.network().to_bits())
         .variable("LAST", range.broadcast().to_bits())

@@ -2,7 +2,7 @@
 
 use std::{fs, os::unix::fs::PermissionsExt, process::Command};
 
-use mesostack_config::Measures;
+use mesostack_config::{Measures, SharedNetwork};
 
 use super::*;
 use crate::{services::firewall::user_data_access::program, tests};
@@ -52,7 +52,7 @@ fn messages(facts: &str) -> Vec<String> {
 #[test]
 fn the_router_the_config_drive_and_the_copies_are_closed_also_after_a_boot_without_the_router() {
     let folder = tempfile::tempdir().unwrap();
-    let rules = run(&folder, NODE, &program());
+    let rules = run(&folder, NODE, &program(&tests::spec(1, 1)));
     let servers = "ip daddr { 10.9.0.1,172.16.0.1,172.16.0.7, 169.254.169.254 } tcp dport { 80,443,8080 }";
     assert!(rules.contains(&format!("{servers} meta skuid != 0 drop\n")), "{rules}");
     assert!(
@@ -61,9 +61,25 @@ fn the_router_the_config_drive_and_the_copies_are_closed_also_after_a_boot_witho
     );
     let mode = |name| fs::metadata(folder.path().join(name)).unwrap().permissions().mode() & 0o777;
     assert_eq!(["cloud/user-data.txt", "cloud/status", "drive"].map(mode), [0o600, 0o644, 0o600]);
-    assert_eq!(run(&folder, &format!("{NODE}\nip() {{ :; }}; rm leases/*"), &program()), rules);
+    assert_eq!(
+        run(&folder, &format!("{NODE}\nip() {{ :; }}; rm leases/*"), &program(&tests::spec(1, 1))),
+        rules
+    );
     let fstab = fs::read_to_string(folder.path().join("fstab")).unwrap();
     assert!(fstab.starts_with("/dev/root / ext4 defaults\n# /"), "{fstab}");
+}
+
+#[test]
+fn the_gateway_of_a_shared_network_stays_open_unless_no_lease_names_the_router() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut spec = tests::spec(1, 1);
+    spec.shared_network = Some(SharedNetwork::new("10.9.0.0/24".parse().unwrap(), Default::default()));
+    let rules = run(&folder, NODE, &program(&spec));
+    assert!(rules.contains("ip daddr { 10.9.0.1,172.16.0.7, 169.254.169.254 }"), "{rules}");
+    let found = messages(&run(&folder, NODE, &user_data_audit_script(&spec)));
+    assert!(found[0].contains("172.16.0.7:80") && !found[0].contains("172.16.0.1:"), "{found:?}");
+    let rules = run(&folder, &format!("{NODE}\nrm leases/*"), &program(&spec));
+    assert!(rules.contains("ip daddr { 172.16.0.1, 169.254.169.254 }"), "{rules}");
 }
 
 #[test]

@@ -1,11 +1,5 @@
 # shellcheck shell=bash
-# Functions that find the places of a node's user-data.
-
-# Prints the addresses of the router. One of two redundant routers answers at its own address too, which DHCP names.
-routers() {
-    { ip -4 route show default && grep -rhs '' "${LEASES[@]}"; } |
-        sed -nE 's/^(default via |SERVER_ADDRESS=| *option dhcp-server-identifier )([0-9.]+).*/\2/p' | sort -u
-}
+# Functions that find the places of the user-data on the node itself.
 
 # Prints the devices of config drives.
 config_drives() { blkid -c /dev/null -o device -t LABEL=config-2 2>/dev/null || true; }

@@ -3,6 +3,8 @@
 //! It is part of the measure `firewall`. It has its own unit and its own table of rules, since only the running node knows the
 //! router's addresses.
 
+use mesostack_config::Spec;
+
 use crate::{
     data::{shell::Script, unit::Unit},
     files::{
@@ -23,7 +25,11 @@ const RECORD: &str = "user-data";
 const PORTS: [u16; 3] = [80, 443, 8080];
 
 /// Returns the functions that find the places of the user-data.
-pub(crate) fn places() -> Script {
+pub(crate) fn places(spec: &Spec) -> Script {
+    let routers = match spec.shared_network {
+        Some(_) => include_str!("routers-of-shared-network.sh"),
+        None => include_str!("routers.sh"),
+    };
     Script::default()
         .variables(&[("TABLE", TABLE), ("FSTAB", "/etc/fstab")])
         .array("PORTS", PORTS)
@@ -37,6 +43,7 @@ pub(crate) fn places() -> Script {
                 "/var/log/cloud-init-output.log",
             ],
         )
+        .text(routers)
         .text(include_str!("user-data-places.sh"))
 }
 
@@ -44,14 +51,15 @@ fn unit_path() -> String {
     format!("/etc/systemd/system/{UNIT}")
 }
 
-pub(crate) fn program() -> String {
-    let script =
-        places().variable("KNOWN_ROUTERS", "/etc/mesostack/routers").text(include_str!("close-user-data.sh"));
+pub(crate) fn program(spec: &Spec) -> String {
+    let script = places(spec)
+        .variable("KNOWN_ROUTERS", "/etc/mesostack/routers")
+        .text(include_str!("close-user-data.sh"));
     format!("#!/bin/bash\n# Written by mesostack\n{}", script.into_code())
 }
 
 /// Creates the files of a node, if the cluster requires the firewall.
-pub(super) fn files(Inputs { facts, .. }: Inputs<'_>) -> Vec<File> {
+pub(super) fn files(Inputs { spec, facts, .. }: Inputs<'_>) -> Vec<File> {
     if !facts.protection.is_some_and(|protection| protection.required.firewall) {
         return Vec::new();
     }
@@ -63,7 +71,7 @@ pub(super) fn files(Inputs { facts, .. }: Inputs<'_>) -> Vec<File> {
         Unit::MesosAgent.name()
     );
     vec![
-        File { mode: 0o755, ..File::public(PROGRAM_PATH, program(), &[]) },
+        File { mode: 0o755, ..File::public(PROGRAM_PATH, program(spec), &[]) },
         File::public(unit_path(), unit, &[]),
     ]
 }
