@@ -16,8 +16,16 @@ pub(crate) enum Warning {
     KeyLockedOut,
     /// The plan closes the ports for the address of this run.
     AddressLockedOut { address: Ipv4Addr },
+    /// The plan narrows the nodes' own firewalls, and this run does not know whether it keeps its access.
+    AccessUnknown,
     /// Another run has the lease.
     OtherRun(HeldLease),
+}
+
+impl Warning {
+    /// The cause of [`Self::AccessUnknown`], for which a run that is no dry run is refused.
+    pub(crate) const ACCESS_UNKNOWN: &str =
+        "the plan removes networks from the nodes' firewalls, and no master answers this computer";
 }
 
 impl fmt::Display for Warning {
@@ -34,6 +42,11 @@ impl fmt::Display for Warning {
                 f,
                 "after this, the cluster cannot be reached from here: access.allow does not include {address}, \
                  the address of this run"
+            ),
+            Self::AccessUnknown => write!(
+                f,
+                "{}. Apply the plan from a computer that both the present and the new `access.allow` admit",
+                Self::ACCESS_UNKNOWN
             ),
             Self::OtherRun(held) => write!(
                 f,

@@ -9,20 +9,32 @@ use miette::Result;
 use tokio::time::Instant;
 
 use super::Planned;
-use crate::{OBSERVE_TIMEOUT, operation::Operation};
+use crate::{OBSERVE_TIMEOUT, Warning, operation::Operation};
 
 /// Time limit for the masters to return the address that this run connects from.
 const CALLER_ADDRESS_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Operation<'_> {
-    /// Returns the address of this computer as the masters see it, unless no master answers.
+    /// Returns the address of this computer as the masters see it, unless no master answers. They are asked once for a plan.
     pub(crate) async fn own_address(&self, planned: &Planned) -> Result<Option<Ipv4Addr>> {
+        if let Some(known) = planned.own_address.get() {
+            return Ok(*known);
+        }
         let deadline = Instant::now() + lengthened(CALLER_ADDRESS_TIMEOUT);
         let asking = async { Ok(self.command.caller_address(&planned.observed, deadline).await) };
-        self.cancellable(OBSERVE_TIMEOUT, asking).await
+        let address = self.cancellable(OBSERVE_TIMEOUT, asking).await?;
+        Ok(*planned.own_address.get_or_init(|| address))
+    }
+
+    /// Returns true if a plan narrows the nodes' own firewalls, and no master tells this computer its address.
+    pub(crate) async fn is_own_access_unknown(&self, planned: &Planned) -> Result<bool> {
+        let needs_address = planned.plan.narrows_firewalls_of_nodes() && has_real_master(planned);
+        Ok(needs_address && self.own_address(planned).await?.is_none())
     }
 
     /// Refuses a plan that makes the nodes' own firewalls drop this computer, since only a run with access could undo that.
+    ///
+    /// A dry run needs no answer of a master, since another computer may apply its plan.
     pub(crate) async fn check_own_access(&self, planned: &Planned) -> Result<()> {
         if !planned.plan.narrows_firewalls_of_nodes() {
             return Ok(());
@@ -32,11 +44,8 @@ impl Operation<'_> {
             Some(address) => format!(
                 "`access.allow` lacks the address of this computer, {address}, which has to reach each node to change its firewall"
             ),
-            None if !has_real_master(planned) => return Ok(()),
-            None => {
-                "the plan removes networks from the nodes' firewalls, and no master answers this computer"
-                    .to_owned()
-            }
+            None if !has_real_master(planned) || self.command.is_dry_run() => return Ok(()),
+            None => Warning::ACCESS_UNKNOWN.to_owned(),
         };
         let help = "if the file is outdated, get the present one. Otherwise first apply a list with both the old and the new \
                     networks, from a computer in an old one. Then remove the old ones, from a computer in a new one";

@@ -3,6 +3,8 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt,
+    net::Ipv4Addr,
+    sync::OnceLock,
 };
 
 use mesostack_cluster::{
@@ -30,13 +32,17 @@ pub struct Planned {
     pub(super) plan: Plan,
     /// The expected duration, if the user is told one.
     pub estimate: Option<Estimate>,
+    /// The answer of the masters to [`Operation::own_address`], once they were asked.
+    #[serde(skip)]
+    pub(super) own_address: OnceLock<Option<Ipv4Addr>>,
 }
 
 impl Planned {
     /// Keeps a plan with the states that it was made from. A record that is deleted or unreadable is an obstacle also where a
     /// command works on the nodes without steps.
     pub fn new(desired: &Desired, observed: Observed, plan: Plan) -> Self {
-        let mut planned = Self { desired: desired.clone(), observed, plan, estimate: None };
+        let mut planned =
+            Self { desired: desired.clone(), observed, plan, estimate: None, own_address: OnceLock::new() };
         planned.draft().inspect_record();
         planned
     }

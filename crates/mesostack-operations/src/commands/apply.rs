@@ -50,9 +50,7 @@ pub async fn plan_with_warnings(operation: &Operation<'_>, options: PlanOptions<
     let lease = lease::current(&operation.client, operation.desired.cluster());
     let (planned, other_run) = tokio::join!(plan_change(operation, ClusterChange::Apply, options), lease);
     let mut planned = planned?;
-    if let Some(warning) = warning_of_lock_out(operation, &planned).await? {
-        planned.add_warning(&warning);
-    }
+    add_warning_of_access(operation, &mut planned).await?;
     // Without the permission to see the lease, the plan is right all the same.
     if let Ok(Some(held)) = other_run {
         planned.add_warning(&Warning::OtherRun(held));
@@ -114,9 +112,7 @@ pub(crate) async fn run_plan(
                     planned.add_warning(&warning);
                 }
             }
-            if let Some(warning) = warning_of_lock_out(operation, &planned).await? {
-                planned.add_warning(&warning);
-            }
+            add_warning_of_access(operation, &mut planned).await?;
             return Ok(Proposal::Done(ApplyOutcome { planned, applied: None }));
         }
         planned.estimate = operation.command.estimate(planned.plan());
@@ -148,6 +144,16 @@ async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned) -> Result<Ap
     provide_key(operation, &mut planned).await?;
     let applied = confirmed.apply_with_extra_agents(planned.clone()).await?;
     Ok(ApplyOutcome { planned, applied: Some(applied) })
+}
+
+/// Adds a warning to a plan that is only shown, if the plan blocks the access of this run or may do so.
+async fn add_warning_of_access(operation: &Operation<'_>, planned: &mut Planned) -> Result<()> {
+    if operation.is_own_access_unknown(planned).await? {
+        planned.add_warning(&Warning::AccessUnknown);
+    } else if let Some(warning) = warning_of_lock_out(operation, planned).await? {
+        planned.add_warning(&warning);
+    }
+    Ok(())
 }
 
 /// Returns a warning if the plan blocks the access of this run to the cluster. The masters are asked only if the plan closes ports.

@@ -159,10 +159,12 @@ pub fn saved_plan(operation: &Operation<'_>, planned: &Planned) -> Result<SavedP
 #[deprecated = "mesostack uses `commands::apply::plan_with_warnings`"]
 #[doc(hidden)]
 pub async fn lock_out_warning(operation: &Operation<'_>, planned: &Planned) -> Result<Option<Remark>> {
-    Ok(live::warning_of_lock_out(&operation.live(), &planned.live()).await?.map(|warning| match warning {
-        Warning::OutdatedFile { harmful_steps } => Remark::OutdatedFile { harmful_steps },
-        Warning::KeyLockedOut => Remark::KeyLockedOut,
-        Warning::AddressLockedOut { address } => Remark::AddressLockedOut { address },
-        Warning::OtherRun(held) => Remark::OtherRun(held),
+    let warning = live::warning_of_lock_out(&operation.live(), &planned.live()).await?;
+    Ok(warning.and_then(|warning| match warning {
+        Warning::OutdatedFile { harmful_steps } => Some(Remark::OutdatedFile { harmful_steps }),
+        Warning::KeyLockedOut => Some(Remark::KeyLockedOut),
+        Warning::AddressLockedOut { address } => Some(Remark::AddressLockedOut { address }),
+        Warning::OtherRun(held) => Some(Remark::OtherRun(held)),
+        Warning::AccessUnknown => None,
     }))
 }

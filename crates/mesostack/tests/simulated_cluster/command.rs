@@ -1,7 +1,7 @@
 //! The command that runs operations in tests. It keeps all that a user would see.
 
 use std::{
-    cell::RefCell,
+    cell::{Cell, RefCell},
     future::poll_fn,
     net::Ipv4Addr,
     path::Path,
@@ -41,6 +41,8 @@ pub(crate) struct TestCommand {
     pub(crate) has_yes: bool,
     /// The address from which the masters see this command connect.
     pub(crate) caller_address: Option<Ipv4Addr>,
+    /// The number of times that the masters were asked for that address.
+    pub(crate) address_requests: Cell<usize>,
     /// The number of the question that the user answers with no, from 1.
     pub(crate) declined_question: Option<usize>,
     /// The time for which each question stays open.
@@ -93,6 +95,7 @@ impl TestCommand {
             is_dry_run: false,
             has_yes: false,
             caller_address: Some([198, 18, 0, 1].into()),
+            address_requests: Cell::default(),
             declined_question: None,
             answers_after: Duration::ZERO,
             events: RefCell::default(),
@@ -245,6 +248,7 @@ impl Command for TestCommand {
     }
 
     async fn caller_address(&self, _: &Observed, _: Instant) -> Option<Ipv4Addr> {
+        self.address_requests.update(|count| count + 1);
         self.caller_address
     }
 

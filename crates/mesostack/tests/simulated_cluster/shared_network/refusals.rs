@@ -1,8 +1,8 @@
 //! Files that a shared network does not allow.
 
-use mesostack_cluster::PlanOptions;
+use mesostack_cluster::{ClusterChange, PlanOptions};
 use mesostack_operations::commands::{
-    apply::change_cluster,
+    apply::{change_cluster, plan_with_warnings},
     protect::{Change, protect},
 };
 
@@ -62,6 +62,33 @@ async fn a_list_without_the_own_computer_is_refused_before_any_change() {
         assert!(ended.is_err_and(|error| error.to_string().contains(reason)), "{reason}");
         cluster.assert_complete(shared_file(1, 1)).await;
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_narrower_list_is_shown_without_a_master_and_applied_after_one_answer() {
+    let cluster = TestCluster::shared(Filtering::SecurityGroups, false).await;
+    cluster.apply(shared_file(1, 1)).await;
+    let narrower = &shared_file(1, 1).replace("10.0.0.0/8", "10.1.0.0/16");
+    let apply = async |command: &TestCommand| {
+        let operation = command.operation(&cluster, cluster.client(), narrower);
+        let ended = Box::pin(change_cluster(&operation, ClusterChange::Apply, PlanOptions::default())).await;
+        ended.expect("no refusal").expect("an outcome").planned
+    };
+    let mut unanswered = TestCommand::of(&cluster);
+    unanswered.caller_address = None;
+    let operation = unanswered.operation(&cluster, cluster.client(), narrower);
+    let planned = Box::pin(plan_with_warnings(&operation, PlanOptions::default())).await.expect("a plan");
+    unanswered.is_dry_run = true;
+    for planned in [planned, apply(&unanswered).await] {
+        assert!(
+            planned.to_string().contains("no master answers this computer. Apply the plan from"),
+            "{planned}"
+        );
+    }
+    let answered = TestCommand::of(&cluster);
+    apply(&answered).await;
+    assert_eq!(answered.address_requests.get(), 1);
+    cluster.assert_complete(narrower).await;
 }
 
 #[tokio::test(start_paused = true)]
