@@ -45,7 +45,6 @@ pub struct BuildNetwork {
 /// A shared network. No router stands before the machines of a build there, so they are reached at their own addresses.
 #[derive(Clone, Copy, Debug)]
 pub struct Neighbours {
-    pub range: Ipv4Net,
     pub has_security_groups: bool,
 }
 
@@ -138,12 +137,8 @@ pub async fn choose(client: &Client, spec: &Spec) -> Chosen {
 async fn in_existing(client: &Client, spec: &Spec, network: &Network) -> Chosen {
     // With `image.network` and another access, the user arranges who reaches the machines, and `access.allow` does not apply.
     let is_guarded = spec.image.network.is_none() || spec.image.access == BuildAccess::PortForwarding;
-    if shared::is_shared(network)
-        && is_guarded
-        && let Ok(range) = network.cidr.parse()
-    {
-        let neighbours =
-            Some(Neighbours { range, has_security_groups: shared::has_security_groups(network) });
+    if shared::is_shared(network) && is_guarded {
+        let neighbours = Some(Neighbours { has_security_groups: shared::has_security_groups(network) });
         let origin = Origin::Existing { id: network.id.clone(), spare_addresses: Vec::new() };
         return Ok(Ok(BuildNetwork { origin, vpc: None, acl_list: None, neighbours }));
     }

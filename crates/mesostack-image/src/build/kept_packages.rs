@@ -2,7 +2,10 @@
 
 use std::net::Ipv4Addr;
 
-use cloudstack::{Id, JobLength, UserData, resource::VirtualMachine};
+use cloudstack::{
+    Id, JobLength, UserData,
+    resource::{StartVirtualMachine, UpdateVirtualMachine, VirtualMachine},
+};
 use ipnet::Ipv4Net;
 use remote::{HostKeyPair, Identity};
 use secrecy::ExposeSecret as _;
@@ -23,11 +26,20 @@ use crate::{
 pub(super) const GET_KEPT: &str = "get kept packages";
 pub(super) const GET_KEPT_KIND: &str = "get_kept_packages";
 
-/// A running machine of an earlier image.
+/// A machine of an earlier image.
 pub(super) struct EarlierMachine {
     id: Id,
+    /// The keys of a machine that waits for [`Build::start_for_build_machine`]. Any other machine runs.
+    waiting_with: Option<CopyKeys>,
     /// The step with which the build machine copies the packages.
     pub(super) copy: Step,
+}
+
+impl EarlierMachine {
+    /// Returns true if the machine cannot start before the build machine has an address.
+    pub(super) fn is_waiting(&self) -> bool {
+        self.waiting_with.is_some()
+    }
 }
 
 /// The keys of the connection from the build machine to an [`EarlierMachine`]. They admit to no other machine.
@@ -76,7 +88,7 @@ impl Build<'_> {
             let Some(image) = &self.supply.image else {
                 return Ok((None, Some("none, so this build downloads them".to_owned())));
             };
-            let earlier = self.start_earlier_machine(site, image).await?;
+            let earlier = self.create_earlier_machine(site, image).await?;
             if let Some(shell) = shell {
                 self.run_step(shell, &earlier.copy).await?;
             }
@@ -99,28 +111,21 @@ impl Build<'_> {
         Ok(())
     }
 
-    async fn start_earlier_machine(&self, site: &Site, image: &KeepingImage) -> Result<EarlierMachine> {
+    /// Creates the machine. In a shared network it admits only the build machine, so it starts only if that address is known.
+    async fn create_earlier_machine(&self, site: &Site, image: &KeepingImage) -> Result<EarlierMachine> {
         let run = &self.run;
         let user = &self.spec.image.user;
         let keys = CopyKeys::generate();
-        // A machine that builds itself is created later, so its address is not known.
+        // A machine that builds itself is created later.
         let build_machine = self.reachable.get().and_then(|target| target.host.parse::<Ipv4Addr>().ok());
-        let closing = site.closing_command(build_machine.map(Ipv4Net::from).or(site.neighbours).as_slice());
-        let packed = user_data::attended(
-            &keys.host,
-            &keys.login.public_openssh(),
-            user,
-            self.options.lifetime,
-            closing,
-        )
-        .map_err(|error| Error::invalid(error.to_string()))?;
+        let waits = site.has_neighbours && build_machine.is_none();
         let order = NewMachine {
             kind: MachineKind::Earlier,
             build: &self.options.build,
             description: &site.purpose(&self.purpose).to_string(),
             template: &image.id,
-            user_data: &UserData::new(&*packed),
-            start: true,
+            user_data: &self.earlier_user_data(site, &keys, build_machine)?,
+            start: !waits,
         };
         let doing = format!(
             "start a machine of the image {} for its packages (--download needs no such machine)",
@@ -133,11 +138,42 @@ impl Build<'_> {
                 }
                 other => other,
             })?;
-        let started: VirtualMachine = run.wait_for_job(&doing, &job, JobLength::Long).await?;
-        let address = machine::address(&started)?.to_string();
+        let created: VirtualMachine = run.wait_for_job(&doing, &job, JobLength::Long).await?;
+        let address = machine::address(&created)?.to_string();
         let copy =
             keys.copy_step(user, &address, image.id.as_str(), image.checksums.as_deref().unwrap_or_default());
-        Ok(EarlierMachine { id, copy })
+        Ok(EarlierMachine { id, waiting_with: waits.then_some(keys), copy })
+    }
+
+    fn earlier_user_data(
+        &self,
+        site: &Site,
+        keys: &CopyKeys,
+        build_machine: Option<Ipv4Addr>,
+    ) -> Result<UserData> {
+        let packed = user_data::attended(
+            &keys.host,
+            &keys.login.public_openssh(),
+            &self.spec.image.user,
+            self.options.lifetime,
+            site.closing_command(build_machine.map(Ipv4Net::from).as_slice()),
+        );
+        Ok(UserData::new(&*packed.map_err(|error| Error::invalid(error.to_string()))?))
+    }
+
+    /// Starts a machine that is waiting, with a firewall that admits the build machine.
+    pub(super) async fn start_for_build_machine(
+        &self,
+        site: &Site,
+        earlier: &EarlierMachine,
+        build_machine: Ipv4Addr,
+    ) -> Result<()> {
+        let Some(keys) = &earlier.waiting_with else { return Ok(()) };
+        let doing =
+            "start the machine of the earlier image for its packages (--download needs no such machine)";
+        let user_data = self.earlier_user_data(site, keys, Some(build_machine))?;
+        self.run.call(doing, &UpdateVirtualMachine::new(&earlier.id).user_data(user_data)).await?;
+        self.run.run_job(doing, &StartVirtualMachine::new(&earlier.id), JobLength::Long).await.map(drop)
     }
 
     /// Destroys the machine before the test machine is created, so that a build has at most two machines.

@@ -61,8 +61,8 @@ pub(super) struct Site {
     pub(super) public_ports: Option<PublicPorts>,
     /// Addresses for the build machine and the test machine. CloudStack chooses those that are missing.
     pub(super) addresses: Vec<Ipv4Addr>,
-    /// The range of a shared network, whose other machines are strangers.
-    pub(super) neighbours: Option<Ipv4Net>,
+    /// True in a shared network, whose other machines are strangers.
+    pub(super) has_neighbours: bool,
     pub(super) security_group: Option<Id>,
 }
 
@@ -138,13 +138,13 @@ impl Site {
             Some(_) => Some(neighbours::create_group(run, build, purpose, &spec.access.allow).await?),
             None => None,
         };
-        let neighbours = chosen.neighbours.map(|shared| shared.range);
-        Ok(Self { network, is_temporary, public_ports, addresses, neighbours, security_group })
+        let has_neighbours = chosen.neighbours.is_some();
+        Ok(Self { network, is_temporary, public_ports, addresses, has_neighbours, security_group })
     }
 
     /// Returns the command that closes a machine in a shared network, except for SSH from these sources.
     pub(super) fn closing_command(&self, ssh_sources: &[Ipv4Net]) -> Option<String> {
-        self.neighbours.map(|_| neighbours::closing_command(ssh_sources))
+        self.has_neighbours.then(|| neighbours::closing_command(ssh_sources))
     }
 
     /// Returns the public ports unless the deletion of a temporary network removes them.

@@ -12,7 +12,7 @@ use jiff::Timestamp;
 
 use super::{
     Build, Finished, UsedMachines,
-    kept_packages::CopyKeys,
+    kept_packages::{CopyKeys, EarlierMachine},
     machine::{self, MachineKind, NewMachine},
     power_off,
     site::Site,
@@ -79,26 +79,31 @@ impl Build<'_> {
         let work = UserData::new(&*work);
         let check = UserData::new(&*check);
 
-        let machine = self.run_machine(&site, MachineKind::Build, &self.inputs.base.id, &work).await?;
+        let waiting = earlier.as_ref().filter(|machine| machine.is_waiting());
+        let machine =
+            self.run_machine(&site, MachineKind::Build, &self.inputs.base.id, &work, waiting).await?;
         let volume = template::root_volume(&self.run, &machine).await?;
         let (template, destroyed) =
             tokio::join!(self.make_template(&site, &volume), self.destroy_earlier_machine(earlier));
         let template = destroyed.and(template)?;
         let tags = kept::tags_without_manifest(self.recipe.wanted(), &self.supply, &self.options.build);
         let label = Label::from_head(self.head());
-        let test = Box::pin(self.run_machine(&site, MachineKind::Test, &template, &check));
+        let test = Box::pin(self.run_machine(&site, MachineKind::Test, &template, &check, None));
         let UsedMachines { test_machine, build_machine } =
             self.test_and_publish(test, &machine, &template, &label, tags).await?;
         Ok(Finished { template, label, manifest: None, site, test_machine, build_machine })
     }
 
     /// Creates and starts a machine, and waits until it has finished its work and powered itself off.
+    ///
+    /// The `waiting` machine gets the new machine's address, and starts first.
     async fn run_machine(
         &self,
         site: &Site,
         kind: MachineKind,
         template: &Id,
         user_data: &UserData,
+        waiting: Option<&EarlierMachine>,
     ) -> Result<Id> {
         let run = &self.run;
         let build = &self.options.build;
@@ -110,11 +115,21 @@ impl Build<'_> {
         };
         run.step(work, async {
             let description = site.purpose(&self.purpose).to_string();
-            let order =
-                NewMachine { kind, build, description: &description, template, user_data, start: true };
+            let order = NewMachine {
+                kind,
+                build,
+                description: &description,
+                template,
+                user_data,
+                start: waiting.is_none(),
+            };
             let (machine, started) = machine::deploy(run, &self.inputs, site, order).await?;
-            let _: VirtualMachine =
+            let created: VirtualMachine =
                 run.wait_for_job(&format!("start the machine {name}"), &started, JobLength::Long).await?;
+            if let Some(earlier) = waiting {
+                self.start_for_build_machine(site, earlier, machine::address(&created)?).await?;
+                machine::start(run, &machine).await?;
+            }
             run.report_waiting(work, waits_for);
             power_off::wait(run, &machine, waits_for).await?;
             Ok((machine, None))

@@ -1,7 +1,12 @@
 //! Builds in a shared network, where no router stands before the machines.
 
-use cloudstack::resource::{DestroyVirtualMachine, ListSecurityGroups};
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use cloudstack::{
+    Id,
+    resource::{DestroyVirtualMachine, GetVirtualMachineUserData, ListSecurityGroups},
+};
 use devcloud::SharedNetwork;
+use secrecy::ExposeSecret as _;
 
 use super::*;
 use crate::{permissions, testing::EXPUNGE_DELAY};
@@ -16,6 +21,11 @@ async fn in_shared_network(cloud: &SimulatedCloud, has_groups: bool) -> Spec {
     spec.network.existing = true;
     spec.network.name = "shared".to_owned();
     spec
+}
+
+async fn user_data_of(cloud: &SimulatedCloud, machine: &Id) -> String {
+    let reply = cloud.client.call(&GetVirtualMachineUserData::new(machine)).await.unwrap();
+    String::from_utf8(STANDARD.decode(reply.user_data.unwrap().0.expose_secret()).unwrap()).unwrap()
 }
 
 #[tokio::test(start_paused = true)]
@@ -70,5 +80,38 @@ async fn the_group_of_a_failed_build_admits_only_ssh_and_is_removed_after_the_ex
     let left = leftover::find(&cloud.client).await.unwrap().remove(0);
     assert!(left.expires_at().is_some(), "`image gc` needs the group's age");
     remove(&cloud, &options.build).await;
+    assert_eq!(cloud.contents().await, ["network shared"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_machine_with_kept_packages_admits_only_a_machine_that_builds_itself() {
+    let cloud = SimulatedCloud::start().await;
+    let mut spec = in_shared_network(&cloud, true).await;
+    let (recipe, machines) =
+        (recipe().await, FakeMachines { keeps_packages: true, ..FakeMachines::default() });
+    let builder = cloud.builder(&machines);
+    builder.build(&spec, &recipe, &options()).await.unwrap();
+    spec.image.access = BuildAccess::None;
+    let options = options();
+    let watch = async {
+        let running = ListVirtualMachines::new().state("Running");
+        let machines = loop {
+            sleep(Duration::from_secs(1)).await;
+            let machines = cloud.client.list(&running).await.unwrap();
+            if machines.len() == 2 {
+                break machines;
+            }
+        };
+        let named = |name: String| machines.iter().find(|machine| machine.name == name).unwrap();
+        let address = machine::address(named(options.build.name())).unwrap();
+        let rules = user_data_of(&cloud, &named(options.build.earlier_machine_name()).id).await;
+        assert_eq!(rules.matches("ip saddr").count(), 1, "{rules}");
+        assert!(rules.contains(&format!("ip saddr {address}/32 tcp dport 22 accept")), "{rules}");
+        power_off(&cloud, true).await;
+    };
+    tokio::select! {
+        built = builder.build(&spec, &recipe, &options) => built.unwrap(),
+        () = watch => unreachable!(),
+    };
     assert_eq!(cloud.contents().await, ["network shared"]);
 }
