@@ -5,7 +5,7 @@
 
 use std::{
     io::{self, ErrorKind},
-    net::SocketAddr,
+    net::{IpAddr, SocketAddr},
     sync::atomic::{AtomicUsize, Ordering},
     time::Duration,
 };
@@ -41,6 +41,17 @@ impl ToGateways {
     async fn connect_to_host(&self, host: &str, port: u16) -> io::Result<Box<dyn Stream>> {
         let addresses = lookup_host((host, port)).await?;
         first_success(addresses.map(|address| self.connect_to_address(host, address).boxed()).collect()).await
+    }
+
+    /// Connects to one of the hosts, but only at these addresses.
+    pub(super) async fn connect_among(&self, addresses: &[IpAddr], port: u16) -> io::Result<Box<dyn Stream>> {
+        let mut attempts = Vec::new();
+        for host in &self.hosts {
+            let found = lookup_host((host.as_str(), port)).await.into_iter().flatten();
+            let common = found.filter(|address| addresses.contains(&address.ip()));
+            attempts.extend(common.map(|address| self.connect_to_address(host, address).boxed()));
+        }
+        first_success(attempts).await
     }
 
     async fn connect_to_address(&self, host: &str, address: SocketAddr) -> io::Result<Box<dyn Stream>> {

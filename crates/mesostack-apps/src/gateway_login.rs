@@ -1,9 +1,9 @@
 //! A login with the address of its cluster: all that a client needs to use the gateways without SSH.
 
-use std::{path::Path, sync::Arc};
+use std::{io, net::IpAddr, path::Path, sync::Arc};
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use mesos::{BasicCredentials, Connect};
+use mesos::BasicCredentials;
 use mesostack_config::{MARATHON_PORT, MESOS_PORT, looks_like_secret, read_text};
 use mesostack_messages::UserError;
 use rustls::{ClientConfig, RootCertStore};
@@ -133,8 +133,22 @@ impl GatewayLogin {
         &self.credentials.user
     }
 
+    /// Returns true if a server at one of these addresses has a certificate that the login accepts, and false if a server has
+    /// another one. Only addresses of the login are tried, and they get no password.
+    ///
+    /// # Errors
+    /// No server answers.
+    pub async fn accepts_server_among(&self, addresses: &[IpAddr]) -> io::Result<bool> {
+        let gateways = self.connections(0).map_err(io::Error::other)?;
+        match gateways.connect_among(addresses, MARATHON_PORT).await {
+            Ok(_) => Ok(self.has_tls),
+            Err(error) if error.kind() == io::ErrorKind::InvalidData => Ok(false),
+            Err(error) => Err(error),
+        }
+    }
+
     /// Returns the connections to the cluster. They try the host with the index `first` before the others.
-    pub(super) fn connections(&self, first: usize) -> Result<Arc<dyn Connect>, rustls::Error> {
+    pub(super) fn connections(&self, first: usize) -> Result<Arc<ToGateways>, rustls::Error> {
         let mut roots = RootCertStore::empty();
         for block in &self.certificates {
             roots.add(block.contents().into())?;

@@ -47,7 +47,7 @@ pub(super) const OF_LINES: &[Change] = &[
 ];
 
 /// Starts a server with TLS that refuses each request. Returns its certificate, and the headers that it gets.
-fn gateway(host: &str) -> (String, mpsc::Receiver<String>) {
+pub(super) fn gateway(host: &str) -> (String, mpsc::Receiver<String>) {
     let made = rcgen::generate_simple_self_signed([host.to_owned()]).unwrap();
     let key = PrivateKeyDer::Pkcs8(made.signing_key.serialize_der().into());
     let settings = ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));

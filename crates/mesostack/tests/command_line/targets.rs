@@ -8,10 +8,14 @@ use std::{
     process::Command,
 };
 
-use devcloud::Limits;
+use devcloud::{Limits, SharedNetwork};
 use secrecy::ExposeSecret;
 
-use super::{login_values::login_file, mesostack, run, test_zone::TestZone};
+use super::{
+    login_values::{gateway, login_file},
+    mesostack, run,
+    test_zone::TestZone,
+};
 
 /// An address at which no gateway listens.
 const ELSEWHERE: &str = "127.88.1.1";
@@ -73,6 +77,34 @@ fn a_login_and_a_file_have_to_name_the_same_cluster() {
             "{errors}"
         );
     }
+}
+
+#[test]
+fn in_a_shared_network_the_certificate_tells_whether_a_login_is_for_the_files_cluster() {
+    let place = TestZone::at(Limits::NONE, 89);
+    place.add_shared_network(SharedNetwork::new("127.89.1.0/24".parse().unwrap(), false));
+    let file = fs::read_to_string(place.path("mesostack.toml")).unwrap();
+    fs::write(place.path("mesostack.toml"), file + "\n[network]\nexisting = true\nname = 'shared'\n")
+        .unwrap();
+    assert_outcome(outcome(&place, &[], "apply --yes --only infrastructure"), 0, "");
+    let output: serde_json::Value = serde_json::from_str(&place.run(&["output", "--json"]).1).unwrap();
+    let master = output["public_addresses"][0].as_str().unwrap();
+    let with_login = |addresses: &str, certificate: &str| {
+        fs::write(place.path("ci.login"), login_file(addresses, "sesame", Some(certificate))).unwrap();
+        outcome(&place, &[], "apps --login-file ci.login -f mesostack.toml restart web")
+    };
+    let (of_other_cluster, _) = gateway("127.89.2.1");
+    assert_outcome(with_login(master, &of_other_cluster), 1, "no master of both has shown its certificate");
+    let (own, headers) = gateway(master);
+    // The other cluster has lost a master, whose address this cluster has now.
+    for addresses in [master.to_owned(), format!("127.89.2.1,{master}")] {
+        assert_outcome(with_login(&addresses, &of_other_cluster), 1, "names the other cluster mesos");
+    }
+    assert_outcome(with_login(&format!("http://{master}"), &own), 1, "names the other cluster mesos");
+    assert_eq!(headers.try_iter().count(), 0);
+    // The cluster has had two further masters.
+    let of_three = format!("{master},127.89.2.2,127.89.2.3");
+    assert_outcome(with_login(&of_three, &own), 1, &format!("target: the cluster at {master}"));
 }
 
 #[test]

@@ -3,16 +3,23 @@
 //! An option overrides the variables for the same thing, and a login overrides a mesostack.toml that nobody has named. All other
 //! sources have to lead to the same cluster.
 
-use std::path::Path;
+use std::{
+    net::{IpAddr, Ipv4Addr},
+    path::Path,
+    time::Duration,
+};
 
 use mesos::BasicCredentials;
 use mesostack_apps::GatewayLogin;
-use mesostack_config::{expand_path, read_text};
+use mesostack_cluster::{Entrance, Observed};
+use mesostack_config::{expand_path, lengthened, read_text};
+use tokio::time::timeout;
 
 use crate::cli::{
     arguments::FileSource,
+    cluster::Cluster,
     run::Run,
-    terminal::report::{ErrorContext, UserError},
+    terminal::report::{ErrorContext, Interrupted, UserError},
     usage::environment::{
         ADDRESS, CERTIFICATE, FILE, LOGIN_FILE, PASSWORD, USER, Variable, empty_variables, path, value,
     },
@@ -20,6 +27,9 @@ use crate::cli::{
 
 /// The variables for a login. If one of them is set, the command uses a login.
 const VARIABLES: [&str; 4] = [LOGIN_FILE.name, ADDRESS.name, USER.name, PASSWORD.name];
+
+/// Time limit for a master to show its certificate.
+const CERTIFICATE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A login, and the place that names it.
 pub(super) struct GivenLogin {
@@ -40,6 +50,41 @@ impl GivenLogin {
             FileSource::Option => true,
             FileSource::Variable => self.source != LoginSource::Option,
             FileSource::Default => false,
+        }
+    }
+
+    /// Checks that the file's cluster is the cluster of this login.
+    pub(super) async fn check_cluster(
+        &self,
+        run: &Run,
+        cluster: &Cluster,
+        observed: &Observed,
+    ) -> miette::Result<()> {
+        if self.login.hosts().iter().any(|host| cluster.spec().public_names.contains(host)) {
+            return Ok(());
+        }
+        let other =
+            || self.conflict(run, &format!("names the other cluster {}", cluster.desired.cluster())).into();
+        let of_file = Entrance::of_clients(observed);
+        if !addresses_of(&self.login).await.iter().any(|address| of_file.contains(address)) {
+            return Err(other());
+        }
+        if observed.public_address().is_some() {
+            return Ok(());
+        }
+        // In a shared network, the address of a lost or removed master can belong to another cluster by now.
+        let of_file = of_file.into_iter().map(IpAddr::from).collect::<Vec<_>>();
+        let asking = timeout(lengthened(CERTIFICATE_TIMEOUT), self.login.accepts_server_among(&of_file));
+        let answer = run.stop.run_until_cancelled(asking).await.ok_or_else(Interrupted::default)?;
+        match answer.unwrap_or_else(|elapsed| Err(elapsed.into())) {
+            Ok(true) => Ok(()),
+            Ok(false) => Err(other()),
+            Err(error) => {
+                let finding = format!(
+                    "may name another one, since no master of both has shown its certificate: {error}"
+                );
+                Err(self.conflict(run, &finding).into())
+            }
         }
     }
 
@@ -133,4 +178,16 @@ fn of_variables() -> miette::Result<GatewayLogin> {
         }
     });
     Ok(GatewayLogin::new(&required(ADDRESS)?, credentials, certificate.transpose()?.as_deref())?)
+}
+
+/// Resolves the names of a login.
+pub(super) async fn addresses_of(login: &GatewayLogin) -> Vec<Ipv4Addr> {
+    let mut addresses = Vec::new();
+    for host in login.hosts() {
+        let found = tokio::net::lookup_host((host.as_str(), 0)).await.into_iter().flatten();
+        addresses.extend(
+            found.filter_map(|found| if let IpAddr::V4(address) = found.ip() { Some(address) } else { None }),
+        );
+    }
+    addresses
 }

@@ -13,21 +13,19 @@ mod snapshots;
 mod task_choice;
 mod top;
 
-use std::{
-    io::IsTerminal,
-    net::{IpAddr, Ipv4Addr},
-    path::Path,
-    time::Duration,
-};
+use std::{io::IsTerminal, net::Ipv4Addr, path::Path, time::Duration};
 
 use mesos::RunSpec;
 use mesostack_apps::{
     Activity, Client, DefinitionFiles, FileError, GatewayLogin, Job, PlannedCalls, Task, Variables,
     exec_command, refuse_schedule,
 };
-use mesostack_cluster::{Entrance, Observed};
+use mesostack_cluster::Observed;
 
-use self::{change::Allowed, login::GivenLogin};
+use self::{
+    change::Allowed,
+    login::{GivenLogin, addresses_of},
+};
 use super::ssh;
 use crate::cli::{
     arguments::{Apps, FileSource},
@@ -165,18 +163,7 @@ async fn open_target(run: &Run, given: Option<GivenLogin>, needs_ssh: bool) -> m
         Err(error) => return Err(given.conflict(run, &format!("may name another one: {error}")).into()),
         Ok(found) => found,
     };
-    let of_file = Entrance::of_clients(&observed);
-    let has_name = given.login.hosts().iter().any(|host| cluster.spec().public_names.contains(host));
-    // The address of one lost master in a shared network can belong to another cluster by now.
-    let of_login = addresses_of(&given.login).await;
-    let common = of_login.iter().filter(|address| of_file.contains(address)).count();
-    let has_addresses =
-        if observed.public_address().is_some() { common > 0 } else { 2 * common > of_login.len() };
-    if !has_name && !has_addresses {
-        return Err(given
-            .conflict(run, &format!("names the other cluster {}", cluster.desired.cluster()))
-            .into());
-    }
+    given.check_cluster(run, &cluster, &observed).await?;
     if !needs_ssh {
         return log_in(run, &given.login).await;
     }
@@ -202,18 +189,6 @@ async fn connect(cluster: Cluster, observed: Observed) -> miette::Result<Opened>
         has_ingress,
         of_operator: Some(ObservedCluster { cluster, observed }),
     })
-}
-
-/// Resolves the names of a login.
-async fn addresses_of(login: &GatewayLogin) -> Vec<Ipv4Addr> {
-    let mut addresses = Vec::new();
-    for host in login.hosts() {
-        let found = tokio::net::lookup_host((host.as_str(), 0)).await.into_iter().flatten();
-        addresses.extend(
-            found.filter_map(|found| if let IpAddr::V4(address) = found.ip() { Some(address) } else { None }),
-        );
-    }
-    addresses
 }
 
 async fn log_in(run: &Run, login: &GatewayLogin) -> miette::Result<Opened> {
