@@ -51,8 +51,8 @@ pub(super) async fn zone(run: &Run, command: arguments::Zone) -> miette::Result<
         arguments::Zone::List => list::list(run),
         arguments::Zone::Status(name) => {
             let places = host_folders()?;
-            let mut zone =
-                Zone::of(host::status(&places, &name.name).context("could not read the state of the zone")?);
+            let status = host::status(&places, &name.name).context("could not read the state of the zone")?;
+            let mut zone = Zone::of(&places, status)?;
             if zone.simulated && zone.pid.is_some() {
                 let running = host::running(&places, &name.name).await;
                 let (routers, machines) = running.context("could not read the state of the zone")?;
@@ -106,10 +106,10 @@ pub(super) struct Zone {
 }
 
 impl Zone {
-    fn of(status: Status) -> Self {
-        let places = ZoneDirectories::standard();
-        Self {
-            shared_network: places.and_then(|it| host::shared_network(&it, &status.name)).unwrap_or_default(),
+    fn of(places: &ZoneDirectories, status: Status) -> miette::Result<Self> {
+        let shared_network = host::shared_network(places, &status.name);
+        Ok(Self {
+            shared_network: shared_network.context("could not read the settings of the zone")?,
             name: status.name.to_string(),
             api_url: status.url,
             public_range: status.public_range,
@@ -117,7 +117,7 @@ impl Zone {
             pid: status.process,
             routers: status.routers,
             machines: status.machines,
-        }
+        })
     }
 }
 
@@ -185,7 +185,7 @@ pub(super) async fn start(run: &Run, up: &ZoneUp, extras: &ZoneExtras) -> miette
             let changed = host::use_external_dns(&places, &options.name).await;
             changed.context(format!("zone {} runs, but without use.external.dns", options.name))?;
         }
-        Ok(Zone::of(status))
+        Zone::of(&places, status)
     });
     let steps = Steps { phase: PHASE, listener };
     let zone = steps.run(&step, raising.boxed_local(), |zone| Some(zone.api_url.clone())).await?;

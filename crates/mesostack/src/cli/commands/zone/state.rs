@@ -44,7 +44,7 @@ pub(super) async fn reset(
     // An interrupted reset could leave the zone without its process, so it always runs to its end.
     let reset = run.run_to_completion(host::reset(&places, zone, snapshot)).await?;
     let status = reset.context(format!("zone {zone} was not reset"))?;
-    run.print_result(&Zone::of(status), || {
+    run.print_result(&Zone::of(&places, status)?, || {
         let now = match snapshot {
             None => "reset to its first state, with the same keys".to_owned(),
             Some(snapshot) => format!("reset to snapshot {snapshot}, including its keys"),
