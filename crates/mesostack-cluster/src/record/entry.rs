@@ -122,6 +122,8 @@ pub(crate) enum Entry<'a> {
     /// The address of a master's machine in a shared network, for which the master's next machine asks. It is written with
     /// WireGuard's keys.
     MachineAddress(&'a str, Ipv4Addr),
+    /// The id that tells a cluster in a shared network from earlier ones of its name. It is written with the cluster's name.
+    ClusterId(&'a str),
 }
 
 impl Entry<'_> {
@@ -161,6 +163,7 @@ impl Entry<'_> {
             Self::ExpectedRoutine(routine, interval) => {
                 (TagKind::ExpectedRoutine.key_for(routine.name()), interval.seconds.to_string())
             }
+            Self::ClusterId(id) => (TagKind::ClusterId.key(), id.to_owned()),
             Self::NodesRange(range) => (TagKind::NodesRange.key(), range.to_string()),
             Self::AdmittedSource(port, source) => {
                 (TagKind::AdmittedSource.key_for(format!("{port}-{source}")), flag())

@@ -61,11 +61,12 @@ pub(crate) enum TagKind {
     NodesRange,
     AdmittedSource,
     MachineAddress,
+    ClusterId,
 }
 
 /// The key of each kind after [`PREFIX`], in the order of the variants. A key that ends with a dot continues with the tag's
 /// subject, such as a host name or a number.
-const KEYS: [(TagKind, &str); 51] = [
+const KEYS: [(TagKind, &str); 52] = [
     (TagKind::Cluster, "cluster"),
     (TagKind::AdoptedCluster, "adopted"),
     (TagKind::AdoptedAddress, "adopted.address"),
@@ -117,6 +118,7 @@ const KEYS: [(TagKind, &str); 51] = [
     (TagKind::NodesRange, "nodes-range"),
     (TagKind::AdmittedSource, "allow."),
     (TagKind::MachineAddress, "machine-address."),
+    (TagKind::ClusterId, "id"),
 ];
 
 impl TagKind {

@@ -164,7 +164,9 @@ impl<'a> Record<'a> {
 
     /// Returns true unless the record has only the tags that a new cluster can get before its protection is recorded.
     pub(crate) fn describes_nodes(self) -> bool {
-        let of_joining = [TagKind::GuestCluster, TagKind::NodesRange, TagKind::OwnAddress].map(TagKind::key);
+        let of_joining =
+            [TagKind::GuestCluster, TagKind::ClusterId, TagKind::NodesRange, TagKind::OwnAddress]
+                .map(TagKind::key);
         self.own_keys().any(|key| !of_joining.contains(&key))
     }
 

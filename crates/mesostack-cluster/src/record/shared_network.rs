@@ -5,7 +5,10 @@
 
 use std::net::Ipv4Addr;
 
-use cloudstack::resource::{Network, SecurityGroup};
+use cloudstack::{
+    Id,
+    resource::{Network, SecurityGroup},
+};
 use ipnet::Ipv4Net;
 use mesostack_config::AdmittedSources;
 
@@ -35,6 +38,11 @@ impl Record<'_> {
     /// Returns `network.range` of a cluster in a shared network.
     pub(crate) fn nodes_range(self) -> Option<Ipv4Net> {
         self.value(TagKind::NodesRange, "")?.parse().ok()
+    }
+
+    /// Returns the id of a cluster in a shared network.
+    pub(crate) fn cluster_id(self) -> Option<Id> {
+        self.value(TagKind::ClusterId, "").map(Id::from)
     }
 
     /// Returns the applied `access.allow` and `ingress.allow` of a cluster in a shared network, with the sources in order.

@@ -43,7 +43,9 @@ fn is_readable(cluster: &str, key: &str, value: &str) -> bool {
     let Some((kind, subject)) = TagKind::of(key) else { return false };
     let node = NodeName::of_host(cluster, subject);
     match kind {
-        Cluster | AdoptedCluster | GuestCluster | AdoptedAddress | KeyPair | FurtherKeyPair => true,
+        Cluster | AdoptedCluster | GuestCluster | ClusterId | AdoptedAddress | KeyPair | FurtherKeyPair => {
+            true
+        }
         NodesRange => value.parse::<ipnet::Ipv4Net>().is_ok(),
         AdmittedSource => super::shared_network::read_admitted_source(subject).is_some(),
         MachineAddress => node.is_some() && value.parse::<std::net::Ipv4Addr>().is_ok(),

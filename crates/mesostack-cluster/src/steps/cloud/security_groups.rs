@@ -41,9 +41,11 @@ impl StepKind for JoinSharedNetwork {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         run.known().network = Some(self.network.id.clone());
-        run.record_holder(work).await?;
+        let group = run.record_holder(work).await?;
+        // The tag keeps this id also if a repair has to replace the group.
+        let entries = [Entry::GuestCluster(run.desired.cluster()), Entry::ClusterId(group.as_str())];
         // Each plan for a new cluster writes further tags next.
-        run.record.add_to_next_update(&[Entry::GuestCluster(run.desired.cluster()).tag()], &[]);
+        run.record.add_to_next_update(&entries.map(Entry::tag), &[]);
         Ok(None)
     }
 }

@@ -16,7 +16,8 @@ pub(crate) const RESTORED_VOLUMES: &str = "data-disk.restored-volumes";
 pub struct DataDiskMount<'a> {
     /// Id of the volume.
     pub volume: &'a str,
-    /// Id of the cluster's network. The disk records it, to notice another cluster of the same name.
+    /// Id of the cluster's network, or in a shared network that of the cluster. The disk records it, to notice another
+    /// cluster of the same name.
     pub network: &'a str,
     /// True if no machine has used the volume. A new volume does not read as zeros on every storage.
     pub is_new: bool,

@@ -10,6 +10,17 @@ async fn group_of_nodes(client: &Client) -> SecurityGroup {
     client.list(&ListSecurityGroups::new().keyword("-nodes")).await.expect("a list").remove(0)
 }
 
+/// Deletes the group with this word in its name, and repairs the record. Returns the deleted group.
+async fn delete_and_repair(cluster: &TestCluster, file: &str, word: &str) -> SecurityGroup {
+    let client = cluster.client();
+    let group = client.list(&ListSecurityGroups::new().keyword(word)).await.expect("a list").remove(0);
+    client.call(&DeleteSecurityGroup::new(&group.id)).await.expect("deleted");
+    let (_, desired, observed) = cluster.plan(&client, file).await;
+    let (plan, observed) = mesostack_cluster::planner::plan_record_repair(&desired, observed);
+    crate::runs::apply(&plan, &cluster.context(client, desired, observed)).await.expect("a repair");
+    group
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_rule_of_somebody_else_is_a_weakness_until_it_is_pruned() {
     let cluster = TestCluster::shared(Filtering::SecurityGroups, false).await;
@@ -41,13 +52,7 @@ async fn a_deleted_group_of_the_record_is_restored_from_the_copy() {
     let file = &shared_file(1, 1);
     cluster.apply(file).await;
     for word in ["-record", "-copy"] {
-        let group = client.list(&ListSecurityGroups::new().keyword(word)).await.expect("a list").remove(0);
-        client.call(&DeleteSecurityGroup::new(&group.id)).await.expect("deleted");
-        let (_, desired, observed) = cluster.plan(&client, file).await;
-        let (plan, observed) = mesostack_cluster::planner::plan_record_repair(&desired, observed);
-        crate::runs::apply(&plan, &cluster.context(client.clone(), desired, observed))
-            .await
-            .expect("a repair");
+        let group = delete_and_repair(&cluster, file, word).await;
         cluster.assert_complete(file).await;
         let restored = client.list(&ListSecurityGroups::new().keyword(word)).await.expect("a list").remove(0);
         assert_eq!(restored.tags.len(), group.tags.len(), "{word}");
@@ -92,4 +97,22 @@ async fn a_plan_names_an_egress_rule_and_a_machine_in_another_group() {
         assert!(plan.to_string().contains(part), "{part}: {plan}");
     }
     assert_eq!(weaknesses_of_groups(desired.spec(), &observed).len(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_data_disk_tells_a_repaired_record_from_a_later_cluster_of_the_same_name() {
+    let cluster = TestCluster::shared(Filtering::None, true).await;
+    let file = &shared_file(1, 1).replace("[cluster]", "[cluster]\nagent_data_disk = '2GB'");
+    let id_on_disk = async || {
+        cluster.apply(file).await;
+        let user_data = cluster.user_data_of(&cluster.machine("mesos-agent-1").await).await;
+        let (_, rest) = user_data.split_once("NETWORK=").expect("an id");
+        rest[..36].to_owned()
+    };
+    let first = id_on_disk().await;
+    delete_and_repair(&cluster, file, "-record").await;
+    cluster.destroy_machine("mesos-agent-1").await;
+    assert_eq!(id_on_disk().await, first);
+    cluster.destroy(file).await;
+    assert_ne!(id_on_disk().await, first);
 }
