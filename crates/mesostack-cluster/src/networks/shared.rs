@@ -3,7 +3,7 @@
 //! So each node has its own firewall, which admits only `access.allow`, `ingress.allow` and WireGuard between the nodes. If the
 //! network has security groups, a group with the same rules is the second filter, and keeps neighbours from forging addresses.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, net::Ipv4Addr};
 
 use async_trait::async_trait;
 use cloudstack::{
@@ -227,6 +227,12 @@ pub fn warnings_of_neighbours(spec: &Spec, observed: &Observed) -> Vec<String> {
              not trust all accounts in the network, ask the cloud's administrator for a network with security groups"
         ));
     }
+    if observed.is_new_cluster() {
+        warnings.push(format!(
+            "another account can name a machine in the shared network {network} `data-server`, and cloud-init may then take a new \
+             machine's user-data from there. Ask the cloud's administrator to reserve that name with a machine that never starts"
+        ));
+    }
     if spec.ingress.is_none() && spec.tasks.as_ref().is_some_and(|tasks| tasks.docker) {
         warnings.push(format!(
             "tasks in bridge networks ask the router of the shared network {network} for the nodes' host names, and another account \
@@ -308,11 +314,7 @@ impl Observed {
             shared.machine_addresses.values().find(|address| range.contains(*address))
         {
             // CloudStack shows users only the first of a network's ranges.
-            obstacles.push(SharedObstacle::RangeOfMachines {
-                range,
-                machines: (*address).into(),
-                free: None,
-            });
+            obstacles.push(SharedObstacle::AddressOfMachine { range, address: *address });
         } else if overlap(bridge_subnet(range), shared.range) && self.network.is_none() {
             obstacles.push(SharedObstacle::BridgeOfContainers { bridge: bridge_subnet(range), free });
         } else if !hidden.is_empty() {
@@ -347,6 +349,8 @@ enum SharedObstacle {
          machines' range {machines}"
     )]
     RangeOfMachines { range: Ipv4Net, machines: Ipv4Net, free: Option<Ipv4Net> },
+    #[error("the cloud has given a machine the address {address}, which is in `network.range` ({range})")]
+    AddressOfMachine { range: Ipv4Net, address: Ipv4Addr },
     #[error(
         "with this `network.range`, the agents give {bridge} to their containers, and the shared network has these addresses"
     )]
@@ -378,6 +382,10 @@ impl From<SharedObstacle> for Obstacle {
             SharedObstacle::RangeOfMachines { free: None, .. }
             | SharedObstacle::BridgeOfContainers { free: None, .. } => Self::new("network.range", message)
                 .with_help("write a private range into [network] that nothing around the cluster has"),
+            SharedObstacle::AddressOfMachine { .. } => Self::new("network.range", message).with_help(
+                "a cluster's range cannot change. Ask the cloud's administrator for all ranges of the network. Then run `mesostack \
+                 destroy`, and create the cluster with a `network.range` outside of them",
+            ),
             SharedObstacle::RangeOfSources { free: None, .. } => Self::new("access.allow", message)
                 .with_help("remove these sources from `access.allow` and `ingress.allow`"),
             SharedObstacle::LongName => {

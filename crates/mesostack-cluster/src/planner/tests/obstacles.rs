@@ -150,5 +150,10 @@ fn a_machine_in_a_further_range_of_a_shared_network_may_not_have_an_address_of_t
         machine_addresses: [(machine, [172, 16, 0, 7].into())].into(),
         machines_in_other_groups: Vec::new(),
     });
-    blocked(&plan(&desired, &observed), "overlaps the machines' range 172.16.0.7/32");
+    let plan = plan(&desired, &observed);
+    blocked(&plan, "the address 172.16.0.7, which is in `network.range`");
+    assert!(
+        plan.obstacles()[0].help.as_ref().is_some_and(|help| help.contains("`mesostack destroy`")),
+        "{plan}"
+    );
 }
