@@ -4,7 +4,7 @@
 # start_proxy PASSWORD: runs tinyproxy beside the zone's other servers. Its log is proxy.log.
 start_proxy() {
     stop_server tinyproxy
-    printf '%s\n' 'Port 3128' "Listen $servers" "Allow 198.18.$number.0/24" "BasicAuth tester $1" 'MaxClients 200' >proxy.conf
+    printf '%s\n' 'Port 3128' "Listen $servers" "Allow 198."{18,19}".$number.0/24" "BasicAuth tester $1" 'MaxClients 200' >proxy.conf
     (umask 077 && echo "tester:$1" >proxy.login)
     echo "nameserver 198.18.$number.1" >proxy-resolv.conf
     serve unshare --mount sh -c 'mount --bind proxy-resolv.conf /etc/resolv.conf && exec tinyproxy -d -c proxy.conf >>proxy.log'
@@ -13,13 +13,14 @@ start_proxy() {
 
 # Drops the zone's connections to the outside and to the servers, except those to the proxy and to the address `excepted`.
 drop_direct_connections() {
+    local ranges="{ 198.18.$number.0/24, 198.19.$number.0/24 }"
     ip -n "$namespace" link set lo up
     ip -n "$namespace" link set eth0 mtu "$(<"/sys/class/net/servers$number/master/mtu")"
     ip -n "$namespace" route add default via "198.18.$number.1"
     ip -n "$namespace" address add "$excepted/24" dev eth0
     serve ./busybox httpd -f -p "$excepted:80" -h served
     nft "add table ip $namespace; add chain ip $namespace forward { type filter hook forward priority -10; };
-        add rule ip $namespace forward ip saddr 198.18.$number.0/24 ip saddr != $servers ip daddr != 198.18.$number.0/24 meta l4proto tcp drop"
+        add rule ip $namespace forward ip saddr $ranges ip saddr != $servers ip daddr != $ranges meta l4proto tcp drop"
     at_servers nft "add table ip proxy; add chain ip proxy input { type filter hook input priority 0; };
         add rule ip proxy input iif eth0 ip saddr != 198.18.$number.1 ip daddr $servers ct state new tcp dport != 3128 drop"
 }
@@ -82,7 +83,7 @@ check_downloads_of_nodes() {
     start_proxy "$(openssl rand -hex 12)"
     check "a new password restarts only the proxy's service" restarts_only mesostack-proxy.service mesostack apply --yes
     check "the fetcher has the new password" fetches again "http://$servers/site.tar.gz"
-    sed -i '/^\[network\]$/,$d' mesostack.toml
+    sed -i -E '/^(proxy|proxy_login|no_proxy) = /d' mesostack.toml
     check "the proxy is removed" mesostack apply --yes
     check "the Docker task has kept running" prints "$task" docker_task
     check "the nodes have lost the password" as_root_on agent-1 test ! -e /etc/mesostack/proxy.cfg

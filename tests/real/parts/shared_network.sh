@@ -3,7 +3,7 @@
 
 machine_address_of() { mesostack output --json | jq -er --arg name "mesos-$1" '.machine_addresses[$name]'; }
 masters_addresses() { mesostack output --json | jq -r '.public_addresses | join(",")'; }
-as_stranger() { mesostack zone exec --name "$zone" stranger -- "$@"; }
+as_stranger() { mesostack zone exec --name "$zone" "${stranger_name:-stranger}" -- "$@"; }
 keeps_addresses() {
     local before
     before=$(masters_addresses) && "$@" && [ "$(masters_addresses)" = "$before" ]
@@ -11,7 +11,7 @@ keeps_addresses() {
 
 # deploy_stranger ADDRESS: the root admin's account is another account too. Sets `stranger_id`.
 deploy_stranger() {
-    stranger_id=$(as_admin cloud_job deployVirtualMachine name=stranger "ipaddress=$1" "zoneid=$(first_id true listZones)" \
+    stranger_id=$(as_admin cloud_job deployVirtualMachine "name=${stranger_name:-stranger}" "ipaddress=$1" "zoneid=$(first_id true listZones)" \
         "networkids=$(first_id true listNetworks)" "serviceofferingid=$(first_id '.name == "t1.small"' listServiceOfferings)" \
         "templateid=$(first_id '.name == "Debian 12"' listTemplates templatefilter=featured)") &&
         within 120 as_stranger systemctl is-active --quiet ssh </dev/null
@@ -125,12 +125,17 @@ serve_packages() {
     sed -i "s|^packages = .*|packages = { debs = [${sources[*]}] }|" mesostack.toml
 }
 
-# create_in_shared_network OPTION: the option of `zone up` chooses the kind of zone.
-create_in_shared_network() {
+# start_shared_zone OPTION…: replaces the zone. The options of `zone up` choose its kind.
+start_shared_zone() {
     stop_servers
     mesostack zone down --name "$zone"
-    start_zone "$1" --shared-range "198.19.$number.0/24"
+    start_zone "$@" --shared-range "198.19.$number.0/24"
     start_servers
+}
+
+# create_in_shared_network OPTION
+create_in_shared_network() {
+    start_shared_zone "$1"
     write_file 3 2 'agent_data_disk = "2GB"' '[mesos.agent]' 'resources = { mem = "1GB" }' '[tasks]' 'limits = false' 'docker = false' \
         '[ingress]' "allow = [\"198.18.$number.1\"]" '[network]' 'existing = true' 'name = "shared"'
     serve_packages
@@ -179,6 +184,19 @@ lose_cluster_in_shared_network() {
     check "each master routes to the web server" every_master_routes
 }
 
+# An agent that kept its id would report the tasks of the earlier cluster, and with them that cluster's Marathon.
+knows_only_its_marathon() {
+    curl --noproxy '*' --config cluster.curl -fsS --max-time 20 "$(mesostack output --json | jq -r .mesos_url)state" |
+        jq -e '(.frameworks + .completed_frameworks | length) == 1 and (.id[:36] as $master | .slaves | length == 2 and all(.id | startswith($master)))'
+}
+
+follow_cluster_of_same_name() {
+    need "destroy keeps the data disks" mesostack destroy --yes
+    need "a new cluster of the same name" mesostack apply --yes
+    log_in
+    check "its agents have new ids, and it knows only its own Marathon" knows_only_its_marathon
+}
+
 live_in_shared_network() {
     local rows='' failures stranger_id
     create_in_shared_network "$1"
@@ -190,6 +208,7 @@ live_in_shared_network() {
     check "verify" mesostack verify
     check "audit" mesostack audit
     lose_cluster_in_shared_network
+    follow_cluster_of_same_name
     check "the certificates get the public names" serves_public_names
     need "destroy" mesostack destroy --yes --delete-data-disks --destroy-volumes
     check "the account has no machine and no group" has_no_groups_or_machines

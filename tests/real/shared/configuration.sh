@@ -41,6 +41,9 @@ masters = $1
 agents = $2
 $(printf '%s\n' "${@:3}")
 END
+    [ -n "${SHARED_NETWORK:-}" ] || return 0
+    grep -qxF '[network]' mesostack.toml || echo '[network]' >>mesostack.toml
+    sed -i 's/^\[network\]$/&\nexisting = true\nname = "shared"/' mesostack.toml
 }
 
 # Creates the cluster of the parts `service_ports` and `unusual_applications`, unless the cluster exists.
