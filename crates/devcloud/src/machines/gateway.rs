@@ -31,10 +31,12 @@ impl Router<'_> {
         // Rules come before the link, so that the host is not open for a moment.
         let table = self.zone.gateway_table(link);
         let public = uplink.range.trunc();
+        let bridge = self.zone.public_bridge();
         let script = firewall::host_script(&table, link, range, host, &uplink.reachable)
             + &format!(
                 "insert rule ip {table} input iifname {link} ip daddr {gateway} icmp type echo-request accept\n\
                  insert rule ip {table} forward iifname {link} ip saddr {range} ip daddr {public} accept\n\
+                 insert rule ip {table} forward iifname {bridge} oifname {link} ip saddr {public} accept\n\
                  insert rule ip {table} postrouting ip daddr {public} return\n"
             );
         Program::new("nft").args(["-f", "-"]).run_with(script.as_bytes())?;

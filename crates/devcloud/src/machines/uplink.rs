@@ -72,11 +72,13 @@ impl Uplink {
         ip("address replace").args([&address, "dev", &bridge]).run()?;
         add_catch_all(self.range)?;
         let table = self.zone.table();
-        // The links of the zone's shared networks have names that begin like the bridge's.
+        let range = self.range.trunc();
+        // The public range and the zone's shared networks reach each other. The names of their links begin like the bridge's.
         let script = firewall::host_script(&table, &bridge, self.range, self.host_address(), &self.reachable)
             + &format!(
                 "insert rule ip {table} forward iifname \"{bridge}*\" oifname {bridge} accept\n\
-                 insert rule ip {table} forward iifname {bridge} oifname \"{bridge}*\" ct state established,related accept\n"
+                 insert rule ip {table} forward iifname {bridge} oifname \"{bridge}*\" ip saddr {range} accept\n\
+                 insert rule ip {table} postrouting oifname \"{bridge}*\" return\n"
             );
         Program::new("nft").args(["-f", "-"]).run_with(script.as_bytes())?;
         enable_forwarding()
