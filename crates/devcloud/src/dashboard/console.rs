@@ -75,11 +75,15 @@ fn find_machine(zone: &Zone, wanted: &str) -> Result<MachineSummary, (StatusCode
     zone.core().read(|model| find_in_model(model, driver, wanted))
 }
 
-/// Finds a machine by id or name. If several have the name, an id is required.
+/// Finds a machine by id or name, or else by its display name. If several have the name, an id is required.
 fn find_in_model(model: &Model, driver: &str, wanted: &str) -> Result<MachineSummary, (StatusCode, String)> {
     let id = Uuid::try_parse(wanted).ok();
+    let present = || model.virtual_machines.iter().filter(|machine| machine.state != MachineState::Expunging);
+    // In a shared network, only the display name of a node's machine is the node's host name.
+    let is_name = present().any(|machine| machine.name == wanted);
     let mut found = model.virtual_machines.iter().filter(|machine| {
-        Some(machine.id) == id || machine.name == wanted && machine.state != MachineState::Expunging
+        let name = if is_name { &machine.name } else { &machine.display_name };
+        Some(machine.id) == id || name == wanted && machine.state != MachineState::Expunging
     });
     let Some(machine) = found.next() else {
         let mut names: Vec<&str> =

@@ -277,6 +277,12 @@ async fn a_machine_is_found_by_name_or_id_and_a_simulated_one_has_no_console() {
     assert_eq!(console.status, 409);
     assert!(console.body.contains("simulated"), "{}", console.body);
     assert_eq!(served.get("/devcloud/machines/m-1").await.status, 401);
+    user.deploy(&network, "m-2", &[("displayname", "m-1")]).await;
+    let shown = user.deploy(&network, "m-3", &[("displayname", "third")]).await;
+    for (wanted, id) in [("m-1", id), ("third", shown)] {
+        let found = served.with_token("GET", &format!("/devcloud/machines/{wanted}"), "").await;
+        assert!(found.body.contains(&id), "{wanted}: {}", found.body);
+    }
 }
 
 /// The ticket gives access to the console of one machine only.
