@@ -42,5 +42,5 @@ async fn no_behaviour_of_shared_networks_is_skipped() {
     let driver = Simulator::new(Latencies::NONE, Capacity::default());
     let only = vec!["shared-networks/".to_owned()];
     let report = zone::run_behaviours(only, Arc::new(driver), zone::config()).await;
-    assert_eq!(report.counts(), (7, 0, 0), "{report:?}");
+    assert_eq!(report.counts(), (8, 0, 0), "{report:?}");
 }

@@ -249,7 +249,7 @@ async fn network_ambiguous(fixture: &Fixture) -> Verdict {
 }
 
 /// `#cloud-config`, in base64.
-const USER_DATA: &str = "I2Nsb3VkLWNvbmZpZwo=";
+pub(super) const USER_DATA: &str = "I2Nsb3VkLWNvbmZpZwo=";
 
 async fn user_data_kept(fixture: &Fixture) -> Verdict {
     let allocated = fixture.allocated_network().await?;

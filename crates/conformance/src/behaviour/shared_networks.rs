@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use super::definition::Source::SourceCode;
 use super::definition::behaviours;
+use super::deployments::USER_DATA;
 use crate::answer::{Refusal, refusal};
 use crate::cleanup::ResourceKind;
 use crate::finding::{Verdict, ensure, has, is, lacks, shown, skipped, text};
@@ -16,6 +17,8 @@ behaviours! { "shared-networks":
         SourceCode("TaggedResourceManagerImpl; NetworkServiceImpl, allocateIP"), ["createTags", "associateIpAddress"];
     address_before_start "A virtual machine in a shared network has its address before its first start",
         SourceCode("DirectNetworkGuru, allocate"), ["deployVirtualMachine"];
+    user_data_before_start "A virtual machine that has never run takes other user-data, and then starts at its address",
+        SourceCode("UserVmManagerImpl, updateVirtualMachine"), ["updateVirtualMachine", "startVirtualMachine", "getVirtualMachineUserData"];
     unavailable_address "A taken address or one outside the pool is an internal error, and leaves a virtual machine in Error",
         SourceCode("IpAddressManagerImpl, allocateDirectIp"), ["deployVirtualMachine"];
     neighbours "Another account does not see a virtual machine in a shared network, and cannot use its name",
@@ -122,6 +125,19 @@ async fn address_before_start(fixture: &Fixture) -> Verdict {
     is(nic, "type", "Shared")?;
     is(nic, "gateway", network.listed["gateway"].clone())?;
     has(nic, &["ipaddress", "macaddress", "broadcasturi"])
+}
+
+async fn user_data_before_start(fixture: &Fixture) -> Verdict {
+    // `#cloud-config` and a comment, in base64.
+    const OTHER: &str = "I2Nsb3VkLWNvbmZpZwojCg==";
+    let machine =
+        SharedNetwork::find(fixture, false).await?.deploy(fixture, &[("userdata", USER_DATA)]).await?;
+    let id = text(&machine, "id")?;
+    fixture.user.call("updateVirtualMachine", &[("id", id), ("userdata", OTHER)]).await?;
+    let started = fixture.user.run("startVirtualMachine", &[("id", id)]).await?;
+    is(&started["virtualmachine"]["nic"][0], "ipaddress", machine["nic"][0]["ipaddress"].clone())?;
+    let reply = fixture.user.call("getVirtualMachineUserData", &[("virtualmachineid", id)]).await?;
+    is(&reply["virtualmachineuserdata"], "userdata", OTHER)
 }
 
 async fn unavailable_address(fixture: &Fixture) -> Verdict {
