@@ -53,7 +53,7 @@ impl Client {
     /// # Errors
     /// No gateway answers, its certificate is not trusted, or it refuses the login.
     pub async fn log_in(login: &GatewayLogin) -> Result<Self> {
-        let host = login.hosts().join(", ");
+        let host = crate::hosts_of_login(login).join(", ");
         let user = &login.credentials.user;
         let mut first = 0;
         let gateway = loop {
@@ -62,7 +62,9 @@ impl Client {
             let Err(error) = gateway.marathon.info(soon()).await else { break gateway };
             // A master that is cut off from the others answers, and finds no leader.
             first += 1;
-            if matches!(error, mesos::Error::Status { status: 503, .. }) && first < login.hosts().len() {
+            if matches!(error, mesos::Error::Status { status: 503, .. })
+                && first < crate::hosts_of_login(login).len()
+            {
                 continue;
             }
             let new_file = format!(

@@ -6,7 +6,7 @@ use base64::{Engine, prelude::BASE64_STANDARD};
 use mesos::BasicCredentials;
 use mesostack_config::{MARATHON_PORT, MESOS_PORT, looks_like_secret, read_text};
 use mesostack_messages::UserError;
-use rustls::{ClientConfig, RootCertStore};
+use rustls::{CertificateError, ClientConfig, RootCertStore};
 use secrecy::{ExposeSecret, SecretString};
 use url::Url;
 
@@ -123,28 +123,9 @@ impl GatewayLogin {
         &self.hosts[0]
     }
 
-    /// Returns all names and addresses of the cluster. In a shared network, each master has an address.
-    pub fn hosts(&self) -> &[String] {
-        &self.hosts
-    }
-
     /// Returns the name of the login.
     pub fn user(&self) -> &str {
         &self.credentials.user
-    }
-
-    /// Returns true if a server at one of these addresses has a certificate that the login accepts, and false if a server has
-    /// another one. Only addresses of the login are tried, and they get no password.
-    ///
-    /// # Errors
-    /// No server answers.
-    pub async fn accepts_server_among(&self, addresses: &[IpAddr]) -> io::Result<bool> {
-        let gateways = self.connections(0).map_err(io::Error::other)?;
-        match gateways.connect_among(addresses, MARATHON_PORT).await {
-            Ok(_) => Ok(self.has_tls),
-            Err(error) if error.kind() == io::ErrorKind::InvalidData => Ok(false),
-            Err(error) => Err(error),
-        }
     }
 
     /// Returns the connections to the cluster. They try the host with the index `first` before the others.
@@ -164,6 +145,27 @@ impl GatewayLogin {
             .with_no_client_auth();
         let tls = self.has_tls.then(|| Arc::new(settings).into());
         Ok(Arc::new(ToGateways::new(self.hosts.clone(), first, tls, self.credentials.clone())))
+    }
+}
+
+/// Returns all names and addresses of a login's cluster. In a shared network, each master has an address.
+pub fn hosts_of_login(login: &GatewayLogin) -> &[String] {
+    &login.hosts
+}
+
+/// Returns true if a server at one of these addresses has a certificate that a login accepts, and false if a server has that of
+/// another authority. Only addresses of the login are tried, and they get no password.
+///
+/// # Errors
+/// No server answers, or a certificate has another fault, such as its age.
+pub async fn login_accepts_server(login: &GatewayLogin, among: &[IpAddr]) -> io::Result<bool> {
+    let gateways = login.connections(0).map_err(io::Error::other)?;
+    let Err(error) = gateways.connect_among(among, MARATHON_PORT).await else { return Ok(login.has_tls) };
+    match error.get_ref().and_then(|cause| cause.downcast_ref()) {
+        Some(rustls::Error::InvalidCertificate(
+            CertificateError::UnknownIssuer | CertificateError::BadSignature,
+        )) => Ok(false),
+        _ => Err(error),
     }
 }
 
@@ -270,7 +272,7 @@ mod tests {
     #[test]
     fn a_file_keeps_all_addresses_and_has_the_first_one_for_earlier_releases() {
         let several = login("https://mesos.example.org:8080, 192.0.2.1,https://192.0.2.2,", None).unwrap();
-        assert_eq!(several.hosts(), ["mesos.example.org", "192.0.2.1", "192.0.2.2"]);
+        assert_eq!(hosts_of_login(&several), ["mesos.example.org", "192.0.2.1", "192.0.2.2"]);
         let text = several.to_text().expose_secret().to_owned();
         assert!(text.contains("version = 1\naddress = \"https://mesos.example.org\"\n"), "{text}");
         assert_eq!(read(text.as_bytes()).unwrap(), text);

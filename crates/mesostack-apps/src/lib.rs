@@ -50,7 +50,7 @@ pub use self::{
     difference::Difference,
     exec::exec_command,
     files::{DefinitionFiles, FileError, Variables, json_schema, yaml_text},
-    gateway_login::GatewayLogin,
+    gateway_login::{GatewayLogin, hosts_of_login, login_accepts_server},
     job::{Job, JobOutput, JobState, plan_job},
     logs::{FollowedReaders, Line, LogReader, Stream},
     planned::{Action, Change, PlannedCalls},

@@ -94,7 +94,7 @@ fn in_a_shared_network_the_certificate_tells_whether_a_login_is_for_the_files_cl
         outcome(&place, &[], "apps --login-file ci.login -f mesostack.toml restart web")
     };
     let (of_other_cluster, _) = gateway("127.89.2.1");
-    assert_outcome(with_login(master, &of_other_cluster), 1, "no master of both has shown its certificate");
+    assert_outcome(with_login(master, &of_other_cluster), 1, "certificate could not be checked");
     let (own, headers) = gateway(master);
     // The other cluster has lost a master, whose address this cluster has now.
     for addresses in [master.to_owned(), format!("127.89.2.1,{master}")] {

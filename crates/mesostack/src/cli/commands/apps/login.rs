@@ -10,7 +10,7 @@ use std::{
 };
 
 use mesos::BasicCredentials;
-use mesostack_apps::GatewayLogin;
+use mesostack_apps::{GatewayLogin, hosts_of_login, login_accepts_server};
 use mesostack_cluster::{Entrance, Observed};
 use mesostack_config::{expand_path, lengthened, read_text};
 use tokio::time::timeout;
@@ -60,7 +60,7 @@ impl GivenLogin {
         cluster: &Cluster,
         observed: &Observed,
     ) -> miette::Result<()> {
-        if self.login.hosts().iter().any(|host| cluster.spec().public_names.contains(host)) {
+        if hosts_of_login(&self.login).iter().any(|host| cluster.spec().public_names.contains(host)) {
             return Ok(());
         }
         let other =
@@ -74,14 +74,14 @@ impl GivenLogin {
         }
         // In a shared network, the address of a lost or removed master can belong to another cluster by now.
         let of_file = of_file.into_iter().map(IpAddr::from).collect::<Vec<_>>();
-        let asking = timeout(lengthened(CERTIFICATE_TIMEOUT), self.login.accepts_server_among(&of_file));
+        let asking = timeout(lengthened(CERTIFICATE_TIMEOUT), login_accepts_server(&self.login, &of_file));
         let answer = run.stop.run_until_cancelled(asking).await.ok_or_else(Interrupted::default)?;
         match answer.unwrap_or_else(|elapsed| Err(elapsed.into())) {
             Ok(true) => Ok(()),
             Ok(false) => Err(other()),
             Err(error) => {
                 let finding = format!(
-                    "may name another one, since no master of both has shown its certificate: {error}"
+                    "may name another one, since the masters' certificate could not be checked: {error}"
                 );
                 Err(self.conflict(run, &finding).into())
             }
@@ -141,7 +141,7 @@ fn has_other_address(of_file: &GatewayLogin) -> bool {
     let credentials = BasicCredentials { user: USER.name.to_owned(), password: PASSWORD.name.into() };
     value(ADDRESS.name).is_some_and(|address| {
         !GatewayLogin::new(&address, credentials, None)
-            .is_ok_and(|other| of_file.hosts().iter().any(|host| host == other.host()))
+            .is_ok_and(|other| hosts_of_login(of_file).iter().any(|host| host == other.host()))
     })
 }
 
@@ -183,7 +183,7 @@ fn of_variables() -> miette::Result<GatewayLogin> {
 /// Resolves the names of a login.
 pub(super) async fn addresses_of(login: &GatewayLogin) -> Vec<Ipv4Addr> {
     let mut addresses = Vec::new();
-    for host in login.hosts() {
+    for host in hosts_of_login(login) {
         let found = tokio::net::lookup_host((host.as_str(), 0)).await.into_iter().flatten();
         addresses.extend(
             found.filter_map(|found| if let IpAddr::V4(address) = found.ip() { Some(address) } else { None }),
