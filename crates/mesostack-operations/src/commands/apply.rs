@@ -148,10 +148,13 @@ async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned) -> Result<Ap
 
 /// Adds a warning to a plan that is only shown, if the plan blocks the access of this run or may do so.
 async fn add_warning_of_access(operation: &Operation<'_>, planned: &mut Planned) -> Result<()> {
-    if operation.is_own_access_unknown(planned).await? {
-        planned.add_warning(&Warning::AccessUnknown);
-    } else if let Some(warning) = warning_of_lock_out(operation, planned).await? {
-        planned.add_warning(&warning);
+    let warnings = if operation.is_own_access_unknown(planned).await? {
+        [warning_of_removed_key(planned), Some(Warning::AccessUnknown)]
+    } else {
+        [warning_of_lock_out(operation, planned).await?, None]
+    };
+    for warning in warnings.iter().flatten() {
+        planned.add_warning(warning);
     }
     Ok(())
 }
@@ -164,8 +167,8 @@ pub(crate) async fn warning_of_lock_out(
     operation: &Operation<'_>,
     planned: &Planned,
 ) -> Result<Option<Warning>> {
-    if planned.plan().removes_key_in_use(&planned.desired, &planned.observed) {
-        return Ok(Some(Warning::KeyLockedOut));
+    if let Some(warning) = warning_of_removed_key(planned) {
+        return Ok(Some(warning));
     }
     if !planned.plan().closes_ports() {
         return Ok(None);
@@ -174,6 +177,10 @@ pub(crate) async fn warning_of_lock_out(
     let address = operation.own_address(planned).await?;
     let address = address.filter(|address| !planned.desired.spec().access.lets_in(*address));
     Ok(address.map(|address| Warning::AddressLockedOut { address }))
+}
+
+fn warning_of_removed_key(planned: &Planned) -> Option<Warning> {
+    planned.plan().removes_key_in_use(&planned.desired, &planned.observed).then_some(Warning::KeyLockedOut)
 }
 
 /// Creates the operator's key, if the plan of a new cluster needs a key and there is none.
