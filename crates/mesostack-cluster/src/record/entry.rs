@@ -122,7 +122,7 @@ pub(crate) enum Entry<'a> {
     /// The address of a master's machine in a shared network, for which the master's next machine asks. It is written with
     /// WireGuard's keys.
     MachineAddress(&'a str, Ipv4Addr),
-    /// The id that tells a cluster in a shared network from earlier ones of its name. It is written with the cluster's name.
+    /// The random id that tells a cluster in a shared network from earlier ones of its name. It is written with the cluster's name.
     ClusterId(&'a str),
 }
 

@@ -41,9 +41,9 @@ impl StepKind for JoinSharedNetwork {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         run.known().network = Some(self.network.id.clone());
-        let group = run.record_holder(work).await?;
-        // The tag keeps this id also if a repair has to replace the group.
-        let entries = [Entry::GuestCluster(run.desired.cluster()), Entry::ClusterId(group.as_str())];
+        run.record_holder(work).await?;
+        let id = format!("{:032x}", rand::random::<u128>());
+        let entries = [Entry::GuestCluster(run.desired.cluster()), Entry::ClusterId(&id)];
         // Each plan for a new cluster writes further tags next.
         run.record.add_to_next_update(&entries.map(Entry::tag), &[]);
         Ok(None)

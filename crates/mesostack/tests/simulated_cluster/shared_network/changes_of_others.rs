@@ -107,7 +107,7 @@ async fn a_data_disk_tells_a_repaired_record_from_a_later_cluster_of_the_same_na
         cluster.apply(file).await;
         let user_data = cluster.user_data_of(&cluster.machine("mesos-agent-1").await).await;
         let (_, rest) = user_data.split_once("NETWORK=").expect("an id");
-        rest[..36].to_owned()
+        rest[..32].to_owned()
     };
     let first = id_on_disk().await;
     delete_and_repair(&cluster, file, "-record").await;
