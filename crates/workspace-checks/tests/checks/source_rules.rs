@@ -103,13 +103,16 @@ fn the_planner_and_the_image_build_do_not_ask_for_the_kind_of_a_network() {
         ]),
         [] as [String; 0]
     );
-    let asks = Regex::new(r"shared_network\s*\.is_(some|none)\(").expect("a pattern");
-    let steps = all.iter().filter(|(path, _)| path.starts_with("../mesostack-cluster/src/steps"));
-    assert_eq!(
-        steps.filter(|(_, code)| asks.is_match(code)).map(|(path, _)| path).next(),
-        None,
-        "ask NetworkKind"
-    );
+    // Only the steps for a shared network and the context of a run read its facts. All other steps ask `NetworkKind`.
+    let reads = Regex::new(r"\.shared_network\b").expect("a pattern");
+    let in_runs = |path: &str| {
+        ["steps", "apply"].iter().any(|part| path.starts_with(&format!("../mesostack-cluster/src/{part}")))
+    };
+    let readers = all.iter().filter(|(path, code)| in_runs(path) && reads.is_match(code));
+    let mut readers =
+        Vec::from_iter(readers.map(|(path, _)| path.trim_start_matches("../mesostack-cluster/src/steps/")));
+    readers.sort_unstable();
+    assert_eq!(readers, ["cloud/security_groups.rs", "context.rs", "machines/shared_network.rs"]);
 }
 
 #[test]
