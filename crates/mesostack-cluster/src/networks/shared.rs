@@ -126,6 +126,14 @@ pub fn has_security_groups(network: &Network) -> bool {
     network.service.iter().any(|service| service.name.eq_ignore_ascii_case(SECURITY_GROUP_SERVICE))
 }
 
+/// Returns true if the machines of a network get their user-data on a config drive, and so ask no server for them.
+pub(crate) fn has_config_drive(network: &Network) -> bool {
+    let of_user_data = network.service.iter().filter(|service| service.name.eq_ignore_ascii_case("UserData"));
+    of_user_data
+        .flat_map(|service| &service.providers)
+        .any(|provider| provider.name.eq_ignore_ascii_case("ConfigDrive"))
+}
+
 /// Returns true for the rule that admits WireGuard between the members of a group.
 pub(crate) fn is_rule_for_members(rule: &SecurityGroupRule, group: &SecurityGroup) -> bool {
     convert::protocol(&rule.protocol) == Protocol::Udp
@@ -227,10 +235,11 @@ pub fn warnings_of_neighbours(spec: &Spec, observed: &Observed) -> Vec<String> {
              not trust all accounts in the network, ask the cloud's administrator for a network with security groups"
         ));
     }
-    if observed.is_new_cluster() {
+    if !shared.has_config_drive {
         warnings.push(format!(
-            "another account can name a machine in the shared network {network} `data-server`, and cloud-init may then take a new \
-             machine's user-data from there. Ask the cloud's administrator to reserve that name with a machine that never starts"
+            "another account can name a machine in the shared network {network} `data-server`. At the first boot of a node or of a \
+             build machine, cloud-init may then run that machine's user-data as root. If you do not trust all accounts in the \
+             network, ask the cloud's administrator for a network whose user-data come on a config drive"
         ));
     }
     if spec.ingress.is_none() && spec.tasks.as_ref().is_some_and(|tasks| tasks.docker) {
@@ -293,6 +302,18 @@ impl Observed {
         shared.groups.keys().map(|group| GroupUse::name(*group, cluster, &shared.id)).collect()
     }
 
+    /// Finds a machine that the plan needs, and whose address is in `network.range`. CloudStack shows users only the first of a
+    /// network's ranges.
+    fn machine_in_range_of_nodes(&self, desired: &Desired) -> Option<SharedObstacle> {
+        let range = desired.spec.network.range;
+        self.machines.iter().find_map(|machine| {
+            let name = &machine.reference.name;
+            let address = self.machine_address(machine).filter(|address| range.contains(address))?;
+            let is_needed = desired.machine(name).is_some_and(|wanted| desired.changes.include(&wanted.node));
+            is_needed.then(|| SharedObstacle::AddressOfMachine { name: name.clone(), address, range })
+        })
+    }
+
     /// Reports the settings of the file that a shared network does not allow.
     pub(crate) fn shared_network_obstacles(&self, desired: &Desired) -> Vec<Obstacle> {
         let Some(shared) = &self.shared_network else { return Vec::new() };
@@ -310,11 +331,8 @@ impl Observed {
             sources.iter().filter(|source| range.contains(*source)).copied().collect::<BTreeSet<_>>();
         if overlap(range, shared.range) {
             obstacles.push(SharedObstacle::RangeOfMachines { range, machines: shared.range, free });
-        } else if let Some(address) =
-            shared.machine_addresses.values().find(|address| range.contains(*address))
-        {
-            // CloudStack shows users only the first of a network's ranges.
-            obstacles.push(SharedObstacle::AddressOfMachine { range, address: *address });
+        } else if let Some(obstacle) = self.machine_in_range_of_nodes(desired) {
+            obstacles.push(obstacle);
         } else if overlap(bridge_subnet(range), shared.range) && self.network.is_none() {
             obstacles.push(SharedObstacle::BridgeOfContainers { bridge: bridge_subnet(range), free });
         } else if !hidden.is_empty() {
@@ -349,8 +367,10 @@ enum SharedObstacle {
          machines' range {machines}"
     )]
     RangeOfMachines { range: Ipv4Net, machines: Ipv4Net, free: Option<Ipv4Net> },
-    #[error("the cloud has given a machine the address {address}, which is in `network.range` ({range})")]
-    AddressOfMachine { range: Ipv4Net, address: Ipv4Addr },
+    #[error(
+        "the cloud has given the machine {name} the address {address}, which is in `network.range` ({range})"
+    )]
+    AddressOfMachine { name: String, address: Ipv4Addr, range: Ipv4Net },
     #[error(
         "with this `network.range`, the agents give {bridge} to their containers, and the shared network has these addresses"
     )]
@@ -383,14 +403,34 @@ impl From<SharedObstacle> for Obstacle {
             | SharedObstacle::BridgeOfContainers { free: None, .. } => Self::new("network.range", message)
                 .with_help("write a private range into [network] that nothing around the cluster has"),
             SharedObstacle::AddressOfMachine { .. } => Self::new("network.range", message).with_help(
-                "a cluster's range cannot change. Ask the cloud's administrator for all ranges of the network. Then run `mesostack \
-                 destroy`, and create the cluster with a `network.range` outside of them",
+                "destroy that machine in CloudStack and apply again, since the next one may get another address. The range of a \
+                 cluster cannot change, so a lasting cure needs `mesostack destroy` and a `network.range` outside of all ranges of the \
+                 network. The cloud's administrator knows these",
             ),
             SharedObstacle::RangeOfSources { free: None, .. } => Self::new("access.allow", message)
                 .with_help("remove these sources from `access.allow` and `ingress.allow`"),
             SharedObstacle::LongName => {
                 Self::new("cluster.name", message).with_help("choose a shorter name for the cluster")
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_the_provider_of_user_data_says_whether_they_come_on_a_config_drive() {
+        for (of_dhcp, of_user_data, expected) in
+            [("VirtualRouter", "ConfigDrive", true), ("ConfigDrive", "VirtualRouter", false)]
+        {
+            let services = [("Dhcp", of_dhcp), ("UserData", of_user_data)]
+                .map(|(name, provider)| json!({ "name": name, "provider": [{ "name": provider }] }));
+            let network = serde_json::from_value(json!({ "id": "n", "service": services })).unwrap();
+            assert_eq!(has_config_drive(&network), expected);
         }
     }
 }

@@ -145,15 +145,22 @@ fn a_machine_in_a_further_range_of_a_shared_network_may_not_have_an_address_of_t
         id: Id::from("shared"),
         range: "198.19.0.0/24".parse().expect("a range"),
         has_security_groups: false,
+        has_config_drive: false,
         groups: Default::default(),
         admits_members: false,
         machine_addresses: [(machine, [172, 16, 0, 7].into())].into(),
         machines_in_other_groups: Vec::new(),
     });
-    let plan = plan(&desired, &observed);
-    blocked(&plan, "the address 172.16.0.7, which is in `network.range`");
+    let whole = plan(&desired, &observed);
+    blocked(&whole, "mesos-agent-1 the address 172.16.0.7, which is in `network.range`");
     assert!(
-        plan.obstacles()[0].help.as_ref().is_some_and(|help| help.contains("`mesostack destroy`")),
-        "{plan}"
+        whole.obstacles()[0].help.as_ref().is_some_and(|help| help.contains("`mesostack destroy`")),
+        "{whole}"
     );
+    let mut only_master = desired.clone();
+    only_master.changes.only = Some([NodeName::master(1)].into());
+    for without_agent in [only_master, crate::test_model::desired(1, 0)] {
+        let plan = plan(&without_agent, &observed);
+        assert!(plan.obstacles().iter().all(|obstacle| !obstacle.message.contains("172.16.0.7")), "{plan}");
+    }
 }

@@ -76,8 +76,6 @@ async fn a_cluster_is_encrypted_without_a_key_for_that_and_leaves_nothing() {
             assert!(plan.to_string().contains("`data-server`"), "{plan}");
             cluster.apply(file).await;
             cluster.assert_encrypted(file).await;
-            let (larger, ..) = cluster.plan(&cluster.client(), shared_file(3, 3)).await;
-            assert!(!larger.to_string().contains("`data-server`"), "{larger}");
             let tunnels = cluster.tunnels();
             for address in cluster.machine_addresses(file).await.values() {
                 assert!(tunnels.lines_of("master-1").contains(&format!(" machine={address}\n")), "{address}");
