@@ -23,7 +23,7 @@ pub(crate) enum Warning {
 }
 
 impl Warning {
-    /// The cause of [`Self::AccessUnknown`], for which a run that is no dry run is refused.
+    /// The cause of [`Self::AccessUnknown`], for which a change is refused.
     pub(crate) const ACCESS_UNKNOWN: &str =
         "the plan removes networks from the nodes' firewalls, and no master answers this computer";
 }

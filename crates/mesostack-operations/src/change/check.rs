@@ -62,6 +62,13 @@ impl Operation<'_> {
     ///
     /// The driver calls this for each command. A command calls it too where the refusal has to come earlier, or in a dry run.
     pub(crate) async fn check_permit(&self, permit: &Permit, planned: &Planned) -> Result<Harms> {
+        let harms = self.check_harms(permit, planned).await?;
+        self.check_own_access(planned).await?;
+        Ok(harms)
+    }
+
+    /// Works like [`Self::check_permit`], but needs no answer of a master about the address of this computer.
+    pub(crate) async fn check_harms(&self, permit: &Permit, planned: &Planned) -> Result<Harms> {
         let mut harms = permit.check(self, planned)?;
         if !permit.allows(Harm::WiderAccess) {
             harms.add_applied_settings(self, planned).await?;
@@ -70,7 +77,6 @@ impl Operation<'_> {
         if !self.command.waits_for_answers() {
             harms.check_unread()?;
         }
-        self.check_own_access(planned).await?;
         Ok(harms)
     }
 

@@ -33,8 +33,6 @@ impl Operation<'_> {
     }
 
     /// Refuses a plan that makes the nodes' own firewalls drop this computer, since only a run with access could undo that.
-    ///
-    /// A dry run needs no answer of a master, since another computer may apply its plan.
     pub(crate) async fn check_own_access(&self, planned: &Planned) -> Result<()> {
         if !planned.plan.narrows_firewalls_of_nodes() {
             return Ok(());
@@ -44,7 +42,7 @@ impl Operation<'_> {
             Some(address) => format!(
                 "`access.allow` lacks the address of this computer, {address}, which has to reach each node to change its firewall"
             ),
-            None if !has_real_master(planned) || self.command.is_dry_run() => return Ok(()),
+            None if !has_real_master(planned) => return Ok(()),
             None => Warning::ACCESS_UNKNOWN.to_owned(),
         };
         let help = "if the file is outdated, get the present one. Otherwise first apply a list with both the old and the new \

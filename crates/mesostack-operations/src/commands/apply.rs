@@ -107,7 +107,7 @@ pub(crate) async fn run_plan(
         let mut planned = make_plan(operation).await?;
         if operation.command.is_dry_run() {
             if !planned.plan().has_obstacles() {
-                let harms = operation.check_permit(permit, &planned).await?;
+                let harms = operation.check_harms(permit, &planned).await?;
                 if let Some(warning) = harms.warning() {
                     planned.add_warning(&warning);
                 }
@@ -147,6 +147,8 @@ async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned) -> Result<Ap
 }
 
 /// Adds a warning to a plan that is only shown, if the plan blocks the access of this run or may do so.
+///
+/// Such a plan needs no answer of a master, since another computer may apply it.
 async fn add_warning_of_access(operation: &Operation<'_>, planned: &mut Planned) -> Result<()> {
     let warnings = if operation.is_own_access_unknown(planned).await? {
         [warning_of_removed_key(planned), Some(Warning::AccessUnknown)]
@@ -167,13 +169,13 @@ pub(crate) async fn warning_of_lock_out(
     operation: &Operation<'_>,
     planned: &Planned,
 ) -> Result<Option<Warning>> {
+    operation.check_own_access(planned).await?;
     if let Some(warning) = warning_of_removed_key(planned) {
         return Ok(Some(warning));
     }
     if !planned.plan().closes_ports() {
         return Ok(None);
     }
-    operation.check_own_access(planned).await?;
     let address = operation.own_address(planned).await?;
     let address = address.filter(|address| !planned.desired.spec().access.lets_in(*address));
     Ok(address.map(|address| Warning::AddressLockedOut { address }))

@@ -9,6 +9,7 @@ use mesostack_operations::commands::{
 use super::{Filtering, SHARED_NETWORK, shared_file};
 use crate::{
     command::TestCommand,
+    operators::{file_with, new_key},
     runs::change_of,
     test_cluster::{TestCluster, file},
 };
@@ -89,6 +90,25 @@ async fn a_narrower_list_is_shown_without_a_master_and_applied_after_one_answer(
     apply(&answered).await;
     assert_eq!(answered.address_requests.get(), 1);
     cluster.assert_complete(narrower).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_removed_key_hides_no_finding_about_the_own_address() {
+    let cluster = TestCluster::shared(Filtering::None, false).await;
+    let bob = new_key();
+    cluster.apply(format!("{SHARED_NETWORK}{}", file_with(1, &[("ada", &cluster.key), ("bob", &bob)]))).await;
+    let file =
+        format!("{SHARED_NETWORK}{}", file_with(1, &[("bob", &bob)])).replace("198.18.0.1", "198.18.0.2");
+    let preview = async |command: &TestCommand| {
+        let operation = command.operation(&cluster, cluster.client(), &file);
+        Box::pin(plan_with_warnings(&operation, PlanOptions::default())).await
+    };
+    let mut command = TestCommand::of(&cluster);
+    let refused = preview(&command).await.expect_err("a refusal");
+    assert!(refused.to_string().contains("lacks the address of this computer"), "{refused}");
+    command.caller_address = None;
+    let text = preview(&command).await.expect("a plan").to_string();
+    assert!(text.contains("refuse your SSH key") && text.contains("no master answers"), "{text}");
 }
 
 #[tokio::test(start_paused = true)]
