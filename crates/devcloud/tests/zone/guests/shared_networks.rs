@@ -104,6 +104,16 @@ async fn neighbours_and_this_host_reach_a_machine_without_groups() {
     let server = std::net::TcpListener::bind("198.19.20.1:0").expect("a port");
     let port = server.local_addr().expect("an address").port();
     assert!(!world.connects("first", "", ("198.19.20.1", port)).await, "this host's own ports are closed");
+
+    // The router of an isolated network is in the zone's public range.
+    std::mem::swap(&mut world.phone, &mut world.admin);
+    world.network = world.id_of("listNetworks", "network", &[("type", "Isolated")]).await;
+    world.deploy("outside", &template, &[]).await;
+    world
+        .run("createEgressFirewallRule", &[("networkid", &world.network.clone()), ("protocol", "all")])
+        .await;
+    world.wait_for_boot("outside").await;
+    assert!(world.connects("outside", "", ("198.19.20.20", 22)).await);
 }
 
 #[tokio::test(flavor = "multi_thread")]
