@@ -12,7 +12,7 @@ use super::{Error, find_affinity_group, list_all, resource_ref};
 use crate::{
     convert,
     desired::Desired,
-    networks::shared::{has_config_drive, has_security_groups, is_rule_for_members},
+    networks::shared::{has_security_groups, is_rule_for_members, warnings_of_first_boot},
     record::{self, Record},
     state::{GroupUse, Observed, RecordCopy, SharedNetwork, UnresolvedChange},
 };
@@ -119,7 +119,7 @@ impl Observed {
             id: listed.id.clone(),
             range,
             has_security_groups: has_security_groups(listed),
-            has_config_drive: has_config_drive(listed),
+            warnings_of_first_boot: warnings_of_first_boot(listed),
             groups: GroupUse::ALL.into_iter().filter_map(|of| Some((of, group(of)?.id.clone()))).collect(),
             admits_members,
             machine_addresses: BTreeMap::new(),

@@ -43,9 +43,11 @@ pub struct BuildNetwork {
 }
 
 /// A shared network. No router stands before the machines of a build there, so they are reached at their own addresses.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct Neighbours {
     pub has_security_groups: bool,
+    /// The ways in which they can attack the first boot of a machine.
+    pub warnings: Vec<String>,
 }
 
 #[derive(Clone, Debug)]
@@ -138,7 +140,10 @@ async fn in_existing(client: &Client, spec: &Spec, network: &Network) -> Chosen 
     // With `image.network` and another access, the user arranges who reaches the machines, and `access.allow` does not apply.
     let is_guarded = spec.image.network.is_none() || spec.image.access == BuildAccess::PortForwarding;
     if shared::is_shared(network) && is_guarded {
-        let neighbours = Some(Neighbours { has_security_groups: shared::has_security_groups(network) });
+        let neighbours = Some(Neighbours {
+            has_security_groups: shared::has_security_groups(network),
+            warnings: shared::warnings_of_first_boot(network),
+        });
         let origin = Origin::Existing { id: network.id.clone(), spare_addresses: Vec::new() };
         return Ok(Ok(BuildNetwork { origin, vpc: None, acl_list: None, neighbours }));
     }

@@ -39,6 +39,11 @@ const LONGEST_NAME_SUFFIX: usize = 8;
 /// The longest host name that CloudStack accepts.
 const LONGEST_HOST_NAME: usize = 63;
 
+/// The advice for a machine whose address is in `network.range`.
+pub(crate) const ADDRESS_IN_RANGE_HELP: &str = "destroy that machine in CloudStack and apply again, since the next one may get another \
+    address. A cluster's range cannot change. To prevent such addresses, ask the cloud's administrator for all ranges of the network, \
+    run `mesostack destroy`, and choose a `network.range` outside of them";
+
 #[derive(Clone, Debug)]
 pub(super) struct Shared {
     pub(super) has_security_groups: bool,
@@ -127,7 +132,7 @@ pub fn has_security_groups(network: &Network) -> bool {
 }
 
 /// Returns true if the machines of a network get their user-data on a config drive, and so ask no server for them.
-pub(crate) fn has_config_drive(network: &Network) -> bool {
+fn has_config_drive(network: &Network) -> bool {
     let of_user_data = network.service.iter().filter(|service| service.name.eq_ignore_ascii_case("UserData"));
     of_user_data
         .flat_map(|service| &service.providers)
@@ -221,27 +226,34 @@ pub fn is_admitted(observed: &Observed, opening: &OpenPortRange) -> bool {
     opening.sources.iter().all(|source| admitted.iter().any(|wider| wider.contains(source)))
 }
 
+/// Lists the ways in which the neighbours in a shared network can attack the first boot of a node or of a build machine.
+pub(crate) fn warnings_of_first_boot(network: &Network) -> Vec<String> {
+    let name = &network.name;
+    let mut warnings = Vec::new();
+    if !has_security_groups(network) {
+        warnings.push(format!(
+            "the shared network {name} has no security groups, so another machine in it can forge addresses. Such a machine can \
+             pass the nodes' firewalls, and can read a new machine's user-data and pose as that node until its set-up. If you do \
+             not trust all accounts in the network, ask the cloud's administrator for a network with security groups"
+        ));
+    }
+    if !has_config_drive(network) {
+        warnings.push(format!(
+            "in the shared network {name}, another account can give a machine the name `data-server`. A new node or a build \
+             machine may then run that machine's user-data as root. If you do not trust all accounts in the network, ask the \
+             cloud's administrator for a network whose user-data come on a config drive"
+        ));
+    }
+    warnings
+}
+
 /// Lists the ways in which the neighbours in a shared network can pass the nodes' firewalls. There are none in other networks.
 pub fn warnings_of_neighbours(spec: &Spec, observed: &Observed) -> Vec<String> {
     let Some((shared, network)) = observed.shared_network.as_ref().zip(observed.present_network()) else {
         return Vec::new();
     };
     let network = &network.reference.name;
-    let mut warnings = Vec::new();
-    if !shared.has_security_groups {
-        warnings.push(format!(
-            "the shared network {network} has no security groups, so another machine in it can forge addresses. Such a machine can \
-             pass the nodes' firewalls, and can read a new machine's user-data and pose as that node until its set-up. If you do \
-             not trust all accounts in the network, ask the cloud's administrator for a network with security groups"
-        ));
-    }
-    if !shared.has_config_drive {
-        warnings.push(format!(
-            "another account can name a machine in the shared network {network} `data-server`. At the first boot of a node or of a \
-             build machine, cloud-init may then run that machine's user-data as root. If you do not trust all accounts in the \
-             network, ask the cloud's administrator for a network whose user-data come on a config drive"
-        ));
-    }
+    let mut warnings = shared.warnings_of_first_boot.clone();
     if spec.ingress.is_none() && spec.tasks.as_ref().is_some_and(|tasks| tasks.docker) {
         warnings.push(format!(
             "tasks in bridge networks ask the router of the shared network {network} for the nodes' host names, and another account \
@@ -288,6 +300,13 @@ impl Observed {
     /// Returns true if the record and its copy are on security groups.
     pub(crate) fn keeps_record_on_groups(&self) -> bool {
         self.shared_network.is_some()
+    }
+
+    /// Returns true if an interrupted `destroy` has left only the cluster's name in a record on groups.
+    pub(crate) fn lacks_cluster_id(&self) -> bool {
+        self.keeps_record_on_groups()
+            && self.record().cluster_id().is_none()
+            && !self.record().describes_nodes()
     }
 
     /// Returns the entry with the range of the nodes' addresses, if the record needs that entry and lacks it.
@@ -402,11 +421,9 @@ impl From<SharedObstacle> for Obstacle {
             SharedObstacle::RangeOfMachines { free: None, .. }
             | SharedObstacle::BridgeOfContainers { free: None, .. } => Self::new("network.range", message)
                 .with_help("write a private range into [network] that nothing around the cluster has"),
-            SharedObstacle::AddressOfMachine { .. } => Self::new("network.range", message).with_help(
-                "destroy that machine in CloudStack and apply again, since the next one may get another address. The range of a \
-                 cluster cannot change, so a lasting cure needs `mesostack destroy` and a `network.range` outside of all ranges of the \
-                 network. The cloud's administrator knows these",
-            ),
+            SharedObstacle::AddressOfMachine { .. } => {
+                Self::new("network.range", message).with_help(ADDRESS_IN_RANGE_HELP)
+            }
             SharedObstacle::RangeOfSources { free: None, .. } => Self::new("access.allow", message)
                 .with_help("remove these sources from `access.allow` and `ingress.allow`"),
             SharedObstacle::LongName => {
@@ -423,14 +440,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_provider_of_user_data_says_whether_they_come_on_a_config_drive() {
+    fn only_a_config_drive_for_user_data_ends_the_warning_of_data_server() {
         for (of_dhcp, of_user_data, expected) in
-            [("VirtualRouter", "ConfigDrive", true), ("ConfigDrive", "VirtualRouter", false)]
+            [("VirtualRouter", "ConfigDrive", false), ("ConfigDrive", "VirtualRouter", true)]
         {
             let services = [("Dhcp", of_dhcp), ("UserData", of_user_data)]
                 .map(|(name, provider)| json!({ "name": name, "provider": [{ "name": provider }] }));
             let network = serde_json::from_value(json!({ "id": "n", "service": services })).unwrap();
-            assert_eq!(has_config_drive(&network), expected);
+            let warns = warnings_of_first_boot(&network).concat().contains("`data-server`");
+            assert_eq!(warns, expected);
         }
     }
 }

@@ -128,7 +128,9 @@ fn taken_name(desired: &Desired, observed: &Observed, network: &Id) -> Obstacle 
 
 /// Adds the steps after which the network is the cluster's, and its router is not changing.
 pub(super) fn steps(desired: &Desired, observed: &Observed, plan: &mut Plan) -> Vec<usize> {
-    let to_join = observed.surroundings.network.as_ref().map(|network| network.reference.clone());
+    let to_join_again = observed.network.as_ref().filter(|_| observed.lacks_cluster_id());
+    let to_join =
+        observed.surroundings.network.as_ref().or(to_join_again).map(|network| network.reference.clone());
     let mut steps = Vec::from_iter(to_join.map(|network| {
         if observed.keeps_record_on_groups() {
             plan.add(JoinSharedNetwork { network, range: desired.range() }, [], [])

@@ -13,8 +13,8 @@ pub(crate) struct SharedNetwork {
     pub(crate) range: Ipv4Net,
     /// True if security groups filter the network's traffic. Any other network ignores the groups of its machines.
     pub(crate) has_security_groups: bool,
-    /// True if the machines get their user-data on a config drive, instead of from the router.
-    pub(crate) has_config_drive: bool,
+    /// The ways in which neighbours can attack the first boot of a machine.
+    pub(crate) warnings_of_first_boot: Vec<String>,
     /// The cluster's security groups that exist.
     pub(crate) groups: BTreeMap<GroupUse, Id>,
     /// True if the group of the nodes has the rule for WireGuard between its members.

@@ -145,7 +145,7 @@ fn a_machine_in_a_further_range_of_a_shared_network_may_not_have_an_address_of_t
         id: Id::from("shared"),
         range: "198.19.0.0/24".parse().expect("a range"),
         has_security_groups: false,
-        has_config_drive: false,
+        warnings_of_first_boot: Vec::new(),
         groups: Default::default(),
         admits_members: false,
         machine_addresses: [(machine, [172, 16, 0, 7].into())].into(),

@@ -12,6 +12,7 @@ use sha2::{Digest, Sha256};
 
 use super::RunContext;
 use crate::engine::StepError;
+use crate::networks::shared::ADDRESS_IN_RANGE_HELP;
 
 impl RunContext<'_> {
     /// Returns the number in the name of a node's first machine, which has five digits. It is the same in each run, so that the
@@ -40,8 +41,7 @@ impl RunContext<'_> {
         let range = self.desired.range();
         if range.contains(&address) {
             let problem = format!(
-                "the cloud has given it the address {address}, which is in `network.range` ({range}). Ask the cloud's administrator \
-                 for all ranges of the network, and create the cluster with a `network.range` outside of them"
+                "the cloud has given it the address {address}, which is in `network.range` ({range}); {ADDRESS_IN_RANGE_HELP}"
             );
             return Err(StepError::Conflict { what: format!("the machine {}", machine.name), problem });
         }

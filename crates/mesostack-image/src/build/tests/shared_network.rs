@@ -37,8 +37,18 @@ async fn a_build_needs_no_address_and_leaves_nothing() {
             SimulatedCloud::without_user_expunge().await
         };
         let spec = in_shared_network(&cloud, has_groups).await;
-        let built =
-            cloud.builder(&FakeMachines::default()).build(&spec, &recipe().await, &options()).await.unwrap();
+        let (machines, recorded) = (FakeMachines::default(), Arc::new(RecordedEvents::default()));
+        let builder = Builder { listener: recorded.clone(), ..cloud.builder(&machines) };
+        let built = builder.build(&spec, &recipe().await, &options()).await.unwrap();
+        let warns = |text: &str| {
+            recorded
+                .0
+                .lock()
+                .unwrap()
+                .iter()
+                .any(|event| matches!(event, Event::Warning { message } if message.contains(text)))
+        };
+        assert_eq!([warns("`data-server`"), warns("can forge addresses")], [true, !has_groups]);
         let calls = cloud.transport.calls();
         let has = |command: &str| calls.iter().any(|call| call == command);
         assert_eq!(

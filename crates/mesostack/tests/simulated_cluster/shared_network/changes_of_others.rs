@@ -1,6 +1,6 @@
 //! Changes that somebody else makes to a cluster's security groups.
 
-use cloudstack::{Client, JobLength, resource::*};
+use cloudstack::{Client, JobLength, TagList, resource::*};
 use mesostack_cluster::{RequestedChanges, networks::shared::weaknesses_of_groups};
 
 use super::{Filtering, shared_file};
@@ -102,6 +102,7 @@ async fn a_plan_names_an_egress_rule_and_a_machine_in_another_group() {
 #[tokio::test(start_paused = true)]
 async fn a_data_disk_tells_a_repaired_record_from_a_later_cluster_of_the_same_name() {
     let cluster = TestCluster::shared(Filtering::None, true).await;
+    let client = cluster.client();
     let file = &shared_file(1, 1).replace("[cluster]", "[cluster]\nagent_data_disk = '2GB'");
     let id_on_disk = async || {
         cluster.apply(file).await;
@@ -114,5 +115,16 @@ async fn a_data_disk_tells_a_repaired_record_from_a_later_cluster_of_the_same_na
     cluster.destroy_machine("mesos-agent-1").await;
     assert_eq!(id_on_disk().await, first);
     cluster.destroy(file).await;
-    assert_ne!(id_on_disk().await, first);
+    let second = id_on_disk().await;
+    assert_ne!(second, first);
+
+    // A killed `destroy` has left the group of the record, with only the cluster's name.
+    let record = client.list(&ListSecurityGroups::new().keyword("-record")).await.expect("a list").remove(0);
+    cluster.destroy(file).await;
+    let left = client.call(&CreateSecurityGroup::new(&record.name)).await;
+    let name = TagList::from_iter([("mesostack.existing", "mesos")]);
+    let tagging = CreateTags::new([left.expect("a group").id], "SecurityGroup", name);
+    client.run(&tagging, JobLength::Short, soon()).await.expect("a tag");
+    let third = id_on_disk().await;
+    assert!(third != second && third.bytes().all(|byte| byte.is_ascii_hexdigit()), "{third}");
 }
