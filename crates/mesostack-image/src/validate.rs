@@ -109,9 +109,11 @@ pub(crate) fn needed_logins(spec: &Spec, supply: &Supply) -> Result<Option<Secre
     registry_logins(spec)
 }
 
-/// Checks that a folder of packages fits the base. Returns remarks on what is not known.
-pub(crate) fn folder_fit(spec: &Spec, recipe: &Recipe, inputs: &BuildInputs) -> Result<Vec<String>> {
-    recipe.wanted().check_fit(&inputs.keeping, inputs.new_image(spec), inputs.base.arch.as_deref())
+/// Checks that a folder of packages fits the base. Returns remarks on what is not known, and on the network's neighbours.
+pub(crate) fn remarks(spec: &Spec, recipe: &Recipe, inputs: &BuildInputs) -> Result<Vec<String>> {
+    let of_folder =
+        recipe.wanted().check_fit(&inputs.keeping, inputs.new_image(spec), inputs.base.arch.as_deref())?;
+    Ok([of_folder, inputs.network.warnings.clone()].concat())
 }
 
 async fn inputs(client: &Client, spec: &Spec, of: &Recipe) -> Result<(BuildInputs, Supply, Vec<String>)> {
@@ -125,7 +127,7 @@ async fn inputs(client: &Client, spec: &Spec, of: &Recipe) -> Result<(BuildInput
         (offline, online) => {
             let inputs = offline.and(online)?;
             let supply = of.supply(&inputs.keeping, inputs.new_image(spec))?;
-            let remarks = folder_fit(spec, of, &inputs)?;
+            let remarks = remarks(spec, of, &inputs)?;
             needed_logins(spec, &supply)?;
             limits::check(client, spec, &inputs, &supply).await.map(|()| (inputs, supply, remarks))
         }

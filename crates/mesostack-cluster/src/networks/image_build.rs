@@ -40,14 +40,14 @@ pub struct BuildNetwork {
     acl_list: Option<Id>,
     /// The facts of a shared network in which the build has to keep the neighbours out.
     pub neighbours: Option<Neighbours>,
+    /// The ways in which the neighbours in a shared network can attack the first boot of a machine.
+    pub warnings: Vec<String>,
 }
 
 /// A shared network. No router stands before the machines of a build there, so they are reached at their own addresses.
-#[derive(Clone, Debug)]
+#[derive(Clone, Copy, Debug)]
 pub struct Neighbours {
     pub has_security_groups: bool,
-    /// The ways in which they can attack the first boot of a machine.
-    pub warnings: Vec<String>,
 }
 
 #[derive(Clone, Debug)]
@@ -139,13 +139,12 @@ pub async fn choose(client: &Client, spec: &Spec) -> Chosen {
 async fn in_existing(client: &Client, spec: &Spec, network: &Network) -> Chosen {
     // With `image.network` and another access, the user arranges who reaches the machines, and `access.allow` does not apply.
     let is_guarded = spec.image.network.is_none() || spec.image.access == BuildAccess::PortForwarding;
-    if shared::is_shared(network) && is_guarded {
-        let neighbours = Some(Neighbours {
-            has_security_groups: shared::has_security_groups(network),
-            warnings: shared::warnings_of_first_boot(network),
-        });
+    let is_shared = shared::is_shared(network);
+    let warnings = if is_shared { shared::warnings_of_first_boot(network) } else { Vec::new() };
+    if is_shared && is_guarded {
+        let neighbours = Some(Neighbours { has_security_groups: shared::has_security_groups(network) });
         let origin = Origin::Existing { id: network.id.clone(), spare_addresses: Vec::new() };
-        return Ok(Ok(BuildNetwork { origin, vpc: None, acl_list: None, neighbours }));
+        return Ok(Ok(BuildNetwork { origin, vpc: None, acl_list: None, neighbours, warnings }));
     }
     if network.vpc_id.is_some() && spec.image.access == BuildAccess::PortForwarding {
         let rules = acl::acl_rules(client, network.acl_id.as_ref()).await?;
@@ -166,7 +165,7 @@ async fn in_existing(client: &Client, spec: &Spec, network: &Network) -> Chosen 
         spare_addresses.retain(|address| taken.insert(*address));
     }
     let origin = Origin::Existing { id: network.id.clone(), spare_addresses };
-    Ok(Ok(BuildNetwork { origin, vpc: network.vpc_id.clone(), acl_list: None, neighbours: None }))
+    Ok(Ok(BuildNetwork { origin, vpc: network.vpc_id.clone(), acl_list: None, neighbours: None, warnings }))
 }
 
 /// Returns an obstacle if the server cannot limit the build's port forwarding rules in a tier to `access.allow`.
@@ -203,6 +202,7 @@ async fn temporary_isolated(client: &Client, spec: &Spec) -> Chosen {
         vpc: None,
         acl_list: None,
         neighbours: None,
+        warnings: Vec::new(),
     }))
 }
 
@@ -229,7 +229,13 @@ async fn temporary_tier(client: &Client, spec: &Spec, vpc: &Vpc, networks: &[Net
         return Ok(Err(BuildNetworkObstacle::AclListMissing { vpc: &vpc.name }.into()));
     };
     let origin = Origin::Temporary { offering, range };
-    Ok(Ok(BuildNetwork { origin, vpc: Some(vpc.id.clone()), acl_list: Some(list.id), neighbours: None }))
+    Ok(Ok(BuildNetwork {
+        origin,
+        vpc: Some(vpc.id.clone()),
+        acl_list: Some(list.id),
+        neighbours: None,
+        warnings: Vec::new(),
+    }))
 }
 
 /// The reason why an image build has no network.

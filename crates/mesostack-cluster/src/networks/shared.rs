@@ -233,8 +233,9 @@ pub(crate) fn warnings_of_first_boot(network: &Network) -> Vec<String> {
     if !has_security_groups(network) {
         warnings.push(format!(
             "the shared network {name} has no security groups, so another machine in it can forge addresses. Such a machine can \
-             pass the nodes' firewalls, and can read a new machine's user-data and pose as that node until its set-up. If you do \
-             not trust all accounts in the network, ask the cloud's administrator for a network with security groups"
+             pass the firewalls of nodes and build machines, and can read a new machine's user-data and pose as that machine \
+             until its set-up. If you do not trust all accounts in the network, ask the cloud's administrator for a network \
+             with security groups"
         ));
     }
     if !has_config_drive(network) {

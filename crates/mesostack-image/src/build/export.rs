@@ -60,6 +60,9 @@ impl Builder {
                 Box::pin(look_up(&self.client, &spec, MachineUse::Export)),
             )
             .await??;
+        for message in inputs.network.warnings.clone() {
+            self.listener.on_event(Event::Warning { message });
+        }
         self.announce(graph::of_export());
         let build = self.build_of(run, &spec, recipe, options, inputs);
         let copied = Box::pin(build.copy_packages(&image, folder)).await;

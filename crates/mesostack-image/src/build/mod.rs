@@ -248,9 +248,7 @@ impl Builder {
             .until_stopped("look up the names in the file", look_up(&self.client, spec, MachineUse::Build))
             .await??;
         let supply = recipe.supply(&inputs.keeping, inputs.new_image(spec))?;
-        let of_neighbours =
-            inputs.network.neighbours.iter().flat_map(|neighbours| neighbours.warnings.clone());
-        for message in validate::folder_fit(spec, recipe, &inputs)?.into_iter().chain(of_neighbours) {
+        for message in validate::remarks(spec, recipe, &inputs)? {
             self.listener.on_event(Event::Warning { message });
         }
         let logins = validate::needed_logins(spec, &supply)?;

@@ -134,7 +134,7 @@ impl Site {
             Origin::Temporary { .. } => Vec::new(),
             Origin::Existing { spare_addresses, .. } => spare_addresses.clone(),
         };
-        let security_group = match chosen.neighbours.as_ref().filter(|shared| shared.has_security_groups) {
+        let security_group = match chosen.neighbours.filter(|shared| shared.has_security_groups) {
             Some(_) => Some(neighbours::create_group(run, build, purpose, &spec.access.allow).await?),
             None => None,
         };

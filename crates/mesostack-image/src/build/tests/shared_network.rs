@@ -125,3 +125,15 @@ async fn the_machine_with_kept_packages_admits_only_a_machine_that_builds_itself
     };
     assert_eq!(cloud.contents().await, ["network shared"]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_check_before_a_build_warns_of_neighbours_also_if_the_user_arranges_the_access() {
+    let cloud = SimulatedCloud::start().await;
+    in_shared_network(&cloud, true).await;
+    let mut spec = spec();
+    spec.image.network = Some("shared".to_owned());
+    spec.image.access = BuildAccess::None;
+    let inputs = look_up(&cloud.client, &spec, MachineUse::Build).await.unwrap();
+    let remarks = validate::remarks(&spec, &recipe().await, &inputs).unwrap();
+    assert!(remarks.concat().contains("`data-server`"), "{remarks:?}");
+}
