@@ -3,9 +3,15 @@
 use std::path::Path;
 
 use cloudstack::Client;
+use mesostack_cluster::Obstacle;
 use mesostack_config::{Image, Spec, TaskFeatures};
 
-use crate::{Result, recipe::Recipe, validate::against_zone};
+use crate::{
+    Result,
+    package_source::Findings,
+    recipe::Recipe,
+    validate::{against_zone, everything},
+};
 
 impl Recipe {
     /// Loads a recipe like [`Recipe::of_spec`], without limits and Docker.
@@ -24,4 +30,16 @@ impl Recipe {
 #[doc(hidden)]
 pub async fn against_cloud(client: &Client, spec: &Spec, of: &Recipe) -> Result<()> {
     against_zone(client, spec, of).await.map(drop)
+}
+
+/// Works like [`everything`], without its warnings.
+#[deprecated = "mesostack uses `validate::everything`"]
+#[doc(hidden)]
+pub async fn with_package_source(
+    client: &Client,
+    spec: &Spec,
+    of: &Recipe,
+) -> Result<(Option<Obstacle>, Findings)> {
+    let checked = everything(client, spec, of).await?;
+    Ok((checked.simulated, checked.source))
 }

@@ -18,8 +18,8 @@ use super::{
     release::Release,
 };
 
-#[expect(deprecated, reason = "the released path")]
-pub use crate::released_names::against_cloud;
+#[expect(deprecated, reason = "the released paths")]
+pub use crate::released_names::{against_cloud, with_package_source};
 
 /// Checks the recipe and the access to the machine, without calling the cloud.
 ///
@@ -62,24 +62,31 @@ pub async fn against_zone(client: &Client, spec: &Spec, of: &Recipe) -> Result<O
     Ok(inputs(client, spec, of).await?.0.simulation_obstacle())
 }
 
+/// Result of all checks before a build.
+#[derive(Debug)]
+pub struct Checked {
+    /// The reason why the zone builds no image, if it is simulated.
+    pub simulated: Option<Obstacle>,
+    /// What the check of the packages has found.
+    pub source: Findings,
+    /// The ways in which the neighbours in a shared network can attack the build's machines.
+    pub warnings: Vec<String>,
+}
+
 /// Runs [`against_zone`], and then checks the source of the packages, unless the zone is simulated.
 ///
 /// # Errors
 /// Those of [`against_zone`], or [`Error::PackageSource`].
-pub async fn with_package_source(
-    client: &Client,
-    spec: &Spec,
-    of: &Recipe,
-) -> Result<(Option<Obstacle>, Findings)> {
+pub async fn everything(client: &Client, spec: &Spec, of: &Recipe) -> Result<Checked> {
     let (inputs, supply, remarks) = inputs(client, spec, of).await?;
     let simulated = inputs.simulation_obstacle();
-    let mut findings = if simulated.is_some() {
+    let mut source = if simulated.is_some() {
         Findings::default()
     } else {
         package_source::check_missing(&spec.image.packages, &inputs.base.name, &supply).await.accept()?
     };
-    findings.remarks.extend(remarks);
-    Ok((simulated, findings))
+    source.remarks.extend(remarks);
+    Ok(Checked { simulated, source, warnings: inputs.network.warnings })
 }
 
 /// Checks the sources that the next build needs. Also returns the image that keeps all its packages, if there is one.
@@ -109,11 +116,9 @@ pub(crate) fn needed_logins(spec: &Spec, supply: &Supply) -> Result<Option<Secre
     registry_logins(spec)
 }
 
-/// Checks that a folder of packages fits the base. Returns remarks on what is not known, and on the network's neighbours.
-pub(crate) fn remarks(spec: &Spec, recipe: &Recipe, inputs: &BuildInputs) -> Result<Vec<String>> {
-    let of_folder =
-        recipe.wanted().check_fit(&inputs.keeping, inputs.new_image(spec), inputs.base.arch.as_deref())?;
-    Ok([of_folder, inputs.network.warnings.clone()].concat())
+/// Checks that a folder of packages fits the base. Returns remarks on what is not known.
+pub(crate) fn folder_fit(spec: &Spec, recipe: &Recipe, inputs: &BuildInputs) -> Result<Vec<String>> {
+    recipe.wanted().check_fit(&inputs.keeping, inputs.new_image(spec), inputs.base.arch.as_deref())
 }
 
 async fn inputs(client: &Client, spec: &Spec, of: &Recipe) -> Result<(BuildInputs, Supply, Vec<String>)> {
@@ -127,7 +132,7 @@ async fn inputs(client: &Client, spec: &Spec, of: &Recipe) -> Result<(BuildInput
         (offline, online) => {
             let inputs = offline.and(online)?;
             let supply = of.supply(&inputs.keeping, inputs.new_image(spec))?;
-            let remarks = remarks(spec, of, &inputs)?;
+            let remarks = folder_fit(spec, of, &inputs)?;
             needed_logins(spec, &supply)?;
             limits::check(client, spec, &inputs, &supply).await.map(|()| (inputs, supply, remarks))
         }

@@ -248,7 +248,8 @@ impl Builder {
             .until_stopped("look up the names in the file", look_up(&self.client, spec, MachineUse::Build))
             .await??;
         let supply = recipe.supply(&inputs.keeping, inputs.new_image(spec))?;
-        for message in validate::remarks(spec, recipe, &inputs)? {
+        let remarks = validate::folder_fit(spec, recipe, &inputs)?;
+        for message in remarks.into_iter().chain(inputs.network.warnings.clone()) {
             self.listener.on_event(Event::Warning { message });
         }
         let logins = validate::needed_logins(spec, &supply)?;

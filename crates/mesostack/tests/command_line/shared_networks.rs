@@ -39,6 +39,14 @@ fn init_offers_a_shared_network_and_takes_it_where_there_is_no_other_kind() {
 }
 
 #[test]
+fn image_validate_warns_of_neighbours_also_when_it_is_quiet() {
+    let zone = zone(Networking::SecurityGroups, "198.19.0.0/24");
+    init(&zone, &[]);
+    let (code, text) = said(&zone, &["image", "validate", "--quiet"]);
+    assert!(code == 0 && text.contains("`data-server`"), "{text}");
+}
+
+#[test]
 fn output_and_exports_have_the_addresses_of_the_machines() {
     let zone = zone(Networking::SecurityGroups, "198.19.0.0/24");
     init(&zone, &["cluster.agents=1", r#"network.public_names=["192.0.2.9", "mesos.example"]"#]);

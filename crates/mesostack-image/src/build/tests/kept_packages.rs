@@ -127,7 +127,7 @@ async fn a_folder_for_another_distribution_is_refused_before_anything_is_created
     let recipe = Recipe::of_spec(&spec, None).await.unwrap();
     for error in [
         cloud.builder(&keeping()).build(&spec, &recipe, &options()).await.unwrap_err(),
-        validate::with_package_source(&cloud.client, &spec, &recipe).await.unwrap_err(),
+        validate::everything(&cloud.client, &spec, &recipe).await.unwrap_err(),
         validate::needed_sources(&cloud.client, &spec).await.unwrap_err(),
     ] {
         assert!(error.to_string().contains("is for Ubuntu 24.04, and the base is Debian 12"), "{error}");

@@ -23,6 +23,11 @@ async fn in_shared_network(cloud: &SimulatedCloud, has_groups: bool) -> Spec {
     spec
 }
 
+fn has_warning(recorded: &RecordedEvents, text: &str) -> bool {
+    let events = recorded.0.lock().unwrap();
+    events.iter().any(|event| matches!(event, Event::Warning { message } if message.contains(text)))
+}
+
 async fn user_data_of(cloud: &SimulatedCloud, machine: &Id) -> String {
     let reply = cloud.client.call(&GetVirtualMachineUserData::new(machine)).await.unwrap();
     String::from_utf8(STANDARD.decode(reply.user_data.unwrap().0.expose_secret()).unwrap()).unwrap()
@@ -40,14 +45,7 @@ async fn a_build_needs_no_address_and_leaves_nothing() {
         let (machines, recorded) = (FakeMachines::default(), Arc::new(RecordedEvents::default()));
         let builder = Builder { listener: recorded.clone(), ..cloud.builder(&machines) };
         let built = builder.build(&spec, &recipe().await, &options()).await.unwrap();
-        let warns = |text: &str| {
-            recorded
-                .0
-                .lock()
-                .unwrap()
-                .iter()
-                .any(|event| matches!(event, Event::Warning { message } if message.contains(text)))
-        };
+        let warns = |text| has_warning(&recorded, text);
         assert_eq!([warns("`data-server`"), warns("can forge addresses")], [true, !has_groups]);
         let calls = cloud.transport.calls();
         let has = |command: &str| calls.iter().any(|call| call == command);
@@ -133,7 +131,22 @@ async fn the_check_before_a_build_warns_of_neighbours_also_if_the_user_arranges_
     let mut spec = spec();
     spec.image.network = Some("shared".to_owned());
     spec.image.access = BuildAccess::None;
-    let inputs = look_up(&cloud.client, &spec, MachineUse::Build).await.unwrap();
-    let remarks = validate::remarks(&spec, &recipe().await, &inputs).unwrap();
-    assert!(remarks.concat().contains("`data-server`"), "{remarks:?}");
+    let checked = validate::everything(&cloud.client, &spec, &recipe().await).await.unwrap();
+    assert!(checked.warnings.concat().contains("`data-server`"), "{checked:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_export_of_packages_warns_of_neighbours_and_leaves_nothing() {
+    let cloud = SimulatedCloud::start().await;
+    let spec = in_shared_network(&cloud, true).await;
+    let (recipe, machines) =
+        (recipe().await, FakeMachines { keeps_packages: true, ..FakeMachines::default() });
+    cloud.builder(&machines).build(&spec, &recipe, &options()).await.unwrap();
+    let recorded = Arc::new(RecordedEvents::default());
+    let builder = Builder { listener: recorded.clone(), ..cloud.builder(&machines) };
+    let parent = tempfile::tempdir().unwrap();
+    let folder = parent.path().join("packages");
+    assert!(builder.export_packages(&spec, &recipe, &options(), &folder).await.unwrap().is_some());
+    assert!(has_warning(&recorded, "`data-server`"));
+    assert_eq!(cloud.contents().await, ["network shared"]);
 }

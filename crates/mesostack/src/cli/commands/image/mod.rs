@@ -59,9 +59,12 @@ async fn validate_image(run: &Run) -> miette::Result<Exit> {
             run.warn(message);
         }
         let client = connect(run, &document).await?;
-        let checked = validate::with_package_source(&client, spec, &recipe).await;
-        let (simulated, source) =
+        let checked = validate::everything(&client, spec, &recipe).await;
+        let validate::Checked { simulated, source, warnings } =
             build::locate_obstacles(checked, &document.source)?.context("the image could not be checked")?;
+        for message in warnings {
+            run.warn(message);
+        }
         for remark in source.offered().iter().chain(&source.remarks) {
             run.print_note(remark);
         }
