@@ -39,11 +39,13 @@ fn init_offers_a_shared_network_and_takes_it_where_there_is_no_other_kind() {
 }
 
 #[test]
-fn image_validate_warns_of_neighbours_also_when_it_is_quiet() {
+fn image_validate_warns_of_neighbours_also_with_quiet_and_in_json() {
     let zone = zone(Networking::SecurityGroups, "198.19.0.0/24");
     init(&zone, &[]);
     let (code, text) = said(&zone, &["image", "validate", "--quiet"]);
     assert!(code == 0 && text.contains("`data-server`"), "{text}");
+    let answer: Value = serde_json::from_str(&zone.run(&["image", "validate", "--json"]).1).unwrap();
+    assert!(answer["warnings"].to_string().contains("`data-server`"), "{answer}");
 }
 
 #[test]

@@ -55,14 +55,15 @@ async fn validate_image(run: &Run) -> miette::Result<Exit> {
     let spec = &document.spec;
     run.within(QUERY_TIMEOUT, async {
         let recipe = Recipe::of_spec(spec, None).await.context("the build recipe cannot be created")?;
-        if let Some(message) = recipe.warning() {
+        let of_recipe = recipe.warning();
+        if let Some(message) = &of_recipe {
             run.warn(message);
         }
         let client = connect(run, &document).await?;
         let checked = validate::everything(&client, spec, &recipe).await;
         let validate::Checked { simulated, source, warnings } =
             build::locate_obstacles(checked, &document.source)?.context("the image could not be checked")?;
-        for message in warnings {
+        for message in &warnings {
             run.warn(message);
         }
         for remark in source.offered().iter().chain(&source.remarks) {
@@ -72,6 +73,7 @@ async fn validate_image(run: &Run) -> miette::Result<Exit> {
             "image": spec.image.name,
             "recipe": recipe.digest(),
             "offers": source.offers,
+            "warnings": Vec::from_iter(of_recipe.iter().chain(&warnings)),
             "remarks": source.remarks,
         });
         run.print_answer(&answer, || {
