@@ -67,7 +67,7 @@ pub async fn against_zone(client: &Client, spec: &Spec, of: &Recipe) -> Result<O
 pub struct Checked {
     /// The reason why the zone builds no image, if it is simulated.
     pub simulated: Option<Obstacle>,
-    /// What the check of the packages has found.
+    /// The result of the check of the packages and their source.
     pub source: Findings,
     /// The ways in which the neighbours in a shared network can attack the build's machines.
     pub warnings: Vec<String>,
