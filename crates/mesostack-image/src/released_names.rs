@@ -41,5 +41,5 @@ pub async fn with_package_source(
     of: &Recipe,
 ) -> Result<(Option<Obstacle>, Findings)> {
     let checked = everything(client, spec, of).await?;
-    Ok((checked.simulated, checked.source))
+    Ok((checked.simulated, checked.source?))
 }

@@ -67,8 +67,8 @@ pub async fn against_zone(client: &Client, spec: &Spec, of: &Recipe) -> Result<O
 pub struct Checked {
     /// The reason why the zone builds no image, if it is simulated.
     pub simulated: Option<Obstacle>,
-    /// The result of the check of the packages and their source.
-    pub source: Findings,
+    /// The result of the check of the packages and their source, or [`Error::PackageSource`]. The warnings hold in both cases.
+    pub source: Result<Findings>,
     /// The ways in which the neighbours in a shared network can attack the build's machines.
     pub warnings: Vec<String>,
 }
@@ -76,16 +76,18 @@ pub struct Checked {
 /// Runs [`against_zone`], and then checks the source of the packages, unless the zone is simulated.
 ///
 /// # Errors
-/// Those of [`against_zone`], or [`Error::PackageSource`].
+/// Those of [`against_zone`].
 pub async fn everything(client: &Client, spec: &Spec, of: &Recipe) -> Result<Checked> {
     let (inputs, supply, remarks) = inputs(client, spec, of).await?;
     let simulated = inputs.simulation_obstacle();
     let mut source = if simulated.is_some() {
-        Findings::default()
+        Ok(Findings::default())
     } else {
-        package_source::check_missing(&spec.image.packages, &inputs.base.name, &supply).await.accept()?
+        package_source::check_missing(&spec.image.packages, &inputs.base.name, &supply).await.accept()
     };
-    source.remarks.extend(remarks);
+    if let Ok(findings) = &mut source {
+        findings.remarks.extend(remarks);
+    }
     Ok(Checked { simulated, source, warnings: inputs.network.warnings })
 }
 

@@ -351,7 +351,7 @@ async fn an_expired_key_fails_validation_and_stops_a_build_before_anything_is_cr
     spec.image.packages = packages(&source.line());
     let machines = FakeMachines { needs_real_machines: true, ..FakeMachines::default() };
     let built = cloud.builder(&machines).build(&spec, &recipe, &options()).await;
-    let validated = crate::validate::everything(&cloud.client, &spec, &recipe).await;
+    let validated = crate::validate::everything(&cloud.client, &spec, &recipe).await.unwrap().source;
     for error in [built.unwrap_err().to_string(), validated.unwrap_err().to_string()] {
         assert!(error.contains("expired on 2021-09-13") && error.contains("the archive offers"), "{error}");
     }

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, path::Path};
 use devcloud::Limits;
 use serde_json::Value;
 
-use super::{mesostack, run, test_zone::TestZone};
+use super::{first_steps::edit_file, mesostack, run, test_zone::TestZone};
 
 const PAGE: &str = include_str!("../../../../docs/reference/json.md");
 
@@ -72,6 +72,18 @@ fn the_page_has_the_fields_of_cluster_commands() {
     ask("schemas", &["schemas"]);
     ask("version", &["version"]);
     ask("destroy", &["destroy", "--yes"]);
+}
+
+#[test]
+fn image_validate_lists_the_warnings_of_the_file_and_of_the_recipe() {
+    let zone = TestZone::with(Limits::CLOUDSTACK);
+    edit_file(&zone, "name = \"Debian 12\"", "packages.clusterd.marathon = 'registry.invalid/marathon:1'");
+    let (code, output, errors) = zone.run(&["image", "validate", "--json"]);
+    assert_eq!(code, 0, "{output} {errors}");
+    check("image validate", &output);
+    let warnings = serde_json::from_str::<Value>(&output).unwrap()["warnings"].to_string();
+    assert!(warnings.contains("has a tag but no digest"), "{warnings}");
+    assert!(warnings.contains("one master"), "{warnings}");
 }
 
 /// A zone that is taken down on drop, also when the test fails.

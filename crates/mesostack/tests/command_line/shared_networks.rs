@@ -4,7 +4,10 @@ use cloudstack::Effect;
 use devcloud::{Networking, SharedNetwork};
 use serde_json::Value;
 
-use super::test_zone::TestZone;
+use super::{
+    first_steps::edit_file,
+    test_zone::{TestZone, web_server},
+};
 
 fn zone(networking: Networking, range: &str) -> TestZone {
     let has_groups = networking != Networking::Advanced;
@@ -46,6 +49,22 @@ fn image_validate_warns_of_neighbours_also_with_quiet_and_in_json() {
     assert!(code == 0 && text.contains("`data-server`"), "{text}");
     let answer: Value = serde_json::from_str(&zone.run(&["image", "validate", "--json"]).1).unwrap();
     assert!(answer["warnings"].to_string().contains("`data-server`"), "{answer}");
+}
+
+#[test]
+fn image_validate_warns_of_neighbours_also_if_the_package_source_is_gone() {
+    let zone = TestZone::with_containers();
+    zone.add_shared_network(SharedNetwork::new(SharedNetwork::DEFAULT_RANGE, false));
+    let url = web_server(|_| "HTTP/1.0 404 Not Found\r\n\r\n".to_owned());
+    let address = url.trim_start_matches("http://").trim_end_matches("/client/api");
+    let image = format!(
+        "packages.clusterd = {{ mirror = '{url}', key = '{url}/key.asc', marathon = '{address}/marathon:1' }}\n\
+         [network]\nexisting = true\nname = 'shared'"
+    );
+    edit_file(&zone, "name = \"Debian 12\"", &image);
+    let (code, text) = said(&zone, &["image", "validate", "--quiet"]);
+    assert!(code == 1 && text.contains("the archive's key is gone"), "{text}");
+    assert!(text.contains("`data-server`"), "{text}");
 }
 
 #[test]

@@ -66,14 +66,16 @@ async fn validate_image(run: &Run) -> miette::Result<Exit> {
         for message in &warnings {
             run.warn(message);
         }
+        let source = source.context("the image could not be checked")?;
         for remark in source.offered().iter().chain(&source.remarks) {
             run.print_note(remark);
         }
+        let of_file = document.warnings.iter().map(ToString::to_string);
         let answer = json!({
             "image": spec.image.name,
             "recipe": recipe.digest(),
             "offers": source.offers,
-            "warnings": Vec::from_iter(of_recipe.iter().chain(&warnings)),
+            "warnings": Vec::from_iter(of_file.chain(of_recipe).chain(warnings)),
             "remarks": source.remarks,
         });
         run.print_answer(&answer, || {
