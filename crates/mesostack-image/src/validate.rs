@@ -76,7 +76,7 @@ pub struct Checked {
 /// Runs [`against_zone`], and then checks the source of the packages, unless the zone is simulated.
 ///
 /// # Errors
-/// Those of [`against_zone`].
+/// The errors of [`against_zone`].
 pub async fn everything(client: &Client, spec: &Spec, of: &Recipe) -> Result<Checked> {
     let (inputs, supply, remarks) = inputs(client, spec, of).await?;
     let simulated = inputs.simulation_obstacle();
