@@ -328,6 +328,18 @@ fn checksums() -> String {
 #[derive(Debug, Default)]
 pub(crate) struct RecordedEvents(pub(super) Mutex<Vec<Event>>);
 
+impl RecordedEvents {
+    /// Returns the messages of the warnings, in their order.
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        let events = self.0.lock().unwrap();
+        let warnings = events.iter().filter_map(|event| match event {
+            Event::Warning { message } => Some(message.clone()),
+            _ => None,
+        });
+        warnings.collect()
+    }
+}
+
 impl Listener for RecordedEvents {
     fn on_event(&self, event: Event) {
         self.0.lock().unwrap().push(event);

@@ -316,9 +316,8 @@ async fn a_failed_build_is_kept_on_request_and_its_login_reported() {
     builder.build(&spec(), &recipe().await, &options).await.unwrap_err();
     let key = directory.path().join(format!("{}.key", options.build.name()));
     Identity::load(&key).unwrap();
-    let reported = recorded.0.lock().unwrap().iter().any(
-        |event| matches!(event, Event::Warning { message } if message.contains("ssh -i") && message.contains("-p 2201")),
-    );
+    let reported =
+        recorded.warnings().iter().any(|message| message.contains("ssh -i") && message.contains("-p 2201"));
     assert!(reported);
     assert!(!cloud.contents().await.is_empty());
     remove(&cloud, &options.build).await;

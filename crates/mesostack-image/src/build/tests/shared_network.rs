@@ -24,8 +24,7 @@ async fn in_shared_network(cloud: &SimulatedCloud, has_groups: bool) -> Spec {
 }
 
 fn has_warning(recorded: &RecordedEvents, text: &str) -> bool {
-    let events = recorded.0.lock().unwrap();
-    events.iter().any(|event| matches!(event, Event::Warning { message } if message.contains(text)))
+    recorded.warnings().iter().any(|message| message.contains(text))
 }
 
 async fn user_data_of(cloud: &SimulatedCloud, machine: &Id) -> String {

@@ -18,12 +18,7 @@ async fn build(cloud: &SimulatedCloud, meanwhile: impl Future<Output = ()>) -> (
     };
     assert_eq!(cloud.contents().await, Vec::<String>::new());
     assert_eq!(catalogue::list(&cloud.client, "devcloud").await.unwrap().len(), usize::from(built.is_ok()));
-    let events = recorded.0.lock().unwrap();
-    let warnings = events.iter().filter_map(|event| match event {
-        Event::Warning { message } => Some(message.as_str()),
-        _ => None,
-    });
-    (built, warnings.collect())
+    (built, recorded.warnings().concat())
 }
 
 /// Lets `caller` stop one of the two machines. The other one powers itself off.
