@@ -7,6 +7,7 @@ use serde_json::{Map, Value};
 
 mod constraints;
 mod definition;
+mod events;
 mod history;
 mod placement;
 mod views;

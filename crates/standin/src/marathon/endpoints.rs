@@ -1,26 +1,23 @@
 //! Marathon's HTTP endpoints, which the leader serves.
 
 use std::collections::HashMap;
-use std::convert::Infallible;
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::body::Bytes;
 use axum::extract::{DefaultBodyLimit, Path, Query, State};
 use axum::http::header::{CONTENT_TYPE, LOCATION};
 use axum::http::{HeaderMap, StatusCode};
-use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router, middleware};
-use futures::stream::{self, Stream, StreamExt as _};
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
 use super::apps::{Apps, Change, Embed, Refused};
-use super::{Marathon, groups, proxy};
+use super::{Marathon, events, groups, proxy};
 use crate::master::now;
 use crate::notice::{self, MARATHON_VERSION};
+use crate::task::Statuses;
 
 type Shared = State<Arc<Marathon>>;
 type Parameters = Query<HashMap<String, String>>;
@@ -51,7 +48,7 @@ pub(super) fn router(marathon: &Arc<Marathon>) -> Router {
         .route("/v2/deployments", get(deployments))
         .route("/v2/tasks", get(|State(marathon): Shared| async move { Json(marathon.apps().all_tasks()) }))
         .route("/v2/tasks/delete", post(kill_tasks))
-        .route("/v2/events", get(events))
+        .route("/v2/events", get(events::stream))
         .fallback(|| async { refused(StatusCode::INTERNAL_SERVER_ERROR, "URI not found") })
         // Only ZooKeeper limits the size of an application.
         .layer(DefaultBodyLimit::disable())
@@ -309,14 +306,6 @@ async fn deployments(State(marathon): Shared) -> Json<Value> {
     Json(marathon.apps().deployments())
 }
 
-/// The event stream. A stand-in sends the first event only.
-async fn events() -> Sse<impl Stream<Item = Result<Event, Infallible>>> {
-    let attached =
-        Event::default().event("event_stream_attached").data(r#"{"eventType":"event_stream_attached"}"#);
-    let stream = stream::iter([Ok(attached)]).chain(stream::pending());
-    Sse::new(stream).keep_alive(KeepAlive::new().interval(Duration::from_secs(5)))
-}
-
 /// Parses an application's definition.
 fn definition<T: DeserializeOwned>(headers: &HeaderMap, body: &[u8]) -> Result<T, Refusal> {
     let kind = headers.get(CONTENT_TYPE).and_then(|kind| kind.to_str().ok());
@@ -355,6 +344,7 @@ fn receipt(change: &Change) -> Value {
 }
 
 fn deployed(marathon: &Marathon, status: StatusCode, change: &Change, body: Value) -> Response {
+    marathon.events.publish(&marathon.apps(), &Statuses::new());
     marathon.resubscribe.notify_one();
     (status, [("Marathon-Deployment-Id", change.deployment.clone())], Json(body)).into_response()
 }

@@ -5,6 +5,7 @@
 mod apps;
 mod configuration;
 mod endpoints;
+mod events;
 mod groups;
 mod java;
 mod latch;
@@ -19,6 +20,7 @@ use tokio::sync::{Notify, watch};
 
 use self::apps::Apps;
 use self::configuration::Configuration;
+use self::events::Events;
 use self::latch::LeaderState;
 use self::request_log::RequestLog;
 use crate::exit::Exit;
@@ -47,6 +49,7 @@ struct Marathon {
     request_log: RequestLog,
     leader_state: watch::Sender<LeaderState>,
     apps: Mutex<Apps>,
+    events: Events,
     framework_id: Mutex<Option<String>>,
     /// Notified when applications have changed, or the master has sent a ping.
     resubscribe: Notify,
@@ -114,6 +117,7 @@ async fn run(configuration: Configuration, request_log: RequestLog) -> Exit {
         request_log,
         leader_state: watch::Sender::new(LeaderState::default()),
         apps: Mutex::default(),
+        events: Events::new(),
         framework_id: Mutex::default(),
         resubscribe: Notify::new(),
         abdicate: Notify::new(),

@@ -121,6 +121,7 @@ async fn apply_reply(
         .apps()
         .place(&answer.agents, &answer.statuses, crate::master::now(), || uuid::Uuid::new_v4().to_string());
     if std::mem::take(&mut marathon.apps().unsaved) || changed {
+        marathon.events.publish(&marathon.apps(), &answer.statuses);
         store::keep_apps(marathon, session).await?;
     }
     Ok(changed)

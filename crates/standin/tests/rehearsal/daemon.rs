@@ -1,6 +1,6 @@
 //! A stand-in as a process with its own port, directory and log. It is killed on drop, and so are an agent's tasks.
 
-use std::io::{Read as _, Write as _};
+use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
@@ -217,6 +217,20 @@ impl Daemon {
 
     pub(crate) fn get(&self, path: &str) -> Reply {
         self.request("GET", path, &[], "")
+    }
+
+    /// Subscribes to an event stream, and returns its events.
+    pub(crate) fn events(&self, path: &str) -> impl Iterator<Item = Value> + use<> {
+        let mut stream = TcpStream::connect(("127.0.0.1", self.plan.port)).unwrap();
+        stream.set_read_timeout(Some(Duration::from_secs(20))).unwrap();
+        // With HTTP/1.0, the reply is not cut into chunks.
+        write!(stream, "GET {path} HTTP/1.0\r\nAccept: text/event-stream\r\n\r\n").unwrap();
+        let mut lines = BufReader::new(stream).lines().map(Result::unwrap);
+        assert_eq!(lines.next().unwrap(), "HTTP/1.0 200 OK");
+        // Empty lines keep an idle stream open.
+        let end = Instant::now() + Duration::from_secs(60);
+        let lines = lines.take_while(move |_| Instant::now() < end);
+        lines.filter_map(|line| serde_json::from_str(line.strip_prefix("data:")?).unwrap())
     }
 
     /// Sends a request over a new connection.

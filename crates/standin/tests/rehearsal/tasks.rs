@@ -180,3 +180,35 @@ async fn several_applications_change_together_or_not_at_all() {
     let agents = super::master(&leader).agent_volumes(soon()).await.unwrap().leading().unwrap();
     assert_eq!(agents[0].volumes, [] as [String; 0]);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_event_stream_tells_of_deployments_states_and_health() {
+    let zookeeper = ZooKeeper::start().await;
+    let [_leader, _agent, marathon] = cluster(&zookeeper, free_port()).await;
+    let describe = |event: Value| match event["eventType"].as_str().unwrap() {
+        "deployment_info" => event["plan"]["steps"][0]["actions"][0].to_string(),
+        "status_update_event" => format!("{} {}", event["appId"], event["taskStatus"]),
+        "health_status_changed_event" => format!("{} alive: {}", event["appId"], event["alive"]),
+        other => other.to_owned(),
+    };
+    let mut all = marathon.events("/v2/events").map(describe);
+    let mut chosen =
+        marathon.events("/v2/events?event_type=other&event_type=health_status_changed_event").map(describe);
+
+    create(&marathon, "a", "sleep 600", json!({ "healthChecks": [check("COMMAND", "true")] }));
+    let healthy = r#""/a" alive: true"#;
+    let start = Vec::from_iter(all.by_ref().take(5));
+    let scale = r#"{"action":"ScaleApplication","app":"/a"}"#;
+    assert_eq!(
+        start,
+        ["event_stream_attached", scale, r#""/a" "TASK_STAGING""#, r#""/a" "TASK_RUNNING""#, healthy]
+    );
+    assert_eq!(chosen.next().unwrap(), healthy);
+
+    assert_eq!(marathon.ask("DELETE", "/v2/apps/a", &Value::Null).0, 200);
+    let end = Vec::from_iter(all.by_ref().take(2));
+    assert_eq!(end, [r#"{"action":"StopApplication","app":"/a"}"#, r#""/a" "TASK_KILLED""#]);
+
+    create(&marathon, "b", "exit 1", json!({}));
+    assert!(all.any(|event| event == r#""/b" "TASK_FAILED""#));
+}

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::definition::with_defaults;
 use super::placement::REASONS;
-use super::{App, Apps, Placed, Refused};
+use super::{App, Apps, Deployment, Placed, Refused};
 use crate::marathon::groups;
 use crate::task::{Health, State};
 
@@ -74,19 +74,27 @@ impl Apps {
         self.deployments
             .iter()
             .map(|deployment| {
-                let action = match self.apps.get(&deployment.app) {
-                    None => "StopApplication",
-                    Some(app) if app.tasks.iter().any(|task| task.outdated) => "RestartApplication",
-                    Some(_) => "ScaleApplication",
-                };
+                let action = self.action_of(deployment);
                 json!({
                     "id": deployment.id, "version": deployment.version, "affectedApps": [deployment.app],
-                    "affectedPods": [], "steps": [{ "actions": [{ "action": action, "app": deployment.app }] }],
+                    "affectedPods": [], "steps": [self.step_of(deployment)],
                     "currentActions": [{ "action": action, "app": deployment.app, "readinessCheckResults": [] }],
                     "currentStep": 1, "totalSteps": 1,
                 })
             })
             .collect()
+    }
+
+    pub(super) fn step_of(&self, deployment: &Deployment) -> Value {
+        json!({ "actions": [{ "action": self.action_of(deployment), "app": deployment.app }] })
+    }
+
+    fn action_of(&self, deployment: &Deployment) -> &'static str {
+        match self.apps.get(&deployment.app) {
+            None => "StopApplication",
+            Some(app) if app.tasks.iter().any(|task| task.outdated) => "RestartApplication",
+            Some(_) => "ScaleApplication",
+        }
     }
 
     /// `/v2/queue`. Each agent that takes tasks counts as one offer.
@@ -128,7 +136,7 @@ impl App {
     }
 
     /// The version at a task's placement. Earlier images have not stored it.
-    fn version_of<'a>(&'a self, task: &'a Placed) -> &'a str {
+    pub(super) fn version_of<'a>(&'a self, task: &'a Placed) -> &'a str {
         if task.version.is_empty() { &self.version } else { &task.version }
     }
 
@@ -173,7 +181,7 @@ fn shown_health(task: &Placed, health: &Health) -> Option<Value> {
 }
 
 /// Formats a Unix time as Marathon does.
-fn time(seconds: f64) -> String {
+pub(super) fn time(seconds: f64) -> String {
     let time = jiff::Timestamp::from_millisecond((seconds * 1000.0) as i64).unwrap_or_default();
     time.strftime("%Y-%m-%dT%H:%M:%S.%3fZ").to_string()
 }
