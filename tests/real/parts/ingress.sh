@@ -37,6 +37,77 @@ note_delays() {
         '$at | map((. - $at[0]) * 100 | round / 100) | "the route in \(.[1]) s, the name in \(.[2]) s"')"
 }
 
+# after_late_follower COMMAND…: runs a command while the follower of master-2 is paused, until the command says that it waits for that.
+after_late_follower() {
+    local command status=0
+    in_machine master-2 systemctl kill --signal STOP mesostack-follower || return
+    "$@" >late.txt 2>&1 &
+    command=$!
+    within "$patience" grep -q 'waiting for the ingress' late.txt || status=1
+    sleep 3
+    kill -0 "$command" || status=1
+    in_machine master-2 systemctl kill --signal CONT mesostack-follower
+    wait "$command" || status=1
+    cat late.txt
+    ! grep -q warning late.txt && return "$status"
+}
+
+# late_at_each_master STATUS: succeeds if each master answers one request for late.example with this status.
+late_at_each_master() {
+    local master
+    for master in mesos-master-{1,2,3}; do
+        prints "$1" in_machine master-1 curl -s -o /dev/null -w '%{http_code}' --max-time 2 -H 'Host: late.example' "http://$master/" || return
+    done
+}
+
+# write_late NAME [CHANGE]: writes late.json, which is an application of the folder `applications` with a host name.
+write_late() {
+    jq ".id = \"/shop/late\" | .labels = {HAPROXY_GROUP: \"external\", HAPROXY_0_VHOST: \"late.example\"} | ${2:-.}" \
+        "$here/shared/applications/$1.json" >late.json
+}
+
+# waits_for_ingress STATUS ARGUMENT…: succeeds if `apps` waits for a late follower, and each master answers with the status then.
+waits_for_ingress() { after_late_follower mesostack apps "${@:2}" && late_at_each_master "$1"; }
+
+warns_of_paused_follower() {
+    local status=0
+    in_machine master-2 systemctl kill --signal STOP mesostack-follower || return
+    ends_with 0 'the ingress of master-2 has not followed it for /shop/late' mesostack apps restart shop/late || status=1
+    in_machine master-2 systemctl kill --signal CONT mesostack-follower && return "$status"
+}
+
+# The subcommands of `apps` end when the ingress of each master has followed their deployment.
+part_late_ingress() {
+    local kind
+    write_file 3 2 "${with_tasks[@]}" '[ingress]' "allow = [\"198.18.$number.1\"]"
+    need "image build with [ingress]" build_image "$program"
+    need "apply with [ingress]" mesostack apply --yes
+    need "a login for deployments" mesostack credentials add late --kind deploy --group /shop --login-file late.login --yes
+    for kind in web pod; do
+        write_late "$kind"
+        check "deploy waits for the ingress: $kind" waits_for_ingress 200 deploy late.json
+        check "restart waits for the ingress: $kind" waits_for_ingress 200 restart shop/late
+        check "scale waits for the ingress: $kind" waits_for_ingress 200 scale shop/late 2
+        check "remove waits for the ingress: $kind" waits_for_ingress 404 remove shop/late --yes
+    done
+    write_late web
+    check "a login waits for the ingress" waits_for_ingress 200 deploy late.json --login-file late.login
+    check "a follower that stays behind causes a warning" warns_of_paused_follower
+    write_late web 'del(.healthChecks) | .cmd = "sleep 12; " + .cmd'
+    check "deploy waits for a port without a health check" ends_with 0 'waiting for the ingress' mesostack apps deploy late.json
+    check "that port answers at each master" late_at_each_master 200
+    write_late web 'del(.healthChecks) | .cmd = "sleep 3600"'
+    check "a port that stays closed causes a warning" ends_with 0 'a task accepts no connection yet' mesostack apps deploy late.json
+    need "a master is frozen" mesostack zone freeze mesos-master-1 --name "$zone"
+    sleep 60
+    write_late web
+    check "deploy names a frozen master" ends_with 0 'the routes of master-1 are not checked' mesostack apps deploy late.json
+    check "a login deploys without that master" ends_with 0 http://late.example/ mesostack apps restart shop/late --login-file late.login
+    need "the master runs again" mesostack zone thaw mesos-master-1 --name "$zone"
+    need "the cluster is healthy" mesostack status --wait-healthy 5m
+    check "the application is removed" mesostack apps remove shop/late --yes
+}
+
 # finds_web NAME PORT: succeeds if an application reaches the web server by its name, and then serves.
 finds_web() {
     local status=0

@@ -34,6 +34,11 @@ def ports(one: Entry) -> list[int]:
 
 
 class Tasks(unittest.TestCase):
+    def test_the_report_names_the_tasks_that_serve_or_drain(self) -> None:
+        tasks = [task(1), task(2), failing(3), task(4, host="agent-without-address")]
+        entries, _ = build(application("/web", WEB, tasks), drained=[tasks[1]["id"]])
+        self.assertEqual(report.document(entries, ())["applications"][0]["tasks"], [tasks[0]["id"], tasks[1]["id"]])
+
     def test_only_running_tasks_with_their_own_passed_checks_serve(self) -> None:
         inherited = task(4, healthCheckResults=[{"alive": True, "lastSuccess": CREATED}])
         others = [task(5, state="TASK_KILLING"), task(6, state="TASK_UNREACHABLE"), task(7, state="TASK_STAGING")]

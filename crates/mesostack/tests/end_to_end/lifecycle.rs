@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use crate::{
     cloud::{Cloud, KINDS},
-    faults, first_cluster, http,
+    faults, first_cluster, http, late_ingress,
     length::Length,
     outsiders,
     rehearsal::Rehearsal,
@@ -53,6 +53,7 @@ pub(crate) fn run_all_steps(rehearsal: &Rehearsal, cloud: &Cloud, length: Length
     first_cluster::run_cluster_commands(rehearsal);
     let status = rehearsal.ask(&["status"]);
     assert_eq!(status["healthy"], true, "{status}");
+    late_ingress::deploy_waits_for_each_master(rehearsal);
 
     let output = rehearsal.ask(&["output"]);
     let address: IpAddr = output["public_ip"].as_str().unwrap().parse().unwrap();

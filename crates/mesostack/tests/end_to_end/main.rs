@@ -17,6 +17,7 @@ mod from_2015;
 #[path = "../../../devcloud/tests/machines/host.rs"]
 mod host;
 mod http;
+mod late_ingress;
 mod length;
 mod lifecycle;
 mod outsiders;

@@ -41,6 +41,7 @@ def _application(entry: Entry, name: str | None) -> Json:
         "is_pod": entry.workload.is_pod,
         "wanted": entry.workload.wanted,
         "healthy": len(entry.serving) + len(entry.draining),
+        "tasks": entry.task_ids,
         "name": name and f"{name}.marathon.mesos",
         "routes": [
             {field: getattr(route, field) for field in _ROUTE_FIELDS} for route in entry.routes if route.allowed != NOBODY

@@ -64,6 +64,8 @@ class Entry:
     unreachable: list[Target]
     # Tasks without a health check that wait for a first connection, by id. Each has only the ports that ask for routes.
     unopened: dict[str, Target]
+    # Ids of the serving and the draining tasks.
+    task_ids: list[str]
     # Addresses of agents that lose packets. Their tasks get no new requests, unless more than half of the tasks are there.
     avoided: Collection[str] = ()
 
@@ -130,7 +132,9 @@ def build(
         if unopened and not serving:
             remarks.append("its tasks have accepted no connection at a routed port yet")
         named_at = claims[f"{workload.id} name"]
-        entries.append(Entry(workload, granted, serving, draining, remarks, named_at, list(map(target, away)), unopened))
+        unreachable = list(map(target, away))
+        task_ids = [task.id for task in tasks if task.host in addresses]
+        entries.append(Entry(workload, granted, serving, draining, remarks, named_at, unreachable, unopened, task_ids))
     return entries, Memory(frozenset(healthy), claims)
 
 

@@ -1,7 +1,11 @@
 //! The follower's report of a master's routes and names.
 
-use std::{collections::BTreeMap, net::Ipv4Addr};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::Ipv4Addr,
+};
 
+use mesos::RunSpec;
 use serde::Deserialize;
 
 use crate::services::ingress::units::{FOLLOWER, HAPROXY, NAMES};
@@ -49,6 +53,10 @@ pub struct ApplicationRoutes {
     #[serde(default)]
     pub bypasses: Vec<String>,
     routes: Vec<Route>,
+    /// Ids of the tasks or instances that the ingress takes for healthy. Earlier followers report only their number.
+    tasks: Option<BTreeSet<String>>,
+    #[serde(default)]
+    healthy: usize,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -124,5 +132,66 @@ impl ApplicationRoutes {
             }));
         }
         urls
+    }
+}
+
+/// Returns true if the ingress serves each healthy instance that Marathon has, and no instance that has ended.
+pub fn routes_are_current(routes: &ApplicationRoutes, spec: &RunSpec) -> bool {
+    let mut healthy = spec.instances.iter().filter(|one| one.is_ready);
+    let Some(served) = &routes.tasks else { return routes.healthy == healthy.count() };
+    // After a change of Marathon's leader, the ingress keeps the tasks that have no new result of their health checks yet.
+    let running = spec.instances.iter().filter(|one| one.is_ready || one.is_active);
+    let running = BTreeSet::from_iter(running.map(|one| &one.id));
+    healthy.all(|one| served.contains(&one.id)) && served.iter().all(|id| running.contains(id))
+}
+
+#[cfg(test)]
+mod tests {
+    use mesos::{DefinitionKind, Instance};
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    /// Compares these fields of a report with an application that has a healthy, a starting and an ended task.
+    fn is_current(fields: Value) -> bool {
+        let instance = |id: &str, is_ready, is_active| Instance {
+            id: id.to_owned(),
+            is_ready,
+            is_active,
+            ..Instance::default()
+        };
+        let spec = RunSpec {
+            kind: DefinitionKind::App,
+            id: "/web".to_owned(),
+            labels: BTreeMap::new(),
+            wanted: 2,
+            instances: vec![
+                instance("healthy", true, true),
+                instance("starting", false, true),
+                instance("ended", false, false),
+            ],
+            is_deploying: false,
+            changed_at: None,
+            last_failure: None,
+            needs: Default::default(),
+        };
+        let mut report = fields;
+        report["id"] = json!("/web");
+        report["remarks"] = json!([]);
+        report["routes"] = json!([]);
+        routes_are_current(&ApplicationRoutes::deserialize(report).unwrap(), &spec)
+    }
+
+    #[test]
+    fn current_routes_have_each_healthy_task_and_none_that_has_ended() {
+        let serves = |tasks: &[&str]| is_current(json!({ "tasks": tasks, "healthy": tasks.len() }));
+        assert!(serves(&["healthy"]) && serves(&["healthy", "starting"]));
+        assert!(!serves(&[]) && !serves(&["replaced"]) && !serves(&["starting"]));
+        assert!(!serves(&["healthy", "ended"]) && !serves(&["healthy", "replaced"]));
+    }
+
+    #[test]
+    fn the_report_of_an_earlier_follower_is_judged_by_its_number_of_tasks() {
+        assert_eq!([0, 1, 2].map(|healthy| is_current(json!({ "healthy": healthy }))), [false, true, false]);
     }
 }

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::{
     Opened, TIMEOUT,
     failed_task::{Explanation, explain},
-    list,
+    ingress, list,
     logs::printable,
     new_agents::NewAgents,
     schedules,
@@ -118,7 +118,9 @@ pub(super) async fn carry_out(
     if let Err(failure) = wait(run, client, changes, new_agents).await? {
         return report_failure(run, client, failure, &planned, working).await;
     }
-    let mut applications = list::read(run, opened, None).await?;
+    let reading = ingress::wait_for_routes(run, opened, changes).await?;
+    let described = async { Ok(list::describe(run, opened, &reading.specs, reading.routes(), None).await) };
+    let mut applications = run.within(TIMEOUT, described).await?;
     applications.retain(|one| changes.iter().any(|change| change.id == one.id));
     warn_of_unsaved_volumes(run, opened, &applications).await?;
     let removed =

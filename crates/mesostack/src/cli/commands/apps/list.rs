@@ -10,7 +10,7 @@ use mesostack_node::{
 };
 use serde::Serialize;
 
-use super::{Opened, TIMEOUT, schedules};
+use super::{Opened, TIMEOUT, ingress, schedules};
 use crate::cli::{run::Run, terminal::table::table, usage::exit::Exit};
 
 /// Largest number of addresses in a row of the table.
@@ -37,7 +37,7 @@ pub(super) struct Application {
 }
 
 impl Application {
-    fn of(spec: RunSpec, routes: Option<&ApplicationRoutes>, public_address: Ipv4Addr) -> Self {
+    fn of(spec: &RunSpec, routes: Option<&ApplicationRoutes>, public_address: Ipv4Addr) -> Self {
         let healthy = spec.instances.iter().filter(|one| one.is_ready);
         Self {
             kind: spec.kind.name(),
@@ -47,7 +47,7 @@ impl Application {
             name: routes.and_then(|routes| routes.name.clone()),
             urls: routes.map(|routes| routes.urls(public_address)).unwrap_or_default(),
             remarks: routes.map(|routes| routes.remarks.clone()).unwrap_or_default(),
-            id: spec.id,
+            id: spec.id.clone(),
             schedule: None,
             has_volumes: spec.needs.is_resident,
         }
@@ -63,44 +63,42 @@ pub(super) async fn list(run: &Run, opened: &Opened) -> miette::Result<Exit> {
 /// Asks Marathon for the instances, and the ingress of a master for names and routes. With `only`, Marathon is not asked.
 pub(super) async fn read(
     run: &Run,
-    Opened { client, public_address, has_ingress, of_operator, .. }: &Opened,
+    opened: &Opened,
     only: Option<&RunSpec>,
 ) -> miette::Result<Vec<Application>> {
     let deadline = run.deadline(TIMEOUT);
     let read = async {
-        let specs = if let Some(one) = only { vec![one.clone()] } else { client.list().await? };
-        let mut routes = if *has_ingress && of_operator.is_none() {
-            client.routes().await.and_then(Result::ok)
-        } else {
-            None
-        };
-        if *has_ingress {
-            for at in client.masters() {
-                let report = client.nodes().ingress_report(at, deadline).await.ok();
-                routes = report.and_then(|report| report.applications().map(<[_]>::to_vec));
-                if routes.is_some() {
-                    break;
-                }
-            }
-            if routes.is_none() {
-                run.print_note("no master's ingress has named its routes: `mesostack status` shows why");
-            }
-        }
-        let mut reported = BTreeMap::new();
-        if specs.iter().any(is_schedule) {
-            match client.schedules(only.map(|one| one.id.as_str())).await {
-                Ok(report) => reported.extend(report.schedules.into_iter().map(|one| (one.id.clone(), one))),
-                Err(error) => run.warn(format!("the schedules are listed without their runs: {error}")),
-            }
-        }
-        let of = |spec: RunSpec| {
-            let routes = routes.iter().flatten().find(|routes| routes.id == spec.id);
-            let schedule = reported.remove(&spec.id);
-            Application { schedule, ..Application::of(spec, routes, *public_address) }
-        };
-        Ok(specs.into_iter().map(of).collect())
+        let specs = if let Some(one) = only { vec![one.clone()] } else { opened.client.list().await? };
+        let routes = if opened.has_ingress { ingress::first_routes(opened, deadline).await } else { None };
+        Ok(describe(run, opened, &specs, routes.as_deref(), only.map(|one| one.id.as_str())).await)
     };
     run.run_cancellable(deadline, read).await
+}
+
+/// Adds their routes to applications and pods, and their runs to schedules. With `only`, it asks for the runs of that schedule alone.
+pub(super) async fn describe(
+    run: &Run,
+    Opened { client, public_address, has_ingress, .. }: &Opened,
+    specs: &[RunSpec],
+    routes: Option<&[ApplicationRoutes]>,
+    only: Option<&str>,
+) -> Vec<Application> {
+    if *has_ingress && routes.is_none() {
+        run.print_note("no master's ingress has named its routes: `mesostack status` shows why");
+    }
+    let mut reported = BTreeMap::new();
+    if specs.iter().any(is_schedule) {
+        match client.schedules(only).await {
+            Ok(report) => reported.extend(report.schedules.into_iter().map(|one| (one.id.clone(), one))),
+            Err(error) => run.warn(format!("the schedules are listed without their runs: {error}")),
+        }
+    }
+    let of = |spec: &RunSpec| {
+        let routes = routes.into_iter().flatten().find(|routes| routes.id == spec.id);
+        let schedule = reported.remove(&spec.id);
+        Application { schedule, ..Application::of(spec, routes, *public_address) }
+    };
+    specs.iter().map(of).collect()
 }
 
 /// Formats a table of the applications and pods, and a table of the schedules.

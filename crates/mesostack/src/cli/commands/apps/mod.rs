@@ -2,6 +2,7 @@
 
 mod change;
 pub(super) mod failed_task;
+mod ingress;
 mod job;
 mod list;
 mod login;
