@@ -116,7 +116,7 @@ async fn create(
     let change = change(&marathon, &parameters);
     let mut apps = marathon.apps();
     let id = apps.create(definition, &change)?;
-    Ok(deployed(&marathon, StatusCode::CREATED, &change, apps.show(&id, Embed::default())?))
+    Ok(deployed(&marathon, &apps, StatusCode::CREATED, &change, apps.show(&id, Embed::default())?))
 }
 
 async fn metrics(State(marathon): Shared) -> Json<Value> {
@@ -181,7 +181,7 @@ async fn update(
     let change = change(&marathon, &parameters);
     let is_new = marathon.apps().update(&absolute(&id), definition, &change)?;
     let status = if is_new { StatusCode::CREATED } else { StatusCode::OK };
-    Ok(deployed(&marathon, status, &change, receipt(&change)))
+    Ok(deployed(&marathon, &marathon.apps(), status, &change, receipt(&change)))
 }
 
 /// Changes an application that exists.
@@ -208,7 +208,7 @@ async fn kill_tasks(
     let scales = parameters.get("scale").is_some_and(|scale| scale == "true");
     let tasks = marathon.apps().kill(&ids, scales.then_some(&change))?;
     if scales {
-        return Ok(deployed(&marathon, StatusCode::OK, &change, receipt(&change)));
+        return Ok(deployed(&marathon, &marathon.apps(), StatusCode::OK, &change, receipt(&change)));
     }
     marathon.resubscribe.notify_one();
     Ok(Json(json!({ "tasks": tasks })).into_response())
@@ -299,7 +299,7 @@ fn change_all(
     let mut changed = apps.clone();
     make(&mut changed, &change)?;
     *apps = changed;
-    Ok(deployed(marathon, StatusCode::OK, &change, receipt(&change)))
+    Ok(deployed(marathon, &apps, StatusCode::OK, &change, receipt(&change)))
 }
 
 async fn deployments(State(marathon): Shared) -> Json<Value> {
@@ -343,8 +343,8 @@ fn receipt(change: &Change) -> Value {
     json!({ "version": change.version, "deploymentId": change.deployment })
 }
 
-fn deployed(marathon: &Marathon, status: StatusCode, change: &Change, body: Value) -> Response {
-    marathon.events.publish(&marathon.apps(), &Statuses::new());
+fn deployed(marathon: &Marathon, apps: &Apps, status: StatusCode, change: &Change, body: Value) -> Response {
+    marathon.events.publish(apps, &Statuses::new());
     marathon.resubscribe.notify_one();
     (status, [("Marathon-Deployment-Id", change.deployment.clone())], Json(body)).into_response()
 }
