@@ -90,12 +90,10 @@ part_late_ingress() {
         check "scale waits for the ingress: $kind" waits_for_ingress 200 scale shop/late 2
         check "remove waits for the ingress: $kind" waits_for_ingress 404 remove shop/late --yes
     done
-    write_late web
-    check "a login waits for the ingress" waits_for_ingress 200 deploy late.json --login-file late.login
-    check "a follower that stays behind causes a warning" warns_of_paused_follower
     write_late web 'del(.healthChecks) | .cmd = "sleep 12; " + .cmd'
-    check "deploy waits for a port without a health check" ends_with 0 'waiting for the ingress' mesostack apps deploy late.json
+    check "a login waits for a port without a health check" ends_with 0 'waiting for the ingress' mesostack apps deploy late.json --login-file late.login
     check "that port answers at each master" late_at_each_master 200
+    check "a follower that stays behind causes a warning" warns_of_paused_follower
     write_late web 'del(.healthChecks) | .cmd = "sleep 3600"'
     check "a port that stays closed causes a warning" ends_with 0 'a task accepts no connection yet' mesostack apps deploy late.json
     need "a master is frozen" mesostack zone freeze mesos-master-1 --name "$zone"

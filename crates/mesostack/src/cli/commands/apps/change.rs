@@ -118,8 +118,11 @@ pub(super) async fn carry_out(
     if let Err(failure) = wait(run, client, changes, new_agents).await? {
         return report_failure(run, client, failure, &planned, working).await;
     }
-    let reading = ingress::wait_for_routes(run, opened, changes).await?;
-    let described = async { Ok(list::describe(run, opened, &reading.specs, reading.routes(), None).await) };
+    let ingress::Outcome { specs, routes, warnings } = ingress::wait_for_routes(run, opened, changes).await?;
+    for warning in warnings {
+        run.warn(warning);
+    }
+    let described = async { Ok(list::describe(run, opened, &specs, &routes, None).await) };
     let mut applications = run.within(TIMEOUT, described).await?;
     applications.retain(|one| changes.iter().any(|change| change.id == one.id));
     warn_of_unsaved_volumes(run, opened, &applications).await?;

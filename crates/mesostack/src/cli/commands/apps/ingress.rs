@@ -10,173 +10,197 @@ use mesos::RunSpec;
 use mesostack_apps::Change;
 use mesostack_config::lengthened;
 use mesostack_messages::first_few;
-use mesostack_node::{ApplicationRoutes, NodeEndpoint, routes_are_current};
+use mesostack_node::{ApplicationRoutes, routes_are_current};
 use serde_json::json;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{Opened, TIMEOUT};
 use crate::cli::{run::Run, terminal::report::Interrupted};
 
 /// Time limit for the ingress after a deployment. `--deadline` can only shorten it.
 const FOLLOW_TIMEOUT: Duration = Duration::from_secs(30);
+/// Time limit for one report.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Shortest pause between two readings.
 const INTERVAL: Duration = Duration::from_millis(300);
-/// Number of reports that a login asks for. A login cannot choose a master, but a gateway asks the masters in turn, and most
-/// clusters have three.
+/// Number of reports that a login asks for in one reading. Several of them can come from the same master.
 const REPORTS_OF_LOGIN: usize = 3;
 /// Largest number of ids in a message.
 const MAX_IDS: usize = 5;
 
-/// The routes and names that one master has reported.
-struct Report {
-    /// `None` for a login, which does not learn which master has answered.
-    master: Option<String>,
-    applications: Vec<ApplicationRoutes>,
+/// The origin of a report.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Source {
+    /// A master by its name, which an operator reaches over SSH.
+    Master(String),
+    /// One of the requests of a login. The gateway chooses the master that answers.
+    Gateway { request: usize },
 }
 
-/// Marathon's applications and pods, with the reports that were read right after them.
-pub(super) struct Reading {
-    pub(super) specs: Vec<RunSpec>,
-    reports: Vec<Report>,
+impl Source {
+    /// Lists the sources that a command can ask. A cluster without an ingress has none.
+    fn all(Opened { client, has_ingress, of_operator, .. }: &Opened) -> Vec<Self> {
+        match of_operator {
+            _ if !has_ingress => Vec::new(),
+            Some(_) => client.masters().iter().map(|master| Self::Master(master.node.name())).collect(),
+            None => (0..REPORTS_OF_LOGIN).map(|request| Self::Gateway { request }).collect(),
+        }
+    }
+
+    async fn report(
+        &self,
+        Opened { client, .. }: &Opened,
+        deadline: Instant,
+    ) -> Option<Vec<ApplicationRoutes>> {
+        let deadline = deadline.min(Instant::now() + lengthened(REPORT_TIMEOUT));
+        match self {
+            Self::Master(name) => {
+                let master = client.masters().iter().find(|master| master.node.name() == *name)?;
+                let report = client.nodes().ingress_report(master, deadline).await.ok()?;
+                report.applications().map(<[_]>::to_vec)
+            }
+            Self::Gateway { .. } => timeout_at(deadline, client.routes()).await.ok()??.ok(),
+        }
+    }
+}
+
+/// Names the masters behind these sources, as far as they are known.
+fn masters_of(sources: &[&Source]) -> String {
+    let names = Vec::from_iter(sources.iter().filter_map(|source| match source {
+        Source::Master(name) => Some(name.as_str()),
+        Source::Gateway { .. } => None,
+    }));
+    if names.is_empty() { "a master".to_owned() } else { names.join(", ") }
+}
+
+type Reports = BTreeMap<Source, Vec<ApplicationRoutes>>;
+
+/// Marathon's applications and pods, with the last report of each source that has answered.
+struct Reading {
+    specs: Vec<RunSpec>,
+    reports: Reports,
+}
+
+/// The ids for which a report differs from Marathon, and the sources of these reports.
+#[derive(Default)]
+struct Late<'a> {
+    ids: BTreeSet<&'a str>,
+    sources: Vec<&'a Source>,
 }
 
 impl Reading {
-    /// Returns the routes of the first report.
-    pub(super) fn routes(&self) -> Option<&[ApplicationRoutes]> {
-        self.reports.first().map(|report| &report.applications[..])
-    }
-
-    fn has_report_of(&self, master: &NodeEndpoint) -> bool {
-        let name = Some(master.node.name());
-        self.reports.iter().any(|report| report.master == name)
-    }
-
-    /// Returns those of the ids for which a report differs from Marathon, and the masters that have given these reports.
     fn late<'a>(&'a self, ids: &[&'a str]) -> Late<'a> {
         let specs = BTreeMap::from_iter(self.specs.iter().map(|one| (one.id.as_str(), one)));
         let mut late = Late::default();
-        for Report { master, applications } in &self.reports {
+        for (source, applications) in &self.reports {
             let reported = BTreeMap::from_iter(applications.iter().map(|one| (one.id.as_str(), one)));
             let is_late = |id: &&str| match (reported.get(id), specs.get(id)) {
                 (Some(routes), Some(spec)) => !routes_are_current(routes, spec),
                 (routes, spec) => routes.is_some() || spec.is_some(),
             };
-            let of_master = Vec::from_iter(ids.iter().copied().filter(is_late));
-            if !of_master.is_empty() {
-                late.masters.extend(master.as_deref());
+            let of_source = Vec::from_iter(ids.iter().copied().filter(is_late));
+            if !of_source.is_empty() {
+                late.sources.push(source);
             }
-            late.ids.extend(of_master);
+            late.ids.extend(of_source);
         }
-        late.ids.sort_unstable();
-        late.ids.dedup();
         late
     }
-}
 
-#[derive(Default)]
-struct Late<'a> {
-    ids: Vec<&'a str>,
-    masters: Vec<&'a str>,
-}
-
-impl Late<'_> {
-    fn warning(&self) -> String {
-        let masters = if self.masters.is_empty() { "a master".to_owned() } else { self.masters.join(", ") };
-        format!(
-            "the deployment has ended, but the ingress of {masters} has not followed it for {}, so requests can fail. Either a task \
-             accepts no connection yet, or the ingress is behind Marathon: `mesostack apps` and `mesostack status` show which",
-            first_few(&self.ids, MAX_IDS)
-        )
+    /// Judges the last reading of a wait for these ids, in which these sources were asked.
+    fn outcome(self, ids: &[&str], asked: &[Source]) -> Outcome {
+        let late = self.late(ids);
+        let mut warnings = Vec::new();
+        if !late.ids.is_empty() {
+            warnings.push(format!(
+                "the deployment has ended, but the ingress of {} has not followed it for {}, so requests can fail. Either a task \
+                 accepts no connection yet, which `mesostack apps` shows, or an operator's `mesostack status` shows a problem",
+                masters_of(&late.sources),
+                first_few(&Vec::from_iter(late.ids), MAX_IDS)
+            ));
+        }
+        let silent = Vec::from_iter(asked.iter().filter(|source| !self.reports.contains_key(source)));
+        if !silent.is_empty() {
+            warnings.push(format!(
+                "the routes of {} are not checked, since the ingress there has given no report: an operator's `mesostack status` \
+                 shows why",
+                masters_of(&silent)
+            ));
+        }
+        let best = self.reports.iter().min_by_key(|(source, _)| late.sources.contains(source));
+        let routes = best.map(|(_, routes)| routes.clone()).unwrap_or_default();
+        Outcome { specs: self.specs, routes, warnings }
     }
+}
+
+/// The state after a wait for the ingress.
+pub(super) struct Outcome {
+    pub(super) specs: Vec<RunSpec>,
+    /// The report of a master that is not late, if there is such a master.
+    pub(super) routes: Vec<ApplicationRoutes>,
+    pub(super) warnings: Vec<String>,
 }
 
 /// Returns the routes that the first answering master reports.
 pub(super) async fn first_routes(opened: &Opened, deadline: Instant) -> Option<Vec<ApplicationRoutes>> {
-    if opened.of_operator.is_none() {
-        return report_of_gateway(opened).await.map(|report| report.applications);
-    }
-    for master in opened.client.masters() {
-        if let Some(report) = report_of_master(opened, master, deadline).await {
-            return Some(report.applications);
+    for source in Source::all(opened) {
+        if let Some(routes) = source.report(opened, deadline).await {
+            return Some(routes);
         }
     }
     None
 }
 
-async fn report_of_gateway(opened: &Opened) -> Option<Report> {
-    let applications = opened.client.routes().await?.ok()?;
-    Some(Report { master: None, applications })
+async fn read_reports(opened: &Opened, sources: &[Source], deadline: Instant) -> Reports {
+    let of = async |source: &Source| Some((source.clone(), source.report(opened, deadline).await?));
+    join_all(sources.iter().map(of)).await.into_iter().flatten().collect()
 }
 
-async fn report_of_master(opened: &Opened, master: &NodeEndpoint, deadline: Instant) -> Option<Report> {
-    let report = opened.client.nodes().ingress_report(master, deadline).await.ok()?;
-    Some(Report { master: Some(master.node.name()), applications: report.applications()?.to_vec() })
-}
-
-/// Asks Marathon, and then these masters, or the gateway for a login.
-async fn read(opened: &Opened, masters: &[&NodeEndpoint], deadline: Instant) -> miette::Result<Reading> {
-    let specs = opened.client.list().await?;
-    let reports = match opened.of_operator {
-        _ if !opened.has_ingress => Vec::new(),
-        Some(_) => join_all(masters.iter().map(|master| report_of_master(opened, master, deadline))).await,
-        None => join_all((0..REPORTS_OF_LOGIN).map(|_| report_of_gateway(opened))).await,
-    };
-    Ok(Reading { specs, reports: reports.into_iter().flatten().collect() })
-}
-
-/// Waits until the ingress of each master serves the tasks that Marathon has for these changes. Returns the last reading.
+/// Waits until the ingress of each master serves the tasks that Marathon has for these changes.
 ///
 /// The deployment has succeeded by now, so a late or silent master causes only a warning.
 pub(super) async fn wait_for_routes(
     run: &Run,
     opened: &Opened,
     changes: &[Change],
-) -> miette::Result<Reading> {
+) -> miette::Result<Outcome> {
     let ids = Vec::from_iter(changes.iter().filter(|one| !one.is_of_group()).map(|one| one.id.as_str()));
-    let mut masters = Vec::from_iter(opened.client.masters());
-    let read_again = async || {
-        let deadline = run.deadline(TIMEOUT);
-        let reading = run.run_cancellable(deadline, read(opened, &masters, deadline)).await?;
-        // Each further question to a master that is away would take seconds.
-        masters.retain(|master| reading.has_report_of(master));
-        Ok(reading)
-    };
+    let asked = Source::all(opened);
     let show = |id: &str| {
         let line = format!("{id}: waiting for the ingress");
         run.print_event("deploying", &json!({ "message": line }), || line.clone())
     };
-    let end = run.deadline(FOLLOW_TIMEOUT).min(Instant::now() + lengthened(FOLLOW_TIMEOUT));
-    let waited = run.stop.run_until_cancelled(read_until_current(&ids, end, read_again, show)).await;
+    let wait = async {
+        let specs = run.within(TIMEOUT, opened.client.list()).await?;
+        let end = run.deadline(FOLLOW_TIMEOUT).min(Instant::now() + lengthened(FOLLOW_TIMEOUT));
+        let first = Reading { specs, reports: read_reports(opened, &asked, end).await };
+        // Each further question to a master that is away would take seconds.
+        let answering = Vec::from_iter(first.reports.keys().cloned());
+        let read_again = async || {
+            let specs = opened.client.list().await.ok()?;
+            Some(Reading { specs, reports: read_reports(opened, &answering, end).await })
+        };
+        read_until_current(first, &ids, end, read_again, show).await
+    };
+    let waited = run.stop.run_until_cancelled(wait).await.filter(|_| !run.stop.is_cancelled());
     let advice = "the deployment has ended; `mesostack apps` shows the routes";
     let reading = waited.ok_or_else(|| Interrupted::with_advice(advice))??;
-    let late = reading.late(&ids);
-    if !late.ids.is_empty() {
-        run.warn(late.warning());
-    }
-    let silent = opened.client.masters().iter().filter(|master| !reading.has_report_of(master));
-    let silent = Vec::from_iter(silent.map(|master| master.node.name()));
-    if !silent.is_empty() && !reading.reports.is_empty() {
-        run.warn(format!(
-            "the routes of {} are not checked, since the ingress there has given no report: `mesostack status` shows why",
-            silent.join(", ")
-        ));
-    }
-    Ok(reading)
+    Ok(reading.outcome(&ids, &asked))
 }
 
-/// Reads until no report is late for these ids, or until `end`. Calls `show` once for each id that is late.
+/// Reads again until no report is late for these ids, or until `end`. Calls `show` once for each id that is late.
 async fn read_until_current(
+    mut reading: Reading,
     ids: &[&str],
     end: Instant,
-    mut read: impl AsyncFnMut() -> miette::Result<Reading>,
+    read_again: impl AsyncFn() -> Option<Reading>,
     mut show: impl FnMut(&str) -> miette::Result<()>,
 ) -> miette::Result<Reading> {
     let mut not_shown = BTreeSet::from_iter(ids.iter().copied());
+    let mut pause = INTERVAL;
     loop {
-        let began = Instant::now();
-        let reading = read().await?;
         let late = reading.late(ids);
-        if late.ids.is_empty() || Instant::now() >= end {
+        if late.ids.is_empty() || Instant::now() + pause >= end {
             return Ok(reading);
         }
         for id in late.ids {
@@ -184,8 +208,14 @@ async fn read_until_current(
                 show(id)?;
             }
         }
+        sleep(pause).await;
+        let began = Instant::now();
+        if let Ok(Some(Reading { specs, reports })) = timeout_at(end, read_again()).await {
+            reading.specs = specs;
+            reading.reports.extend(reports);
+        }
         // The lists of a Marathon with many applications have megabytes.
-        sleep(began.elapsed().clamp(INTERVAL, 10 * INTERVAL)).await;
+        pause = began.elapsed().clamp(INTERVAL, 10 * INTERVAL);
     }
 }
 
@@ -209,23 +239,29 @@ mod tests {
         }
     }
 
+    fn master(number: u8) -> Source {
+        Source::Master(format!("master-{number}"))
+    }
+
     /// Returns a report with these ids, each with one task.
-    fn report(master: Option<&str>, applications: &[(&str, &str)]) -> Report {
+    fn report(applications: &[(&str, &str)]) -> Vec<ApplicationRoutes> {
         let routes = |(id, task): &(&str, &str)| {
             serde_json::from_value(json!({ "id": id, "remarks": [], "routes": [], "tasks": [task] })).unwrap()
         };
-        Report { master: master.map(str::to_owned), applications: applications.iter().map(routes).collect() }
+        applications.iter().map(routes).collect()
     }
 
-    /// Returns a reading in which Marathon has only /web, with the task `new`.
-    fn reading(reports: Vec<Report>) -> Reading {
-        Reading { specs: vec![spec("/web", "new")], reports }
+    /// Returns a reading in which Marathon has only /web with the task `new`, and each source reports one task of /web.
+    fn reading(tasks: &[(Source, &str)]) -> Reading {
+        let reports = tasks.iter().map(|(source, task)| (source.clone(), report(&[("/web", task)])));
+        Reading { specs: vec![spec("/web", "new")], reports: reports.collect() }
     }
 
     #[test]
     fn a_report_is_late_for_a_new_a_changed_and_a_removed_application_of_the_command() {
         let late = |applications| {
-            reading(vec![report(None, applications)]).late(&["/web", "/removed"]).ids.join(" ")
+            let reading = Reading { reports: [(master(1), report(applications))].into(), ..reading(&[]) };
+            Vec::from_iter(reading.late(&["/web", "/removed"]).ids).join(" ")
         };
         assert_eq!(late(&[]), "/web");
         assert_eq!(late(&[("/web", "old")]), "/web");
@@ -234,49 +270,65 @@ mod tests {
     }
 
     #[test]
-    fn the_warning_names_only_the_late_masters_and_each_id_once() {
-        let warning = |reports| reading(reports).late(&["/web"]).warning();
-        let current = report(Some("master-1"), &[("/web", "new")]);
-        let of_operator =
-            warning(vec![current, report(Some("master-2"), &[]), report(Some("master-3"), &[])]);
-        assert!(
-            of_operator.contains("of master-2, master-3 has not followed it for /web, so"),
-            "{of_operator}"
-        );
-        assert!(warning(vec![report(None, &[])]).contains("of a master has not"));
+    fn the_outcome_names_late_and_silent_masters_and_has_the_routes_of_another_one() {
+        let last = reading(&[(master(1), "old"), (master(2), "old"), (master(3), "new")]);
+        let Outcome { routes, warnings, .. } = last.outcome(&["/web"], &[1, 2, 3, 4].map(master));
+        assert_eq!(routes, report(&[("/web", "new")]));
+        let [late, silent] = &warnings[..] else { panic!("{warnings:?}") };
+        assert!(late.contains("of master-1, master-2 has not followed it for /web, so"), "{late}");
+        assert!(silent.contains("of master-4 are not checked"), "{silent}");
     }
 
-    /// Waits for a second master that follows after a time. Returns the seconds of the wait, and whether that master is still late.
-    async fn wait_for_master(follows_after: Duration) -> (u64, bool) {
+    #[test]
+    fn a_login_is_warned_of_a_missing_report_and_a_cluster_without_an_ingress_is_not() {
+        let warnings = |asked: &[Source]| reading(&[]).outcome(&["/web"], asked).warnings.concat();
+        assert!(warnings(&[Source::Gateway { request: 0 }]).contains("of a master are not checked"));
+        assert_eq!(warnings(&[]), "");
+    }
+
+    /// Waits after a first reading in which master-2 is late. `later` gives the further readings by the seconds that have passed.
+    /// Returns the rounded seconds of the wait, and whether that master is still late.
+    async fn wait(later: impl AsyncFn(u64) -> Option<Reading>) -> (u64, bool) {
         let start = Instant::now();
-        let read = async || {
-            let task = if start.elapsed() >= follows_after { "new" } else { "old" };
-            Ok(reading(vec![report(None, &[("/web", "new")]), report(None, &[("/web", task)])]))
-        };
+        let first = reading(&[(master(1), "new"), (master(2), "old")]);
         let mut shown = Vec::new();
         let show = |id: &str| {
             shown.push(id.to_owned());
             Ok(())
         };
-        let last = read_until_current(&["/web"], start + FOLLOW_TIMEOUT, read, show).await.unwrap();
-        assert_eq!(shown.len(), usize::from(!follows_after.is_zero()));
-        (start.elapsed().as_secs(), !last.late(&["/web"]).ids.is_empty())
+        let read_again = async || later(start.elapsed().as_secs()).await;
+        let last =
+            read_until_current(first, &["/web"], start + FOLLOW_TIMEOUT, read_again, show).await.unwrap();
+        assert_eq!(shown, ["/web"]);
+        (start.elapsed().as_secs_f64().round() as u64, !last.late(&["/web"]).ids.is_empty())
     }
 
     #[tokio::test(start_paused = true)]
     async fn the_wait_ends_with_the_last_master_or_at_its_time_limit() {
-        assert_eq!(wait_for_master(Duration::ZERO).await, (0, false));
-        assert_eq!(wait_for_master(Duration::from_secs(7)).await, (7, false));
-        assert_eq!(wait_for_master(Duration::MAX).await, (30, true));
+        let with = |task| Some(reading(&[(master(1), "new"), (master(2), task)]));
+        assert_eq!(wait(async |second| with(if second < 7 { "old" } else { "new" })).await, (7, false));
+        assert_eq!(wait(async |_| with("old")).await, (30, true));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn nothing_is_awaited_without_a_report() {
-        let start = Instant::now();
-        let read = async || Ok(reading(Vec::new()));
-        read_until_current(&["/web"], start + FOLLOW_TIMEOUT, read, |id| panic!("{id} is shown"))
-            .await
-            .unwrap();
-        assert_eq!(start.elapsed(), Duration::ZERO);
+    async fn a_missing_answer_neither_ends_the_wait_nor_lengthens_it() {
+        let current = || reading(&[(master(2), "new")]);
+        assert_eq!(wait(async |second| (second >= 7).then(current)).await, (7, false));
+        assert_eq!(wait(async |_| Some(reading(&[(master(1), "new")]))).await, (30, true));
+        assert_eq!(wait(async |_| std::future::pending().await).await, (30, true));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn current_reports_are_not_read_again() {
+        let first = reading(&[(master(1), "new")]);
+        let end = Instant::now() + FOLLOW_TIMEOUT;
+        let waited = read_until_current(
+            first,
+            &["/web"],
+            end,
+            async || panic!("read again"),
+            |id| panic!("{id} is shown"),
+        );
+        waited.await.unwrap();
     }
 }

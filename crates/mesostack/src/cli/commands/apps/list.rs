@@ -69,8 +69,11 @@ pub(super) async fn read(
     let deadline = run.deadline(TIMEOUT);
     let read = async {
         let specs = if let Some(one) = only { vec![one.clone()] } else { opened.client.list().await? };
-        let routes = if opened.has_ingress { ingress::first_routes(opened, deadline).await } else { None };
-        Ok(describe(run, opened, &specs, routes.as_deref(), only.map(|one| one.id.as_str())).await)
+        let routes = ingress::first_routes(opened, deadline).await;
+        if opened.has_ingress && routes.is_none() {
+            run.print_note("no master's ingress has named its routes: `mesostack status` shows why");
+        }
+        Ok(describe(run, opened, &specs, &routes.unwrap_or_default(), only.map(|one| one.id.as_str())).await)
     };
     run.run_cancellable(deadline, read).await
 }
@@ -78,14 +81,11 @@ pub(super) async fn read(
 /// Adds their routes to applications and pods, and their runs to schedules. With `only`, it asks for the runs of that schedule alone.
 pub(super) async fn describe(
     run: &Run,
-    Opened { client, public_address, has_ingress, .. }: &Opened,
+    Opened { client, public_address, .. }: &Opened,
     specs: &[RunSpec],
-    routes: Option<&[ApplicationRoutes]>,
+    routes: &[ApplicationRoutes],
     only: Option<&str>,
 ) -> Vec<Application> {
-    if *has_ingress && routes.is_none() {
-        run.print_note("no master's ingress has named its routes: `mesostack status` shows why");
-    }
     let mut reported = BTreeMap::new();
     if specs.iter().any(is_schedule) {
         match client.schedules(only).await {
@@ -94,7 +94,7 @@ pub(super) async fn describe(
         }
     }
     let of = |spec: &RunSpec| {
-        let routes = routes.into_iter().flatten().find(|routes| routes.id == spec.id);
+        let routes = routes.iter().find(|routes| routes.id == spec.id);
         let schedule = reported.remove(&spec.id);
         Application { schedule, ..Application::of(spec, routes, *public_address) }
     };
