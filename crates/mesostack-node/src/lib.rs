@@ -41,7 +41,7 @@ pub use self::{
         change_log::LoggedChange,
         drain::{DrainOutcome, DrainedAgent, MAX_CONCURRENT_DRAINS, ReportWait},
         election::{EndingCandidates, restart_script},
-        ingress::report::{ApplicationRoutes, IngressReport, routes_are_current},
+        ingress::report::{ApplicationRoutes, IngressReport, routes_are_current, served_routes},
         lost_agent::LostAgent,
         new_id::NEW_ID_PENDING,
         operators,

@@ -37,26 +37,34 @@ note_delays() {
         '$at | map((. - $at[0]) * 100 | round / 100) | "the route in \(.[1]) s, the name in \(.[2]) s"')"
 }
 
-# after_late_follower COMMAND…: runs a command while the follower of master-2 is paused, until the command says that it waits for that.
+# Keeps the follower of master-2 from Marathon. The watch would restart a follower that is paused.
+block_follower() {
+    in_machine master-2 nft 'table ip late { chain output { type filter hook output priority 0;
+        meta skuid mesostack-ingress tcp dport 8080 reject with tcp reset; }; }'
+}
+unblock_follower() { in_machine master-2 nft delete table ip late; }
+
+# after_late_follower COMMAND…: runs a command while that follower is blocked, until the command says that it waits for that.
 after_late_follower() {
     local command status=0
-    in_machine master-2 systemctl kill --signal STOP mesostack-follower || return
+    block_follower || return
     "$@" >late.txt 2>&1 &
     command=$!
     within "$patience" grep -q 'waiting for the ingress' late.txt || status=1
     sleep 3
     kill -0 "$command" || status=1
-    in_machine master-2 systemctl kill --signal CONT mesostack-follower
+    unblock_follower
     wait "$command" || status=1
     cat late.txt
     ! grep -q warning late.txt && return "$status"
 }
 
 # late_at_each_master STATUS: succeeds if each master answers one request for late.example with this status.
+# Each master asks itself, since it refuses other clients for some seconds after its follower was late.
 late_at_each_master() {
     local master
-    for master in mesos-master-{1,2,3}; do
-        prints "$1" in_machine master-1 curl -s -o /dev/null -w '%{http_code}' --max-time 2 -H 'Host: late.example' "http://$master/" || return
+    for master in master-{1,2,3}; do
+        prints "$1" in_machine "$master" curl -s -o /dev/null -w '%{http_code}' --max-time 2 -H 'Host: late.example' "http://mesos-$master/" || return
     done
 }
 
@@ -69,11 +77,11 @@ write_late() {
 # waits_for_ingress STATUS ARGUMENT…: succeeds if `apps` waits for a late follower, and each master answers with the status then.
 waits_for_ingress() { after_late_follower mesostack apps "${@:2}" && late_at_each_master "$1"; }
 
-warns_of_paused_follower() {
+warns_of_blocked_follower() {
     local status=0
-    in_machine master-2 systemctl kill --signal STOP mesostack-follower || return
+    block_follower || return
     ends_with 0 'the ingress of master-2 has not followed it for /shop/late' mesostack apps restart shop/late || status=1
-    in_machine master-2 systemctl kill --signal CONT mesostack-follower && return "$status"
+    unblock_follower && return "$status"
 }
 
 # The subcommands of `apps` end when the ingress of each master has followed their deployment.
@@ -90,12 +98,19 @@ part_late_ingress() {
         check "scale waits for the ingress: $kind" waits_for_ingress 200 scale shop/late 2
         check "remove waits for the ingress: $kind" waits_for_ingress 404 remove shop/late --yes
     done
+    write_late web '.instances = 0 | .labels.HAPROXY_0_VHOST = "earlier.example"'
+    need "an application without tasks" mesostack apps deploy late.json
+    write_late web '.instances = 0'
+    check "deploy waits for a new host name without tasks" after_late_follower mesostack apps deploy late.json
     write_late web 'del(.healthChecks) | .cmd = "sleep 12; " + .cmd'
     check "a login waits for a port without a health check" ends_with 0 'waiting for the ingress' mesostack apps deploy late.json --login-file late.login
     check "that port answers at each master" late_at_each_master 200
-    check "a follower that stays behind causes a warning" warns_of_paused_follower
+    check "a follower that stays behind causes a warning" warns_of_blocked_follower
     write_late web 'del(.healthChecks) | .cmd = "sleep 3600"'
     check "a port that stays closed causes a warning" ends_with 0 'a task accepts no connection yet' mesostack apps deploy late.json
+    need "a follower is stopped" in_machine master-2 systemctl stop mesostack-follower
+    check "scale names that master" ends_with 0 'the routes of master-2 are not checked' mesostack apps scale shop/late 0
+    need "the follower runs again" in_machine master-2 systemctl start mesostack-follower
     need "a master is frozen" mesostack zone freeze mesos-master-1 --name "$zone"
     sleep 60
     write_late web

@@ -34,6 +34,10 @@ def ports(one: Entry) -> list[int]:
 
 
 class Tasks(unittest.TestCase):
+    def test_the_report_has_the_version_of_a_scaled_application(self) -> None:
+        scaled = application("/web", WEB, [], version=LATER, versionInfo={"lastConfigChangeAt": CREATED})
+        self.assertEqual(report.document([entry(scaled)], ())["applications"][0]["version"], LATER)
+
     def test_the_report_names_the_tasks_that_serve_or_drain(self) -> None:
         tasks = [task(1), task(2), failing(3), task(4, host="agent-without-address")]
         entries, _ = build(application("/web", WEB, tasks), drained=[tasks[1]["id"]])

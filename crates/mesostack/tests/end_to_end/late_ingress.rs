@@ -12,15 +12,19 @@ const DEFINITION: &str = r#"{
     "labels": { "HAPROXY_GROUP": "external", "HAPROXY_0_VHOST": "late.example" }
 }"#;
 
-/// Deploys an application while the follower of master-2 is paused, which has to delay the end of the command.
+/// A table of nftables that keeps the follower from Marathon. The watch would restart a follower that is paused.
+const BLOCKING_TABLE: &str = "table ip late { chain output { type filter hook output priority 0; \
+                              meta skuid mesostack-ingress tcp dport 8080 reject with tcp reset; }; }";
+
+/// Deploys an application while the follower of master-2 cannot read Marathon, which has to delay the end of the command.
 pub(crate) fn deploy_waits_for_each_master(rehearsal: &Rehearsal) {
     std::fs::write(rehearsal.folder().join("late.json"), DEFINITION).unwrap();
-    signal_follower(rehearsal, "STOP");
+    rehearsal.run(&["ssh", "master-2", "--", &format!("sudo nft '{BLOCKING_TABLE}'")]);
     let mut command = rehearsal.command(&["apps", "deploy", "late.json"]);
     let mut deploy = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let mut notes = BufReader::new(deploy.stderr.take().unwrap()).lines().map(Result::unwrap);
     let has_waited = notes.any(|line| line == "/late: waiting for the ingress");
-    signal_follower(rehearsal, "CONT");
+    rehearsal.run(&["ssh", "master-2", "--", "sudo nft delete table ip late"]);
     let warnings = Vec::from_iter(notes.filter(|line| line.contains("ingress")));
     let output = deploy.wait_with_output().unwrap();
 
@@ -33,13 +37,9 @@ pub(crate) fn deploy_waits_for_each_master(rehearsal: &Rehearsal) {
     assert_eq!(status_at_master_2(rehearsal), "404");
 }
 
-fn signal_follower(rehearsal: &Rehearsal, signal: &str) {
-    let command = format!("sudo systemctl kill --signal {signal} mesostack-follower");
-    rehearsal.run(&["ssh", "master-2", "--", &command]);
-}
-
+/// Asks on the master itself. For some seconds after its follower was late, the master refuses other clients.
 fn status_at_master_2(rehearsal: &Rehearsal) -> String {
     let request = "curl --silent --max-time 30 --output /dev/null --write-out '%{http_code}' \
                    --header 'Host: late.example' http://mesos-master-2/";
-    rehearsal.run(&["ssh", "master-1", "--", request])
+    rehearsal.run(&["ssh", "master-2", "--", request])
 }

@@ -39,6 +39,7 @@ def _application(entry: Entry, name: str | None) -> Json:
     return {
         "id": entry.workload.id,
         "is_pod": entry.workload.is_pod,
+        "version": entry.workload.version,
         "wanted": entry.workload.wanted,
         "healthy": len(entry.serving) + len(entry.draining),
         "tasks": entry.task_ids,

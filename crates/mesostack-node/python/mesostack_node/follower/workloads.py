@@ -51,6 +51,8 @@ class Workload:
     is_pod: bool
     # Time of the last change of its definition, apart from scaling.
     changed_at: str
+    # Time of the last change of any kind, as Marathon writes it.
+    version: str
     wanted: int
     # Labels that begin with HAPROXY_, in any case.
     labels: dict[str, str]
@@ -121,7 +123,8 @@ def _workload(definition: Json, is_pod: bool, changed_at: str, wanted: int, port
     labels = {
         key: str(value) for key, value in definition.get("labels", {}).items() if key.strip().upper().startswith("HAPROXY_")
     }
-    return Workload(definition["id"], is_pod, _time(changed_at), int(wanted), labels, tuple(ports), tuple(tasks))
+    version = str(definition["version"])
+    return Workload(definition["id"], is_pod, _time(changed_at), version, int(wanted), labels, tuple(ports), tuple(tasks))
 
 
 def _port(definition: Json, service_port: object, is_on_host: bool) -> Port:

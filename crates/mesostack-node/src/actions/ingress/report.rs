@@ -53,7 +53,9 @@ pub struct ApplicationRoutes {
     #[serde(default)]
     pub bypasses: Vec<String>,
     routes: Vec<Route>,
-    /// Ids of the tasks or instances that the ingress takes for healthy. Earlier followers report only their number.
+    /// Time of the definition's last change. Earlier followers lack this field and the next one.
+    version: Option<String>,
+    /// Ids of the tasks or instances that the ingress takes for healthy.
     tasks: Option<BTreeSet<String>>,
     #[serde(default)]
     healthy: usize,
@@ -135,8 +137,17 @@ impl ApplicationRoutes {
     }
 }
 
-/// Returns true if the ingress serves each healthy instance that Marathon has, and no instance that has ended.
+/// Returns the applications and pods of a master whose HAProxy and follower run.
+pub fn served_routes(report: &IngressReport) -> Option<&[ApplicationRoutes]> {
+    report.applications().filter(|_| report.serves_routes())
+}
+
+/// Returns true if the ingress has Marathon's definition, and serves each healthy instance and no instance that has ended.
 pub fn routes_are_current(routes: &ApplicationRoutes, spec: &RunSpec) -> bool {
+    // A pod's instance with a persistent volume keeps its id when the definition changes.
+    if routes.version.as_ref().is_some_and(|version| version.parse().ok() != spec.changed_at) {
+        return false;
+    }
     let mut healthy = spec.instances.iter().filter(|one| one.is_ready);
     let Some(served) = &routes.tasks else { return routes.healthy == healthy.count() };
     // After a change of Marathon's leader, the ingress keeps the tasks that have no new result of their health checks yet.
@@ -171,7 +182,7 @@ mod tests {
                 instance("ended", false, false),
             ],
             is_deploying: false,
-            changed_at: None,
+            changed_at: "2027-01-05T10:00:00.500Z".parse().ok(),
             last_failure: None,
             needs: Default::default(),
         };
@@ -188,6 +199,22 @@ mod tests {
         assert!(serves(&["healthy"]) && serves(&["healthy", "starting"]));
         assert!(!serves(&[]) && !serves(&["replaced"]) && !serves(&["starting"]));
         assert!(!serves(&["healthy", "ended"]) && !serves(&["healthy", "replaced"]));
+    }
+
+    #[test]
+    fn the_same_tasks_with_another_definition_are_not_current() {
+        let has = |version| is_current(json!({ "tasks": ["healthy"], "version": version }));
+        assert!(has("2027-01-05T10:00:00.500Z") && has("2027-01-05T10:00:00.5Z"));
+        assert!(!has("2027-01-05T10:00:00Z"));
+    }
+
+    #[test]
+    fn a_master_serves_no_routes_while_its_haproxy_or_its_follower_is_stopped() {
+        let serves = |stopped: &str| {
+            let output = format!("{}\n{{\"applications\": []}}", stopped.trim_end_matches(".service"));
+            served_routes(&IngressReport::parse("master-1".to_owned(), &output)).is_some()
+        };
+        assert_eq!(["", NAMES, HAPROXY, FOLLOWER].map(serves), [true, true, false, false]);
     }
 
     #[test]

@@ -10,17 +10,17 @@ use mesos::RunSpec;
 use mesostack_apps::Change;
 use mesostack_config::lengthened;
 use mesostack_messages::first_few;
-use mesostack_node::{ApplicationRoutes, routes_are_current};
+use mesostack_node::{ApplicationRoutes, routes_are_current, served_routes};
 use serde_json::json;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::{Opened, TIMEOUT};
 use crate::cli::{run::Run, terminal::report::Interrupted};
 
 /// Time limit for the ingress after a deployment. `--deadline` can only shorten it.
 const FOLLOW_TIMEOUT: Duration = Duration::from_secs(30);
-/// Time limit for one report.
-const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time limit for one report, and for a repeated request to Marathon.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 /// Shortest pause between two readings.
 const INTERVAL: Duration = Duration::from_millis(300);
 /// Number of reports that a login asks for in one reading. Several of them can come from the same master.
@@ -52,12 +52,12 @@ impl Source {
         Opened { client, .. }: &Opened,
         deadline: Instant,
     ) -> Option<Vec<ApplicationRoutes>> {
-        let deadline = deadline.min(Instant::now() + lengthened(REPORT_TIMEOUT));
+        let deadline = deadline.min(Instant::now() + lengthened(ANSWER_TIMEOUT));
         match self {
             Self::Master(name) => {
                 let master = client.masters().iter().find(|master| master.node.name() == *name)?;
                 let report = client.nodes().ingress_report(master, deadline).await.ok()?;
-                report.applications().map(<[_]>::to_vec)
+                served_routes(&report).map(<[_]>::to_vec)
             }
             Self::Gateway { .. } => timeout_at(deadline, client.routes()).await.ok()??.ok(),
         }
@@ -78,6 +78,14 @@ type Reports = BTreeMap<Source, Vec<ApplicationRoutes>>;
 /// Marathon's applications and pods, with the last report of each source that has answered.
 struct Reading {
     specs: Vec<RunSpec>,
+    reports: Reports,
+}
+
+/// The answers to a repeated reading.
+#[derive(Default)]
+struct Answers {
+    /// `None` if Marathon has not answered.
+    specs: Option<Vec<RunSpec>>,
     reports: Reports,
 }
 
@@ -113,8 +121,8 @@ impl Reading {
         let mut warnings = Vec::new();
         if !late.ids.is_empty() {
             warnings.push(format!(
-                "the deployment has ended, but the ingress of {} has not followed it for {}, so requests can fail. Either a task \
-                 accepts no connection yet, which `mesostack apps` shows, or an operator's `mesostack status` shows a problem",
+                "the deployment has ended, but the ingress of {} has not followed it for {}, so requests can fail. \
+                 `mesostack apps` shows whether a task accepts no connection yet, and an operator's `mesostack status` shows other causes",
                 masters_of(&late.sources),
                 first_few(&Vec::from_iter(late.ids), MAX_IDS)
             ));
@@ -122,8 +130,8 @@ impl Reading {
         let silent = Vec::from_iter(asked.iter().filter(|source| !self.reports.contains_key(source)));
         if !silent.is_empty() {
             warnings.push(format!(
-                "the routes of {} are not checked, since the ingress there has given no report: an operator's `mesostack status` \
-                 shows why",
+                "the routes of {} are not checked, since the ingress there does not run or does not answer: an operator's \
+                 `mesostack status` shows why",
                 masters_of(&silent)
             ));
         }
@@ -172,13 +180,15 @@ pub(super) async fn wait_for_routes(
     };
     let wait = async {
         let specs = run.within(TIMEOUT, opened.client.list()).await?;
+        let first =
+            Reading { specs, reports: read_reports(opened, &asked, run.deadline(ANSWER_TIMEOUT)).await };
         let end = run.deadline(FOLLOW_TIMEOUT).min(Instant::now() + lengthened(FOLLOW_TIMEOUT));
-        let first = Reading { specs, reports: read_reports(opened, &asked, end).await };
         // Each further question to a master that is away would take seconds.
         let answering = Vec::from_iter(first.reports.keys().cloned());
         let read_again = async || {
-            let specs = opened.client.list().await.ok()?;
-            Some(Reading { specs, reports: read_reports(opened, &answering, end).await })
+            let listed = timeout(lengthened(ANSWER_TIMEOUT), opened.client.list()).await;
+            let specs = listed.ok().and_then(Result::ok);
+            Answers { specs, reports: read_reports(opened, &answering, end).await }
         };
         read_until_current(first, &ids, end, read_again, show).await
     };
@@ -193,7 +203,7 @@ async fn read_until_current(
     mut reading: Reading,
     ids: &[&str],
     end: Instant,
-    read_again: impl AsyncFn() -> Option<Reading>,
+    read_again: impl AsyncFn() -> Answers,
     mut show: impl FnMut(&str) -> miette::Result<()>,
 ) -> miette::Result<Reading> {
     let mut not_shown = BTreeSet::from_iter(ids.iter().copied());
@@ -210,10 +220,9 @@ async fn read_until_current(
         }
         sleep(pause).await;
         let began = Instant::now();
-        if let Ok(Some(Reading { specs, reports })) = timeout_at(end, read_again()).await {
-            reading.specs = specs;
-            reading.reports.extend(reports);
-        }
+        let Answers { specs, reports } = timeout_at(end, read_again()).await.unwrap_or_default();
+        reading.specs = specs.unwrap_or(reading.specs);
+        reading.reports.extend(reports);
         // The lists of a Marathon with many applications have megabytes.
         pause = began.elapsed().clamp(INTERVAL, 10 * INTERVAL);
     }
@@ -286,9 +295,14 @@ mod tests {
         assert_eq!(warnings(&[]), "");
     }
 
-    /// Waits after a first reading in which master-2 is late. `later` gives the further readings by the seconds that have passed.
+    /// Returns the answers of these masters, without one of Marathon.
+    fn answers(tasks: &[(Source, &str)]) -> Answers {
+        Answers { specs: None, reports: reading(tasks).reports }
+    }
+
+    /// Waits after a first reading in which master-2 is late. `later` gives the further answers by the seconds that have passed.
     /// Returns the rounded seconds of the wait, and whether that master is still late.
-    async fn wait(later: impl AsyncFn(u64) -> Option<Reading>) -> (u64, bool) {
+    async fn wait(later: impl AsyncFn(u64) -> Answers) -> (u64, bool) {
         let start = Instant::now();
         let first = reading(&[(master(1), "new"), (master(2), "old")]);
         let mut shown = Vec::new();
@@ -305,17 +319,29 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn the_wait_ends_with_the_last_master_or_at_its_time_limit() {
-        let with = |task| Some(reading(&[(master(1), "new"), (master(2), task)]));
+        let with = |task| answers(&[(master(1), "new"), (master(2), task)]);
         assert_eq!(wait(async |second| with(if second < 7 { "old" } else { "new" })).await, (7, false));
         assert_eq!(wait(async |_| with("old")).await, (30, true));
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_missing_answer_neither_ends_the_wait_nor_lengthens_it() {
-        let current = || reading(&[(master(2), "new")]);
-        assert_eq!(wait(async |second| (second >= 7).then(current)).await, (7, false));
-        assert_eq!(wait(async |_| Some(reading(&[(master(1), "new")]))).await, (30, true));
+        let with = |number| answers(&[(master(number), "new")]);
+        assert_eq!(
+            wait(async |second| if second < 7 { Answers::default() } else { with(2) }).await,
+            (7, false)
+        );
+        assert_eq!(wait(async |_| with(1)).await, (30, true));
         assert_eq!(wait(async |_| std::future::pending().await).await, (30, true));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_task_that_marathon_starts_during_the_wait_is_awaited() {
+        let with = |task| Answers {
+            specs: Some(vec![spec("/web", "newer")]),
+            ..answers(&[(master(1), task), (master(2), task)])
+        };
+        assert_eq!(wait(async |second| with(if second < 7 { "new" } else { "newer" })).await, (7, false));
     }
 
     #[tokio::test(start_paused = true)]
