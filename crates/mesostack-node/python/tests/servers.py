@@ -200,17 +200,17 @@ class Marathon(Server):
     def put(self, *definitions: Json) -> None:
         for definition in definitions:
             self.definitions[definition["id"]] = definition
-            self._announce(json.dumps({"appId": definition["id"]}))
+            self.announce(json.dumps({"appId": definition["id"]}))
 
     def delete(self, workload_id: str) -> None:
         del self.definitions[workload_id]
-        self._announce(json.dumps({"plan": {"steps": [{"actions": [{"action": "StopApplication", "app": workload_id}]}]}}))
+        self.announce(json.dumps({"plan": {"steps": [{"actions": [{"action": "StopApplication", "app": workload_id}]}]}}))
 
     def go_away(self) -> None:
         self.is_away = True
-        self._announce(None)
+        self.announce(None)
 
-    def _announce(self, event: str | None) -> None:
+    def announce(self, event: str | None) -> None:
         for subscriber in self._subscribers:
             subscriber.put(event)
 

@@ -1,6 +1,7 @@
 """The follower with the real HAProxy, NSD and dnsmasq on loopback."""
 
 import http.client
+import json
 import os
 import shutil
 import signal
@@ -8,6 +9,7 @@ import socket
 import ssl
 import subprocess
 import tempfile
+import threading
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -17,6 +19,7 @@ from typing import Any
 
 from definitions import LATER, application, failing, labels, pod, task
 from mesostack_node import http_client
+from mesostack_node.follower.marathon import Events
 from servers import SOURCE, TIMEOUT, Marathon, Master, Task, dig, free_ports, process, silent_port, until
 
 HOST = "web.example"
@@ -42,6 +45,25 @@ class WithServers(unittest.TestCase):
         master.start()
         master.await_answers(HOST, *ports)
         return master
+
+
+class Subscription(WithServers):
+    def test_a_deployed_definition_is_read_again_when_marathon_has_stored_it(self) -> None:
+        has_event = threading.Event()
+        events = Events(f"127.0.0.1:{self.marathon.port}", has_event)
+        self.addCleanup(events.close)
+
+        def changed_by(event_type: str, **fields: Any) -> set[str]:
+            has_event.clear()
+            self.marathon.announce(json.dumps({"eventType": event_type, **fields}))
+            self.assertTrue(has_event.wait(TIMEOUT))
+            return events.take_changed()
+
+        plan = {"steps": [{"actions": [{"action": "RestartApplication", "app": "/idle"}]}]}
+        self.assertEqual(changed_by("deployment_info", plan=plan), {"/idle"})
+        self.assertEqual(changed_by("status_update_event", appId="/other"), {"/other"})
+        self.assertEqual(changed_by("group_change_success", groupId="/"), {"/idle"})
+        self.assertEqual(changed_by("group_change_success", groupId="/"), set())
 
 
 class Programs(WithServers):

@@ -197,17 +197,27 @@ async fn the_event_stream_tells_of_deployments_states_and_health() {
 
     create(&marathon, "a", "sleep 600", json!({ "healthChecks": [check("COMMAND", "true")] }));
     let healthy = r#""/a" alive: true"#;
-    let start = Vec::from_iter(all.by_ref().take(5));
+    let start = Vec::from_iter(all.by_ref().take(6));
     let scale = r#"{"action":"ScaleApplication","app":"/a"}"#;
     assert_eq!(
         start,
-        ["event_stream_attached", scale, r#""/a" "TASK_STAGING""#, r#""/a" "TASK_RUNNING""#, healthy]
+        [
+            "event_stream_attached",
+            scale,
+            "group_change_success",
+            r#""/a" "TASK_STAGING""#,
+            r#""/a" "TASK_RUNNING""#,
+            healthy
+        ]
     );
     assert_eq!(chosen.next().unwrap(), healthy);
 
     assert_eq!(marathon.ask("DELETE", "/v2/apps/a", &Value::Null).0, 200);
-    let end = Vec::from_iter(all.by_ref().take(2));
-    assert_eq!(end, [r#"{"action":"StopApplication","app":"/a"}"#, r#""/a" "TASK_KILLED""#]);
+    let end = Vec::from_iter(all.by_ref().take(3));
+    assert_eq!(
+        end,
+        [r#"{"action":"StopApplication","app":"/a"}"#, "group_change_success", r#""/a" "TASK_KILLED""#]
+    );
 
     create(&marathon, "b", "exit 1", json!({}));
     assert!(all.any(|event| event == r#""/b" "TASK_FAILED""#));

@@ -26,6 +26,7 @@ _EVENT_TYPES = (
     "deployment_info",
     "deployment_success",
     "deployment_failed",
+    "group_change_success",
 )
 
 
@@ -111,10 +112,17 @@ class Events:
         self._thread.start()
 
     def _read(self, connection: http.client.HTTPConnection, reply: http.client.HTTPResponse) -> None:
+        # Marathon begins a deployment before it shows the new definitions. It sends `group_change_success` when it shows them.
+        deployed: set[str] = set()
         with closing(connection), reply, suppress(*ERRORS):
             for line in reply:
                 if line.startswith(b"data:"):
-                    changed = _changed_ids(json.loads(line[5:]))
+                    event = json.loads(line[5:])
+                    changed = _changed_ids(event)
+                    if event.get("eventType") == "deployment_info":
+                        deployed |= changed
+                    elif event.get("eventType") == "group_change_success":
+                        changed, deployed = deployed, set()
                     with self._lock:
                         self._changed |= changed
                     self._has_event.set()

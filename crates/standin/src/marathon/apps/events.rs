@@ -14,12 +14,15 @@ impl Apps {
         statuses: &Statuses,
         now: f64,
     ) -> Vec<Value> {
-        let begun = self.deployments.iter().filter(|one| !earlier.deployments.contains(one));
-        let mut events = Vec::from_iter(begun.map(|deployment| {
-            let step = self.step_of(deployment);
-            let plan = json!({ "id": deployment.id, "version": deployment.version, "steps": [step] });
-            json!({ "eventType": "deployment_info", "plan": plan, "currentStep": step })
-        }));
+        let mut events = Vec::new();
+        for deployment in self.deployments.iter().filter(|one| !earlier.deployments.contains(one)) {
+            let (step, version) = (self.step_of(deployment), &deployment.version);
+            let plan = json!({ "id": deployment.id, "version": version, "steps": [step] });
+            events.push(json!({ "eventType": "deployment_info", "plan": plan, "currentStep": step }));
+            let parent = deployment.app.rsplit_once('/').map(|(parent, _)| parent);
+            let group = parent.filter(|parent| !parent.is_empty()).unwrap_or("/");
+            events.push(json!({ "eventType": "group_change_success", "groupId": group, "version": version }));
+        }
         for (id, app) in &self.apps {
             for task in &app.tasks {
                 let before = earlier.task(id, &task.id).map(|task| &task.status);
