@@ -10,7 +10,7 @@ use mesos::RunSpec;
 use mesostack_apps::Change;
 use mesostack_config::lengthened;
 use mesostack_messages::first_few;
-use mesostack_node::{ApplicationRoutes, routes_are_current, served_routes};
+use mesostack_node::{ApplicationRoutes, IngressReport, routes_are_current, served_routes};
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
@@ -47,9 +47,11 @@ impl Source {
         }
     }
 
+    /// Asks for a report. `routes_of` takes the routes from the report of a master, if they count.
     async fn report(
         &self,
         Opened { client, .. }: &Opened,
+        routes_of: fn(&IngressReport) -> Option<&[ApplicationRoutes]>,
         deadline: Instant,
     ) -> Option<Vec<ApplicationRoutes>> {
         let deadline = deadline.min(Instant::now() + lengthened(ANSWER_TIMEOUT));
@@ -57,7 +59,7 @@ impl Source {
             Self::Master(name) => {
                 let master = client.masters().iter().find(|master| master.node.name() == *name)?;
                 let report = client.nodes().ingress_report(master, deadline).await.ok()?;
-                served_routes(&report).map(<[_]>::to_vec)
+                routes_of(&report).map(<[_]>::to_vec)
             }
             Self::Gateway { .. } => timeout_at(deadline, client.routes()).await.ok()??.ok(),
         }
@@ -149,10 +151,10 @@ pub(super) struct Outcome {
     pub(super) warnings: Vec<String>,
 }
 
-/// Returns the routes that the first answering master reports.
+/// Returns the routes that the first answering master reports, also if its follower has stopped since.
 pub(super) async fn first_routes(opened: &Opened, deadline: Instant) -> Option<Vec<ApplicationRoutes>> {
     for source in Source::all(opened) {
-        if let Some(routes) = source.report(opened, deadline).await {
+        if let Some(routes) = source.report(opened, IngressReport::applications, deadline).await {
             return Some(routes);
         }
     }
@@ -160,7 +162,8 @@ pub(super) async fn first_routes(opened: &Opened, deadline: Instant) -> Option<V
 }
 
 async fn read_reports(opened: &Opened, sources: &[Source], deadline: Instant) -> Reports {
-    let of = async |source: &Source| Some((source.clone(), source.report(opened, deadline).await?));
+    let of =
+        async |source: &Source| Some((source.clone(), source.report(opened, served_routes, deadline).await?));
     join_all(sources.iter().map(of)).await.into_iter().flatten().collect()
 }
 
