@@ -110,7 +110,9 @@ part_late_ingress() {
     check "a port that stays closed causes a warning" ends_with 0 'a task accepts no connection yet' mesostack apps deploy late.json
     need "a follower is stopped" in_machine master-2 systemctl stop mesostack-follower
     check "scale names that master" ends_with 0 'the routes of master-2 are not checked' mesostack apps scale shop/late 0
-    need "the follower runs again" in_machine master-2 systemctl start mesostack-follower
+    need "all followers are stopped" on_masters systemctl stop mesostack-follower
+    check "apps lists their last routes" ends_with 0 http://late.example/ mesostack apps
+    need "the followers run again" on_masters systemctl start mesostack-follower
     need "a master is frozen" mesostack zone freeze mesos-master-1 --name "$zone"
     sleep 60
     write_late web

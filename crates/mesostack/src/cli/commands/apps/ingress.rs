@@ -47,7 +47,7 @@ impl Source {
         }
     }
 
-    /// Asks for a report. `routes_of` takes the routes from the report of a master, if they count.
+    /// Asks for a report. `routes_of` decides whether a master with a stopped service has routes. A login's request does not use it.
     async fn report(
         &self,
         Opened { client, .. }: &Opened,
