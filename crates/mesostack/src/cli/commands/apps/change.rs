@@ -15,7 +15,7 @@ use super::{
     ingress, list,
     logs::printable,
     new_agents::NewAgents,
-    schedules,
+    print_deploying, schedules,
     snapshots::SavedVolumes,
 };
 use crate::cli::{
@@ -266,7 +266,7 @@ async fn follow(
                         return own(Some(problem), FAILED);
                     };
                     progress.wait_longer_for(&problem.id);
-                    run.print_event("deploying", &json!({ "message": line }), || line.clone())?;
+                    print_deploying(run, &line)?;
                 }
                 Ok(DeploymentState::Replaced(id)) => {
                     let reason = format!("somebody else has changed or removed {id} during this deployment");
@@ -274,7 +274,7 @@ async fn follow(
                 }
                 Ok(DeploymentState::Waiting(lines)) => {
                     for line in lines.iter().filter(|line| !shown.contains(*line)) {
-                        run.print_event("deploying", &json!({ "message": line }), || line.clone())?;
+                        print_deploying(run, line)?;
                     }
                     shown = lines;
                 }

@@ -11,10 +11,9 @@ use mesostack_apps::Change;
 use mesostack_config::lengthened;
 use mesostack_messages::first_few;
 use mesostack_node::{ApplicationRoutes, IngressReport, routes_are_current, served_routes};
-use serde_json::json;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use super::{Opened, TIMEOUT};
+use super::{Opened, TIMEOUT, print_deploying};
 use crate::cli::{run::Run, terminal::report::Interrupted};
 
 /// Time limit for the ingress after a deployment. `--deadline` can only shorten it.
@@ -33,7 +32,7 @@ const MAX_IDS: usize = 5;
 enum Source {
     /// A master by its name, which an operator reaches over SSH.
     Master(String),
-    /// One of the requests of a login. The gateway chooses the master that answers.
+    /// A request of a login. The gateway chooses the master that answers.
     Gateway { request: usize },
 }
 
@@ -177,10 +176,7 @@ pub(super) async fn wait_for_routes(
 ) -> miette::Result<Outcome> {
     let ids = Vec::from_iter(changes.iter().filter(|one| !one.is_of_group()).map(|one| one.id.as_str()));
     let asked = Source::all(opened);
-    let show = |id: &str| {
-        let line = format!("{id}: waiting for the ingress");
-        run.print_event("deploying", &json!({ "message": line }), || line.clone())
-    };
+    let show = |id: &str| print_deploying(run, &format!("{id}: waiting for the ingress"));
     let wait = async {
         let specs = run.within(TIMEOUT, opened.client.list()).await?;
         let first =
@@ -234,6 +230,7 @@ async fn read_until_current(
 #[cfg(test)]
 mod tests {
     use mesos::{DefinitionKind, Instance};
+    use serde_json::json;
 
     use super::*;
 

@@ -22,6 +22,7 @@ use mesostack_apps::{
     exec_command, refuse_schedule,
 };
 use mesostack_cluster::Observed;
+use serde_json::json;
 
 use self::{
     change::Allowed,
@@ -211,6 +212,11 @@ async fn tasks(run: &Run, client: &Client, of: &RunSpec, name: Option<&str>) -> 
     note_silent_agents(run, &silent);
     tasks.retain(|task| name.is_none_or(|name| task.is_called(name)));
     Ok(tasks)
+}
+
+/// Prints the reason for which a change still waits.
+fn print_deploying(run: &Run, line: &str) -> miette::Result<()> {
+    run.print_event("deploying", &json!({ "message": line }), || line.to_owned())
 }
 
 fn note_silent_agents(run: &Run, silent: &[String]) {
