@@ -153,11 +153,19 @@ create_in_shared_network() {
     mesostack credentials --login-file login.toml >/dev/null
 }
 
+# On a busy master, the relay can still accept clients after the ingress has stopped. A drop-in delays its stop by two seconds.
+delay_stop_of_relay() {
+    printf '[Service]\nExecStop=/bin/sleep 2\n' |
+        mesostack ssh "$1" -- sudo install -D -m 0644 /dev/stdin /run/systemd/system/mesostack-relay.service.d/late.conf &&
+        as_root_on "$1" systemctl daemon-reload
+}
+
 upgrade_in_shared_network() {
     local public
     public=$(masters_addresses)
     add_to_image 'access = "none"'
     need "image build without SSH, beside the cluster" mesostack image build --deadline 20m
+    need "the relay of the clients' first master will stop late" delay_stop_of_relay master-1
     keeps_rows "an upgrade under load" keeps_addresses fails_no_request upgrade mesostack upgrade --yes
 }
 

@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use crate::{
     cloud::{Cloud, KINDS},
-    faults, first_cluster, http, late_ingress,
+    drained_master, faults, first_cluster, http, late_ingress,
     length::Length,
     outsiders,
     rehearsal::Rehearsal,
@@ -87,7 +87,10 @@ pub(crate) fn run_all_steps(rehearsal: &Rehearsal, cloud: &Cloud, length: Length
     assert!(before.iter().all(|machine| grown.contains(machine)), "growing touches nothing else");
     assert_eq!(rehearsal.ask(&["status"])["agents"].as_array().map(Vec::len), Some(4));
 
-    replace_two_nodes(rehearsal, cloud);
+    replace_node(rehearsal, cloud, "agent-2");
+    drained_master::refuses_clients_first(rehearsal, "master-3", || {
+        replace_node(rehearsal, cloud, "master-3")
+    });
     web_server::answering_tasks(rehearsal, address);
 
     destroy_leading_master(rehearsal, cloud, address);
@@ -133,25 +136,15 @@ fn run_command_in_machine_from_host(rehearsal: &Rehearsal) {
     assert!(rehearsal.run(&["zone", "logs", "--name", ZONE]).contains("the zone answers"));
 }
 
-/// Replaces an agent and a master, and checks that the others stay unchanged.
-fn replace_two_nodes(rehearsal: &Rehearsal, cloud: &Cloud) {
-    for node in ["agent-2", "master-3"] {
-        let before = cloud.machines();
-        rehearsal.run(&["replace", node, "--yes"]);
-        let after = cloud.machines();
-        let stayed = before.iter().filter(|machine| after.contains(machine)).count();
-        assert_eq!(
-            (after.len(), stayed),
-            (before.len(), before.len() - 1),
-            "{node} alone is another machine"
-        );
-        assert_eq!(rehearsal.ask(&["status"])["healthy"], true, "with another {node}");
-        assert_eq!(
-            rehearsal.try_run(&["plan"]).status.code(),
-            Some(0),
-            "nothing to change after a replacement"
-        );
-    }
+/// Replaces a node, and checks that the others stay unchanged.
+fn replace_node(rehearsal: &Rehearsal, cloud: &Cloud, node: &str) {
+    let before = cloud.machines();
+    rehearsal.run(&["replace", node, "--yes"]);
+    let after = cloud.machines();
+    let stayed = before.iter().filter(|machine| after.contains(machine)).count();
+    assert_eq!((after.len(), stayed), (before.len(), before.len() - 1), "{node} alone is another machine");
+    assert_eq!(rehearsal.ask(&["status"])["healthy"], true, "with another {node}");
+    assert_eq!(rehearsal.try_run(&["plan"]).status.code(), Some(0), "nothing to change after a replacement");
 }
 
 /// Removes the network of the image build, which its destroyed machine keeps until the expunge.

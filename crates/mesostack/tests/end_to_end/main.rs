@@ -11,6 +11,7 @@
 )]
 
 mod cloud;
+mod drained_master;
 mod faults;
 mod first_cluster;
 mod from_2015;
