@@ -13,7 +13,7 @@
 # make site       the manual with navigation and search, in target/site
 # make build      the programs, in target/debug
 # make package    an archive for any Linux and a Debian package, in dist; takes minutes
-# make release    the packages, stored files, promised items and versions of a release of HEAD, or of COMMIT: CONTRIBUTING.md
+# make release    the packages, stored files and versions of a release of HEAD, or of COMMIT: CONTRIBUTING.md
 
 # Rust's installer puts cargo here; a shell that was open before does not know it yet.
 export PATH := $(HOME)/.cargo/bin:$(PATH)

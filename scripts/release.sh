@@ -27,9 +27,6 @@ trap 'exit 130' INT TERM
 git clone --quiet --no-checkout . "$work/source"
 git -C "$work/source" checkout --quiet --detach "$commit"
 
-echo "== the promised items"
-python3 -B scripts/released_items "$commit"
-
 echo "== the oldest Rust"
 "$work/source/scripts/check-oldest-rust.sh"
 

@@ -113,12 +113,6 @@ node_programs() {
     recorded timeout 600 "${only_loopback[@]}" "$python" crates/mesostack-node/python/tests/run.py "${only[@]}"
 }
 
-# release_compiles [COMMIT]
-release_compiles() {
-    recorded scripts/check-last-release.sh build "$@" && return
-    [ $? = 77 ] && left_out "the tests and examples of ${1:-the last release}, because this clone lacks that commit"
-}
-
 oldest_rust() {
     scripts/check-oldest-rust.sh && return
     [ $? = 77 ] && left_out "the check with the oldest Rust, because neither rustup nor micromamba has installed it"
@@ -135,9 +129,6 @@ fi
 part "the scripts of a release" python3 -B -m unittest discover --quiet --start-directory tests/release
 part "clippy" cargo clippy --locked --workspace --all-targets -- -D warnings
 if part "build" build; then
-    [ "$mode" != long ] || part "the last release compiles" release_compiles
-    # 0.1.6 has promised each item that its tests use, so none of them is left out.
-    [ "$mode" != long ] || part "0.1.6 compiles" release_compiles b7d20c18
     [ "$mode" != long ] || part "the oldest Rust" oldest_rust
     [ "$mode" = quick ] || part "without devcloud" cargo clippy --locked --package mesostack --no-default-features -- -D warnings
     # The tests of simulated clusters append the numbers of their repeated scenarios to this file.
@@ -174,7 +165,7 @@ fi
 
 [ "$mode" != quick ] || left_out "integration tests, tests on machines, the manual's site and links, and the program without devcloud (make test)"
 if [ "$mode" != long ]; then
-    left_out "most kill points, long repetitions, and the checks against the last release and with the oldest Rust (make test-long)"
+    left_out "most kill points, long repetitions, and the check with the oldest Rust (make test-long)"
     left_out "on machines: killed applies, tests/faults, and the imported cluster's own first image (make test-long)"
     left_out "devcloud's QEMU guest, random kills with machines, page in Chromium, fuzzing and third-party clients (make test-long)"
 fi

@@ -28,7 +28,6 @@ mod jobs;
 mod lenient;
 mod names;
 mod parameters;
-mod released_names;
 pub mod resource;
 mod server_clock;
 pub mod signature;
@@ -48,8 +47,6 @@ pub use names::is_same_name;
 pub use parameters::{
     Details, IpToNetworkList, Parameter, Parameters, TagList, UserData, UserSecurityGroupList,
 };
-#[allow(deprecated, reason = "programs written for earlier releases use them")]
-pub use released_names::{Expect, Fence, JobNews, Over, Until, hearing_of_jobs};
 pub use resource::Success;
 pub use transport::{
     BuildError, HttpSettings, HttpTransport, Method, Obstruction, Proxy, RawReply, SignedRequest, Transport,

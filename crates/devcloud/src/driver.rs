@@ -22,8 +22,6 @@ pub use self::checked_text::{CookieName, HostName, InvalidText, MacAddress, Netw
 pub use self::filters::{FilteredMachine, Filters, GroupRule, GroupRules};
 pub use self::tuning::{Capacity, Latencies};
 
-released_names!(driver);
-
 /// Size of the largest packet in an ordinary network, in bytes.
 pub(crate) const ETHERNET_MTU: u32 = 1500;
 

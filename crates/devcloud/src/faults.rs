@@ -61,5 +61,3 @@ pub use crate::fault_rules::{
 };
 pub use crate::faults_file::{FaultsFile, FileProblem};
 pub use crate::transport::{FaultyTransport, InjectedFault};
-
-released_names!(faults);

@@ -39,9 +39,6 @@
 //! | `records`, `model`, `queues`, `clock`, `catalogue`, `config`, `fault_rules` | data and its rules |
 //! | `driver`, `simulator`, `machines`, `base` | the interface to machines and networks, and its two drivers |
 
-#[macro_use]
-mod released_names;
-
 #[cfg(target_os = "linux")]
 pub mod base;
 mod call_counts;
@@ -87,5 +84,3 @@ pub use self::serve::serve;
 pub use self::transport::InProcess;
 pub use self::version::{CloudStackVersion, UnknownCloudStackVersion};
 pub use self::zone::{Keys, Zone, ZoneError};
-
-released_names!(root);

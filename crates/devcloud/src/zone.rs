@@ -254,5 +254,3 @@ impl Drop for Zone {
         self.core.stop();
     }
 }
-
-released_names!(zone);

@@ -35,7 +35,6 @@ mod http;
 mod marathon;
 mod master;
 mod metrics;
-mod released_names;
 pub mod zookeeper;
 
 pub use address::Address;
@@ -57,5 +56,3 @@ pub use master::{
     ReservationKind, ReservedPorts, Summary,
 };
 pub use metrics::Metrics;
-#[allow(deprecated, reason = "programs written for earlier releases use them")]
-pub use released_names::{DetailedCapacity, DetailedRunSpecs, Info, State};

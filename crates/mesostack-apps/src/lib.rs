@@ -20,7 +20,6 @@ mod job;
 mod logs;
 mod planned;
 mod refusal;
-mod released_names;
 mod requests;
 mod rotated_output;
 mod schedules;
@@ -34,13 +33,6 @@ mod undo;
 mod usage;
 pub mod verify;
 mod version_name;
-
-// The tests of 0.1.5 use the backups under this path.
-#[doc(hidden)]
-pub use mesostack_backup as backup;
-
-#[doc(hidden)]
-pub use released_names::*;
 
 pub use self::{
     change::Version,

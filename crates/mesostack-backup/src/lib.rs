@@ -18,7 +18,6 @@ mod layers;
 mod manifest;
 mod merge;
 mod new_masters;
-mod released_names;
 pub mod restore;
 mod saved_secrets;
 mod servers;
@@ -43,5 +42,3 @@ pub use self::{
     take::{Taken, default_name},
     zookeeper::Contents,
 };
-#[doc(hidden)]
-pub use released_names::*;

@@ -31,8 +31,6 @@ pub mod output;
 pub mod plan;
 pub mod planner;
 mod record;
-#[doc(hidden)]
-pub mod released_names;
 mod saved_plan;
 pub mod scaling;
 mod state;
@@ -43,7 +41,7 @@ mod test_model;
 
 pub(crate) use self::record::{data_disks, host_name_of, left_by};
 pub use self::{
-    apply::{Applied, Failure, MissingNode, Unfinished, UnfinishedRun},
+    apply::{Applied, Failure, MissingNode, Unfinished},
     desired::{
         ClusterChange, ClusterRestore, DiskSource, Entrance, OperatorKey, Reads, Request, RequestedChanges,
         Restore, WantedLoadBalancerRule, WantedMachine,
@@ -104,5 +102,3 @@ pub use self::{
         volumes::{self, FoundVolumes},
     },
 };
-#[doc(hidden)]
-pub use released_names::*;

@@ -51,7 +51,6 @@ mod ports;
 mod program_flags;
 mod proxy;
 mod public_keys;
-mod released_names;
 mod schema;
 mod section;
 mod security;

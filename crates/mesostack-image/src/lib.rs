@@ -27,7 +27,6 @@ pub mod package_source;
 pub mod permissions;
 pub mod recipe;
 mod release;
-mod released_names;
 pub mod support;
 pub mod validate;
 

@@ -18,9 +18,6 @@ use super::{
     release::Release,
 };
 
-#[expect(deprecated, reason = "the released paths")]
-pub use crate::released_names::{against_cloud, with_package_source};
-
 /// Checks the recipe and the access to the machine, without calling the cloud.
 ///
 /// # Errors

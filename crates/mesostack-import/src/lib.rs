@@ -29,7 +29,6 @@ mod packer;
 mod paths;
 mod proposal;
 mod ranges;
-mod released_names;
 mod secrets;
 mod syntax;
 mod terraform;

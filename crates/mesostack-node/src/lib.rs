@@ -19,22 +19,12 @@ mod files;
 pub mod nodes;
 pub mod placement;
 pub mod protection;
-#[doc(hidden)]
-pub mod released_names;
 mod rendering;
 #[cfg(test)]
 mod scripted_http;
 mod services;
 mod ssh;
 mod status;
-
-#[expect(deprecated, reason = "programs written for earlier releases use them")]
-#[doc(hidden)]
-pub use released_names::{
-    DetailedLoad, DetailedSavedFolder, DetailedWorkloads, Load, Nodes, SavedFolder, VolumeFiles, Workloads,
-    access_script, move_applications, protect_election_script, render, schedule_variables, set_up,
-    stopped_services, user_data,
-};
 
 pub use self::{
     actions::{

@@ -19,7 +19,6 @@ mod missed_changes;
 mod node_images;
 pub mod node_requests;
 pub mod operation;
-mod released_names;
 mod repairs;
 mod root_logins;
 mod routines;
@@ -43,5 +42,3 @@ pub use self::{
     time::{CONFIRMATION_TIMEOUT, OBSERVE_TIMEOUT, TimeBudget, cancellable},
 };
 pub(crate) use self::{repairs::Repairs, warning::Warning};
-#[doc(hidden)]
-pub use released_names::*;

@@ -8,7 +8,7 @@ use mesostack_cluster::{
     Observed, OperatorKey, desired::Desired, discover_existing, lease::Lease, plan::Plan,
 };
 use mesostack_config::{Source, Spec};
-use mesostack_messages::{UserError, events::Listener};
+use mesostack_messages::events::Listener;
 use mesostack_timeline::Estimate;
 use miette::{IntoDiagnostic, Result};
 use serde::Serialize;
@@ -78,9 +78,7 @@ pub trait Command: fmt::Debug {
     ///
     /// # Errors
     /// The key cannot be created.
-    async fn create_key(&self) -> Result<OperatorKey> {
-        Err(no_private_key())
-    }
+    async fn create_key(&self) -> Result<OperatorKey>;
 }
 
 /// An operation on a cluster.
@@ -159,9 +157,4 @@ pub async fn observe_existing(client: &Client, desired: &Desired, source: &Sourc
     let observed = discover_existing(client, desired).await?;
     check_obstacles(&observed.catalogue.problems, source)?;
     Ok(observed)
-}
-
-/// Returns the error of a command that cannot create the operator's key.
-pub(crate) fn no_private_key() -> miette::Report {
-    UserError::new("there is no private key", "pass the operator's key to `Desired::of`").into()
 }

@@ -375,23 +375,3 @@ async fn access_rights_change_at_every_depth() {
     data.change_access(DataAccess::Everyone, soon()).await.unwrap();
     assert_eq!(data.audit_facts(soon()).await, OPEN_DATA);
 }
-
-#[tokio::test]
-#[expect(deprecated, reason = "the test is about it")]
-async fn the_released_script_sets_access_rights_or_fails() {
-    let ensemble = Ensemble::standalone(Ipv4Addr::new(127, 91, 6, 0)).await;
-    let script = mesostack_node::access_script(&ensemble.spec.masters()[0], DataAccess::Owner);
-    let url = ensemble.directory.path().join("url");
-    fs::write(&url, "zk://mesostack:secret@server/mesos").unwrap();
-    let script = script.replace("/etc/mesostack/mesos-zookeeper", &url.display().to_string());
-    let succeeds = || Command::new("bash").args(["-c", &script]).output().unwrap().status.success();
-    assert!(!succeeds(), "there is no data");
-    ensemble.shell(
-        0,
-        "secret",
-        &["/mesos", "/marathon", "/marathon/state", "/marathon/state/a"]
-            .map(|path| format!("create {path} x")),
-    );
-    assert!(succeeds());
-    assert_eq!(ensemble.data(0, "secret").audit_facts(soon()).await, OWNED_DATA);
-}

@@ -48,7 +48,6 @@ mod known_hosts;
 mod openssh;
 mod passphrase;
 mod reach;
-mod released_names;
 mod session;
 mod stream;
 mod terminal;

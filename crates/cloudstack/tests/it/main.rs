@@ -8,7 +8,6 @@ mod http;
 mod job_waits;
 mod lists;
 mod projects;
-mod released_names;
 mod replies;
 mod scripted;
 mod secrets;

@@ -45,8 +45,6 @@ pub use self::up::{up, up_as, up_variant};
 pub use self::variant::{Variant, shared_network};
 pub use crate::zone_name::{InvalidZoneName, ZoneName};
 
-released_names!(host);
-
 /// Options for creating a zone.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Options {

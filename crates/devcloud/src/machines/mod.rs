@@ -56,8 +56,6 @@ pub(crate) use self::uplink::{add_catch_all, remove_catch_all};
 use crate::SharedNetwork;
 use crate::zone_name::ZoneName;
 
-released_names!(machines);
-
 /// Adds this process to the zone's control group, so that removing the zone ends it and every program it
 /// runs.
 ///

@@ -18,8 +18,6 @@ pub use crate::driver::{Capacity, Latencies};
 pub use crate::latency::{ApiLatencies, Latency};
 use crate::seeded_rng::SeededRng;
 
-released_names!(simulator);
-
 /// Operation that can be made to fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Operation {

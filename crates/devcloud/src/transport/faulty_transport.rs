@@ -142,5 +142,3 @@ impl Transport for FaultyTransport {
         }
     }
 }
-
-released_names!(faulty_transport);

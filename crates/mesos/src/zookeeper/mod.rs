@@ -14,8 +14,6 @@ pub use zookeeper_connection::Acl;
 pub use self::four_letter_words::{MntrReply, Mode, SrvrReply};
 pub use self::node_counts::NodeCounts;
 pub use self::session::{Session, SessionError};
-#[allow(deprecated, reason = "programs written for earlier releases use them")]
-pub use crate::released_names::{Monitor, Srvr};
 
 use self::four_letter_words::InvalidReply;
 use crate::error::excerpt;

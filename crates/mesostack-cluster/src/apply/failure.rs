@@ -95,9 +95,35 @@ pub struct Unfinished {
     pub interrupted: bool,
     /// True if the run was stopped by its deadline.
     pub deadline_passed: bool,
+    /// The index of each missing node's first failure in `failures`, by host name.
+    #[serde(skip)]
+    pub(super) first_failures: BTreeMap<String, usize>,
 }
 
 impl Unfinished {
+    /// Returns the first error because of which a node is missing.
+    pub fn error_of(&self, host_name: &str) -> Option<&StepError> {
+        let index = *self.first_failures.get(host_name)?;
+        self.failures.get(index).map(|failure| &failure.error)
+    }
+
+    /// Adds a failed step, with its job and the nodes that are missing because of it. `host_name` is the step's node.
+    pub(super) fn add_failure(&mut self, host_name: Option<&str>, failure: Failure) {
+        let lacking = match (&failure.error, host_name) {
+            (StepError::Unhealthy { lacking, .. }, _) => lacking.clone(),
+            (_, Some(name)) => vec![(name.to_owned(), failure.to_string())],
+            (_, None) => Vec::new(),
+        };
+        for (node, why) in lacking {
+            if let Entry::Vacant(first_failure) = self.first_failures.entry(node.clone()) {
+                first_failure.insert(self.failures.len());
+                self.missing.push(MissingNode { node, why });
+            }
+        }
+        self.detached.extend(failure.detached_job());
+        self.failures.push(failure);
+    }
+
     /// Returns true if the help says that the same command continues the run.
     pub fn advises_same_command(&self) -> bool {
         let has_advice = self.failures.iter().any(|failure| failure.advice().is_some());
@@ -114,7 +140,7 @@ impl Unfinished {
 
 impl fmt::Display for Unfinished {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { failures, missing, detached, done, left, interrupted, deadline_passed } = self;
+        let Self { failures, missing, detached, done, left, interrupted, deadline_passed, .. } = self;
         if *deadline_passed {
             f.write_str("the deadline has passed: ")?;
         } else if *interrupted {
@@ -161,45 +187,5 @@ impl Diagnostic for Unfinished {
     fn related<'a>(&'a self) -> Option<Box<dyn Iterator<Item = &'a dyn Diagnostic> + 'a>> {
         let failures = self.failures.iter().map(|failure| -> &dyn Diagnostic { failure });
         (!self.failures.is_empty()).then(|| Box::new(failures) as Box<_>)
-    }
-}
-
-/// A run that did not finish, with the failure of each missing node. The released [`Unfinished`] can get no field for that.
-#[derive(Debug, thiserror::Error)]
-#[error("{unfinished}")]
-pub struct UnfinishedRun {
-    /// The part that commands show and return as their error.
-    pub unfinished: Unfinished,
-    /// The index of each missing node's first failure in `unfinished.failures`, by host name.
-    first_failures: BTreeMap<String, usize>,
-}
-
-impl UnfinishedRun {
-    /// Describes a run after which no node is known to be missing yet.
-    pub(super) fn new(unfinished: Unfinished) -> Self {
-        Self { unfinished, first_failures: BTreeMap::new() }
-    }
-
-    /// Returns the first error because of which a node is missing.
-    pub fn error_of(&self, host_name: &str) -> Option<&StepError> {
-        let index = *self.first_failures.get(host_name)?;
-        self.unfinished.failures.get(index).map(|failure| &failure.error)
-    }
-
-    /// Adds a failed step, with its job and the nodes that are missing because of it. `host_name` is the step's node.
-    pub(super) fn add_failure(&mut self, host_name: Option<&str>, failure: Failure) {
-        let lacking = match (&failure.error, host_name) {
-            (StepError::Unhealthy { lacking, .. }, _) => lacking.clone(),
-            (_, Some(name)) => vec![(name.to_owned(), failure.to_string())],
-            (_, None) => Vec::new(),
-        };
-        for (node, why) in lacking {
-            if let Entry::Vacant(first_failure) = self.first_failures.entry(node.clone()) {
-                first_failure.insert(self.unfinished.failures.len());
-                self.unfinished.missing.push(MissingNode { node, why });
-            }
-        }
-        self.unfinished.detached.extend(failure.detached_job());
-        self.unfinished.failures.push(failure);
     }
 }

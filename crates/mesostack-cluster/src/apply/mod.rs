@@ -37,7 +37,7 @@ use crate::{
     steps::{Action, Phase, RunContext},
 };
 
-pub use self::failure::{Failure, MissingNode, Unfinished, UnfinishedRun};
+pub use self::failure::{Failure, MissingNode, Unfinished};
 
 /// Inputs of a run besides its plan.
 #[derive(Clone, Debug)]
@@ -82,12 +82,12 @@ pub struct Applied {
 /// Carries out any plan of a command. `volume_loss` has the volumes that the user has given up with the command's first plan.
 ///
 /// # Errors
-/// [`UnfinishedRun`] if a step failed or the run was stopped. Finished steps stay done, and the next run continues from there.
+/// [`Unfinished`] if a step failed or the run was stopped. Finished steps stay done, and the next run continues from there.
 pub async fn apply_confirmed(
     plan: &Plan,
     context: &Context,
     volume_loss: &VolumeLoss,
-) -> Result<Applied, UnfinishedRun> {
+) -> Result<Applied, Unfinished> {
     let started_at = Instant::now();
     let before = context.client.counts();
     let run = Run::new(plan, context, volume_loss);
@@ -98,8 +98,7 @@ pub async fn apply_confirmed(
     let checking = Box::pin(run.steps.check_unread_limits(&work, actions));
     if let Some(Err(error)) = context.stop.run_until_cancelled(checking).await {
         let failures = vec![Failure { step: work.0.to_string(), error }];
-        let unfinished = Unfinished { failures, left: plan.steps.len(), ..Unfinished::default() };
-        return Err(UnfinishedRun::new(unfinished));
+        return Err(Unfinished { failures, left: plan.steps.len(), ..Unfinished::default() });
     }
     let tasks = plan.steps.iter().map(|step| scheduler::Task {
         after: step.after.clone(),
@@ -296,28 +295,28 @@ impl<'a> Run<'a> {
         self.deadline_passed.load(Ordering::Relaxed)
     }
 
-    fn summarize(&self, outcomes: Vec<Ending<StepError>>) -> Result<(), UnfinishedRun> {
+    fn summarize(&self, outcomes: Vec<Ending<StepError>>) -> Result<(), Unfinished> {
         let deadline_passed = self.is_past_deadline();
         let interrupted = self.context.stop.is_cancelled() && !deadline_passed;
-        let mut run = UnfinishedRun::new(Unfinished {
+        let mut run = Unfinished {
             interrupted,
             deadline_passed,
             detached: self.running_work.jobs(),
             ..Unfinished::default()
-        });
+        };
         for (step, outcome) in self.plan.steps.iter().zip(outcomes) {
             let action = &step.action;
             match outcome {
-                Ending::Done => run.unfinished.done += 1,
+                Ending::Done => run.done += 1,
                 Ending::Failed(StepError::NothingToDo { .. }) | Ending::Skipped | Ending::Abandoned => {
-                    run.unfinished.left += 1;
+                    run.left += 1;
                 }
                 Ending::Failed(error) => {
                     run.add_failure(action.host_name(), Failure { step: action.name(), error });
                 }
             }
         }
-        if run.unfinished.failures.is_empty() && run.unfinished.left == 0 { Ok(()) } else { Err(run) }
+        if run.failures.is_empty() && run.left == 0 { Ok(()) } else { Err(run) }
     }
 }
 

@@ -31,11 +31,7 @@ pub(super) fn half_of_one_agent<'a>(instances: impl Iterator<Item = &'a Instance
 
 /// Lists the crowded applications. Those that have a persistent volume, lack instances or are being deployed are left out.
 pub fn crowded_applications(workloads: &Workloads, file: &Spec) -> Vec<Crowded> {
-    crowded_under(workloads.details.rules(file), workloads)
-}
-
-/// Lists the applications that are crowded under these rules of placement.
-pub(crate) fn crowded_under(rules: Rules<'_>, workloads: &Workloads) -> Vec<Crowded> {
+    let rules = workloads.details.rules(file);
     let by_id = by_id(&workloads.capacity.agents);
     // A Marathon that has just begun to lead has no results of health checks yet.
     let is_settled = |spec: &&RunSpec| {

@@ -169,7 +169,6 @@ fn records_are_read_from_their_tags() {
 }
 
 #[test]
-#[expect(deprecated, reason = "the test also concerns the released function")]
 fn an_application_is_crowded_only_if_it_may_run_on_another_agent_with_room() {
     let count = |room: f64, spec: RunSpec| {
         let capacity = mesos::Capacity { agents: agents(&[("a", 4.0), ("b", room)]), expects_agents: false };
@@ -177,10 +176,7 @@ fn an_application_is_crowded_only_if_it_may_run_on_another_agent_with_room() {
             spec.instances.iter().map(|one| Instance { is_running: true, ..one.clone() }).collect();
         let run_specs = Some(vec![RunSpec { instances, ..spec }]);
         let answer = Workloads { capacity, run_specs, details: Details::default() };
-        let crowded = super::crowded_applications(&answer, &desired(1, 4).spec);
-        let released = mesostack_node::DetailedWorkloads::from(answer).workloads;
-        assert_eq!(crate::crowded(&released), crowded, "the released function");
-        crowded.len()
+        super::crowded_applications(&answer, &desired(1, 4).spec).len()
     };
     let with = |change: fn(&mut Needs)| {
         let mut spec = web(&[1, 1], &[]);

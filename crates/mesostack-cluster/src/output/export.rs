@@ -1,9 +1,6 @@
 //! The facts about a cluster from which the crate `mesostack-export` writes the formats of other tools.
 
 use mesostack_export::{ExportDetails, ExportedCluster, ExportedNode, Format, Resource, ResourceKind};
-// The tests of 0.1.5 use these two functions under this path.
-#[doc(hidden)]
-pub use mesostack_export::{alerts, dashboard};
 
 use super::{Endpoint, machine_addresses, output};
 use crate::{desired::Desired, state::Observed};

@@ -27,8 +27,6 @@ use self::{
     shrinking::Shrinking,
     verdict::{Hold, Reason},
 };
-#[expect(deprecated, reason = "the released paths")]
-pub use crate::released_names::scaling::{DetailedSituation, Situation, decide};
 use crate::state::ClusterState;
 pub use crate::{
     desired::Resize,

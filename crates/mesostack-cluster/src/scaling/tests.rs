@@ -296,18 +296,6 @@ fn only_an_election_makes_a_decision_worth_waiting_for() {
 }
 
 #[test]
-#[expect(deprecated, reason = "the test is about the released function")]
-fn the_released_decision_adds_an_agent_for_a_load_without_details() {
-    let Case { desired, observed, load, .. } = &full(1);
-    let desired = &desired.clone().into();
-    let load = &mesostack_node::DetailedLoad::from(load.clone()).load;
-    let situation =
-        super::Situation { desired, observed, load: Some(load), unneeded_for: &BTreeMap::new(), now: NOW };
-    let change = decide(&situation).change;
-    assert!(matches!(&change, Some(SizeChange::Add(agents)) if agents.len() == 1), "{change:?}");
-}
-
-#[test]
 fn a_task_that_keeps_failing_adds_no_agent() {
     let failure = || Some(TaskFailure { at: NOW, host: None, message: "exit 1".to_owned() });
     let mut case = full(1);

@@ -22,5 +22,3 @@ pub use self::{
     proposal::{Difference, ProposedNode},
     terraform_state::{Instance, StateError, TerraformState},
 };
-#[expect(deprecated, reason = "the released paths")]
-pub use crate::released_names::{Proposal, propose};

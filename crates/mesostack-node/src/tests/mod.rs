@@ -2,7 +2,6 @@
 
 mod agent_health;
 mod applying;
-mod defaults;
 mod digests;
 mod draining;
 mod ingress;

@@ -3,18 +3,12 @@
 use std::sync::Arc;
 
 use futures::FutureExt;
-use mesostack_cluster::{
-    self as cluster, Applied, Failure, Limits, UnfinishedRun, apply::Context, plan::Plan,
-};
+use mesostack_cluster::{self as cluster, Applied, Failure, Limits, Unfinished, apply::Context};
 use mesostack_config::{Access, SLOW_MACHINE_HELP};
 use mesostack_messages::events::{Event, Listener, Outcome};
 use miette::Result;
 
-use super::{
-    Consent, Planned,
-    harm::Harm,
-    permit::{self, Permit},
-};
+use super::{Consent, Planned, harm::Harm, permit::Permit};
 use crate::{Interrupted, operation::Operation};
 
 /// The advice for nodes in a shared network that do not answer.
@@ -30,12 +24,7 @@ pub(crate) struct Confirmed<'a> {
     pub(super) consent: Consent,
 }
 
-impl<'a> Confirmed<'a> {
-    /// Takes the word of another program that its user has confirmed the plan.
-    pub(crate) fn by_other_program(operation: &'a Operation<'a>, plan: &Plan) -> Self {
-        Self { operation, permit: &permit::OF_OTHER_PROGRAM, harms: Vec::new(), consent: Consent::to(plan) }
-    }
-
+impl Confirmed<'_> {
     /// Checks a plan against the permit, and against what the user has confirmed.
     fn check(&self, planned: &Planned) -> Result<()> {
         self.operation.check_can_run(planned)?;
@@ -48,11 +37,11 @@ impl<'a> Confirmed<'a> {
 
     /// Carries out a plan, and writes the journal of the run. Refuses a plan that removes more than the user has confirmed.
     pub(crate) async fn apply(&self, planned: Planned) -> Result<Applied> {
-        self.try_apply(planned).boxed_local().await?.map_err(|run| run.unfinished.into())
+        self.try_apply(planned).boxed_local().await?.map_err(Into::into)
     }
 
     /// Works like [`Self::apply`], but returns a run that did not finish as the inner error.
-    pub(crate) async fn try_apply(&self, planned: Planned) -> Result<Result<Applied, UnfinishedRun>> {
+    pub(crate) async fn try_apply(&self, planned: Planned) -> Result<Result<Applied, Unfinished>> {
         let operation = self.operation;
         self.check(&planned)?;
         operation.check_own_access(&planned).await?;
@@ -82,10 +71,10 @@ impl<'a> Confirmed<'a> {
         let applied =
             cluster::apply::apply_confirmed(&plan, &context, &self.consent.volume_loss).boxed_local().await;
         match &applied {
-            Err(run) if run.unfinished.deadline_passed => journal.finish_with(Outcome::DeadlinePassed),
+            Err(unfinished) if unfinished.deadline_passed => journal.finish_with(Outcome::DeadlinePassed),
             ended => journal.finish(ended, &operation.stop),
         }
-        if let Err(UnfinishedRun { unfinished, .. }) = &applied {
+        if let Err(unfinished) = &applied {
             operation.show("unfinished", unfinished, "")?;
             if unfinished.failures.iter().any(Failure::may_be_blocked)
                 && let Some(hint) = allowed_networks_hint(&context.desired.spec().access)

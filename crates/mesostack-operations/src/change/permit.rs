@@ -152,25 +152,6 @@ pub(crate) const RECOVER: Permit = Permit {
 pub(crate) const ONLY_TAGS: Permit =
     Permit { also_runs_in: |_| true, effects: &[TAGS], harms: &[], harms_if_read: &[] };
 
-/// A plan that another program has made with the released Rust items. No command of mesostack has this permit.
-pub(crate) const OF_OTHER_PROGRAM: Permit = Permit {
-    also_runs_in: |_| true,
-    effects: &[
-        NODES,
-        DELETIONS,
-        &[
-            Effect::AllowsDestruction,
-            Effect::DisbandsMasters,
-            Effect::StopsNodes,
-            Effect::RestoresDisk,
-            Effect::TakesSnapshot,
-            Effect::UsesTemporaryDisk,
-        ],
-    ],
-    harms: APPLY.harms,
-    harms_if_read: &[],
-};
-
 /// Returns the permit of `apply`, `replace` or `destroy`. The other requests name no permit, since commands with different
 /// permits can make the same request.
 pub(crate) fn of_change(change: ClusterChange) -> &'static Permit {

@@ -4,6 +4,7 @@
 //! run. Memory and processor time are those of the real program, with a simulated zone in another process.
 #![expect(clippy::print_stdout, reason = "the program prints tables")]
 
+mod command;
 mod counts;
 mod definitions;
 mod large;

@@ -268,6 +268,8 @@ pub(crate) struct Model {
     pub(crate) capacity: Capacity,
     pub(crate) node: Duration,
     pub(crate) health_check: Duration,
+    /// The hypervisor that the zone names.
+    pub(crate) hypervisor: &'static str,
 }
 
 impl Default for Model {
@@ -279,15 +281,17 @@ impl Default for Model {
             capacity: Capacity::default(),
             node: Duration::from_secs(1),
             health_check: Duration::ZERO,
+            hypervisor: "Simulator",
         }
     }
 }
 
 /// A zone, and the cluster of a configuration file.
+#[derive(Debug)]
 pub(crate) struct Rehearsal {
     zone: Arc<Zone>,
     pub(crate) client: Client,
-    document: Document,
+    pub(crate) document: Document,
     pub(crate) desired: Desired,
     pub(crate) nodes: FakeMachines,
 }
@@ -328,7 +332,8 @@ pub(crate) fn file(masters: u16, agents: u16, access: &str, network: &str) -> St
 
 impl Rehearsal {
     pub(crate) async fn open(model: &Model, file: &str) -> Outcome<Self> {
-        let simulator = Arc::new(Simulator::new(model.latencies, model.capacity));
+        let simulator =
+            Arc::new(Simulator::new(model.latencies, model.capacity).with_hypervisor(model.hypervisor));
         let records = Records::memory(MemoryRecords::default());
         let zone = Zone::open(model.config.clone(), simulator, records).await?;
         let document = Document::parse(file, "mesostack.toml", Path::new("/"))?;
@@ -400,13 +405,7 @@ impl Rehearsal {
         Ok(())
     }
 
-    pub(crate) async fn apply_plan(
-        &self,
-        lease: &Lease,
-        desired: &Desired,
-        plan: &Plan,
-        observed: Observed,
-    ) -> Outcome {
+    async fn apply_plan(&self, lease: &Lease, desired: &Desired, plan: &Plan, observed: Observed) -> Outcome {
         if let Some(obstacle) = plan.obstacles().first() {
             return Err(obstacle.message.clone().into());
         }
@@ -422,7 +421,7 @@ impl Rehearsal {
         };
         apply_confirmed(plan, &context, plan.volume_loss())
             .await
-            .map_err(|run| format!("{}: {:?}", run.unfinished, run.unfinished.failures))?;
+            .map_err(|run| format!("{}: {:?}", run, run.failures))?;
         Ok(())
     }
 

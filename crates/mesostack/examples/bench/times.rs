@@ -80,6 +80,7 @@ impl Times {
             capacity: Capacity { workers: Some(self.workers.into()), ..Capacity::default() },
             node: self.node,
             health_check: self.health_check,
+            ..Model::default()
         }
     }
 }

@@ -24,7 +24,6 @@ mod pages;
 mod plans;
 mod private_keys;
 mod public_keys;
-mod released_names;
 mod settings;
 mod shared_networks;
 mod simulated_machines;

@@ -9,7 +9,6 @@ use mesostack_cluster::RequestedChanges;
 use crate::{
     account::{ALLOW, Account, Place},
     command::TestCommand,
-    released_names::released_lock_out_warning,
     request::Request,
     rewritten_replies::RewrittenReplies,
     runs::apply_or_replace,
@@ -45,10 +44,7 @@ async fn warns(zone: &TestCluster, file: &str, prune: bool) -> bool {
     let planned = outcome.expect("no question").planned;
     let plan = planned.plan();
     assert!(!plan.is_empty(), "{plan}");
-    let warning = plan.remarks().into_iter().find(|remark| remark.contains("cannot be reached from here"));
-    let released = released_lock_out_warning(zone, &operation, planned.clone()).await;
-    assert_eq!(released, warning, "the released function");
-    warning.is_some()
+    plan.remarks().iter().any(|remark| remark.contains("cannot be reached from here"))
 }
 
 #[tokio::test(start_paused = true)]

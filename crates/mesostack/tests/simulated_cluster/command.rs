@@ -13,7 +13,7 @@ use std::{
 use async_trait::async_trait;
 use cloudstack::Client;
 use mesostack_cluster::{
-    Observed, lease,
+    Observed, OperatorKey, lease,
     lease::{Lease, LeaseRequest},
 };
 use mesostack_config::{Document, Spec};
@@ -23,7 +23,7 @@ use mesostack_operations::{
     node_requests::Services,
     operation::{Command, Operation},
 };
-use miette::Result;
+use miette::{Result, miette};
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
@@ -250,6 +250,10 @@ impl Command for TestCommand {
     async fn caller_address(&self, _: &Observed, _: Instant) -> Option<Ipv4Addr> {
         self.address_requests.update(|count| count + 1);
         self.caller_address
+    }
+
+    async fn create_key(&self) -> Result<OperatorKey> {
+        Err(miette!("there is no private key"))
     }
 
     async fn confirm(&self, question: &str) -> Result<bool> {

@@ -1,14 +1,18 @@
 //! A lost agent returns under its own name, with its own data disk, whatever happened to the other agents before.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use cloudstack::Id;
 use mesostack_cluster::{Action, output::output, plan::Plan};
+use mesostack_messages::events::{Event, Listener};
 use rand::{RngExt, SeedableRng, rngs::StdRng, seq::IteratorRandom};
+use tokio_util::sync::CancellationToken;
 
 use crate::{
     data_disks::file_with_disks,
-    released_names::with_first_steps,
     request::Request,
     runs::apply,
     sample,
@@ -70,6 +74,18 @@ async fn the_disk_of_a_lost_agent_without_a_place_in_the_file_is_kept() {
     assert!(plan.to_string().contains("mesos-agent-1 is lost, and is not created again"), "{plan}");
 }
 
+/// A listener that interrupts the run as soon as a machine is discarded.
+#[derive(Debug)]
+struct StopAfterDiscard(CancellationToken);
+
+impl Listener for StopAfterDiscard {
+    fn on_event(&self, event: Event) {
+        if matches!(event, Event::Done { work, .. } if work.0.starts_with("discard ")) {
+            self.0.cancel();
+        }
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_stopped_agent_whose_removal_was_interrupted_does_not_count_as_lost() {
     let cluster = TestCluster::running(&file_with_disks(3)).await;
@@ -77,10 +93,10 @@ async fn a_stopped_agent_whose_removal_was_interrupted_does_not_count_as_lost() 
     cluster.stop_machine("mesos-agent-1").await;
     let (plan, desired, observed) =
         cluster.plan(&cluster.client(), Request::without(two.clone(), &["agent-1"])).await;
-    let last =
-        plan.steps().iter().position(|step| matches!(step.action, Action::Discard(_))).expect("a removal");
-    let plan = with_first_steps(plan, last + 1);
-    apply(&plan, &cluster.context(cluster.client(), desired, observed)).await.expect("some steps");
+    let mut context = cluster.context(cluster.client(), desired, observed);
+    context.listener = Arc::new(StopAfterDiscard(context.stop.clone()));
+    let unfinished = apply(&plan, &context).await.expect_err("an interruption");
+    assert!(unfinished.interrupted && unfinished.failures.is_empty(), "{unfinished}");
     cluster.destroy_machine("mesos-agent-3").await;
     cluster.apply(&two).await;
     assert_eq!(Vec::from_iter(cluster.agents_with_disks(&two).await.keys()), ["agent-2", "agent-3"]);

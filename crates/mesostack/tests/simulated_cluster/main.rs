@@ -64,7 +64,6 @@ mod recover;
 mod recovered_secrets;
 mod redundant_routers;
 mod refusals;
-mod released_names;
 mod releases;
 mod removal_and_replacement;
 mod repeated_calls;

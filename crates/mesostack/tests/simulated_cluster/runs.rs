@@ -21,7 +21,7 @@ use miette::Result;
 
 /// Carries out a plan without the driver.
 pub(crate) async fn apply(plan: &Plan, context: &Context) -> Result<Applied, Unfinished> {
-    apply_confirmed(plan, context, plan.volume_loss()).await.map_err(|run| run.unfinished)
+    apply_confirmed(plan, context, plan.volume_loss()).await
 }
 
 /// Adds the answers of the nodes to a plan.

@@ -93,12 +93,6 @@ impl TestCluster {
         observed.read_snapshots(&self.client()).await.expect("a list");
         let inventory = Inventory { desired: &desired, observed: &observed };
         let remark = mesostack_operations::no_snapshots_note(&self.saved_volumes(file).await);
-        #[expect(deprecated, reason = "the released function has to agree")]
-        let released =
-            mesostack_operations::Inventory { desired: &desired.clone().into(), observed: &observed }
-                .volumes_without_snapshots(&*self.nodes)
-                .await;
-        assert_eq!(released.is_some(), remark.is_some(), "{released:?} and {remark:?}");
         inventory.overdue_snapshots().iter().map(ToString::to_string).chain(remark).collect()
     }
 }

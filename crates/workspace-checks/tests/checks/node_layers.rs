@@ -13,7 +13,7 @@ const ROOT: &str = "../mesostack-node/src/";
 
 /// The layers. Each may import only earlier ones.
 const ORDER: &str = "protection data placement files services rendering ssh actions audit status nodes \
-                     released_names scripted_http";
+                     scripted_http";
 
 /// A source file other than `lib.rs`.
 struct Module {

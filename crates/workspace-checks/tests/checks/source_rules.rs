@@ -6,7 +6,7 @@ use regex_lite::Regex;
 
 /// The modules of `mesostack-cluster`. Each may import only earlier ones.
 const ORDER: &str = "state engine record convert desired networks storage moves scaling discovery steps plan planner saved_plan \
-                     inspection apply output lease inventory released_names";
+                     inspection apply output lease inventory";
 
 /// Lists the product's source files below `folder`: each with its path, and its text without comments and tests.
 pub(crate) fn sources(folder: &Path) -> Vec<(String, String)> {
@@ -65,8 +65,6 @@ fn the_modules_of_the_cluster_import_each_other_in_one_direction() {
         // A module can have a part with the name of a later module.
         let is_part =
             |name: &str| Path::new(&format!("../mesostack-cluster/src/{module}/{name}.rs")).exists();
-        // A module that a release had lends its path to the released items, and does not use them.
-        let code = code.replace("pub use crate::released_names::", "");
         let named = first_segment.captures_iter(&code).map(|found| found[1].to_owned());
         let later = named.filter(|name| order[position + 1..].contains(&name.as_str()) && !is_part(name));
         wrong.extend(later.map(|name| format!("{path} imports {name}")));

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mesostack_cluster::{
-    Failure, MachineState, Observed, StepError, Unfinished, UnfinishedRun,
+    Failure, MachineState, Observed, StepError, Unfinished,
     planner::plan_growth_results,
     scaling::{GrowthFailure, Resize},
 };
@@ -41,8 +41,8 @@ pub(super) async fn add_agents(
         let planned = plan(operation, &observed, &added);
         let ended = match confirmed.try_apply(planned).await {
             Err(error) if operation.stop.is_cancelled() => return Err(error),
-            Ok(Err(run)) if operation.stop.is_cancelled() || run.unfinished.deadline_passed => {
-                return Err(run.unfinished.into());
+            Ok(Err(run)) if operation.stop.is_cancelled() || run.deadline_passed => {
+                return Err(run.into());
             }
             ended => ended,
         };
@@ -114,8 +114,8 @@ fn check(operation: &Operation<'_>, observed: &Observed, agents: &Agents) -> Res
 }
 
 /// Returns why an agent is not in service after the run that was to add the agent.
-fn failure_of(host_name: &str, observed: &Observed, run: &UnfinishedRun) -> GrowthFailure {
-    let Unfinished { missing, failures, .. } = &run.unfinished;
+fn failure_of(host_name: &str, observed: &Observed, run: &Unfinished) -> GrowthFailure {
+    let Unfinished { missing, failures, .. } = run;
     let own = missing.iter().find(|missing| missing.node == host_name).map(|missing| missing.why.clone());
     let cause = own.or_else(|| failures.first().map(ToString::to_string)).unwrap_or_else(|| run.to_string());
     let is_running =

@@ -8,11 +8,10 @@
 //! The order: a few agents first, since they show whether the image works at the lowest risk. Then the masters, because Mesos
 //! expects masters that are at least as new as the agents. Then the other agents.
 
-mod effects;
 mod error;
 mod marathon;
 mod operation;
-pub(crate) mod rounds;
+mod rounds;
 
 use std::{fmt, net::Ipv4Addr, str::FromStr, time::Duration};
 
@@ -22,8 +21,7 @@ use mesostack_config::{NodeName, Role};
 use mesostack_node::Status;
 use serde::Serialize;
 
-pub(crate) use self::marathon::find_marathon_change;
-pub(crate) use self::{effects::Command, rounds::Rounds};
+use self::marathon::find_marathon_change;
 pub use self::{
     error::Error,
     marathon::MarathonChange,

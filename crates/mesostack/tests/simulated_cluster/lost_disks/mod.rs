@@ -22,7 +22,6 @@ use crate::{
     data_disks::soon,
     limits::{changes, scenario::all_text},
     plan_calls,
-    released_names::released_text,
     request::Request,
     rewritten_replies::RewrittenReplies,
     runs::restore_disk,
@@ -147,28 +146,8 @@ async fn the_plans_of_commands_name_the_applications_of_a_lost_disk() {
         let planned =
             Box::pin(plan_change(&operation, change, PlanOptions::default())).await.expect("a plan");
         let text = planned.to_string();
-        assert_eq!(released_text(planned), text, "the released `Display` prints the same");
         let lines = text.lines().filter(|line| line.starts_with(expected)).collect::<Vec<_>>();
         assert!(matches!(lines[..], [line] if line.contains("The disk had volumes of /shop/db")), "{text}");
-    }
-}
-
-#[tokio::test(start_paused = true)]
-#[expect(deprecated, reason = "the test is about the released functions")]
-async fn the_released_inspection_names_the_applications_of_a_lost_disk() {
-    for loses_machine in [false, true] {
-        let cluster = running(true).await;
-        cluster.create_volume(DATABASE);
-        cluster.snapshot_by_hand(AGENT).await;
-        lose_disk(&cluster).await;
-        if loses_machine {
-            cluster.destroy_machine(AGENT).await;
-        }
-        let (plan, desired, observed) = cluster.plan(&cluster.client(), file_with_snapshots(2)).await;
-        let mut view = mesostack_cluster::Plan::from(plan);
-        assert!(!view.to_string().contains("/shop/db"), "{view}");
-        mesostack_cluster::inspect(&mut view, (&desired.into(), &observed), Some(&*cluster.nodes), &[]).await;
-        assert!(view.to_string().contains("The disk had volumes of /shop/db"), "{view}");
     }
 }
 

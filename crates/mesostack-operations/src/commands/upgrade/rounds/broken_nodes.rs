@@ -7,20 +7,21 @@ use std::time::Duration;
 use mesostack_cluster::{MachineState, Observed, RequestedChanges};
 use mesostack_config::{NodeName, Role, lengthened};
 use mesostack_node::host_name_of;
+use miette::Result;
 use tokio::time::Instant;
 
-use super::{Batch, Command, HEALTH_INTERVAL, Rounds, Upgrade, plan_round};
+use super::{Batch, HEALTH_INTERVAL, Rounds, Upgrade, plan_round};
 
 /// Time without an answer after which a node counts as broken. Restarts and elections take less.
 const BROKEN_AFTER: Duration = Duration::from_secs(60);
 
-impl<C: Command> Rounds<'_, C> {
+impl Rounds<'_> {
     /// Returns the nodes to upgrade whose machines run, and whose services do not answer for a while. Masters are first.
     pub(super) async fn find_broken_nodes(
         &self,
         observed: &Observed,
         upgrade: &Upgrade,
-    ) -> Result<Vec<NodeName>, C::Error> {
+    ) -> Result<Vec<NodeName>> {
         // A repair comes first.
         if self.masters(observed).is_err() {
             return Ok(Vec::new());
@@ -39,7 +40,7 @@ impl<C: Command> Rounds<'_, C> {
             broken.retain(|name| silent.contains(name.to_string().as_str()));
             let Some(first) = broken.first() else { break };
             let since = since.get_or_insert_with(|| {
-                self.command.note(&format!(
+                self.operation.command.note(&format!(
                     "{first} does not work: waiting {} s for it",
                     lengthened(BROKEN_AFTER).as_secs()
                 ));
@@ -48,7 +49,7 @@ impl<C: Command> Rounds<'_, C> {
             if since.elapsed() >= lengthened(BROKEN_AFTER) {
                 break;
             }
-            self.command.pause(HEALTH_INTERVAL).await?;
+            self.operation.pause(HEALTH_INTERVAL).await?;
         }
         Ok(broken)
     }
@@ -59,10 +60,10 @@ impl<C: Command> Rounds<'_, C> {
         observed: &Observed,
         upgrade: &Upgrade,
         broken: &mut Vec<NodeName>,
-    ) -> Result<Option<Batch>, C::Error> {
+    ) -> Result<Option<Batch>> {
         let Some(first) = broken.first() else { return Ok(None) };
-        let most = upgrade.batch_size(&self.options);
-        let canary = upgrade.canary_size(&self.options);
+        let most = upgrade.batch_size(&self.request.options);
+        let canary = upgrade.canary_size(&self.request.options);
         let is_canary = first.role == Role::Agent && canary > 0;
         let at_a_time = match first.role {
             Role::Master => 1,
@@ -85,8 +86,8 @@ impl<C: Command> Rounds<'_, C> {
             self.leave_one_old_marathon(&observed, upgrade, &[batch.nodes.as_slice(), broken].concat())
                 .await?;
         }
-        self.command.note(&format!("replacing {batch} first"));
-        self.command.apply(&desired, observed, &plan).await?;
+        self.operation.command.note(&format!("replacing {batch} first"));
+        self.apply(&desired, observed, &plan).await?;
         Ok(Some(batch))
     }
 }

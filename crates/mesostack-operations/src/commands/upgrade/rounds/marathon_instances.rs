@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use mesostack_cluster::{Observed, ResourceRef, plan::Plan, planner::plan_marathon};
 use mesostack_config::{NodeName, Role};
 use mesostack_node::Status;
+use miette::Result;
 
-use super::{Command, Rounds, Upgrade};
+use super::{Rounds, Upgrade};
 use crate::change::running_image;
 
 /// Number of times that Marathon is started or stopped on a master.
@@ -39,14 +40,14 @@ impl Attempts {
     }
 }
 
-impl<C: Command> Rounds<'_, C> {
+impl Rounds<'_> {
     /// Returns a plan for the instances of Marathon that have to be stopped or started before the next master is replaced.
     pub(super) async fn switch_marathon(
         &self,
         observed: &Observed,
         upgrade: &Upgrade,
         switched: &mut Switches,
-    ) -> Result<Option<Plan>, C::Error> {
+    ) -> Result<Option<Plan>> {
         let Some(change) = &upgrade.marathon else {
             if !observed.is_marathon_stopped() {
                 return Ok(None);
@@ -56,8 +57,8 @@ impl<C: Command> Rounds<'_, C> {
             return Ok(Some(plan_marathon(self.desired, observed, (&all, &[]), true)));
         };
         // The first agents and their soak precede the change, unless it has begun.
-        let is_canary_left =
-            upgrade.canary_size(&self.options) > 0 || upgrade.due_soak(&self.options).is_some();
+        let is_canary_left = upgrade.canary_size(&self.request.options) > 0
+            || upgrade.due_soak(&self.request.options).is_some();
         if upgrade.masters.is_empty() || change.new.is_empty() && is_canary_left {
             return Ok(None);
         }
@@ -87,7 +88,7 @@ impl<C: Command> Rounds<'_, C> {
         observed: &Observed,
         upgrade: &Upgrade,
         switched: &mut Switches,
-    ) -> Result<Option<Plan>, C::Error> {
+    ) -> Result<Option<Plan>> {
         let Some(change) = upgrade.marathon.as_ref().filter(|change| !change.new.is_empty()) else {
             return Ok(None);
         };
@@ -102,11 +103,11 @@ impl<C: Command> Rounds<'_, C> {
         observed: &Observed,
         upgrade: &Upgrade,
         broken: &[NodeName],
-    ) -> Result<(), C::Error> {
+    ) -> Result<()> {
         let Some(change) = &upgrade.marathon else { return Ok(()) };
         let stop = change.to_stop_before(&self.status_of_known_masters(observed, upgrade).await?, broken);
         let Some(plan) = self.plan_to_stop(observed, &stop) else { return Ok(()) };
-        self.command.apply(self.desired, observed.clone(), &plan).await
+        self.apply(self.desired, observed.clone(), &plan).await
     }
 
     /// Returns the masters' image if Marathon's version is to change, the change has not begun, and the cloud has that image.
@@ -123,11 +124,7 @@ impl<C: Command> Rounds<'_, C> {
     }
 
     /// Asks the masters whose host keys are known. A missing master may have none.
-    async fn status_of_known_masters(
-        &self,
-        observed: &Observed,
-        upgrade: &Upgrade,
-    ) -> Result<Status, C::Error> {
+    async fn status_of_known_masters(&self, observed: &Observed, upgrade: &Upgrade) -> Result<Status> {
         let masters = self.desired.spec().masters().into_iter();
         let masters = masters.filter_map(|node| self.endpoint(observed, node).ok()).collect::<Vec<_>>();
         if masters.is_empty() {

@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use cloudstack::{Client, Id, is_same_name};
 use mesostack_cluster::{
-    self as cluster, Observed, Request, RequestedChanges, ResourceRef,
+    self as cluster, Observed, Request, RequestedChanges, ResourceRef, Volumes,
     desired::Desired,
     discover, other_frameworks_resources,
     plan::Plan,
@@ -18,16 +18,18 @@ use mesostack_config::{Node, NodeName, Role, Spec, lengthened};
 use mesostack_image::{catalogue, manifest::Label};
 use mesostack_messages::counted;
 use mesostack_node::{self as node, NodeEndpoint, Status};
+use miette::{Result, miette};
 use serde::Serialize;
 use tokio::time::{Instant, timeout};
 
 use self::marathon_instances::Switches;
-use super::{Batch, Command, Error, Options, Upgrade, list};
+use super::{Batch, Error, Options, Upgrade, UpgradeRequest, find_marathon_change, find_upgrade, list};
 use crate::{
-    HEALTH_INTERVAL, HEALTH_TIMEOUT, Repairs,
-    change::{Planned, with_extra_agents},
-    commands::upgrade::{find_marathon_change, find_upgrade},
+    HEALTH_INTERVAL, HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Repairs, cancellable,
+    change::{Confirmed, Planned, with_extra_agents},
+    check_machines_are_real, check_obstacles,
     inventory::Inventory,
+    operation::Operation,
 };
 
 /// The manifests of the images, once they were listed.
@@ -46,15 +48,9 @@ pub struct UpgradeOverview<'a> {
 }
 
 impl UpgradeOverview<'_> {
-    /// Describes the upgrade for people.
+    /// Describes the upgrade for people. If the plan has no steps and the volumes of all agents were checked, the text has only
+    /// the remarks on new machines and on jobs.
     pub(crate) fn text(&self, options: &Options) -> String {
-        let differences = self.plan.machine_differences().map(ToString::to_string);
-        self.describe(options, differences.chain(self.plan.remark_on_jobs()).collect())
-    }
-
-    /// Describes the upgrade for people. If the plan has no steps and the volumes of all agents were checked, the
-    /// `main_remarks` take the place of the plan's remarks.
-    pub(crate) fn describe(&self, options: &Options, main_remarks: Vec<String>) -> String {
         let mut upgrade = self.upgrade.describe(options);
         for node in self.upgrade.nodes() {
             if let Some(name) = self.plan.names_in_cloud().get(&node.host_name(self.plan.cluster())) {
@@ -63,7 +59,8 @@ impl UpgradeOverview<'_> {
         }
         if self.plan.is_empty() {
             let remarks = if self.plan.volume_loss().unchecked_agents.is_empty() {
-                main_remarks
+                let differences = self.plan.machine_differences().map(ToString::to_string);
+                differences.chain(self.plan.remark_on_jobs()).collect()
             } else {
                 self.plan.remarks()
             };
@@ -119,26 +116,45 @@ fn plan_round(desired: &Desired, observed: &mut Observed) -> Plan {
 }
 
 /// The upgrade of a cluster.
-#[derive(Debug)]
-pub(crate) struct Rounds<'a, C> {
-    pub(crate) command: &'a C,
-    /// The client of the lease, if the upgrade is to be carried out.
-    pub(crate) client: &'a Client,
+#[derive(Clone, Copy)]
+pub(super) struct Rounds<'a> {
+    operation: &'a Operation<'a>,
+    /// `None` before the user's confirmation.
+    confirmed: Option<&'a Confirmed<'a>>,
     /// The wanted cluster. Its changes name the new image, unless that is the one that new machines get.
-    pub(crate) desired: &'a Desired,
-    pub(crate) options: Options,
+    desired: &'a Desired,
+    request: UpgradeRequest,
 }
 
-impl<C: Command> Rounds<'_, C> {
+impl<'a> Rounds<'a> {
+    /// Returns rounds that only read.
+    pub(super) fn unconfirmed(operation: &'a Operation<'a>, request: UpgradeRequest) -> Self {
+        Self { operation, confirmed: None, desired: &operation.desired, request }
+    }
+
+    pub(super) fn confirmed(confirmed: &'a Confirmed<'a>, request: UpgradeRequest) -> Self {
+        Self { confirmed: Some(confirmed), ..Self::unconfirmed(confirmed.operation, request) }
+    }
+}
+
+impl Rounds<'_> {
+    /// Fails with the obstacles of a plan, if it has any, or if the cluster's nodes cannot be reached at all.
+    fn check(&self, observed: &Observed, plan: &Plan) -> Result<()> {
+        // Without a lease, the upgrade is only shown.
+        if self.operation.lease.is_some() {
+            check_machines_are_real(observed)?;
+        }
+        check_obstacles(&plan.obstacles(), &self.operation.source)
+    }
+
+    async fn apply(&self, desired: &Desired, observed: Observed, plan: &Plan) -> Result<()> {
+        let confirmed = self.confirmed.ok_or_else(|| miette!("the upgrade was not confirmed"))?;
+        Box::pin(confirmed.apply(Planned::new(desired, observed, plan.clone()))).await.map(drop)
+    }
+
     /// Reads the state of the cloud. Adds the effects of the whole upgrade on volumes and applications to its first plan.
-    ///
-    /// `ask_nodes` gets that plan, and the nodes that are replaced after it.
-    pub(crate) async fn observe_and_inspect(
-        &self,
-        deadline: Instant,
-        labels: &mut Labels,
-        ask_nodes: impl AsyncFnOnce(&mut Planned, &[NodeName]) -> Result<(), C::Error>,
-    ) -> Result<Round, C::Error> {
+    pub(super) async fn observe_and_inspect(&self, labels: &mut Labels) -> Result<Round> {
+        let deadline = self.operation.time_budget.step_deadline(OBSERVE_TIMEOUT);
         let Round { observed, plan, upgrade } = self.read_cloud(deadline, labels).await?;
         if !upgrade.masters.is_empty() && self.desired.spec().cluster.masters < 3 {
             return Err(Error::TooFewMasters.into());
@@ -147,77 +163,70 @@ impl<C: Command> Rounds<'_, C> {
         if let Some(remark) = upgrade_target_remark(self.desired, &observed)
             && plan.is_empty()
         {
-            self.command.note(&remark);
+            self.operation.command.note(&remark);
         }
         let replaced = upgrade.nodes();
         let later =
             replaced.iter().map(|name| node::host_name_of(self.desired.spec(), *name)).collect::<Vec<_>>();
         let mut planned = Planned::new(self.desired, observed, plan);
         planned.draft().inspect_replacements(&later);
-        self.command.read(deadline, ask_nodes(&mut planned, &replaced)).await?;
-        let mut draft = planned.draft();
-        let limits = draft.inspect_account(self.client, &later);
-        self.command.read(deadline, async { Ok(limits.await?) }).await?;
+        let inspecting = async {
+            let nodes = self.operation.any_nodes(&planned.observed).ok();
+            let volumes = Volumes::of_option(self.request.destroy_volumes);
+            planned.draft().inspect_effects(nodes.as_deref(), &later, volumes).await;
+            Ok(planned.draft().inspect_account(&self.operation.client, &later).await?)
+        };
+        cancellable(&self.operation.stop, deadline, Box::pin(inspecting)).await?;
         let (plan, observed) = planned.into_parts();
-        self.command.check(&observed, &plan)?;
+        self.check(&observed, &plan)?;
         Ok(Round { observed, plan, upgrade })
     }
 
     /// Reads the state of the cloud, without asking the nodes. Lists the images' manifests once, when masters are left.
-    async fn read_cloud(&self, deadline: Instant, labels: &mut Labels) -> Result<Round, C::Error> {
+    async fn read_cloud(&self, deadline: Instant, labels: &mut Labels) -> Result<Round> {
         let work = async {
-            let mut observed = discover(self.client, self.desired).await?;
+            let mut observed = discover(&self.operation.client, self.desired).await?;
             let plan = plan_round(self.desired, &mut observed);
-            self.command.check(&observed, &plan)?;
+            self.check(&observed, &plan)?;
             let spec = self.desired.spec();
             if observed.machines.is_empty() {
                 return Err(Error::NoNodes(spec.cluster.name.clone()).into());
             }
             let image = self.desired.changes().image.as_ref().unwrap_or(&spec.image.name);
-            let upgrade = find_upgrade(self.desired, &observed, self.options.only);
+            let upgrade = find_upgrade(self.desired, &observed, self.request.options.only);
             let mut upgrade = upgrade.ok_or_else(|| Error::NoImage(image.clone()))?;
             if !upgrade.masters.is_empty() || observed.is_marathon_stopped() || plan.creates_master() {
                 let labels = match labels {
                     Some(labels) => labels,
-                    None => labels.insert(catalogue::labels(self.client).await.map_err(Error::Images)?),
+                    None => {
+                        labels.insert(catalogue::labels(&self.operation.client).await.map_err(Error::Images)?)
+                    }
                 };
                 upgrade.marathon = find_marathon_change(self.desired, &observed, (&upgrade.image.id, labels));
             }
             if !upgrade.is_done() {
-                observed.read_limits(self.client).await.map_err(cluster::Error::from)?;
+                observed.read_limits(&self.operation.client).await.map_err(cluster::Error::from)?;
             }
             Ok(Round { observed, plan, upgrade })
         };
-        self.command.read(deadline, work).await
+        cancellable(&self.operation.stop, deadline, Box::pin(work)).await
     }
 
     /// Carries out the upgrade that the user has confirmed, with the extra agents that its first plan names.
-    pub(crate) async fn carry_out(
-        &self,
-        observe_timeout: Duration,
-        first: Round,
-        labels: Labels,
-    ) -> Result<Upgraded, C::Error> {
+    pub(crate) async fn carry_out(&self, first: Round, labels: Labels) -> Result<Upgraded> {
         let extra_agents = first.plan.service().extra_agents.clone();
         if extra_agents.is_empty() {
-            return self.run_rounds(observe_timeout, Some(first), labels).await;
+            return self.run_rounds(Some(first), labels).await;
         }
         // The first repair of the rounds creates or removes the extra agents.
-        let reach = async |desired: &Desired| {
-            Rounds { desired, ..*self }.run_rounds(observe_timeout, None, None).await
-        };
-        with_extra_agents(self.desired, &extra_agents, |text| self.command.note(text), reach).await
+        let reach = async |desired: &Desired| Rounds { desired, ..*self }.run_rounds(None, None).await;
+        with_extra_agents(self.desired, &extra_agents, |text| self.operation.command.note(text), reach).await
     }
 
     /// Runs the rounds. `first` is the first round, if its state of the cloud is still current.
     ///
     /// Each round does the first work of the loop that is due, and the next round reads the cloud again.
-    async fn run_rounds(
-        &self,
-        observe_timeout: Duration,
-        mut first: Option<Round>,
-        mut labels: Labels,
-    ) -> Result<Upgraded, C::Error> {
+    async fn run_rounds(&self, mut first: Option<Round>, mut labels: Labels) -> Result<Upgraded> {
         let mut repairs = Repairs::default();
         let mut switched = Switches::default();
         let mut replaced = Vec::new();
@@ -227,7 +236,10 @@ impl<C: Command> Rounds<'_, C> {
         loop {
             let Round { observed, plan, mut upgrade } = match first.take() {
                 Some(first) => first,
-                None => self.read_cloud(self.command.deadline(observe_timeout), &mut labels).await?,
+                None => {
+                    let deadline = self.operation.time_budget.step_deadline(OBSERVE_TIMEOUT);
+                    self.read_cloud(deadline, &mut labels).await?
+                }
             };
             // Lists can still have a tag that was just removed.
             if is_soaked {
@@ -235,14 +247,15 @@ impl<C: Command> Rounds<'_, C> {
             }
             if !has_written_tags {
                 has_written_tags = true;
-                let plan = plan_upgrade_tags(self.desired, &observed, upgrade.soak_left(&self.options));
+                let plan =
+                    plan_upgrade_tags(self.desired, &observed, upgrade.soak_left(&self.request.options));
                 if !plan.is_empty() {
-                    self.command.apply(self.desired, observed, &plan).await?;
+                    self.apply(self.desired, observed, &plan).await?;
                     continue;
                 }
             }
             if let Some(plan) = self.end_old_marathon(&observed, &upgrade, &mut switched).await? {
-                self.command.apply(self.desired, observed, &plan).await?;
+                self.apply(self.desired, observed, &plan).await?;
                 continue;
             }
             let broken = match &mut broken {
@@ -258,14 +271,14 @@ impl<C: Command> Rounds<'_, C> {
                 continue;
             }
             if let Some(plan) = self.switch_marathon(&observed, &upgrade, &mut switched).await? {
-                self.command.apply(self.desired, observed, &plan).await?;
+                self.apply(self.desired, observed, &plan).await?;
                 continue;
             }
-            if let Some(soak) = upgrade.due_soak(&self.options) {
+            if let Some(soak) = upgrade.due_soak(&self.request.options) {
                 self.watch_canary(&observed, &upgrade, soak).await?;
                 is_soaked = true;
                 let plan = plan_upgrade_tags(self.desired, &observed, None);
-                self.command.apply(self.desired, observed, &plan).await?;
+                self.apply(self.desired, observed, &plan).await?;
                 continue;
             }
             let batch = if upgrade.is_done() { None } else { self.next_batch(&observed, &upgrade).await? };
@@ -280,15 +293,15 @@ impl<C: Command> Rounds<'_, C> {
     }
 
     /// Spreads the applications that are on one agent. An upgrade without nodes to replace does so too: it may continue a killed one.
-    async fn spread_applications(&self, observed: Observed) -> Result<(), C::Error> {
+    async fn spread_applications(&self, observed: Observed) -> Result<()> {
         if !self.desired.moves().spreads() {
             return Ok(());
         }
-        let Ok(nodes) = self.command.nodes() else { return Ok(()) };
+        let Ok(nodes) = self.operation.nodes() else { return Ok(()) };
         let masters = self.masters(&observed)?;
         let asking =
             async { Ok(timeout(lengthened(HEALTH_TIMEOUT), nodes.workloads(&masters)).await.ok().flatten()) };
-        let workloads = self.command.read(self.command.deadline(2 * HEALTH_TIMEOUT), asking).await?;
+        let workloads = self.operation.cancellable(2 * HEALTH_TIMEOUT, asking).await?;
         // The step asks again if there was no answer, and warns.
         if workloads.is_some_and(|answer| {
             answer.run_specs.is_some()
@@ -297,41 +310,31 @@ impl<C: Command> Rounds<'_, C> {
             return Ok(());
         }
         let plan = cluster::planner::plan_spreading(self.desired, &observed);
-        self.command.apply(self.desired, observed, &plan).await
+        self.apply(self.desired, observed, &plan).await
     }
 
     /// Does what an apply would do. A master that it creates runs no new version of Marathon beside several old ones.
-    async fn repair(
-        &self,
-        mut observed: Observed,
-        upgrade: &Upgrade,
-        mut plan: Plan,
-    ) -> Result<(), C::Error> {
+    async fn repair(&self, mut observed: Observed, upgrade: &Upgrade, mut plan: Plan) -> Result<()> {
         if plan.creates_master() {
             if let Some(image) = self.image_of_old_marathon(&observed, upgrade) {
-                self.command.note(&format!(
+                self.operation.command.note(&format!(
                     "missing nodes get the image {} ({}) first, since the masters run its version of Marathon",
                     image.name, image.id
                 ));
                 let again = Planned::with_image(self.desired, observed, Some(image));
                 (plan, observed) = again.into_parts();
-                self.command.check(&observed, &plan)?;
+                self.check(&observed, &plan)?;
             } else {
                 self.leave_one_old_marathon(&observed, upgrade, &[]).await?;
             }
         }
-        self.command.apply(self.desired, observed, &plan).await
+        self.apply(self.desired, observed, &plan).await
     }
 
     /// Gives the nodes new virtual machines.
-    async fn replace(
-        &self,
-        mut observed: Observed,
-        upgrade: &Upgrade,
-        batch: &Batch,
-    ) -> Result<(), C::Error> {
+    async fn replace(&self, mut observed: Observed, upgrade: &Upgrade, batch: &Batch) -> Result<()> {
         let left = upgrade.masters.len() + upgrade.agents.len();
-        self.command.note(&format!("replacing {batch} ({} left)", counted(left, "node")));
+        self.operation.command.note(&format!("replacing {batch} ({} left)", counted(left, "node")));
         let replace = batch.nodes.iter().copied().collect();
         let changes = RequestedChanges { replace, ..RequestedChanges::default() };
         let desired = self.desired.clone().with_changes(changes);
@@ -340,10 +343,10 @@ impl<C: Command> Rounds<'_, C> {
         } else {
             plan_round(&desired, &mut observed)
         };
-        self.command.check(&observed, &plan)?;
-        let replaced = self.command.apply(&desired, observed, &plan).await;
+        self.check(&observed, &plan)?;
+        let replaced = self.apply(&desired, observed, &plan).await;
         if replaced.is_err() {
-            self.command.note(
+            self.operation.command.note(
                 "the upgrade has stopped: `mesostack upgrade` continues it, `mesostack upgrade --back` returns to the earlier \
                  image",
             );
@@ -352,16 +355,16 @@ impl<C: Command> Rounds<'_, C> {
     }
 
     /// Waits until the cluster is healthy, and chooses the next nodes.
-    async fn next_batch(&self, observed: &Observed, upgrade: &Upgrade) -> Result<Option<Batch>, C::Error> {
+    async fn next_batch(&self, observed: &Observed, upgrade: &Upgrade) -> Result<Option<Batch>> {
         let status = self.wait_until_healthy(observed, upgrade).await?;
-        let nodes = self.command.nodes()?;
+        let nodes = self.operation.nodes()?;
         let masters = self.masters(observed)?;
         let resources = async { Ok(other_frameworks_resources(&*nodes, &masters).await) };
-        let resources = self.command.read(self.command.deadline(HEALTH_TIMEOUT), resources).await?;
+        let resources = self.operation.cancellable(HEALTH_TIMEOUT, resources).await?;
         // An agent without known tasks always has room.
         let resources = resources
             .map(|resources| if self.desired.moves().allows_outage() { Vec::new() } else { resources });
-        let batch = upgrade.next_batch(&self.options, &status, resources.as_deref());
+        let batch = upgrade.next_batch(&self.request.options, &status, resources.as_deref());
         Ok(batch.map_err(Error::from)?)
     }
 
@@ -374,7 +377,7 @@ impl<C: Command> Rounds<'_, C> {
         Inventory { desired: self.desired, observed }.recorded_endpoint(node).map_err(|_| unknown)
     }
 
-    async fn status(&self, observed: &Observed, upgrade: &Upgrade) -> Result<Status, C::Error> {
+    async fn status(&self, observed: &Observed, upgrade: &Upgrade) -> Result<Status> {
         self.status_of(&self.masters(observed)?, observed, upgrade).await
     }
 
@@ -383,12 +386,13 @@ impl<C: Command> Rounds<'_, C> {
         masters: &[NodeEndpoint],
         observed: &Observed,
         upgrade: &Upgrade,
-    ) -> Result<Status, C::Error> {
-        let deadline = self.command.deadline(HEALTH_TIMEOUT);
-        let nodes = self.command.nodes()?;
+    ) -> Result<Status> {
+        let deadline = self.operation.time_budget.step_deadline(HEALTH_TIMEOUT);
+        let nodes = self.operation.nodes()?;
         let agents = self.desired.agents(observed);
         let status = async { Ok(nodes.status(masters, &agents, deadline).await) };
-        let mut status = self.command.read(deadline + HEALTH_INTERVAL, status).await?;
+        let mut status =
+            cancellable(&self.operation.stop, deadline + HEALTH_INTERVAL, Box::pin(status)).await?;
         if let Some(change) = &upgrade.marathon
             && observed.is_marathon_stopped()
         {
@@ -397,10 +401,10 @@ impl<C: Command> Rounds<'_, C> {
         Ok(status)
     }
 
-    async fn wait_until_healthy(&self, observed: &Observed, upgrade: &Upgrade) -> Result<Status, C::Error> {
-        let deadline = self.command.deadline(self.desired.spec().deadlines.health);
+    async fn wait_until_healthy(&self, observed: &Observed, upgrade: &Upgrade) -> Result<Status> {
+        let deadline = self.operation.time_budget.step_deadline(self.desired.spec().deadlines.health);
         let read = async || self.status(observed, upgrade).await;
-        let pause = async |interval| self.command.pause(interval).await;
+        let pause = async |interval| self.operation.pause(interval).await;
         let status = Status::wait_until_healthy(deadline, HEALTH_INTERVAL, read, pause).await?;
         if !status.healthy {
             let what = "no further node is replaced, since the cluster is not healthy";
@@ -410,19 +414,14 @@ impl<C: Command> Rounds<'_, C> {
     }
 
     /// Watches the cluster for a while after the first agents were replaced.
-    async fn watch_canary(
-        &self,
-        observed: &Observed,
-        upgrade: &Upgrade,
-        soak: Duration,
-    ) -> Result<(), C::Error> {
+    async fn watch_canary(&self, observed: &Observed, upgrade: &Upgrade, soak: Duration) -> Result<()> {
         let agents = list(&upgrade.upgraded);
-        self.command.note(&format!("watching {agents} for {} s", soak.as_secs()));
+        self.operation.command.note(&format!("watching {agents} for {} s", soak.as_secs()));
         let until = Instant::now() + soak;
         let mut failed_checks = 0;
         while Instant::now() < until {
             let left = until.saturating_duration_since(Instant::now());
-            self.command.pause(HEALTH_INTERVAL.min(left)).await?;
+            self.operation.pause(HEALTH_INTERVAL.min(left)).await?;
             let status = self.status(observed, upgrade).await?;
             failed_checks = if status.healthy { 0 } else { failed_checks + 1 };
             if failed_checks >= MAX_FAILED_CHECKS {
