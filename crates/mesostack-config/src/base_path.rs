@@ -28,12 +28,9 @@ pub fn expand_path(path: impl AsRef<Path>) -> PathBuf {
 impl BasePath {
     /// Turns the name of a program into a path of this machine. A name without a slash stays, for the search in `PATH`.
     pub(super) fn resolve_program(&self, text: &str) -> String {
-        let from_here = Self { folder: PathBuf::new(), ..self.clone() }.resolve(text);
-        let beside_file = self.resolve(text);
-        let is_name = !from_here.to_string_lossy().contains('/');
-        // Earlier releases started at the current folder.
-        let is_only_here = from_here.exists() && !beside_file.exists();
-        if is_name || is_only_here { from_here } else { beside_file }.display().to_string()
+        let expanded = Self { folder: PathBuf::new(), ..self.clone() }.resolve(text);
+        let is_name = !expanded.to_string_lossy().contains('/');
+        if is_name { expanded } else { self.resolve(text) }.display().to_string()
     }
 
     /// Turns the path of a file to read into a path of this machine. A part that cannot be expanded stays, so that the error
@@ -56,7 +53,7 @@ impl BasePath {
     }
 
     /// Returns true if the text, or the variable that it names, has a secret instead of a path. An existing file is no secret,
-    /// unless an earlier release has named that file after a private key.
+    /// unless its name is a private key.
     fn is_secret(&self, written: &str) -> bool {
         let is_private_key = || written.contains("PRIVATE KEY-") || without_age_keys(written) != written;
         looks_like_secret(expand_variables(written).as_deref().unwrap_or(written))
@@ -71,7 +68,7 @@ impl BasePath {
         } else {
             (self.folder.clone(), text)
         };
-        // Earlier releases expanded nothing else, and created private keys at such paths.
+        // A file can have a name with `$`, `%` or `~`.
         if start.join(text).exists() {
             return Ok(start.join(text));
         }
@@ -150,7 +147,7 @@ mod tests {
             ("$CARGO_PKG_NAME", "mesostack-config"),
             ("~/bin/keys", "/home/ada/bin/keys"),
             ("bin/keys", "/srv/mesos/bin/keys"),
-            ("./Cargo.toml", "./Cargo.toml"),
+            ("./Cargo.toml", "/srv/mesos/./Cargo.toml"),
         ] {
             assert_eq!(base_path.resolve_program(text), program);
         }
@@ -172,7 +169,7 @@ mod tests {
             let existing = folder.path().join(text);
             std::fs::create_dir(existing.parent().unwrap()).unwrap();
             std::fs::write(&existing, "").unwrap();
-            assert_eq!(parse().unwrap().spec.access.private_key, existing, "an earlier release created it");
+            assert_eq!(parse().unwrap().spec.access.private_key, existing, "a file has that name");
         }
     }
 }

@@ -20,8 +20,6 @@ use crate::data::{
 pub struct Service {
     /// Name for `mesostack logs --service`.
     pub name: &'static str,
-    /// Another name that the service has had in earlier releases.
-    pub earlier_name: Option<&'static str>,
     /// Explanation of the name, if it needs one.
     pub about: Option<&'static str>,
     /// Names of the systemd units. A daemon is checked by its answers, and any other service by whether these units run.
@@ -96,7 +94,6 @@ impl Service {
     /// The values of the fields that a service leaves out.
     pub(crate) const DEFAULTS: Self = Self {
         name: "",
-        earlier_name: None,
         about: None,
         units: &[],
         further_logging_units: &[],

@@ -130,13 +130,3 @@ fn a_dry_run_prints_its_plan_as_text() {
     assert!(output.contains("  - virtual machine mesos-master-1, with its disk\n"), "{output}");
     assert_eq!(zone.run(&["upgrade", "--plan"]), zone.run(&["upgrade", "--dry-run"]));
 }
-
-#[test]
-fn the_released_spellings_do_what_the_present_names_do() {
-    let zone = TestZone::with(Limits::CLOUDSTACK);
-    zone.finish();
-    let dry_run = |line: &str| zone.run(&line.split(' ').chain(["--dry-run"]).collect::<Vec<_>>());
-    assert_eq!(dry_run("recover --tags"), dry_run("repair-tags"));
-    assert_ne!(dry_run("recover --tags"), dry_run("recover"));
-    assert_eq!(dry_run("renew"), dry_run("rotate --revoke"));
-}

@@ -36,7 +36,7 @@ async fn run(cluster: &TestCluster, command: &str, file: &str) -> miette::Result
 
 async fn assert_refused(cluster: &TestCluster, file: &str) {
     let before = (cluster.inventory().await, cluster.secrets());
-    for command in ["secrets", "credentials", "rotate", "renew"] {
+    for command in ["secrets", "credentials", "rotate", "rotate --revoke"] {
         let refused = run(cluster, command, file).await.expect_err(file).to_string();
         assert!(refused.contains("removes no node and widens no access"), "{command}: {refused}\n{file}");
     }

@@ -45,7 +45,6 @@ pub(crate) const RESTORED_FILE: &str = "/var/lib/mesostack-restored";
 
 pub(super) const SERVICE: Service = Service {
     name: "scheduler",
-    earlier_name: Some(EARLIER_NAME),
     about: Some("Starts scheduled runs, and removes the jobs that their clients have left behind"),
     units: &[TIMER, REQUESTS_SOCKET_UNIT, TICKETS_SOCKET_UNIT, TIMER_SERVICE],
     // The services of the connections, and the units of earlier releases.

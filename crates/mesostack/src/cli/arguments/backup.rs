@@ -87,9 +87,6 @@ pub(crate) struct Recover {
     /// Give up the data of the remaining masters
     #[arg(long)]
     pub(crate) without_data: bool,
-    /// The earlier spelling of `mesostack repair-tags`
-    #[arg(long, hide = true, conflicts_with = "without_data")]
-    pub(crate) tags: bool,
     #[command(flatten)]
     pub(crate) options: OperationOptions,
 }

@@ -187,9 +187,6 @@ pub(crate) enum Command {
     /// Without an option, replaces the certificates and the passwords of the login mesos and of the agents. Applications keep
     /// answering. If the command is interrupted, run it again.
     Rotate(Rotate),
-    /// The earlier name of `mesostack rotate --revoke`
-    #[command(hide = true)]
-    Renew(OperationOptions),
     /// Show who has changed what in Marathon and Mesos
     ///
     /// Reads the logs of the gateways on all masters. A master that gets a new machine loses its log. Exits with 3 if a master's

@@ -22,7 +22,6 @@ impl Command {
             | Self::Heal(_)
             | Self::Adopt(_)
             | Self::Rotate(_)
-            | Self::Renew(_)
             | Self::Restore(_)
             | Self::RepairTags(_)
             | Self::Recover(_)
@@ -47,7 +46,6 @@ impl Command {
             | Self::Destroy(Destroy { options, .. })
             | Self::Adopt(Adopt { options, .. })
             | Self::Rotate(Rotate { options, .. })
-            | Self::Renew(options)
             | Self::RepairTags(options)
             | Self::Stop { options, .. }
             | Self::Start { options }
@@ -114,7 +112,6 @@ impl Command {
             | Self::Demo(_)
             | Self::Restore(_)
             | Self::Recover(_)
-            | Self::Renew(_)
             | Self::RepairTags(_)
             | Self::Rotate(_) => true,
             Self::Credentials(given) => {

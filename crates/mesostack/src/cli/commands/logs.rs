@@ -15,9 +15,7 @@ enum Format {
 
 /// Returns the parser for the values of `--service`.
 pub(crate) fn service_names() -> PossibleValuesParser {
-    let value = |service: &Service| {
-        PossibleValue::new(service.name).aliases(service.earlier_name).help(service.about)
-    };
+    let value = |service: &Service| PossibleValue::new(service.name).help(service.about);
     Service::all().map(value).into()
 }
 
@@ -42,9 +40,7 @@ pub(super) async fn logs(run: &Run, arguments: Logs) -> miette::Result<Exit> {
 /// As JSON, each entry of the journal is a line with these fields and the time.
 fn command(arguments: &Logs, format: Format) -> String {
     let names = &arguments.service;
-    let is_named = |service: &Service| {
-        names.iter().any(|name| name == service.name || Some(name.as_str()) == service.earlier_name)
-    };
+    let is_named = |service: &Service| names.iter().any(|name| name == service.name);
     let services = Service::all().filter(|service| names.is_empty() || is_named(service));
     let units = services.flat_map(Service::logging_units);
     let units = units.map(|unit| format!(" --unit {}", quote(unit))).collect::<String>();
@@ -74,15 +70,6 @@ mod tests {
         assert!(service.ends_with("--lines 5 --follow --unit mesos-gateway.service"), "{service}");
         for name in ["zookeeper", "mesos-master", "mesos-agent", "marathon", "tasks", "ingress"] {
             assert!(command_for(&["--service", name]).contains(&format!("{name}.service")), "{name}");
-        }
-    }
-
-    #[test]
-    fn the_scheduler_has_its_earlier_name_and_the_log_of_its_answers() {
-        let command = command_for(&["--service", "scheduler"]);
-        assert_eq!(command_for(&["--service", "job-cleaner"]), command);
-        for units in ["'mesostack-scheduler@*'", "'mesostack-job-cleaner*'"] {
-            assert!(command.contains(units), "{command}");
         }
     }
 

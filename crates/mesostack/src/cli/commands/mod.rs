@@ -62,7 +62,6 @@ pub(super) async fn perform(run: &Run, command: Command) -> miette::Result<Exit>
         Command::Secrets(command) => secrets::secrets(run, command).await,
         Command::Credentials(arguments) => credentials::credentials(run, arguments).await,
         Command::Rotate(arguments) => protection::rotate(run, arguments).await,
-        Command::Renew(options) => protection::revoke(run, options).await,
         Command::RepairTags(options) => recover::repair_tags(run, options).await,
         Command::Changes(arguments) => changes::changes(run, arguments).await,
         Command::Audit => audit::audit(run).await,

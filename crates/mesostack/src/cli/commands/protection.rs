@@ -22,7 +22,7 @@ pub(super) async fn rotate(run: &Run, arguments: Rotate) -> miette::Result<Exit>
     change(&terminal, Change::NewPasswords { all: arguments.all }).await
 }
 
-pub(super) async fn revoke(run: &Run, options: OperationOptions) -> miette::Result<Exit> {
+async fn revoke(run: &Run, options: OperationOptions) -> miette::Result<Exit> {
     let terminal = Terminal::open(run, options).await?;
     let Some(revocation) = revoke::revoke(&terminal.operation("renew")).await? else {
         return Ok(run.unconfirmed());

@@ -24,9 +24,6 @@ pub(super) async fn repair_tags(run: &Run, options: OperationOptions) -> miette:
 }
 
 pub(super) async fn recover(run: &Run, arguments: Recover) -> miette::Result<Exit> {
-    if arguments.tags {
-        return repair_tags(run, arguments.options).await;
-    }
     let terminal = Terminal::open(run, arguments.options).await?;
     let request = RecoverRequest { folder: Path::new(""), without_data: arguments.without_data };
     let recovered = recover::recover(&terminal.operation("recover"), request).await?;

@@ -10,17 +10,6 @@ use tracing_subscriber::{
 
 use crate::cli::{arguments::GlobalOptions, usage::environment};
 
-/// The modules that log, with the paths that users' filters have from earlier releases.
-const RELEASED_TARGETS: [(&str, &str); 7] = [
-    ("mesostack::cluster", "mesostack_cluster"),
-    ("mesostack::node", "mesostack_node"),
-    ("mesostack_node::election", "mesostack_node::actions::election"),
-    ("mesostack_node::ingress::requests", "mesostack_node::actions::ingress"),
-    ("mesostack_node::ingress", "mesostack_node::actions::ingress"),
-    ("mesostack_node::load", "mesostack_node::actions::load"),
-    ("mesostack::cli::journal", "mesostack::cli::run::journal"),
-];
-
 /// Starts logging. Returns whether more than errors is logged; a live tree would overwrite it.
 pub(crate) fn start(options: &GlobalOptions) -> bool {
     let wanted = std::env::var(environment::LOG.name).ok();
@@ -40,10 +29,6 @@ pub(crate) fn start(options: &GlobalOptions) -> bool {
 
 /// Reads a filter such as `info,cloudstack=trace`. Leaves out parts that are not of this form, such as names of spans.
 fn targets(filter: &str) -> Targets {
-    let mut filter = filter.to_owned();
-    for (released, now) in RELEASED_TARGETS {
-        filter = filter.replace(released, now);
-    }
     let mut targets = Targets::new();
     for part in filter.split(',').map(str::trim).filter(|part| !part.is_empty()) {
         if let Ok(level) = part.parse::<LevelFilter>() {
@@ -69,13 +54,6 @@ mod tests {
         );
         assert!(filter.would_enable("cloudstack::calls", &Level::TRACE));
         assert!(targets("mesostack").would_enable("mesostack_cluster", &Level::TRACE));
-        assert!(
-            targets("mesostack::cluster::lease")
-                .would_enable("mesostack_cluster::lease::held", &Level::TRACE)
-        );
-        assert!(
-            targets("mesostack::node::load").would_enable("mesostack_node::actions::load", &Level::TRACE)
-        );
         assert!(!targets("").would_enable("mesostack", &Level::ERROR));
     }
 }
