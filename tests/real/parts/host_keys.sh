@@ -93,7 +93,7 @@ gets_protection_of_user_data() {
     shown_keys >keys.released
     need "apply" mesostack apply --yes
     check "apply has kept the keys" prints "$(cat keys.released)" shown_keys
-    check "apply --secure gives new keys, and no service restarts" changes_keys 2 restarts_only none guide older-clusters host-keys
+    check "apply --secure gives new keys, and no service restarts" changes_keys 2 restarts_only none guide updating-mesostack secure
     check "the earlier export is refused" ends_with 255 "Host key verification failed" ssh -n -F outdated -o BatchMode=yes agent-1 true
 }
 

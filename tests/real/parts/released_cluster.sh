@@ -19,10 +19,10 @@ part_released() {
     write_schedule nightly @daily true
     "$RELEASED" apps start --help >/dev/null 2>&1 ||
         check "a schedule needs the apply" ends_with 1 "mesostack apply" mesostack apps deploy nightly.json
-    check "apply" guide older-clusters apply
+    check "apply" guide updating-mesostack apply
     check "a schedule is deployed" mesostack apps deploy nightly.json
     check "the schedule runs" mesostack apps start /shop/nightly
     check "the task has kept running" within 60 has_task "$task"
-    check "plan has no changes, and the cluster is healthy" guide older-clusters check
+    check "plan has no changes, and the cluster is healthy" guide updating-mesostack check
     check "destroy" mesostack destroy --yes --delete-data-disks
 }
