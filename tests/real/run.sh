@@ -22,15 +22,10 @@ for file in "$here"/{shared,parts}/*.sh; do
     . "$file"
 done
 
-# Names of parts in earlier releases.
-declare -A aliases=([data]=data_disks [remarks]='service_ports unusual_applications' [service]=availability [week]=apps_commands)
 [ $# != 0 ] || set -- definitions plain tasks operations limits kernel
-parts=()
-for given in "$@"; do
-    for part in ${aliases[$given]:-$given}; do
-        declare -F "part_$part" >/dev/null || { echo "there is no part $part: see docs/contributing/real-programs.md" >&2 && exit 64; }
-        parts+=("$part")
-    done
+parts=("$@")
+for part in "$@"; do
+    declare -F "part_$part" >/dev/null || { echo "there is no part $part: see docs/contributing/real-programs.md" >&2 && exit 64; }
 done
 
 work=${KEEP:-$(mktemp -d)}

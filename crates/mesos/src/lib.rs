@@ -44,15 +44,15 @@ pub use connect::{Connect, Stream, TcpConnect};
 pub use credentials::BasicCredentials;
 pub use error::{Error, Peer, Service};
 pub use marathon::{
-    ChangeReply, Conflict, Constraint, CountedQueue, DefinitionDetails, DefinitionKind, FailedTask,
-    FieldShape, Health, IgnoredField, Instance, InstanceVolume, KnownVersions, LocalVolume, Marathon,
-    MarathonInfo, Needs, Ping, Queue, QueueEntry, RunSpec, RunSpecList, ScalarType, StoredDefinitions,
-    TaskFailure, VolumeNeeds,
+    ChangeReply, Conflict, Constraint, CountedQueue, DefinitionKind, FailedTask, FieldShape, Health,
+    IgnoredField, Instance, InstanceVolume, KnownVersions, LocalVolume, Marathon, MarathonInfo, Needs, Ping,
+    Queue, QueueEntry, RunSpec, RunSpecList, ScalarType, StoredDefinitions, TaskFailure, Versions,
+    VolumeNeeds,
 };
 pub use master::{
-    AgentCapacity, AgentDetails, AgentList, AgentOverview, AgentResources, AgentSummary, AgentVolumes,
-    Capacity, DiskKind, Drain, Framework, FrameworkInfo, FrameworkSummary, FurtherDisk, KnownAgents,
-    LeaderInfo, Master, MasterState, Quota, RecoveredAgent, RegisteredAgent, Registry, Reply, Reservation,
-    ReservationKind, ReservedPorts, Summary,
+    AgentCapacity, AgentList, AgentOverview, AgentResources, AgentSummary, AgentVolumes, Capacity, DiskKind,
+    Drain, Framework, FrameworkInfo, FrameworkSummary, FurtherDisk, KnownAgents, LeaderInfo, Master,
+    MasterState, Quota, RecoveredAgent, RegisteredAgent, Registry, Reply, Reservation, ReservationKind,
+    ReservedPorts, RoleQuotas, Summary,
 };
 pub use metrics::Metrics;

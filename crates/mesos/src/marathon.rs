@@ -1,7 +1,6 @@
 //! Client for a Marathon instance. Instances that do not lead forward requests to the leader. Only the header
 //! `X-Marathon-Via` shows that, so every result here says who answered.
 
-mod definition_details;
 mod definitions;
 mod deployments;
 mod failed_task;
@@ -11,6 +10,7 @@ mod run_specs;
 mod scaling;
 mod stored;
 mod validation;
+mod versions;
 mod volumes;
 
 use std::sync::Arc;
@@ -22,13 +22,13 @@ use tokio::time::Instant;
 use crate::http::{Answer, Daemon};
 use crate::{Address, BasicCredentials, Connect, Error, Service};
 
-pub use self::definition_details::{DefinitionDetails, KnownVersions, VolumeNeeds};
 pub use self::definitions::{ChangeReply, DefinitionKind};
 pub use self::failed_task::FailedTask;
-pub use self::needs::Needs;
+pub use self::needs::{Needs, VolumeNeeds};
 pub use self::queue::{Constraint, CountedQueue, Queue, QueueEntry};
 pub use self::run_specs::{Health, Instance, RunSpec, RunSpecList, TaskFailure};
 pub use self::stored::{Conflict, FieldShape, IgnoredField, ScalarType, StoredDefinitions};
+pub use self::versions::{KnownVersions, Versions};
 pub use self::volumes::{InstanceVolume, LocalVolume};
 
 /// A client for one Marathon instance.

@@ -100,7 +100,7 @@ impl Client {
             .context("could not read Marathon's definitions")
     }
 
-    /// Asks the follower of the first master that answers. The followers of earlier releases name labels only after a deployment.
+    /// Asks the follower of the first master that answers. There are no remarks if it gives none.
     async fn remarks_of_ingress(&self, members: &[Definition]) -> BTreeMap<String, Vec<String>> {
         let routed = members
             .iter()

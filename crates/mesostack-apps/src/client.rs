@@ -6,8 +6,8 @@ use mesos::{Connect, FrameworkSummary, RunSpec};
 use mesostack_config::{MARATHON_PORT, MESOS_PORT, lengthened, most_similar};
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::{
-    ApplicationProblem, ApplicationRoutes, Gateway, NodeEndpoint, ROUTES_PATH, SshNodes, explain_quotas,
-    one_line, read_problems,
+    ApplicationProblem, ApplicationRoutes, Gateway, NodeEndpoint, PageError, ROUTES_PATH, SshNodes,
+    are_nodes_outdated, explain_quotas, one_line, read_page, read_problems,
 };
 use miette::Result;
 use remote::Identity;
@@ -93,11 +93,21 @@ impl Client {
         struct Report {
             applications: Vec<ApplicationRoutes>,
         }
-        match self.gateway.marathon.page::<Report>(ROUTES_PATH, soon()).await {
-            // The gateways of earlier releases pass the request on, and Marathon answers 500 for an unknown path.
-            Err(mesos::Error::Status { status: 404 | 500, .. }) => None,
-            answer => Some(answer.map(|report| report.applications)),
+        match read_page::<Report>(&self.gateway.marathon, ROUTES_PATH, soon()).await {
+            Ok(report) => Some(Ok(report.applications)),
+            Err(PageError::OutdatedNodes | PageError::Request(mesos::Error::Status { status: 404, .. })) => {
+                None
+            }
+            Err(PageError::Request(error)) => Some(Err(error)),
         }
+    }
+
+    /// Returns the advice for a failure that outdated nodes can cause, if the nodes are known to be outdated.
+    pub async fn advice_on_outdated_nodes(&self) -> Option<&'static str> {
+        let are_outdated = are_nodes_outdated(&self.gateway.marathon, soon()).await.ok()?;
+        are_outdated.then_some(
+            "the nodes have the programs of an earlier release, so an operator has to run `mesostack apply`",
+        )
     }
 
     /// Returns the SSH client, which has sessions with the masters.

@@ -201,6 +201,7 @@ mod tests {
                 is_deploying: false,
                 changed_at: (launches == 0).then_some(Timestamp::UNIX_EPOCH),
                 last_failure: None,
+                versions: Default::default(),
                 needs: Default::default(),
             };
             let problems = Vec::from_iter(cause.map(|cause| ApplicationProblem {

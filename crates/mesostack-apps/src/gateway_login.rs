@@ -101,7 +101,6 @@ impl GatewayLogin {
     pub fn to_text(&self) -> SecretString {
         let scheme = if self.has_tls { "https" } else { "http" };
         let address = format!("{scheme}://{}", self.host());
-        // Earlier releases ignore this key, and use the first address.
         let other_addresses = self.hosts[1..].join(",");
         let certificate = pem::encode_many(&self.certificates).replace('\r', "");
         let BasicCredentials { user, password } = &self.credentials;

@@ -16,11 +16,14 @@ use std::time::Duration;
 use jiff::Timestamp;
 use mesos::{AgentTask, ChangeReply, DefinitionKind, Error, RunSpec};
 use mesostack_config::lengthened;
-use mesostack_messages::UserError;
+use mesostack_messages::{
+    UserError,
+    wait::{Check, poll},
+};
 use mesostack_node::{ApplicationCause, JOB_LABEL, LAUNCHES_PORT, Script, job_script, one_line};
 use miette::Result;
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use self::output::OutputReader;
 use super::{
@@ -34,6 +37,7 @@ use super::{
 const TICKET_SECONDS: i64 = 3600;
 /// Time in which the removal of a job is tried again.
 const REMOVAL_TIMEOUT: Duration = Duration::from_secs(60);
+const REMOVAL_PAUSE: Duration = Duration::from_secs(1);
 /// Time in which the unread output of an ended task is asked for again, as during a change of leader.
 const READ_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -54,7 +58,6 @@ pub struct Job {
 
 /// A part of one output of a job.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct JobOutput {
     pub task: Task,
     pub stream: Stream,
@@ -273,19 +276,15 @@ impl Job {
     /// Removes the job, which ends its task. Returns false if Marathon has not confirmed the removal in time.
     pub async fn remove(&self, client: &mut Client) -> bool {
         let deadline = Instant::now() + lengthened(REMOVAL_TIMEOUT);
-        while Instant::now() < deadline {
-            match client
-                .gateway
-                .marathon
-                .delete((DefinitionKind::App, &self.definition.id), true, soon())
-                .await
-            {
-                Ok(ChangeReply::Accepted) | Err(Error::Status { status: 404, .. }) => return true,
-                _ => client.reconnect().await,
+        let definition = (DefinitionKind::App, self.definition.id.as_str());
+        poll(async || match client.gateway.marathon.delete(definition, true, soon()).await {
+            Ok(ChangeReply::Accepted) | Err(Error::Status { status: 404, .. }) => Check::Done(true),
+            _ => {
+                client.reconnect().await;
+                Check::again_until(REMOVAL_PAUSE, deadline - REMOVAL_PAUSE, false)
             }
-            sleep(Duration::from_secs(1)).await;
-        }
-        false
+        })
+        .await
     }
 }
 

@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use mesos::{Agent, Error, RunSpec};
+use mesostack_messages::wait::{Check, poll_in_task};
 use mesostack_node::is_job;
 use serde::Serialize;
 
@@ -190,19 +191,22 @@ impl FilesOnAgent {
 
 impl OutputFiles for FilesOnAgent {
     async fn offsets(&self) -> Result<Option<Offsets>, Error> {
-        let path = format!("{}.offsets", self.path);
+        let path = &format!("{}.offsets", self.path);
         let deadline = soon();
-        loop {
-            let offsets: Option<Offsets> = match self.agent.read_file(&path, deadline).await {
-                // The gateways of 77f7ed69 let no login read this file.
+        poll_in_task(|| async move {
+            let offsets: Option<Offsets> = match self.agent.read_file(path, deadline).await {
+                // An outdated gateway lets no login read this file.
                 Err(Error::Status { status: 403 | 404, .. }) => None,
-                text => serde_json::from_str(&text?).ok(),
+                Err(error) => return Check::Done(Err(error)),
+                Ok(text) => serde_json::from_str(&text).ok(),
             };
-            if offsets.is_none_or(|offsets| !offsets.is_changing) {
-                return Ok(offsets);
+            if offsets.is_some_and(|offsets| offsets.is_changing) {
+                Check::again(Duration::from_millis(100))
+            } else {
+                Check::Done(Ok(offsets))
             }
-            tokio::time::sleep(Duration::from_millis(100)).await;
-        }
+        })
+        .await
     }
 
     async fn size(&self, file: OutputFile) -> Result<u64, Error> {

@@ -6,16 +6,19 @@ use std::{collections::BTreeMap, time::Duration};
 
 use mesos::{AgentTask, DefinitionKind, RunSpec, StoredDefinitions};
 use mesostack_config::lengthened;
-use mesostack_messages::UserError;
+use mesostack_messages::{
+    UserError,
+    wait::{Check, poll},
+};
 use mesostack_node::{
-    one_line,
+    PageError, one_line,
     schedules::{
         self, RUNS_IN_LABEL, Report, RunState, SCHEDULE_LABEL, Schedule, ScheduledRun, StartReply,
         is_schedule,
     },
 };
 use miette::Result;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 pub(super) use self::labels::{check_labels, has_schedule, keep_pause, removed_runs};
 use super::{Client, Definition, PlannedCalls, Task, client::soon, requests::MarathonCall};
@@ -38,22 +41,21 @@ impl Client {
     /// The master does not answer, or needs `mesostack apply`.
     pub async fn schedules(&self, only: Option<&str>) -> Result<Report> {
         let deadline = Instant::now() + lengthened(ELECTION_TIME);
-        loop {
-            match schedules::read(&self.gateway.marathon, only, soon()).await {
-                Ok(report) => return Ok(report),
-                Err(mesos::Error::Status { status: 502 | 503, .. }) if Instant::now() < deadline => {
-                    sleep(PAUSE).await;
-                }
-                Err(error) if schedules::lacks_schedules(&error) => {
-                    let message = "the masters cannot run schedules, since they have the programs of an earlier release";
-                    return Err(UserError::new(
-                        message,
-                        "nothing has been changed; an operator has to run `mesostack apply` first",
-                    )
-                    .into());
-                }
-                Err(error) => return Err(failed("could not read the schedules", error).into()),
+        let check = async || match schedules::read(&self.gateway.marathon, only, soon()).await {
+            failed @ Err(PageError::Request(mesos::Error::Status { status: 502 | 503, .. })) => {
+                Check::again_until(PAUSE, deadline, failed)
             }
+            answer => Check::Done(answer),
+        };
+        match poll(check).await {
+            Ok(report) => Ok(report),
+            Err(PageError::OutdatedNodes) => {
+                let message =
+                    "the masters cannot run schedules, since they have the programs of an earlier release";
+                let help = "nothing has been changed; an operator has to run `mesostack apply` first";
+                Err(UserError::new(message, help).into())
+            }
+            Err(PageError::Request(error)) => Err(failed("could not read the schedules", error).into()),
         }
     }
 

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use mesostack_messages::ErrorContext;
-use mesostack_node::teams::TEAMS_PATH;
+use mesostack_node::{PageError, read_page, teams::TEAMS_PATH};
 use miette::Result;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -38,9 +38,8 @@ enum Judgement {
 
 impl Client {
     pub(super) async fn teams(&self) -> Result<Teams> {
-        match self.gateway.marathon.page(TEAMS_PATH, soon()).await {
-            // Without teams, Marathon gets the request. The filters of earlier releases refuse it.
-            Err(mesos::Error::Status { status: 403 | 404 | 500, .. }) => Ok(Teams::default()),
+        match read_page(&self.gateway.marathon, TEAMS_PATH, soon()).await {
+            Err(PageError::OutdatedNodes) => Ok(Teams::default()),
             answer => answer.context("could not ask the gateway for the teams"),
         }
     }

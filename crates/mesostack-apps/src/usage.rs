@@ -21,7 +21,6 @@ const MAX_AGENTS: usize = 200;
 
 /// The resources of an application's task, of a pod's instance, or of another framework's executor.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-#[non_exhaustive]
 pub struct TaskUsage {
     /// Id of the application or the pod. Executors of other frameworks have none.
     pub id: Option<String>,

@@ -11,7 +11,6 @@ use super::manifest;
 
 /// Error of taking, reading or restoring a backup.
 #[derive(Debug, thiserror::Error, Diagnostic)]
-#[non_exhaustive]
 pub enum Error {
     /// A file of this machine cannot be read or written.
     #[error("{}: {source}", path.display())]

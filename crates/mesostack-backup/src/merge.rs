@@ -4,10 +4,11 @@ use std::{collections::BTreeMap, time::Duration};
 
 use mesos::{ChangeReply, DefinitionKind, Marathon};
 use mesostack_config::lengthened;
+use mesostack_messages::wait::{Check, poll};
 use mesostack_node::{JOB_LABEL, schedules::RUNS_IN_LABEL, set_role};
 use serde::Serialize;
 use serde_json::Value;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::{Definitions, Error, definitions::id};
 
@@ -152,23 +153,25 @@ fn is_needed(group: &Value, backup: &Definitions) -> bool {
 /// Marathon refuses the definition, does not answer, or is busy for too long.
 pub async fn send(marathon: &Marathon, change: &Change) -> Result<(), Error> {
     let started = Instant::now();
-    loop {
+    poll(async || {
         let soon = Instant::now() + lengthened(ANSWER_TIMEOUT);
         let reply = if change.replaces {
-            marathon.replace(change.kind, &change.id, &change.definition, soon).await?
+            marathon.replace(change.kind, &change.id, &change.definition, soon).await
         } else {
-            marathon.create(change.kind, &change.definition, soon).await?
+            marathon.create(change.kind, &change.definition, soon).await
         };
         match reply {
-            ChangeReply::Busy { reason } if started.elapsed() > lengthened(BUSY_TIMEOUT) => {
+            Ok(ChangeReply::Busy { reason }) => {
                 let what = format!("other deployments of {} ({reason})", change.id);
-                return Err(Error::Late { what, waited: started.elapsed() });
+                let late = Error::Late { what, waited: started.elapsed() };
+                Check::again_until(PAUSE, started + lengthened(BUSY_TIMEOUT), Err(late))
             }
-            ChangeReply::Busy { .. } => sleep(PAUSE).await,
             // Somebody else was faster, or an earlier reply was lost.
-            ChangeReply::Accepted | ChangeReply::Exists => return Ok(()),
+            Ok(ChangeReply::Accepted | ChangeReply::Exists) => Check::Done(Ok(())),
+            Err(error) => Check::Done(Err(error.into())),
         }
-    }
+    })
+    .await
 }
 
 #[cfg(test)]

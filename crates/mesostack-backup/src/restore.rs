@@ -15,9 +15,10 @@ use mesostack_config::lengthened;
 use mesostack_messages::{
     counted,
     events::{Listener, Steps},
+    wait::{Check, poll},
 };
-use mesostack_node::{Members, NodeEndpoint, Status};
-use tokio::time::{Instant, sleep};
+use mesostack_node::{Members, NodeEndpoint};
+use tokio::time::Instant;
 
 use super::{
     Backup, BackupFile, Comparison, Contents, Definitions, Error, Keys, Readiness, archive, compare,
@@ -141,7 +142,7 @@ impl RestoreTarget<'_> {
         let mut serving_since = None;
         let mut is_complete = false;
         let mut reported = false;
-        loop {
+        poll(async || {
             let deadline = Instant::now() + lengthened(ANSWER_TIMEOUT);
             let counts = join_all(self.masters.iter().map(|at| self.nodes.node_counts(at, deadline))).await;
             let serving = counts.iter().flatten().copied().collect::<Vec<_>>();
@@ -151,35 +152,33 @@ impl RestoreTarget<'_> {
                 let left = serving.iter().map(|counts| counts.ephemeral).max().unwrap_or(0);
                 // Other programs can have sessions that go on.
                 if left == 0 || since.elapsed() > lengthened(SESSION_TIMEOUT) {
-                    return Ok(if is_complete { None } else { serving.first().copied() });
+                    return Check::Done(Ok(if is_complete { None } else { serving.first().copied() }));
                 }
                 steps.waiting(START_ZOOKEEPER, "earlier sessions to end", &mut reported);
             } else if started.elapsed() > lengthened(ELECTION_TIMEOUT) {
                 let what = "all ZooKeeper servers to serve".to_owned();
-                return Err(Error::Late { what, waited: started.elapsed() });
+                return Check::Done(Err(Error::Late { what, waited: started.elapsed() }));
             }
-            sleep(POLL_INTERVAL).await;
-        }
+            Check::again(POLL_INTERVAL)
+        })
+        .await
     }
 
     pub(super) async fn wait_for_masters(&self, steps: &Steps, step: &str) -> Result<(), Error> {
         let started = Instant::now();
         let members =
             Members { masters: self.masters, agents: &[], absent: &BTreeMap::new(), gateways: true };
-        let read = async || {
-            Ok::<_, Error>(
-                self.nodes.status_of(members, Instant::now() + 2 * lengthened(ANSWER_TIMEOUT)).await,
-            )
-        };
         let mut reported = false;
-        let pause = async |interval| {
+        let deadline = started + lengthened(HEALTHY_TIMEOUT);
+        let status = poll(async || {
+            let status = self.nodes.status_of(members, Instant::now() + 2 * lengthened(ANSWER_TIMEOUT)).await;
+            if status.healthy {
+                return Check::Done(status);
+            }
             steps.waiting(step, "the masters and Marathon to elect their leaders", &mut reported);
-            sleep(interval).await;
-            Ok(())
-        };
-        let status =
-            Status::wait_until_healthy(started + lengthened(HEALTHY_TIMEOUT), POLL_INTERVAL, read, pause)
-                .await?;
+            Check::again_until(POLL_INTERVAL, deadline - POLL_INTERVAL, status)
+        })
+        .await;
         let Some(problem) = status.problems.first() else { return Ok(()) };
         Err(Error::Late {
             what: format!("the cluster to become healthy: {problem}"),

@@ -61,7 +61,7 @@ pub use self::{
         ISOLATED_SERVICES, TIER_SERVICES, basic_zone_problem, network_offering_problem, network_problem,
         zone_problem, zone_problem_for,
     },
-    output::{Endpoint, Output, export, export::collect_export, interface_url},
+    output::{Endpoint, Output, export::collect_export, interface_url},
     plan::{
         Drift, MachineDifference, ONLY_PRIMARY_STORAGE, OUTDATED_EXPORTS, Resources, ServiceEffects, Step,
         Totals, document::VERSION as PLAN_VERSION,

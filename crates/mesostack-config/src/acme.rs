@@ -24,7 +24,6 @@ const PRIVATE_DOMAINS: [&str; 9] =
 
 /// An ACME authority, from which the masters order certificates.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Acme {
     /// URL of the authority's directory.
     pub directory: String,

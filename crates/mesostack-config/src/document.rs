@@ -33,7 +33,6 @@ pub struct Document {
 
 /// The local files that a command uses, beside mesostack.toml and the operator's own keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum LocalFiles {
     /// No further file. The specification is not complete then, and gives no right plan.
     None,
@@ -65,7 +64,7 @@ impl Document {
     ///
     /// # Errors
     /// [`Error::Unreadable`] if the file cannot be read. [`Error::Invalid`] with all problems of its contents.
-    pub fn read_with(path: &Path, files: LocalFiles) -> Result<Self, Error> {
+    pub fn read(path: &Path, files: LocalFiles) -> Result<Self, Error> {
         let unreadable = |source| Error::Unreadable { path: path.to_owned(), source };
         let text = text_file::read_text(path).map_err(unreadable)?;
         let folder = path.parent().map(Path::to_owned).unwrap_or_default();
@@ -195,14 +194,6 @@ fn copied_character(text: &str, error: usize) -> Option<&'static str> {
 }
 
 impl Spec {
-    /// Reads a file like [`Document::read`], without its text.
-    ///
-    /// # Errors
-    /// Those of [`Document::read`].
-    pub fn read(path: &Path) -> Result<(Self, Vec<Warning>), Error> {
-        Document::read_with(path, LocalFiles::All).map(|document| (document.spec, document.warnings))
-    }
-
     /// Parses the text of a file like [`Document::parse`], without keeping the text.
     ///
     /// # Errors

@@ -40,7 +40,6 @@ mod tests {
         }
     }
 
-    /// 0.1.6 has read the file and the options with jiff.
     #[test]
     fn the_forms_of_jiff_keep_their_meaning() {
         for length in [Duration::new(3661, 1_001_001), Duration::new(900_125, 123_456_789)] {

@@ -27,7 +27,6 @@ const INTERNAL_GROUP: &str = "internal";
 
 /// Routes from the public address to applications, and names for tasks.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Ingress {
     /// Networks that can reach the applications. Never empty.
     pub allow: Vec<Ipv4Net>,

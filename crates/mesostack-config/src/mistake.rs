@@ -11,7 +11,6 @@ const MAX_SHOWN_LINE: usize = 8192;
 
 /// The reason why a file cannot be used.
 #[derive(Debug, thiserror::Error, Diagnostic)]
-#[non_exhaustive]
 pub enum Error {
     /// The file cannot be read.
     #[error("cannot read {}: {source}", path.display())]

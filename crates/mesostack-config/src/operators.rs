@@ -177,7 +177,7 @@ mod tests {
         );
         fs::write(&path, text).unwrap();
         fs::write(folder.path().join("a.pub"), public_file).unwrap();
-        let read = Document::read_with(&path, files).map_err(|error| error.problems()[0].message.clone())?;
+        let read = Document::read(&path, files).map_err(|error| error.problems()[0].message.clone())?;
         Ok(read.spec.access.operators.iter().filter_map(super::Operator::line).collect())
     }
 

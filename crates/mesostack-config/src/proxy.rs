@@ -217,7 +217,7 @@ mod tests {
         std::fs::write(&path, format!("cloud.zone = 'z'\naccess.allow = ['192.0.2.1']\n[network]\n{keys}\n"))
             .unwrap();
         std::fs::write(folder.path().join("login"), login).unwrap();
-        Document::read_with(&path, crate::LocalFiles::All)
+        Document::read(&path, crate::LocalFiles::All)
     }
 
     #[test]

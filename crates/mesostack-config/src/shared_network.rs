@@ -14,7 +14,6 @@ pub type AdmittedSources = BTreeMap<u16, Vec<Ipv4Net>>;
 /// CloudStack chooses the addresses of the machines there. The nodes keep their addresses in `network.range`, which then exist
 /// only inside of WireGuard.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct SharedNetwork {
     /// The range of the machines' addresses.
     pub range: Ipv4Net,

@@ -314,7 +314,7 @@ fn unusable_files_are_reported() {
         "image: packages = { debs = [\"absent.deb\"] }",
     ]);
     std::fs::write(&path, &text).expect("written");
-    let messages = || match Spec::read(&path) {
+    let messages = || match Document::read(&path, LocalFiles::All) {
         Ok(_) => Vec::new(),
         Err(error) => error.problems().iter().map(|problem| problem.message.clone()).collect::<Vec<_>>(),
     };
@@ -334,7 +334,10 @@ fn unusable_files_are_reported() {
     std::fs::remove_file(&key).expect("removed");
     std::fs::create_dir(&key).expect("made");
     assert!(messages()[0].contains("cannot read"), "{:?}", messages());
-    assert!(matches!(Spec::read(&directory.path().join("none.toml")), Err(Error::Unreadable { .. })));
+    assert!(matches!(
+        Document::read(&directory.path().join("none.toml"), LocalFiles::All),
+        Err(Error::Unreadable { .. })
+    ));
 }
 
 #[test]

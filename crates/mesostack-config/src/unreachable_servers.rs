@@ -10,7 +10,6 @@ use super::{Spec, section::Findings};
 
 /// A server that no node of a new network reaches.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct UnreachableServer {
     /// The key that names the server.
     pub path: &'static str,

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use mesostack_config::{ExpectedRoutines, Routine, RoutineInterval, majority};
+use mesostack_config::{Routine, RoutineInterval, majority};
 use mesostack_node::{
     MAX_IMAGE_DAYS, MAX_LISTS_DAYS, MAX_SURPLUS_VERSIONS, MAX_UPKEEP_AGE_SECONDS, MAX_ZOOKEEPER_HEAP_PERCENT,
     MIN_FREE_DISK_PERCENT,
@@ -28,12 +28,12 @@ pub fn alerts(cluster: &str, masters: u16, agents: u16) -> String {
 }
 
 /// Writes the same rules as [`alerts`], and those for the cluster's ingress and its expected routines.
-pub(super) fn of_cluster(cluster: &ExportedCluster, routines: &ExpectedRoutines) -> String {
+pub(super) fn of_cluster(cluster: &ExportedCluster) -> String {
     let mut all = rules(cluster.wanted_masters, cluster.wanted_agents);
     if cluster.has_ingress {
         all.extend(ingress_rules(cluster.wanted_masters));
     }
-    all.extend(routines.iter().map(|(routine, interval)| routine_rule(*routine, *interval)));
+    all.extend(cluster.routines.iter().map(|(routine, interval)| routine_rule(*routine, *interval)));
     text(&cluster.name, all)
 }
 
@@ -309,7 +309,7 @@ mod tests {
     #[test]
     fn an_ingress_adds_rules() {
         let cluster = ExportedCluster { has_ingress: true, wanted_masters: 3, ..example("/key") };
-        let rules = of_cluster(&cluster, &ExpectedRoutines::new());
+        let rules = of_cluster(&cluster);
         insta::assert_snapshot!(rules.strip_prefix(&alerts("mesos", 3, 1)).unwrap());
     }
 
@@ -317,7 +317,7 @@ mod tests {
     fn each_expected_routine_adds_a_rule() {
         let expected_routines =
             Routine::ALL.map(|routine| (routine, RoutineInterval { seconds: 600 })).into();
-        let rules = of_cluster(&example("/key"), &expected_routines);
+        let rules = of_cluster(&ExportedCluster { routines: expected_routines, ..example("/key") });
         insta::assert_snapshot!(rules.strip_prefix(&alerts("mesos", 1, 1)).unwrap());
     }
 }

@@ -3,12 +3,12 @@
 use mesostack_node::quote as shell_quote;
 use serde_json::{Map, Value, json};
 
-use super::{ExportDetails, ExportedCluster, ExportedNode, ssh::host_key_options};
+use super::{ExportedCluster, ExportedNode, ssh::host_key_options};
 
-pub(super) fn inventory(export: &ExportedCluster, details: &ExportDetails) -> String {
+pub(super) fn inventory(export: &ExportedCluster) -> String {
     let group = |masters: bool| {
         let nodes = export.nodes.iter().filter(|node| node.is_master == masters);
-        let hosts = nodes.map(|node| (node.endpoint.host_name.clone(), variables(export, details, node)));
+        let hosts = nodes.map(|node| (node.endpoint.host_name.clone(), variables(export, node)));
         json!({ "hosts": hosts.collect::<Map<_, _>>() })
     };
     let mut children = json!({ "masters": group(true), "agents": group(false) });
@@ -27,10 +27,10 @@ fn group_name(group: &str) -> String {
     format!("agents_{}", group.replace('-', "_"))
 }
 
-fn variables(export: &ExportedCluster, details: &ExportDetails, node: &ExportedNode) -> Value {
+fn variables(export: &ExportedCluster, node: &ExportedNode) -> Value {
     let endpoint = &node.endpoint;
     let mut variables = json!({
-        "ansible_host": details.ssh_address(export, node),
+        "ansible_host": export.ssh_address(node),
         "ansible_user": endpoint.user,
         "ansible_ssh_private_key_file": export.private_key.display().to_string(),
         "ansible_ssh_common_args": ssh_arguments(node),
@@ -77,8 +77,7 @@ mod tests {
     #[test]
     fn agents_of_a_group_are_in_a_group_of_their_own_too() {
         let inventory: Value =
-            serde_json::from_str(&inventory(&example_with_group("gpu-large"), &ExportDetails::default()))
-                .expect("JSON");
+            serde_json::from_str(&inventory(&example_with_group("gpu-large"))).expect("JSON");
         let groups = &inventory["all"]["children"];
         assert_eq!(groups["agents_gpu_large"], json!({ "hosts": { "mesos-agent-1": {} } }));
         assert_eq!(groups["agents"]["hosts"]["mesos-agent-1"]["ansible_host"], "172.16.0.40");
@@ -86,9 +85,7 @@ mod tests {
 
     #[test]
     fn agents_without_a_port_are_reached_through_a_master() {
-        let inventory: Value =
-            serde_json::from_str(&inventory(&example("/my keys/key"), &ExportDetails::default()))
-                .expect("JSON");
+        let inventory: Value = serde_json::from_str(&inventory(&example("/my keys/key"))).expect("JSON");
         let master = &inventory["all"]["children"]["masters"]["hosts"]["mesos-master-1"];
         assert_eq!((&master["ansible_host"], &master["ansible_port"]), (&json!("198.18.0.10"), &json!(2201)));
         let agent = &inventory["all"]["children"]["agents"]["hosts"]["mesos-agent-1"];

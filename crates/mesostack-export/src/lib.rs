@@ -38,24 +38,12 @@ pub struct ExportedCluster {
     pub has_ingress: bool,
     pub resources: Vec<Resource>,
     pub project: Option<String>,
-}
-
-/// The further facts about a cluster that some formats need.
-#[derive(Clone, Debug, Default)]
-pub struct ExportDetails {
     /// The routines that get an alert.
     pub routines: ExpectedRoutines,
     /// The addresses of the machines in a shared network, by their nodes' host names.
     pub machine_addresses: BTreeMap<String, Ipv4Addr>,
     /// The user's DNS name or balancer for the masters.
     pub public_name: Option<String>,
-}
-
-impl ExportDetails {
-    /// Returns the address that has a node's SSH port.
-    fn ssh_address(&self, cluster: &ExportedCluster, node: &ExportedNode) -> Ipv4Addr {
-        self.machine_addresses.get(&node.endpoint.host_name).copied().unwrap_or(cluster.public_address)
-    }
 }
 
 /// A node, and how to connect to it.
@@ -115,29 +103,16 @@ impl Format {
 }
 
 impl ExportedCluster {
-    /// Writes the cluster in a format, without alerts for routines.
-    pub fn render(&self, format: Format) -> String {
-        self.render_with_routines(format, &ExpectedRoutines::new())
-    }
-
-    /// Writes the cluster in a format. The alerts include one for each of these routines.
-    pub fn render_with_routines(&self, format: Format, routines: &ExpectedRoutines) -> String {
-        self.render_with_details(
-            format,
-            &ExportDetails { routines: routines.clone(), ..ExportDetails::default() },
-        )
-    }
-
     /// Writes the cluster in a format.
-    pub fn render_with_details(&self, format: Format, details: &ExportDetails) -> String {
+    pub fn render(&self, format: Format) -> String {
         match format {
-            Format::SshConfig => ssh::config(self, details),
-            Format::KnownHosts => ssh::known_hosts(self, details),
-            Format::Ansible => ansible::inventory(self, details),
+            Format::SshConfig => ssh::config(self),
+            Format::KnownHosts => ssh::known_hosts(self),
+            Format::Ansible => ansible::inventory(self),
             Format::Hosts => self.hosts(),
             Format::Prometheus => prometheus::targets(self),
-            Format::PrometheusConfig => prometheus::scrape_configuration(self, details),
-            Format::Alerts => alerts::of_cluster(self, &details.routines),
+            Format::PrometheusConfig => prometheus::scrape_configuration(self),
+            Format::Alerts => alerts::of_cluster(self),
             Format::Dashboard => dashboard(&self.name),
             Format::Terraform => terraform::import_blocks(&self.resources, self.project.as_deref()),
         }
@@ -150,6 +125,11 @@ impl ExportedCluster {
             format!("{address}  {host_name} {name}\n")
         };
         self.nodes.iter().map(line).collect()
+    }
+
+    /// Returns the address that has a node's SSH port.
+    fn ssh_address(&self, node: &ExportedNode) -> Ipv4Addr {
+        self.machine_addresses.get(&node.endpoint.host_name).copied().unwrap_or(self.public_address)
     }
 
     /// The first master with an SSH port of its own: nodes without one are reached through it.
@@ -188,6 +168,9 @@ pub(crate) mod tests {
         };
         ExportedCluster {
             project: None,
+            routines: ExpectedRoutines::new(),
+            machine_addresses: BTreeMap::new(),
+            public_name: None,
             nodes: vec![node(&master, true), node(&agent, false)],
             name: "mesos".to_owned(),
             public_address: Ipv4Addr::new(198, 18, 0, 10),

@@ -6,7 +6,7 @@ use mesostack_config::MESOS_PORT;
 use mesostack_node::{AGENT_PORT, MARATHON_PORT, MASTER_PORT, metrics_path};
 use serde_json::{Value, json};
 
-use super::{ExportDetails, ExportedCluster, ExportedNode};
+use super::{ExportedCluster, ExportedNode};
 
 /// Services of a master with metrics.
 const MASTER_SERVICES: &[&str] =
@@ -26,7 +26,7 @@ const PROTECTED_ACCESS: &str = "\
 
 /// Writes a scrape configuration that reads all metrics at the public address. The text is YAML, with values quoted
 /// as in JSON.
-pub(super) fn scrape_configuration(export: &ExportedCluster, details: &ExportDetails) -> String {
+pub(super) fn scrape_configuration(export: &ExportedCluster) -> String {
     let cluster = &export.name;
     let access = if export.has_tls { PROTECTED_ACCESS } else { ACCESS };
     let mut text = format!(
@@ -37,10 +37,10 @@ pub(super) fn scrape_configuration(export: &ExportedCluster, details: &ExportDet
          scrape_configs:\n  - job_name: {}\n{access}    static_configs:\n",
         json!(cluster)
     );
-    if details.public_name.is_none() && !details.machine_addresses.is_empty() {
+    if export.public_name.is_none() && !export.machine_addresses.is_empty() {
         text += "    # These targets have the address of one master. Set `network.public_names`, so that they outlast that master.\n";
     }
-    let host = details.public_name.clone().unwrap_or_else(|| export.public_address.to_string());
+    let host = export.public_name.clone().unwrap_or_else(|| export.public_address.to_string());
     let address = json!(format!("{host}:{MESOS_PORT}"));
     for node in &export.nodes {
         let role = if node.is_master { "master" } else { "agent" };
@@ -88,15 +88,12 @@ mod tests {
 
     #[test]
     fn each_service_is_read_at_the_public_address() {
-        insta::assert_snapshot!(scrape_configuration(&example("/key"), &ExportDetails::default()));
+        insta::assert_snapshot!(scrape_configuration(&example("/key")));
     }
 
     #[test]
     fn the_ingress_is_read_on_masters() {
-        let text = scrape_configuration(
-            &ExportedCluster { has_ingress: true, ..example("/key") },
-            &ExportDetails::default(),
-        );
+        let text = scrape_configuration(&ExportedCluster { has_ingress: true, ..example("/key") });
         assert!(
             text.contains("/metrics/172.16.0.20/ingress") && !text.contains("/metrics/172.16.0.40/ingress")
         );

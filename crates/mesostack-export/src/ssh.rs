@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use super::{ExportDetails, ExportedCluster, ExportedNode};
+use super::{ExportedCluster, ExportedNode};
 
 /// Options that accept the node's known host key and no other. `KnownHostsCommand` (OpenSSH 8.5) prints the key, so that no
 /// second file is needed.
@@ -16,7 +16,7 @@ pub(super) fn host_key_options(node: &ExportedNode) -> Vec<(&'static str, String
     options
 }
 
-pub(super) fn config(export: &ExportedCluster, details: &ExportDetails) -> String {
+pub(super) fn config(export: &ExportedCluster) -> String {
     let mut text = format!(
         "# Cluster {}, written by `mesostack export ssh-config`. Include this file from ~/.ssh/config.\n",
         export.name
@@ -27,7 +27,7 @@ pub(super) fn config(export: &ExportedCluster, details: &ExportDetails) -> Strin
         let _ = write!(text, "\nHost {} {}\n", endpoint.host_name, endpoint.name);
         let mut options = match (endpoint.ssh_port, export.jump_host()) {
             (Some(port), _) => {
-                vec![("HostName", details.ssh_address(export, node).to_string()), ("Port", port.to_string())]
+                vec![("HostName", export.ssh_address(node).to_string()), ("Port", port.to_string())]
             }
             (None, jump) => {
                 let jump = jump.map(|jump| ("ProxyJump", jump.endpoint.host_name.clone()));
@@ -52,13 +52,13 @@ fn quoted(path: &str) -> String {
     format!("\"{}\"", path.replace('%', "%%").replace('\\', r"\\").replace('"', r#"\""#))
 }
 
-pub(super) fn known_hosts(export: &ExportedCluster, details: &ExportDetails) -> String {
+pub(super) fn known_hosts(export: &ExportedCluster) -> String {
     let line = |node: &ExportedNode| {
         let endpoint = &node.endpoint;
         let place = match endpoint.ssh_port {
             // OpenSSH looks for the usual port without brackets.
-            Some(22) => details.ssh_address(export, node).to_string(),
-            Some(port) => format!("[{}]:{port}", details.ssh_address(export, node)),
+            Some(22) => export.ssh_address(node).to_string(),
+            Some(port) => format!("[{}]:{port}", export.ssh_address(node)),
             None => endpoint.address.to_string(),
         };
         Some(format!("{},{place} {}\n", endpoint.host_name, node.host_key.as_ref()?))
@@ -77,8 +77,7 @@ mod tests {
     fn options_of(host: &str) -> String {
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join("ssh_config");
-        std::fs::write(&file, config(&example("/home/a user/100 %/key"), &ExportDetails::default()))
-            .expect("a file");
+        std::fs::write(&file, config(&example("/home/a user/100 %/key"))).expect("a file");
         let output = Command::new("ssh").args(["-G", "-F"]).arg(&file).arg(host).output().expect("OpenSSH");
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         String::from_utf8(output.stdout).expect("text")
@@ -107,7 +106,7 @@ mod tests {
     #[test]
     fn known_hosts_have_the_address_that_ssh_looks_for() {
         assert_eq!(
-            known_hosts(&example("/key"), &ExportDetails::default()),
+            known_hosts(&example("/key")),
             "mesos-master-1,[198.18.0.10]:2201 ssh-ed25519 AAAA\nmesos-agent-1,172.16.0.40 ssh-ed25519 BBBB\n"
         );
     }

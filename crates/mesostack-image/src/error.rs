@@ -9,7 +9,6 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 
 /// Error of building, checking, listing or deleting an image.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// A local file of the recipe cannot be read.
     #[error("{} cannot be read: {source}", path.display())]

@@ -55,6 +55,21 @@ pub struct Manifest {
     pub programs: BTreeMap<String, String>,
     /// Version of every installed package.
     pub packages: BTreeMap<String, String>,
+    /// The packages that the image keeps as files. The JSON of `image build` leaves them out.
+    #[serde(default, skip_serializing)]
+    pub(crate) kept: Vec<KeptFile>,
+    /// SHA-256 of the list of their checksums.
+    #[serde(default, skip_serializing)]
+    pub(crate) kept_checksums: String,
+}
+
+/// A file in the image's folder of packages.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub(crate) struct KeptFile {
+    pub(crate) name: String,
+    pub(crate) sha256: String,
+    /// The key of its source.
+    pub(crate) source: String,
 }
 
 /// A package with its versions in two images. `None` means that the image lacks the package.

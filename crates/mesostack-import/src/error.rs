@@ -6,7 +6,6 @@ use super::syntax::Place;
 
 /// The reason why files cannot be imported. No variant has text of a file, since files can contain keys.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// The file or folder cannot be read.
     #[error("cannot read {}: {source}", path.display())]

@@ -1,4 +1,4 @@
-//! The parts of what mesostack tells its users: the events of a run, errors with advice, counted nouns, times and drawings.
+//! The parts of what mesostack tells its users: the events of a run, its waits, errors with advice, counted nouns, times and drawings.
 //!
 //! This crate prints nothing, and knows neither mesostack.toml nor nodes. Of CloudStack it knows only the events of jobs.
 
@@ -7,6 +7,7 @@ pub mod drawing;
 pub mod events;
 mod time_text;
 mod user_error;
+pub mod wait;
 
 pub use self::{
     counted::{counted, first_few},

@@ -3,8 +3,8 @@
 //! The programs that run on nodes are in the folder `python`. This crate knows neither CloudStack's API nor plans.
 //!
 //! A node's configuration is a pure function of the specification, the node and the few [`Facts`] that only
-//! the cloud knows. [`render_with_ensemble`] returns its files and services with a digest. The same [`Configuration`] is
-//! transferred over SSH ([`nodes::NodeSetUp`]) or in the machine's user-data ([`user_data_with_disk`]), and the same script
+//! the cloud knows. [`render`] returns its files and services with a digest. The same [`Configuration`] is
+//! transferred over SSH ([`nodes::NodeSetUp`]) or in the machine's user-data ([`user_data`]), and the same script
 //! applies it. A [`Service`] describes each service. The unit files of the daemons are part of the image ([`units`]).
 //!
 //! The engine uses nodes only through the traits in [`nodes`]. [`SshNodes`] implements them.
@@ -31,6 +31,7 @@ pub use self::{
         change_log::LoggedChange,
         drain::{DrainOutcome, DrainedAgent, MAX_CONCURRENT_DRAINS, ReportWait},
         election::{EndingCandidates, restart_script},
+        gateway_pages::{PageError, are_nodes_outdated, read_page},
         ingress::report::{ApplicationRoutes, IngressReport, routes_are_current, served_routes},
         lost_agent::LostAgent,
         new_id::NEW_ID_PENDING,
@@ -82,9 +83,9 @@ pub use self::{
     rendering::{
         hosts::substitute_line,
         image::{image_files, units},
-        node::render_with_ensemble,
+        node::render,
         replaced_flags::replaced_flags,
-        user_data::{SUDO_RULE, is_user_data_of_node, login, user_data_with_disk},
+        user_data::{SUDO_RULE, is_user_data_of_node, login, user_data},
         variables::{daemon_variables, restore_variables},
     },
     services::{
@@ -151,7 +152,7 @@ pub mod schedules {
     pub use crate::{
         actions::schedules::{
             ProblemKind, Report, RunState, RunTask, Schedule, ScheduleProblem, ScheduledRun, StartReply,
-            check, lacks_schedules, read, start,
+            check, read, start,
         },
         data::schedules::{RUN_OF_LABEL, RUNS_IN_LABEL, SCHEDULE_LABEL, TIME_LIMIT_LABEL, is_schedule},
     };

@@ -49,9 +49,11 @@ pub(super) fn has_had_any(recorded: Protection) -> bool {
 
 /// Reads the secrets of the remaining masters. Asks no master if the cluster has never had a named login or a secret.
 pub(super) async fn read(operation: &Operation<'_>, observed: &Observed) -> Result<Answers> {
-    match observed.protection() {
-        Some(recorded) if has_had_any(recorded) => ask_masters(operation, observed, recorded).await,
-        _ => Ok(Answers::default()),
+    let recorded = observed.protection();
+    if has_had_any(recorded) {
+        ask_masters(operation, observed, recorded).await
+    } else {
+        Ok(Answers::default())
     }
 }
 

@@ -72,7 +72,10 @@ impl Inventory<'_> {
     /// The masters are asked for a change that they have saved, and that no tag names yet. The only agents that are asked are those
     /// whose last set-up no run has recorded.
     pub async fn outdated_secrets(self, nodes: &dyn Services, deadline: Instant) -> Vec<Problem> {
-        let Some(recorded) = self.observed.protection() else { return Vec::new() };
+        let recorded = self.observed.protection();
+        if !recorded.has_secrets() {
+            return Vec::new();
+        }
         let deadline = deadline.min(Instant::now() + lengthened(TIMEOUT));
         let (saved, agents_behind) =
             tokio::join!(self.saved_secrets(nodes, deadline), self.agents_behind(recorded, nodes, deadline));

@@ -8,7 +8,7 @@ use mesostack_cluster::{
     Observed, OperatorKey, desired::Desired, discover_existing, lease::Lease, plan::Plan,
 };
 use mesostack_config::{Source, Spec};
-use mesostack_messages::events::Listener;
+use mesostack_messages::{events::Listener, wait::Waiter};
 use mesostack_timeline::Estimate;
 use miette::{IntoDiagnostic, Result};
 use serde::Serialize;
@@ -134,11 +134,6 @@ impl Operation<'_> {
         }
     }
 
-    /// Waits. An interruption ends that with an error.
-    pub(crate) async fn pause(&self, duration: Duration) -> Result<()> {
-        Ok(self.stop.run_until_cancelled(sleep(duration)).await.ok_or_else(Interrupted::default)?)
-    }
-
     /// Reads the existing resources of the cluster.
     pub(crate) async fn observe_existing(&self) -> Result<Observed> {
         self.cancellable(OBSERVE_TIMEOUT, observe_existing(&self.client, &self.desired, &self.source)).await
@@ -146,6 +141,14 @@ impl Operation<'_> {
 
     pub(crate) fn show(&self, event: &str, fields: &impl Serialize, text: &str) -> Result<()> {
         self.command.show(event, &serde_json::to_value(fields).into_diagnostic()?, text)
+    }
+}
+
+impl Waiter for Operation<'_> {
+    type Error = miette::Report;
+
+    async fn pause(&self, duration: Duration) -> Result<()> {
+        Ok(self.stop.run_until_cancelled(sleep(duration)).await.ok_or_else(Interrupted::default)?)
     }
 }
 

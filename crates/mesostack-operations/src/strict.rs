@@ -57,7 +57,6 @@ pub struct Readings<'a> {
 
 /// The result of the strict check.
 #[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
 pub struct Verdict {
     pub passed: bool,
     pub reasons: Vec<Reason>,
@@ -65,7 +64,6 @@ pub struct Verdict {
 
 /// A reason why the strict check fails.
 #[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
 pub struct Reason {
     pub kind: ReasonKind,
     pub message: String,
@@ -152,7 +150,7 @@ impl Inventory<'_> {
         if self.has_unknown_snapshots() {
             unchecked.push(Unchecked::Snapshots);
         }
-        let has_tls = self.observed.protection().is_some_and(|protection| protection.accepted.tls);
+        let has_tls = self.observed.protection().accepted.tls;
         let has_ingress = ingress.iter().any(|report| !report.is_absent());
         for master in self.desired.spec().masters().iter().map(mesostack_config::Node::name) {
             if has_tls

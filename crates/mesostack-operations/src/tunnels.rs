@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
-use mesostack_messages::UserError;
+use mesostack_messages::{
+    UserError,
+    wait::{Check, poll},
+};
 use mesostack_node::{Cause, Status, condition_problems, protection::Protection};
 use miette::Result;
 
@@ -59,18 +62,16 @@ pub(super) async fn check(
     let nodes = operation.nodes()?;
     let endpoints = operation.inventory(&planned.observed).condition_endpoints(&Status::default(), true);
     let mut tries = 0;
-    let trying = async {
-        loop {
-            let conditions =
-                nodes.conditions(&endpoints, operation.time_budget.step_deadline(TUNNELS_TIMEOUT)).await;
-            let mut problems = condition_problems(&conditions).into_iter();
-            tries += 1;
-            match problems.find(|problem| matches!(problem.cause, Cause::TunnelBroken(_))) {
-                Some(_) if tries < TRIES => tokio::time::sleep(PAUSE).await,
-                broken => return Ok(broken),
-            }
+    let trying = poll(async || {
+        let conditions =
+            nodes.conditions(&endpoints, operation.time_budget.step_deadline(TUNNELS_TIMEOUT)).await;
+        let mut problems = condition_problems(&conditions).into_iter();
+        tries += 1;
+        match problems.find(|problem| matches!(problem.cause, Cause::TunnelBroken(_))) {
+            Some(_) if tries < TRIES => Check::again(PAUSE),
+            broken => Check::Done(Ok(broken)),
         }
-    };
+    });
     let help = "the nodes still reach each other as before. Let the UDP ports 507 and 508 pass between them and run this command \
                 again, or set `security.encryption = false` and run `mesostack apply --secure`";
     match operation.cancellable(TUNNELS_TIMEOUT, trying).await? {

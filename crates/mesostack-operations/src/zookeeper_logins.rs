@@ -61,7 +61,7 @@ pub(super) async fn require_after_restore(
     observed: &Observed,
     listener: Arc<dyn Listener>,
 ) -> Result<()> {
-    let has_owner = observed.protection().is_some_and(|protection| protection.required.authentication);
+    let has_owner = observed.protection().required.authentication;
     if has_owner && observed.requires_zookeeper_logins() {
         require(operation, observed, listener, "the data is restored, but ").await
     } else {

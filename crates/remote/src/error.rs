@@ -10,7 +10,6 @@ pub(crate) const CONNECT: &str = "connect";
 /// Error of connecting to a machine or of an operation on it. Each variant contains the machine as
 /// `user@host:port`.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// The TCP connection failed.
     #[error("cannot connect to {target}: {source}")]

@@ -4,7 +4,6 @@ use std::{io, path::PathBuf};
 
 /// Error of loading or saving a private key.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum KeyError {
     /// The file cannot be read.
     #[error("cannot read the private key {}: {source}", path.display())]

@@ -54,7 +54,7 @@ impl Proxy {
             "https" => ["HTTPS_PROXY", "https_proxy"],
             _ => ["HTTP_PROXY", "http_proxy"],
         };
-        // Go's tools do not read the last two. curl does, and so did earlier versions.
+        // curl also reads the last two, although Go's tools do not.
         let found = set(names).or_else(|| set(["ALL_PROXY", "all_proxy"]));
         let Some((variable, address)) = found else { return Ok(None) };
         let exceptions = set(["NO_PROXY", "no_proxy"]).map(|(_, value)| value).unwrap_or_default();

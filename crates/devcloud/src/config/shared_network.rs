@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 ///
 /// The gateway has the first address of the range, and the router the tenth. Machines get the addresses after that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct SharedNetwork {
     /// Address range, from /16 to /27.
     pub range: Ipv4Net,

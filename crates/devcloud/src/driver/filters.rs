@@ -10,7 +10,6 @@ use super::{MacAddress, Ports};
 
 /// The machines of a network with security groups, and the rules of their groups.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Filters {
     /// Machines, running or not. Other machines can neither send nor receive.
     pub machines: Vec<FilteredMachine>,
@@ -20,7 +19,6 @@ pub struct Filters {
 
 /// Interface of a machine in a network with security groups. The machine may send only from its own addresses.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct FilteredMachine {
     /// Hardware address.
     pub mac: MacAddress,
@@ -34,7 +32,6 @@ pub struct FilteredMachine {
 
 /// Rules of one security group.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct GroupRules {
     /// Connections that members accept.
     pub ingress: Vec<GroupRule>,
@@ -44,7 +41,6 @@ pub struct GroupRules {
 
 /// Rule of a security group.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct GroupRule {
     /// Number of the protocol; `None` means all.
     pub protocol: Option<u8>,

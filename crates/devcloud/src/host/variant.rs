@@ -7,7 +7,6 @@ use crate::version::CloudStackVersion;
 
 /// The kind of cloud that a zone imitates.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Variant {
     /// CloudStack version that the zone answers as.
     pub cloudstack: CloudStackVersion,

@@ -8,7 +8,6 @@ use crate::Error;
 
 /// The resources of an executor with its tasks. A figure is missing if no isolator of the agent measures it.
 #[derive(Debug, Clone, Default, PartialEq)]
-#[non_exhaustive]
 pub struct ExecutorUsage {
     /// Id of the executor.
     pub id: String,

@@ -8,7 +8,6 @@ use crate::{AgentTask, Error};
 
 /// A task that has failed, with its agent.
 #[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
 pub struct FailedTask {
     /// Id of the agent.
     pub agent_id: String,

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-use super::{Constraint, DefinitionDetails, VolumeNeeds};
-use crate::Amounts;
+use super::Constraint;
+use crate::{Amounts, DiskKind};
 
 /// The label with which Marathon refuses more than one instance.
 const SINGLE_INSTANCE: &str = "MARATHON_SINGLE_INSTANCE_APP";
@@ -14,7 +14,7 @@ const SINGLE_INSTANCE: &str = "MARATHON_SINGLE_INSTANCE_APP";
 /// The conditions for an instance of an application or a pod.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Needs {
-    /// Resources of an instance, without its [volumes](DefinitionDetails::volumes).
+    /// Resources of an instance, without its [volumes](Self::volumes).
     pub amounts: Amounts,
     /// Ports of the agent that it cannot do without.
     pub host_ports: Vec<u16>,
@@ -26,6 +26,29 @@ pub struct Needs {
     pub is_resident: bool,
     /// True if the definition forbids more instances than it asks for, even for a moment.
     pub forbids_extra_instances: bool,
+    /// The role whose offers the instances use. Releases before 1.9 do not name the role.
+    pub role: Option<String>,
+    /// True if the definition has no `acceptedResourceRoles`, so that a flag of Marathon decides.
+    pub accepts_default_roles: bool,
+    /// The number of host ports that Marathon chooses for an instance.
+    pub dynamic_ports: usize,
+    /// The persistent volumes of an instance.
+    pub volumes: Vec<VolumeNeeds>,
+}
+
+/// The conditions for a persistent volume.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct VolumeNeeds {
+    /// Type of the disk.
+    #[serde(rename = "type")]
+    pub kind: DiskKind,
+    /// Size in MiB.
+    pub size: u64,
+    /// Largest size of a [mounted](DiskKind::Mount) disk, in MiB.
+    pub max_size: Option<u64>,
+    /// Constraints on the disk's folder.
+    pub constraints: Vec<Constraint>,
 }
 
 #[derive(Default, Deserialize)]
@@ -103,18 +126,6 @@ struct PlacementReply {
 }
 
 impl PodNeedsReply {
-    pub(super) fn details(&self) -> DefinitionDetails {
-        let endpoints = self.containers.iter().flat_map(|container| &container.endpoints);
-        let accepted = &self.scheduling.placement.accepted_resource_roles;
-        DefinitionDetails {
-            role: self.role.clone(),
-            accepts_default_roles: accepted.as_ref().is_none_or(Vec::is_empty),
-            dynamic_ports: endpoints.filter(|one| one.host_port == Some(0)).count(),
-            volumes: self.volumes.iter().filter_map(|volume| volume.persistent.clone()).collect(),
-            ..DefinitionDetails::default()
-        }
-    }
-
     pub(super) fn kills_oldest_first(&self) -> bool {
         self.scheduling.kill_selection == "OLDEST_FIRST"
     }
@@ -128,19 +139,6 @@ impl PodNeedsReply {
 }
 
 impl AppNeedsReply {
-    pub(super) fn details(&self) -> DefinitionDetails {
-        let mappings = self.container.iter().flat_map(|container| &container.port_mappings);
-        let volumes = self.container.iter().flat_map(|container| &container.volumes);
-        let unmapped = if self.require_ports { 0 } else { self.port_definitions.len() };
-        DefinitionDetails {
-            role: self.role.clone(),
-            accepts_default_roles: self.accepted_resource_roles.as_ref().is_none_or(Vec::is_empty),
-            dynamic_ports: unmapped + mappings.filter(|one| one.host_port == Some(0)).count(),
-            volumes: volumes.filter_map(|volume| volume.persistent.clone()).collect(),
-            ..DefinitionDetails::default()
-        }
-    }
-
     /// Gives a task's ports to the ports of the definition. A mapping without `hostPort` gets none.
     pub(super) fn defined_ports(&self, allocated: &[u16]) -> Vec<Option<u16>> {
         let mut allocated = allocated.iter().copied();
@@ -156,7 +154,12 @@ impl AppNeedsReply {
         let ContainerReply { port_mappings, volumes } = self.container.unwrap_or_default();
         let required = self.port_definitions.iter().filter(|_| self.require_ports).map(|one| one.port);
         let mapped = port_mappings.iter().filter_map(|one| one.host_port);
+        let unmapped = if self.require_ports { 0 } else { self.port_definitions.len() };
         Needs {
+            role: self.role.clone(),
+            accepts_default_roles: self.accepted_resource_roles.as_ref().is_none_or(Vec::is_empty),
+            dynamic_ports: unmapped + port_mappings.iter().filter(|one| one.host_port == Some(0)).count(),
+            volumes: volumes.iter().filter_map(|volume| volume.persistent.clone()).collect(),
             amounts: self.amounts,
             host_ports: required.chain(mapped).filter(|port| *port != 0).collect(),
             constraints: self.constraints,
@@ -174,6 +177,10 @@ impl From<PodNeedsReply> for Needs {
         let SchedulingReply { placement, upgrade, .. } = pod.scheduling;
         let endpoints = pod.containers.iter().flat_map(|container| &container.endpoints);
         Self {
+            role: pod.role.clone(),
+            accepts_default_roles: placement.accepted_resource_roles.as_ref().is_none_or(Vec::is_empty),
+            dynamic_ports: endpoints.clone().filter(|one| one.host_port == Some(0)).count(),
+            volumes: pod.volumes.iter().filter_map(|volume| volume.persistent.clone()).collect(),
             amounts: pod.executor_resources
                 + pod.containers.iter().map(|container| container.resources).sum(),
             host_ports: endpoints.filter_map(|one| one.host_port).filter(|port| *port != 0).collect(),

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::{DefinitionDetails, DefinitionKind, Needs};
+use super::{DefinitionKind, Needs, Versions};
 
 /// State of an application or a pod.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -30,18 +30,17 @@ pub struct RunSpec {
     pub last_failure: Option<TaskFailure>,
     /// The conditions on which an instance is placed.
     pub needs: Needs,
+    /// The instances that lack the present version.
+    pub versions: Versions,
 }
 
-/// The applications and pods with all that matters for placement.
+/// The applications and pods with the starts of their instances.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct RunSpecList {
     /// The applications and pods.
     pub run_specs: Vec<RunSpec>,
     /// The time at which each instance has started, by the instance's id.
     pub starts: BTreeMap<String, Timestamp>,
-    /// The details by the definition's id.
-    pub details: BTreeMap<String, DefinitionDetails>,
 }
 
 /// An application's task, or the tasks of a pod on one agent.

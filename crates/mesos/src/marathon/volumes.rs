@@ -19,7 +19,6 @@ pub struct LocalVolume {
 
 /// A persistent volume, with what Marathon knows of its instance.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct InstanceVolume {
     /// Id in Mesos.
     pub id: String,

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
+use jiff::Timestamp;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::Value;
@@ -11,7 +12,8 @@ use tokio::time::Instant;
 use super::replies::AgentReply;
 use super::resource_reply::{ReservationKind, ResourceReply};
 use super::{
-    AgentDetails, AgentVolumes, Master, RegisteredAgent, Reply, leader_reply, resources::texts, volumes,
+    AgentVolumes, FurtherDisk, Master, RegisteredAgent, Reply, ReservedPorts, leader_reply, resources::texts,
+    volumes,
 };
 use crate::http::from_json;
 use crate::{Amounts, Error};
@@ -30,20 +32,17 @@ pub struct Capacity {
 
 /// The agents with all that matters for placement.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct AgentOverview {
     /// The agents with their unused resources.
     pub capacity: Capacity,
     /// The agents as they were when they first registered: without tasks, and without dynamic reservations.
     pub empty_agents: Vec<AgentCapacity>,
-    /// The details by the agent's id.
-    pub details: BTreeMap<String, AgentDetails>,
     /// See [`Master::agent_volumes`].
     pub volumes: Vec<AgentVolumes>,
 }
 
 /// An agent with its unused resources.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct AgentCapacity {
     /// The agent.
     pub agent: RegisteredAgent,
@@ -57,6 +56,20 @@ pub struct AgentCapacity {
     pub ports: Vec<RangeInclusive<u16>>,
     /// The ports in use.
     pub used_ports: Vec<RangeInclusive<u16>>,
+    /// Time of the last registration with the leading master.
+    pub registered_at: Option<Timestamp>,
+    /// Region of the fault domain.
+    pub region: Option<String>,
+    /// Zone of the fault domain.
+    pub zone: Option<String>,
+    /// Unused resources with a dynamic reservation, by role.
+    pub dynamically_reserved: BTreeMap<String, Amounts>,
+    /// Reserved resources that tasks without volumes use, by role.
+    pub used_reservations: BTreeMap<String, Amounts>,
+    /// The reserved ports, used or not.
+    pub reserved_ports: Vec<ReservedPorts>,
+    /// The disks beside the root disk. The agent's unused amounts include these disks.
+    pub disks: Vec<FurtherDisk>,
 }
 
 impl Master {
@@ -120,9 +133,9 @@ pub(super) struct CapacityOfAgent {
     pub(super) reserved_resources_full: BTreeMap<String, Vec<ResourceReply>>,
     pub(super) unreserved_resources_full: Vec<ResourceReply>,
     pub(super) used_resources_full: Vec<ResourceReply>,
-    pub(super) domain: Value,
-    pub(super) registered_time: Option<f64>,
-    pub(super) reregistered_time: Option<f64>,
+    domain: Value,
+    registered_time: Option<f64>,
+    reregistered_time: Option<f64>,
 }
 
 #[derive(Clone, Default, Deserialize)]
@@ -135,12 +148,14 @@ struct SumReply {
 
 impl CapacityOfAgent {
     fn into_empty(mut self) -> AgentCapacity {
+        let present = AgentCapacity::from(self.clone()).without_dynamic_reservations();
         self.used_resources = SumReply::default();
         self.used_resources_full.clear();
         for reserved in self.reserved_resources_full.values_mut() {
             reserved.retain(|resource| resource.role_by(ReservationKind::Static).is_some());
         }
-        self.into()
+        let AgentCapacity { unused, .. } = self.into();
+        AgentCapacity { unused, used: Amounts::default(), used_ports: Vec::new(), ..present }
     }
 }
 
@@ -155,9 +170,7 @@ impl AgentOverview {
     fn parse(body: &[u8]) -> Result<Self, String> {
         let reply = from_json::<CapacityReply>(body)?;
         let empty_agents = reply.empty_agents();
-        let ids = empty_agents.iter().map(|empty| empty.agent.id.clone());
-        let details = ids.zip(reply.slaves.iter().map(AgentDetails::of)).collect();
-        Ok(Self { capacity: reply.into(), empty_agents, details, volumes: volumes::parse(body)? })
+        Ok(Self { capacity: reply.into(), empty_agents, volumes: volumes::parse(body)? })
     }
 }
 
@@ -184,14 +197,22 @@ impl From<CapacityOfAgent> for AgentCapacity {
                 all - used_reserved().filter(has_role).map(ResourceReply::amounts).sum(),
             );
         }
-        Self {
-            agent: reply.agent.agent(),
-            attributes: texts(reply.attributes),
+        let domain = |part| reply.domain["fault_domain"][part]["name"].as_str().map(str::to_owned);
+        let seconds = reply.reregistered_time.or(reply.registered_time);
+        let mut agent = Self {
+            agent: reply.agent.clone().agent(),
+            attributes: texts(reply.attributes.clone()),
             unused,
             used: reply.used_resources.amounts,
             ports: ranges(&reply.resources.ports),
             used_ports: ranges(&reply.used_resources.ports),
-        }
+            registered_at: seconds.and_then(|seconds| Timestamp::from_second(seconds as i64).ok()),
+            region: domain("region"),
+            zone: domain("zone"),
+            ..Self::default()
+        };
+        agent.add_reservations(&reply);
+        agent
     }
 }
 

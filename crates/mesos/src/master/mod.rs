@@ -1,7 +1,6 @@
 //! Client for a Mesos master. Every master answers some requests itself (health, metrics, version, leader). Only the
 //! leading master answers the others, and the followers redirect to it; see [`Reply`].
 
-mod agent_details;
 mod capacity;
 mod frameworks;
 mod quotas;
@@ -9,6 +8,7 @@ mod registration;
 mod removal;
 mod replies;
 mod reservations;
+mod reserved_resources;
 mod resource_reply;
 mod resources;
 mod summary;
@@ -20,13 +20,13 @@ use std::time::Duration;
 use hyper::StatusCode;
 use tokio::time::Instant;
 
-pub use self::agent_details::{AgentDetails, DiskKind, FurtherDisk, ReservedPorts};
 pub use self::capacity::{AgentCapacity, AgentOverview, Capacity};
 pub use self::frameworks::FrameworkInfo;
-pub use self::quotas::Quota;
+pub use self::quotas::{Quota, RoleQuotas};
 pub use self::registration::{AgentList, Drain, Registry};
 pub use self::replies::{Framework, KnownAgents, LeaderInfo, MasterState, RecoveredAgent, RegisteredAgent};
 pub use self::reservations::Reservation;
+pub use self::reserved_resources::{DiskKind, FurtherDisk, ReservedPorts};
 pub use self::resource_reply::ReservationKind;
 pub use self::resources::AgentResources;
 pub use self::summary::{AgentSummary, FrameworkSummary, Summary};

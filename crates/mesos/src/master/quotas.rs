@@ -12,7 +12,6 @@ use crate::{Amounts, Error};
 
 /// The quota of a top-level role. The default is that of a role without a quota.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Quota {
     /// Resources that Mesos keeps free for the role.
     pub guarantee: Amounts,
@@ -28,12 +27,15 @@ impl Default for Quota {
     }
 }
 
+/// The quotas by role.
+pub type RoleQuotas = BTreeMap<String, Quota>;
+
 impl Master {
     /// Returns the quotas by role. Roles without a quota are left out.
     ///
     /// # Errors
     /// The same as [`Master::metrics`].
-    pub async fn quotas(&self, deadline: Instant) -> Result<Reply<BTreeMap<String, Quota>>, Error> {
+    pub async fn quotas(&self, deadline: Instant) -> Result<Reply<RoleQuotas>, Error> {
         leader_reply(self.daemon.get("/roles", deadline).await?, |answer| {
             if answer.status == StatusCode::NOT_FOUND {
                 return Ok(BTreeMap::new());

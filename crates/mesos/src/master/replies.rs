@@ -41,7 +41,7 @@ pub struct LeaderInfo {
 }
 
 /// An agent in the leading master's list.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RegisteredAgent {
     /// Id from the master.
     pub id: String,

@@ -87,7 +87,7 @@ impl DefinitionFiles {
                 "add an application, a pod or a group",
             ));
         }
-        // Earlier releases have sent `${var.…}` in plain JSON as a text.
+        // Plain JSON without variables means the same as for Marathon's API, where `${var.…}` is a text.
         let is_literal = source.is_plain_json && variables.is_empty();
         let mut values = Values::new((!is_literal).then_some(variables));
         for node in nodes {

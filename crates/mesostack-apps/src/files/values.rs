@@ -117,7 +117,7 @@ impl<'a> Values<'a> {
             }
         }
         for mistake in repeated {
-            // Earlier releases have sent plain JSON as it is, and Marathon takes the later value.
+            // Plain JSON means the same as for Marathon's API, which takes the later value.
             if self.variables.is_some() {
                 return Err(mistake);
             }

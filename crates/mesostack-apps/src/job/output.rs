@@ -162,10 +162,7 @@ impl OutputReader {
     }
 
     fn continue_unmarked(&mut self, files: FilesOnAgent) {
-        self.loss = Some(
-            "the command has emptied the file, or the agent has rotated the file, as agents of earlier releases do \
-             until `mesostack apply`",
-        );
+        self.loss = Some("the command has emptied the file, or the agent has rotated the file");
         self.source = Source::Unmarked { path: files.path, position: Position::in_rotated_file(self.offset) };
     }
 

@@ -73,7 +73,6 @@ pub struct Check {
 /// Subject of a check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum CheckName {
     Task,
     HealthCheck,

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use futures::future::join_all;
 use mesos::{DefinitionKind, Error, Reply};
-use tokio::time::{Instant, sleep};
+use mesostack_messages::wait::{Check, poll};
+use tokio::time::Instant;
 
 use super::{
     Gateway,
@@ -25,17 +26,19 @@ pub(super) async fn remove_earlier(gateway: &Gateway) -> Result<Vec<String>, Err
 /// Removes the probes, and waits until their tasks have ended and no probe has a reservation.
 /// Returns what is left at the deadline.
 pub(super) async fn remove(gateway: &Gateway, probes: &[Probe], deadline: Instant) -> Vec<String> {
-    loop {
+    poll(async || {
         let definitions =
             probes.iter().map(|probe| definition(gateway, probe.kind.definition_kind(), probe.id()));
         let mut left = join_all(definitions).await.into_iter().flatten().collect::<Vec<_>>();
         let (tasks, reservations) = tokio::join!(tasks(gateway, probes), reservations(gateway));
         left.extend(tasks.into_iter().chain(reservations));
-        if left.is_empty() || Instant::now() + INTERVAL >= deadline {
-            return left;
+        if left.is_empty() {
+            Check::Done(left)
+        } else {
+            Check::again_until(INTERVAL, deadline - INTERVAL, left)
         }
-        sleep(INTERVAL).await;
-    }
+    })
+    .await
 }
 
 async fn definition(gateway: &Gateway, kind: DefinitionKind, id: String) -> Option<String> {

@@ -272,23 +272,23 @@ impl Desired {
 
     /// Returns the protection that the nodes are to be configured with. An existing cluster keeps its own until the command
     /// requests another one.
-    pub fn protection(&self, observed: &Observed) -> Option<Protection> {
-        if self.changes.protection.is_some() {
-            return self.changes.protection;
+    pub fn protection(&self, observed: &Observed) -> Protection {
+        if let Some(requested) = self.changes.protection {
+            return requested;
         }
-        let exists = observed.record().describes_nodes();
-        match observed.protection() {
-            Some(current) if self.has_lost_secrets(observed) => Some(current.with_lost_secrets()),
-            Some(current) => Some(current),
-            None if exists => None,
-            None => Protection::of_new_cluster(self.measures(observed)),
+        let current = observed.protection();
+        if !observed.record().describes_nodes() {
+            Protection::of_new_cluster(self.measures(observed))
+        } else if current.has_secrets() && self.has_lost_secrets(observed) {
+            current.with_lost_secrets()
+        } else {
+            current
         }
     }
 
     /// Returns true if the plan records that ZooKeeper refuses the writes of clients without a login.
     pub(crate) fn adds_zookeeper_logins(&self, observed: &Observed) -> bool {
-        let authenticates =
-            self.protection(observed).is_some_and(|protection| protection.required.authentication);
+        let authenticates = self.protection(observed).required.authentication;
         *self.request() == Request::RecordZooKeeperLogins || (observed.is_new_cluster() && authenticates)
     }
 
@@ -297,7 +297,7 @@ impl Desired {
     pub(super) fn has_lost_secrets(&self, observed: &Observed) -> bool {
         let record = observed.record();
         // A recovery removes the number of masters. It can be killed while it replaces the tags of the agents.
-        let is_recovering = observed.protection().is_some() && !record.has(TagKind::Masters);
+        let is_recovering = observed.protection().has_secrets() && !record.has(TagKind::Masters);
         let mut usable = observed.machines.iter().filter(|machine| machine.state.is_usable());
         (record.has(TagKind::SetUp) || is_recovering)
             && !usable.any(|machine| self.role_of(machine) == Some(Role::Master))
@@ -353,7 +353,7 @@ impl Desired {
         machine: &Id,
         facts: &Facts,
     ) -> SetUpMark {
-        let configuration = node::render_with_ensemble(&self.spec, ensemble, node, facts);
+        let configuration = node::render(&self.spec, ensemble, node, facts);
         match node.role {
             Role::Master => {
                 let short = |unit| configuration.restart_digest(unit)[..8].to_owned();

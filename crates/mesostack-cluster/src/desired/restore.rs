@@ -97,7 +97,7 @@ impl Restore {
     /// Returns the account's limits with the copies of snapshots counted as used, since the copies come before all machines.
     pub(crate) fn allowance_after_copies(&self, observed: &Observed) -> Allowance {
         let needs = self.needs_of_copies(observed);
-        let mut allowance = observed.allowance.clone();
+        let mut allowance = observed.known_allowance().clone();
         for quota in &mut allowance.quotas {
             quota.used += needs.rise(quota.resource);
         }

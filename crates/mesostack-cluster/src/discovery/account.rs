@@ -5,7 +5,7 @@ use cloudstack::{Client, Error, Id, resource::*};
 use futures::try_join;
 
 use super::list_all;
-use crate::state::{AccountLimits, Allowance, LimitedResource, Observed, Quota};
+use crate::state::{AccountLimits, Allowance, LimitedResource, Observed, Quota, Reading};
 
 /// The name of the top domain, which has no limits.
 const ROOT_DOMAIN: &str = "ROOT";
@@ -15,9 +15,8 @@ const MAX_DOMAINS: usize = 16;
 impl Observed {
     /// Reads the limits, unless they were read with the cluster.
     pub async fn read_limits(&mut self, client: &Client) -> Result<(), Error> {
-        if !self.has_read_allowance {
-            self.allowance = read_allowance(client).await?.allowance;
-            self.has_read_allowance = true;
+        if self.allowance.known().is_none() {
+            self.allowance = Reading::Known(read_allowance(client).await?.allowance);
         }
         Ok(())
     }

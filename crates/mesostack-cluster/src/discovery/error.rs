@@ -6,7 +6,6 @@ use crate::engine::KEYS_ADVICE;
 
 /// An error while reading the cluster's state from the cloud.
 #[derive(Debug, thiserror::Error, Diagnostic)]
-#[non_exhaustive]
 pub enum Error {
     /// The cloud rejects the API keys.
     #[error("the cloud rejects the API keys: {0}")]

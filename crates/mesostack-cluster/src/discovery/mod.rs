@@ -55,7 +55,7 @@ use crate::{
     desired::Desired,
     record::{self, templates::is_simulator},
     state::{
-        AffinityGroup, Catalogue, Observed, ResourceRef, identity,
+        AffinityGroup, Catalogue, Observed, Reading, ResourceRef, identity,
         names::{find_base, find_newest, find_only, resource_ref, unsuitable},
     },
 };
@@ -157,8 +157,8 @@ impl Observed {
                 }
                 if adds_resources(&desired.with_existing_agents(&observed), &observed) {
                     let zone_of_new_address = observed.lacks_public_address().then_some(&zone.id);
-                    observed.allowance = account::allowance(client, zone_of_new_address).await?;
-                    observed.has_read_allowance = true;
+                    observed.allowance =
+                        Reading::Known(account::allowance(client, zone_of_new_address).await?);
                 }
                 Catalogue { zone: Some(zone), ..Catalogue::default() }
             }
@@ -237,8 +237,7 @@ impl Observed {
             self.surroundings.lacks_tcp_proxy =
                 chosen.is_some_and(|offering| super::networks::suitable::lacks_tcp_proxy(&offering.service));
         }
-        self.allowance = allowance;
-        self.has_read_allowance = true;
+        self.allowance = Reading::Known(allowance);
         Ok(catalogue)
     }
 }

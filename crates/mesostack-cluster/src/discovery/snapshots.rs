@@ -71,13 +71,13 @@ impl Observed {
     /// # Errors
     /// A call fails.
     pub async fn read_snapshots(&mut self, client: &Client) -> Result<(), Error> {
-        if self.snapshots.listed_at() != Reading::NotRead {
+        if self.snapshots.listed_at != Reading::NotRead {
             return Ok(());
         }
         let Some(zone) = self.cluster_zone().map(|zone| zone.id.clone()) else { return Ok(()) };
         // A filter by the zone would hide the snapshots on S3 and Swift.
         match client.list(&ListSnapshots::new()).await {
-            Err(error) if error.is_forbidden() => self.snapshots.set_listed_at(Reading::Forbidden),
+            Err(error) if error.is_forbidden() => self.snapshots.listed_at = Reading::Forbidden,
             listed => {
                 let listed = listed?;
                 let mut volumes = Vec::new();
@@ -86,7 +86,7 @@ impl Observed {
                 }
                 self.add_snapshots(of_zone(&listed, &zone, &volumes), client.now());
                 Box::pin(self.read_snapshot_locations(client)).await?;
-                self.snapshots.set_listed_at(Reading::Known(client.now()));
+                self.snapshots.listed_at = Reading::Known(client.now());
             }
         }
         Ok(())

@@ -10,7 +10,6 @@ use crate::state::{VolumesAtRisk, join_first_few, removed::KEPT_UNTIL};
 
 /// The reason why a step failed.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum StepError {
     /// A call to the cloud failed.
     #[error(transparent)]

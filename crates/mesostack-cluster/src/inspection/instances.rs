@@ -3,7 +3,10 @@
 use std::collections::BTreeSet;
 
 use mesostack_config::{Node, Role};
-use mesostack_node::nodes::{RunningTasks, Workloads};
+use mesostack_node::{
+    nodes::{RunningTasks, Workloads},
+    placement::Rules,
+};
 
 use super::jobs::{awaited_jobs, remark_on_jobs};
 use crate::{
@@ -53,19 +56,20 @@ pub(super) async fn inspect_service(
         let jobs = awaited_jobs(&Jobs::take_from(workloads), &[&removed[..], &replaced].concat());
         plan.remarks.extend(remark_on_jobs(jobs));
     }
-    let Some(Workloads { mut capacity, run_specs: Some(mut run_specs), mut details }) = answer else {
+    let Some(Workloads { mut capacity, run_specs: Some(mut run_specs), mut quotas }) = answer else {
         plan.add_remark(Remark::UnknownWorkloads);
         return;
     };
     let records = observed.record().moves().collect::<Vec<_>>();
-    take_back(&records, &mut capacity.agents, &mut run_specs, &mut details);
+    take_back(&records, &mut capacity.agents, &mut run_specs, &mut quotas);
     let offered = capacity.agents.iter().filter(|agent| agent.agent.takes_tasks());
     let offered = offered.filter_map(address_of).collect::<BTreeSet<_>>();
     let mut agents = capacity.agents;
     let full = if needing_room.is_empty() {
         Default::default()
     } else {
-        Layout::new(&agents, &run_specs, details.rules(&desired.spec)).full_groups(&removed, &needing_room)
+        Layout::new(&agents, &run_specs, Rules::new(&quotas, &desired.spec))
+            .full_groups(&removed, &needing_room)
     };
     if !full.is_empty() {
         let Some(extra_agents) = desired.choose_extra_agents(observed, &full) else {
@@ -74,14 +78,14 @@ pub(super) async fn inspect_service(
         };
         let alike = extra_agents.iter().filter_map(|extra| {
             let model = needing_room.iter().find(|other| other.group == extra.group)?;
-            empty_copy(&agents, &run_specs, &mut details, model, extra)
+            empty_copy(&agents, &run_specs, model, extra)
         });
         agents.extend(alike.collect::<Vec<_>>());
         removed.retain(|agent| extra_agents.iter().all(|extra| extra.number != agent.number));
         plan.service.extra_agents = extra_agents;
     }
     let expected =
-        Layout::new(&agents, &run_specs, details.rules(&desired.spec)).forecast(&removed, &replaced);
+        Layout::new(&agents, &run_specs, Rules::new(&quotas, &desired.spec)).forecast(&removed, &replaced);
     plan.service.instance_losses = expected.losses;
     // The room on new agents is not known yet. The run checks it when they are there.
     let is_new = |action: &Action| match action {

@@ -16,7 +16,6 @@ use crate::{
     state::Observed, steps::Action, storage::volumes::VolumeSearch,
 };
 
-pub(crate) use self::{account::inspect_account, jobs::inspect_stop};
 pub use self::{
     draft::{Draft, ExistingSnapshots, PlanOptions, Requester, SecretCounts, Volumes},
     teams::applied_teams,

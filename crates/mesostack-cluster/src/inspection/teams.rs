@@ -67,7 +67,7 @@ pub(super) async fn inspect(plan: &mut Plan, desired: &Desired, observed: &Obser
     let changed = spec.teams.iter().filter(|team| !applied.contains(team)).collect::<Vec<_>>();
     let new = changed.iter().filter(|team| applied.iter().all(|earlier| earlier.name != team.name));
     let mut remarks = new.map(|team| TeamRemark::New(team.name.clone())).collect::<Vec<_>>();
-    if !remarks.is_empty() && !observed.protection().is_some_and(|protection| protection.frameworks) {
+    if !remarks.is_empty() && !observed.protection().frameworks {
         remarks.push(TeamRemark::OpenMasters);
     }
     remarks.extend(looser_limits(&applied, &spec.teams).into_iter().map(TeamRemark::Looser));

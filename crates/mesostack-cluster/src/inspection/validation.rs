@@ -38,7 +38,7 @@ pub async fn validate(client: &Client, desired: &Desired) -> Result<Validation, 
     }
     let needs = limits::Needs::for_image_build(&catalogue);
     let mut problems = catalogue.problems;
-    limits::check(&needs, &observed.allowance, &mut problems);
+    limits::check(&needs, observed.known_allowance(), &mut problems);
     for obstacle in plan.obstacles() {
         let is_same =
             |problem: &Obstacle| problem.path == obstacle.path && problem.message == obstacle.message;

@@ -66,7 +66,6 @@ pub fn cluster_of(network: &Network) -> Option<String> {
 
 /// A network that `destroy` had to leave, since the account may not expunge the destroyed machines in it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub struct LeftNetwork {
     /// Name of the destroyed cluster.
     pub cluster: String,

@@ -98,7 +98,6 @@ pub enum LeaseEvent {
 
 /// Reasons for not having a lease.
 #[derive(Debug, thiserror::Error, Diagnostic)]
-#[non_exhaustive]
 pub enum LeaseError {
     /// Another run holds the lease.
     #[error(

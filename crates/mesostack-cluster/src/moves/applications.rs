@@ -31,17 +31,25 @@ impl Launch {
     }
 }
 
+/// The instances that an application had before the run ended one of them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Completeness {
+    /// It has not had all its instances yet, and may still get them.
+    Unknown,
+    /// It has had all its instances, and has to keep them.
+    Complete,
+    /// It lacks instances, and has to keep this number of ready ones.
+    Incomplete { ready: u32 },
+}
+
 /// The knowledge of a run about an application or a pod.
 #[derive(Debug)]
 pub(super) struct Application {
     /// The time of the last progress.
-    pub(super) since: Instant,
-    /// The time that was added to `since` because jobs took room.
+    pub(super) progressed_at: Instant,
+    /// The time that was added to `progressed_at` because jobs took room.
     pub(super) waited_for_jobs: Duration,
-    /// True once it was complete, or has counted as broken.
-    pub(super) is_judged: bool,
-    /// The number of ready instances that a broken application has to keep.
-    pub(super) fewer: Option<u32>,
+    pub(super) completeness: Completeness,
     /// The launches that this run has killed or left to a drain. Marathon lists them as running for a while.
     pub(super) ended: BTreeSet<Launch>,
     /// True from a kill until it has its instances again.
@@ -61,10 +69,9 @@ pub(super) struct Application {
 impl Application {
     pub(super) fn new(now: Instant) -> Self {
         Self {
-            since: now,
+            progressed_at: now,
             waited_for_jobs: Duration::ZERO,
-            is_judged: false,
-            fewer: None,
+            completeness: Completeness::Unknown,
             ended: BTreeSet::new(),
             is_recovering: false,
             awaited_agent: None,
@@ -88,12 +95,17 @@ impl Application {
 
     /// Returns the number of instances that have to be ready.
     pub(super) fn goal(&self, spec: &RunSpec) -> u32 {
-        self.fewer.map_or(spec.wanted, |fewer| fewer.min(spec.wanted))
+        match self.completeness {
+            Completeness::Incomplete { ready } => ready.min(spec.wanted),
+            Completeness::Unknown | Completeness::Complete => spec.wanted,
+        }
     }
 
     /// Returns true if Marathon has yet to find agents for instances that are needed.
     pub(super) fn awaits_placement(&self, spec: &RunSpec) -> bool {
-        self.is_judged && self.awaited_agent.is_none() && self.active(spec).count() < self.goal(spec) as usize
+        self.completeness != Completeness::Unknown
+            && self.awaited_agent.is_none()
+            && self.active(spec).count() < self.goal(spec) as usize
     }
 
     /// Returns a warning, once, if a task has failed since all instances were ready.
@@ -113,7 +125,7 @@ impl Application {
     }
 
     pub(super) fn may_raise(&self) -> bool {
-        self.fewer.is_none()
+        !matches!(self.completeness, Completeness::Incomplete { .. })
     }
 
     /// Returns true if the application has the instances that it needs before another one ends.
@@ -122,8 +134,7 @@ impl Application {
     pub(super) fn has_its_instances(&mut self, spec: &RunSpec, time_limit: Duration, now: Instant) -> bool {
         let ready = self.ready(spec);
         if ready >= spec.wanted && !spec.is_deploying {
-            self.is_judged = true;
-            self.fewer = None;
+            self.completeness = Completeness::Complete;
             self.old_failure = spec.last_failure.clone();
             self.has_warned = false;
             self.waited_for_jobs = Duration::ZERO;
@@ -137,12 +148,11 @@ impl Application {
         } else {
             time_limit.min(lengthened(BROKEN_AFTER))
         };
-        if !self.is_judged && now >= self.since + limit {
-            self.is_judged = true;
-            self.fewer = Some(ready);
-            self.since = now;
+        if self.completeness == Completeness::Unknown && now >= self.progressed_at + limit {
+            self.completeness = Completeness::Incomplete { ready };
+            self.progressed_at = now;
         }
-        self.fewer.is_some() && ready >= self.goal(spec)
+        !self.may_raise() && ready >= self.goal(spec)
     }
 
     /// Returns the request that follows when the extra instances are ready. `is_leaving` tells the instances to end first.
@@ -193,7 +203,7 @@ impl Application {
         }
         // The waiting instance gets the room of the instance that Marathon kills.
         let all_are_ready = self.ready(spec) as usize == self.active(spec).count();
-        if all_are_ready && now >= self.since + lengthened(PLACEMENT_TIMEOUT) {
+        if all_are_ready && now >= self.progressed_at + lengthened(PLACEMENT_TIMEOUT) {
             Some(lower(id))
         } else {
             None

@@ -6,11 +6,11 @@ use std::{
     net::Ipv4Addr,
 };
 
-use mesos::{Address, AgentCapacity, Instance, RunSpec};
+use mesos::{Address, AgentCapacity, Instance, RoleQuotas, RunSpec};
 use mesostack_config::Node;
 use mesostack_node::{
     AGENT_PORT,
-    placement::{Details, Room, Rules},
+    placement::{Room, Rules, release_quota},
 };
 use serde::Serialize;
 
@@ -243,12 +243,11 @@ impl Forecast {
     }
 }
 
-/// Returns an agent like `model` without Marathon's tasks, as `new` would register, and adds its details.
+/// Returns an agent like `model` without Marathon's tasks, as `new` would register.
 /// Returns `None` if `new` has registered.
 pub(crate) fn empty_copy(
     agents: &[AgentCapacity],
     run_specs: &[RunSpec],
-    details: &mut Details,
     model: &Node,
     new: &Node,
 ) -> Option<AgentCapacity> {
@@ -256,7 +255,7 @@ pub(crate) fn empty_copy(
     if find(new).is_some() {
         return None;
     }
-    let mut copy = find(model)?.clone();
+    let mut copy = find(model)?.clone().without_dynamic_reservations();
     for spec in run_specs.iter().filter(|spec| !spec.needs.is_resident) {
         let count = spec
             .instances
@@ -265,7 +264,6 @@ pub(crate) fn empty_copy(
             .count();
         give_back(&mut copy, spec, count);
     }
-    details.agents.insert(new.name(), details.of_agent(&copy.agent.id).without_dynamic_reservations());
     copy.used_ports.clear();
     copy.agent.hostname = copy.agent.hostname.replace(&model.name(), &new.name());
     copy.agent.address = Some(Address::new(new.address.to_string(), AGENT_PORT));
@@ -280,7 +278,7 @@ pub(crate) fn take_back(
     records: &[MoveRecord],
     agents: &mut [AgentCapacity],
     run_specs: &mut [RunSpec],
-    details: &mut Details,
+    quotas: &mut RoleQuotas,
 ) {
     let mut deactivated = BTreeSet::new();
     for agent in agents.iter_mut().filter(|agent| agent.agent.deactivated) {
@@ -299,7 +297,7 @@ pub(crate) fn take_back(
         spec.instances.retain(|instance| instance.is_active);
         spec.instances.sort_by_key(|instance| (!instance.is_ready, deactivated.contains(&instance.agent_id)));
         for extra in spec.instances.split_off(spec.instances.len().min(*own as usize)) {
-            details.release_quota(spec, &extra);
+            release_quota(quotas, agents, spec, &extra);
             for agent in agents.iter_mut().filter(|agent| agent.agent.id == extra.agent_id) {
                 give_back(agent, spec, 1);
             }

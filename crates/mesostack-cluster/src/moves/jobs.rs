@@ -8,6 +8,7 @@ use mesostack_messages::counted;
 use mesostack_node::{
     NodeEndpoint, is_job,
     nodes::{Load, RunningTasks, Workloads},
+    placement::release_quota,
     schedules::is_schedule,
 };
 use tokio::time::{Instant, sleep};
@@ -115,12 +116,14 @@ pub(crate) async fn settled_workloads(
         answer = nodes.workloads(masters).await?;
     }
     for job in answer.run_specs.iter().flatten().filter(|spec| is_job(spec)) {
-        active(job).for_each(|one| answer.details.release_quota(job, one));
+        active(job).for_each(|one| release_quota(&mut answer.quotas, &answer.capacity.agents, job, one));
     }
     // The quota of the instances that are ending after a lowered number is free soon too.
     for spec in answer.run_specs.iter().flatten().filter(|spec| !is_job(spec) && !spec.needs.is_resident) {
         let reachable = spec.instances.iter().filter(|instance| !instance.is_unreachable);
-        reachable.skip(spec.wanted as usize).for_each(|one| answer.details.release_quota(spec, one));
+        reachable
+            .skip(spec.wanted as usize)
+            .for_each(|one| release_quota(&mut answer.quotas, &answer.capacity.agents, spec, one));
     }
     Some(answer)
 }

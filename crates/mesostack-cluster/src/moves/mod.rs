@@ -13,7 +13,6 @@ mod spread;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use self::spread::{Crowded, crowded_under};
 pub use self::{
     departure::{Capacity, MayLeave, Way, other_frameworks_resources},
     forecast::{InstanceLoss, LossCause},
@@ -26,4 +25,5 @@ pub(super) use self::{
     mover::{Departure, MoveFailure, Mover},
     room::{address_of, largest_first},
     routed_ports::PortAnswer,
+    spread::Crowded,
 };

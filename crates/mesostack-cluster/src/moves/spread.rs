@@ -31,7 +31,7 @@ pub(super) fn half_of_one_agent<'a>(instances: impl Iterator<Item = &'a Instance
 
 /// Lists the crowded applications. Those that have a persistent volume, lack instances or are being deployed are left out.
 pub fn crowded_applications(workloads: &Workloads, file: &Spec) -> Vec<Crowded> {
-    let rules = workloads.details.rules(file);
+    let rules = Rules::new(&workloads.quotas, file);
     let by_id = by_id(&workloads.capacity.agents);
     // A Marathon that has just begun to lead has no results of health checks yet.
     let is_settled = |spec: &&RunSpec| {

@@ -3,10 +3,11 @@
 use std::net::Ipv4Addr;
 
 use mesos::{
-    Address, AgentCapacity, Amounts, Constraint, DefinitionKind, Instance, Needs, RegisteredAgent, RunSpec,
+    Address, AgentCapacity, Amounts, Constraint, DefinitionKind, Instance, Needs, RegisteredAgent,
+    RoleQuotas, RunSpec,
 };
 use mesostack_config::Node;
-use mesostack_node::{nodes::Workloads, placement::Details};
+use mesostack_node::{nodes::Workloads, placement::Rules};
 
 use super::Layout;
 use crate::{
@@ -34,6 +35,7 @@ fn agents(all: &[(&str, f64)]) -> Vec<AgentCapacity> {
         used: Amounts::default(),
         ports: vec![31000..=32000],
         used_ports: Vec::new(),
+        ..AgentCapacity::default()
     });
     agents.collect()
 }
@@ -58,6 +60,7 @@ fn web(agents: &[u16], constraint: &[&str]) -> RunSpec {
         is_deploying: false,
         changed_at: None,
         last_failure: None,
+        versions: Default::default(),
         needs: Needs {
             amounts: Amounts::of("cpus", 1.0),
             constraints: constraints.into_iter().collect(),
@@ -67,17 +70,17 @@ fn web(agents: &[u16], constraint: &[&str]) -> RunSpec {
     }
 }
 
-fn layout<'a>(agents: &'a [AgentCapacity], specs: &'a [RunSpec], details: &'a Details) -> Layout<'a> {
-    Layout::new(agents, specs, details.default_rules())
+fn layout<'a>(agents: &'a [AgentCapacity], specs: &'a [RunSpec], quotas: &'a RoleQuotas) -> Layout<'a> {
+    Layout::new(agents, specs, Rules::without_file(quotas))
 }
 
 /// Describes what a replacement of the first agent costs.
 fn cost(agents: &[AgentCapacity], spec: RunSpec) -> String {
-    cost_with(agents, spec, &Details::default())
+    cost_with(agents, spec, &RoleQuotas::new())
 }
 
-fn cost_with(agents: &[AgentCapacity], spec: RunSpec, details: &Details) -> String {
-    let found = layout(agents, &[spec], details).forecast(&[], &[node(1)]);
+fn cost_with(agents: &[AgentCapacity], spec: RunSpec, quotas: &RoleQuotas) -> String {
+    let found = layout(agents, &[spec], quotas).forecast(&[], &[node(1)]);
     let losses = found.losses.iter().map(|loss| format!("{} {:?}", loss.instances, loss.cause));
     losses.chain(found.unmovable.keys().map(|_| "refused".to_owned())).collect()
 }
@@ -110,7 +113,7 @@ fn room_counts_only_on_agents_that_meet_the_constraints() {
 fn a_group_is_full_if_the_tasks_of_a_removed_agent_fit_only_on_a_replaced_agent() {
     let full = |unused_of_second| {
         let all = agents(&[("a", 2.0), ("a", unused_of_second), ("a", 0.0)]);
-        layout(&all, &[web(&[3, 3], &[])], &Details::default()).full_groups(&[node(3)], &[node(1)])
+        layout(&all, &[web(&[3, 3], &[])], &RoleQuotas::new()).full_groups(&[node(3)], &[node(1)])
     };
     assert_eq!(full(1.0), [None].into());
     assert_eq!(full(2.0), [].into());
@@ -147,9 +150,9 @@ fn the_forecast_names_why_an_application_gets_no_extra_instance() {
 fn agents_that_are_removed_together_are_no_room_for_each_other() {
     let all = agents(&[("a", 8.0), ("a", 8.0), ("a", 1.0)]);
     let spec = [web(&[1, 2], &[])];
-    assert!(layout(&all, &spec, &Details::default()).forecast(&[node(1)], &[]).unmovable.is_empty());
+    assert!(layout(&all, &spec, &RoleQuotas::new()).forecast(&[node(1)], &[]).unmovable.is_empty());
     assert_eq!(
-        layout(&all, &spec, &Details::default()).forecast(&[node(1), node(2)], &[]).unmovable["/web"],
+        layout(&all, &spec, &RoleQuotas::new()).forecast(&[node(1), node(2)], &[]).unmovable["/web"],
         "agent-1, agent-2"
     );
 }
@@ -175,7 +178,7 @@ fn an_application_is_crowded_only_if_it_may_run_on_another_agent_with_room() {
         let instances =
             spec.instances.iter().map(|one| Instance { is_running: true, ..one.clone() }).collect();
         let run_specs = Some(vec![RunSpec { instances, ..spec }]);
-        let answer = Workloads { capacity, run_specs, details: Details::default() };
+        let answer = Workloads { capacity, run_specs, quotas: RoleQuotas::new() };
         super::crowded_applications(&answer, &desired(1, 4).spec).len()
     };
     let with = |change: fn(&mut Needs)| {
@@ -202,11 +205,11 @@ fn instances_move_one_at_a_time_if_the_quota_allows_no_extra_instance() {
     let with_limit = |cpus| {
         let mut spec = web(&[1, 1], &[]);
         spec.needs.roles.push("shop".to_owned());
-        let mut details = Details::default();
-        let quota = details.quotas.entry("shop".to_owned()).or_default();
+        let mut quotas = RoleQuotas::new();
+        let quota = quotas.entry("shop".to_owned()).or_default();
         quota.limit = Amounts::of("cpus", cpus);
         quota.consumed = Amounts::of("cpus", 2.0);
-        cost_with(&agents(&[("a", 0.0), ("a", 8.0)]), spec, &details)
+        cost_with(&agents(&[("a", 0.0), ("a", 8.0)]), spec, &quotas)
     };
     assert_eq!([4.0, 2.0, 0.5].map(with_limit), ["", "1 Quota", "refused"]);
 }
@@ -215,14 +218,14 @@ fn instances_move_one_at_a_time_if_the_quota_allows_no_extra_instance() {
 fn the_full_share_of_a_team_costs_no_instance() {
     let mut spec = web(&[1, 1], &[]);
     spec.needs.roles.push("shop".to_owned());
-    let mut details = Details::default();
-    let quota = details.quotas.entry("shop".to_owned()).or_default();
+    let mut quotas = RoleQuotas::new();
+    let quota = quotas.entry("shop".to_owned()).or_default();
     quota.limit = Amounts::of("cpus", 2.0);
     quota.consumed = quota.limit;
     let (all, specs) = (agents(&[("a", 0.0), ("a", 8.0)]), [spec]);
     let losses = |team: &str| {
         let file = desired_from_toml(&format!("[tasks]\n[teams.{team}]\ncpus = 2"), "'10.0.0.0/8'").spec;
-        Layout::new(&all, &specs, details.rules(&file)).forecast(&[], &[node(1)]).losses.len()
+        Layout::new(&all, &specs, Rules::new(&quotas, &file)).forecast(&[], &[node(1)]).losses.len()
     };
     assert_eq!(["shop", "bank"].map(losses), [0, 1]);
 }

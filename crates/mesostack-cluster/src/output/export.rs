@@ -1,19 +1,12 @@
 //! The facts about a cluster from which the crate `mesostack-export` writes the formats of other tools.
 
-use mesostack_export::{ExportDetails, ExportedCluster, ExportedNode, Format, Resource, ResourceKind};
+use mesostack_export::{ExportedCluster, ExportedNode, Resource, ResourceKind};
 
 use super::{Endpoint, machine_addresses, output};
 use crate::{desired::Desired, state::Observed};
 
-/// A running cluster, as other tools need it.
-#[derive(Clone, Debug)]
-pub struct Export {
-    cluster: ExportedCluster,
-    details: ExportDetails,
-}
-
 /// Collects what other tools need. Gives nothing for a cluster without a public address.
-pub fn collect_export(desired: &Desired, observed: &Observed) -> Option<Export> {
+pub fn collect_export(desired: &Desired, observed: &Observed) -> Option<ExportedCluster> {
     let output = output(desired, observed)?;
     let node = |endpoint: &Endpoint| ExportedNode {
         endpoint: endpoint.clone(),
@@ -26,10 +19,10 @@ pub fn collect_export(desired: &Desired, observed: &Observed) -> Option<Export> 
     };
     let nodes = output.masters.iter().chain(&output.agents).map(node).collect();
     let spec = &desired.spec;
-    let cluster = ExportedCluster {
+    Some(ExportedCluster {
         name: output.cluster,
         public_address: output.public_ip,
-        has_tls: desired.protection(observed).is_some_and(|protection| protection.required.tls),
+        has_tls: desired.protection(observed).required.tls,
         private_key: spec.access.private_key.clone(),
         uses_ssh_agent: !spec.access.operators.is_empty(),
         nodes,
@@ -38,20 +31,10 @@ pub fn collect_export(desired: &Desired, observed: &Observed) -> Option<Export> 
         has_ingress: spec.ingress.is_some(),
         resources: resources(desired.cluster(), observed),
         project: spec.cloud.project.clone(),
-    };
-    let details = ExportDetails {
         routines: observed.expected_routines(spec),
         machine_addresses: machine_addresses(observed),
         public_name: spec.public_names.first().cloned(),
-    };
-    Some(Export { cluster, details })
-}
-
-impl Export {
-    /// Writes the cluster in a format.
-    pub fn render(&self, format: Format) -> String {
-        self.cluster.render_with_details(format, &self.details)
-    }
+    })
 }
 
 /// Lists the cluster's resources that Terraform can import.

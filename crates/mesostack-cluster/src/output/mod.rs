@@ -1,6 +1,6 @@
 //! Addresses, ports and user interfaces of a cluster, for `mesostack output`.
 
-pub mod export;
+pub(crate) mod export;
 
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
@@ -40,17 +40,12 @@ impl Output {
 }
 
 /// Returns the address of a user interface.
-pub fn interface_url(public_ip: Ipv4Addr, port: u16, protection: Option<Protection>) -> String {
+pub fn interface_url(public_ip: Ipv4Addr, port: u16, protection: Protection) -> String {
     format!("{}/", node::public_url(public_ip, port, protection))
 }
 
 /// Returns the address of a user interface, with the first of `network.public_names` if there is one.
-pub fn url_for_clients(
-    spec: &Spec,
-    public_ip: Ipv4Addr,
-    port: u16,
-    protection: Option<Protection>,
-) -> String {
+pub fn url_for_clients(spec: &Spec, public_ip: Ipv4Addr, port: u16, protection: Protection) -> String {
     let url = interface_url(public_ip, port, protection);
     spec.public_names.first().map_or(url.clone(), |name| url.replace(&public_ip.to_string(), name))
 }

@@ -30,9 +30,9 @@ pub use self::machine_difference::MachineDifference;
 pub use self::remark::{ONLY_PRIMARY_STORAGE, OUTDATED_EXPORTS};
 pub(crate) use self::{
     drift::DriftEntry,
-    machine_difference::{DifferenceKind, NEW_MACHINE, PropertyChange},
+    machine_difference::{DifferenceKind, PropertyChange},
     obstacles::ObstacleEntry,
-    remark::{MemoryProblem, RUNNING_JOBS, Remark, UpgradeAdvice, features_text},
+    remark::{MemoryProblem, Remark, UpgradeAdvice, features_text},
     team_remark::TeamRemark,
 };
 

@@ -37,7 +37,7 @@ pub fn plan_agent_replacements(
     let replaced = replaced.collect::<Vec<_>>();
     // A trial deployment shows the room for only one machine.
     let needs = Needs::of_account(&desired, observed, &replaced, false);
-    let is_risky = !observed.allowance.is_complete() && needs.resources_checked().count() > 0;
+    let is_risky = !observed.known_allowance().is_complete() && needs.resources_checked().count() > 0;
     let mut plan = Plan { steps: Vec::new(), replacements: if is_risky { 1 } else { at_a_time }, ..checked };
     for wanted in replaced {
         if let Some(machine) = observed.machine(&wanted.host_name)

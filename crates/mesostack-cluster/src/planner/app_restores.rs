@@ -36,7 +36,7 @@ pub fn temporary_disk_obstacles(observed: &Observed, snapshots: &[&Snapshot]) ->
         }
     }
     let mut obstacles = Vec::new();
-    limits::check(&needs, &observed.allowance, &mut obstacles);
+    limits::check(&needs, observed.known_allowance(), &mut obstacles);
     obstacles
 }
 

@@ -17,7 +17,6 @@ use crate::{
 
 /// The plans of a backup, in their order. The file is written after `snapshots`.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct BackupPlans {
     /// Deletes snapshots of unfinished backups, and at a limit also those that are too many even without the new backup.
     pub room: Plan,

@@ -15,7 +15,9 @@ use crate::{
 pub(crate) fn plan_disk_restores(desired: &Desired, observed: &mut Observed) -> Plan {
     let restore = desired.restore();
     let mut plan = plan_with_same_marathon(desired, observed);
-    plan.check(|obstacles| limits::check(&restore.needs_of_copies(observed), &observed.allowance, obstacles));
+    plan.check(|obstacles| {
+        limits::check(&restore.needs_of_copies(observed), observed.known_allowance(), obstacles)
+    });
     if !plan.obstacles.is_empty() {
         plan.steps.clear();
     }

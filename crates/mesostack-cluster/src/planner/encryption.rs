@@ -12,7 +12,7 @@ use crate::{
 };
 
 fn is_encrypted(desired: &Desired, observed: &Observed) -> bool {
-    desired.protection(observed).is_some_and(|protection| protection.accepted.encryption)
+    desired.protection(observed).accepted.encryption
 }
 
 /// Refuses encryption on nodes whose image has no WireGuard, now or after this plan.

@@ -1,6 +1,7 @@
 //! The snapshot that is taken before a kept disk returns. Marathon destroys the volumes on that disk that Marathon no longer knows.
 
 use super::{empty_plan, insertions::Insertions, snapshots::shortages};
+use crate::state::Reading;
 use crate::{
     desired::{Desired, Restore},
     plan::Plan,
@@ -67,7 +68,7 @@ impl KeptDiskSnapshot {
         if self.find(observed).is_some() {
             return None;
         }
-        if observed.snapshots.is_forbidden {
+        if observed.snapshots.listed_at == Reading::Forbidden {
             return Some(refusal(
                 "the account's role may not list snapshots",
                 "ask the cloud's administrator to allow listSnapshots",

@@ -10,7 +10,9 @@ use crate::{
 
 /// Refuses a limited plan that would make new passwords. The agents outside of it could not log in any more.
 pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Obstacle>) {
-    if desired.changes.only.is_some() && observed.protection().is_some() && desired.has_lost_secrets(observed)
+    if desired.changes.only.is_some()
+        && observed.protection().has_secrets()
+        && desired.has_lost_secrets(observed)
     {
         obstacles.push(LimitedPlanObstacle::LostPasswords.into());
     }

@@ -123,10 +123,19 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::state::Reading;
     use crate::{RequestedChanges, Size, discovery::adds_resources, test_model::*};
 
     fn quota(resource: LimitedResource, limit: u64, used: u64) -> Quota {
         Quota { resource, limit, used }
+    }
+
+    fn allowance_of(observed: &mut Observed) -> &mut Allowance {
+        if observed.allowance.known().is_none() {
+            observed.allowance = Reading::Known(Allowance::default());
+        }
+        let Reading::Known(allowance) = &mut observed.allowance else { unreachable!() };
+        allowance
     }
 
     fn allowed(quotas: Vec<Quota>) -> Allowance {
@@ -144,7 +153,7 @@ mod tests {
             .insert(offering, Size { processors: 2, memory_mib: 2048, ..Size::default() });
         let template = observed.catalogue.template.as_ref().expect("an image").id.clone();
         observed.catalogue.template_sizes.insert(template, 3);
-        observed.allowance = allowed(vec![
+        observed.allowance = Reading::Known(allowed(vec![
             quota(Machines, 20, 18),
             quota(Volumes, 20, 14),
             quota(Processors, 10, 0),
@@ -153,8 +162,8 @@ mod tests {
             quota(Networks, 1, 1),
             quota(Addresses, 0, 0),
             quota(Templates, 0, 0),
-        ]);
-        observed.allowance.free_address = Some(false);
+        ]));
+        allowance_of(&mut observed).free_address = Some(false);
         let plan = crate::planner::plan(&desired, &observed);
         let all_obstacles = plan.obstacles();
         let messages =
@@ -168,8 +177,8 @@ mod tests {
         let desired = desired(3, 3);
         let mut observed = complete_cluster(&desired);
         assert!(!adds_resources(&desired, &observed));
-        observed.allowance = allowed(vec![quota(Machines, 0, 6), quota(Addresses, 0, 1)]);
-        observed.allowance.free_address = Some(false);
+        observed.allowance = Reading::Known(allowed(vec![quota(Machines, 0, 6), quota(Addresses, 0, 1)]));
+        allowance_of(&mut observed).free_address = Some(false);
         let plan = crate::planner::plan(&desired, &observed);
         assert!(plan.is_empty() && plan.obstacles().is_empty(), "{plan}");
     }
@@ -190,10 +199,10 @@ mod tests {
         }
         let full = [quota(Machines, 2, 2), quota(Volumes, 2, 2)];
         let larger = [quota(Processors, 6, 4), quota(Memory, 5120, 4096)];
-        observed.allowance = allowed(full.into_iter().chain(larger).collect());
+        observed.allowance = Reading::Known(allowed(full.into_iter().chain(larger).collect()));
         let plan = crate::planner::plan(&desired, &observed);
         assert!(!plan.is_empty() && plan.obstacles().is_empty(), "{plan}");
-        observed.allowance.quotas[2].used = 5;
+        allowance_of(&mut observed).quotas[2].used = 5;
         let plan = crate::planner::plan(&desired, &observed);
         assert_eq!(plan.obstacles().len(), 1, "{plan}");
         assert!(plan.obstacles()[0].message.contains("6 allowed, 5 in use, 2 more needed"), "{plan}");
@@ -228,10 +237,10 @@ mod tests {
                 quota(PrimaryStorage, storage, 6),
             ])
         };
-        observed.allowance = quotas(6, 6144, 23);
+        observed.allowance = Reading::Known(quotas(6, 6144, 23));
         let plan = crate::planner::plan(&larger, &observed);
         assert!(!plan.is_empty() && plan.obstacles().is_empty(), "{plan}");
-        observed.allowance = quotas(5, 6143, 22);
+        observed.allowance = Reading::Known(quotas(5, 6143, 22));
         let plan = crate::planner::plan(&larger, &observed);
         let all_obstacles = plan.obstacles();
         let messages = all_obstacles.iter().map(|obstacle| obstacle.message.as_str()).collect::<Vec<_>>();
@@ -247,7 +256,7 @@ mod tests {
         let desired = desired_from_toml("masters = 1\nagents = 2\nagent_data_disk = '100GB'", "'10.0.0.0/8'");
         let mut observed = empty_zone(&desired);
         let quotas = vec![quota(Volumes, 4, 0), quota(PrimaryStorage, 199, 0)];
-        observed.allowance = allowed(quotas);
+        observed.allowance = Reading::Known(allowed(quotas));
         let plan = crate::planner::plan(&desired, &observed);
         let all_obstacles = plan.obstacles();
         let needed = all_obstacles.iter().filter_map(|obstacle| obstacle.message.rsplit(", ").next());
@@ -258,10 +267,10 @@ mod tests {
     fn unreadable_limits_are_a_remark() {
         let desired = desired(1, 1);
         let mut observed = empty_zone(&desired);
-        observed.allowance.remarks.push("the account's limits: not allowed".to_owned());
+        allowance_of(&mut observed).remarks.push("the account's limits: not allowed".to_owned());
         let plan = crate::planner::plan(&desired, &observed);
         assert!(!plan.is_empty() && plan.obstacles().is_empty(), "{plan}");
-        assert_eq!(plan.remarks(), observed.allowance.remarks);
+        assert_eq!(plan.remarks(), observed.known_allowance().remarks);
     }
 
     proptest! {
@@ -271,7 +280,7 @@ mod tests {
         ) {
             let desired = desired(masters, agents);
             let mut observed = empty_zone(&desired);
-            observed.allowance = allowed(vec![quota(Machines, limit, used)]);
+            observed.allowance = Reading::Known(allowed(vec![quota(Machines, limit, used)]));
             let plan = crate::planner::plan(&desired, &observed);
             let fits = used + u64::from(masters + agents) <= limit;
             prop_assert_eq!(plan.obstacles().is_empty(), fits);

@@ -82,7 +82,7 @@ use std::{collections::BTreeMap, path::Path};
 
 use cloudstack::Id;
 use mesostack_config::AntiAffinity;
-use mesostack_node::{self as node, protection::Protection};
+use mesostack_node::{self as node};
 
 use self::{delete_protection::protection_obstacle, ensemble::EnsembleState};
 use crate::{
@@ -121,11 +121,7 @@ pub use self::{
     stop::{StopMode, plan_start, plan_stop, stop_obstacle},
     upgrade_tags::{plan_upgrade_tags, upgrade_target_remark},
 };
-pub(super) use self::{
-    destroy_protection::add_step as add_destroy_protection, disk_restores::plan_disk_restores,
-    marathon::plan_with_same_marathon, moves::spread_after_replacement, reasons::new_id_reason,
-    replacement_advice::check_replacements,
-};
+pub(super) use self::{reasons::new_id_reason, replacement_advice::check_replacements};
 
 /// Plans the steps that make the cluster as the file says, or reports what prevents that.
 pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
@@ -207,7 +203,7 @@ fn check_state(observed: &Observed, plan: &mut Plan) -> bool {
 
 /// Adds the remarks that do not depend on the plan's steps.
 fn add_remarks(desired: &Desired, observed: &Observed, machines: &MachineChanges<'_>, plan: &mut Plan) {
-    plan.add_worded_remarks(observed.allowance.remarks.iter().cloned());
+    plan.add_worded_remarks(observed.known_allowance().remarks.iter().cloned());
     plan.add_worded_remarks(observed.surroundings.remarks.iter().cloned());
     if desired.spec.cluster.anti_affinity == AntiAffinity::Strict {
         plan.add_worded_remarks(observed.masters_on_one_host(desired.cluster()));
@@ -282,7 +278,7 @@ fn add_protection_remark(desired: &Desired, observed: &Observed, plan: &mut Plan
     if observed.record().is_adopted() || !runs || desired.changes.protection.is_some() {
         return;
     }
-    let current = observed.protection().unwrap_or_else(Protection::none);
+    let current = observed.protection();
     let wanted = desired.spec.security.measures;
     let missing = wanted.without(current.required);
     let surplus = current.accepted.without(wanted);

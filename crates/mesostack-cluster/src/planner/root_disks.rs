@@ -88,6 +88,7 @@ impl From<RootDiskObstacle<'_>> for Obstacle {
 
 #[cfg(test)]
 mod tests {
+    use crate::state::{Allowance, Reading};
     use crate::{LimitedResource, Quota, Size, plan::Plan, planner::plan, test_model::*};
 
     /// Plans 1 master and 3 agents, from an image of 8 GB and an offering with this root size.
@@ -98,7 +99,7 @@ mod tests {
         observed.catalogue.sizes.insert("t1.medium".to_owned(), size);
         observed.catalogue.template_sizes.insert(named("mesos").id, 8);
         let quota = Quota { resource: LimitedResource::PrimaryStorage, limit: storage_limit, used: 0 };
-        observed.allowance.quotas.push(quota);
+        observed.allowance = Reading::Known(Allowance { quotas: vec![quota], ..Allowance::default() });
         plan(&desired, &observed)
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mesostack_node::{self as node, Ensemble, protection::Protection};
+use mesostack_node::{self as node, Ensemble};
 
 use super::{Comparison, ensemble, reasons};
 use crate::{
@@ -273,8 +273,7 @@ pub(super) fn reconfiguration_marks(
     let ensemble = Ensemble::of(desired.spec.cluster.masters);
     let to_configure = to_configure.all().filter(|wanted| !is_set_up(desired, wanted, observed, ensemble));
     // An agent that this plan leaves out misses a change of the secrets, and `status` finds it by its mark.
-    let changes = |protection: Option<Protection>| protection.map_or(0, |state| state.task_secrets);
-    let changes_secrets = changes(desired.protection(observed)) != changes(observed.protection());
+    let changes_secrets = desired.protection(observed).task_secrets != observed.protection().task_secrets;
     let agents = desired.machines.iter().filter(|wanted| changes_secrets && !wanted.is_master());
     let marks = to_configure.chain(agents).filter_map(|wanted| {
         let name = &wanted.host_name;

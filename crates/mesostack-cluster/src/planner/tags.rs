@@ -32,9 +32,8 @@ pub(super) fn add_step(
     let set = wanted.into_iter().filter(|tag| !record.has_tag(tag)).collect::<BTreeMap<_, _>>();
     drop.extend(obsolete_keys(comparison));
     // Tags are removed before others are written, and the newest state has to be known at any time.
-    if !set.is_empty()
-        && let Some(newest) = observed.protection()
-    {
+    if !set.is_empty() {
+        let newest = observed.protection();
         let earlier = record.protections().filter(|state| state.revision < newest.revision);
         drop.extend(earlier.map(|state| TagKind::Protection.key_for(state)));
     }
@@ -58,9 +57,8 @@ fn wanted_tags(comparison: Comparison<'_>, marks: Vec<Tag>) -> Vec<Tag> {
     let Comparison { desired, observed, machines, ensemble_state } = comparison;
     let mut entries = Vec::from_iter(observed.name_entry(desired.cluster()));
     entries.extend(observed.missing_range_entry(desired));
-    if let Some(protection) = desired.protection(observed)
-        && observed.protection() != Some(protection)
-    {
+    let protection = desired.protection(observed);
+    if observed.protection() != protection {
         entries.push(Entry::Protection(protection));
     }
     if observed.is_new_cluster() {

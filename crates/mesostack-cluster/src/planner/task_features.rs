@@ -50,5 +50,5 @@ pub(super) fn add_remarks(
 /// Returns true if Marathon has a principal. Marathon reserves only with a principal, and Mesos never lets it get one later.
 fn has_principal(desired: &Desired, observed: &Observed) -> bool {
     let has_own = desired.spec.program_flags.marathon.text("mesos_authentication_principal").is_some();
-    has_own || desired.protection(observed).is_some_and(|protection| protection.frameworks)
+    has_own || desired.protection(observed).frameworks
 }

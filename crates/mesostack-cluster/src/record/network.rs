@@ -254,8 +254,11 @@ impl Observed {
 
     /// Returns the protection that the nodes are configured with. An interrupted change can leave two tags: the later one
     /// counts.
-    pub fn protection(&self) -> Option<Protection> {
-        self.record().protections().max_by_key(|protection| protection.revision)
+    pub fn protection(&self) -> Protection {
+        self.record()
+            .protections()
+            .max_by_key(|protection| protection.revision)
+            .unwrap_or_else(Protection::none)
     }
 
     /// Returns true if the cluster's ZooKeeper is meant to refuse the writes of clients without a login.

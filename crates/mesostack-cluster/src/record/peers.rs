@@ -134,7 +134,7 @@ impl Observed {
             let machine = self.machine(name).filter(|machine| machine.state != MachineState::Failed)?;
             self.peer_machine(self.machine_address(machine), self.has_outdated_logins(name))
         };
-        if self.protection()?.accepted.encryption { Some(self.record().peer_list(machine_of)) } else { None }
+        if self.protection().accepted.encryption { Some(self.record().peer_list(machine_of)) } else { None }
     }
 
     /// Decides how a machine is in the list of peers. `address` is its address in a shared network.

@@ -67,9 +67,7 @@ pub(crate) fn name_for_backup(host_name: &str, now: Timestamp) -> String {
 pub(crate) fn name_for_kept_disk(host_name: &str, observed: &Observed) -> String {
     let digest = match observed.record().value(TagKind::HostKey, host_name) {
         Some(host_key) => Sha256::digest(host_key),
-        None => {
-            Sha256::digest(observed.snapshots.listed_at().known().copied().unwrap_or_default().to_string())
-        }
+        None => Sha256::digest(observed.snapshots.listed_at.known().copied().unwrap_or_default().to_string()),
     };
     format!("{host_name}-kept-disk-{}", hex::encode(&digest[..6]))
 }

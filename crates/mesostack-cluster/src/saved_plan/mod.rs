@@ -75,7 +75,6 @@ struct Head {
 
 /// Reasons for refusing a saved plan.
 #[derive(Debug, thiserror::Error, Diagnostic)]
-#[non_exhaustive]
 pub enum SavedPlanError {
     /// The file is not a saved plan, or is incomplete.
     #[error("this is not a saved plan: {0}")]

@@ -29,9 +29,10 @@ pub(super) fn declines<'a>(
 ) -> BTreeMap<String, Decline> {
     let now = load.launches.queue.read_at;
     let is_long_ago = |time: Timestamp| now.duration_since(time) >= DECLINE_TIME;
-    let mut empty = empty_agents(load, group);
-    empty.retain(|id| load.details.of_agent(id).registered_at.is_some_and(is_long_ago));
-    let room = room.without(|agent| !empty.contains(agent.agent.id.as_str()));
+    let empty = empty_agents(load, group);
+    let room = room.without(|agent| {
+        !empty.contains(agent.agent.id.as_str()) || !agent.registered_at.is_some_and(is_long_ago)
+    });
     let mut declines = BTreeMap::new();
     for waiting in &demand.waiting {
         let spec = waiting.spec;

@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use mesos::{AgentCapacity, Amounts};
 use mesostack_config::{AgentRange, NodeName, Role};
 
-use super::{Verdict, models::Model, situation::Situation, unmovable_task_on_host, verdict::Reason};
+use super::{Verdict, situation::Situation, unmovable_task_on_host, verdict::Reason};
 use crate::{
     moves::address_of,
     record::{MoveRecord, RecordedNode, ranges::GrowthPause},
@@ -18,7 +18,7 @@ pub(super) struct Group<'a> {
     /// The agents, without the extra agents of `--surge`.
     pub(super) agents: Vec<Agent<'a>>,
     /// The group's registered agents without their tasks, the smallest first. A new agent is expected to be like the first.
-    pub(super) models: Vec<Model>,
+    pub(super) models: Vec<&'a AgentCapacity>,
     /// The pause that holds now.
     pub(super) pause: Option<GrowthPause>,
     /// True if the last new agents did not register.
@@ -82,14 +82,9 @@ impl<'a> Group<'a> {
         }
         let ids =
             agents.iter().filter_map(|agent| Some(&agent.registered?.agent.id)).collect::<BTreeSet<_>>();
-        let mut models = Vec::new();
-        if let Some(load) = load {
-            for empty in load.empty_agents.iter().filter(|empty| ids.contains(&empty.agent.id)) {
-                let details = load.details.of_agent(&empty.agent.id).without_dynamic_reservations();
-                models.push(Model { capacity: empty.clone(), details });
-            }
-        }
-        models.sort_by_cached_key(|model| size_key(&model.capacity));
+        let empty_agents = load.iter().flat_map(|load| &load.empty_agents);
+        let mut models = Vec::from_iter(empty_agents.filter(|empty| ids.contains(&empty.agent.id)));
+        models.sort_by_cached_key(|model| size_key(model));
         Self { name, range, agents, models, pause, has_failed_to_register }
     }
 

@@ -7,14 +7,14 @@ use mesostack_config::{NodeName, Role};
 use mesostack_node::{
     is_job,
     nodes::Load,
-    placement::{Offer, Request, Room},
+    placement::{Offer, Request, Room, Rules},
 };
 
 use super::{
     declines::declines,
     demand::{Demand, Waiting},
     groups::{Group, Stage},
-    models::{Model, NewAgents},
+    models::NewAgents,
     situation::Situation,
 };
 use crate::record::ranges::Decline;
@@ -73,7 +73,7 @@ impl Growth {
         groups: &[Group<'_>],
         demand: &Demand<'_>,
     ) -> Self {
-        let rules = load.details.rules(&situation.desired.spec);
+        let rules = Rules::new(&load.quotas, &situation.desired.spec);
         let room = Room::new(&load.capacity.agents, rules, |agent| agent.agent.takes_tasks());
         let by_group = groups.iter().map(|group| GroupGrowth {
             declines: declines(situation, load, group, demand, &room),
@@ -85,14 +85,17 @@ impl Growth {
         let new_agents = &NewAgents::all(situation, groups, most);
         let mut groups_by_id = HashMap::new();
         for new in new_agents {
-            let models = groups[new.group].models.iter().chain(&new.allowed);
-            groups_by_id.extend(models.map(|model| (model.capacity.agent.id.as_str(), new.group)));
+            let models = groups[new.group].models.iter().copied().chain(&new.allowed);
+            groups_by_id.extend(models.map(|model| (model.agent.id.as_str(), new.group)));
         }
         let mut placement = Placement {
             growth: Self { by_group: by_group.collect(), ..Self::default() },
             room,
             new_agents,
-            emptied: groups.iter().map(|group| group.models.iter().map(Model::offer).collect()).collect(),
+            emptied: groups
+                .iter()
+                .map(|group| group.models.iter().copied().map(Offer::new).collect())
+                .collect(),
             groups_by_id,
         };
         for waiting in &demand.waiting {
@@ -155,10 +158,10 @@ impl<'a> Placement<'a> {
             let unused = &new.allowed[self.growth.by_group[new.group].used_models..];
             if let Some(first) = unused.first()
                 && self.may_grow(new.group, spec)
-                && let Some(count) = self.room.agents_needed(&first.offer(), request, unused.len())
+                && let Some(count) = self.room.agents_needed(&Offer::new(first), request, unused.len())
             {
                 for model in &unused[..count] {
-                    self.room.add(model.offer());
+                    self.room.add(Offer::new(model));
                 }
                 let own = &mut self.growth.by_group[new.group];
                 own.used_models += count;
@@ -173,7 +176,7 @@ impl<'a> Placement<'a> {
         let fitting = self
             .new_agents
             .iter()
-            .filter(|new| self.room.would_fit_beyond_guarantees(&new.beyond.offer(), request));
+            .filter(|new| self.room.would_fit_beyond_guarantees(&Offer::new(&new.beyond), request));
         let mut groups = fitting.map(|new| new.group).collect::<Vec<_>>();
         if groups.is_empty() {
             let refusal = if self.room.exceeds_quota(request) {

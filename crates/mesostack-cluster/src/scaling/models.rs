@@ -1,34 +1,21 @@
 //! Models of the agents that a group may get.
 
-use mesos::{AgentCapacity, AgentDetails};
+use mesos::AgentCapacity;
 use mesostack_config::{NodeName, Spec};
-use mesostack_node::{attributes_of_new_agent, placement::Offer};
+use mesostack_node::attributes_of_new_agent;
 
 use super::{
     groups::{Group, size_key},
     situation::Situation,
 };
 
-/// An agent without tasks, and without dynamic reservations.
-#[derive(Clone)]
-pub(super) struct Model {
-    pub(super) capacity: AgentCapacity,
-    pub(super) details: AgentDetails,
-}
-
-impl Model {
-    pub(super) fn offer(&self) -> Offer<'_> {
-        Offer::new(&self.capacity, &self.details)
-    }
-}
-
 /// The models of a group's new agents.
 pub(super) struct NewAgents {
     /// The index of the group.
     pub(super) group: usize,
-    pub(super) allowed: Vec<Model>,
+    pub(super) allowed: Vec<AgentCapacity>,
     /// A further model, which shows whether a larger range would help.
-    pub(super) beyond: Model,
+    pub(super) beyond: AgentCapacity,
 }
 
 impl NewAgents {
@@ -48,7 +35,7 @@ impl NewAgents {
             let mut renamed = || {
                 number = number.wrapping_sub(1);
                 let mut new = model.clone();
-                let agent = &mut new.capacity.agent;
+                let agent = &mut new.agent;
                 agent.hostname = NodeName::agent(number).host_name(situation.desired.cluster());
                 agent.id.clone_from(&agent.hostname);
                 new
@@ -56,18 +43,18 @@ impl NewAgents {
             let allowed = std::iter::repeat_with(&mut renamed).take(count.min(most)).collect();
             all.push(Self { group: index, allowed, beyond: renamed() });
         }
-        all.sort_by_key(|new| size_key(&new.beyond.capacity));
+        all.sort_by_key(|new| size_key(&new.beyond));
         all
     }
 }
 
 /// Returns the group's smallest agent with the file's attributes, since a new agent gets its flags from the file.
-fn model_of(group: &Group<'_>, file: &Spec) -> Option<Model> {
-    let mut model = group.models.first()?.clone();
+fn model_of(group: &Group<'_>, file: &Spec) -> Option<AgentCapacity> {
+    let mut model = group.models.first().copied()?.clone();
     // If the file lacks the whole group, the growth is refused with that reason.
     if group.name.as_ref().is_none_or(|name| file.cluster.group(name).is_some()) {
         let flags = file.flags_of_group(group.name.as_deref());
-        model.capacity.attributes = attributes_of_new_agent(&flags, &model.capacity.attributes);
+        model.attributes = attributes_of_new_agent(&flags, &model.attributes);
     }
     Some(model)
 }

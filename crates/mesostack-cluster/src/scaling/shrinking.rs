@@ -10,7 +10,11 @@ use std::{
 use jiff::SignedDuration;
 use mesos::{AgentCapacity, Amounts, Instance, RunSpec};
 use mesostack_config::{Node, NodeName};
-use mesostack_node::{is_job, nodes::Load};
+use mesostack_node::{
+    is_job,
+    nodes::Load,
+    placement::{Rules, release_quota},
+};
 
 use super::{
     groups::{Agent, Group, Stage},
@@ -39,13 +43,13 @@ impl Shrinking {
     pub(super) fn of(situation: &Situation<'_>, load: &Load, groups: &[Group<'_>], growth: &Growth) -> Self {
         let run_specs = with_movable_jobs(&load.run_specs);
         // A removal waits for the end of jobs, which frees their quota.
-        let mut details = load.details.clone();
+        let mut quotas = load.quotas.clone();
         for job in run_specs.iter().filter(|spec| is_job(spec)) {
             for instance in job.instances.iter().filter(|one| one.is_active) {
-                details.release_quota(job, instance);
+                release_quota(&mut quotas, &load.capacity.agents, job, instance);
             }
         }
-        let rules = details.rules(&situation.desired.spec);
+        let rules = Rules::new(&quotas, &situation.desired.spec);
         let layout = Layout::new(&load.capacity.agents, &run_specs, rules);
         let tasks = tasks_by_agent(&run_specs);
         let mut shrinking = Self::default();

@@ -11,7 +11,7 @@ use mesostack_config::AgentRange;
 use mesostack_node::{
     JOB_LABEL,
     nodes::Load,
-    placement::Details,
+    placement::release_quota,
     volume_placement::{CACHE, VOLUMES_LABEL},
 };
 
@@ -59,6 +59,7 @@ impl Case {
             used: Amounts::default(),
             ports: vec![31000..=32000],
             used_ports: Vec::new(),
+            ..AgentCapacity::default()
         }));
         let load = Load {
             capacity: Capacity { agents: agents.clone(), expects_agents: false },
@@ -70,7 +71,7 @@ impl Case {
                 queue: Queue { read_at: NOW, entries: Vec::new() },
                 counts: BTreeMap::new(),
             },
-            details: Details::default(),
+            quotas: Default::default(),
         };
         let mut case = Self { observed: complete_cluster(&desired), desired: desired.clone(), load };
         for (group, _) in desired.spec.cluster.agent_counts() {
@@ -128,6 +129,7 @@ impl Case {
             is_deploying: waiting > 0,
             changed_at: None,
             last_failure: None,
+            versions: Default::default(),
             needs: Needs { amounts: cpus(processors), roles: vec!["*".to_owned()], ..Needs::default() },
         });
         self
@@ -147,11 +149,6 @@ impl Case {
         self.load.launches.queue.entries.last_mut().unwrap()
     }
 
-    fn details(&mut self) -> &mut mesos::DefinitionDetails {
-        let id = self.spec().id.clone();
-        self.load.details.definitions.entry(id).or_default()
-    }
-
     fn add_resources(&mut self, agent: usize, amounts: Amounts) {
         for agents in [&mut self.load.capacity.agents, &mut self.load.empty_agents] {
             let unused = agents[agent - 1].unused.get_mut("*").unwrap();
@@ -161,8 +158,8 @@ impl Case {
 
     fn add_volume(&mut self, size: u64) {
         self.spec().needs.is_resident = true;
-        self.details().volumes = vec![Default::default()];
-        self.details().volumes[0].size = size;
+        self.spec().needs.volumes = vec![Default::default()];
+        self.spec().needs.volumes[0].size = size;
     }
 
     fn make_job(&mut self) {
@@ -398,7 +395,7 @@ fn instances_of_an_earlier_version_do_not_count_for_constraints() {
     case.spec().wanted = 2;
     case.spec().needs.constraints = constraint("hostname", "GROUP_BY", "2");
     case.expect("", "no new agent would have");
-    case.details().outdated_instances = ["/web.0", "/web.1"].map(str::to_owned).into();
+    case.spec().versions.outdated_instances = ["/web.0", "/web.1"].map(str::to_owned).into();
     case.expect("+3 +4", "");
 }
 
@@ -406,8 +403,8 @@ fn instances_of_an_earlier_version_do_not_count_for_constraints() {
 fn instances_beyond_the_quota_add_no_agent_and_keep_no_agent() {
     let limited = |agents, limit| {
         let mut case = Case::new(agents, "").with("/web", 3.0, &[1], 2);
-        case.details().role = Some("marathon".to_owned());
-        let quota = case.load.details.quotas.entry("marathon".to_owned()).or_default();
+        case.spec().needs.role = Some("marathon".to_owned());
+        let quota = case.load.quotas.entry("marathon".to_owned()).or_default();
         quota.limit = cpus(limit);
         quota.consumed = cpus(3.0);
         case
@@ -422,13 +419,13 @@ fn instances_beyond_the_quota_add_no_agent_and_keep_no_agent() {
 fn the_end_of_an_instance_frees_no_quota_for_its_reserved_resources() {
     let mut case =
         Case::new(2, "").with("/bound", 1.0, &[1], 0).changed(Case::make_job).with("/web", 1.0, &[2], 0);
-    case.details().role = Some("team".to_owned());
-    case.details().accepts_default_roles = true;
-    let quota = case.load.details.quotas.entry("team".to_owned()).or_default();
+    case.spec().needs.role = Some("team".to_owned());
+    case.spec().needs.accepts_default_roles = true;
+    let quota = case.load.quotas.entry("team".to_owned()).or_default();
     quota.limit = cpus(1.0);
     quota.consumed = cpus(1.0);
     case.expect("", "quota");
-    let agent = case.load.details.agents.entry("agent-2".to_owned()).or_default();
+    let agent = &mut case.load.capacity.agents[1];
     agent.used_reservations.insert("team".to_owned(), cpus(1.0));
     case.expect("", "agent-2 runs /web (no room elsewhere)");
 }
@@ -437,7 +434,7 @@ fn the_end_of_an_instance_frees_no_quota_for_its_reserved_resources() {
 fn agents_stay_for_the_guarantee_of_another_role() {
     let guaranteed = |amount| {
         let mut case = Case::new(3, "").with("/web", 3.0, &[1], 0);
-        case.load.details.quotas.entry("other".to_owned()).or_default().guarantee = cpus(amount);
+        case.load.quotas.entry("other".to_owned()).or_default().guarantee = cpus(amount);
         case
     };
     guaranteed(1.0).expect("-2 -3", "");
@@ -449,7 +446,7 @@ fn agents_stay_for_the_guarantee_of_another_role() {
 fn a_growth_also_covers_the_guarantee_of_another_role() {
     let guaranteed = |amount| {
         let mut case = full(1);
-        case.load.details.quotas.entry("other".to_owned()).or_default().guarantee = cpus(amount);
+        case.load.quotas.entry("other".to_owned()).or_default().guarantee = cpus(amount);
         case
     };
     guaranteed(2.0).expect("+2", "");
@@ -544,8 +541,8 @@ fn an_agent_counts_as_declined_only_after_marathon_has_had_its_time() {
     let after = |registered, waited| {
         let mut case = Case::new(2, "").with("/web", 4.0, &[1], 2);
         case.entry().waits_since = NOW - SignedDuration::from_mins(waited);
-        let details = case.load.details.agents.entry("agent-2".to_owned()).or_default();
-        details.registered_at = Some(NOW - SignedDuration::from_mins(registered));
+        let agent = &mut case.load.capacity.agents[1];
+        agent.registered_at = Some(NOW - SignedDuration::from_mins(registered));
         case
     };
     after(1, 9).expect("+3", "");
@@ -569,23 +566,18 @@ fn a_range_that_never_shrinks_still_grows() {
 fn group_by_divides_the_present_number_after_the_first_new_instance() {
     let mut case = Case::new(2, "").with("/full", 3.0, &[2], 0).with("/web", 1.0, &[1, 2], 2);
     case.spec().needs.constraints = constraint("hostname", "GROUP_BY", "2");
-    case.details().wanted_at_launch = ["/web.0", "/web.1"].map(|id| (id.to_owned(), 10)).into();
+    case.spec().versions.wanted_at_launch = ["/web.0", "/web.1"].map(|id| (id.to_owned(), 10)).into();
     case.expect("", "no new agent would have");
 }
 
 #[test]
 fn the_end_of_a_job_frees_no_quota_for_its_reserved_resources() {
     let mut case = Case::new(1, "").with("/job", 3.0, &[1], 0);
-    case.details().role = Some("team".to_owned());
+    case.spec().needs.role = Some("team".to_owned());
     let job = case.spec().clone();
-    let details = &mut case.load.details;
-    details.quotas.entry("team".to_owned()).or_default().consumed = cpus(3.0);
-    details
-        .agents
-        .entry("agent-1".to_owned())
-        .or_default()
-        .used_reservations
-        .insert("team".to_owned(), cpus(2.0));
-    details.release_quota(&job, &job.instances[0]);
-    assert_eq!(details.quotas["team"].consumed, cpus(2.0));
+    let Load { quotas, capacity, .. } = &mut case.load;
+    quotas.entry("team".to_owned()).or_default().consumed = cpus(3.0);
+    capacity.agents[0].used_reservations.insert("team".to_owned(), cpus(2.0));
+    release_quota(quotas, &capacity.agents, &job, &job.instances[0]);
+    assert_eq!(quotas["team"].consumed, cpus(2.0));
 }

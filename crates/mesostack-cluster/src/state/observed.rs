@@ -1,5 +1,6 @@
 //! Resources of the cluster as they exist in the cloud. Plain data; `discovery` reads it.
 
+use std::sync::LazyLock;
 use std::{
     collections::{BTreeMap, BTreeSet},
     net::Ipv4Addr,
@@ -12,7 +13,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Allowance, ChangesOfOthers, DataDisks, GivenAddress, HasName, Hazard, MachineLease, NameIndex, Obstacle,
-    OfferedSizes, OpenPortRange, RecordCopy, Removed, SharedNetwork, Size, Snapshots, Tier, UserResources,
+    OfferedSizes, OpenPortRange, Reading, RecordCopy, Removed, SharedNetwork, Size, Snapshots, Tier,
+    UserResources,
 };
 
 /// The cluster's existing resources, and the offerings and templates that new ones are created from.
@@ -71,10 +73,8 @@ pub struct Observed {
     pub catalogue: Catalogue,
     /// Hazards of the offerings and templates, each with the key of the file that names the resource.
     pub hazards: Vec<(String, Hazard)>,
-    /// Limits of the account; empty if the plan adds nothing, because they are not requested then.
-    pub allowance: Allowance,
-    /// True if the cloud was asked for `allowance`. That field is released, and so cannot become a [`Reading`](super::Reading).
-    pub has_read_allowance: bool,
+    /// Limits of the account. They are not read if the plan adds nothing.
+    pub allowance: Reading<Allowance>,
 }
 
 /// Rules that are being removed, or that a failed removal left in that state.
@@ -349,6 +349,12 @@ pub struct AffinityGroup {
 }
 
 impl Observed {
+    /// Returns the limits of the account as far as they were read. Nothing is limited if they were not read.
+    pub fn known_allowance(&self) -> &Allowance {
+        static UNLIMITED: LazyLock<Allowance> = LazyLock::new(Allowance::default);
+        self.allowance.known().unwrap_or(&UNLIMITED)
+    }
+
     /// Returns the network that the cluster is in, or the existing network that it will join.
     pub(crate) fn present_network(&self) -> Option<&Network> {
         self.network.as_ref().or(self.surroundings.network.as_ref())

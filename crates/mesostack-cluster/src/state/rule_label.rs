@@ -15,15 +15,6 @@ pub(crate) enum RuleLabel {
 }
 
 impl RuleLabel {
-    pub(crate) const ALL: [Self; 6] = [
-        Self::Firewall,
-        Self::Acl,
-        Self::SecurityGroup,
-        Self::Egress,
-        Self::PortForwarding,
-        Self::LoadBalancer,
-    ];
-
     /// Describes a rule of this kind.
     pub(crate) fn describe(self, details: impl fmt::Display) -> String {
         let name = match self {

@@ -25,10 +25,8 @@ pub struct Snapshots {
     pub(crate) booked_gib: u64,
     /// The ids of the snapshots whose backups have not marked them as finished.
     pub(crate) of_unfinished_backups: BTreeSet<Id>,
-    /// The time at which the snapshots were listed. [`Self::set_listed_at`] sets this released field together with the next.
-    pub read_at: Option<Timestamp>,
-    /// True if the account's role may not list snapshots.
-    pub is_forbidden: bool,
+    /// The time at which the snapshots were listed. Unless it is known, a disk can have snapshots that this value lacks.
+    pub listed_at: Reading<Timestamp>,
     /// The policies of the cluster's disks, also those of others, by the ids of the disks.
     pub(crate) policies: Reading<BTreeMap<Id, Vec<SnapshotPolicy>>>,
     /// The disks that a restore has replaced, each with the host name of its agent.
@@ -108,24 +106,9 @@ pub(crate) struct SnapshotPolicy {
 }
 
 impl Snapshots {
-    /// Returns the time at which the snapshots were listed. Unless it is known, a disk can have snapshots that this value lacks.
-    pub fn listed_at(&self) -> Reading<Timestamp> {
-        match self.read_at {
-            Some(time) => Reading::Known(time),
-            None if self.is_forbidden => Reading::Forbidden,
-            None => Reading::NotRead,
-        }
-    }
-
-    /// Records the result of the call that lists the snapshots.
-    pub fn set_listed_at(&mut self, reading: Reading<Timestamp>) {
-        self.read_at = reading.known().copied();
-        self.is_forbidden = reading == Reading::Forbidden;
-    }
-
     /// Returns true if the cloud has listed the snapshots.
     pub fn are_known(&self) -> bool {
-        self.listed_at().known().is_some()
+        self.listed_at.known().is_some()
     }
 
     /// Returns true if the cloud has listed the policies.
@@ -150,7 +133,7 @@ impl Snapshots {
         if !self.of(host_name).is_empty() {
             return Reading::Known(true);
         }
-        match self.listed_at() {
+        match self.listed_at {
             Reading::NotRead => Reading::NotRead,
             Reading::Forbidden => Reading::Forbidden,
             Reading::Known(_) => Reading::Known(false),
@@ -171,7 +154,7 @@ impl Snapshots {
     pub(crate) fn is_rotated_soon(&self, snapshot: &Snapshot, policy: &SnapshotPolicy) -> bool {
         let lifetime = SignedDuration::from_hours(policy.interval.hours() * i64::from(policy.keep));
         let is_old =
-            self.listed_at().known().is_none_or(|&now| snapshot.created + lifetime <= now + COPY_TIMEOUT);
+            self.listed_at.known().is_none_or(|&now| snapshot.created + lifetime <= now + COPY_TIMEOUT);
         // The policy counts each failed attempt as one of its snapshots.
         snapshot.interval == Some(policy.interval) && (is_old || self.failed.contains_key(&snapshot.volume))
     }
@@ -188,7 +171,7 @@ impl Snapshots {
 
     /// Describes the time and the age of a snapshot.
     pub fn time_and_age(&self, snapshot: &Snapshot) -> String {
-        let age = self.listed_at().known().unwrap_or(&snapshot.created).duration_since(snapshot.created);
+        let age = self.listed_at.known().unwrap_or(&snapshot.created).duration_since(snapshot.created);
         let age = match age.as_hours() {
             ..2 => counted(age.as_mins().max(0), "minute"),
             hours @ 2..48 => counted(hours, "hour"),
@@ -202,7 +185,7 @@ impl Snapshots {
         let own = self.of(host_name).iter().find(|snapshot| snapshot.volume == disk.reference.id);
         let policy = self.known_own_policies(disk).find(|policy| policy.interval == interval);
         let last = own.map(|snapshot| snapshot.created).max(policy.and_then(|policy| policy.own_since));
-        self.listed_at().known().is_some_and(|now| {
+        self.listed_at.known().is_some_and(|now| {
             last.is_none_or(|last| now.duration_since(last).as_mins() > interval.hours() * 90)
         })
     }

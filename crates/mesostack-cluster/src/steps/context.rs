@@ -55,7 +55,7 @@ pub(crate) struct RunContext<'a> {
     /// Masters that join others in this run.
     pub(super) joining_masters: Vec<Node>,
     /// The protection that nodes are configured with.
-    pub(super) protection: Option<Protection>,
+    pub(super) protection: Protection,
     /// The secrets of the cluster, after the first node needed them.
     pub(super) secrets: OnceCell<Secrets>,
     /// The list of WireGuard's peers that this run has published last. It is locked during a publication.

@@ -119,10 +119,10 @@ mod rules {
 
 use std::time::Duration;
 
-use mesostack_messages::events::Work;
+use mesostack_messages::{events::Work, wait::Deadline};
 use serde::{Serialize, Serializer};
 
-use self::wait::{Check, Deadline};
+use self::wait::Check;
 use crate::engine::{ConcurrencyGroup, StepError};
 
 pub(super) use self::{

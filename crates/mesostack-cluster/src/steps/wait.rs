@@ -1,10 +1,13 @@
-//! The one way in which steps wait: they repeat a check and show what they wait for, until a deadline or until the run is stopped.
+//! The waits of steps: their pauses, their events, and the checks of resources and nodes that several steps share.
 
 use std::time::Duration;
 
 use cloudstack::resource::Volume;
 use mesostack_config::Node;
-use mesostack_messages::events::{Event, Work};
+use mesostack_messages::{
+    events::{Event, Work},
+    wait::{self, Deadline, Waiter},
+};
 use mesostack_node as node;
 use tokio::{
     sync::Notify,
@@ -30,59 +33,39 @@ fn pause_after(waited: Duration, interval: Duration) -> Duration {
     (waited.saturating_sub(SLOW_NODE) / 5).min(LONGEST_PAUSE).max(interval)
 }
 
-/// The result of one check.
-pub(super) enum Check<T> {
-    /// The wait ends with this value.
-    Done(T),
-    /// The check is repeated after the pause.
-    Again {
-        pause: Duration,
-        /// The text that says what the step waits for. An empty text leaves the last text.
-        waits_for: String,
-        deadline: Deadline<T>,
-    },
-}
+/// The result of one check of a step.
+pub(super) type Check<T> = wait::Check<T, StepError>;
 
-impl<T> Check<T> {
-    /// Returns the result of a check that has found the cloud busy with the copy of a disk. Long copies are checked less often.
-    pub(super) fn during_copy(waits_for: String, began: Instant) -> Self {
-        let error = StepError::Timeout {
-            what: format!("the wait for {waits_for} did not end"),
-            seconds: COPY_TIMEOUT.as_secs(),
-        };
-        Self::Again {
-            pause: (began.elapsed() / 10).clamp(STATE_INTERVAL, LONGEST_PAUSE_IN_COPY),
-            waits_for,
-            deadline: Deadline::At { time: began + COPY_TIMEOUT, result: Err(error) },
-        }
-    }
-
-    /// Returns the result of a check that has found a volume in a state that can last as long as a copy.
-    pub(super) fn with_busy_volume(volume: &Volume, began: Instant) -> Self {
-        Self::during_copy(format!("volume {} to leave the state {}", volume.name, volume.state), began)
-    }
-
-    /// Returns the result of a check that has found a resource of the cloud in a state that it has to leave within `limit`.
-    pub(super) fn in_state(resource: &str, state: &str, began: Instant, limit: Duration) -> Self {
-        let what = format!("{resource} did not leave the state {state}");
-        let deadline = Deadline::At {
-            time: began + limit,
-            result: Err(StepError::Timeout { what, seconds: limit.as_secs() }),
-        };
-        Self::Again {
-            pause: STATE_INTERVAL,
-            waits_for: format!("{resource} to leave the state {state}"),
-            deadline,
-        }
+/// Returns the result of a check that has found the cloud busy with the copy of a disk. Long copies are checked less often.
+pub(super) fn during_copy<T>(waits_for: String, began: Instant) -> Check<T> {
+    let error = StepError::Timeout {
+        what: format!("the wait for {waits_for} did not end"),
+        seconds: COPY_TIMEOUT.as_secs(),
+    };
+    Check::Again {
+        pause: (began.elapsed() / 10).clamp(STATE_INTERVAL, LONGEST_PAUSE_IN_COPY),
+        waits_for,
+        deadline: Deadline::At { time: began + COPY_TIMEOUT, result: Err(error) },
     }
 }
 
-/// The end of a wait whose checks do not succeed.
-pub(super) enum Deadline<T> {
-    /// No check is repeated from this time on, and the wait has this result.
-    At { time: Instant, result: Result<T, StepError> },
-    /// The step waits for other steps, for jobs or for moves of tasks. Those have deadlines of their own.
-    OfOthers,
+/// Returns the result of a check that has found a volume in a state that can last as long as a copy.
+pub(super) fn with_busy_volume<T>(volume: &Volume, began: Instant) -> Check<T> {
+    during_copy(format!("volume {} to leave the state {}", volume.name, volume.state), began)
+}
+
+/// Returns the result of a check that has found a resource of the cloud in a state that it has to leave within `limit`.
+pub(super) fn in_state<T>(resource: &str, state: &str, began: Instant, limit: Duration) -> Check<T> {
+    let what = format!("{resource} did not leave the state {state}");
+    let deadline = Deadline::At {
+        time: began + limit,
+        result: Err(StepError::Timeout { what, seconds: limit.as_secs() }),
+    };
+    Check::Again {
+        pause: STATE_INTERVAL,
+        waits_for: format!("{resource} to leave the state {state}"),
+        deadline,
+    }
 }
 
 /// A wait of a step.
@@ -101,45 +84,9 @@ impl Wait<'_> {
     /// Repeats `check` until it is done or fails, until its deadline, or until the run is stopped. Reports each new reason.
     pub(super) async fn until<T>(
         &self,
-        mut check: impl AsyncFnMut() -> Result<Check<T>, StepError>,
+        check: impl AsyncFnMut() -> Result<Check<T>, StepError>,
     ) -> Result<T, StepError> {
-        let mut reported = String::new();
-        loop {
-            match check().await? {
-                Check::Done(value) => return Ok(value),
-                Check::Again { pause, waits_for, deadline } => {
-                    if waits_for != reported && !waits_for.is_empty() {
-                        reported.clone_from(&waits_for);
-                        self.report(waits_for);
-                    }
-                    if let Deadline::At { time, result } = deadline
-                        && Instant::now() >= time
-                    {
-                        return result;
-                    }
-                    self.pause(pause).await?;
-                }
-            }
-        }
-    }
-
-    fn report(&self, waits_for: String) {
-        self.engine.emit(Event::Waiting {
-            work: self.work.clone(),
-            node: self.node.map(Node::name),
-            waits_for,
-        });
-    }
-
-    /// Pauses before the next check or attempt. Fails if the run is stopped.
-    pub(super) async fn pause(&self, pause: Duration) -> Result<(), StepError> {
-        let never = Notify::new();
-        tokio::select! {
-            () = sleep(pause) => {}
-            () = self.wake.unwrap_or(&never).notified() => {}
-            () = self.engine.stop_token.cancelled() => {}
-        }
-        self.check_not_stopped()
+        wait::until(self, check).await
     }
 
     /// Fails if the run is stopped.
@@ -149,6 +96,28 @@ impl Wait<'_> {
         } else {
             Ok(())
         }
+    }
+}
+
+impl Waiter for Wait<'_> {
+    type Error = StepError;
+
+    async fn pause(&self, pause: Duration) -> Result<(), StepError> {
+        let never = Notify::new();
+        tokio::select! {
+            () = sleep(pause) => {}
+            () = self.wake.unwrap_or(&never).notified() => {}
+            () = self.engine.stop_token.cancelled() => {}
+        }
+        self.check_not_stopped()
+    }
+
+    fn report(&self, waits_for: String) {
+        self.engine.emit(Event::Waiting {
+            work: self.work.clone(),
+            node: self.node.map(Node::name),
+            waits_for,
+        });
     }
 }
 

@@ -54,7 +54,7 @@ impl LostDisk {
 
     /// Lists the lost disks of the cluster's agents, and asks Marathon for their volumes.
     pub async fn list(desired: &Desired, observed: &Observed, nodes: &dyn Nodes) -> Vec<Self> {
-        if observed.snapshots.listed_at() == Reading::NotRead {
+        if observed.snapshots.listed_at == Reading::NotRead {
             return Vec::new();
         }
         let desired = &desired.with_existing_agents(observed);

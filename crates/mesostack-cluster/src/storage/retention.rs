@@ -117,7 +117,6 @@ impl fmt::Display for Reason {
 
 /// A snapshot with the reason why it stays.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct JudgedSnapshot {
     /// The host name of the agent.
     #[serde(skip)]

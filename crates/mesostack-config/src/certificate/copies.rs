@@ -9,7 +9,6 @@ use crate::Spec;
 
 /// The user's certificates as a master has them, each with its private key.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct CertificateCopies {
     pub gateway: Option<SecretString>,
     /// The certificates of the ingress, in the order of the file that was applied last.

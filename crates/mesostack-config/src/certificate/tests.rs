@@ -44,8 +44,7 @@ impl Files {
             "cloud.zone = 'z'\naccess.allow = ['192.0.2.1']\naccess.private_key = 'none'\n[security]\n{lines}"
         );
         std::fs::write(&path, text).unwrap();
-        Document::read_with(&path, crate::LocalFiles::All)
-            .map_err(|error| error.problems()[0].message.clone())
+        Document::read(&path, crate::LocalFiles::All).map_err(|error| error.problems()[0].message.clone())
     }
 
     /// Returns the text that the gateway gets for `CERTIFICATE` or `CERTIFICATE KEY`, after HAProxy has loaded it.

@@ -200,7 +200,7 @@ fn secrets_must_be_in_other_files_and_are_not_printed() {
     );
     write("mesostack.toml", &text);
     let path = folder.path().join("mesostack.toml");
-    let flags = Document::read_with(&path, crate::LocalFiles::All).expect("read").spec.program_flags;
+    let flags = Document::read(&path, crate::LocalFiles::All).expect("read").spec.program_flags;
     assert!(!format!("{flags:?}").contains("s3cr3t"));
     let contents = |flags: &FlagValues| {
         let contents = flags.iter().map(|(_, value)| match value {
@@ -216,7 +216,7 @@ fn secrets_must_be_in_other_files_and_are_not_printed() {
         [("{\"credentials\": []}", "not one credential"), ("", "is empty"), ("a b c", "neither JSON")]
     {
         write("agent.json", wrong);
-        let error = Document::read_with(&path, crate::LocalFiles::All).expect_err("refused");
+        let error = Document::read(&path, crate::LocalFiles::All).expect_err("refused");
         assert!(error.problems()[0].message.contains(says), "{:?}", error.problems());
         let line = text[..error.problems()[0].span.offset()].lines().count();
         assert_eq!(line, 6, "reported at the line of the flag");

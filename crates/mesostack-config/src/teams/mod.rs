@@ -19,7 +19,6 @@ pub const EXECUTOR_PORTS: RangeInclusive<u16> = 32_768..=60_999;
 
 /// The limits of the group of applications `/NAME`. Nodes have this type as JSON: see `teams.py`.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
-#[non_exhaustive]
 pub struct Team {
     /// Name of the group, and of its role in Mesos.
     pub name: String,
@@ -34,7 +33,6 @@ pub struct Team {
 
 /// A user of a team's tasks.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
-#[non_exhaustive]
 pub struct TeamUser {
     pub name: String,
     pub id: u32,

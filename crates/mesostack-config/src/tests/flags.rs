@@ -215,7 +215,7 @@ fn own_authentication_must_let_agents_and_marathon_in() {
     for (agent, marathon, wrong) in [("a one", "two", 0), ("a sesame", "two", 1), ("b one", "sesame", 2)] {
         write("agent", agent);
         write("marathon", marathon);
-        let problems = problems(Document::read_with(&folder.path().join("mesostack.toml"), LocalFiles::All));
+        let problems = problems(Document::read(&folder.path().join("mesostack.toml"), LocalFiles::All));
         assert_eq!(
             (problems.lines().count(), problems.matches("does not have").count()),
             (wrong, wrong),

@@ -49,7 +49,7 @@ fn a_file_without_a_certificate_is_refused() {
     let path = folder.path().join("mesostack.toml");
     std::fs::write(&path, with_ingress("certificates = [{ certificate = \"a.pem\" }]")).expect("a file");
     std::fs::write(folder.path().join("a.pem"), "a text").expect("a file");
-    let error = Document::read_with(&path, LocalFiles::All).expect_err("the file is refused");
+    let error = Document::read(&path, LocalFiles::All).expect_err("the file is refused");
     assert!(error.problems().iter().any(|problem| problem.message.contains("a.pem")));
 }
 

@@ -54,7 +54,7 @@ fn registry_logins_lose_the_settings_of_the_users_machine() {
         std::fs::write(folder.path().join("docker.json"), logins).expect("a file");
         let path = folder.path().join("mesostack.toml");
         std::fs::write(&path, file("[tasks]\nregistry_logins = 'docker.json'\n")).expect("a file");
-        Document::read_with(&path, LocalFiles::All).map_err(|error| error.problems()[0].message.clone())
+        Document::read(&path, LocalFiles::All).map_err(|error| error.problems()[0].message.clone())
     };
     let document =
         read("\u{feff}{\"auths\": {\"r\": {\"auth\": \"c2VjcmV0\"}},\r\n\"credsStore\": \"pass\"}");

@@ -22,7 +22,6 @@ use super::{
 };
 use crate::{
     error::{Error, Result},
-    kept::KeptFiles,
     manifest::Manifest,
     recipe::{BuildContext, File, LOGINS, MANIFEST, Step, TAKE_KEPT_KIND, WARNING},
 };
@@ -46,8 +45,7 @@ impl Build<'_> {
             self.start_first_machine(&site, MachineKind::Build, &self.inputs.base.id).await?;
         let text = Box::pin(self.run_recipe(&site, &*shell)).await?;
         let manifest = Manifest::parse(&text).map_err(|source| Error::Manifest { source })?;
-        let files: KeptFiles = serde_json::from_str(&text).map_err(|source| Error::Manifest { source })?;
-        let kept_tags = files.tags(self.recipe.wanted(), &self.supply);
+        let kept_tags = manifest.kept_tags(self.recipe.wanted(), &self.supply);
         let contents = manifest.contents_digest(&kept_tags);
         drop(shell);
         if self.make_template == MakeTemplate::IfChanged

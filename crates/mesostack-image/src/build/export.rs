@@ -20,7 +20,6 @@ pub(super) const COPY: &str = "copy the packages";
 
 /// A folder with the packages of an image.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Exported {
     pub folder: Folder,
     pub image: Id,

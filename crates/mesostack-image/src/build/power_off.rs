@@ -10,10 +10,12 @@ use cloudstack::{
     Id,
     resource::{ListEvents, ListVirtualMachines, VirtualMachineState as State},
 };
-use mesostack_messages::events::Event;
-use tokio::time::sleep;
+use mesostack_messages::{
+    events::Event,
+    wait::{Check, until},
+};
 
-use super::run::Run;
+use super::run::{BuildWait, Run};
 use crate::error::{Error, Result};
 
 /// Interval for polling a machine that cannot be reached.
@@ -22,28 +24,27 @@ const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// Waits until the machine has powered itself off. A machine whose recipe fails stays on until the deadline.
 pub(super) async fn wait(run: &Run<'_>, id: &Id, doing: &str) -> Result<()> {
     let mut host = None;
-    let machine = loop {
-        match run.list(doing, &ListVirtualMachines::new().id(id)).await?.pop() {
-            Some(machine) if machine.state == State::Stopped => break machine.name,
-            Some(machine)
-                if matches!(
-                    machine.state,
-                    State::Running | State::Starting | State::Stopping | State::Migrating
-                ) =>
-            {
-                host = machine.host_control_state;
-            }
-            other => {
-                let state = other.as_ref().map_or("gone", |machine| machine.state.as_str());
-                return Err(Error::Step {
-                    step: doing.to_owned(),
-                    status: format!("the machine is {state}"),
-                    said: "it stopped before the recipe finished".to_owned(),
-                });
-            }
+    let check = async || match run.list(doing, &ListVirtualMachines::new().id(id)).await?.pop() {
+        Some(machine) if machine.state == State::Stopped => Ok(Check::Done(machine.name)),
+        Some(machine)
+            if matches!(
+                machine.state,
+                State::Running | State::Starting | State::Stopping | State::Migrating
+            ) =>
+        {
+            host = machine.host_control_state;
+            Ok(Check::again(POLL_INTERVAL))
         }
-        run.until_stopped(doing, sleep(POLL_INTERVAL)).await?;
+        other => {
+            let state = other.as_ref().map_or("gone", |machine| machine.state.as_str());
+            Err(Error::Step {
+                step: doing.to_owned(),
+                status: format!("the machine is {state}"),
+                said: "it stopped before the recipe finished".to_owned(),
+            })
+        }
     };
+    let machine = until(&BuildWait { run, doing }, check).await?;
     let reason = match (stopped_by(run, id).await?, host.as_deref()) {
         (Some(user), _) => format!("the user {user} stopped it"),
         (None, Some(state @ ("Offline" | "Maintenance"))) => {

@@ -7,9 +7,12 @@
 use std::{future::Future, sync::Arc, time::Duration};
 
 use cloudstack::{AsyncCommand, Client, JobLength, ListCommand, Started, SyncCommand};
-use mesostack_messages::events::{Event, Listener, Work, report_jobs};
+use mesostack_messages::{
+    events::{Event, Listener, Work, report_jobs},
+    wait::Waiter,
+};
 use serde::de::DeserializeOwned;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use super::access::Failure;
@@ -26,6 +29,20 @@ pub(super) struct Run<'a> {
     pub(super) stop: &'a CancellationToken,
     pub(super) deadline: Instant,
     pub(super) limit: Duration,
+}
+
+/// A wait of a build. It ends at the build's deadline.
+pub(super) struct BuildWait<'a> {
+    pub(super) run: &'a Run<'a>,
+    pub(super) doing: &'a str,
+}
+
+impl Waiter for BuildWait<'_> {
+    type Error = Error;
+
+    async fn pause(&self, pause: Duration) -> Result<()> {
+        self.run.until_stopped(self.doing, sleep(pause)).await
+    }
 }
 
 impl Run<'_> {

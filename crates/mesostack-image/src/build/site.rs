@@ -29,12 +29,12 @@ use mesostack_cluster::{
     networks::{cidr_list, image_build::Origin},
 };
 use mesostack_config::{BuildAccess, Spec};
+use mesostack_messages::wait::{Check, until};
 use serde::de::DeserializeOwned;
-use tokio::time::sleep;
 
 use super::{
     neighbours,
-    run::Run,
+    run::{BuildWait, Run},
     temporary::{BuildId, Purpose, first_port},
 };
 use crate::{
@@ -183,7 +183,7 @@ impl Site {
         C::Outcome: DeserializeOwned,
     {
         let mut attempts = if self.is_temporary { 1 } else { MAX_RULE_ATTEMPTS };
-        loop {
+        let check = async || {
             if !self.is_temporary {
                 wait_for_router(run, &self.network, work).await?;
             }
@@ -191,18 +191,19 @@ impl Site {
             match run.run_job(doing, rule, JobLength::Short).await {
                 Err(Error::Cloud { source, .. }) if source.code() == Some(530) && attempts > 0 => {
                     run.report_waiting(work, format!("a retry after: {source}"));
-                    run.until_stopped(doing, sleep(ROUTER_POLL_INTERVAL)).await?;
+                    Ok(Check::again(ROUTER_POLL_INTERVAL))
                 }
-                outcome => return outcome.map(|_| ()),
+                outcome => outcome.map(|_| Check::Done(())),
             }
-        }
+        };
+        until(&BuildWait { run, doing }, check).await
     }
 }
 
 /// Waits until the network's router is neither starting nor stopping.
 async fn wait_for_router(run: &Run<'_>, network: &Id, work: &str) -> Result<()> {
     let doing = "wait for the network's router";
-    loop {
+    let check = async || {
         let found = run.list(doing, &ListNetworks::new().id(network)).await?;
         let state = found.first().map(|network| network.state.as_str()).unwrap_or_default();
         // In an allocated network, a machine that is starting also starts the router.
@@ -215,11 +216,12 @@ async fn wait_for_router(run: &Run<'_>, network: &Id, work: &str) -> Result<()> 
         let on_its_way =
             || machines.iter().any(|it| MachineState::of(it.state.as_str()) == MachineState::Changing);
         if !NetworkState::of(state).is_changing(on_its_way) {
-            return Ok(());
+            return Ok(Check::Done(()));
         }
         run.report_waiting(work, format!("the network's router (the network is {state})"));
-        run.until_stopped(doing, sleep(ROUTER_POLL_INTERVAL)).await?;
-    }
+        Ok(Check::again(ROUTER_POLL_INTERVAL))
+    };
+    until(&BuildWait { run, doing }, check).await
 }
 
 /// Acquires the network's first address. It becomes the source NAT address, so no further address is used.

@@ -10,10 +10,10 @@ use cloudstack::{
     resource::{CreateTemplate, ListTemplates, ListVolumes, Template, TemplateFilter, UpdateTemplate},
 };
 use mesostack_cluster::templates::{BY_MESOSTACK, label_fields, label_tags, tag_command};
-use tokio::time::sleep;
+use mesostack_messages::wait::{Check, until};
 
 use super::{
-    run::Run,
+    run::{BuildWait, Run},
     temporary::{BuildId, Purpose},
 };
 use crate::{
@@ -67,18 +67,24 @@ pub(super) async fn make(
         .volume_id(volume)
         .is_public(false)
         .password_enabled(place.base.password_enabled);
-    let mut template: Template = run.run_job(doing, &command, JobLength::Long).await?;
+    let made: Template = run.run_job(doing, &command, JobLength::Long).await?;
+    let listing = ListTemplates::new(TemplateFilter::OwnOnly).id(&made.id);
+    let mut result_of_job = Some(made);
     // The job can finish before the template is completely stored.
-    while !template.is_ready {
+    let check = async || {
+        let template = match result_of_job.take() {
+            Some(made) => Some(made),
+            None => run.list(doing, &listing).await?.into_iter().next(),
+        };
+        let template =
+            template.ok_or_else(|| Error::invalid("the template disappeared before it was ready"))?;
+        if template.is_ready {
+            return Ok(Check::Done(template));
+        }
         run.report_waiting("make template", "the template to be ready");
-        run.until_stopped(doing, sleep(POLL_INTERVAL)).await?;
-        let found = run.list(doing, &ListTemplates::new(TemplateFilter::OwnOnly).id(&template.id)).await?;
-        template = found
-            .into_iter()
-            .next()
-            .ok_or_else(|| Error::invalid("the template disappeared before it was ready"))?;
-    }
-    Ok(template)
+        Ok(Check::again(POLL_INTERVAL))
+    };
+    until(&BuildWait { run, doing }, check).await
 }
 
 pub(super) fn contents_tag(digest: &str) -> Vec<(String, String)> {

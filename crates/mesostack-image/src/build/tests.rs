@@ -196,20 +196,20 @@ async fn only_allowed_networks_reach_the_build_machine_and_no_key_pair_is_regist
     let recipe = recipe().await;
     let events = Arc::new(RecordedEvents::default());
     let builder = Builder { listener: events.clone(), ..cloud.builder(&machines) };
-    let build = tokio::spawn({
-        let recipe = recipe.clone();
-        async move { builder.build(&spec(), &recipe, &options()).await }
-    });
-    sleep(Duration::from_secs(60)).await;
-    let says_to_whom = |event: &Event| matches!(event, Event::Waiting { waits_for, .. } if waits_for.ends_with(", open to 198.18.0.1/32 only"));
-    assert!(events.0.lock().unwrap().iter().any(says_to_whom), "who waits in vain learns why");
-    let rules = cloud.client.list(&cloudstack::resource::ListFirewallRules::new()).await.unwrap();
-    assert_eq!(rules.len(), 1);
-    assert_eq!(rules[0].cidr_list[..], ["198.18.0.1/32"]);
-    assert_eq!((rules[0].start_port, rules[0].end_port), (Some(2201), Some(2202)));
-    let machine = cloud.client.list(&ListVirtualMachines::new()).await.unwrap().remove(0);
-    assert_eq!(machine.key_pairs[..], Vec::<String>::new());
-    let error = build.await.unwrap().unwrap_err();
+    let build = async { builder.build(&spec(), &recipe, &options()).await };
+    let meanwhile = async {
+        sleep(Duration::from_secs(60)).await;
+        let says_to_whom = |event: &Event| matches!(event, Event::Waiting { waits_for, .. } if waits_for.ends_with(", open to 198.18.0.1/32 only"));
+        assert!(events.0.lock().unwrap().iter().any(says_to_whom), "who waits in vain learns why");
+        let rules = cloud.client.list(&cloudstack::resource::ListFirewallRules::new()).await.unwrap();
+        assert_eq!(rules.len(), 1);
+        assert_eq!(rules[0].cidr_list[..], ["198.18.0.1/32"]);
+        assert_eq!((rules[0].start_port, rules[0].end_port), (Some(2201), Some(2202)));
+        let machine = cloud.client.list(&ListVirtualMachines::new()).await.unwrap().remove(0);
+        assert_eq!(machine.key_pairs[..], Vec::<String>::new());
+    };
+    let (built, ()) = tokio::join!(Box::pin(build), meanwhile);
+    let error = built.unwrap_err();
     assert!(matches!(error, Error::Deadline { .. } | Error::Machine { .. }), "{error}");
     assert_eq!(cloud.contents().await, Vec::<String>::new());
 }

@@ -12,33 +12,19 @@ use mesostack_cluster::{
     templates::{label_fields, label_tags},
 };
 use mesostack_config::ContainerImage;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use super::{SourceKey, SourceKind, Supply, Wanted, source_key::short_digest};
-use crate::{Error, Release, Result, catalogue::is_in_zone, manifest::Label};
+use crate::{
+    Error, Release, Result,
+    catalogue::is_in_zone,
+    manifest::{KeptFile, Label, Manifest},
+};
 
 const SOURCE_PREFIX: &str = "kept.";
 const CHECKSUMS_TAG: &str = "kept-checksums";
 const FOLDER_TAG: &str = "kept-folder";
 const SYSTEM_TAG: &str = "kept-system";
-
-/// The fields of a manifest that describe the kept files. The released `Manifest` gets no further field.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
-#[serde(default)]
-pub(crate) struct KeptFiles {
-    system: String,
-    programs: BTreeMap<String, String>,
-    kept: Vec<KeptFile>,
-    /// SHA-256 of the folder's list of checksums.
-    kept_checksums: String,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-struct KeptFile {
-    name: String,
-    sha256: String,
-    source: String,
-}
 
 /// An image that keeps packages.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -86,9 +72,9 @@ pub struct LastCopy {
     pub files: String,
 }
 
-impl KeptFiles {
-    /// Returns the tags of the image that has these files.
-    pub(crate) fn tags(&self, wanted: &Wanted, supply: &Supply) -> Vec<(String, String)> {
+impl Manifest {
+    /// Returns the tags of the image that describe its kept files.
+    pub(crate) fn kept_tags(&self, wanted: &Wanted, supply: &Supply) -> Vec<(String, String)> {
         if self.kept.is_empty() {
             return Vec::new();
         }

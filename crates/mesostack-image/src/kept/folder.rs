@@ -28,7 +28,6 @@ pub struct Folder {
 
 /// A reason why a folder of packages cannot be read or written.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum FolderProblem {
     #[error(
         "it does not exist, and the newest image was not built from it. Copy the folder there, or correct `image.packages`"

@@ -15,7 +15,7 @@ mod tests;
 
 pub(crate) use choice::{NewImage, Supply, Wanted};
 pub use copies::{KeepingImage, LastCopy, last_copies, list};
-pub(crate) use copies::{KeptFiles, has_kept_packages, tags_without_manifest};
+pub(crate) use copies::{has_kept_packages, tags_without_manifest};
 pub(crate) use folder::{CHECKSUMS, NewFolder};
 pub use folder::{Folder, FolderProblem};
 pub(crate) use source_key::{SourceKey, SourceKind};

@@ -29,7 +29,6 @@ mod tests;
 
 /// Error of creating, registering or deleting a key pair.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// The file for the private key exists already.
     #[error("{} exists already; private keys are never overwritten: choose another file, or delete this one", path.display())]

@@ -35,7 +35,6 @@ pub struct Instance {
 
 /// The reason why a state file cannot be used.
 #[derive(Debug, thiserror::Error, Diagnostic)]
-#[non_exhaustive]
 pub enum StateError {
     /// The file cannot be read.
     #[error("cannot read {}: {source}", path.display())]

@@ -14,7 +14,6 @@ const MAX_LINES: u32 = 100_000;
 
 /// A request that was meant to change something in Marathon or Mesos.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct LoggedChange {
     pub time: Timestamp,
     /// Name of the login. A cluster without passwords has none.

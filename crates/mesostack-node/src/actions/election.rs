@@ -14,7 +14,8 @@ use std::{collections::BTreeSet, time::Duration};
 
 use mesos::zookeeper::{Mode, SessionError};
 use mesostack_config::lengthened;
-use tokio::time::{Instant, sleep};
+use mesostack_messages::wait::{Check, poll_in_task};
+use tokio::time::Instant;
 
 use super::zookeeper_data::ZooKeeperData;
 use crate::{
@@ -115,24 +116,26 @@ impl EndingCandidates {
 
 async fn delete(data: &ZooKeeperData, paths: &[String]) -> Result<(), SessionError> {
     let expired = Instant::now() + SESSION_TIMEOUT;
+    let attempt = |address| async move {
+        let deadline = Instant::now() + lengthened(SERVER_TIMEOUT);
+        let mut session = data.server(address).open(data.login.as_ref(), deadline).await?;
+        session.delete(paths).await?;
+        session.close().await;
+        Ok(())
+    };
     let mut others = data.servers.iter().cycle();
     let mut address = &data.address;
-    loop {
-        let attempt = async {
-            let mut session = data
-                .server(address)
-                .open(data.login.as_ref(), Instant::now() + lengthened(SERVER_TIMEOUT))
-                .await?;
-            session.delete(paths).await?;
-            session.close().await;
-            Ok(())
-        };
-        match attempt.await {
-            Err(SessionError::Unanswered(_)) if Instant::now() < expired => sleep(RETRY_PAUSE).await,
-            ended => return ended,
-        }
+    let check = || {
+        let attempt = attempt(address);
         address = others.next().unwrap_or(address);
-    }
+        async move {
+            match attempt.await {
+                failed @ Err(SessionError::Unanswered(_)) => Check::again_until(RETRY_PAUSE, expired, failed),
+                ended => Check::Done(ended),
+            }
+        }
+    };
+    poll_in_task(check).await
 }
 
 /// Script that restarts services. Needs root and bash.

@@ -4,19 +4,17 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use mesos::{
-    AgentCapacity, AgentOverview, AgentVolumes, Capacity, CountedQueue, Marathon, Quota, RunSpec, RunSpecList,
+    AgentCapacity, AgentOverview, AgentVolumes, Capacity, CountedQueue, Marathon, RoleQuotas, RunSpec,
+    RunSpecList,
 };
 use mesostack_config::lengthened;
 use tokio::time::Instant;
 
 use super::workloads::Workloads;
-use crate::{
-    placement::Details,
-    ssh::{
-        endpoint::NodeEndpoint,
-        reach::SshNodes,
-        time_limits::{ANSWER_TIMEOUT, MARATHON_TIMEOUT},
-    },
+use crate::ssh::{
+    endpoint::NodeEndpoint,
+    reach::SshNodes,
+    time_limits::{ANSWER_TIMEOUT, MARATHON_TIMEOUT},
 };
 
 /// The agents, what runs on the agents, and what waits for room.
@@ -31,8 +29,7 @@ pub struct Load {
     /// The time at which each instance has last started, by the instance's id.
     pub starts: BTreeMap<String, Timestamp>,
     pub launches: CountedQueue,
-    /// The further facts that the forecast of placement needs.
-    pub details: Details,
+    pub quotas: RoleQuotas,
 }
 
 impl SshNodes {
@@ -43,21 +40,16 @@ impl SshNodes {
             Some(marathon) => self.run_specs_with_versions(&marathon, deadline).await,
             None => None,
         };
-        let (run_specs, definitions) = listed.map(|listed| (listed.run_specs, listed.details)).unzip();
+        let run_specs = listed.map(|listed| listed.run_specs);
         let (agents, quotas) = self.agents_and_quotas(masters).await?;
-        Some(Workloads {
-            capacity: agents.capacity,
-            run_specs,
-            details: Details { agents: agents.details, definitions: definitions.unwrap_or_default(), quotas },
-        })
+        Some(Workloads { capacity: agents.capacity, run_specs, quotas })
     }
 
     pub(crate) async fn read_load(&self, masters: &[NodeEndpoint]) -> Option<Load> {
         let deadline = Instant::now() + lengthened(MARATHON_TIMEOUT);
         let marathon = self.leading_marathon(masters, deadline).await?;
         // Marathon is first, so that the resources of each listed task count as used.
-        let RunSpecList { mut run_specs, starts, details: definitions, .. } =
-            self.run_specs_with_versions(&marathon, deadline).await?;
+        let RunSpecList { mut run_specs, starts } = self.run_specs_with_versions(&marathon, deadline).await?;
         let (agents, quotas) = self.agents_and_quotas(masters).await?;
         // The queue is last, so that no instance counts as waiting whose resources count as used.
         let deadline = Instant::now() + lengthened(MARATHON_TIMEOUT);
@@ -74,7 +66,7 @@ impl SshNodes {
             run_specs,
             starts,
             launches,
-            details: Details { agents: agents.details, definitions, quotas },
+            quotas,
         })
     }
 
@@ -89,10 +81,7 @@ impl SshNodes {
         Some(listed)
     }
 
-    async fn agents_and_quotas(
-        &self,
-        masters: &[NodeEndpoint],
-    ) -> Option<(AgentOverview, BTreeMap<String, Quota>)> {
+    async fn agents_and_quotas(&self, masters: &[NodeEndpoint]) -> Option<(AgentOverview, RoleQuotas)> {
         let (agents, quotas) = tokio::join!(
             self.ask_leading_master(masters, |master, by| async move { master.agent_overview(by).await }),
             self.ask_leading_master(masters, |master, by| async move { master.quotas(by).await }),
@@ -156,7 +145,7 @@ mod tests {
         for (ids, expected) in [(&["/lost", "/web"][..], 2), (&["/web"], 0), (&[], 0), (&["/web"], 1)] {
             let (listed, requests) = read(&nodes, scaled(ids)).await;
             assert_eq!(requests, expected, "{ids:?}");
-            assert!(ids.is_empty() || listed.details["/web"].wanted_at_launch["old"] == 2);
+            assert!(ids.is_empty() || listed.run_specs[ids.len() - 1].versions.wanted_at_launch["old"] == 2);
         }
     }
 
@@ -176,7 +165,7 @@ mod tests {
                 first: pod(FIRST, "a"),
             });
             let (listed, requests) = read(&nodes, replies).await;
-            assert_eq!((listed.details["/pod"].outdated_instances.len(), requests), expected);
+            assert_eq!((listed.run_specs[0].versions.outdated_instances.len(), requests), expected);
         }
     }
 }

@@ -6,6 +6,7 @@ pub(crate) mod change_log;
 pub(crate) mod drain;
 pub(crate) mod election;
 mod encryption;
+pub(crate) mod gateway_pages;
 mod host_key;
 pub(crate) mod ingress;
 pub(crate) mod load;

@@ -8,11 +8,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
+use super::gateway_pages::{PageError, read_page};
 use crate::data::{gateway::SCHEDULES_PATH, one_line::one_line};
 
 /// A master's answer about schedules.
 #[derive(Clone, Debug, Deserialize)]
-#[non_exhaustive]
 pub struct Report {
     /// The name of the master's cluster.
     pub cluster: String,
@@ -21,7 +21,6 @@ pub struct Report {
 
 /// The state of a schedule. Its times have the form of RFC 3339, with the offset of the schedule's time zone.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-#[non_exhaustive]
 pub struct Schedule {
     pub id: String,
     #[serde(rename = "schedule")]
@@ -38,7 +37,6 @@ pub struct Schedule {
 
 /// A run, or consecutive due times that have had no run.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-#[non_exhaustive]
 pub struct ScheduledRun {
     /// The id of the run's job. Missed times have no job.
     pub id: Option<String>,
@@ -71,7 +69,6 @@ pub enum RunState {
 
 /// The place of a run's output.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-#[non_exhaustive]
 pub struct RunTask {
     pub id: String,
     pub host: String,
@@ -81,7 +78,6 @@ pub struct RunTask {
 
 /// The reason why a schedule needs attention.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
-#[non_exhaustive]
 pub struct ScheduleProblem {
     pub kind: ProblemKind,
     #[serde(deserialize_with = "message_without_secrets")]
@@ -102,7 +98,6 @@ fn reason_without_secrets<'de, D: serde::Deserializer<'de>>(
 /// The kind of a [`ScheduleProblem`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum ProblemKind {
     Invalid,
     Failed,
@@ -126,10 +121,10 @@ pub enum StartReply {
 /// Asks a gateway for all schedules, or `only` for the schedule with an id.
 ///
 /// # Errors
-/// The master does not answer, does not reach Marathon or ZooKeeper, or [lacks schedules](lacks_schedules).
-pub async fn read(gateway: &Marathon, only: Option<&str>, deadline: Instant) -> Result<Report, Error> {
+/// The master does not answer, does not reach Marathon or ZooKeeper, or is too old for schedules.
+pub async fn read(gateway: &Marathon, only: Option<&str>, deadline: Instant) -> Result<Report, PageError> {
     let query = only.map(|id| format!("?id={id}")).unwrap_or_default();
-    gateway.page(&format!("{SCHEDULES_PATH}{query}"), deadline).await
+    read_page(gateway, &format!("{SCHEDULES_PATH}{query}"), deadline).await
 }
 
 /// Asks a gateway for the times or the problems that these definitions would have. Changes nothing.
@@ -148,12 +143,6 @@ pub async fn start(gateway: &Marathon, id: &str, deadline: Instant) -> Result<St
     gateway.post_to_page(&format!("{SCHEDULES_PATH}{id}"), &json!({}), deadline).await
 }
 
-/// Returns true if [`read`] has failed at a master of an earlier release. Such a master's group filter refuses the path with 403,
-/// and Marathon answers 404 or 500.
-pub fn lacks_schedules(error: &Error) -> bool {
-    matches!(error, Error::Status { status: 403 | 404 | 500, .. })
-}
-
 impl ScheduledRun {
     /// Returns the random end of the job's id.
     pub fn name(&self) -> Option<&str> {
@@ -168,11 +157,10 @@ impl ScheduledRun {
 
 impl ScheduleProblem {
     /// Creates the problem of a schedule whose report could not be read.
-    pub(crate) fn unreported(error: &Error) -> Self {
-        let message = if lacks_schedules(error) {
-            "the masters have the programs of an earlier release, which start no runs".to_owned()
-        } else {
-            format!("the runs were not checked: {error}")
+    pub(crate) fn unreported(error: &PageError) -> Self {
+        let message = match error {
+            PageError::OutdatedNodes => format!("{error}, which start no runs"),
+            PageError::Request(_) => format!("the runs were not checked: {error}"),
         };
         Self { kind: ProblemKind::Unknown, message }
     }

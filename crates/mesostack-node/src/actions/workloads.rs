@@ -3,17 +3,14 @@
 use std::net::SocketAddrV4;
 
 use futures::{StreamExt, stream};
-use mesos::{Capacity, ChangeReply, DefinitionKind, Marathon, Reply, RunSpec};
+use mesos::{Capacity, ChangeReply, DefinitionKind, Marathon, Reply, RoleQuotas, RunSpec};
 use mesostack_config::lengthened;
 use tokio::time::{Instant, timeout_at};
 
-use crate::{
-    placement::Details,
-    ssh::{
-        endpoint::NodeEndpoint,
-        reach::SshNodes,
-        time_limits::{ANSWER_TIMEOUT, MARATHON_TIMEOUT},
-    },
+use crate::ssh::{
+    endpoint::NodeEndpoint,
+    reach::SshNodes,
+    time_limits::{ANSWER_TIMEOUT, MARATHON_TIMEOUT},
 };
 
 /// Largest number of simultaneous requests that move tasks.
@@ -27,8 +24,7 @@ pub struct Workloads {
     pub capacity: Capacity,
     /// The applications and pods. `None` if Marathon does not answer.
     pub run_specs: Option<Vec<RunSpec>>,
-    /// The further facts that the forecast of placement needs.
-    pub details: Details,
+    pub quotas: RoleQuotas,
 }
 
 /// A request to the leading master or to Marathon.

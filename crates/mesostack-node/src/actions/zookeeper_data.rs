@@ -7,8 +7,9 @@ use mesos::{
     zookeeper::{Acl, Server, Session, SessionError},
 };
 use mesostack_config::lengthened;
+use mesostack_messages::wait::{Check, poll_in_task};
 use serde_json::json;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 use zeroize::Zeroizing;
 
 use crate::{
@@ -172,7 +173,7 @@ impl ZooKeeperData {
         deadline: Instant,
     ) -> Result<(), AccessError> {
         let last_attempt = deadline.min(Instant::now() + lengthened(RETRY_PERIOD));
-        loop {
+        let check = || async move {
             let attempt = async {
                 let mut session = self.server(&self.address).open(self.login.as_ref(), deadline).await?;
                 set_acl(&mut session, root, acl, depth).await?;
@@ -180,12 +181,13 @@ impl ZooKeeperData {
                 Ok(())
             };
             match attempt.await {
-                Err(SessionError::Unanswered(_)) if Instant::now() + RETRY_PAUSE < last_attempt => {
-                    sleep(RETRY_PAUSE).await
+                failed @ Err(SessionError::Unanswered(_)) => {
+                    Check::again_until(RETRY_PAUSE, last_attempt - RETRY_PAUSE, failed)
                 }
-                ended => return Ok(ended?),
+                ended => Check::Done(ended),
             }
-        }
+        };
+        Ok(poll_in_task(check).await?)
     }
 
     /// Returns the facts of an audit, a line for each: the rights of a client without a password.

@@ -62,13 +62,8 @@ impl AuditFacts {
 }
 
 /// Returns what a node lacks, given the measures that the cluster should have.
-pub fn judge(
-    role: Role,
-    facts: &AuditFacts,
-    protection: Option<Protection>,
-    wanted: Measures,
-) -> Vec<AuditProblem> {
-    let required = protection.map(|protection| protection.required).unwrap_or_default();
+pub fn judge(role: Role, facts: &AuditFacts, protection: Protection, wanted: Measures) -> Vec<AuditProblem> {
+    let required = protection.required;
     let mut problems = open_services(role, facts, wanted, required);
     if wanted.authentication {
         problems.extend(open_data(facts, required));
@@ -220,7 +215,7 @@ mod tests {
         tests,
     };
 
-    fn problems(role: Role, facts: &str, protection: Option<Protection>) -> Vec<String> {
+    fn problems(role: Role, facts: &str, protection: Protection) -> Vec<String> {
         let problems = judge(role, &AuditFacts::parse(facts), protection, Measures::ALL);
         problems.into_iter().map(|problem| format!("{}: {}", problem.message, problem.cure)).collect()
     }
@@ -229,7 +224,7 @@ mod tests {
     fn an_open_cluster_gets_one_cure_and_a_protected_one_none() {
         let open =
             "master 200\nmesos-gateway 200\nmarathon-gateway 200\nfirewall 0\nreadable \narguments clean\n";
-        let found = problems(Role::Master, open, None);
+        let found = problems(Role::Master, open, Protection::none());
         assert_eq!(found.len(), 4);
         assert!(found.iter().all(|problem| problem.contains("apply --secure")), "{found:?}");
         let closed =

@@ -115,7 +115,7 @@ mod tests {
 
     #[test]
     fn a_login_is_confined_only_when_every_node_has_its_newest_limits() {
-        let protection = Protection::of_new_cluster(Measures::ALL).unwrap();
+        let protection = Protection::of_new_cluster(Measures::ALL);
         let access = |group: &str, protection, of_agent| {
             let nodes = [("master-1".to_owned(), applied(1.0, 20)), ("agent-1".to_owned(), of_agent)];
             RootAccess::of(LoginKind::Deploy, Some(&group.parse().unwrap()), protection, &nodes)

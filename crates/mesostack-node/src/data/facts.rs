@@ -14,8 +14,8 @@ pub struct Facts {
     pub public_address: Ipv4Addr,
     /// Id of the template that the node was created from. Agents report it as the attribute `image`.
     pub template: Option<String>,
-    /// Protection of the services. `None` for a cluster without any.
-    pub protection: Option<Protection>,
+    /// Protection of the services.
+    pub protection: Protection,
 }
 
 /// Number of masters, and their quorum, as configured on the masters. It changes only in steps.

@@ -138,7 +138,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::tests::{facts, render};
+    use crate::tests::{facts, render_for_file};
 
     #[test]
     fn flags_of_the_file_are_merged_with_those_of_mesostack() {
@@ -147,8 +147,8 @@ mod tests {
                     [mesos.agent]\nattributes = { rack = \"r1\" }\ncontainerizers = [\"docker\", \"mesos\"]\n\
                     [marathon]\nmesos_user = \"web\"\nzk_compression = false\nmetrics_prometheus = true\n";
         let spec = Document::parse(text, "mesostack.toml", Path::new("/")).expect("a specification").spec;
-        let master = render(&spec, &spec.masters()[0], &facts());
-        let agent = render(&spec, &spec.agents()[0], &facts());
+        let master = render_for_file(&spec, &spec.masters()[0], &facts());
+        let agent = render_for_file(&spec, &spec.agents()[0], &facts());
         let lines = |file: &str| {
             let files = master.files.iter().chain(&agent.files);
             let file = files.into_iter().find(|known| known.path.ends_with(file)).expect("a file");

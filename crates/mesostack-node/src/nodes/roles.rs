@@ -3,8 +3,9 @@
 use std::{fmt::Debug, time::Duration};
 
 use async_trait::async_trait;
+use mesostack_messages::wait::{Check, poll};
 use serde_json::Value;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use crate::{
     data::roles::{RoleChange, StoredRoles},
@@ -62,12 +63,11 @@ pub async fn move_applications(
         change.check().map_err(Error::Role)?;
         nodes.update_applications(masters, &change.updates).await.map(|()| change.restarts)
     };
-    loop {
-        match attempt().await {
-            Err(Error::Marathon { .. }) if Instant::now() + RETRY_PAUSE < deadline => {
-                sleep(RETRY_PAUSE).await
-            }
-            ended => return ended,
+    poll(async || match attempt().await {
+        failed @ Err(Error::Marathon { .. }) => {
+            Check::again_until(RETRY_PAUSE, deadline - RETRY_PAUSE, failed)
         }
-    }
+        ended => Check::Done(ended),
+    })
+    .await
 }

@@ -21,7 +21,6 @@ use crate::{
     },
     data::roles::StoredRoles,
     files::configuration::Configuration,
-    placement::Details,
     ssh::{endpoint::NodeEndpoint, error::Error},
     status::{cluster::Status, health::Health},
 };
@@ -87,7 +86,7 @@ impl RunningTasks for SimulatedNodes {
         Some(Workloads {
             capacity: mesos::Capacity::default(),
             run_specs: Some(Vec::new()),
-            details: Details::default(),
+            quotas: Default::default(),
         })
     }
 }

@@ -7,20 +7,20 @@
 //! The forecast does not know maintenance, remote regions, profiles of disks, and the offers that other frameworks hold.
 
 mod constraints;
-mod details;
 mod offer;
 mod ports;
 mod quotas;
 mod request;
 mod room;
+mod rules;
 #[cfg(test)]
 mod tests;
 
 pub use self::{
-    details::{Details, Rules},
     offer::Offer,
     request::Request,
     room::Room,
+    rules::{Rules, release_quota, role_of},
 };
 
 /// The role of resources without a reservation.

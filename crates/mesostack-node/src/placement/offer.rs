@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mesos::{AgentCapacity, AgentDetails, Amounts, DiskKind, FurtherDisk};
+use mesos::{AgentCapacity, Amounts, DiskKind, FurtherDisk};
 
 use super::{Request, UNRESERVED, ports::FreePorts, request::GpuAgents};
 
@@ -10,7 +10,6 @@ use super::{Request, UNRESERVED, ports::FreePorts, request::GpuAgents};
 #[derive(Clone, Debug)]
 pub struct Offer<'a> {
     pub(super) agent: &'a AgentCapacity,
-    details: &'a AgentDetails,
     has_gpus: bool,
     /// The unreserved resources, with only the root disk.
     unreserved: Amounts,
@@ -21,24 +20,23 @@ pub struct Offer<'a> {
 }
 
 impl<'a> Offer<'a> {
-    pub fn new(agent: &'a AgentCapacity, details: &'a AgentDetails) -> Self {
+    pub fn new(agent: &'a AgentCapacity) -> Self {
         let mut by_role = BTreeMap::<&str, Amounts>::new();
-        for (role, amounts) in agent.unused.iter().chain(&details.dynamically_reserved) {
+        for (role, amounts) in agent.unused.iter().chain(&agent.dynamically_reserved) {
             let sum = by_role.entry(role).or_default();
             *sum = *sum + *amounts;
         }
-        for disk in &details.disks {
+        for disk in &agent.disks {
             by_role.entry(&disk.role).and_modify(|sum| *sum = *sum - disk.unused);
         }
         let all = agent.used + by_role.values().copied().sum();
         Self {
             agent,
-            details,
             has_gpus: all.get("gpus") > 0.0,
             unreserved: by_role.remove(UNRESERVED).unwrap_or_default(),
             reserved: by_role,
-            ports: FreePorts::of(agent, details),
-            disks: details.disks.clone(),
+            ports: FreePorts::of(agent),
+            disks: agent.disks.clone(),
         }
     }
 
@@ -46,8 +44,8 @@ impl<'a> Offer<'a> {
     pub(super) fn field(&self, name: &str) -> Option<&'a str> {
         match name {
             "hostname" | "@hostname" => Some(&self.agent.agent.hostname),
-            "@region" => self.details.region.as_deref(),
-            "@zone" => self.details.zone.as_deref(),
+            "@region" => self.agent.region.as_deref(),
+            "@zone" => self.agent.zone.as_deref(),
             attribute => self.agent.attributes.get(attribute).map(String::as_str),
         }
     }
@@ -88,7 +86,7 @@ impl<'a> Offer<'a> {
 
     /// Returns the least that a running instance has of the unreserved resources. Marathon does not list an instance's reservations.
     pub(super) fn unreserved_part(&self, request: &Request<'_>) -> Amounts {
-        match self.details.used_reservations.get(request.role) {
+        match self.agent.used_reservations.get(request.role) {
             Some(used) if request.accepts_reserved => request.amounts - *used,
             _ => request.amounts,
         }

@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use mesos::{AgentCapacity, AgentDetails, ReservationKind};
+use mesos::{AgentCapacity, ReservationKind};
 
 use super::{Request, UNRESERVED};
 
@@ -17,11 +17,11 @@ struct PortRange<'a> {
 }
 
 impl<'a> FreePorts<'a> {
-    pub(super) fn of(agent: &AgentCapacity, details: &'a AgentDetails) -> Self {
+    pub(super) fn of(agent: &'a AgentCapacity) -> Self {
         let range =
             |role, ports: &RangeInclusive<u16>| PortRange { role, first: *ports.start(), last: *ports.end() };
         let mut free = Self(agent.ports.iter().map(|ports| range(UNRESERVED, ports)).collect());
-        for reserved in &details.reserved_ports {
+        for reserved in &agent.reserved_ports {
             free.remove(&reserved.ports);
             if reserved.kind != ReservationKind::OfVolume {
                 free.0.push(range(&reserved.role, &reserved.ports));
@@ -35,7 +35,7 @@ impl<'a> FreePorts<'a> {
 
     pub(super) fn cover(&self, request: &Request<'_>) -> bool {
         let fixed = &request.spec.needs.host_ports;
-        let needed = fixed.len() + request.details.dynamic_ports;
+        let needed = fixed.len() + request.spec.needs.dynamic_ports;
         fixed.iter().all(|port| self.accepted(request).any(|range| range.contains(port)))
             && self.accepted(request).flatten().take(needed).count() == needed
     }
@@ -44,7 +44,7 @@ impl<'a> FreePorts<'a> {
         for &port in &request.spec.needs.host_ports {
             self.remove(&(port..=port));
         }
-        for _ in 0..request.details.dynamic_ports {
+        for _ in 0..request.spec.needs.dynamic_ports {
             // Marathon chooses at random. Definitions rarely ask for the highest port.
             let Some(port) = self.accepted(request).map(|range| *range.end()).max() else { return };
             self.remove(&(port..=port));

@@ -1,22 +1,19 @@
 //! The conditions for the next instance of an application or a pod.
 
-use std::{cmp::Reverse, sync::LazyLock};
+use std::cmp::Reverse;
 
-use mesos::{Amounts, DefinitionDetails, DiskKind, FurtherDisk, Instance, RunSpec, VolumeNeeds};
+use mesos::{Amounts, DiskKind, FurtherDisk, Instance, RunSpec, VolumeNeeds};
 
-use super::{Offer, Rules, UNRESERVED, constraints::Check};
+use super::{Offer, Rules, UNRESERVED, constraints::Check, role_of};
 use crate::data::volume_placement::needs_data_disk;
 
 /// The label that replaces Marathon's flag `gpu_scheduling_behavior`.
 const GPU_LABEL: &str = "GPU_SCHEDULING_BEHAVIOR";
 
-static NO_DETAILS: LazyLock<DefinitionDetails> = LazyLock::new(DefinitionDetails::default);
-
 /// The conditions for the next instance. Each planned instance counts for the constraints.
 #[derive(Clone, Debug)]
 pub struct Request<'a> {
     pub(super) spec: &'a RunSpec,
-    pub(super) details: &'a DefinitionDetails,
     pub(super) role: &'a str,
     /// The resources of an instance, with its volumes on the root disk.
     pub(super) amounts: Amounts,
@@ -47,10 +44,9 @@ pub(super) struct VolumeRequest<'a> {
 impl<'a> Request<'a> {
     /// Returns the conditions as if no instance ran.
     pub(super) fn new(spec: &'a RunSpec, rules: &Rules<'a>) -> Self {
-        let details = rules.details.definitions.get(&spec.id).unwrap_or(&NO_DETAILS);
-        let role = rules.details.role_of(spec);
+        let role = role_of(spec);
         let accepts = |role, by_default| {
-            if details.accepts_default_roles {
+            if spec.needs.accepts_default_roles {
                 by_default
             } else {
                 spec.needs.roles.iter().any(|one| one == role)
@@ -58,17 +54,20 @@ impl<'a> Request<'a> {
         };
         let accepts_own = accepts(role, rules.accepts_reserved_by_default);
         let accepts_unreserved = accepts(UNRESERVED, rules.accepts_unreserved_by_default);
-        let (on_root, mut volumes): (Vec<_>, Vec<_>) =
-            details.volumes.iter().map(VolumeRequest::new).partition(|one| one.needs.kind == DiskKind::Root);
+        let (on_root, mut volumes): (Vec<_>, Vec<_>) = spec
+            .needs
+            .volumes
+            .iter()
+            .map(VolumeRequest::new)
+            .partition(|one| one.needs.kind == DiskKind::Root);
         volumes.sort_by_key(|volume| Reverse(volume.needs.size));
         // Marathon takes this number from the version of any one counted instance, which the hashes of their generated ids choose. The smallest number allows the least.
-        let counted = spec.instances.iter().filter(|instance| is_counted(instance, details));
+        let counted = spec.instances.iter().filter(|instance| is_counted(instance, spec));
         let numbers =
-            counted.map(|one| details.wanted_at_launch.get(&one.id).copied().unwrap_or(spec.wanted));
+            counted.map(|one| spec.versions.wanted_at_launch.get(&one.id).copied().unwrap_or(spec.wanted));
         let instances = numbers.min().unwrap_or(spec.wanted);
         Self {
             spec,
-            details,
             role,
             amounts: spec.needs.amounts + on_root.iter().map(VolumeRequest::size).sum(),
             volumes,
@@ -98,7 +97,7 @@ impl<'a> Request<'a> {
 
     /// Returns true if an existing instance matters to the constraints.
     pub(super) fn counts(&self, instance: &Instance) -> bool {
-        !self.checks.is_empty() && is_counted(instance, self.details)
+        !self.checks.is_empty() && is_counted(instance, self.spec)
     }
 
     pub(super) fn add_instance(&mut self, on: &Offer<'a>) {
@@ -122,8 +121,8 @@ impl<'a> Request<'a> {
     }
 }
 
-fn is_counted(instance: &Instance, details: &DefinitionDetails) -> bool {
-    instance.is_active && !details.outdated_instances.contains(&instance.id)
+fn is_counted(instance: &Instance, spec: &RunSpec) -> bool {
+    instance.is_active && !spec.versions.outdated_instances.contains(&instance.id)
 }
 
 impl GpuAgents {

@@ -1,15 +1,10 @@
 //! The room for instances on all agents together.
 
-use std::{
-    collections::HashMap,
-    sync::{Arc, LazyLock},
-};
+use std::{collections::HashMap, sync::Arc};
 
-use mesos::{AgentCapacity, AgentDetails, Amounts, Instance, RunSpec};
+use mesos::{AgentCapacity, Amounts, Instance, RunSpec};
 
 use super::{Offer, Request, Rules, quotas::Quotas};
-
-static NO_DETAILS: LazyLock<AgentDetails> = LazyLock::new(AgentDetails::default);
 
 /// The agents and the quotas, with the resources that planned instances leave. Clones share the agents that they do not change.
 #[derive(Clone, Debug)]
@@ -29,12 +24,8 @@ impl<'a> Room<'a> {
         rules: Rules<'a>,
         is_open: impl Fn(&AgentCapacity) -> bool,
     ) -> Self {
-        let details =
-            |agent: &AgentCapacity| rules.details.agents.get(&agent.agent.id).unwrap_or(&NO_DETAILS);
-        let mut offers =
-            Vec::from_iter(agents.iter().map(|agent| Arc::new(Offer::new(agent, details(agent)))));
-        let mut quotas =
-            Quotas::new(&rules.details.quotas, offers.iter().map(|offer| offer.all_unreserved()).sum());
+        let mut offers = Vec::from_iter(agents.iter().map(|agent| Arc::new(Offer::new(agent))));
+        let mut quotas = Quotas::new(rules.quotas, offers.iter().map(|offer| offer.all_unreserved()).sum());
         for team in rules.lifted {
             quotas.lift(&team.name);
         }

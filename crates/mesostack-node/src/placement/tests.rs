@@ -46,12 +46,11 @@ async fn disagreement(Case { flags, replies, moved, launched, waiting }: Case) -
     let mut listed = marathon.run_spec_list(deadline).await.unwrap();
     marathon.read_earlier_versions(&mut listed, &mut KnownVersions::default(), deadline).await.unwrap();
     let spec = &listed.run_specs[0];
-    let details = Details { agents: agents.details, definitions: listed.details, quotas };
     let keys = Vec::from_iter(flags.iter().map(|(name, value)| format!("{name} = '{value}'")));
     let file = with_sections(&format!("[marathon]\n{}", keys.join("\n")));
 
     let moved = moved.map(|id| spec.instances.iter().find(|one| one.id == id).unwrap());
-    let mut room = Room::new(&agents.capacity.agents, details.rules(&file), |agent| {
+    let mut room = Room::new(&agents.capacity.agents, Rules::new(&quotas, &file), |agent| {
         moved.is_none_or(|instance| instance.agent_id != agent.agent.id)
     });
     let mut request = room.request(spec);

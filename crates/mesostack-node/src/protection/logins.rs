@@ -245,11 +245,6 @@ impl Logins {
         self.changes.all += 1;
         self.changes.frameworks += u32::from(kind == LoginKind::Framework);
     }
-
-    /// Returns true if the cluster has never had a login.
-    pub(super) fn is_unused(&self) -> bool {
-        self.changes.all == 0
-    }
 }
 
 #[cfg(test)]

@@ -83,7 +83,7 @@ pub enum Transition {
 }
 
 impl Protection {
-    /// State of a cluster without any measure.
+    /// State of a cluster that has never had a measure.
     pub fn none() -> Self {
         let none = Measures::default();
         Self {
@@ -101,8 +101,13 @@ impl Protection {
         }
     }
 
-    /// First state of a new cluster. Returns `None` without any measure.
-    pub fn of_new_cluster(measures: Measures) -> Option<Self> {
+    /// Returns true if the cluster has ever had a measure. Its masters then keep their secrets, also after the last measure has ended.
+    pub fn has_secrets(self) -> bool {
+        self.revision > 0
+    }
+
+    /// First state of a new cluster.
+    pub fn of_new_cluster(measures: Measures) -> Self {
         let whole = Self {
             revision: 1,
             accepted: measures,
@@ -111,7 +116,7 @@ impl Protection {
             frameworks: measures.authentication,
             ..Self::none()
         };
-        (!measures.is_empty()).then_some(whole)
+        if measures.is_empty() { Self::none() } else { whole }
     }
 
     /// Returns the next state on the way to a goal. Returns `None` if it is reached.
@@ -291,7 +296,7 @@ mod tests {
 
     /// States that a cluster can be in: those on the way from one goal to another.
     fn states(from: Measures, to: Goal) -> Vec<Protection> {
-        let mut states = vec![Protection::of_new_cluster(from).unwrap_or_else(Protection::none)];
+        let mut states = vec![Protection::of_new_cluster(from)];
         while let Some((_, next)) = states[states.len() - 1].next(to) {
             states.push(next);
             assert!(states.len() <= 4, "{states:?}");

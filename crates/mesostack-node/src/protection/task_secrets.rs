@@ -82,10 +82,6 @@ impl TaskSecrets {
         self.by_name.iter().filter(|(_, secret)| !secret.users.is_empty())
     }
 
-    pub(super) fn is_unused(&self) -> bool {
-        self.changes == 0
-    }
-
     /// Replaces a secret. A change gets a number above `recorded`, since new masters begin with 0 after the loss of all masters.
     pub fn put(&mut self, name: &SecretName, secret: &TaskSecret, recorded: u32) {
         let old = self.by_name.get(name).cloned().unwrap_or_default();

@@ -20,11 +20,11 @@ use crate::{
 };
 
 /// Renders the complete configuration of a node. The ensemble differs from the file while the number of masters changes.
-pub fn render_with_ensemble(spec: &Spec, ensemble: Ensemble, node: &Node, facts: &Facts) -> Configuration {
+pub fn render(spec: &Spec, ensemble: Ensemble, node: &Node, facts: &Facts) -> Configuration {
     render_extent(spec, ensemble, node, facts, Extent::Whole)
 }
 
-/// Renders what fits into a node's user-data. A master's digest differs from that of [`render_with_ensemble`], so its next set-up adds the rest.
+/// Renders what fits into a node's user-data. A master's digest differs from that of [`render`], so its next set-up adds the rest.
 pub(crate) fn render_for_user_data(spec: &Spec, node: &Node, facts: &Facts) -> Configuration {
     let extent = if node.role == Role::Master { Extent::UserDataOfMaster } else { Extent::Whole };
     render_extent(spec, Ensemble::of(spec.cluster.masters), node, facts, extent)
@@ -58,7 +58,9 @@ fn render_extent(
     let mut files = vec![hosts::file(spec, &masters, node), journald_config(), needrestart_config()];
     files.extend(files_of(services::BASIC));
     files.extend(enable.iter().flat_map(|unit| own_flags::files(spec, *unit)));
-    files.extend(facts.protection.iter().flat_map(|it| secret_files::files(&masters, node, *it)));
+    if facts.protection.has_secrets() {
+        files.extend(secret_files::files(&masters, node, facts.protection));
+    }
     files.extend(files_of(services::ADDED));
     if node.role == Role::Master && is_whole {
         files.extend(own_znodes::files(inputs));

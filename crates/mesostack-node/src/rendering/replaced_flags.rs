@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use mesos::flags::Program;
 use mesostack_config::{AgentGroup, FlagValues, ProgramFlags, Role, Spec};
 
-use super::node::render_with_ensemble;
+use super::node::render;
 use crate::{
     data::facts::{Ensemble, Facts},
     protection::Protection,
@@ -57,7 +57,7 @@ fn lines_of_mesostack(spec: &Spec, program: Program) -> Vec<String> {
     // Without a template there are no attributes, which are merged and not replaced.
     let protection = Protection::of_new_cluster(spec.security.measures);
     let facts = Facts { public_address: Ipv4Addr::UNSPECIFIED, template: None, protection };
-    let files = render_with_ensemble(&plain, Ensemble::of(plain.cluster.masters), &node, &facts).files;
+    let files = render(&plain, Ensemble::of(plain.cluster.masters), &node, &facts).files;
     let lines =
         files.iter().filter(|file| file.path.ends_with(file_name)).flat_map(|file| file.contents.lines());
     let mut lines = lines.map(str::to_owned).collect::<Vec<_>>();

@@ -50,7 +50,7 @@ pub fn login(user: &str, sudo_rule: &str) -> Vec<(&'static str, Value)> {
 /// that applies them.
 ///
 /// The `operators` can log in to the machine, and an agent mounts the `disk`.
-pub fn user_data_with_disk(
+pub fn user_data(
     spec: &Spec,
     node: &Node,
     facts: Option<&Facts>,

@@ -7,7 +7,6 @@ use crate::data::roles::RoleConflict;
 
 /// Error of connecting to, configuring or checking a node.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// The connection failed, or an operation over it.
     #[error("{node}: {source}")]

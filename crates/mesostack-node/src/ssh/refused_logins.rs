@@ -12,7 +12,6 @@ use miette::Diagnostic;
 
 /// Reason why mesostack cannot log in to the nodes.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Diagnostic)]
-#[non_exhaustive]
 pub enum RefusedLogin {
     /// The node does not accept the key with this fingerprint.
     #[error("{node} refuses the SSH key {key} for the user {user}, so the cluster's health is unknown")]

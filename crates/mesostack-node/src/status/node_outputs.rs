@@ -20,7 +20,6 @@ const SCRIPT_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The result of a question to several nodes.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Findings {
     pub problems: Vec<Problem>,
     /// The nodes that have not answered in time, or whose script has failed.

@@ -10,7 +10,7 @@ use std::{
 
 use mesostack_config::{Measures, Spec, SyslogServer};
 
-use super::{facts, render, spec};
+use super::{facts, render_for_file, spec};
 use crate::{
     data::{
         facts::{Ensemble, Facts},
@@ -19,7 +19,7 @@ use crate::{
     files::{configuration::Configuration, file::File},
     protection::Protection,
     rendering::{
-        node::render_with_ensemble,
+        node::render,
         set_up_script::{apply_script, check_script, outdated_script},
     },
 };
@@ -156,7 +156,7 @@ impl Machine {
 
 fn master() -> Configuration {
     let spec = spec(3, 3);
-    render(&spec, &spec.masters()[0], &facts())
+    render_for_file(&spec, &spec.masters()[0], &facts())
 }
 
 const RELOAD: &str = "daemon-reload";
@@ -197,7 +197,7 @@ fn a_new_node_has_its_firewall_before_any_other_service_starts() {
         let machine = Machine::new();
         // The script only checks that the program exists.
         std::os::unix::fs::symlink("/bin/false", machine.at("bin/nft")).unwrap();
-        machine.apply(&render(&spec, node, &protected)).unwrap();
+        machine.apply(&render_for_file(&spec, node, &protected)).unwrap();
         let calls = machine.take_all_calls();
         let first_start = calls.iter().find(|call| call.contains("start ")).unwrap();
         assert_eq!(first_start, "restart mesostack-firewall.service", "{calls:?}");
@@ -237,7 +237,7 @@ fn only_services_that_read_what_changed_start_again() {
     machine.take_calls();
     let spec = spec(3, 3);
     let elsewhere = Facts { public_address: [203, 0, 113, 9].into(), ..facts() };
-    let changed = render(&spec, &spec.masters()[0], &elsewhere);
+    let changed = render_for_file(&spec, &spec.masters()[0], &elsewhere);
     assert_eq!(machine.check(&changed), "changed");
     let said = machine.apply(&changed).unwrap();
     assert_eq!(said, "restarted marathon.service mesos-gateway.service");
@@ -399,7 +399,7 @@ fn two_more_masters_restart_each_service_but_the_gateway_once() {
     let machine = Machine::new();
     let with = |masters, quorum| {
         let spec = spec(5, 3);
-        render_with_ensemble(&spec, Ensemble { masters, quorum }, &spec.masters()[0], &facts())
+        render(&spec, Ensemble { masters, quorum }, &spec.masters()[0], &facts())
     };
     machine.apply(&with(3, 2)).unwrap();
     assert_eq!(machine.apply(&with(3, 3)).unwrap(), "restarted mesos-master.service");
@@ -416,8 +416,7 @@ fn the_services_that_a_configuration_ends_are_known_before() {
     assert_eq!(outdated(&master()), "", "nothing runs yet");
     machine.apply(&master()).unwrap();
     assert_eq!(outdated(&master()), "");
-    let larger_quorum =
-        render_with_ensemble(&spec, Ensemble { masters: 3, quorum: 3 }, &spec.masters()[0], &facts());
+    let larger_quorum = render(&spec, Ensemble { masters: 3, quorum: 3 }, &spec.masters()[0], &facts());
     assert_eq!(outdated(&larger_quorum), "mesos-master.service");
     assert_eq!(outdated(&master().without(&[Unit::ZooKeeper])), "zookeeper.service");
 }
@@ -456,7 +455,7 @@ fn the_journal_is_sent_while_the_file_names_a_server() {
     let mut spec = spec(3, 3);
     let server = |host: &str| SyslogServer { protocol: "tcp", host: host.to_owned(), port: 514 };
     let apply = |spec: &Spec| {
-        let configuration = render(spec, &spec.masters()[0], &facts());
+        let configuration = render_for_file(spec, &spec.masters()[0], &facts());
         for file in configuration.files.iter().filter(|file| file.path.contains("logs")) {
             let path = file.path.replace("/etc/systemd", "systemd").replace("/etc/mesostack", "etc");
             let path = path.replace("/etc/apparmor.d", "apparmor");

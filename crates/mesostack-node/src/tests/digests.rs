@@ -9,13 +9,14 @@ use crate::protection::Protection;
 #[test]
 fn daemons_of_existing_nodes_restart_only_on_purpose() {
     let all = "logs.syslog = 'tcp://192.0.2.5:514'\n[tasks]";
-    let clusters = [("open", "", None), ("protected", all, Protection::of_new_cluster(Measures::ALL))];
+    let clusters =
+        [("open", "", Protection::none()), ("protected", all, Protection::of_new_cluster(Measures::ALL))];
     let mut page = String::new();
     for (name, sections, protection) in clusters {
         let text = format!("cloud.zone = 'z'\naccess.allow = ['198.18.0.1']\n{sections}");
         let (spec, _) = Spec::parse(&text, "mesostack.toml", Path::new("/")).unwrap();
         for node in [&spec.masters()[0], &spec.agents()[0]] {
-            let configuration = render(&spec, node, &Facts { protection, ..facts() });
+            let configuration = render_for_file(&spec, node, &Facts { protection, ..facts() });
             page += &format!("{name} {}\n", node.name());
             for unit in &configuration.enable {
                 page += &format!("  {} {}\n", unit.name(), configuration.restart_digest(*unit));

@@ -21,7 +21,8 @@ fn with_ingress(lines: &str) -> Spec {
 /// Writes the files of the first master, with their secrets, below a new folder.
 fn written(spec: &Spec, secrets: &Secrets) -> tempfile::TempDir {
     let facts = Facts { protection: Protection::of_new_cluster(Measures::ALL), ..facts() };
-    let configuration = render(spec, &spec.masters()[0], &facts).with_secrets(secrets, TODAY).unwrap();
+    let configuration =
+        render_for_file(spec, &spec.masters()[0], &facts).with_secrets(secrets, TODAY).unwrap();
     let folder = tempfile::tempdir().unwrap();
     for file in configuration.files {
         assert!(!file.contents.contains("PRIVATE KEY") || file.mode & 0o007 == 0, "{file:?}");
@@ -35,7 +36,7 @@ fn written(spec: &Spec, secrets: &Secrets) -> tempfile::TempDir {
 const TODAY: Date = Date::constant(2026, 12, 18);
 
 fn secrets() -> Secrets {
-    Secrets::new("mesos", TODAY).unwrap().for_protection(Protection::of_new_cluster(Measures::ALL).unwrap())
+    Secrets::new("mesos", TODAY).unwrap().for_protection(Protection::of_new_cluster(Measures::ALL))
 }
 
 #[test]
@@ -60,8 +61,8 @@ fn an_ingress_restarts_only_marathon_and_the_gateway_and_its_keys_restart_nothin
     let restarted = |before: &Spec, after: &Spec| {
         let mut units = Vec::new();
         for node in [&before.masters()[0], &before.agents()[0]] {
-            let before = render(before, node, &facts());
-            let after = render(after, node, &facts());
+            let before = render_for_file(before, node, &facts());
+            let after = render_for_file(after, node, &facts());
             units.extend(
                 after
                     .enable

@@ -28,7 +28,8 @@ use crate::{
         unit::Unit,
     },
     files::configuration::Configuration,
-    rendering::{image::units, node::render_with_ensemble, user_data::user_data_with_disk},
+    protection::Protection,
+    rendering::{image::units, node::render, user_data::user_data},
 };
 
 pub(crate) fn spec(masters: u16, agents: u16) -> Spec {
@@ -53,18 +54,23 @@ pub(crate) fn facts() -> Facts {
     Facts {
         public_address: Ipv4Addr::new(198, 18, 0, 10),
         template: Some("0d2ff1c4-5a0e-4f0c-9d1e-2f6a2c1d3b4a".to_owned()),
-        protection: None,
+        protection: Protection::none(),
     }
 }
 
 /// Renders a node's configuration for the masters of the file.
-pub(crate) fn render(spec: &Spec, node: &Node, facts: &Facts) -> Configuration {
-    render_with_ensemble(spec, Ensemble::of(spec.cluster.masters), node, facts)
+pub(crate) fn render_for_file(spec: &Spec, node: &Node, facts: &Facts) -> Configuration {
+    render(spec, Ensemble::of(spec.cluster.masters), node, facts)
 }
 
 /// Creates user-data with the operators of the file, and without a data disk.
-pub(crate) fn user_data(spec: &Spec, node: &Node, facts: Option<&Facts>, key: &HostKeyPair) -> SecretString {
-    user_data_with_disk(spec, node, facts, key, &Vec::from_iter(&spec.access.operators), None)
+pub(crate) fn user_data_for_file(
+    spec: &Spec,
+    node: &Node,
+    facts: Option<&Facts>,
+    key: &HostKeyPair,
+) -> SecretString {
+    user_data(spec, node, facts, key, &Vec::from_iter(&spec.access.operators), None)
 }
 
 fn text<'a>(configuration: &'a Configuration, path: &str) -> &'a str {
@@ -88,7 +94,7 @@ proptest! {
     fn every_master_knows_the_whole_ensemble_and_its_own_place(masters in 1..=9_u16, agents in 0..40_u16) {
         let spec = spec(masters, agents);
         let all = spec.masters();
-        let rendered: Vec<_> = all.iter().map(|node| render(&spec, node, &facts())).collect();
+        let rendered: Vec<_> = all.iter().map(|node| render_for_file(&spec, node, &facts())).collect();
         let zk = value(&rendered[0], MASTER, "MESOS_ZK").unwrap();
         let mut ids = BTreeSet::new();
         for (node, configuration) in all.iter().zip(&rendered) {
@@ -112,7 +118,7 @@ proptest! {
             prop_assert_eq!(&configuration.disable, &[Unit::MesosAgent]);
         }
         for node in spec.agents() {
-            let configuration = render(&spec, &node, &facts());
+            let configuration = render_for_file(&spec, &node, &facts());
             prop_assert_eq!(value(&configuration, AGENT, "MESOS_MASTER"), Some(zk));
             prop_assert_eq!(value(&configuration, AGENT, "MESOS_IP").map(str::to_owned), Some(node.address.to_string()));
             prop_assert_eq!(&configuration.enable, &[Unit::MesosAgent]);
@@ -131,7 +137,7 @@ proptest! {
         let small = spec(masters, before);
         let large = spec(masters, before + more);
         for node in small.masters().iter().chain(&small.agents()) {
-            prop_assert_eq!(render(&small, node, &facts()), render(&large, node, &facts()));
+            prop_assert_eq!(render_for_file(&small, node, &facts()), render_for_file(&large, node, &facts()));
         }
     }
 
@@ -141,8 +147,8 @@ proptest! {
     ) {
         let spec = spec(3, 1);
         let node = &spec.masters()[0];
-        let before = render(&spec, node, &facts());
-        prop_assert_eq!(&render(&spec, node, &facts()).digest, &before.digest);
+        let before = render_for_file(&spec, node, &facts());
+        prop_assert_eq!(&render_for_file(&spec, node, &facts()).digest, &before.digest);
         let mut files = before.files.clone();
         let at = file % files.len();
         files[at].contents.push_str(&change);
@@ -166,7 +172,7 @@ proptest! {
     fn a_template_id_of_any_kind_makes_a_legal_attribute(template in ".{0,40}") {
         let spec = spec(1, 1);
         let facts = Facts { template: Some(template), ..facts() };
-        let configuration = render(&spec, &spec.agents()[0], &facts);
+        let configuration = render_for_file(&spec, &spec.agents()[0], &facts);
         let attribute = value(&configuration, AGENT, "MESOS_ATTRIBUTES").unwrap().strip_prefix("image:").unwrap();
         prop_assert!(attribute.chars().all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c)));
     }
@@ -176,7 +182,7 @@ proptest! {
 fn enabled_and_disabled_services_are_all_there_are() {
     let spec = spec(3, 1);
     for node in spec.masters().iter().chain(&spec.agents()) {
-        let configuration = render(&spec, node, &facts());
+        let configuration = render_for_file(&spec, node, &facts());
         let mut units = [configuration.enable, configuration.disable].concat();
         units.sort();
         assert_eq!(units, Unit::ALL);
@@ -187,7 +193,7 @@ fn enabled_and_disabled_services_are_all_there_are() {
 fn a_node_never_resolves_its_own_name_to_loopback() {
     let spec = spec(3, 2);
     for node in spec.masters().iter().chain(&spec.agents()) {
-        let configuration = render(&spec, node, &facts());
+        let configuration = render_for_file(&spec, node, &facts());
         let name = host_name(&spec, node);
         let hosts = text(&configuration, "/etc/mesostack/hosts");
         let addresses: Vec<&str> = hosts
@@ -203,7 +209,9 @@ fn a_node_never_resolves_its_own_name_to_loopback() {
 fn environment_files_read_the_same_for_systemd_and_a_container_engine() {
     let spec = spec(3, 1);
     for node in spec.masters().iter().chain(&spec.agents()) {
-        for file in render(&spec, node, &facts()).files.iter().filter(|file| file.path.ends_with(".env")) {
+        for file in
+            render_for_file(&spec, node, &facts()).files.iter().filter(|file| file.path.ends_with(".env"))
+        {
             assert_eq!(file.mode, 0o600, "{}", file.path);
             let mut names = BTreeSet::new();
             for line in file.contents.lines().filter(|line| !line.starts_with('#')) {
@@ -220,7 +228,7 @@ fn environment_files_read_the_same_for_systemd_and_a_container_engine() {
 #[test]
 fn marathon_uses_its_own_masters_zookeeper_server_and_is_the_same_with_more_masters() {
     for node in spec(3, 0).masters() {
-        let configuration = render(&spec(3, 0), &node, &facts());
+        let configuration = render_for_file(&spec(3, 0), &node, &facts());
         let server = format!("zk://{}:2181", node.address);
         assert_eq!(
             value(&configuration, MARATHON, "MARATHON_ZK"),
@@ -230,7 +238,7 @@ fn marathon_uses_its_own_masters_zookeeper_server_and_is_the_same_with_more_mast
             value(&configuration, MARATHON, "MARATHON_MASTER"),
             Some(format!("{server}/mesos").as_str())
         );
-        let grown = render(&spec(5, 0), &node, &facts());
+        let grown = render_for_file(&spec(5, 0), &node, &facts());
         assert_eq!(grown.restart_digest(Unit::Marathon), configuration.restart_digest(Unit::Marathon));
     }
 }
@@ -251,7 +259,7 @@ fn marathon_is_given_only_variables_that_it_knows() {
         "zk_connection_timeout",
     ];
     let spec = spec(3, 1);
-    let configuration = render(&spec, &spec.masters()[0], &facts());
+    let configuration = render_for_file(&spec, &spec.masters()[0], &facts());
     for line in text(&configuration, MARATHON).lines() {
         let Some((name, _)) = line.strip_prefix("MARATHON_").and_then(|rest| rest.split_once('=')) else {
             continue;
@@ -283,7 +291,7 @@ fn a_cluster_of_three_masters_reads_like_this() {
     let master = &spec.masters()[1];
     let agent = &spec.agents()[0];
     for node in [master, agent] {
-        let configuration = render(&spec, node, &facts());
+        let configuration = render_for_file(&spec, node, &facts());
         let names = |units: &[Unit]| units.iter().map(|unit| unit.name()).collect::<Vec<_>>().join(" ");
         page.push_str(&format!("######## {}\n", host_name(&spec, node)));
         page.push_str(&format!(

@@ -11,7 +11,8 @@ fn with_groups(lines: &str) -> Spec {
 
 /// Returns the attributes that an agent reports.
 fn attributes(spec: &Spec, number: usize) -> String {
-    let configuration = render(spec, &spec.agents()[number - 1], &Facts { template: None, ..facts() });
+    let configuration =
+        render_for_file(spec, &spec.agents()[number - 1], &Facts { template: None, ..facts() });
     let lines = configuration.files.iter().flat_map(|file| file.contents.lines());
     lines.filter_map(|line| line.strip_prefix("MESOS_ATTRIBUTES=")).collect()
 }

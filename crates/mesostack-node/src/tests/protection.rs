@@ -19,11 +19,11 @@ fn secrets() -> Secrets {
 }
 
 fn protected(protection: Protection) -> Facts {
-    Facts { protection: Some(protection), ..facts() }
+    Facts { protection, ..facts() }
 }
 
 fn all() -> Protection {
-    Protection::of_new_cluster(Measures::ALL).unwrap()
+    Protection::of_new_cluster(Measures::ALL)
 }
 
 /// States of a cluster that gets protection, and then new passwords.
@@ -45,7 +45,7 @@ fn secrets_are_in_files_of_root_and_in_no_digest() {
     let one = secrets();
     let other = secrets();
     for node in spec.masters().iter().chain(&spec.agents()) {
-        let plain = render(&spec, node, &protected(all()));
+        let plain = render_for_file(&spec, node, &protected(all()));
         assert!(plain.needs_secrets());
         let today = Date::constant(2026, 12, 18);
         let one = plain.clone().with_secrets(&one, today).unwrap();
@@ -67,8 +67,9 @@ fn a_master_accepts_what_agents_of_the_neighbouring_states_use() {
     let spec = spec(3, 1);
     let today = Date::constant(2026, 12, 18);
     let secrets = secrets();
-    let files =
-        |node: &Node, state| render(&spec, node, &protected(state)).with_secrets(&secrets, today).unwrap();
+    let files = |node: &Node, state| {
+        render_for_file(&spec, node, &protected(state)).with_secrets(&secrets, today).unwrap()
+    };
     let states = states();
     for pair in states.windows(2) {
         for (server, client) in [(pair[0], pair[1]), (pair[1], pair[0])] {
@@ -96,7 +97,7 @@ fn a_master_accepts_what_agents_of_the_neighbouring_states_use() {
 fn an_agent_whose_api_needs_a_password_gives_executors_limited_tokens() {
     let spec = spec(1, 1);
     for state in states() {
-        let agent = render(&spec, &spec.agents()[0], &protected(state));
+        let agent = render_for_file(&spec, &spec.agents()[0], &protected(state));
         let is_closed = value(&agent, AGENT, "MESOS_AUTHENTICATE_HTTP_READWRITE").is_some();
         for variable in ["MESOS_AUTHENTICATE_HTTP_EXECUTORS", "MESOS_ACLS"] {
             assert_eq!(value(&agent, AGENT, variable).is_some(), is_closed, "{variable} in {state}");
@@ -113,7 +114,7 @@ fn an_agent_whose_api_needs_a_password_gives_executors_limited_tokens() {
 #[test]
 fn access_rules_restrict_agents_and_leave_roles_and_users_to_marathon() {
     let spec = spec(1, 0);
-    let master = render(&spec, &spec.masters()[0], &protected(all()));
+    let master = render_for_file(&spec, &spec.masters()[0], &protected(all()));
     let rules = text(&master, "/etc/mesostack/principals.rules.json");
     let mut rules: serde_json::Map<String, serde_json::Value> = serde_json::from_str(rules).unwrap();
     assert_eq!(rules.remove("permissive"), Some(true.into()));
@@ -132,7 +133,7 @@ fn access_rules_restrict_agents_and_leave_roles_and_users_to_marathon() {
 fn marathon_keeps_its_name_for_ever() {
     let spec = spec(1, 0);
     let name = |state| {
-        let configuration = render(&spec, &spec.masters()[0], &protected(state));
+        let configuration = render_for_file(&spec, &spec.masters()[0], &protected(state));
         value(&configuration, MARATHON, "MARATHON_MESOS_AUTHENTICATION_PRINCIPAL").map(str::to_owned)
     };
     assert!(states().into_iter().all(|state| name(state).is_none()), "it began without a name");
@@ -149,7 +150,7 @@ fn marathon_keeps_its_name_for_ever() {
 fn the_firewall_leaves_ssh_and_the_gateway_to_the_router() {
     let spec = spec(3, 1);
     for node in [&spec.masters()[0], &spec.agents()[0]] {
-        let rules = render(&spec, node, &protected(all()));
+        let rules = render_for_file(&spec, node, &protected(all()));
         let rules = text(&rules, "/etc/mesostack/firewall.nft");
         let ports =
             rules.split("dport {").skip(1).filter_map(|rest| rest.split('}').next()).collect::<String>();
@@ -164,7 +165,7 @@ fn the_firewall_leaves_ssh_and_the_gateway_to_the_router() {
 fn a_cluster_without_protection_has_the_files_of_earlier_releases() {
     let spec = spec(3, 1);
     for node in spec.masters().iter().chain(&spec.agents()) {
-        let configuration = render(&spec, node, &facts());
+        let configuration = render_for_file(&spec, node, &facts());
         assert!(!configuration.needs_secrets());
         assert!(
             configuration
@@ -182,7 +183,7 @@ fn the_firewall_lets_in_a_master_that_joins_before_the_others_know_it() {
         let after = spec(masters + 1, 0);
         let newest = after.masters().pop().unwrap().address.to_string();
         for node in before.masters() {
-            let configuration = render(&before, &node, &protected(all()));
+            let configuration = render_for_file(&before, &node, &protected(all()));
             let rules = text(&configuration, "/etc/mesostack/firewall.nft");
             let line = rules.lines().find(|line| line.contains("2888")).unwrap();
             assert!(line.contains(&newest), "{line}");
@@ -198,7 +199,7 @@ fn no_firewall_takes_an_agent_for_a_further_master() {
         let masters =
             (20..=last_master).map(|last| format!("172.16.0.{last}")).collect::<Vec<_>>().join(", ");
         for node in [&spec.masters()[0], &spec.agents()[0]] {
-            let configuration = render(&spec, node, &protected(all()));
+            let configuration = render_for_file(&spec, node, &protected(all()));
             let rules = text(&configuration, "/etc/mesostack/firewall.nft");
             assert!(rules.contains(&format!("ip saddr != {{ {masters} }} drop")), "{rules}");
         }
@@ -210,7 +211,7 @@ fn a_fifth_master_restarts_no_protected_mesos_master() {
     let digest = |masters, quorum| {
         let spec = spec(7, 0);
         let ensemble = Ensemble { masters, quorum };
-        let configuration = render_with_ensemble(&spec, ensemble, &spec.masters()[0], &protected(all()));
+        let configuration = render(&spec, ensemble, &spec.masters()[0], &protected(all()));
         configuration.restart_digest(Unit::MesosMaster)
     };
     assert_eq!(digest(4, 3), digest(5, 3));
@@ -232,11 +233,11 @@ fn the_phases_of_encryption_restart_no_daemon() {
         generation: 1,
         masters_generation: 1,
     };
-    let first = Protection::of_new_cluster(Measures::ALL).unwrap();
+    let first = Protection::of_new_cluster(Measures::ALL);
     let secrets = Secrets::new("mesos", today).unwrap().for_protection(first);
     for node in [&spec.masters()[0], &spec.agents()[0]] {
         let digests = |state| {
-            let configuration = render(&spec, node, &Facts { protection: Some(state), ..facts() });
+            let configuration = render_for_file(&spec, node, &Facts { protection: state, ..facts() });
             let configuration = configuration.with_secrets(&secrets, today).unwrap();
             Unit::ALL.map(|unit| configuration.restart_digest(unit))
         };
@@ -250,9 +251,8 @@ fn the_watch_checks_the_services_of_encryption_only_on_a_master_that_has_them() 
     let spec = spec(3, 1);
     let watched = |node, encryption| {
         let measures = Measures { encryption, ..Measures::ALL };
-        let protection =
-            Protection { accepted: measures, ..Protection::of_new_cluster(Measures::ALL).unwrap() };
-        let files = render(&spec, node, &Facts { protection: Some(protection), ..facts() }).files;
+        let protection = Protection { accepted: measures, ..Protection::of_new_cluster(Measures::ALL) };
+        let files = render_for_file(&spec, node, &Facts { protection, ..facts() }).files;
         let settings = files.iter().find(|file| file.path == "/etc/mesostack/watch/settings.json").unwrap();
         ["mesostack-encryption.service", "mesostack-wg?.service"].map(|unit| settings.contents.contains(unit))
     };

@@ -17,7 +17,7 @@ fn with_every_service() -> [Configuration; 2] {
                 [ingress]\nallow = ['198.18.0.1']";
     let (spec, _) = Spec::parse(text, "mesostack.toml", Path::new("/")).unwrap();
     let facts = Facts { protection: Protection::of_new_cluster(Measures::ALL), ..facts() };
-    [&spec.masters()[0], &spec.agents()[0]].map(|node| render(&spec, node, &facts))
+    [&spec.masters()[0], &spec.agents()[0]].map(|node| render_for_file(&spec, node, &facts))
 }
 
 #[test]

@@ -12,7 +12,7 @@ use crate::{
 fn nodes(sections: &str) -> [Configuration; 2] {
     let spec = with_sections(sections);
     let facts = Facts { protection: Protection::of_new_cluster(Measures::ALL), ..facts() };
-    [&spec.masters()[0], &spec.agents()[0]].map(|node| render(&spec, node, &facts))
+    [&spec.masters()[0], &spec.agents()[0]].map(|node| render_for_file(&spec, node, &facts))
 }
 
 /// Returns a variable as systemd sets it from these files: the last one counts.

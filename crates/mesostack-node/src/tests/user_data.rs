@@ -7,7 +7,7 @@ use remote::HostKeyPair;
 use secrecy::ExposeSecret;
 use serde_json::Value;
 
-use super::{facts, render, spec, user_data};
+use super::{facts, render_for_file, spec, user_data_for_file};
 use crate::rendering::{node::render_for_user_data, user_data::install_script};
 
 fn by_user_data(masters: u16) -> Spec {
@@ -24,7 +24,7 @@ fn parsed(text: &str) -> Value {
 fn a_machine_gets_the_host_key_made_for_it_and_no_other() {
     let spec = spec(3, 1);
     let pair = HostKeyPair::generate();
-    let text = user_data(&spec, &spec.masters()[0], None, &pair);
+    let text = user_data_for_file(&spec, &spec.masters()[0], None, &pair);
     let config = parsed(text.expose_secret());
     assert_eq!(config["ssh_keys"]["ed25519_public"], pair.public.to_string());
     assert_eq!(config["ssh_keys"]["ed25519_private"], pair.private_openssh.expose_secret());
@@ -39,8 +39,8 @@ fn a_machine_defines_its_login_and_the_login_is_no_part_of_the_digest() {
     let mut for_login = |user: &str| {
         spec.access.user = user.to_owned();
         let node = &spec.masters()[0];
-        let text = user_data(&spec, node, None, &HostKeyPair::generate());
-        (parsed(text.expose_secret()), render(&spec, node, &facts()).digest)
+        let text = user_data_for_file(&spec, node, None, &HostKeyPair::generate());
+        (parsed(text.expose_secret()), render_for_file(&spec, node, &facts()).digest)
     };
     let (named, digest) = for_login("ops");
     let (root, digest_of_root) = for_login("root");
@@ -57,7 +57,7 @@ fn a_machine_defines_its_login_and_the_login_is_no_part_of_the_digest() {
 #[test]
 fn a_node_configured_over_ssh_gets_nothing_but_its_host_key() {
     let spec = spec(3, 1);
-    let text = user_data(&spec, &spec.masters()[0], Some(&facts()), &HostKeyPair::generate());
+    let text = user_data_for_file(&spec, &spec.masters()[0], Some(&facts()), &HostKeyPair::generate());
     let config = parsed(text.expose_secret());
     assert!(config.get("write_files").is_none() && config.get("runcmd").is_none());
 }
@@ -67,7 +67,7 @@ fn a_node_configured_at_boot_gets_the_files_that_ssh_would_deliver_except_the_la
     let mut spec = by_user_data(9);
     spec.logs.syslog = Some(SyslogServer { protocol: "tcp", host: "192.0.2.5".to_owned(), port: 514 });
     for node in [&spec.masters()[0], &spec.agents()[0]] {
-        let text = user_data(&spec, node, Some(&facts()), &HostKeyPair::generate());
+        let text = user_data_for_file(&spec, node, Some(&facts()), &HostKeyPair::generate());
         let config = parsed(text.expose_secret());
         let [file] = config["write_files"].as_array().unwrap().as_slice() else { panic!("{config}") };
         // YAML readers may parse a number as decimal or as octal.
@@ -100,7 +100,7 @@ fn the_script_of_the_user_data_writes_each_text_with_its_permissions() {
     let spec = by_user_data(3);
     let root = tempfile::tempdir().unwrap();
     let own = root.path().metadata().unwrap();
-    let mut files = render(&spec, &spec.masters()[0], &facts()).files;
+    let mut files = render_for_file(&spec, &spec.masters()[0], &facts()).files;
     for file in &mut files {
         file.path = format!("{}{}", root.path().display(), file.path);
         file.owner = format!("{}:{}", own.uid(), own.gid());
@@ -122,7 +122,7 @@ fn the_user_data_of_a_large_ensemble_fits_the_smallest_clouds_limit() {
         spec.access.user = "x".repeat(32);
         spec.logs.task_output_mb = Some(5);
         for node in spec.masters().iter().chain(&spec.agents()) {
-            let text = user_data(&spec, node, Some(&facts()), &HostKeyPair::generate());
+            let text = user_data_for_file(&spec, node, Some(&facts()), &HostKeyPair::generate());
             let size = text.expose_secret().len();
             println!("{}: {size} bytes", node.name());
             assert!(size < cloudstack::UserData::DEFAULT_MAX_BYTES, "{size} bytes");
@@ -138,7 +138,7 @@ fn logins_and_variables_stay_out_of_the_user_data() {
             "cloud.zone = 'z'\naccess = {{ allow = ['192.0.2.1'], bootstrap = 'user-data' }}\n{section}"
         );
         let (spec, _) = Spec::parse(&text, "mesostack.toml", std::path::Path::new("/")).unwrap();
-        let text = user_data(&spec, &spec.agents()[0], Some(&facts()), &HostKeyPair::generate());
+        let text = user_data_for_file(&spec, &spec.agents()[0], Some(&facts()), &HostKeyPair::generate());
         assert!(!text.expose_secret().contains("write_files"), "{section}");
     }
 }
@@ -152,7 +152,7 @@ fn files_that_flags_name_stay_out_of_the_user_data() {
         );
         let (spec, _) = Spec::parse(&text, "mesostack.toml", std::path::Path::new("/")).unwrap();
         spec.masters().iter().chain(&spec.agents()).any(|node| {
-            let text = user_data(&spec, node, Some(&facts()), &HostKeyPair::generate());
+            let text = user_data_for_file(&spec, node, Some(&facts()), &HostKeyPair::generate());
             text.expose_secret().contains("write_files")
         })
     };

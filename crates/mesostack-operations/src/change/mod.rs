@@ -39,7 +39,7 @@ pub use self::{
 pub(super) use self::{
     confirmed::Confirmed,
     extra_agents::with_extra_agents,
-    planned::{limited_to, read_with_recorded_agents, running_image, use_image, write_with_estimate},
+    planned::{limited_to, read_with_recorded_agents, running_image, use_image},
 };
 
 /// The result of a command's first half, which changes nothing.

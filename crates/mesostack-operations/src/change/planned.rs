@@ -22,7 +22,6 @@ use crate::{OBSERVE_TIMEOUT, Warning, operation::Operation};
 ///
 /// Commands read the plan. Only its [`Draft`] edits it.
 #[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
 pub struct Planned {
     #[serde(skip)]
     pub desired: Desired,

@@ -45,7 +45,7 @@ impl Requester for Operation<'_> {
     }
 
     async fn count_secrets(&self, observed: &Observed) -> SecretCounts {
-        if !observed.protection().is_some_and(kept_secrets::has_had_any) {
+        if !kept_secrets::has_had_any(observed.protection()) {
             return SecretCounts::NeverHadAny;
         }
         let answers = Box::pin(kept_secrets::read(self, observed)).await.unwrap_or_default();

@@ -17,7 +17,6 @@ use crate::{
 
 /// The end of a command.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct ApplyOutcome {
     /// The plan that was shown. The plan of a dry run was not shown yet, and can have obstacles.
     pub planned: Planned,

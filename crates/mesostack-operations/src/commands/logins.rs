@@ -17,7 +17,7 @@ use miette::Result;
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::protect::{self, APPLY_FIRST, Change, after_plan, change_state, protection_of};
+use super::protect::{self, APPLY_FIRST, Change, after_plan, change_state};
 use crate::{
     HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Repairs,
     change::{Confirmed, Planned, Proposal, permit},
@@ -125,7 +125,7 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
             LoginChange::Remove(_) => without_absent_masters(operation, &observed).await?,
         };
         let mut planned = plan(operation, &desired, observed).await?;
-        let current = protection_of(&planned);
+        let current = planned.observed.protection();
         change.check(current)?;
         operation.check(&mut planned, APPLY_FIRST).await?;
         let secrets = read_secrets(operation, &planned).await?;
@@ -208,7 +208,7 @@ pub(crate) async fn carry_out(
     let mut planned = repair(confirmed, planned).await?;
     // The repairs can have added passwords.
     let secrets = change(&planned, read_secrets(operation, &planned).await?)?;
-    let current = protection_of(&planned);
+    let current = planned.observed.protection();
     let logins = secrets.logins.changes();
     let task_secrets = secrets.of_tasks.changes.max(current.task_secrets);
     if logins == current.logins && task_secrets == current.task_secrets {

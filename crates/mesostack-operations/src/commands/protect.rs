@@ -124,7 +124,7 @@ pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option
                 .command
                 .note("the cloud's limits allow no new machines, so only the existing nodes are changed");
         }
-        let current = protection_of(&planned);
+        let current = planned.observed.protection();
         let goal = change.goal(current, operation.desired.with_existing_agents(&planned.observed).spec());
         if goal.measures.encryption {
             let obstacle = encryption_obstacle(&planned.desired, &planned.observed);
@@ -169,7 +169,7 @@ pub(crate) async fn reach_goal(
 ) -> Result<Planned> {
     let mut repairs = Repairs::default();
     loop {
-        let current = protection_of(&planned);
+        let current = planned.observed.protection();
         if !goal.measures.encryption
             && let Some(next) = tunnels::abandoned(&planned, current)
         {
@@ -240,14 +240,9 @@ pub(crate) async fn checked(
         let message = "the cluster has no nodes yet";
         return Err(UserError::new(message, "`mesostack apply` creates a protected cluster").into());
     }
-    change.check(protection_of(&planned), planned.observed.is_marathon_stopped())?;
+    change.check(planned.observed.protection(), planned.observed.is_marathon_stopped())?;
     operation.check_permit(change.permit(), &planned).await?;
     Ok(planned)
-}
-
-/// Returns the protection that the cluster had when the plan was made.
-pub(crate) fn protection_of(planned: &Planned) -> Protection {
-    planned.observed.protection().unwrap_or_else(Protection::none)
 }
 
 /// Returns the plan that brings a cluster into the next state. `unchanged` is its plan, which has no steps.

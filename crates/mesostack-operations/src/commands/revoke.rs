@@ -23,7 +23,7 @@ use serde_json::json;
 
 use super::{
     logins,
-    protect::{self, APPLY_FIRST, Change, after_plan, protection_of},
+    protect::{self, APPLY_FIRST, Change, after_plan},
 };
 use crate::{
     change::{Confirmed, Planned, Proposal, permit},
@@ -37,7 +37,6 @@ const EFFECTS: &str = "All passwords, all named logins, the certificate authorit
 
 /// The work that a revocation leaves to people.
 #[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
 pub struct Revocation {
     /// The clients that need new files, each with the command that writes them.
     pub new_files: Vec<String>,
@@ -207,7 +206,7 @@ async fn renew_passwords(confirmed: &Confirmed<'_>) -> Result<()> {
     loop {
         let planned = protect::plan(operation, ALL_PASSWORDS).await?;
         // The passwords of an interrupted rotation can be known too. So that rotation is finished, and another one follows.
-        let current = protection_of(&planned);
+        let current = planned.observed.protection();
         let change = Change::NewPasswords { all: current.other_generation.is_none() };
         let goal = change.goal(current, planned.desired.spec());
         protect::reach_goal(confirmed, planned, change, goal, None).await?;

@@ -11,7 +11,7 @@ use serde_json::json;
 
 use super::{
     logins::{carry_out, plan, read_secrets},
-    protect::{APPLY_FIRST, after_plan, protection_of},
+    protect::{APPLY_FIRST, after_plan},
 };
 use crate::{
     OBSERVE_TIMEOUT,
@@ -30,7 +30,7 @@ pub async fn put_secret(
 ) -> Result<Option<bool>> {
     check_users(operation.desired.spec(), secret)?;
     let change = |planned: &Planned, mut secrets: Secrets| {
-        secrets.of_tasks.put(name, secret, protection_of(planned).task_secrets);
+        secrets.of_tasks.put(name, secret, planned.observed.protection().task_secrets);
         if secrets.of_tasks.is_too_large() {
             let count = TaskSecrets::MAX_COUNT;
             let size = TaskSecrets::MAX_TOTAL_SIZE;
@@ -48,7 +48,7 @@ pub async fn put_secret(
             let message = format!("the cluster has no secret {name}");
             return Err(UserError::new(message, "`mesostack secrets list` shows its secrets").into());
         }
-        let changes = secrets.changes > protection_of(&planned).task_secrets;
+        let changes = secrets.changes > planned.observed.protection().task_secrets;
         let effect = if !changes {
             "The secrets stay as they are.".to_owned()
         } else if secret.users.is_empty() {

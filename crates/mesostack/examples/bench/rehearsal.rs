@@ -39,7 +39,6 @@ use mesostack_node::{
         AgentRegistration, IngressRoutes, MarathonRoles, NodeAccess, NodeHealth, NodeSecrets, NodeSetUp,
         PersistentVolumes, RunningTasks, TeamLimits, Workloads,
     },
-    placement::Details,
 };
 use remote::{Identity, Target};
 use secrecy::SecretString;
@@ -239,7 +238,7 @@ impl RunningTasks for FakeMachines {
         Some(Workloads {
             capacity: mesos::Capacity::default(),
             run_specs: Some(Vec::new()),
-            details: Details::default(),
+            quotas: Default::default(),
         })
     }
 }

@@ -12,7 +12,7 @@ use mesostack_cluster::{
     scaling::{Decision, SizeChange, situation::Situation},
 };
 use mesostack_config::{Node, Role};
-use mesostack_node::{AGENT_PORT, nodes::Load, placement::Details};
+use mesostack_node::{AGENT_PORT, nodes::Load};
 
 use crate::{
     Outcome,
@@ -85,9 +85,7 @@ impl Case {
         let run_specs = Vec::from_iter(numbers.map(|number| self.application(number, nodes)));
         let mut launches =
             CountedQueue { queue: Queue { read_at: NOW, entries: Vec::new() }, counts: BTreeMap::new() };
-        let mut details = Details::default();
         for spec in &run_specs {
-            details.definitions.entry(spec.id.clone()).or_default().dynamic_ports = 1;
             if self.waiting > 0 {
                 launches.counts.insert(spec.id.clone(), self.waiting);
                 launches.queue.entries.push(QueueEntry {
@@ -107,7 +105,7 @@ impl Case {
             run_specs,
             starts: BTreeMap::new(),
             launches,
-            details,
+            quotas: BTreeMap::new(),
         }
     }
 
@@ -131,10 +129,12 @@ impl Case {
             is_deploying: self.waiting > 0,
             changed_at: None,
             last_failure: None,
+            versions: Default::default(),
             needs: Needs {
                 amounts: Amounts::of("cpus", 1.0),
                 constraints: Vec::from_iter(number.is_multiple_of(2).then_some(unique)),
                 roles: vec!["*".to_owned()],
+                dynamic_ports: 1,
                 ..Needs::default()
             },
         }
@@ -156,5 +156,6 @@ fn agent(node: &Node, used: f64, unused: f64) -> AgentCapacity {
         used: Amounts::of("cpus", used),
         ports: vec![31000..=32000],
         used_ports: (31000..).step_by(10).take(used as usize).map(|port| port..=port).collect(),
+        ..AgentCapacity::default()
     }
 }

@@ -167,7 +167,7 @@ fn a_person_has_the_same_keys_in_a_file_a_list_and_a_text() {
     ] {
         assert_eq!(problems(folder.path(), &format!("bob = {value}")), [""; 0]);
         let operators =
-            Document::read_with(&folder.path().join("mesostack.toml"), mesostack_config::LocalFiles::All)
+            Document::read(&folder.path().join("mesostack.toml"), mesostack_config::LocalFiles::All)
                 .unwrap()
                 .spec
                 .access

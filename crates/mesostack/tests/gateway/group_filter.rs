@@ -21,7 +21,7 @@ use super::{
 async fn a_login_for_deployments_reaches_only_its_group_and_each_change_is_logged_once() {
     let network = Ipv4Addr::new(127, 90, 24, 0);
     let name = "ci".parse().unwrap();
-    let protection = Protection::of_new_cluster(Measures::ALL).unwrap();
+    let protection = Protection::of_new_cluster(Measures::ALL);
     let mut secrets = Secrets::new("mesos", today()).unwrap().for_protection(protection);
     secrets.logins.add_for_group(&name, LoginKind::Deploy, &"/shop".parse().unwrap());
     let mut configuration =
@@ -50,6 +50,12 @@ async fn a_login_for_deployments_reaches_only_its_group_and_each_change_is_logge
         "503",
         "nothing passes without the filter"
     );
+    for path in ["/mesostack/version", "/mesostack/teams"] {
+        let status =
+            async |login| cluster.status(MARATHON, &head(&format!("GET {path}"), login, 0), b"").await;
+        assert_eq!(status(&ci).await, "200", "the gateway answers {path} itself");
+        assert_eq!(status("").await, "401", "{path} needs a login");
+    }
 
     let filter = Command::new("python3")
         .args(["-B", "-m", "group_filter", "settings.json"])

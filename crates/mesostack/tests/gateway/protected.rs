@@ -36,7 +36,7 @@ fn both_generations() -> Protection {
 
 pub(crate) fn configuration(network: Ipv4Addr, protection: Protection, secrets: &Secrets) -> Configuration {
     let spec = spec_for_network(network, 1);
-    let facts = Facts { public_address: network, protection: Some(protection), ..facts() };
+    let facts = Facts { public_address: network, protection, ..facts() };
     render(&spec, &spec.masters()[0], &facts).with_secrets(secrets, today()).unwrap()
 }
 
@@ -81,7 +81,7 @@ async fn ask(network: Ipv4Addr, port: u16, secrets: &Secrets, headers: String) -
 async fn a_protected_gateway_needs_tls_and_a_password_and_uses_its_own_behind_it() {
     let network = Ipv4Addr::new(127, 90, 20, 0);
     let secrets = Secrets::new("mesos", today()).unwrap().for_protection(both_generations());
-    let first = Protection::of_new_cluster(Measures::ALL).unwrap();
+    let first = Protection::of_new_cluster(Measures::ALL);
     // While passwords change, both generations are accepted.
     let (_, rotating) =
         first.next(Goal { measures: Measures::ALL, generation: 2, masters_generation: 1 }).unwrap();
@@ -117,7 +117,7 @@ async fn a_protected_gateway_needs_tls_and_a_password_and_uses_its_own_behind_it
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_kind_of_login_has_its_requests_and_a_framework_keeps_its_own_name() {
     let network = Ipv4Addr::new(127, 90, 23, 0);
-    let mut protection = Protection::of_new_cluster(Measures::ALL).unwrap();
+    let mut protection = Protection::of_new_cluster(Measures::ALL);
     let mut secrets = Secrets::new("mesos", today()).unwrap().for_protection(protection);
     let [full, read_only, framework] = LoginKind::ALL.map(|kind| {
         let name = kind.to_string().parse().unwrap();
@@ -169,7 +169,7 @@ async fn each_kind_of_login_has_its_requests_and_a_framework_keeps_its_own_name(
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_tls_hello_may_arrive_in_any_number_of_segments() {
     let network = Ipv4Addr::new(127, 90, 22, 0);
-    let protection = Protection::of_new_cluster(Measures::ALL).unwrap();
+    let protection = Protection::of_new_cluster(Measures::ALL);
     let secrets = Secrets::new("mesos", today()).unwrap().for_protection(protection);
     // The sockets inside have names that must differ from those of other tests.
     let mut configuration = configuration(network, protection, &secrets);
@@ -200,7 +200,7 @@ async fn a_tls_hello_may_arrive_in_any_number_of_segments() {
 async fn only_registered_agents_and_the_masters_get_the_passwords_of_the_gateway() {
     let network = Ipv4Addr::new(127, 90, 25, 0);
     let other = Ipv4Addr::new(127, 90, 25, 200);
-    let protection = Protection::of_new_cluster(Measures { tls: false, ..Measures::ALL }).unwrap();
+    let protection = Protection::of_new_cluster(Measures { tls: false, ..Measures::ALL });
     let secrets = Secrets::new("mesos", today()).unwrap().for_protection(protection);
     let cluster = Cluster::start_with(network, 1, &configuration(network, protection, &secrets)).await;
     let spec = spec_for_network(network, 1);

@@ -3,10 +3,10 @@
 use std::{net::Ipv4Addr, path::Path};
 
 use mesostack_config::{Node, Spec};
-use mesostack_node::{Configuration, Ensemble, Facts, render_with_ensemble};
+use mesostack_node::{Configuration, Ensemble, Facts, protection::Protection};
 
 pub(crate) fn facts() -> Facts {
-    Facts { public_address: Ipv4Addr::new(198, 18, 0, 10), template: None, protection: None }
+    Facts { public_address: Ipv4Addr::new(198, 18, 0, 10), template: None, protection: Protection::none() }
 }
 
 /// Returns the content of a rendered file.
@@ -32,5 +32,5 @@ pub(crate) fn spec_for_network(network: Ipv4Addr, masters: u16) -> Spec {
 
 /// Renders the configuration of a node, for the masters of the file.
 pub(crate) fn render(spec: &Spec, node: &Node, facts: &Facts) -> Configuration {
-    render_with_ensemble(spec, Ensemble::of(spec.cluster.masters), node, facts)
+    mesostack_node::render(spec, Ensemble::of(spec.cluster.masters), node, facts)
 }

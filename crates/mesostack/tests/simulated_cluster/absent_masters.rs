@@ -32,7 +32,7 @@ pub(crate) fn cut_off(cluster: &TestCluster, nodes: &[&str]) {
 async fn members_and_changes(cluster: &TestCluster) -> (Vec<usize>, u32) {
     let (.., observed) = cluster.plan(&cluster.client(), file(3, 1)).await;
     let members = observed.load_balancer_rules.iter().map(|rule| rule.members.len());
-    (members.collect(), observed.protection().expect("protected").logins.all)
+    (members.collect(), observed.protection().logins.all)
 }
 
 async fn assert_is_back(cluster: &TestCluster) {

@@ -124,7 +124,7 @@ async fn a_cluster_whose_first_run_has_only_joined_its_network_is_protected() {
     let tags = [("mesostack.existing", "mesos")].into_iter().collect::<cloudstack::TagList>();
     account.run(CreateTags::new(vec![network], "Network", tags)).await;
     let observed = account.apply(&account.file(Place::ExistingNetwork, 0), RequestedChanges::default()).await;
-    assert!(observed.protection().is_some_and(|protection| protection.required.password));
+    assert!(observed.protection().required.password);
 }
 
 #[tokio::test(start_paused = true)]

@@ -31,7 +31,7 @@ impl TestCluster {
     pub(crate) async fn assert_protected(&self, file: &str, at: &str) -> Protection {
         self.assert_complete(file).await;
         let (.., observed) = self.plan(&self.client(), file).await;
-        let protection = observed.protection().expect("a protection");
+        let protection = observed.protection();
         assert_eq!((protection.required, protection.other_generation), (Measures::ALL, None), "{at}");
         assert_eq!(
             self.nodes.machines.lock().expect("no panic").data_access,

@@ -126,5 +126,5 @@ async fn agents_get_new_passwords_after_a_recovery_that_was_killed_without_their
     let (_, desired, observed) = cluster.plan(&cluster.client(), &file(3, 1)).await;
     let mut after = after_masters_removal(&desired, &observed);
     after.network.as_mut().expect("a network").tags.remove("mesostack.node.mesos-agent-1").expect("a tag");
-    assert_eq!(desired.protection(&after).expect("a protection").generation, 2);
+    assert_eq!(desired.protection(&after).generation, 2);
 }

@@ -34,8 +34,9 @@ use crate::{
 };
 
 /// The releases, from the oldest to the newest.
-const RELEASES: &[&str] =
-    &["10b1a07", "8cac21e", "a88e1dd", "94ed5e00", "77f7ed69", "353bda0b", "b7d20c18", "f4bff0d9"];
+const RELEASES: &[&str] = &[
+    "10b1a07", "8cac21e", "a88e1dd", "94ed5e00", "77f7ed69", "353bda0b", "b7d20c18", "f4bff0d9", "5ad3c1fe",
+];
 /// The saved plans of each release, each with the state of the cluster in which it was saved.
 const PLANS: [(&str, &str); 7] = [
     ("empty", "create"),
@@ -301,8 +302,9 @@ async fn the_zookeeper_of_an_earlier_cluster_needs_logins_only_after_apply_secur
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_nodes_of_each_release_get_their_own_host_keys_only_from_apply_secure() {
-    for release in releases_since("353bda0b") {
+async fn the_nodes_of_earlier_releases_get_their_own_host_keys_only_from_apply_secure() {
+    // The nodes of later releases have their own keys from the start.
+    for release in ["353bda0b", "b7d20c18", "f4bff0d9"] {
         let stored = Stored::of(release);
         let cluster = stored.cluster("running").await;
         let file = stored.text("running/unchanged.toml");

@@ -12,12 +12,11 @@ use std::{
 use jiff::Timestamp;
 use mesos::{
     Address, AgentCapacity, AgentResources, AgentVolumes, Amounts, Capacity, Constraint, CountedQueue,
-    DefinitionKind, Instance, Needs, Queue, QueueEntry, RegisteredAgent, RunSpec,
+    DefinitionKind, Instance, Needs, Queue, QueueEntry, RegisteredAgent, RoleQuotas, RunSpec,
 };
 use mesostack_node::{
     ChangeOutcome, NodeEndpoint, WorkloadChange,
     nodes::{Load, Workloads},
-    placement::Details,
 };
 use tokio::time::Instant;
 
@@ -288,14 +287,14 @@ impl Scheduler {
         self.agents.keys().map(|agent| self.tasks_on(agent)).sum()
     }
 
-    fn details(&self) -> Details {
-        let mut details = Details::default();
+    fn quotas(&self) -> RoleQuotas {
+        let mut quotas = RoleQuotas::new();
         if let Some(limit) = self.quota {
-            let quota = details.quotas.entry("*".to_owned()).or_default();
+            let quota = quotas.entry("*".to_owned()).or_default();
             quota.limit = Amounts::of("cpus", limit as f64);
             quota.consumed = Amounts::of("cpus", self.all_tasks() as f64);
         }
-        details
+        quotas
     }
 
     /// Launches the instances that have room, each on one of the agents with the fewest tasks. Ends finished deployments.
@@ -366,6 +365,7 @@ impl Scheduler {
             used: processors(self.tasks_on(name)),
             ports: Vec::new(),
             used_ports: Vec::new(),
+            ..AgentCapacity::default()
         });
         let instance = |application: &Application, task: &Task| {
             let agent = task.agent.as_ref()?;
@@ -415,6 +415,7 @@ impl Scheduler {
             is_deploying: application.is_deploying && application.kind == DefinitionKind::App,
             changed_at: application.changed_at,
             last_failure: self.failures.get(id).cloned(),
+            versions: Default::default(),
             needs: Needs {
                 amounts: processors(1),
                 constraints: application
@@ -434,22 +435,22 @@ impl Scheduler {
             capacity,
             run_specs: (!self.is_silent)
                 .then(|| run_specs.filter(|spec| !self.unlisted.contains(&spec.id)).collect()),
-            details: self.details(),
+            quotas: self.quotas(),
         }
     }
 
     /// Returns the workloads with the queue. Mesos makes no offer for a full agent, so the queue has no reason against it.
     pub(crate) fn load(&mut self, volumes: Vec<AgentVolumes>) -> Option<Load> {
-        let Workloads { capacity, run_specs, mut details } = self.workloads();
+        let Workloads { mut capacity, run_specs, quotas } = self.workloads();
         let empty = |agent: &AgentCapacity| AgentCapacity {
             unused: [("*".to_owned(), agent.unused["*"] + agent.used)].into(),
             used: Amounts::default(),
             ..agent.clone()
         };
         let read_at = Timestamp::UNIX_EPOCH + self.first_load.get_or_insert_with(Instant::now).elapsed();
-        for agent in self.agents.values() {
-            details.agents.entry(agent.id.clone()).or_default().registered_at =
-                Some(read_at - agent.registered_at.elapsed());
+        for listed in &mut capacity.agents {
+            listed.registered_at =
+                Some(read_at - self.agents[&listed.agent.hostname].registered_at.elapsed());
         }
         let declined = self.declined_agents.iter().filter(|name| self.agents.contains_key(*name));
         let declined = Vec::from_iter(declined.map(|_| ("AgentMaintenance".to_owned(), 1)));
@@ -470,7 +471,7 @@ impl Scheduler {
         let tasks = self.applications.values().flat_map(|application| &application.tasks);
         let starts =
             tasks.filter_map(|task| Some((task.id.clone(), read_at - task.ready_at?.elapsed()))).collect();
-        Some(Load { capacity, empty_agents, volumes, run_specs: run_specs?, starts, launches, details })
+        Some(Load { capacity, empty_agents, volumes, run_specs: run_specs?, starts, launches, quotas })
     }
 
     /// Removes the agents whose machines are gone, as the leading master does after a while.

@@ -12,12 +12,12 @@ use tar::{Builder, EntryType, Header};
 pub(super) struct Installed<'c> {
     /// The absolute path on the target.
     pub(super) path: String,
-    pub(super) what: What<'c>,
+    pub(super) content: Content<'c>,
 }
 
 /// The kind of an installed entry.
 #[derive(Debug, Clone)]
-pub(super) enum What<'c> {
+pub(super) enum Content<'c> {
     File {
         mode: u32,
         content: &'c [u8],
@@ -48,7 +48,7 @@ fn member(deb: &mut Vec<u8>, name: &str, content: &[u8]) -> io::Result<()> {
 fn control_archive(control: &str, installed: &[Installed<'_>]) -> io::Result<Vec<u8>> {
     let mut sums = String::new();
     for entry in installed {
-        if let What::File { content, .. } = entry.what {
+        if let Content::File { content, .. } = entry.content {
             let sum: String = Md5::digest(content).iter().map(|byte| format!("{byte:02x}")).collect();
             sums.push_str(&format!("{sum}  {}\n", entry.path.trim_start_matches('/')));
         }
@@ -71,9 +71,9 @@ fn data_archive(installed: &[Installed<'_>]) -> io::Result<Vec<u8>> {
             }
         }
         let path = format!(".{}", entry.path);
-        match &entry.what {
-            What::File { mode, content } => file(&mut archive, &path, *mode, content)?,
-            What::Link(target) => {
+        match &entry.content {
+            Content::File { mode, content } => file(&mut archive, &path, *mode, content)?,
+            Content::Link(target) => {
                 let mut header = header(EntryType::Symlink, 0o777, 0);
                 header.set_link_name(target)?;
                 append(&mut archive, header, &path, io::empty())?;
@@ -146,9 +146,9 @@ mod tests {
         let installed = [
             Installed {
                 path: "/usr/lib/x/tool".into(),
-                what: What::File { mode: 0o755, content: b"#!/bin/sh\n" },
+                content: Content::File { mode: 0o755, content: b"#!/bin/sh\n" },
             },
-            Installed { path: "/usr/bin/tool".into(), what: What::Link("/usr/lib/x/tool".into()) },
+            Installed { path: "/usr/bin/tool".into(), content: Content::Link("/usr/lib/x/tool".into()) },
         ];
         let bytes = deb("Package: x\n", &installed).unwrap();
         assert_eq!(bytes, deb("Package: x\n", &installed).unwrap(), "the same bytes each time");

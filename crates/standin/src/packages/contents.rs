@@ -1,6 +1,6 @@
 //! The contents of the packages. They have no scripts, so their installation neither starts nor enables anything.
 
-use super::archive::{Installed, What, deb};
+use super::archive::{Content, Installed, deb};
 use crate::notice::{MARATHON_VERSION, MESOS_VERSION};
 use crate::start;
 
@@ -34,20 +34,20 @@ fn architecture() -> &'static str {
 
 /// Makes the package `mesos` with the program's bytes. `start` is the setting of the daemons' start-up times.
 pub(super) fn mesos(program: &[u8], start: Option<&str>) -> std::io::Result<Package> {
-    let link = |path: &str| Installed { path: path.into(), what: What::Link(PROGRAM.into()) };
+    let link = |path: &str| Installed { path: path.into(), content: Content::Link(PROGRAM.into()) };
     let mut installed = vec![
-        Installed { path: PROGRAM.into(), what: What::File { mode: 0o755, content: program } },
+        Installed { path: PROGRAM.into(), content: Content::File { mode: 0o755, content: program } },
         link("/usr/bin/mesos-master"),
         link("/usr/bin/mesos-agent"),
         link("/usr/bin/mesos-log"),
     ];
     installed.extend(WEB_INTERFACE.map(|(name, content)| Installed {
         path: format!("/usr/share/mesos/webui/{name}"),
-        what: What::File { mode: 0o644, content: content.as_bytes() },
+        content: Content::File { mode: 0o644, content: content.as_bytes() },
     }));
     installed.extend(start.map(|start| Installed {
         path: start::FILE.into(),
-        what: What::File { mode: 0o644, content: start.as_bytes() },
+        content: Content::File { mode: 0o644, content: start.as_bytes() },
     }));
     let relations = "Conflicts: aventer-mesos\n";
     package("mesos", MESOS_VERSION, relations, "mesos-master and mesos-agent", &installed)
@@ -56,7 +56,7 @@ pub(super) fn mesos(program: &[u8], start: Option<&str>) -> std::io::Result<Pack
 /// Makes the package `marathon`. It depends on Java, which only the real Marathon needs, so that images have the same
 /// packages.
 pub(super) fn marathon() -> std::io::Result<Package> {
-    let installed = [Installed { path: "/usr/bin/marathon".into(), what: What::Link(PROGRAM.into()) }];
+    let installed = [Installed { path: "/usr/bin/marathon".into(), content: Content::Link(PROGRAM.into()) }];
     let relations = format!(
         "Depends: mesos (= {MESOS_VERSION}+standin), default-jre-headless | java8-runtime-headless\n"
     );
@@ -72,9 +72,9 @@ fn package(
 ) -> std::io::Result<Package> {
     let size: usize = installed
         .iter()
-        .map(|entry| match entry.what {
-            What::File { content, .. } => content.len().div_ceil(1024),
-            What::Link(_) => 1,
+        .map(|entry| match entry.content {
+            Content::File { content, .. } => content.len().div_ceil(1024),
+            Content::Link(_) => 1,
         })
         .sum();
     let architecture = architecture();

@@ -8,7 +8,7 @@ use serde::{Deserialize, de::IgnoredAny};
 
 use super::{Health, Instance, RunSpec, TaskFailure};
 use crate::marathon::{
-    DefinitionDetails, DefinitionKind,
+    DefinitionKind, Versions,
     needs::{AppNeedsReply, PodNeedsReply},
 };
 
@@ -62,18 +62,18 @@ impl AppReply {
         self.tasks.iter().filter_map(|task| Some((task.id.clone(), task.started_at?)))
     }
 
-    pub(super) fn details(&self) -> DefinitionDetails {
-        let mut details = self.needs.details();
+    fn versions(&self) -> Versions {
+        let mut versions = Versions::default();
         for task in self.tasks.iter().filter(|task| task.version < self.version) {
             let Some(version) = task.version else { continue };
             if task.version < self.version_info.last_config_change_at {
-                details.outdated_instances.insert(task.id.clone());
+                versions.outdated_instances.insert(task.id.clone());
             } else {
                 let path = format!("{}/versions/{version:.3}", DefinitionKind::App.path_of(&self.id));
-                details.earlier_versions.insert(task.id.clone(), path);
+                versions.earlier_versions.insert(task.id.clone(), path);
             }
         }
-        details
+        versions
     }
 
     pub(super) fn earlier_instances(&self) -> BTreeSet<String> {
@@ -123,6 +123,7 @@ struct FailureReply {
 
 impl From<AppReply> for RunSpec {
     fn from(app: AppReply) -> Self {
+        let versions = app.versions();
         let configured_at = app.version_info.last_config_change_at;
         let failure = app.last_task_failure.filter(|failure| failure.version >= configured_at);
         let instances = app.tasks.into_iter().map(|task| Instance {
@@ -148,6 +149,7 @@ impl From<AppReply> for RunSpec {
             instances,
             is_deploying: !app.deployments.is_empty(),
             changed_at: app.version,
+            versions,
             last_failure: failure.map(|failure| TaskFailure {
                 at: failure.timestamp,
                 host: failure.host,
@@ -203,11 +205,11 @@ impl PodReply {
         self.instances.iter().filter_map(|one| Some((one.id.clone(), one.status_since?)))
     }
 
-    pub(super) fn details(&self) -> DefinitionDetails {
+    fn versions(&self) -> Versions {
         let ids = self.earlier_instances();
         let earlier = self.instances.iter().filter(|one| ids.contains(&one.id));
         let earlier_versions = earlier.map(|one| (one.id.clone(), one.spec_reference.clone())).collect();
-        DefinitionDetails { earlier_versions, ..self.spec.needs.details() }
+        Versions { earlier_versions, ..Versions::default() }
     }
 
     pub(super) fn earlier_instances(&self) -> BTreeSet<String> {
@@ -253,6 +255,7 @@ struct TerminationReply {
 
 impl From<PodReply> for RunSpec {
     fn from(mut pod: PodReply) -> Self {
+        let versions = pod.versions();
         pod.instances.sort_by_key(|instance| instance.status_since);
         if !pod.spec.needs.kills_oldest_first() {
             pod.instances.reverse();
@@ -298,6 +301,7 @@ impl From<PodReply> for RunSpec {
             instances,
             is_deploying: false,
             changed_at: pod.spec.version,
+            versions,
             last_failure,
         }
     }

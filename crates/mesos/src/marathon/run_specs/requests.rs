@@ -1,6 +1,6 @@
 //! The requests for the states of applications and pods.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use hyper::StatusCode;
 use jiff::Timestamp;
@@ -65,7 +65,7 @@ impl Marathon {
         Ok(all.map(without_earlier_health).collect())
     }
 
-    /// Returns the same as [`Marathon::run_specs`], with the start of each instance and the details of each definition.
+    /// Returns the same as [`Marathon::run_specs`], with the start of each instance.
     ///
     /// # Errors
     /// See [`Marathon::apps`].
@@ -73,10 +73,8 @@ impl Marathon {
         let (apps, pods) = self.apps_and_pods(deadline).await?;
         let starts =
             apps.iter().flat_map(AppReply::starts).chain(pods.iter().flat_map(PodReply::starts)).collect();
-        let mut details = BTreeMap::from_iter(apps.iter().map(|app| (app.id.clone(), app.details())));
-        details.extend(pods.iter().map(|pod| (pod.id.clone(), pod.details())));
         let run_specs = apps.into_iter().map(RunSpec::from).chain(pods.into_iter().map(RunSpec::from));
-        Ok(RunSpecList { run_specs: run_specs.collect(), starts, details })
+        Ok(RunSpecList { run_specs: run_specs.collect(), starts })
     }
 
     async fn apps_and_pods(&self, deadline: Instant) -> Result<(Vec<AppReply>, Vec<PodReply>), Error> {

@@ -11,7 +11,6 @@ use crate::DefinitionKind;
 
 /// A reason for which Marathon refuses a definition that is valid by itself.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Conflict {
     /// Id of the application, the pod or the group.
     pub id: String,

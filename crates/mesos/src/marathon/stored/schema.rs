@@ -29,7 +29,6 @@ pub(super) const MAY_BE_EMPTY: [&str; 3] = ["portDefinitions", "portMappings", "
 
 /// A field of a definition that Marathon accepts and does not store.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct IgnoredField {
     /// Name with its parents, such as `healthChecks[0].intervall`.
     pub path: String,

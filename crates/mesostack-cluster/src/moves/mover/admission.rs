@@ -6,7 +6,7 @@ use mesos::{AgentCapacity, Amounts};
 
 use super::{Mover, Stage, decision::View, progress::Leaving};
 use crate::moves::{
-    applications::Launch,
+    applications::{Completeness, Launch},
     room::{ExtraInstances, address_of, reserve},
 };
 
@@ -104,7 +104,7 @@ impl Mover {
                 if departure.returns && !can_lose_volume {
                     application.awaited_agent = Some(agent)
                 } else {
-                    application.fewer = Some(application.ready(spec))
+                    application.completeness = Completeness::Incomplete { ready: application.ready(spec) }
                 }
                 reduced.insert(&spec.id);
             }

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use super::{Mover, Stage};
 use crate::moves::{
-    applications::{Application, PLACEMENT_TIMEOUT},
+    applications::{Application, Completeness, PLACEMENT_TIMEOUT},
     jobs::{JOB_TIMEOUT, JobProgress, JobWait, Jobs, describe_wait},
 };
 
@@ -80,14 +80,14 @@ impl Mover {
     ) -> Option<String> {
         let jobs =
             self.job_waits.jobs.running.iter().filter(|job| !self.is_closed(job.agent)).collect::<Vec<_>>();
-        let lacks_agent =
-            application.is_judged && application.active(spec).count() < application.goal(spec) as usize;
+        let lacks_agent = application.completeness != Completeness::Unknown
+            && application.active(spec).count() < application.goal(spec) as usize;
         let is_over = self.failure.is_some() || application.waited_for_jobs >= lengthened(JOB_TIMEOUT);
         if jobs.is_empty() || !lacks_agent || is_over {
             return None;
         }
-        let delay = self.job_waits.interval.min(now - application.since);
-        application.since += delay;
+        let delay = self.job_waits.interval.min(now - application.progressed_at);
+        application.progressed_at += delay;
         application.waited_for_jobs += delay;
         let is_long = application.waited_for_jobs >= lengthened(PLACEMENT_TIMEOUT);
         is_long.then(|| format!("{}, since {} needs room", describe_wait(&jobs), spec.id))

@@ -196,7 +196,7 @@ impl Mover {
             self.failure = Some(failure);
             self.departures.retain(|_, leaving| leaving.stage >= Stage::Free);
             for application in self.applications.values_mut() {
-                application.since = now;
+                application.progressed_at = now;
             }
         }
     }
@@ -243,7 +243,7 @@ impl Mover {
         if !self.has_stage(Stage::Waiting) && !self.has_stage(Stage::Moving) {
             self.blocked_since = None;
             for application in self.applications.values_mut() {
-                application.since = now;
+                application.progressed_at = now;
             }
         }
     }
@@ -320,7 +320,7 @@ impl Mover {
                 let killed =
                     spec.instances.iter().filter(|instance| killed_ids(change).contains(&instance.id));
                 application.ended.extend(killed.map(Launch::of));
-                application.since = now;
+                application.progressed_at = now;
                 application.error = None;
             }
             ChangeOutcome::Refused(why) if matches!(change, WorkloadChange::Scale { instances, .. } if *instances > spec.wanted) =>

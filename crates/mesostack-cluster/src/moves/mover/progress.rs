@@ -9,7 +9,7 @@ use mesostack_node::WorkloadChange;
 use super::{MoveFailure, Mover, Stage, decision::View};
 use crate::{
     moves::{
-        applications::Application,
+        applications::{Application, Completeness},
         spread::{half_of_one_agent, stays_spread},
     },
     record::{MoveRecord, digest},
@@ -83,9 +83,12 @@ impl Mover {
             leaving.retain(is_moving);
             let is_back =
                 application.awaited_agent.is_some_and(|agent| self.stage(agent) < Some(Stage::Free));
-            application.is_judged |= own < spec.wanted;
+            // An earlier run has raised the number only for a complete application.
+            if own < spec.wanted && application.completeness == Completeness::Unknown {
+                application.completeness = Completeness::Complete;
+            }
             if leaving.is_empty() && own == spec.wanted && !application.is_recovering && !is_back {
-                application.since = view.now;
+                application.progressed_at = view.now;
                 application.error = None;
             } else {
                 let leaving = Leaving { spec, instances: leaving };
@@ -133,14 +136,17 @@ impl Mover {
                 && (other.departure.returns || now >= self.awaits_room_until)
         });
         if is_away && !holds_up || has_instances && !is_raised && application.error.is_none() {
-            application.since = now;
+            application.progressed_at = now;
         }
         if let Some(waits_for) = self.await_room_of_jobs(spec, application, now) {
             progress.waits_for.get_or_insert(waits_for);
         }
-        if application.is_judged && now >= application.since + self.time_limit && self.failure.is_none() {
+        if application.completeness != Completeness::Unknown
+            && now >= application.progressed_at + self.time_limit
+            && self.failure.is_none()
+        {
             self.fail(MoveFailure::Other(self.describe_timeout(spec, application)), now);
-            application.since = now;
+            application.progressed_at = now;
         }
         if is_raised && has_instances {
             progress.lowerings.push(self.lowering(view, spec, own, application));

@@ -7,12 +7,13 @@ use std::{
     time::Duration,
 };
 
+use mesos::RoleQuotas;
 use mesostack_config::{Node, Role};
 use mesostack_messages::events::{Event, Work};
 use mesostack_node::{
     NodeEndpoint,
     nodes::{IngressRoutes, Workloads},
-    placement::Details,
+    placement::Rules,
 };
 use serde::Serialize;
 use tokio::{sync::Mutex as AsyncMutex, time::Instant};
@@ -306,9 +307,9 @@ impl RunContext<'_> {
             // After a failure, new agents may never come.
             self.moves.mover().expect(BTreeSet::new(), Instant::now());
         }
-        let no_details = Details::default();
-        let details = workloads.as_ref().map_or(&no_details, |workloads| &workloads.details);
-        let rules = details.rules(&self.desired.spec);
+        let no_quotas = RoleQuotas::new();
+        let quotas = workloads.as_ref().map_or(&no_quotas, |workloads| &workloads.quotas);
+        let rules = Rules::new(quotas, &self.desired.spec);
         let changes = self.moves.mover().decide(workloads.as_ref(), rules, Instant::now());
         let warnings = self.moves.mover().take_warnings();
         for message in warnings {

@@ -20,6 +20,7 @@ use crate::{
     record,
     state::{MachineState, NetworkState, ResourceRef, identity},
     steps::Sign,
+    steps::wait,
 };
 
 #[cfg(test)]
@@ -282,7 +283,7 @@ impl RunContext<'_> {
                 MachineState::of(machine.state.as_str()) == MachineState::Changing
             };
             Ok(if NetworkState::of(state).is_changing(|| machines.iter().any(is_changing)) {
-                Check::in_state("the network", state, began, self.engine.limits.network)
+                wait::in_state("the network", state, began, self.engine.limits.network)
             } else {
                 Check::Done(())
             })

@@ -4,7 +4,7 @@ use std::{net::Ipv4Addr, time::Duration};
 
 use cloudstack::{Id, JobLength, resource::*};
 use mesostack_config::{Node, Role};
-use mesostack_messages::events::Work;
+use mesostack_messages::{events::Work, wait::Waiter};
 use tokio::time::Instant;
 
 use super::{Deploy, RunContext, context::KnownMachine};

@@ -20,6 +20,7 @@ use crate::{
         SnapshotPolicy,
         snapshot_progress::{COPY_TIMEOUT, POLICY_DELAY, blocks_machine, imminent_time, is_running},
     },
+    steps::wait,
 };
 
 /// The pause before the disks of a machine with an unfinished job are listed.
@@ -77,7 +78,7 @@ impl RunContext<'_> {
         let began = Instant::now();
         let check = async || {
             Ok(match self.end_of_running_snapshot(disks, is_awaited).await? {
-                Some(waits_for) => Check::during_copy(waits_for, began),
+                Some(waits_for) => wait::during_copy(waits_for, began),
                 None => Check::Done(()),
             })
         };
@@ -123,7 +124,7 @@ impl RunContext<'_> {
             if has_begun || began.elapsed() >= longest_wait {
                 return Ok(Check::Done(Some(time)));
             }
-            Ok(Check::during_copy(
+            Ok(wait::during_copy(
                 format!("the snapshot that a policy takes at {}", time.strftime("%H:%M UTC")),
                 began,
             ))
@@ -206,7 +207,7 @@ impl RunContext<'_> {
         }
         let began = Instant::now();
         let check = async || {
-            Ok(copied().await?.map_or(Check::Done(()), |volume| Check::with_busy_volume(&volume, began)))
+            Ok(copied().await?.map_or(Check::Done(()), |volume| wait::with_busy_volume(&volume, began)))
         };
         self.wait(work, None).until(&check).await?;
         Box::pin(change()).await

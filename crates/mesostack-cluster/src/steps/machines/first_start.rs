@@ -13,7 +13,7 @@ use std::{
 
 use cloudstack::{AsyncCommand, Id, JobLength, resource::*};
 use mesostack_config::lengthened;
-use mesostack_messages::events::Work;
+use mesostack_messages::{events::Work, wait::Waiter};
 use tokio::time::Instant;
 
 use super::{Check, Deadline, RunContext};

@@ -15,6 +15,7 @@ use crate::{
     engine::{ConcurrencyGroup, StepError},
     record::data_disks,
     state::{DataDisk, ResourceRef, Snapshot},
+    steps::wait,
 };
 
 /// Makes a volume from a snapshot, unless an interrupted run has. The volume is no agent's yet.
@@ -173,7 +174,7 @@ impl RunContext<'_> {
             _ => true,
         };
         if let Some(busy) = copies.iter().find(is_busy) {
-            return Ok(Check::with_busy_volume(busy, began));
+            return Ok(wait::with_busy_volume(busy, began));
         }
         let ready = copies.iter().find(|copy| copy.state == "Ready").cloned();
         for copy in &copies {

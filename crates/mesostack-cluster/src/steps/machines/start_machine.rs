@@ -18,6 +18,7 @@ use crate::{
     },
     record::{Entry, SetUpMark, TagKind},
     state::MachineState,
+    steps::wait,
 };
 
 #[cfg(test)]
@@ -198,9 +199,7 @@ impl RunContext<'_> {
             let machine = self.find_machine(work, id).await?;
             let Some(machine) = machine else { return Ok(Check::Done(MachineState::BeingDestroyed)) };
             Ok(match MachineState::of(machine.state.as_str()) {
-                MachineState::Changing => {
-                    Check::in_state("the machine", machine.state.as_str(), began, limit)
-                }
+                MachineState::Changing => wait::in_state("the machine", machine.state.as_str(), began, limit),
                 stable => Check::Done(stable),
             })
         };

@@ -6,7 +6,7 @@ use cloudstack::{
     Started, TagList,
     resource::{self, CreateSnapshot, ListSnapshots},
 };
-use mesostack_messages::events::Work;
+use mesostack_messages::{events::Work, wait::Waiter};
 use serde::Serialize;
 use tokio::time::Instant;
 
@@ -18,6 +18,7 @@ use crate::{
         ResourceRef, SnapshotOrigin,
         snapshot_progress::{Progress, is_running},
     },
+    steps::wait,
 };
 
 /// The time between the end of a snapshot and the correction of the account's used storage.
@@ -162,7 +163,7 @@ impl RunContext<'_> {
             if running == 0 || self.count_running_snapshots().await? < running {
                 return Ok(Check::Done(()));
             }
-            Ok(Check::during_copy(
+            Ok(wait::during_copy(
                 "another snapshot to end, since the account's limits have no room for both".to_owned(),
                 began,
             ))

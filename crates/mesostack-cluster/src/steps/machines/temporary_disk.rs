@@ -15,6 +15,7 @@ use crate::{
     engine::StepError,
     record::app_restore::{name_of_temporary_disk, source_of_temporary_disk},
     state::{ResourceRef, Snapshot},
+    steps::wait,
 };
 
 /// Makes a temporary disk from a snapshot, unless that disk exists. The disk is detached afterwards.
@@ -121,7 +122,7 @@ impl RunContext<'_> {
             let volume = self.engine.client.list(&ListVolumes::new().id(disk)).await?.pop();
             Ok(match volume {
                 Some(busy) if matches!(busy.state.as_str(), "Creating" | "Attaching" | "Migrating") => {
-                    Check::with_busy_volume(&busy, began)
+                    wait::with_busy_volume(&busy, began)
                 }
                 idle => Check::Done(idle.and_then(|volume| volume.virtual_machine_id)),
             })

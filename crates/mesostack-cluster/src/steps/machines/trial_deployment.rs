@@ -33,7 +33,7 @@ impl RunContext<'_> {
         work: &Work,
         actions: impl Iterator<Item = &'a Action>,
     ) -> Result<(), StepError> {
-        if self.observed.allowance.is_complete() {
+        if self.observed.known_allowance().is_complete() {
             return Ok(());
         }
         let changing = actions.filter(|action| {
@@ -52,7 +52,7 @@ impl RunContext<'_> {
         disks: NewDataDisks,
     ) -> Result<(), StepError> {
         let observed = self.observed;
-        if observed.allowance.is_complete() {
+        if observed.known_allowance().is_complete() {
             return Ok(());
         }
         let replaced = machines.iter().find(|wanted| observed.counted_machine(&wanted.host_name).is_some());

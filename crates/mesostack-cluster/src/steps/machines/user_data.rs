@@ -33,16 +33,16 @@ impl RunContext<'_> {
         let host_key = host_key.ok_or_else(|| StepError::unknown(format!("the host key of {host_name}")))?;
         // A master that joins others gets its configuration in its turn, and not when it boots. A protected node gets it over SSH,
         // since everyone who can see the machine in the cloud can read its user-data.
-        let by_user_data = !self.joining_masters.contains(node) && self.protection.is_none();
+        let by_user_data = !self.joining_masters.contains(node) && !self.protection.has_secrets();
         let facts = match &known.address {
             Some(public) if by_user_data => Some(node::Facts {
                 public_address: public.address,
                 template: Some(template.to_string()),
-                protection: None,
+                protection: self.protection,
             }),
             _ => None,
         };
-        Ok(UserData::from(node::user_data_with_disk(
+        Ok(UserData::from(node::user_data(
             &self.desired.spec,
             node,
             facts.as_ref(),

@@ -123,6 +123,7 @@ mod tests {
             is_deploying: false,
             changed_at: None,
             last_failure: None,
+            versions: Default::default(),
             needs: Needs::default(),
         }];
         let killed = |instances| {

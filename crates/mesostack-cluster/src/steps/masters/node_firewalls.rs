@@ -23,7 +23,7 @@ impl RunContext<'_> {
     ///
     /// A new master connects to the other masters before these are configured for it. It can lead before the agents are.
     pub(super) async fn open_firewalls_to_new_masters(&self, work: &Work) -> Result<(), StepError> {
-        if !self.protection.is_some_and(|protection| protection.required.firewall) {
+        if !self.protection.required.firewall {
             return Ok(());
         }
         self.engine.emit_waiting(work, "the nodes' firewalls to accept the new masters".to_owned());
@@ -38,7 +38,7 @@ impl RunContext<'_> {
     async fn open_firewall(&self, wanted: &WantedMachine) -> Result<(), StepError> {
         let change = async {
             let at = self.endpoint(&wanted.node)?;
-            let configuration = node::render_with_ensemble(
+            let configuration = node::render(
                 &self.desired.spec,
                 node::Ensemble::of(self.desired.spec.cluster.masters),
                 &wanted.node,

@@ -308,7 +308,7 @@ impl Removal<'_, '_> {
         let facts = self.run.facts(self.host_name)?;
         let spec = &self.run.desired.spec;
         let ensemble = Ensemble::of(self.leaving.number);
-        let configuration = node::render_with_ensemble(spec, ensemble, self.leaving, &facts).without(stopped);
+        let configuration = node::render(spec, ensemble, self.leaving, &facts).without(stopped);
         self.run.engine.emit_waiting_for_node(self.work, self.leaving, "its services to stop");
         self.deliver(at, &configuration).await?;
         self.votes = !stopped.contains(&Unit::ZooKeeper);
@@ -392,7 +392,7 @@ impl Removal<'_, '_> {
     ) -> Result<(), StepError> {
         let at = self.run.endpoint(node)?;
         let facts = self.run.facts(&self.run.host_name(node))?;
-        let render = |ensemble| node::render_with_ensemble(&self.run.desired.spec, ensemble, node, &facts);
+        let render = |ensemble| node::render(&self.run.desired.spec, ensemble, node, &facts);
         // The leaving master's ZooKeeper server and gateway still connect to this one.
         let configuration = render(ensemble).with_firewall_of(render(Ensemble::of(self.leaving.number)));
         self.run.engine.emit_waiting_for_node(self.work, node, "its configuration");

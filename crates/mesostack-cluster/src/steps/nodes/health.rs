@@ -180,7 +180,7 @@ impl RunContext<'_> {
         machine: &WantedMachine,
         at: &NodeEndpoint,
     ) -> Result<(), StepError> {
-        let has_rights = self.protection.is_some_and(|protection| !protection.ignores_access_rights());
+        let has_rights = !self.protection.ignores_access_rights();
         if has_rights && machine.is_master() && !self.still_serves(&machine.host_name) {
             let deadline = Instant::now() + self.engine.limits.set_up;
             self.nodes()?.protect_election(at, deadline).await?;

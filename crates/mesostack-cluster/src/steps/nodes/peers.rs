@@ -73,9 +73,10 @@ impl RunContext<'_> {
     /// Makes a node's keys known to the other nodes, and gives the node theirs. This precedes its set-up, so that its services
     /// start with a tunnel. Nodes that arrive during a publication share the next one.
     pub(crate) async fn exchange_keys(&self, work: &Work, at: &NodeEndpoint) -> Result<(), StepError> {
-        let Some(protection) = self.protection.filter(|protection| protection.accepted.encryption) else {
+        let protection = self.protection;
+        if !protection.accepted.encryption {
             return Ok(());
-        };
+        }
         let host_name = self.host_name(&at.node);
         let generations = protection.key_generations();
         let deadline = || Instant::now() + self.engine.limits.set_up;

@@ -45,7 +45,7 @@ impl RunContext<'_> {
     ) -> Result<Configuration, StepError> {
         let facts = self.facts(host_name)?;
         let node = &self.at_its_address(host_name, node);
-        let mut configuration = node::render_with_ensemble(&self.desired.spec, ensemble, node, &facts);
+        let mut configuration = node::render(&self.desired.spec, ensemble, node, &facts);
         configuration.initializes_registry = self.initializes_registry(host_name);
         self.with_secrets(work, configuration).await
     }
@@ -57,9 +57,8 @@ impl RunContext<'_> {
         mut configuration: Configuration,
     ) -> Result<Configuration, StepError> {
         configuration.add_substitutes(&self.substitute_lines());
-        if let Some(protection) = self.protection
-            && configuration.needs_secrets()
-        {
+        let protection = self.protection;
+        if configuration.needs_secrets() {
             // After a failure, the next step that waits here tries again.
             let secrets = self.secrets.get_or_try_init(|| async {
                 if self.known().is_silent {
@@ -236,7 +235,7 @@ impl RunContext<'_> {
     }
 
     fn must_have_secrets(&self, master: &WantedMachine) -> bool {
-        self.observed.protection().is_some() && self.observed.was_set_up(&master.host_name)
+        self.observed.protection().has_secrets() && self.observed.was_set_up(&master.host_name)
     }
 
     /// Asks these masters for their secrets. Fails if there are none, but a master that did not answer may have some.
@@ -266,7 +265,7 @@ impl RunContext<'_> {
             }
         }
         // A cluster that was protected before has secrets. New ones would lock out the masters that did not answer.
-        if copies.is_empty() && self.observed.protection().is_some() {
+        if copies.is_empty() && self.observed.protection().has_secrets() {
             if let Some(error) = problem {
                 return Err(error.into());
             }

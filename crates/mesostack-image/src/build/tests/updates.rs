@@ -29,6 +29,8 @@ async fn a_build_without_changes_leaves_no_template_even_if_failed_builds_are_ke
 #[test]
 fn packages_and_marathons_container_image_count_as_changes_and_the_time_does_not() {
     let manifest = |packages: &[(&str, &str)], marathon: &str| Manifest {
+        kept: Vec::new(),
+        kept_checksums: String::new(),
         head: crate::manifest::tests::head(),
         system: String::new(),
         programs: [("marathon".to_owned(), marathon.to_owned())].into(),

@@ -184,6 +184,7 @@ mod tests {
             is_deploying: false,
             changed_at: "2027-01-05T10:00:00.500Z".parse().ok(),
             last_failure: None,
+            versions: Default::default(),
             needs: Default::default(),
         };
         let mut report = fields;

@@ -12,7 +12,6 @@ use crate::{
 
 /// The teams of a node's last set-up. The default is that of a node without teams.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct AppliedTeams {
     pub teams: Vec<Team>,
     /// The Unix time of that set-up.

@@ -21,8 +21,8 @@ pub fn user_data_audit_script(spec: &Spec) -> String {
 
 impl AuditFacts {
     /// Names the places at which a task reaches the user-data, from the output of [`user_data_audit_script`].
-    pub fn judge_user_data(&self, protection: Option<Protection>) -> Vec<AuditProblem> {
-        let cure = if !protection.is_some_and(|protection| protection.required.firewall) {
+    pub fn judge_user_data(&self, protection: Protection) -> Vec<AuditProblem> {
+        let cure = if !protection.required.firewall {
             SECURE
         } else if self.get("firewall") == "missing" {
             NEW_IMAGE

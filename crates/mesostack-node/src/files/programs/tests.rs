@@ -14,7 +14,7 @@ use super::*;
 use crate::{
     data::facts::Facts,
     protection::{LoginChanges, Protection},
-    tests::render,
+    tests::render_for_file,
 };
 
 const PACKAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/python/mesostack_node");
@@ -36,10 +36,9 @@ fn node_files(is_master: bool, lines: &str) -> Vec<File> {
         format!("cloud.zone = 'z'\naccess.allow = ['198.18.0.1']\n[ingress]\nallow = ['0.0.0.0/0']\n{lines}");
     let (spec, _) = Spec::parse(&text, "mesostack.toml", Path::new("/")).unwrap();
     let protection = Protection::of_new_cluster(Measures { encryption: true, ..Measures::ALL });
-    let protection =
-        protection.map(|state| Protection { logins: LoginChanges { all: 1, frameworks: 0 }, ..state });
+    let protection = Protection { logins: LoginChanges { all: 1, frameworks: 0 }, ..protection };
     let facts = Facts { public_address: Ipv4Addr::new(198, 18, 0, 10), template: None, protection };
-    render(&spec, &if is_master { spec.masters() } else { spec.agents() }[0], &facts).files
+    render_for_file(&spec, &if is_master { spec.masters() } else { spec.agents() }[0], &facts).files
 }
 
 fn write(root: &Path, files: &[File]) {

@@ -8,20 +8,12 @@ use rand::{RngExt, distr::Alphanumeric};
 use secrecy::{ExposeSecret, SecretString};
 use serde::{Deserialize, Serialize};
 
-use super::{LoginChanges, LoginKind, LoginName, Logins, Protection, TaskSecrets, authority::Authority};
+use super::{LoginChanges, LoginKind, Logins, Protection, TaskSecrets, authority::Authority};
 
 mod format_1;
 
-/// Version of the file with the secrets.
-const VERSION: u32 = 2;
-/// Version of a file with named logins. Earlier releases refuse it: they would write the file again without them.
-const VERSION_WITH_LOGINS: u32 = 3;
-/// Version of a file with a login for deployments, whose kind earlier releases do not know.
-const VERSION_WITH_GROUPS: u32 = 4;
-/// Version of a file with secrets of applications.
-const VERSION_WITH_TASK_SECRETS: u32 = 5;
-/// Version of a file with a secret whose name no login could have. Earlier releases would call the file damaged.
-const VERSION_WITH_ANY_NAMES: u32 = 6;
+/// Version of the file with the secrets. The versions from 2 on only lack fields and values of the later ones.
+const VERSION: u32 = 6;
 /// Length of a password. ZooKeeper's and Mesos' formats allow letters and digits everywhere.
 const PASSWORD_LENGTH: usize = 32;
 
@@ -48,9 +40,9 @@ impl fmt::Display for SecretTotals {
 pub struct Secrets {
     authority: Authority,
     generations: BTreeMap<u32, Passwords>,
-    #[serde(default, skip_serializing_if = "Logins::is_unused")]
+    #[serde(default)]
     pub logins: Logins,
-    #[serde(default, skip_serializing_if = "TaskSecrets::is_unused")]
+    #[serde(default)]
     pub of_tasks: TaskSecrets,
 }
 
@@ -81,7 +73,6 @@ pub struct Passwords {
 
 /// Error of reading a master's file with the secrets.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum UnreadableSecrets {
     /// The file is damaged. The message names no contents.
     #[error("the file is damaged (line {line})")]
@@ -238,16 +229,7 @@ impl Secrets {
             #[serde(flatten)]
             secrets: &'a Secrets,
         }
-        let version = match &self.logins {
-            _ if self.of_tasks.by_name.keys().any(|name| name.0.parse::<LoginName>().is_err()) => {
-                VERSION_WITH_ANY_NAMES
-            }
-            _ if !self.of_tasks.is_unused() => VERSION_WITH_TASK_SECRETS,
-            logins if logins.is_unused() => VERSION,
-            logins if logins.groups().is_empty() => VERSION_WITH_LOGINS,
-            _ => VERSION_WITH_GROUPS,
-        };
-        serde_json::to_string_pretty(&File { version, secrets: self })
+        serde_json::to_string_pretty(&File { version: VERSION, secrets: self })
             .map_or_else(|_| String::new(), |text| text + "\n")
             .into()
     }
@@ -267,7 +249,7 @@ impl Secrets {
         let Head { version } = serde_json::from_str(text).map_err(damaged)?;
         match version {
             0 | 1 => serde_json::from_str::<format_1::Secrets>(text).map(Self::from).map_err(damaged),
-            VERSION..=VERSION_WITH_ANY_NAMES => serde_json::from_str(text).map_err(damaged),
+            2..=VERSION => serde_json::from_str(text).map_err(damaged),
             later => Err(UnreadableSecrets::Newer(later)),
         }
     }
@@ -379,14 +361,24 @@ mod tests {
     }
 
     #[test]
-    fn only_a_file_with_logins_has_the_format_3() {
+    fn a_file_of_each_version_from_2_on_is_written_in_the_newest_version() {
+        let mut file: serde_json::Value = serde_json::from_str(secrets().to_text().expose_secret()).unwrap();
+        let newest = file.clone();
+        assert_eq!(newest["version"], 6);
+        file.as_object_mut().unwrap().retain(|field, _| field != "logins" && field != "of_tasks");
+        for version in 2..=VERSION {
+            file["version"] = version.into();
+            let written = Secrets::parse(&file.to_string().into()).unwrap().to_text();
+            assert_eq!(serde_json::from_str::<serde_json::Value>(written.expose_secret()).unwrap(), newest);
+        }
+    }
+
+    #[test]
+    fn a_login_is_read_back_and_never_printed() {
         let mut secrets = secrets();
         let name = "ci".parse().expect("a name");
-        let text = secrets.to_text();
-        assert!(text.expose_secret().contains("\"version\": 2") && !text.expose_secret().contains("logins"));
         secrets.logins.add(&name, LoginKind::Framework);
         let text = secrets.clone().for_protection(state(2, None, 2)).to_text();
-        assert!(text.expose_secret().contains("\"version\": 3"));
         let password = |secrets: &Secrets| {
             secrets.logins.get(&name).expect("a login").password.expose_secret().to_owned()
         };
@@ -395,28 +387,22 @@ mod tests {
     }
 
     #[test]
-    fn only_a_file_with_a_login_for_deployments_has_the_format_4() {
+    fn the_group_of_a_login_for_deployments_is_read_back() {
         let mut secrets = secrets();
         let name = "ci".parse().expect("a name");
         secrets.logins.add_for_group(&name, LoginKind::Deploy, &"/shop".parse().expect("a group"));
-        assert!(secrets.to_text().expose_secret().contains("\"version\": 4"));
-        let mut read = Secrets::parse(&secrets.to_text()).expect("secrets");
+        let read = Secrets::parse(&secrets.to_text()).expect("secrets");
         assert_eq!(read.logins.groups()[&name].to_string(), "/shop");
-        read.logins.remove(&name);
-        assert!(read.to_text().expose_secret().contains("\"version\": 3"));
     }
 
     #[test]
-    fn a_secret_can_have_the_name_of_a_variable_and_only_then_the_file_has_the_format_6() {
+    fn a_secret_can_have_the_name_of_a_variable() {
         use crate::protection::{SecretName, TaskSecret};
         let long = "SPRING_SECURITY_OAUTH2_CLIENT_SECRET";
-        for (name, version) in
-            [("tls.key", 5), ("DATABASE_URL", 6), ("2FA", 6), ("_a", 6), ("marathon", 6), (long, 6)]
-        {
+        for name in ["tls.key", "DATABASE_URL", "2FA", "_a", "marathon", long] {
             let mut secrets = secrets();
             let name = SecretName::of_secret(name).unwrap();
             secrets.of_tasks.put(&name, &TaskSecret::new(["root".to_owned()].into(), b"value"), 0);
-            assert!(secrets.to_text().expose_secret().contains(&format!("\"version\": {version}")), "{name}");
             assert!(Secrets::parse(&secrets.to_text()).unwrap().of_tasks.by_name.contains_key(&name));
         }
         for name in ["", ".new", "..", "-a", "a/b", "a*", "A=b", "ä", &"a".repeat(31), &"a_".repeat(33)] {
@@ -429,7 +415,7 @@ mod tests {
         let text = secrets().to_text().expose_secret().replace("\"gateway\": \"", "\"gateway\": 1\"");
         let error = Secrets::parse(&text.into()).expect_err("damaged").to_string();
         assert!(error.starts_with("the file is damaged (line"), "{error}");
-        let newer = secrets().to_text().expose_secret().replace("\"version\": 2", "\"version\": 9");
+        let newer = secrets().to_text().expose_secret().replace("\"version\": 6", "\"version\": 9");
         assert!(matches!(Secrets::parse(&newer.into()), Err(UnreadableSecrets::Newer(9))));
     }
 

@@ -64,7 +64,10 @@ struct EncryptionSettings {
 }
 
 fn files(Inputs { own, facts, .. }: Inputs<'_>) -> Vec<File> {
-    let Some(protection) = facts.protection.filter(|it| it.accepted.encryption) else { return Vec::new() };
+    let protection = facts.protection;
+    if !protection.accepted.encryption {
+        return Vec::new();
+    }
     let mut files = PROGRAM.files(&EncryptionSettings {
         address: own.address,
         port: PORT,
@@ -94,7 +97,7 @@ fn files(Inputs { own, facts, .. }: Inputs<'_>) -> Vec<File> {
 /// Creates the checks of a master. The program itself notices a hang later, and its master would accept requests without a tunnel
 /// meanwhile. No TCP port of `wireguard-go` listens, so it is only killed if a signal has stopped it.
 fn hang_checks(Inputs { own, facts, .. }: Inputs<'_>) -> Vec<HangCheck> {
-    if own.role == Role::Master && facts.protection.is_some_and(|it| it.accepted.encryption) {
+    if own.role == Role::Master && facts.protection.accepted.encryption {
         vec![HangCheck::new(UNIT, PORT, ""), HangCheck::new(WIREGUARD_GO_UNITS, PORT + 1, "")]
     } else {
         Vec::new()

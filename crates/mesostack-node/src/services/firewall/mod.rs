@@ -59,7 +59,10 @@ pub(crate) fn script() -> Script {
 
 /// Creates the files of a node, if the cluster is protected.
 fn files(Inputs { spec, masters, own, facts, .. }: Inputs<'_>) -> Vec<File> {
-    let Some(protection) = facts.protection else { return Vec::new() };
+    let protection = facts.protection;
+    if !protection.has_secrets() {
+        return Vec::new();
+    }
     let service = boot_unit("Firewall of the Mesos cluster", "", RULES_PATH);
     let rules = if protection.required.firewall { rules(spec, masters, own.role) } else { String::new() };
     // The first two lines remove earlier rules, whether there are any or not.

@@ -60,7 +60,7 @@ pub(crate) fn program(spec: &Spec) -> String {
 
 /// Creates the files of a node, if the cluster requires the firewall.
 pub(super) fn files(Inputs { spec, facts, .. }: Inputs<'_>) -> Vec<File> {
-    if !facts.protection.is_some_and(|protection| protection.required.firewall) {
+    if !facts.protection.required.firewall {
         return Vec::new();
     }
     // cloud-init has read the user-data before the network counts as online.

@@ -15,7 +15,7 @@ use crate::protection::{LoginKind, Protection};
 /// Protection of the gateway's ports.
 #[derive(Clone, Debug)]
 pub(super) struct PortGuard {
-    protection: Option<Protection>,
+    protection: Protection,
     /// Access control list with the addresses of the masters, which ask each other's gateways.
     masters: String,
     has_teams: bool,
@@ -41,21 +41,17 @@ pub(super) fn master_addresses(masters: &[Node]) -> String {
 }
 
 impl PortGuard {
-    pub(super) fn of(protection: Option<Protection>, masters: &[Node], spec: &Spec) -> Self {
+    pub(super) fn of(protection: Protection, masters: &[Node], spec: &Spec) -> Self {
         Self { protection, masters: master_addresses(masters), has_teams: !spec.teams.is_empty() }
-    }
-
-    fn is(&self, measure: impl Fn(Protection) -> bool) -> bool {
-        self.protection.is_some_and(measure)
     }
 
     /// Returns true if the gateway has the lists of named logins, and the group filter. Teams need the filter without any login.
     fn has_logins(&self) -> bool {
-        self.is(|protection| protection.logins.all > 0 || self.has_teams)
+        self.protection.has_secrets() && (self.protection.logins.all > 0 || self.has_teams)
     }
 
     fn accepts_tls(&self) -> bool {
-        self.is(|protection| protection.accepted.tls)
+        self.protection.accepted.tls
     }
 
     /// Settings with room for the connections inside, of which each TLS connection needs one.
@@ -78,7 +74,10 @@ impl PortGuard {
         } else {
             format!("    bind :{port}\n")
         };
-        let Some(protection) = self.protection else { return text };
+        let protection = self.protection;
+        if !protection.has_secrets() {
+            return text;
+        }
         let not_judged = self.with_logins(|| format!(" !{IS_JUDGED}"));
         text += &self.with_logins(|| group_filter::bind(name));
         if protection.required.tls {
@@ -105,31 +104,32 @@ impl PortGuard {
 
     /// Returns the text if the gateway asks for named logins, and else nothing.
     pub(super) fn with_logins(&self, text: impl FnOnce() -> String) -> String {
-        if self.has_logins() && self.is(|protection| protection.required.password) {
-            text()
-        } else {
-            String::new()
-        }
+        if self.has_logins() && self.protection.required.password { text() } else { String::new() }
     }
 
-    /// Returns the text if the gateway has the group filter and the cluster has teams, and else nothing.
+    /// Returns true if the cluster has teams, and the gateway passes their definitions to the group filter.
+    pub(super) fn filters_teams(&self) -> bool {
+        self.has_teams && self.protection.required.password
+    }
+
+    /// Returns the text if the gateway [filters teams](Self::filters_teams), and else nothing.
     pub(super) fn with_teams(&self, text: impl FnOnce() -> String) -> String {
-        if self.has_teams { self.with_logins(text) } else { String::new() }
+        if self.filters_teams() { text() } else { String::new() }
     }
 
     /// Returns the text if the gateway has passwords for the daemons, and else nothing.
     pub(super) fn with_secrets<'a>(&self, text: &'a str) -> &'a str {
-        if self.protection.is_some() { text } else { "" }
+        if self.protection.has_secrets() { text } else { "" }
     }
 
     /// Rule that replaces the user's password by the gateway's own. `variable` has it; without one, the password is removed.
     pub(super) fn authorization(&self, variable: Option<&str>) -> String {
-        let authenticates = self.is(|protection| protection.accepted.authentication);
+        let authenticates = self.protection.accepted.authentication;
         match variable {
             Some(variable) if authenticates => {
                 format!("    http-request set-header Authorization \"${{{variable}}}\"\n")
             }
-            _ if self.protection.is_some() => "    http-request del-header Authorization\n".to_owned(),
+            _ if self.protection.has_secrets() => "    http-request del-header Authorization\n".to_owned(),
             _ => String::new(),
         }
     }
@@ -137,7 +137,7 @@ impl PortGuard {
     /// Rule like [`Self::authorization`] for a master. A framework's own login stays, since its name is the framework's principal.
     pub(super) fn master_authorization(&self, variable: &str) -> String {
         let rule = self.authorization(Some(variable));
-        if self.is(|protection| protection.logins.frameworks > 0) {
+        if self.protection.logins.frameworks > 0 {
             format!("{} unless {}\n", rule.trim_end(), has_login(LoginKind::Framework))
         } else {
             rule
@@ -146,7 +146,7 @@ impl PortGuard {
 
     /// Header with the gateway's password in a health check.
     pub(super) fn check_header(&self, variable: &str) -> String {
-        if self.is(|protection| protection.accepted.authentication) {
+        if self.protection.accepted.authentication {
             format!(" hdr Authorization \"${{{variable}}}\"")
         } else {
             String::new()

@@ -4,11 +4,12 @@
 //! ZooKeeper, Mesos and Marathon, no order of replacements avoids several elections.
 
 use mesostack_config::Node;
+use serde_json::{Value, json};
 
 use super::{group_filter, guard::PortGuard, leader_backend};
 use crate::{
     data::{
-        gateway::{ROUTES_PATH, SCHEDULES_PATH},
+        gateway::{NODES_VERSION, ROUTES_PATH, SCHEDULES_PATH, TEAMS_PATH, VERSION_PATH},
         ports::{GATEWAY_MARATHON_PORT, MARATHON_PORT},
     },
     services::scheduler::SCHEDULES_SOCKET,
@@ -33,13 +34,28 @@ pub(super) fn frontend(guard: &PortGuard) -> String {
          \x20   http-request use-service lua.too_large if {{ req.hdr(Content-Length) -m reg [0-9]{{8}} }}\n\
          \x20   http-request use-service lua.too_large if {{ req.body_len ge {LARGEST_UNMEASURED_BODY} }} \
          !{{ req.hdr(Content-Length) -m found }}\n\
-         {}{}\
+         {}{}{}\
          \x20   use_backend schedules if {{ path_beg {SCHEDULES_PATH} }}\n\
          \x20   default_backend leading-marathon\n",
         guard.bind("marathon", GATEWAY_MARATHON_PORT),
+        own_pages(guard),
         guard.with_logins(group_filter::rule) + &guard.with_teams(group_filter::teams_rule),
         guard.with_secrets(&format!("    use_backend routes if {{ path {ROUTES_PATH} }}\n")),
     )
+}
+
+/// Rules for the pages that the gateway answers itself: its version, and the teams of a cluster without any.
+fn own_pages(guard: &PortGuard) -> String {
+    let page = |path: &str, body: Value| {
+        format!(
+            "    http-request return status 200 content-type application/json string '{body}' if {{ path {path} }}\n"
+        )
+    };
+    let mut rules = page(VERSION_PATH, json!({ "version": NODES_VERSION }));
+    if !guard.filters_teams() {
+        rules += &page(TEAMS_PATH, json!({ "teams": [] }));
+    }
+    rules
 }
 
 /// Lua service that answers requests with a body that is too large. It reads up to 64 MiB of the body first,

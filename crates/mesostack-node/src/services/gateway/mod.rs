@@ -122,7 +122,8 @@ fn files(spec: &Spec, masters: &[Node], facts: &Facts) -> Vec<File> {
         owner: OWNER.to_owned(),
         ..File::public(format!("{CONFIG_DIRECTORY}/{name}"), text, &[Unit::Gateway])
     };
-    let secret = facts.protection.map(|protection| SecretPart::Gateway {
+    let protection = facts.protection;
+    let secret = protection.has_secrets().then(|| SecretPart::Gateway {
         generations: protection.generations(),
         generation: protection.generation,
     });
@@ -133,9 +134,9 @@ fn files(spec: &Spec, masters: &[Node], facts: &Facts) -> Vec<File> {
     let code =
         lua.split_inclusive('\n').map(str::trim_start).filter(|line| !line.starts_with("--")).collect();
     let mut files = vec![File { secret, ..file("gateway.cfg", configuration) }, file("gateway.lua", code)];
-    let Some(protection) = facts.protection.filter(|protection| protection.accepted.tls) else {
+    if !protection.accepted.tls {
         return files;
-    };
+    }
     files.push(match &spec.security.certificate {
         Some(given) => file("gateway.pem", given.contents().expose_secret().to_owned()),
         None => {
@@ -169,7 +170,7 @@ fn configuration(spec: &Spec, masters: &[Node], facts: &Facts, guard: &PortGuard
         marathon::backend(masters, guard),
         marathon::schedules_backend(),
     ];
-    if facts.protection.is_some() {
+    if facts.protection.has_secrets() {
         sections.push(ingress::routes_backend(spec, masters) + &guard.with_logins(group_filter::backend));
     }
     if spec.ingress.is_some() {

@@ -79,11 +79,10 @@ pub(super) fn judged_socket(frontend: &str) -> String {
 
 /// Creates the files of a master, if the cluster has teams or has ever had a named login.
 fn files(Inputs { spec, facts, .. }: Inputs<'_>) -> Vec<File> {
-    let Some(protection) =
-        facts.protection.filter(|protection| protection.logins.all > 0 || !spec.teams.is_empty())
-    else {
+    let protection = facts.protection;
+    if !protection.has_secrets() || protection.logins.all == 0 && spec.teams.is_empty() {
         return Vec::new();
-    };
+    }
     let mut files = PROGRAM.with_unit(&settings(spec), UNIT, &SERVICE, "User=nobody\nNoNewPrivileges=yes\n");
     let groups = SecretPart::LoginGroups { changes: protection.logins.all };
     files.push(File { secret: Some(groups), ..File::public(GROUPS_FILE, String::new(), &[]) });

@@ -200,7 +200,8 @@ fn certificates(ingress: &Ingress, public_names: &[String], facts: &Facts) -> Ve
         mode: 0o600,
         ..File::public(path(&format!("{number:03}")), given.contents().expose_secret().to_owned(), &[])
     });
-    let issued = facts.protection.map(|protection| {
+    let protection = facts.protection;
+    let issued = protection.has_secrets().then(|| {
         let address = facts.public_address;
         let names = [&ingress.names, public_names].concat();
         let secret = SecretPart::IngressCertificate { address, names, generation: protection.generation };

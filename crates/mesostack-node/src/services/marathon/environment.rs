@@ -37,7 +37,7 @@ const MARATHON_COLLECTOR_PAUSE: &str = "20000000";
 pub(super) fn file(Inputs { spec, own, facts, .. }: Inputs<'_>) -> File {
     let server = std::slice::from_ref(own);
     let own = own.address.to_string();
-    let authenticates = facts.protection.is_some_and(|protection| protection.used.authentication);
+    let authenticates = facts.protection.used.authentication;
     let url = |port| public_url(facts.public_address, port, facts.protection);
     let mut variables = vec![
         ("MARATHON_MASTER", zookeeper_url(server, "mesos")),
@@ -69,13 +69,12 @@ pub(super) fn file(Inputs { spec, own, facts, .. }: Inputs<'_>) -> File {
         // The address with the password is part of the secret lines.
         variables.retain(|(name, _)| *name != "MARATHON_ZK");
     }
-    variables.extend(facts.protection.map(authentication::of_marathon).unwrap_or_default());
-    let secret = facts.protection.filter(|protection| protection.used.authentication).map(|protection| {
-        SecretPart::Marathon {
-            servers: zookeeper_servers(server),
-            authenticates: protection.frameworks,
-            passwords: MastersPasswords::used(protection),
-        }
+    variables.extend(authentication::of_marathon(facts.protection));
+    let protection = facts.protection;
+    let secret = authenticates.then(|| SecretPart::Marathon {
+        servers: zookeeper_servers(server),
+        authenticates: protection.frameworks,
+        passwords: MastersPasswords::used(protection),
     });
     // Only a Marathon from a package restarts for the pause. On the container image's Java 8, the collector leaves the versions
     // of deployments. It can delete the version of a running instance, which `apps` and `upkeep` allow for.

@@ -18,11 +18,10 @@ use crate::{
 /// Environment of the Mesos master. It advertises its guest address, so that its redirects work for frameworks inside the
 /// cluster. The gateway and `rendering/scripts/mend-web-interface.sh` keep that address from clients outside.
 pub(super) fn master(Inputs { spec, ensemble, masters, own, facts, .. }: Inputs<'_>) -> File {
-    let zookeeper = match facts.protection {
-        Some(protection) if protection.used.authentication => {
-            format!("file://{ZOOKEEPER_URL_FILE}")
-        }
-        _ => zookeeper_url(masters, "mesos"),
+    let zookeeper = if facts.protection.used.authentication {
+        format!("file://{ZOOKEEPER_URL_FILE}")
+    } else {
+        zookeeper_url(masters, "mesos")
     };
     let variables = [
         ("MESOS_ZK", zookeeper),
@@ -41,7 +40,7 @@ pub(super) fn master(Inputs { spec, ensemble, masters, own, facts, .. }: Inputs<
         // default limit is two replies per second.
         ("LIBPROCESS_METRICS_SNAPSHOT_ENDPOINT_RATE_LIMIT", String::new()),
     ];
-    let mut protected = facts.protection.map(authentication::of_master).unwrap_or_default();
+    let mut protected = authentication::of_master(facts.protection);
     protected.extend(sender_check(spec));
     environment_file(spec, Unit::MesosMaster, "mesos-master", &[variables.as_slice(), &protected].concat())
 }
@@ -76,7 +75,7 @@ pub(super) fn agent(Inputs { spec, masters, own, facts, .. }: Inputs<'_>) -> Fil
     if let Some(template) = &facts.template {
         variables.push(("MESOS_ATTRIBUTES", format!("{IMAGE_ATTRIBUTE}:{}", legal_attribute(template))));
     }
-    variables.extend(facts.protection.map(authentication::of_agent).unwrap_or_default());
+    variables.extend(authentication::of_agent(facts.protection));
     variables.extend(sender_check(spec));
     variables.extend(spec.tasks.as_ref().and_then(containers::logins_variable));
     // The fetcher and the pulls of images inherit these variables, and tasks do not.

@@ -30,7 +30,7 @@ struct Settings {
 
 /// Creates the files of a master, if the masters log in to ZooKeeper.
 pub(crate) fn files(node: Inputs<'_>) -> Vec<File> {
-    if !node.facts.protection.is_some_and(|protection| protection.used.authentication) {
+    if !node.facts.protection.used.authentication {
         return Vec::new();
     }
     let mut files = PROGRAM.files(&Settings {

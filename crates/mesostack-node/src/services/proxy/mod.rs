@@ -143,13 +143,9 @@ mod tests {
 
     use super::*;
     use crate::{
-        data::facts::Facts,
         files::configuration::Configuration,
-        tests::{render, user_data},
+        tests::{facts, render_for_file, user_data_for_file},
     };
-
-    const FACTS: Facts =
-        Facts { public_address: std::net::Ipv4Addr::LOCALHOST, template: None, protection: None };
 
     fn spec(proxy: &str, agents: u16) -> Spec {
         let text = format!(
@@ -160,7 +156,7 @@ mod tests {
     }
 
     fn agent(spec: &Spec) -> Configuration {
-        render(spec, &spec.agents()[0], &FACTS)
+        render_for_file(spec, &spec.agents()[0], &facts())
     }
 
     #[test]
@@ -179,7 +175,12 @@ mod tests {
     fn a_configuration_with_a_login_is_not_in_user_data() {
         for (proxy, is_in_user_data) in [("one:1", true), ("ada:sesame@one:1", false)] {
             let spec = spec(proxy, 1);
-            let text = user_data(&spec, &spec.agents()[0], Some(&FACTS), &remote::HostKeyPair::generate());
+            let text = user_data_for_file(
+                &spec,
+                &spec.agents()[0],
+                Some(&facts()),
+                &remote::HostKeyPair::generate(),
+            );
             assert_eq!(text.expose_secret().contains("set-up.z85"), is_in_user_data);
         }
     }

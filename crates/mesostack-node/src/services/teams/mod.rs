@@ -50,8 +50,7 @@ struct SharesSettings<'a> {
 /// Creates the files of a node, if the cluster has teams. The programs need the passwords and the launcher's folder of `authentication`.
 fn files(node: Inputs<'_>) -> Vec<File> {
     let Inputs { spec, own, facts, .. } = node;
-    if spec.teams.is_empty() || !facts.protection.is_some_and(|protection| protection.required.authentication)
-    {
+    if spec.teams.is_empty() || !facts.protection.required.authentication {
         return Vec::new();
     }
     if own.role == Role::Agent {

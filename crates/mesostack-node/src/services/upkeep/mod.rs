@@ -125,7 +125,7 @@ fn files(node: Inputs<'_>) -> Vec<File> {
 fn master_settings(node: Inputs<'_>) -> MasterSettings {
     let kept_versions = node.spec.program_flags.marathon.text("zk_max_versions");
     let kept_versions = kept_versions.and_then(|text| text.parse().ok()).unwrap_or(DEFAULT_KEPT_VERSIONS);
-    let has_tls = node.facts.protection.is_some_and(|protection| protection.accepted.tls);
+    let has_tls = node.facts.protection.accepted.tls;
     let gateway =
         Gateway { unit: Unit::Gateway.name(), port: GATEWAY_MESOS_PORT, certificate_file: CERTIFICATE_PATH };
     MasterSettings {

@@ -69,17 +69,17 @@ pub fn listed_servers(masters: u16, wanted: u16) -> u16 {
 ///
 /// If Mesos and Marathon log in, their user has access to all data, also to that of a restored backup, whose owner had another
 /// password. While not all log in with the same password, access rights don't count: data can have an earlier owner.
-fn files(spec: &Spec, masters: u16, own: &Node, protection: Option<Protection>) -> Vec<File> {
+fn files(spec: &Spec, masters: u16, own: &Node, protection: Protection) -> Vec<File> {
     let servers = (1..=listed_servers(masters, spec.cluster.masters))
         .filter_map(|number| spec.node(Role::Master, number));
     let servers = servers.collect::<Vec<_>>();
     let mut settings = File::public(SETTINGS_PATH, configuration(&servers, own), &[Unit::ZooKeeper]);
     let mut options =
         format!("{} {JAVA_OPTIONS}", own_flags::heap_option(spec.daemons.zookeeper_heap, HEAP_PERCENT));
-    if protection.is_some_and(Protection::ignores_access_rights) {
+    if protection.has_secrets() && protection.ignores_access_rights() {
         options = format!("{options} {IGNORE_ACCESS_RIGHTS}");
     }
-    if let Some(protection) = protection.filter(|protection| protection.accepted.authentication) {
+    if protection.accepted.authentication {
         settings.mode = 0o640;
         settings.owner = "root:zookeeper".to_owned();
         settings.secret = Some(SecretPart::ZooKeeperOwner(MastersPasswords::newest(protection)));

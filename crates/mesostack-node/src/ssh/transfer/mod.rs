@@ -27,7 +27,6 @@ pub use self::{
 
 /// Error of copying a file or folder.
 #[derive(Debug, thiserror::Error, Diagnostic)]
-#[non_exhaustive]
 pub enum Error {
     /// A file of this machine cannot be read or written.
     #[error("{}: {source}", path.display())]

@@ -27,7 +27,6 @@ pub struct ApplicationProblem {
 
 /// Reason why an application or a pod lacks healthy instances.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum ApplicationCause {
     /// A constraint `GROUP_BY` on this field has no number. Marathon divides by zero, and launches nothing.
     StopsMarathon(String),

@@ -4,7 +4,7 @@ use tokio::time::Instant;
 
 use super::problem::{ApplicationCause, ApplicationProblem};
 use crate::{
-    placement::{Details, Room},
+    placement::{Room, Rules, role_of},
     ssh::clients::Gateway,
 };
 
@@ -15,15 +15,14 @@ pub async fn explain_quotas(gateway: &Gateway, problems: &mut [ApplicationProble
     }
     let quotas = gateway.master.quotas(deadline).await.ok().and_then(mesos::Reply::leading);
     let Some(quotas) = quotas.filter(|quotas| !quotas.is_empty()) else { return };
-    let Ok(listed) = gateway.marathon.run_spec_list(deadline).await else { return };
-    let details = Details { definitions: listed.details, quotas, ..Details::default() };
+    let Ok(run_specs) = gateway.marathon.run_specs(deadline).await else { return };
     // A limit does not depend on the agents.
-    let room = Room::new(&[], details.default_rules(), |_| true);
+    let room = Room::new(&[], Rules::without_file(&quotas), |_| true);
     for problem in problems.iter_mut().filter(|problem| problem.cause.lacks_room()) {
-        if let Some(spec) = listed.run_specs.iter().find(|spec| spec.id == problem.id)
+        if let Some(spec) = run_specs.iter().find(|spec| spec.id == problem.id)
             && room.exceeds_quota(&room.request(spec))
         {
-            problem.cause = ApplicationCause::ExceedsQuota(details.role_of(spec).to_owned());
+            problem.cause = ApplicationCause::ExceedsQuota(role_of(spec).to_owned());
         }
     }
 }

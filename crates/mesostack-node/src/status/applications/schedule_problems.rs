@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::problem::{ApplicationCause, ApplicationProblem, ApplicationReading};
 use crate::{
+    actions::gateway_pages::PageError,
     actions::schedules::{Report, ScheduleProblem},
     data::schedules::{RUN_OF_LABEL, is_schedule},
 };
@@ -11,7 +12,7 @@ use crate::{
 /// Adds the problems of schedules. Removes the runs that only start, since a strict check at a due time would otherwise fail.
 pub(super) fn with_schedules(
     reading: ApplicationReading,
-    report: &Result<Report, mesos::Error>,
+    report: &Result<Report, PageError>,
 ) -> Vec<ApplicationProblem> {
     let ApplicationReading { run_specs, mut problems } = reading;
     let runs = run_specs.iter().filter(|spec| spec.labels.contains_key(RUN_OF_LABEL));

@@ -4,7 +4,6 @@ pub(crate) mod faults;
 pub(crate) mod quorum;
 mod stopped_marathon;
 mod summary;
-mod wait;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -184,7 +183,6 @@ impl ZooKeeperStatus {
 /// Role of a ZooKeeper server in the ensemble.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum ZooKeeperRole {
     Leader,
     Follower,
@@ -232,7 +230,6 @@ pub struct AgentStatus {
 /// State of an agent in the eyes of the masters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum AgentState {
     /// Connected; it can get tasks.
     Active,

@@ -5,6 +5,7 @@ use std::{sync::Arc, time::Duration};
 use futures::future::join_all;
 use mesos::{Address, Connect, Marathon, Master, Ping, Registry, Reply, zookeeper};
 use mesostack_config::{Node, lengthened};
+use mesostack_messages::wait::{Check, poll_in_task};
 use remote::Session;
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_util::sync::CancellationToken;
@@ -62,14 +63,16 @@ impl Daemons {
 /// unreachable master delays the result by seconds, and so does a gateway that does not find the leaders.
 pub async fn status(nodes: &SshNodes, members: Members<'_>, deadline: Instant) -> Status {
     let settled = deadline.min(Instant::now() + lengthened(GATEWAY_DELAY));
-    loop {
+    poll_in_task(|| async move {
         let status = ask_all(nodes, members, deadline).await;
         let lags = status.gateways.iter().any(|gateway| gateway.answers && !status.finds_leaders(gateway));
-        if !lags || Instant::now() + GATEWAY_INTERVAL >= settled {
-            return status;
+        if lags {
+            Check::again_until(GATEWAY_INTERVAL, settled - GATEWAY_INTERVAL, status)
+        } else {
+            Check::Done(status)
         }
-        sleep(GATEWAY_INTERVAL).await;
-    }
+    })
+    .await
 }
 
 async fn ask_all(nodes: &SshNodes, members: Members<'_>, deadline: Instant) -> Status {

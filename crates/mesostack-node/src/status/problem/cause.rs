@@ -6,7 +6,6 @@ use super::exits::Exits;
 
 /// Cause of a problem. A text is the error of the question.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Cause {
     MachineStopped,
     MachineMissing,

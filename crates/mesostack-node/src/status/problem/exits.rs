@@ -15,7 +15,6 @@ pub struct Exits {
 
 /// The place of the cause for a service's exits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum ExitReason {
     /// Marathon cannot read the list of its stored versions.
     TooManyVersions,

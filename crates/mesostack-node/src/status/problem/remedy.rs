@@ -11,7 +11,6 @@ pub const LOST_MASTERS_HELP: &str = "restore the masters' machines in the cloud 
 
 /// The next step for a problem. `Display` makes the text for the user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum Remedy<'a> {
     #[error("`mesostack heal` starts it")]
     StartMachine,

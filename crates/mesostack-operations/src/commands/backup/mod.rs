@@ -59,7 +59,6 @@ pub enum DiskSnapshots<'a> {
 
 /// A written backup.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Written {
     pub taken: Taken,
     /// The parts that the backup should have, and lacks.
@@ -349,9 +348,10 @@ async fn read_secrets(
     recipients: &[Recipient],
 ) -> Result<Parts> {
     let mut parts = Parts::default();
-    let Some(recorded) = observed.protection().filter(|recorded| !recorded.accepted.is_empty()) else {
+    let recorded = observed.protection();
+    if recorded.accepted.is_empty() {
         return Ok(parts);
-    };
+    }
     let lacking = |why| Ok(Parts { missing: vec![MissingPart::Secrets { why }], ..Parts::default() });
     if recipients.is_empty() {
         return lacking("no key could decrypt them; name a public key with --recipient");

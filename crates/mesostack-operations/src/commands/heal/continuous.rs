@@ -8,7 +8,7 @@ use mesostack_cluster::{
     scaling::{Decision, SizeChange},
 };
 use mesostack_config::Document;
-use mesostack_messages::UserError;
+use mesostack_messages::{UserError, wait::Waiter};
 use miette::Result;
 use tokio::time::Instant;
 

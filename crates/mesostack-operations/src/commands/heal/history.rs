@@ -112,11 +112,6 @@ impl History {
         (now - *at < REFUSAL_TIME).then_some(reason)
     }
 
-    /// Returns true if a repair of the node was begun.
-    pub(crate) fn has_begun(&self, name: NodeName) -> bool {
-        self.attempts(name).last.is_some()
-    }
-
     pub(super) fn attempts(&self, name: NodeName) -> Attempts {
         self.nodes.get(&name).cloned().unwrap_or_default()
     }

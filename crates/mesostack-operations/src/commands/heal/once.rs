@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mesostack_cluster::{Observed, scaling::Verdict};
 use mesostack_config::{NodeName, lengthened};
+use mesostack_messages::wait::Waiter;
 use mesostack_node::{Cause, Problem, Status, host_name_of};
 use miette::Result;
 use serde::Serialize;
@@ -38,7 +39,6 @@ pub struct HealOverview {
 
 /// The repairs that are needed, with their effects on machines. Its JSON is that of `mesostack heal --dry-run`.
 #[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
 pub struct HealPreview {
     #[serde(flatten)]
     pub overview: HealOverview,

@@ -86,7 +86,7 @@ impl RemainingData {
             secrets = answers.newest;
         }
 
-        let has_had_logins = observed.protection().is_some_and(|recorded| recorded.logins.all > 0);
+        let has_had_logins = observed.protection().logins.all > 0;
         if interrupted.is_some()
             && has_had_logins
             && secrets.is_none()

@@ -57,9 +57,10 @@ impl RecoverOverview {
 
 /// Describes what becomes of the passwords, of the named logins and of the secrets of applications.
 pub(super) fn secrets_text(observed: &Observed, kept: Option<&Secrets>, has_lost_masters: bool) -> String {
-    let Some(recorded) = observed.protection().filter(|recorded| !recorded.accepted.is_empty()) else {
+    let recorded = observed.protection();
+    if recorded.accepted.is_empty() {
         return String::new();
-    };
+    }
     let mut text = String::new();
     if let Some(kept) = kept {
         text += &format!("  comes back: {}, and the certificate authority\n", kept.totals());

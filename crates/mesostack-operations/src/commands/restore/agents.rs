@@ -8,7 +8,10 @@ use std::{sync::Arc, time::Duration};
 use futures::FutureExt;
 use mesostack_cluster::Observed;
 use mesostack_config::lengthened;
-use mesostack_messages::events::{Listener, Steps};
+use mesostack_messages::{
+    events::{Listener, Steps},
+    wait::{Check, until},
+};
 use mesostack_node::{AgentState, AgentStatus};
 use miette::Result;
 use tokio::time::Instant;
@@ -37,7 +40,7 @@ pub(super) async fn await_registration(
     let waiting = async {
         let deadline = Instant::now() + lengthened(REGISTRATION_TIMEOUT);
         let mut reported = false;
-        loop {
+        let check = async || {
             let reading = inventory.status(nodes, Instant::now() + lengthened(HEALTH_TIMEOUT));
             let agents = operation.cancellable(2 * HEALTH_TIMEOUT, reading).await?.agents;
             expects_list |= agents.iter().any(|agent| agent.state != AgentState::Unknown);
@@ -47,12 +50,13 @@ pub(super) async fn await_registration(
                 is_unregistered && !absent.contains_key(&agent.node)
             };
             let missing = agents.into_iter().filter(is_awaited).map(|agent| agent.node).collect::<Vec<_>>();
-            if missing.is_empty() || Instant::now() >= deadline {
-                return Ok::<_, miette::Report>(missing);
+            if missing.is_empty() {
+                return Ok(Check::Done(missing));
             }
             steps.waiting(STEP, "the agents to register", &mut reported);
-            operation.pause(POLL_INTERVAL).await?;
-        }
+            Ok(Check::again_until(POLL_INTERVAL, deadline, missing))
+        };
+        until(operation, check).await
     };
     let missing = steps.run(STEP, waiting.boxed_local(), |_| None).await?;
     if !missing.is_empty() {

@@ -80,7 +80,7 @@ pub async fn restore_cluster(
     let help = "set `tasks.role` in the file to that role, and run the restore again. Do not apply the file first, which makes empty disks";
     role_change(request.backup, marathon_role(operation.desired.spec()), help)?;
     let protection = Protection::of_new_cluster(operation.desired.spec().security.measures);
-    let secrets = if protection.is_some() { saved.map(|saved| saved.secrets) } else { None };
+    let secrets = if protection.has_secrets() { saved.map(|saved| saved.secrets) } else { None };
     let restoring = operation.run(&permit::RESTORE_CLUSTER, async |operation| {
         let Proposed { planned, has_only_copies, has_all_data } =
             Box::pin(propose(operation, request.backup, secrets.as_ref(), choice)).await?;
@@ -178,7 +178,7 @@ fn with_backup(
     let backup = format!("{} from {:.0}", manifest.cluster, manifest.created);
     let cluster = Some(ClusterRestore { backup, agents: agents.collect() });
     let first = Protection::of_new_cluster(desired.with_existing_agents(observed).spec().security.measures);
-    desired.changes_mut().protection = first.zip(secrets).map(|(first, secrets)| {
+    desired.changes_mut().protection = secrets.filter(|_| first.has_secrets()).map(|secrets| {
         let ChangeCounts { logins, task_secrets } = secrets.changes();
         Protection { logins, task_secrets, ..first }
     });

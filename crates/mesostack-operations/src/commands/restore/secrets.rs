@@ -8,7 +8,7 @@ use crate::{
     change::{Proposal, permit},
     commands::{
         logins::{carry_out, plan, read_secrets},
-        protect::{APPLY_FIRST, after_plan, protection_of},
+        protect::{APPLY_FIRST, after_plan},
     },
     operation::Operation,
 };
@@ -29,7 +29,7 @@ pub async fn restore_secrets(
             plan(operation, &operation.desired, operation.observe(&operation.desired).await?).await?;
         operation.check(&mut planned, APPLY_FIRST).await?;
         let mut secrets = read_secrets(operation, &planned).await?;
-        let recorded = protection_of(&planned);
+        let recorded = planned.observed.protection();
         let restored = secrets.restore(saved, differing, recorded);
         // A trial on a copy finds the values that only --replace would change.
         let kept = secrets.clone().restore(saved, DifferingSecrets::Replace, recorded);
@@ -53,7 +53,7 @@ pub async fn restore_secrets(
         let question = "Whoever has known these values can use them again. Restore them?";
         Ok(Proposal::ask(question, planned, async move |confirmed, planned| {
             let changing = carry_out(confirmed, planned, |planned, mut secrets| {
-                secrets.restore(saved, differing, protection_of(planned));
+                secrets.restore(saved, differing, planned.observed.protection());
                 Ok(secrets)
             });
             changing.await.map(|()| restored)

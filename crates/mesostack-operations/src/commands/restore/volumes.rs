@@ -10,7 +10,7 @@ use futures::FutureExt;
 use mesos::Instance;
 use mesostack_cluster::Observed;
 use mesostack_config::lengthened;
-use mesostack_messages::{UserError, events::Steps};
+use mesostack_messages::{UserError, events::Steps, wait::Waiter};
 use mesostack_node::{
     NodeEndpoint, Stability, Unit,
     nodes::{Nodes, Workloads},

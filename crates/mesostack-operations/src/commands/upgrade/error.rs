@@ -13,7 +13,6 @@ const CONTINUE: &str = "`mesostack status` shows the last log lines of failing s
 
 /// The reason why an upgrade stops.
 #[derive(Debug, thiserror::Error, Diagnostic)]
-#[non_exhaustive]
 pub enum Error {
     /// The cluster has no nodes.
     #[error("cluster {0} has no nodes that could be upgraded")]

@@ -69,7 +69,7 @@ fn host_and_path(text: &str) -> Option<(&str, &str)> {
 /// Returns true for a URL, and for a path of scp, rclone or Windows.
 fn is_remote(text: &str) -> bool {
     match host_and_path(text) {
-        // An earlier release may have made a folder with the name of the scheme.
+        // A URL stays one, even if a folder has the name of its scheme.
         Some((_, path)) if path.starts_with("//") => true,
         Some(_) if Path::new(first_part(text)).exists() => false,
         Some((host, path)) => host.contains('@') || path.is_empty() || path.contains(['/', '\\', '~']),

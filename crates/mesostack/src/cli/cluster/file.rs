@@ -60,7 +60,7 @@ impl Run {
 
     /// Reads the file and shows its warnings unless the command is everyday work.
     pub(crate) fn read_file(&self) -> miette::Result<Document> {
-        let read = Document::read_with(&self.options.file, self.local_files);
+        let read = Document::read(&self.options.file, self.local_files);
         let mut document = read.map_err(|error| self.with_demo_advice(error.into()))?;
         private_key::choose_file(&mut document.spec.access)?;
         if !self.is_everyday {

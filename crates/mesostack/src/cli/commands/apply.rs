@@ -199,7 +199,7 @@ fn addresses(planned: &Planned, applied: &Applied, scope: Scope) -> String {
     };
     let protection = planned.desired.protection(&planned.observed);
     let url = |port| url_for_clients(planned.desired.spec(), address, port, protection);
-    let password = if protection.is_some_and(|protection| protection.required.password) {
+    let password = if protection.required.password {
         ", and `mesostack credentials` prints the password for Mesos and Marathon"
     } else {
         ""

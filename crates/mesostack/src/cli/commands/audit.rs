@@ -137,7 +137,7 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
             not_checked.push(node.name());
             continue;
         };
-        if protection.is_some_and(|protection| !protection.ignores_access_rights()) {
+        if !protection.ignores_access_rights() {
             open_znodes.extend(facts.open_znodes_of_users());
         }
         for remark in facts.remarks_on_updates() {
@@ -224,7 +224,7 @@ async fn collect(
 }
 
 /// Sends plain requests to the interfaces from this machine. A firewall on the way is no problem.
-async fn outside(address: Ipv4Addr, protection: Option<Protection>) -> Vec<Weakness> {
+async fn outside(address: Ipv4Addr, protection: Protection) -> Vec<Weakness> {
     let mut problems = Vec::new();
     for (name, port) in [("Mesos", MESOS_PORT), ("Marathon", MARATHON_PORT)] {
         let Ok(Some(status)) = timeout(lengthened(REQUEST_TIMEOUT), plain_request(address, port)).await
@@ -232,7 +232,7 @@ async fn outside(address: Ipv4Addr, protection: Option<Protection>) -> Vec<Weakn
             continue;
         };
         if status != "307" {
-            let is_required = protection.is_some_and(|protection| protection.required.tls);
+            let is_required = protection.required.tls;
             let cure = if is_required {
                 "`mesostack apply` sets the gateways up again"
             } else {

@@ -18,7 +18,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) async fn changes(run: &Run, arguments: Changes) -> miette::Result<Exit> {
     let (cluster, observed) = run.within(TIMEOUT, Cluster::open_existing(run)).await?;
-    if observed.protection().is_none() {
+    if !observed.protection().has_secrets() {
         let message = "the gateways of a cluster without protection log no changes";
         return Err(UserError::new(message, "`mesostack apply --secure` protects the cluster").into());
     }

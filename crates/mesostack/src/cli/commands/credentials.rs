@@ -310,11 +310,12 @@ async fn read_from_masters(
     cluster: Cluster,
     observed: cluster::Observed,
 ) -> miette::Result<ProtectedCluster> {
-    let Some(protection) = observed.protection() else {
+    let protection = observed.protection();
+    if !protection.has_secrets() {
         let message =
             format!("Mesos and Marathon in cluster {} have no password", cluster.spec().cluster.name);
         return Err(UserError::new(message, "`mesostack apply --secure` protects them").into());
-    };
+    }
     let output = cluster::output::output(&cluster.desired, &observed).ok_or_else(|| cluster.no_address())?;
     let nodes = cluster.nodes()?;
     let mut masters = cluster.inventory(&observed).masters()?;

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use jiff::Zoned;
 use mesostack_cluster::scaling;
+use mesostack_messages::wait::{Check, until};
 use mesostack_node::{ApplicationProblem, Usage};
 use mesostack_operations::strict::{Readings, Strictness, Verdict};
 use miette::IntoDiagnostic;
@@ -83,11 +84,11 @@ pub(super) async fn status(run: &Run, arguments: arguments::Status) -> miette::R
     if arguments.watch {
         return watch(run, &cluster, reader).await;
     }
-    let until = arguments.wait_healthy.map(|limit| Instant::now() + limit);
-    let mut report = loop {
+    let end = arguments.wait_healthy.map(|limit| Instant::now() + limit);
+    let check = async || {
         let asked_at = Instant::now();
         let health = reader.read(&cluster).await;
-        let is_last = until.is_none_or(|until| Instant::now() + INTERVAL >= until) || run.stop.is_cancelled();
+        let is_last = end.is_none_or(|end| Instant::now() + INTERVAL >= end) || run.stop.is_cancelled();
         let report = match health {
             Ok(health) if health.status.healthy || is_last => {
                 complete(&cluster, &mut reader, health, asked_at).await
@@ -95,12 +96,13 @@ pub(super) async fn status(run: &Run, arguments: arguments::Status) -> miette::R
             other => other.map(|health| Report::new(health, None)),
         };
         match report.map(|report| report.judged(strictness)) {
-            Ok(report) if report.has_passed() || is_last => break report,
-            Err(error) if error.is::<SimulatedMachines>() || is_last => return Err(error),
+            Ok(report) if report.has_passed() || is_last => Ok(Check::Done(report)),
+            Err(error) if error.is::<SimulatedMachines>() || is_last => Err(error),
             // A cluster that is being created or repaired may not answer yet.
-            _ => run.until_interrupted(sleep(INTERVAL)).await?,
+            _ => Ok(Check::again(INTERVAL)),
         }
     };
+    let mut report = until(run, check).await?;
     reader.check_advice(&cluster, &mut report.health).await;
     run.print_answer(&report, || {
         text(&report) + &report.strict.as_ref().map(strict_text).unwrap_or_default()

@@ -12,7 +12,10 @@ use std::{
 };
 
 use mesostack_config::{Document, LocalFiles, lengthened};
-use mesostack_messages::events::{Event, SCHEMA};
+use mesostack_messages::{
+    events::{Event, SCHEMA},
+    wait::Waiter,
+};
 use mesostack_node::LoginResults;
 use mesostack_operations::cancellable;
 use miette::IntoDiagnostic;
@@ -64,6 +67,18 @@ pub(crate) struct Connected {
     pub(crate) address: String,
     /// The source of the API keys, such as a profile.
     pub(crate) source_of_keys: String,
+}
+
+impl Waiter for Run {
+    type Error = miette::Report;
+
+    async fn pause(&self, pause: Duration) -> miette::Result<()> {
+        self.until_interrupted(tokio::time::sleep(pause)).await
+    }
+
+    fn report(&self, waits_for: String) {
+        self.print_note(&format!("waiting for {waits_for}"));
+    }
 }
 
 impl Run {

@@ -200,7 +200,7 @@ impl PlacedCluster {
             }
             ["export", "ssh-config"] => {
                 let (_, desired, observed) = zone.plan(&client, file).await;
-                let export = mesostack_cluster::export::collect_export(&desired, &observed);
+                let export = mesostack_cluster::collect_export(&desired, &observed);
                 return export.map(drop).ok_or_else(|| "the cluster has no public address".to_owned());
             }
             // No recipe runs on a simulated machine, so only the inputs of the build are checked.

@@ -22,7 +22,7 @@ async fn kill_change(name: &str, prepared: &TestCluster, change: &LoginChange, c
         assert_eq!(logins(cluster).len(), count, "{at}");
         cluster.assert_complete(file(3, 0)).await;
         let (.., observed) = cluster.plan(&cluster.client(), file(3, 0)).await;
-        assert_eq!(observed.protection().expect("a protection").logins.all, changes, "{at}");
+        assert_eq!(observed.protection().logins.all, changes, "{at}");
     };
     kill_operation(name, prepared, 6, &run, finish).await;
     run(prepared, prepared.client()).await;

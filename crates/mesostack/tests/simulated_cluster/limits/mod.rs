@@ -176,8 +176,7 @@ async fn passwords_change_while_a_limit_allows_no_machine_for_a_lost_agent() {
     let rotate = Scenario(Run::Rotate, "");
     let (cluster, tenant) = rotate.prepare(Owner::Account, false).await;
     let client = tenant.client(&cluster);
-    let generation =
-        async || cluster.plan(&client, with_own_image(3, 3)).await.2.protection().map(|it| it.generation);
+    let generation = async || cluster.plan(&client, with_own_image(3, 3)).await.2.protection().generation;
     let before = generation().await;
     tenant.lose(&cluster, "mesos-agent-1").await;
     tenant.set_limit(&cluster, VOLUMES, 5).await;

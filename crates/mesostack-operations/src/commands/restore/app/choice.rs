@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
-use mesostack_cluster::{Observed, PersistentVolume, Snapshot};
+use mesostack_cluster::{Observed, PersistentVolume, Reading, Snapshot};
 use mesostack_config::NodeName;
 use serde::Serialize;
 
@@ -73,7 +73,7 @@ pub(super) fn sources(
     present: &[PersistentVolume],
     began: Option<Timestamp>,
 ) -> Result<Sources, Refused> {
-    if observed.snapshots.is_forbidden {
+    if observed.snapshots.listed_at == Reading::Forbidden {
         return Err(Refused::SnapshotsForbidden);
     }
     let mut snapshots = if saved.snapshots.is_empty() {

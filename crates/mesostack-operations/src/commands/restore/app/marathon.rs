@@ -8,7 +8,10 @@ use mesos::{ChangeReply, DefinitionKind, Marathon, RunSpec};
 use mesostack_backup::{Change, Definitions, merge};
 use mesostack_cluster::PersistentVolume;
 use mesostack_config::lengthened;
-use mesostack_messages::{ErrorContext, UserError};
+use mesostack_messages::{
+    ErrorContext, UserError,
+    wait::{Check, Deadline, until},
+};
 use miette::Result;
 use serde_json::Value;
 use tokio::time::Instant;
@@ -175,16 +178,15 @@ impl Cluster<'_> {
         mut is_done: impl FnMut(&Application) -> bool,
     ) -> Result<Option<Application>> {
         let deadline = self.operation.time_budget.step_deadline(self.desired.spec().deadlines.health);
-        loop {
+        let check = async || {
             let application = self.application(id).await;
             if application.as_ref().is_ok_and(&mut is_done) {
-                return application.map(Some);
+                return application.map(Some).map(Check::Done);
             }
-            if Instant::now() >= deadline {
-                return application.map(|_| None);
-            }
-            self.operation.pause(POLL_INTERVAL).await?;
-        }
+            let deadline = Deadline::At { time: deadline, result: application.map(|_| None) };
+            Ok(Check::Again { pause: POLL_INTERVAL, waits_for: String::new(), deadline })
+        };
+        until(self.operation, check).await
     }
 
     /// Returns the changes that deploy a backup's definition again, with the groups above that definition.

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use mesostack_cluster::{MachineState, Observed, RequestedChanges};
 use mesostack_config::{NodeName, Role, lengthened};
+use mesostack_messages::wait::Waiter;
 use mesostack_node::host_name_of;
 use miette::Result;
 use tokio::time::Instant;

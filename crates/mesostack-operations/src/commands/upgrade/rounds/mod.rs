@@ -16,7 +16,10 @@ use mesostack_cluster::{
 };
 use mesostack_config::{Node, NodeName, Role, Spec, lengthened};
 use mesostack_image::{catalogue, manifest::Label};
-use mesostack_messages::counted;
+use mesostack_messages::{
+    counted,
+    wait::{Check, Waiter, until},
+};
 use mesostack_node::{self as node, NodeEndpoint, Status};
 use miette::{Result, miette};
 use serde::Serialize;
@@ -403,9 +406,15 @@ impl Rounds<'_> {
 
     async fn wait_until_healthy(&self, observed: &Observed, upgrade: &Upgrade) -> Result<Status> {
         let deadline = self.operation.time_budget.step_deadline(self.desired.spec().deadlines.health);
-        let read = async || self.status(observed, upgrade).await;
-        let pause = async |interval| self.operation.pause(interval).await;
-        let status = Status::wait_until_healthy(deadline, HEALTH_INTERVAL, read, pause).await?;
+        let check = async || {
+            let status = self.status(observed, upgrade).await?;
+            Ok(if status.healthy {
+                Check::Done(status)
+            } else {
+                Check::again_until(HEALTH_INTERVAL, deadline - HEALTH_INTERVAL, status)
+            })
+        };
+        let status = until(self.operation, check).await?;
         if !status.healthy {
             let what = "no further node is replaced, since the cluster is not healthy";
             return Err(Error::unhealthy(what, &status).into());
@@ -417,10 +426,10 @@ impl Rounds<'_> {
     async fn watch_canary(&self, observed: &Observed, upgrade: &Upgrade, soak: Duration) -> Result<()> {
         let agents = list(&upgrade.upgraded);
         self.operation.command.note(&format!("watching {agents} for {} s", soak.as_secs()));
-        let until = Instant::now() + soak;
+        let end = Instant::now() + soak;
         let mut failed_checks = 0;
-        while Instant::now() < until {
-            let left = until.saturating_duration_since(Instant::now());
+        while Instant::now() < end {
+            let left = end.saturating_duration_since(Instant::now());
             self.operation.pause(HEALTH_INTERVAL.min(left)).await?;
             let status = self.status(observed, upgrade).await?;
             failed_checks = if status.healthy { 0 } else { failed_checks + 1 };

@@ -4,10 +4,13 @@ use std::{fmt::Write, time::Duration};
 
 use mesostack_apps::{Action, Change, Client, Definition, DeploymentState, Observations, PlannedCalls};
 use mesostack_cluster::Saving;
-use mesostack_messages::counted;
+use mesostack_messages::{
+    counted,
+    wait::{Check, Deadline, try_poll, until},
+};
 use mesostack_node::ApplicationProblem;
 use serde_json::json;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, timeout_at};
 
 use super::{
     Opened, TIMEOUT,
@@ -146,16 +149,15 @@ async fn plan_between_runs(
     options: ChangeOptions,
 ) -> miette::Result<PlannedCalls> {
     let deadline = run.deadline(DEPLOYMENT_TIMEOUT);
-    let mut shown = String::new();
-    loop {
+    let check = async || {
         let mut planned = run.within(TIMEOUT, plan(opened)).await?;
         if planned.removed_runs.is_empty() || options.force {
-            return Ok(planned);
+            return Ok(Check::Done(planned));
         }
         planned.changes.retain(|one| !planned.removed_runs.contains(&one.id));
         // A request without an effect is not sent.
         if run.is_dry_run || !planned.changes.iter().any(Change::has_effect) {
-            return Ok(planned);
+            return Ok(Check::Done(planned));
         }
         let runs = planned.removed_runs.join(", ");
         if Instant::now() + 2 * schedules::INTERVAL >= deadline {
@@ -163,14 +165,10 @@ async fn plan_between_runs(
                         --deadline 1h, pause the schedule with `mesostack apps pause`, or end the run with --force";
             return Err(UserError::new(format!("the group's definition would end {runs}"), help).into());
         }
-        if runs != shown {
-            run.print_note(&format!(
-                "waiting for the end of {runs}, which the group's definition would remove"
-            ));
-            shown = runs;
-        }
-        run.until_interrupted(sleep(schedules::INTERVAL)).await?;
-    }
+        let waits_for = format!("the end of {runs}, which the group's definition would remove");
+        Ok(Check::Again { pause: schedules::INTERVAL, waits_for, deadline: Deadline::OfOthers })
+    };
+    until(run, check).await
 }
 
 /// Names the newest snapshots of the volumes that the changes destroy, and the replaced data that stays.
@@ -256,35 +254,33 @@ async fn follow(
     let deadline = run.deadline(DEPLOYMENT_TIMEOUT);
     let mut progress = Observations::default();
     let mut shown = Vec::new();
-    let waited = timeout_at(deadline, async {
-        loop {
-            let began = Instant::now();
-            match progress.observe(client, changes).await {
-                Ok(DeploymentState::Done) => return Ok(Ok(())),
-                Ok(DeploymentState::Failed(problem)) => {
-                    let Some(line) = Box::pin(new_agents.reason_to_wait(client, &problem)).await else {
-                        return own(Some(problem), FAILED);
-                    };
-                    progress.wait_longer_for(&problem.id);
-                    print_deploying(run, &line)?;
-                }
-                Ok(DeploymentState::Replaced(id)) => {
-                    let reason = format!("somebody else has changed or removed {id} during this deployment");
-                    return Ok(Err(Failure { problem: None, reason, is_own: false }));
-                }
-                Ok(DeploymentState::Waiting(lines)) => {
-                    for line in lines.iter().filter(|line| !shown.contains(*line)) {
-                        print_deploying(run, line)?;
-                    }
-                    shown = lines;
-                }
-                Err(_) => client.reconnect().await,
+    let check = async || {
+        let began = Instant::now();
+        match progress.observe(client, changes).await {
+            Ok(DeploymentState::Done) => return Ok(Check::Done(Ok(()))),
+            Ok(DeploymentState::Failed(problem)) => {
+                let Some(line) = Box::pin(new_agents.reason_to_wait(client, &problem)).await else {
+                    return own(Some(problem), FAILED).map(Check::Done);
+                };
+                progress.wait_longer_for(&problem.id);
+                print_deploying(run, &line)?;
             }
-            // The lists of a Marathon with many applications have megabytes.
-            sleep(began.elapsed().clamp(INTERVAL, 10 * INTERVAL)).await;
+            Ok(DeploymentState::Replaced(id)) => {
+                let reason = format!("somebody else has changed or removed {id} during this deployment");
+                return Ok(Check::Done(Err(Failure { problem: None, reason, is_own: false })));
+            }
+            Ok(DeploymentState::Waiting(lines)) => {
+                for line in lines.iter().filter(|line| !shown.contains(*line)) {
+                    print_deploying(run, line)?;
+                }
+                shown = lines;
+            }
+            Err(_) => client.reconnect().await,
         }
-    });
-    let waited = waited.await;
+        // The lists of a Marathon with many applications have megabytes.
+        Ok(Check::again(began.elapsed().clamp(INTERVAL, 10 * INTERVAL)))
+    };
+    let waited = timeout_at(deadline, try_poll(check)).await;
     waited.unwrap_or_else(|_| own(progress.last_problem, LATE))
 }
 

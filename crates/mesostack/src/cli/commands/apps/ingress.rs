@@ -244,6 +244,7 @@ mod tests {
             is_deploying: false,
             changed_at: None,
             last_failure: None,
+            versions: Default::default(),
             needs: Default::default(),
         }
     }

@@ -46,10 +46,10 @@ pub(super) async fn run_job(run: &Run, client: &mut Client, mut job: Job) -> mie
         ));
     }
     match ended {
-        Some(Ok(Ok(exited))) => report_exit(run, &id, exited),
+        Some(Ok(Ok(exited))) => report_exit(run, client, &id, exited).await,
         Some(Ok(Err(reason))) => {
-            let next = "a full disk of the agent ends a job, and if the task could not connect to 127.0.0.1, \
-                        the agent needs `mesostack apply`";
+            let next =
+                client.advice_on_outdated_nodes().await.unwrap_or("a full disk of the agent ends a job");
             Err(no_exit_code(&id, &reason, next).into())
         }
         Some(Err(_)) => {
@@ -67,11 +67,19 @@ struct ExitedJob {
 }
 
 /// Prints the end of a job. A job that has lost output does not exit with 0.
-fn report_exit(run: &Run, id: &str, ExitedJob { code, losses }: ExitedJob) -> miette::Result<Exit> {
+async fn report_exit(
+    run: &Run,
+    client: &Client,
+    id: &str,
+    ExitedJob { code, losses }: ExitedJob,
+) -> miette::Result<Exit> {
     if !losses.is_empty() {
         let message =
             format!("the command has exited with {code}, but output is missing: {}", losses.join("; "));
-        let help = "do not rely on the output. The command has run to its end; check its effects before you repeat it";
+        let mut help = "do not rely on the output. The command has run to its end; check its effects before you repeat it".to_owned();
+        if let Some(advice) = client.advice_on_outdated_nodes().await {
+            help += &format!(". Besides, {advice}");
+        }
         let format = if run.options.json { ErrorFormat::Json } else { ErrorFormat::Text };
         print_error(&UserError::new(message, help).into(), format, None);
         return Ok(if code == 0 { Exit::Failed } else { Exit::Command(code) });

@@ -176,7 +176,7 @@ async fn choose_packages(run: &Run, chosen: Option<DemoPackages>, folder: &DemoF
 
 /// Returns the packages of an earlier demo if the zone still has its image.
 async fn previous_packages(run: &Run, folder: &DemoFolder) -> Option<DemoPackages> {
-    let document = Document::read_with(&folder.file(), LocalFiles::All).ok()?;
+    let document = Document::read(&folder.file(), LocalFiles::All).ok()?;
     let packages = match &document.spec.image.packages {
         Packages::ClusterD { .. } => DemoPackages::Clusterd,
         Packages::StandIn => DemoPackages::Standin,

@@ -4,11 +4,12 @@ use std::{io, net::SocketAddr, time::Duration};
 
 use mesos::{DefinitionKind, Health, Marathon, RunSpec};
 use mesostack_config::lengthened;
+use mesostack_messages::wait::{Check, poll};
 use serde_json::{Value, json};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,
-    time::{Instant, sleep, timeout},
+    time::{Instant, timeout},
 };
 
 use crate::cli::{cluster::Cluster, run::Run};
@@ -38,7 +39,7 @@ pub(super) async fn start(run: &Run) -> miette::Result<Result<String, String>> {
         let (cluster, observed) = Cluster::open_existing(run).await?;
         let masters = cluster.inventory(&observed).masters()?;
         let nodes = cluster.nodes()?;
-        loop {
+        let check = async || {
             let healthy =
                 match nodes.leading_marathon(&masters, Instant::now() + lengthened(ANSWER_TIMEOUT)).await {
                     Some(marathon) => {
@@ -50,11 +51,9 @@ pub(super) async fn start(run: &Run) -> miette::Result<Result<String, String>> {
                 (Ok(()), Some(master)) => request((master.public_address, PORT).into()).await,
                 (other, _) => Err(other.err().unwrap_or_default()),
             };
-            if url.is_ok() || Instant::now() >= deadline {
-                return Ok(url);
-            }
-            sleep(INTERVAL).await;
-        }
+            if url.is_ok() { Check::Done(url) } else { Check::again_until(INTERVAL, deadline, url) }
+        };
+        Ok(poll(check).await)
     };
     run.run_cancellable(deadline + 3 * lengthened(ANSWER_TIMEOUT), starting).await
 }

@@ -43,7 +43,7 @@ pub(super) async fn heal(run: &Run, arguments: Heal) -> miette::Result<Exit> {
             // The task ends with the healer.
             tokio::spawn(receiver.follow(healer.reports(), warn));
         }
-        healer.watch(&|| Ok(Document::read_with(&run.options.file, run.local_files)?)).await?;
+        healer.watch(&|| Ok(Document::read(&run.options.file, run.local_files)?)).await?;
         return Ok(Exit::Done);
     }
     let preview = healer.preview().await?;

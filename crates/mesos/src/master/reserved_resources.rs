@@ -1,38 +1,16 @@
-//! The properties of an agent that matter for placement, beside those of [`AgentCapacity`](super::AgentCapacity).
+//! The reservations and the further disks of an agent.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use jiff::Timestamp;
 use serde::Deserialize;
 
-use super::capacity::{CapacityOfAgent, UNRESERVED};
+use super::capacity::{AgentCapacity, CapacityOfAgent, UNRESERVED};
 use super::resource_reply::{ReservationKind, ResourceReply};
 use crate::Amounts;
 
-/// The reservations, the further disks and the fault domain of an agent.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct AgentDetails {
-    /// Time of the last registration with the leading master.
-    pub registered_at: Option<Timestamp>,
-    /// Region of the fault domain.
-    pub region: Option<String>,
-    /// Zone of the fault domain.
-    pub zone: Option<String>,
-    /// Unused resources with a [dynamic](ReservationKind::Dynamic) reservation, by role.
-    pub dynamically_reserved: BTreeMap<String, Amounts>,
-    /// Reserved resources that tasks without volumes use, by role.
-    pub used_reservations: BTreeMap<String, Amounts>,
-    /// The reserved ports, used or not.
-    pub reserved_ports: Vec<ReservedPorts>,
-    /// The disks beside the root disk. The agent's unused amounts include these disks.
-    pub disks: Vec<FurtherDisk>,
-}
-
 /// A range of ports with a reservation.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ReservedPorts {
     /// The ports.
     pub ports: RangeInclusive<u16>,
@@ -44,7 +22,6 @@ pub struct ReservedPorts {
 
 /// A disk of an agent that only persistent volumes use.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct FurtherDisk {
     /// Type of the disk.
     pub kind: DiskKind,
@@ -76,8 +53,8 @@ pub enum DiskKind {
     Other,
 }
 
-impl AgentDetails {
-    /// Returns the details as they were when the agent first registered.
+impl AgentCapacity {
+    /// Returns the agent with only the reservations that it had when it first registered.
     #[must_use]
     pub fn without_dynamic_reservations(mut self) -> Self {
         self.dynamically_reserved.clear();
@@ -89,30 +66,22 @@ impl AgentDetails {
         self
     }
 
-    pub(super) fn of(reply: &CapacityOfAgent) -> Self {
-        let domain = |part| reply.domain["fault_domain"][part]["name"].as_str().map(str::to_owned);
-        let seconds = reply.reregistered_time.or(reply.registered_time);
-        let mut details = Self {
-            registered_at: seconds.and_then(|seconds| Timestamp::from_second(seconds as i64).ok()),
-            region: domain("region"),
-            zone: domain("zone"),
-            disks: further_disks(reply),
-            ..Self::default()
-        };
+    /// Adds the reservations and the further disks of the reply.
+    pub(super) fn add_reservations(&mut self, reply: &CapacityOfAgent) {
+        self.disks = further_disks(reply);
         for (role, reserved) in &reply.reserved_resources_full {
             let unused = dynamic_amounts(reserved, role) - dynamic_amounts(&reply.used_resources_full, role);
-            details.dynamically_reserved.insert(role.clone(), unused);
+            self.dynamically_reserved.insert(role.clone(), unused);
             let kinds = [ReservationKind::Static, ReservationKind::Dynamic];
             let used = reply.used_resources_full.iter();
             let own = used.filter(|one| kinds.iter().any(|kind| one.role_by(*kind) == Some(role)));
-            details.used_reservations.insert(role.clone(), own.map(ResourceReply::amounts).sum());
+            self.used_reservations.insert(role.clone(), own.map(ResourceReply::amounts).sum());
             for resource in reserved {
                 let Some(kind) = resource.reservation() else { continue };
                 let ports = resource.ports().map(|ports| ReservedPorts { ports, role: role.clone(), kind });
-                details.reserved_ports.extend(ports);
+                self.reserved_ports.extend(ports);
             }
         }
-        details
     }
 }
 

@@ -1,4 +1,4 @@
-//! The properties of an application or a pod that matter for placement, beside those of [`Needs`](super::Needs).
+//! The earlier versions of an application or a pod that its instances have.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -8,8 +8,8 @@ use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::{Constraint, DefinitionKind, Marathon, RunSpec, RunSpecList};
-use crate::{DiskKind, Error};
+use super::{DefinitionKind, Marathon, RunSpec, RunSpecList};
+use crate::Error;
 
 /// The fields of a pod whose change replaces its instances.
 const RESTARTING_FIELDS: [&str; 12] = [
@@ -27,40 +27,15 @@ const RESTARTING_FIELDS: [&str; 12] = [
     "/volumes",
 ];
 
-/// The role, the volumes and the versions of an application or a pod.
+/// The instances of an application or a pod that lack its present version.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct DefinitionDetails {
-    /// The role whose offers the instances use. Releases before 1.9 do not name the role.
-    pub role: Option<String>,
-    /// True if the definition has no `acceptedResourceRoles`, so that a flag of Marathon decides.
-    pub accepts_default_roles: bool,
-    /// The number of host ports that Marathon chooses for an instance.
-    pub dynamic_ports: usize,
-    /// The persistent volumes of an instance.
-    pub volumes: Vec<VolumeNeeds>,
+pub struct Versions {
     /// The instances from before the last change other than scaling. For a pod, [`Marathon::read_earlier_versions`] finds them.
     pub outdated_instances: BTreeSet<String>,
     /// The number of instances in the version of each instance that [`Marathon::read_earlier_versions`] has read.
     pub wanted_at_launch: BTreeMap<String, u32>,
     /// The path of the version of each instance that lacks the present version, and is not known to be outdated.
     pub(super) earlier_versions: BTreeMap<String, String>,
-}
-
-/// The conditions for a persistent volume.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-#[non_exhaustive]
-pub struct VolumeNeeds {
-    /// Type of the disk.
-    #[serde(rename = "type")]
-    pub kind: DiskKind,
-    /// Size in MiB.
-    pub size: u64,
-    /// Largest size of a [mounted](DiskKind::Mount) disk, in MiB.
-    pub max_size: Option<u64>,
-    /// Constraints on the disk's folder.
-    pub constraints: Vec<Constraint>,
 }
 
 /// The versions that the last call of [`Marathon::read_earlier_versions`] has needed, by their paths. A version never changes.
@@ -90,11 +65,11 @@ impl Version {
 }
 
 impl Marathon {
-    /// Completes the details from the earlier versions that instances have.
+    /// Completes [`RunSpec::versions`] from the earlier versions that instances have.
     /// Makes a request for each version that matters to a constraint and is not `known`.
     ///
     /// # Errors
-    /// The first error of a request, as for [`Marathon::apps`]. The details still get all other versions.
+    /// The first error of a request, as for [`Marathon::apps`]. All other versions are still read.
     pub async fn read_earlier_versions(
         &self,
         listed: &mut RunSpecList,
@@ -102,11 +77,8 @@ impl Marathon {
         deadline: Instant,
     ) -> Result<(), Error> {
         let mut needed = BTreeSet::new();
-        for spec in &listed.run_specs {
-            let Some(details) = listed.details.get(&spec.id).filter(|one| one.needs_versions(spec)) else {
-                continue;
-            };
-            needed.extend(details.earlier_versions.values().cloned());
+        for spec in listed.run_specs.iter().filter(|spec| spec.needs_versions()) {
+            needed.extend(spec.versions.earlier_versions.values().cloned());
             if let Some(path) = path_of_present_pod(spec) {
                 if known.0.get(&path).is_some_and(|pod| pod.time != spec.changed_at) {
                     known.0.remove(&path);
@@ -129,30 +101,28 @@ impl Marathon {
                 }
             }
         }
-        for spec in &listed.run_specs {
-            if let Some(details) = listed.details.get_mut(&spec.id) {
-                details.add_versions(spec, known);
-            }
+        for spec in &mut listed.run_specs {
+            spec.add_versions(known);
         }
         result
     }
 }
 
-impl DefinitionDetails {
-    fn needs_versions(&self, spec: &RunSpec) -> bool {
-        let is_pod = spec.kind == DefinitionKind::Pod;
-        !self.earlier_versions.is_empty()
-            && spec.needs.constraints.iter().any(|one| is_pod || one.operator == "GROUP_BY")
+impl RunSpec {
+    fn needs_versions(&self) -> bool {
+        let is_pod = self.kind == DefinitionKind::Pod;
+        !self.versions.earlier_versions.is_empty()
+            && self.needs.constraints.iter().any(|one| is_pod || one.operator == "GROUP_BY")
     }
 
-    fn add_versions(&mut self, spec: &RunSpec, KnownVersions(known): &KnownVersions) {
-        let present_pod = path_of_present_pod(spec).and_then(|path| known.get(&path));
-        for (instance, path) in &self.earlier_versions {
+    fn add_versions(&mut self, KnownVersions(known): &KnownVersions) {
+        let present_pod = path_of_present_pod(self).and_then(|path| known.get(&path));
+        for (instance, path) in &self.versions.earlier_versions {
             let Some(earlier) = known.get(path) else { continue };
             if present_pod.is_some_and(|pod| pod.configuration != earlier.configuration) {
-                self.outdated_instances.insert(instance.clone());
+                self.versions.outdated_instances.insert(instance.clone());
             } else if let Some(wanted) = earlier.wanted {
-                self.wanted_at_launch.insert(instance.clone(), wanted);
+                self.versions.wanted_at_launch.insert(instance.clone(), wanted);
             }
         }
     }
