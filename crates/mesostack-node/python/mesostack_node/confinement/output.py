@@ -5,11 +5,10 @@ import os
 import re
 from contextlib import suppress
 from http import HTTPStatus
-from http.server import BaseHTTPRequestHandler
 from pathlib import Path
-from socketserver import ThreadingTCPServer
 from urllib.parse import parse_qsl, urlsplit
 
+from .. import http_server
 from . import sandbox_files
 from .settings import Settings
 
@@ -18,25 +17,16 @@ _PATH = r"(?:/.*)?/(frameworks/[\w-]+/executors/\w[\w.-]*/runs/[\w-]+)/((?:tasks
 _MAX_LENGTH = 65536
 
 
-def server(settings: Settings, address: str = "") -> ThreadingTCPServer:
-    class Handler(BaseHTTPRequestHandler):
-        timeout = 10
-
+def server(settings: Settings, address: str = "") -> http_server.Server:
+    class Handler(http_server.Handler):
         def do_GET(self) -> None:
             status, body = answer(Path(settings.work_directory), dict(parse_qsl(urlsplit(self.path).query)))
             self.send_response_only(status)
-            self.send_header("Content-Type", "application/json")
-            self.send_header("Content-Length", str(len(body)))
-            self.end_headers()
-            self.wfile.write(body)
+            self.send_body(body, {"Content-Type": "application/json"})
 
-    class Server(ThreadingTCPServer):
-        allow_reuse_address = True
-        daemon_threads = True
+    class Server(http_server.Server):
         request_queue_size = 64
-
-        def verify_request(self, request: object, client_address: object) -> bool:
-            return isinstance(client_address, tuple) and client_address[0] in settings.masters
+        clients = settings.masters
 
     return Server((address, settings.port), Handler)
 

@@ -1,11 +1,9 @@
 """A web server for the masters: `/metrics` and `/report` for gateways, `/memory` for followers, and `/state` for the watch."""
 
-import socket
-import socketserver
 import threading
 from collections.abc import Callable
-from http.server import BaseHTTPRequestHandler
 
+from .. import http_server
 from . import memory, report
 from .settings import Settings
 
@@ -14,9 +12,7 @@ def start(settings: Settings, metrics: Callable[[], str], state: Callable[[], st
     pages = {"/metrics": metrics, "/state": state, "/memory": settings.state(memory.FILE).read_text}
     pages["/report"] = settings.state(report.FILE).read_text
 
-    class Handler(BaseHTTPRequestHandler):
-        timeout = 10
-
+    class Handler(http_server.SilentHandler):
         def do_GET(self) -> None:
             try:
                 body = pages[self.path]().encode()
@@ -24,20 +20,10 @@ def start(settings: Settings, metrics: Callable[[], str], state: Callable[[], st
                 self.send_error(404)
                 return
             self.send_response(200)
-            self.send_header("Content-Length", str(len(body)))
-            self.end_headers()
-            self.wfile.write(body)
+            self.send_body(body)
 
-        def log_message(self, format: str, *args: object) -> None:
-            """Writes no line for a request."""
-            pass
-
-    class Server(socketserver.ThreadingTCPServer):
-        allow_reuse_address = True
-        daemon_threads = True
-
-        def verify_request(self, request: socket.socket | tuple[bytes, socket.socket], client: tuple[str, int] | str) -> bool:
-            return client[0] in ("127.0.0.1", *settings.masters)
+    class Server(http_server.Server):
+        clients = ("127.0.0.1", *settings.masters)
 
     server = Server((settings.address, settings.status_port), Handler)
     threading.Thread(target=server.serve_forever, daemon=True).start()

@@ -7,12 +7,11 @@ import socket
 import socketserver
 from contextlib import closing
 from dataclasses import dataclass
-from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qsl, urlencode
 
-from .. import typed_json
+from .. import http_server, typed_json
 from . import marathon, mesos, team_requests
 from .groups import Group, RefusedError, Request, resolve
 from .settings import Limits, Settings
@@ -55,7 +54,9 @@ def serve(settings: Settings) -> None:
     Server(_address(settings.socket), Handler).serve_forever()
 
 
-class _Handler(BaseHTTPRequestHandler):
+class _Handler(http_server.SilentHandler):
+    """A handler without a log, since HAProxy logs the changes."""
+
     own_settings: Settings
     protocol_version = "HTTP/1.1"
     timeout = _TIMEOUT
@@ -70,16 +71,9 @@ class _Handler(BaseHTTPRequestHandler):
         except (OSError, http.client.HTTPException, LookupError, AttributeError, OverflowError, *typed_json.ERRORS) as error:
             reply = _message(503, f"The gateway has no usable answer of Marathon or Mesos ({type(error).__name__}). Ask again.")
         self.send_response(reply.status)
-        for name, value in {**reply.headers, "Content-Length": str(len(reply.body)), "Connection": "close"}.items():
-            self.send_header(name, value)
-        self.end_headers()
-        self.wfile.write(reply.body)
+        self.send_body(reply.body, {**reply.headers, "Connection": "close"})
 
     do_POST = do_PUT = do_PATCH = do_DELETE = do_GET
-
-    def log_message(self, format: str, *args: object) -> None:
-        """Writes no line for a request, since HAProxy logs the changes."""
-        pass
 
     def _answer(self) -> _Reply:
         settings, request = self.own_settings, self._request()

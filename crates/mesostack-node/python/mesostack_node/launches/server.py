@@ -2,9 +2,8 @@
 
 import pwd
 from http import HTTPStatus
-from http.server import BaseHTTPRequestHandler
-from socketserver import ThreadingTCPServer
 
+from .. import http_server
 from . import ticket_requests
 from .settings import Settings
 
@@ -13,25 +12,17 @@ _TICKET_SECONDS = 50
 
 
 def serve(settings: Settings, address: str = "") -> None:
-    class Handler(BaseHTTPRequestHandler):
-        timeout = 10
-
+    class Handler(http_server.Handler):
         def do_GET(self) -> None:
             status, text = _answer(settings, self.path, self.client_address[0])
             self.send_response(status)
-            self.send_header("Content-Length", str(len(text)))
-            self.end_headers()
-            self.wfile.write(text.encode())
+            self.send_body(text.encode())
 
         def log_request(self, code: object = "-", size: object = "-") -> None:
             if self.path.startswith("/once/"):
                 super().log_request(str(code))
 
-    class Server(ThreadingTCPServer):
-        allow_reuse_address = True
-        daemon_threads = True
-
-    Server((address, settings.port), Handler).serve_forever()
+    http_server.Server((address, settings.port), Handler).serve_forever()
 
 
 def _answer(settings: Settings, path: str, client: str) -> tuple[HTTPStatus, str]:

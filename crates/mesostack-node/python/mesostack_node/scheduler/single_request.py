@@ -5,10 +5,10 @@ import socket
 from collections.abc import Callable
 from dataclasses import dataclass
 from http import HTTPStatus
-from http.server import BaseHTTPRequestHandler
 from socketserver import BaseServer
 from typing import Any
 
+from .. import http_server
 from .daemons import ERRORS
 
 
@@ -23,7 +23,7 @@ class Request:
 def answer(connection: socket.socket, compute: Callable[[Request], tuple[HTTPStatus, Any]]) -> None:
     """Answers, and closes the connection. The status is 503 if a daemon does not answer."""
 
-    class Handler(BaseHTTPRequestHandler):
+    class Handler(http_server.Handler):
         timeout = 30
 
         def do_GET(self) -> None:
@@ -35,10 +35,7 @@ def answer(connection: socket.socket, compute: Callable[[Request], tuple[HTTPSta
                 reply = {"message": str(error)}
             body = json.dumps(reply).encode()
             self.send_response_only(status)
-            self.send_header("Content-Type", "application/json")
-            self.send_header("Content-Length", str(len(body)))
-            self.end_headers()
-            self.wfile.write(body)
+            self.send_body(body, {"Content-Type": "application/json"})
 
         do_POST = do_GET
 

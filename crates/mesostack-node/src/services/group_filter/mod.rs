@@ -57,7 +57,7 @@ struct Limits<'a> {
 }
 
 pub(crate) const fn in_folder(folder: &'static str) -> Program {
-    Program { name: "group_filter", folder, shared: &["http_client", "teams", "typed_json"] }
+    Program { name: "group_filter", folder, shared: &["http_client", "http_server", "teams", "typed_json"] }
 }
 
 pub(crate) fn settings(spec: &Spec) -> FilterSettings<'_> {

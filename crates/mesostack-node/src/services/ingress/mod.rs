@@ -65,7 +65,15 @@ pub(super) const SERVICE: Service = Service {
 const PROGRAM: Program = Program {
     name: "follower",
     folder: DIRECTORY,
-    shared: &["certificates", "files", "http_client", "ingress_state", "systemd", "typed_json"],
+    shared: &[
+        "certificates",
+        "files",
+        "http_client",
+        "http_server",
+        "ingress_state",
+        "systemd",
+        "typed_json",
+    ],
 };
 
 /// Settings of the follower. `follower/settings.py` explains the fields.

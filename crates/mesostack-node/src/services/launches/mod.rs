@@ -20,7 +20,7 @@ pub(super) const LAUNCHES_USER: &str = "daemon";
 const PROGRAM: Program = Program {
     name: "launches",
     folder: "/etc/mesostack/launches",
-    shared: &["http_client", "tickets", "typed_json", "znodes", "zookeeper"],
+    shared: &["http_client", "http_server", "tickets", "typed_json", "znodes", "zookeeper"],
 };
 
 pub(super) const SERVICE: Service = Service {

@@ -36,7 +36,7 @@ pub(crate) const EARLIER_FOLDER: &str = "/etc/mesostack/job-cleaner";
 pub(crate) const PROGRAM: Program = Program {
     name: "scheduler",
     folder: "/etc/mesostack/scheduler",
-    shared: &["files", "http_client", "tickets", "typed_json", "znodes", "zookeeper"],
+    shared: &["files", "http_client", "http_server", "tickets", "typed_json", "znodes", "zookeeper"],
 };
 /// The socket to which the gateway passes the requests about schedules.
 pub(super) const SCHEDULES_SOCKET: &str = "/run/mesostack-schedules.sock";

@@ -25,8 +25,11 @@ use crate::{
     services::{authentication::executors::LAUNCHER_DIRECTORY, containers::BRIDGE},
 };
 
-pub(super) const CONFINEMENT: Program =
-    Program { name: "confinement", folder: FOLDER, shared: &["http_client", "teams", "typed_json"] };
+pub(super) const CONFINEMENT: Program = Program {
+    name: "confinement",
+    folder: FOLDER,
+    shared: &["http_client", "http_server", "teams", "typed_json"],
+};
 const FIREWALL_UNIT: &str = "mesostack-teams-firewall.service";
 const TABLE: &str = "inet mesostack-teams";
 /// The disk of a team's task that names none.
