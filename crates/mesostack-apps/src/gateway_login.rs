@@ -262,7 +262,7 @@ mod tests {
             assert_eq!(other.to_text().expose_secret(), text);
             assert!(!format!("{other:?}").contains("s3cret"));
         }
-        let utf_16 = text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>();
+        let utf_16 = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>();
         for saved in [format!("\u{feff}{}", text.replace('\n', "\r\n")).into_bytes(), utf_16] {
             assert_eq!(read(&saved).unwrap(), text);
         }

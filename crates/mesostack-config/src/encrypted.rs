@@ -100,7 +100,7 @@ impl fmt::Display for EncryptionTool {
 
 #[cfg(test)]
 mod tests {
-    use crate::decode_text;
+    use crate::decode_unencrypted;
 
     #[test]
     fn an_encrypted_file_is_refused_with_its_tool() {
@@ -116,9 +116,9 @@ mod tests {
             (b"\x85\x01\x8c\x03\xff", "GnuPG"),
             (b"U2FsdGVkX1+abc\n", "OpenSSL"),
         ] {
-            let error = decode_text(bytes).expect_err(tool).to_string();
+            let error = decode_unencrypted(bytes).expect_err(tool).to_string();
             assert!(error.starts_with(&format!("it is still encrypted with {tool}")), "{error}");
         }
-        assert!(decode_text(b"lastmodified: ENC(for the application)\n").is_ok());
+        assert!(decode_unencrypted(b"lastmodified: ENC(for the application)\n").is_ok());
     }
 }

@@ -121,7 +121,7 @@ pub use self::{
     source::Source,
     tasks::{RegistryLogins, TaskFeatures, Tasks},
     teams::{EXECUTOR_PORTS, Team, TeamUser, looser_limits, set_teams},
-    text_file::{decode_text, is_standard_input, read_bytes, read_text},
+    text_file::{decode_text, decode_unencrypted, is_standard_input, read_bytes, read_text},
     times::{InvalidTime, parse_time},
     unreachable_servers::{UnreachableServer, unreachable_servers},
 };

@@ -1,4 +1,4 @@
-//! The reader of files that users write: UTF-8, and UTF-16 as Windows programs write it.
+//! The reader of files that users write: UTF-8, and UTF-16 with a byte order mark.
 
 use std::{
     fs::File,
@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
+use encoding_rs::UTF_8;
 
 use super::EncryptionTool;
 
@@ -18,12 +18,12 @@ const MAX_TEXT_SIZE: u64 = 4 << 20;
 /// Time limit for a pipe or a device. The program that writes to it may ask for a passphrase first.
 const PIPE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Reads a text file of at most 4 MiB, like [`decode_text`].
+/// Reads a text file of at most 4 MiB, like [`decode_unencrypted`].
 ///
 /// # Errors
-/// The file cannot be read, is too large, or has another encoding.
+/// The file cannot be read, is too large, is encrypted, or has another encoding.
 pub fn read_text(path: &Path) -> io::Result<String> {
-    decode_text(&read_bytes(path, MAX_TEXT_SIZE)?)
+    decode_unencrypted(&read_bytes(path, MAX_TEXT_SIZE)?)
 }
 
 /// Reads a file of at most `limit` bytes. It can be a pipe or a device, whose size is not known before.
@@ -70,52 +70,30 @@ fn read_to_limit(source: impl Read, limit: u64) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Decodes a file's bytes: UTF-8 or UTF-16. A byte order mark is removed.
+/// Decodes a file's bytes, and removes a byte order mark.
 ///
 /// # Errors
-/// An encrypted file is refused. So are other encodings, with the line: several of them have the same bytes for different letters.
+/// The bytes are neither UTF-8 nor UTF-16 with a byte order mark. The error names the first line with other bytes.
 pub fn decode_text(bytes: &[u8]) -> io::Result<String> {
-    let invalid = |message: String| Err(io::Error::new(io::ErrorKind::InvalidData, message));
-    if let Some(tool) = EncryptionTool::of_file(bytes) {
-        return invalid(format!(
-            "it is still encrypted with {tool}; decrypt it first, with `{}`",
-            tool.command()
-        ));
+    let (text, encoding, has_errors) = UTF_8.decode(bytes);
+    // UTF-16 without its mark can be valid UTF-8, with NUL beside each letter.
+    if !has_errors && !text.contains('\0') {
+        return Ok(text.into_owned());
     }
-    if matches!(bytes, [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..]) {
-        return invalid("it is UTF-32 text; save the file as UTF-8".to_owned());
-    }
-    let Decoded { text, encoding, has_errors } = decode_lossy(bytes);
-    if !has_errors {
-        return Ok(text);
-    }
-    let line =
-        1 + text.chars().take_while(|c| *c != char::REPLACEMENT_CHARACTER).filter(|c| *c == '\n').count();
-    invalid(format!("line {line} is not {} text; save the file as UTF-8", encoding.name()))
+    let valid = text.chars().take_while(|c| !matches!(*c, '\0' | char::REPLACEMENT_CHARACTER));
+    let line = 1 + valid.filter(|c| *c == '\n').count();
+    let message = format!("line {line} is not {} text; save the file as UTF-8", encoding.name());
+    Err(io::Error::new(io::ErrorKind::InvalidData, message))
 }
 
-/// The text of a file, and the encoding that the file had.
-pub(super) struct Decoded {
-    pub(super) text: String,
-    encoding: &'static Encoding,
-    /// True if bytes were replaced.
-    has_errors: bool,
-}
-
-/// Decodes like [`decode_text`], and replaces other bytes.
-pub(super) fn decode_lossy(bytes: &[u8]) -> Decoded {
-    // Without a byte order mark, every second byte of ASCII letters in UTF-16 is zero.
-    let assumed = match bytes {
-        [1..=127, 0, 1..=127, 0, ..] => UTF_16LE,
-        [0, 1..=127, 0, 1..=127, ..] => UTF_16BE,
-        _ => UTF_8,
-    };
-    let (text, encoding, has_errors) = assumed.decode(bytes);
-    // A tool that adds a mark does not look for one.
-    let text = text.trim_start_matches('\u{feff}');
-    let is_old_mac = !text.contains('\n') && text.contains('\r');
-    let text = if is_old_mac { text.replace('\r', "\n") } else { text.to_owned() };
-    Decoded { text, encoding, has_errors }
+/// Decodes a file's bytes like [`decode_text`], unless the file is encrypted.
+///
+/// # Errors
+/// Those of [`decode_text`]. The error for an encrypted file names the command that decrypts it.
+pub fn decode_unencrypted(bytes: &[u8]) -> io::Result<String> {
+    let Some(tool) = EncryptionTool::of_file(bytes) else { return decode_text(bytes) };
+    let message = format!("it is still encrypted with {tool}; decrypt it first, with `{}`", tool.command());
+    Err(io::Error::new(io::ErrorKind::InvalidData, message))
 }
 
 /// Returns a text as nodes get it: with the line ends of Unix, without outer white space, and with a last line end.
@@ -125,7 +103,7 @@ pub(super) fn for_nodes(text: &str) -> String {
 
 /// Reads a file whose text goes to the nodes. An error names the file.
 pub(super) fn read_for_nodes(path: &Path, limit: u64) -> Result<String, String> {
-    let text = read_bytes(path, limit).and_then(|bytes| decode_text(&bytes));
+    let text = read_bytes(path, limit).and_then(|bytes| decode_unencrypted(&bytes));
     text.map(|text| for_nodes(&text)).map_err(|error| format!("cannot read {}: {error}", path.display()))
 }
 
@@ -133,34 +111,36 @@ pub(super) fn read_for_nodes(path: &Path, limit: u64) -> Result<String, String> 
 mod tests {
     use super::*;
 
+    fn utf_16(text: &str, to_bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
+        text.encode_utf16().flat_map(to_bytes).collect()
+    }
+
     #[test]
     fn a_file_reads_the_same_in_each_encoding() {
         let text = "zone = \"zürich\"\n";
-        let units = |mark: &str, write: fn(u16) -> [u8; 2]| {
-            mark.encode_utf16().chain(text.encode_utf16()).flat_map(write).collect::<Vec<_>>()
-        };
+        let marked = format!("\u{feff}{text}");
         for bytes in [
-            text.as_bytes().to_vec(),
-            format!("\u{feff}{text}").into_bytes(),
-            format!("\u{feff}\u{feff}{text}").into_bytes(),
-            units("\u{feff}", u16::to_le_bytes),
-            units("\u{feff}", u16::to_be_bytes),
-            units("", u16::to_le_bytes),
-            units("", u16::to_be_bytes),
-            text.replace('\n', "\r").into_bytes(),
+            text.as_bytes(),
+            marked.as_bytes(),
+            &utf_16(&marked, u16::to_le_bytes),
+            &utf_16(&marked, u16::to_be_bytes),
         ] {
-            assert_eq!(decode_text(&bytes).expect("text"), text);
+            assert_eq!(decode_text(bytes).expect("text"), text);
         }
     }
 
     #[test]
     fn another_encoding_is_refused() {
-        let error = |bytes| decode_text(bytes).expect_err("another encoding").to_string();
-        assert_eq!(
-            error(b"[cloud]\nzone = \"z\xfcrich\""),
-            "line 2 is not UTF-8 text; save the file as UTF-8"
-        );
-        assert!(error(b"\xff\xfe\0\0a\0\0\0").contains("UTF-32"));
+        for (bytes, cause) in [
+            (&b"[cloud]\nzone = \"z\xfcrich\""[..], "line 2 is not UTF-8 text"),
+            (&utf_16("[cloud]\n", u16::to_le_bytes), "line 1 is not UTF-8 text"),
+            (&utf_16("[cloud]\n", u16::to_be_bytes), "line 1 is not UTF-8 text"),
+            // UTF-32 begins with the mark of UTF-16.
+            (b"\xff\xfe\0\0a\0\0\0", "line 1 is not UTF-16LE text"),
+        ] {
+            let error = decode_text(bytes).expect_err(cause);
+            assert_eq!(error.to_string(), format!("{cause}; save the file as UTF-8"));
+        }
     }
 
     #[test]

@@ -27,6 +27,7 @@ pub mod package_source;
 pub mod permissions;
 pub mod recipe;
 mod release;
+mod signing_key;
 pub mod support;
 pub mod validate;
 

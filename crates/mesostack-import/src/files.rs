@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use mesostack_config::decode_text;
+use mesostack_config::decode_unencrypted;
 
 use super::error::Error;
 
@@ -59,11 +59,11 @@ impl Reader {
         if size.len() > MAX_FILE_SIZE || bytes.len() as u64 > MAX_FILE_SIZE {
             return Err(Error::TooLarge { path: path.to_owned(), most: MAX_FILE_SIZE });
         }
-        let text = decode_text(&bytes).map_err(unreadable)?;
+        let text = decode_unencrypted(&bytes).map_err(unreadable)?;
         Ok(SourceFile {
             name: path.strip_prefix(".").unwrap_or(path).display().to_string(),
             folder: path.parent().unwrap_or(Path::new("")).to_owned(),
-            text: text.replace("\r\n", "\n").replace('\r', "\n"),
+            text: text.replace("\r\n", "\n"),
         })
     }
 
@@ -102,7 +102,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("a.tf");
         let utf_16 = "\u{feff}a = 1\r\nb = 2".encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>();
-        for bytes in [b"a = 1\r\nb = 2".to_vec(), b"\xef\xbb\xbfa = 1\rb = 2".to_vec(), utf_16] {
+        for bytes in [b"a = 1\r\nb = 2".to_vec(), b"\xef\xbb\xbfa = 1\nb = 2".to_vec(), utf_16] {
             std::fs::write(&path, bytes).unwrap();
             assert_eq!(Reader::default().file(&path).unwrap().text, "a = 1\nb = 2");
         }

@@ -246,15 +246,22 @@ password = hunter2
     }
 
     #[test]
-    fn a_file_of_any_encoding_is_read() {
+    fn a_file_is_read_in_utf_8_and_in_utf_16_with_its_mark() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("config");
-        let text = "# B\u{fc}ro\n[lab]\napikey = k\nsecretkey = s\n";
-        let utf_16: Vec<u8> = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
-        for bytes in [text.as_bytes().to_vec(), utf_16, text.chars().map(|c| c as u8).collect()] {
+        let read = |bytes: &[u8]| {
             std::fs::write(&path, bytes).unwrap();
-            let found = cmk_profile(&path, Some("lab")).unwrap();
-            assert_eq!(found.credentials.api_key.expose_secret(), "k");
+            cmk_profile(&path, Some("lab"))
+        };
+        let utf_16 = |text: &str| text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>();
+        let text = "[lab]\napikey = k\nsecretkey = s\n";
+        let marked = format!("\u{feff}{text}");
+        for bytes in [text.as_bytes(), marked.as_bytes(), &utf_16(&marked)] {
+            assert_eq!(read(bytes).unwrap().credentials.api_key.expose_secret(), "k");
+        }
+        for bytes in [utf_16(text), [b"# B\xfcro\n", text.as_bytes()].concat()] {
+            let Err(Error::Unreadable { source, .. }) = read(&bytes) else { panic!("it is refused") };
+            assert_eq!(source.to_string(), "it is not UTF-8 text; save the file as UTF-8");
         }
     }
 

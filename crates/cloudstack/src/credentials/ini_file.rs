@@ -1,5 +1,6 @@
 //! Files with sections of `name = value`, as Python's configparser and cloudmonkey write them.
 
+use std::io;
 use std::path::Path;
 
 use zeroize::Zeroizing;
@@ -37,11 +38,16 @@ struct Section {
 
 /// Reads a text file. It can be UTF-8, or UTF-16 with a byte order mark, as Windows programs write it.
 pub(super) fn read_text(path: &Path) -> Result<Zeroizing<String>, Error> {
-    let bytes = std::fs::read(path)
-        .map(Zeroizing::new)
-        .map_err(|source| Error::Unreadable { path: path.to_owned(), source })?;
-    // Other bytes become replacement characters. They do no harm in a comment, and keys with them are refused.
-    Ok(Zeroizing::new(encoding_rs::UTF_8.decode(&bytes).0.into_owned()))
+    let unreadable = |source| Error::Unreadable { path: path.to_owned(), source };
+    let bytes = Zeroizing::new(std::fs::read(path).map_err(unreadable)?);
+    let (text, encoding, has_errors) = encoding_rs::UTF_8.decode(&bytes);
+    let text = Zeroizing::new(text.into_owned());
+    // UTF-16 without its mark can be valid UTF-8, with NUL beside each letter.
+    if has_errors || text.contains('\0') {
+        let message = format!("it is not {} text; save the file as UTF-8", encoding.name());
+        return Err(unreadable(io::Error::new(io::ErrorKind::InvalidData, message)));
+    }
+    Ok(text)
 }
 
 impl IniFile {
@@ -50,7 +56,7 @@ impl IniFile {
         let mut sections = vec![Section { name: String::new(), settings: Vec::new() }];
         // Indentation of the last setting; none after a heading.
         let mut setting_indent = None;
-        for (index, line) in lines(text).enumerate() {
+        for (index, line) in text.lines().enumerate() {
             let indent = line.chars().take_while(|c| c.is_whitespace()).count();
             let line = line.trim();
             if line.is_empty() || line.starts_with(['#', ';']) {
@@ -140,13 +146,6 @@ impl IniFile {
     }
 }
 
-/// Lists the lines of a text with any line ends: `\n`, `\r\n` or `\r`.
-fn lines(text: &str) -> impl Iterator<Item = &str> {
-    let text = text.trim_start_matches('\u{feff}');
-    let only_returns = !text.contains('\n');
-    text.split(move |c| c == '\n' || only_returns && c == '\r')
-}
-
 /// Returns the name in a heading: `[name]`, with or without a comment.
 fn heading(line: &str) -> Option<&str> {
     let (name, rest) = line.strip_prefix('[')?.split_once(']')?;
@@ -196,9 +195,8 @@ mod tests {
 
     #[test]
     fn comments_quotes_and_line_ends_do_not_matter() {
-        for ends in ["\n", "\r\n", "\r"] {
-            let text =
-                ["\u{feff}[a] # the lab", "key = \"k;1\" ; mine", "secret = \u{201c}s#2\u{201d}"].join(ends);
+        for ends in ["\n", "\r\n"] {
+            let text = ["[a] # the lab", "key = \"k;1\" ; mine", "secret = \u{201c}s#2\u{201d}"].join(ends);
             assert_eq!(get(&text, "a", "key").as_deref(), Some("k;1"), "{ends:?}");
             assert_eq!(get(&text, "a", "secret").as_deref(), Some("s#2"), "{ends:?}");
         }

@@ -191,14 +191,13 @@ fn read_pem(path: &Path) -> Result<PemFile, String> {
     let name = path.display();
     let bytes =
         text_file::read_bytes(path, MAX_FILE_SIZE).map_err(|error| format!("cannot read {name}: {error}"))?;
-    if let Some((format, command)) = parts::binary_format(&bytes) {
-        return Err(format!(
-            "{name} is {format}, not PEM; convert it: {}",
-            command.replace("FILE", &name.to_string())
-        ));
-    }
-    // Text between the blocks can have any encoding.
-    let text = text_file::for_nodes(&text_file::decode_lossy(&bytes).text);
+    let text = text_file::decode_unencrypted(&bytes).map_err(|error| match parts::binary_format(&bytes) {
+        Some((format, command)) => {
+            format!("{name} is {format}, not PEM; convert it: {}", command.replace("FILE", &name.to_string()))
+        }
+        None => format!("cannot read {name}: {error}"),
+    })?;
+    let text = text_file::for_nodes(&text);
     let lines = without_comments(&text);
     if lines.contains("BEGIN ENCRYPTED") || lines.contains("Proc-Type: 4,ENCRYPTED") {
         return Err(format!(

@@ -133,6 +133,7 @@ fn other_formats_are_named() {
          openssl req -new -key own.key -subj /CN=own -out own.csr
          openssl pkey -in own.key -aes128 -passout pass:sesame -out locked.key
          openssl ec -in own.key -aes128 -passout pass:sesame -out old-locked.key
+         (printf 'friendlyName: M\\374ller\\n'; cat own.pem) > latin-1
          head -n 4 own.pem > cut; sed 3d own.pem > lost-line",
     );
     remote::Identity::generate().save_new(&files.0.path().join("ssh")).unwrap();
@@ -147,6 +148,7 @@ fn other_formats_are_named() {
         ("own.pem old-locked.key", "passphrase"),
         ("own.pem", "no private key"),
         ("own.key", "no certificate"),
+        ("latin-1 own.key", "line 1 is not UTF-8 text; save the file as UTF-8"),
         ("cut own.key", "has no end"),
         ("lost-line own.key", "damaged"),
     ] {
@@ -159,11 +161,7 @@ fn pem_is_read_in_each_encoding() {
     let files = Files::made_by("");
     let text = files.text(&["own.pem", "own.key"]);
     let windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
-    for bytes in [
-        [b"friendlyName: M\xfcller\n", text.as_bytes()].concat(),
-        windows.encode_utf16().flat_map(u16::to_le_bytes).collect(),
-        windows.into_bytes(),
-    ] {
+    for bytes in [windows.encode_utf16().flat_map(u16::to_le_bytes).collect(), windows.into_bytes()] {
         std::fs::write(files.0.path().join("saved"), bytes).unwrap();
         assert!(files.loaded("saved").ends_with(&text));
     }

@@ -14,10 +14,12 @@ mod web;
 #[cfg(test)]
 mod tests;
 
+use std::path::Path;
+
 use futures::future::join_all;
 use jiff::Timestamp;
 use mesostack_cluster::Obstacle;
-use mesostack_config::{PackageSource, Packages, decode_text};
+use mesostack_config::{PackageSource, Packages};
 
 pub(crate) use self::archive::Suite;
 use self::{
@@ -29,6 +31,7 @@ use self::{
 use super::{
     error::{Error, Result},
     kept::Supply,
+    signing_key,
 };
 
 /// Result of a check of the package source.
@@ -164,8 +167,7 @@ async fn read_keys(web: Web, place: &str) -> Result<KeyFile, Failure> {
     let file = if place.starts_with("http://") || place.starts_with("https://") {
         web.get(place).await?
     } else {
-        let file = tokio::fs::read(place).await.map_err(|error| Failure::other(place, error.to_string()))?;
-        decode_text(&file).map_or(file, String::into_bytes)
+        signing_key::read(Path::new(place)).await.map_err(|error| Failure::other(place, error.to_string()))?
     };
     openpgp::keys(&file)
         .map(|keys| KeyFile { keys, bytes: file })

@@ -13,7 +13,7 @@ use mesostack_cluster::Obstacle;
 use mesostack_config::{self as config, AddedPackage};
 use sha2::{Digest, Sha256};
 
-use super::{BUILD_DIRECTORY, File, Step, quote, script, sources::install};
+use super::{BUILD_DIRECTORY, File, Step, packages::file_name, quote, script, sources::install};
 use crate::error::{Error, Result};
 
 /// Largest file. All files of a recipe are in memory while they are copied.
@@ -96,7 +96,7 @@ impl Additions {
             }
         }
         for script in &additions.scripts {
-            match read(script, "image.scripts").and_then(|bytes| as_script(script, bytes)) {
+            match read(script, "image.scripts").and_then(|bytes| as_script(script, &bytes)) {
                 Ok(contents) => {
                     let name = file_name(script);
                     loaded.record(&name, &contents);
@@ -183,10 +183,6 @@ impl Additions {
     }
 }
 
-fn file_name(path: &Path) -> String {
-    path.file_name().unwrap_or(path.as_os_str()).to_string_lossy().into_owned()
-}
-
 /// Reads a file that `key` names.
 fn read(path: &Path, key: &'static str) -> Result<Vec<u8>, AdditionObstacle> {
     let unreadable = |error| AdditionObstacle::Unreadable { key, path: path.to_owned(), error };
@@ -211,16 +207,14 @@ fn check_package(path: &Path, contents: Vec<u8>) -> Result<Vec<u8>, AdditionObst
     Err(AdditionObstacle::NoDebianPackage { path: path.to_owned() })
 }
 
-/// Returns a script as Linux runs it: without a byte order mark, and with the line ends of Unix. Data that is not text stays.
-fn as_script(path: &Path, contents: Vec<u8>) -> Result<Vec<u8>, AdditionObstacle> {
-    let script =
-        config::decode_text(&contents).map_or(contents, |text| text.replace("\r\n", "\n").into_bytes());
-    let first_line = script.split(|byte| *byte == b'\n').next().unwrap_or_default();
-    match first_line {
-        [b'#', b'!', .., b'\r'] => Err(AdditionObstacle::WindowsLineEnds { path: path.to_owned() }),
-        [b'#', b'!', ..] => Ok(script),
-        _ => Err(AdditionObstacle::NoInterpreter { path: path.to_owned() }),
+/// Returns a script as Linux runs it: in UTF-8 without a byte order mark, and with the line ends of Unix.
+fn as_script(path: &Path, contents: &[u8]) -> Result<Vec<u8>, AdditionObstacle> {
+    let text = config::decode_text(contents)
+        .map_err(|error| AdditionObstacle::NoText { path: path.to_owned(), error })?;
+    if !text.starts_with("#!") {
+        return Err(AdditionObstacle::NoInterpreter { path: path.to_owned() });
     }
+    Ok(text.replace("\r\n", "\n").into_bytes())
 }
 
 /// A reason why a local file cannot be added to an image.
@@ -232,8 +226,8 @@ enum AdditionObstacle {
     TooLarge { key: &'static str, path: PathBuf, mib: u64 },
     #[error("{path} is not a Debian package")]
     NoDebianPackage { path: PathBuf },
-    #[error("{path} has the line ends of Windows, and is not UTF-8 text")]
-    WindowsLineEnds { path: PathBuf },
+    #[error("cannot read {path}: {error}")]
+    NoText { path: PathBuf, error: io::Error },
     #[error("{path} does not start with #!")]
     NoInterpreter { path: PathBuf },
 }
@@ -248,9 +242,8 @@ impl From<AdditionObstacle> for Obstacle {
             }
             AdditionObstacle::NoDebianPackage { path } => Self::new("image.install", message)
                 .with_help(format!("`dpkg --info {}` shows what is wrong", path.display())),
-            AdditionObstacle::WindowsLineEnds { .. } => {
-                Self::new("image.scripts", message).with_help("save it as UTF-8")
-            }
+            AdditionObstacle::NoText { .. } => Self::new("image.scripts", message)
+                .with_help("if the file has binary data, add it to `image.files`, and run it from a script"),
             AdditionObstacle::NoInterpreter { .. } => Self::new("image.scripts", message)
                 .with_help("write its interpreter into the first line: #!/bin/sh"),
         }

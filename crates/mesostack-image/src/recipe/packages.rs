@@ -4,6 +4,7 @@
 //! recipe is a pure function of the result.
 
 use std::{
+    io,
     path::{Path, PathBuf},
     sync::Arc,
 };
@@ -14,6 +15,7 @@ use sha2::{Digest, Sha256};
 use crate::{
     error::{Error, Result},
     kept::{Folder, FolderProblem, SourceKey, SourceKind, Wanted},
+    signing_key,
 };
 
 /// Environment variable with the path of the program that makes the stand-in packages. Needed if it is not
@@ -71,12 +73,9 @@ impl Key {
         if key.starts_with("http://") || key.starts_with("https://") {
             Ok(Self::Url(key.to_owned()))
         } else {
-            let file = LocalFile::read(Path::new(key)).await?;
-            // GnuPG reads neither a byte order mark nor UTF-16. A binary key is no text.
-            Ok(Self::Local(match mesostack_config::decode_text(&file.contents) {
-                Ok(text) => LocalFile::new(file.name, text.into_bytes()),
-                Err(_) => file,
-            }))
+            let path = Path::new(key);
+            let contents = signing_key::read(path).await.map_err(unreadable(path))?;
+            Ok(Self::Local(LocalFile::new(file_name(path), contents)))
         }
     }
 }
@@ -101,12 +100,17 @@ impl LocalFile {
     }
 
     async fn read(path: &Path) -> Result<Self> {
-        let contents = tokio::fs::read(path)
-            .await
-            .map_err(|source| Error::Unreadable { path: path.to_owned(), source })?;
-        let name = path.file_name().unwrap_or(path.as_os_str()).to_string_lossy().into_owned();
-        Ok(Self::new(name, contents))
+        let contents = tokio::fs::read(path).await.map_err(unreadable(path))?;
+        Ok(Self::new(file_name(path), contents))
     }
+}
+
+pub(super) fn file_name(path: &Path) -> String {
+    path.file_name().unwrap_or(path.as_os_str()).to_string_lossy().into_owned()
+}
+
+fn unreadable(path: &Path) -> impl FnOnce(io::Error) -> Error {
+    move |source| Error::Unreadable { path: path.to_owned(), source }
 }
 
 impl ResolvedPackages {

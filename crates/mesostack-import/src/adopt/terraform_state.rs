@@ -8,7 +8,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use mesostack_config::{decode_text, read_bytes};
+use mesostack_config::{decode_unencrypted, read_bytes};
 use miette::Diagnostic;
 use serde::Deserialize;
 
@@ -132,7 +132,7 @@ impl TerraformState {
     /// # Errors
     /// The file cannot be read, or does not describe a cluster.
     pub fn read(path: &Path) -> Result<Self, StateError> {
-        let text = read_bytes(path, MAX_FILE_SIZE).and_then(|bytes| decode_text(&bytes));
+        let text = read_bytes(path, MAX_FILE_SIZE).and_then(|bytes| decode_unencrypted(&bytes));
         let text = text.map_err(|source| StateError::Unreadable { path: path.to_owned(), source })?;
         Self::parse(&text, path)
     }

@@ -163,7 +163,7 @@ fn a_file_with_a_key_is_read_or_its_fault_is_named() {
         ["printf $key", INTACT],
         ["age-keygen; echo; cat age", INTACT],
         [r"sed 's/$/\r/' age", INTACT],
-        [r"printf '# J\374rgen\n'; cat age", INTACT],
+        ["echo '# Jürgen'; cat age", INTACT],
     ];
     folder.expect("key=$(tail -n 1 age); age -d -i <({}) secret | mesostack backup --check -", &read_by_age);
     for source in ["given", "<(cat given)", "- <given"] {
@@ -179,6 +179,8 @@ fn a_file_with_a_key_is_read_or_its_fault_is_named() {
             [r"sed -z 's/\n/\\n/g' age", INTACT],
             ["echo ${key,,}", INTACT],
             ["iconv -t utf-16 age", INTACT],
+            ["iconv -t utf-16le age", "line 1 is not UTF-8 text"],
+            [r"printf '# J\374rgen\n'; cat age", "line 1 is not UTF-8 text"],
             ["head -c -2 age", "line 3 has a key of age in which a character is missing"],
             ["echo $key | fold -w 50", "as one line"],
             ["echo ${key}Q; age-keygen", "line 1 has a key"],

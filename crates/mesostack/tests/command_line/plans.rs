@@ -126,6 +126,10 @@ fn a_saved_plan_is_refused_after_a_change_of_the_file() {
     let (code, _, errors) = place.run(&["apply", "mesostack.toml"]);
     assert_eq!(code, 1);
     assert!(errors.contains("this is not a saved plan"), "{errors}");
+    std::fs::write(place.path("utf-16.json"), b"{\0}\0").unwrap();
+    let (code, _, errors) = place.run(&["apply", "utf-16.json"]);
+    assert_eq!(code, 1);
+    assert!(errors.contains("line 1 is not UTF-8 text"), "{errors}");
     assert_eq!(place.run(&["apply", "none.json"]).0, 1);
 }
 

@@ -92,6 +92,18 @@ fn a_script_from_windows_is_the_same_script() {
 }
 
 #[test]
+fn binary_data_is_copied_unchanged_as_a_file_and_refused_as_a_script() {
+    let installer = "#!/bin/sh\nexit\n\0\r\n";
+    let folder = tempfile::tempdir().unwrap();
+    let mut additions = additions(folder.path(), &[("installer.run", installer)]);
+    let Err(Error::Obstacles { obstacles }) = Additions::load(&additions) else { panic!("it is refused") };
+    assert!(obstacles[0].message.contains("installer.run: line 3 is not UTF-8 text"), "{obstacles:?}");
+    assert!(obstacles[0].help.as_ref().unwrap().contains("`image.files`"), "{obstacles:?}");
+    additions.files[0].source = additions.scripts.remove(0);
+    assert_eq!(*Additions::load(&additions).unwrap().uploads()[0].contents, *installer.as_bytes());
+}
+
+#[test]
 fn all_unusable_files_are_reported_at_once() {
     let folder = tempfile::tempdir().unwrap();
     let mut wrong = additions(folder.path(), &[("plain.sh", "echo x\n")]);

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use mesostack_backup::{Backup, BackupFile, Keys, Recipient};
-use mesostack_config::{decode_text, expand_path, read_bytes};
+use mesostack_config::{decode_unencrypted, expand_path, read_bytes};
 use mesostack_operations::commands::restore::LONGEST;
 use remote::{Identity, KeyError};
 use secrecy::{ExposeSecret, SecretString};
@@ -176,8 +176,7 @@ fn read_key_text(path: &Path) -> miette::Result<SecretString> {
             "write `--identity <(age -d KEY)`",
         ));
     }
-    // age accepts comments in any encoding.
-    Ok(decode_text(&bytes).unwrap_or_else(|_| String::from_utf8_lossy(&bytes).into_owned()).into())
+    Ok(decode_unencrypted(&bytes).map_err(unreadable)?.into())
 }
 
 /// Parses keys of `age-keygen`. A damaged key beside intact keys causes only a warning.

@@ -20,7 +20,7 @@ pub(crate) fn write(path: &Path, plan: &SavedPlan) -> miette::Result<()> {
         Err(error) if error.kind() == ErrorKind::NotFound => {}
         Err(error) => return Err(error).context(failure()),
         // A typing mistake must not overwrite, for example, mesostack.toml.
-        Ok(_) if !SavedPlan::is_saved_plan(&read_all(path).context(failure())?) => {
+        Ok(_) if !is_saved_plan(&read_all(path).context(failure())?) => {
             let message = format!("{} exists and is not a saved plan", path.display());
             return Err(UserError::new(message, "choose another file name").into());
         }
@@ -31,25 +31,26 @@ pub(crate) fn write(path: &Path, plan: &SavedPlan) -> miette::Result<()> {
 
 /// Reads a saved plan.
 pub(crate) fn read(path: &Path) -> miette::Result<SavedPlan> {
-    let text = read_all(path).context(format!("could not read the plan {}", path.display()))?;
-    if text.len() as u64 > LARGEST_SAVED_PLAN {
+    let bytes = read_all(path).context(format!("could not read the plan {}", path.display()))?;
+    if bytes.len() as u64 > LARGEST_SAVED_PLAN {
         let message = format!("{} is too large to be a saved plan", path.display());
         return Err(UserError::new(message, "`mesostack plan --out FILE` writes one").into());
     }
+    let text = decode_text(&bytes).map_err(|error| SavedPlanError::NotASavedPlan(error.to_string()))?;
     // The parser's error would quote the whole text, which can be a secret.
-    if text.trim_ascii_start().starts_with(b"\"") {
+    if text.trim_ascii_start().starts_with('"') {
         return Err(SavedPlanError::NotASavedPlan("it is a text in quotes".to_owned()).into());
     }
-    Ok(SavedPlan::parse(&text)?)
+    Ok(SavedPlan::parse(text.as_bytes())?)
 }
 
-/// Reads a file, up to one byte more than the largest saved plan. Text of Windows becomes UTF-8.
+fn is_saved_plan(bytes: &[u8]) -> bool {
+    decode_text(bytes).is_ok_and(|text| SavedPlan::is_saved_plan(text.as_bytes()))
+}
+
+/// Reads a file, up to one byte more than the largest saved plan.
 fn read_all(path: &Path) -> std::io::Result<Vec<u8>> {
-    let mut text = Vec::new();
-    File::open(path)?.take(LARGEST_SAVED_PLAN + 1).read_to_end(&mut text)?;
-    let is_truncated = text.len() as u64 > LARGEST_SAVED_PLAN;
-    if is_truncated {
-        return Ok(text);
-    }
-    Ok(decode_text(&text).map_or(text, String::into_bytes))
+    let mut bytes = Vec::new();
+    File::open(path)?.take(LARGEST_SAVED_PLAN + 1).read_to_end(&mut bytes)?;
+    Ok(bytes)
 }
