@@ -19,6 +19,12 @@ pub enum Error {
     #[error("{} is not a backup: {reason}", path.display())]
     #[diagnostic(help("`mesostack backup` writes one"))]
     NotABackup { path: PathBuf, reason: String },
+    /// The file has none of the formats that mesostack reads.
+    #[error("{} is not a backup: it has none of the formats gzip, tar, age and Base64", path.display())]
+    #[diagnostic(help(
+        "unpack or decrypt the file if another program has packed it, or copy the backup again as binary data; nothing was changed"
+    ))]
+    UnknownFormat { path: PathBuf },
     /// A new backup would overwrite something else.
     #[error("{} exists, and is not recognized as a backup", path.display())]
     #[diagnostic(help("choose another name; nothing was written"))]

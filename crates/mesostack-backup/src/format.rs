@@ -1,4 +1,4 @@
-//! Recognizes by the first bytes what mesostack, a transfer or `age` has made of a backup.
+//! Recognizes by the first bytes the formats that docs/reference/backup-files.md offers for a backup.
 
 use std::{
     io::{self, Read},
@@ -16,25 +16,8 @@ const ARMOR: &[u8] = b"-----BEGINAGEENCRYPTEDFILE-----";
 /// The beginnings of gzip, of age and of its armor in Base64.
 const BASE64: [&[u8]; 3] = [b"H4sI", b"YWdlLWVuY3J5cHRpb24u", b"LS0tLS1CRUdJTiBBR0Ug"];
 
-/// A format that another program has to unpack.
-struct Foreign {
-    magic: &'static [u8],
-    form: &'static str,
-    command: &'static str,
-}
-
-const FOREIGN: [Foreign; 7] = [
-    Foreign { magic: b"PK\x03\x04", form: "a zip archive", command: "unzip FILE" },
-    Foreign { magic: b"7z\xbc\xaf", form: "a 7z archive", command: "7z x FILE" },
-    Foreign { magic: b"\xfd7zXZ", form: "compressed with xz", command: "xz -dc FILE >NEW" },
-    Foreign { magic: b"BZh", form: "compressed with bzip2", command: "bzip2 -dc FILE >NEW" },
-    Foreign { magic: b"\x28\xb5\x2f\xfd", form: "compressed with zstd", command: "zstd -dc FILE >NEW" },
-    Foreign { magic: b"\x04\x22\x4d\x18", form: "compressed with lz4", command: "lz4 -dc FILE >NEW" },
-    Foreign { magic: b"-----BEGIN PGP MESSAGE", form: "encrypted with PGP", command: "gpg -d FILE >NEW" },
-];
-
 /// A format that mesostack reads.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Format {
     Tar,
     Gzip,
@@ -56,32 +39,19 @@ pub(super) fn find(bytes: &[u8], wanted: &[u8]) -> Option<usize> {
 }
 
 impl Format {
-    /// Recognizes the result of [`read_head`]. An error says what else the file at `path` is.
+    /// Recognizes the result of [`read_head`] for the file at `path`.
     pub(super) fn of(head: &[u8], path: &Path) -> Result<Self, Error> {
         if head.starts_with(GZIP) {
             return Ok(Self::Gzip);
         }
-        if head.starts_with(AGE) && !head.starts_with(b"age-encryption.org/v1\r") {
+        if head.starts_with(AGE) {
             return Ok(Self::Age);
-        }
-        let path = path.to_owned();
-        if let Some(Foreign { form, command, .. }) =
-            FOREIGN.iter().find(|foreign| head.starts_with(foreign.magic))
-        {
-            return Err(Error::Packed { path, form, command });
         }
         if head.starts_with(b"manifest.json\0") || head.get(257..262) == Some(b"ustar") {
             return Ok(Self::Tar);
         }
-        if let Some(start) = start_of_base64(head) {
-            return Ok(Self::Base64 { start });
-        }
-        if let Some(reason) = damage(head) {
-            return Err(Error::Damaged { path, reason });
-        }
-        let reason =
-            if head.is_empty() { "it is empty" } else { "it has none of the formats gzip, tar and age" };
-        Err(Error::NotABackup { path, reason: reason.to_owned() })
+        let start = start_of_base64(head).ok_or_else(|| Error::UnknownFormat { path: path.to_owned() })?;
+        Ok(Self::Base64 { start })
     }
 }
 
@@ -95,15 +65,37 @@ fn start_of_base64(head: &[u8]) -> Option<usize> {
     (0..head.len()).filter(|at| head[*at].is_ascii_graphic()).nth(letters_before)
 }
 
-/// Describes how a transfer has changed the beginning of a backup.
-fn damage(head: &[u8]) -> Option<String> {
-    let ascii = head.iter().copied().filter(|byte| (1..128).contains(byte)).collect::<Vec<_>>();
-    if ascii.starts_with(AGE) || matches!(ascii[..], [0x1f, 8, ..] | [0x1f, _, 8, ..] | [0x1f, _, _, 8, ..]) {
-        return Some("a transfer has treated it as text, as `ssh -t` and PowerShell's `>` do; copy it again as binary data".to_owned());
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn format_of(head: &[u8]) -> Result<Format, Error> {
+        Format::of(head, Path::new("file"))
     }
-    let start = find(head, AGE).or_else(|| find(head, GZIP))?;
-    Some(format!(
-        "it begins with {start} other bytes, such as a login's greeting; `tail -c +{} FILE` removes them",
-        start + 1
-    ))
+
+    #[test]
+    fn each_format_of_the_manual_is_recognized() {
+        let armor = "\u{feff}-----BEGIN AGE ENCRYPTED FILE-----\r\nYWdl";
+        let utf_16 = armor.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>();
+        for (head, format) in [
+            (&b"\x1f\x8b\x08\0"[..], Format::Gzip),
+            (b"age-encryption.org/v1\n", Format::Age),
+            (b"manifest.json\0", Format::Tar),
+            (b"H4sIAAAA\n", Format::Base64 { start: 0 }),
+            (armor.as_bytes(), Format::Base64 { start: 39 }),
+            (&utf_16, Format::Base64 { start: 74 }),
+        ] {
+            assert_eq!(format_of(head).unwrap(), format);
+        }
+    }
+
+    #[test]
+    fn all_other_formats_get_one_error() {
+        for head in [&b""[..], b"PK\x03\x04", b"\xfd7zXZ", b"Welcome\n\x1f\x8b\x08"] {
+            assert_eq!(
+                format_of(head).unwrap_err().to_string(),
+                "file is not a backup: it has none of the formats gzip, tar, age and Base64"
+            );
+        }
+    }
 }

@@ -9,6 +9,7 @@ use super::{run, test_zone::TestZone};
 
 const BACKUP: &[u8] = include_bytes!("../../../mesostack-backup/src/archive/version-1.tar.gz");
 const INTACT: &str = "the file is intact";
+const UNKNOWN_FORMAT: &str = "none of the formats";
 /// The error of a `backup` that has accepted its arguments, in a folder without mesostack.toml.
 const ACCEPTED: &str = "mesostack.toml";
 
@@ -97,7 +98,7 @@ fn a_backup_is_read_once() {
 }
 
 #[test]
-fn what_a_transfer_or_age_has_made_of_a_backup_is_read_or_named() {
+fn what_a_transfer_or_age_has_made_of_a_backup_is_read_or_refused() {
     Folder::new().expect(
         "({}) | mesostack backup --check - --identity age",
         &[
@@ -117,21 +118,20 @@ fn what_a_transfer_or_age_has_made_of_a_backup_is_read_or_named() {
                 r"printf 'age-encryption.org/v1\n-> scrypt %021dA 18\n%042dA\n--- %042dA\n%032d' 0 0 0 0",
                 "with a passphrase",
             ],
-            [r"printf 'PK\3\4'; cat plain", "unzip"],
+            [r"printf 'PK\3\4'; cat plain", UNKNOWN_FORMAT],
             ["cp plain a.tar.gz; tar -c a.tar.gz", "tar -xf"],
             ["mkdir x; tar -xf plain -C x; tar -cz x", "packed again"],
-            [r"sed 's/$/\r/' secret", "as text"],
+            [r"sed 's/$/\r/' secret", "is damaged"],
             [r"sed 's/$/\r/' plain", "is damaged"],
-            ["iconv -f latin1 -t utf-16 plain", "as text"],
-            ["iconv -f latin1 -t utf-8 plain", "as text"],
-            ["echo Welcome; cat secret", "tail -c +9"],
+            ["iconv -f latin1 -t utf-16 plain", UNKNOWN_FORMAT],
+            ["echo Welcome; cat secret", UNKNOWN_FORMAT],
             ["head -c 40 plain", "is damaged"],
             ["head -c 40 secret", "is damaged"],
             ["head -c -1 secret", "is damaged"],
             ["echo age-encryption.org/v1; head -c 300000 /dev/zero", "256 KiB"],
             ["gzip <plain | gzip | gzip | gzip | gzip | gzip | gzip | gzip", "8 times"],
-            ["true", "it is empty"],
-            ["yes", "is not a backup"],
+            ["true", UNKNOWN_FORMAT],
+            ["yes", UNKNOWN_FORMAT],
         ],
     );
 }
