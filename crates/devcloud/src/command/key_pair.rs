@@ -2,6 +2,8 @@
 
 use base64::Engine;
 use md5::{Digest, Md5};
+use pem::{EncodeConfig, LineEnding, Pem};
+use pkcs8::PrivateKeyInfoRef;
 use russh::keys::ssh_key;
 use russh::keys::{PrivateKey, PublicKey};
 use secrecy::{ExposeSecret, SecretString};
@@ -92,7 +94,6 @@ impl GeneratedKey {
         let key = PrivateKey::from(pair.map_err(|error| failed(&error))?);
         let mut pkcs8 = Vec::new();
         russh::keys::encode_pkcs8_pem(&key, &mut pkcs8).map_err(|error| failed(&error))?;
-        let pkcs8 = String::from_utf8(pkcs8).map_err(|error| failed(&error))?;
         let private_pem =
             SecretString::from(pkcs1_pem(&pkcs8).ok_or_else(|| failed(&"its encoding is not PKCS#8"))?);
         let (public_key, fingerprint) = describe(key.public_key()).map_err(|error| failed(&error))?;
@@ -100,37 +101,12 @@ impl GeneratedKey {
     }
 }
 
-/// Extracts the PKCS#1 key from a PKCS#8 key, because CloudStack returns PKCS#1. It is the octet string at the end of
-/// the structure.
-fn pkcs1_pem(pkcs8: &str) -> Option<String> {
-    let body: String = pkcs8.lines().filter(|line| !line.starts_with("-----")).collect();
-    let der = base64::engine::general_purpose::STANDARD.decode(body).ok()?;
-    let (0x30, sequence, _) = der_element(&der)? else { return None };
-    let (0x02, _, rest) = der_element(sequence)? else { return None };
-    let (0x30, _, rest) = der_element(rest)? else { return None };
-    let (0x04, pkcs1, _) = der_element(rest)? else { return None };
-    let encoded = base64::engine::general_purpose::STANDARD.encode(pkcs1);
-    let mut pem = String::from("-----BEGIN RSA PRIVATE KEY-----\n");
-    for line in encoded.as_bytes().chunks(64) {
-        pem.push_str(std::str::from_utf8(line).ok()?);
-        pem.push('\n');
-    }
-    pem.push_str("-----END RSA PRIVATE KEY-----\n");
-    Some(pem)
-}
-
-/// Splits off the first element of a DER sequence. Returns its tag, its contents and the remaining bytes.
-fn der_element(der: &[u8]) -> Option<(u8, &[u8], &[u8])> {
-    let (&tag, rest) = der.split_first()?;
-    let (&first, rest) = rest.split_first()?;
-    let (length, rest) = if first < 0x80 {
-        (usize::from(first), rest)
-    } else {
-        let (bytes, rest) = rest.split_at_checked(usize::from(first & 0x7f))?;
-        (bytes.iter().fold(0_usize, |length, byte| (length << 8) | usize::from(*byte)), rest)
-    };
-    let (contents, rest) = rest.split_at_checked(length)?;
-    Some((tag, contents, rest))
+/// Extracts the PKCS#1 key from a PKCS#8 key, because CloudStack returns PKCS#1.
+fn pkcs1_pem(pkcs8: &[u8]) -> Option<String> {
+    let block = pem::parse(pkcs8).ok()?;
+    let info = PrivateKeyInfoRef::try_from(block.contents()).ok()?;
+    let pkcs1 = Pem::new("RSA PRIVATE KEY", info.private_key.as_bytes());
+    Some(pem::encode_config(&pkcs1, EncodeConfig::new().set_line_ending(LineEnding::LF)))
 }
 
 /// Returns the key in OpenSSH format without its comment, and its MD5 fingerprint.

@@ -1,13 +1,20 @@
 //! The fields of certificates and private keys that decide whether HAProxy loads them.
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use der::{
-    Decode, Tag, Tagged,
-    asn1::{AnyRef, GeneralizedTime, ObjectIdentifier, UtcTime},
-};
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 use pem::Pem;
+use pkcs1::RsaPrivateKeyRef;
+use pkcs8::{
+    PrivateKeyInfoRef,
+    der::{AnyRef, Decode},
+};
 use remote::Identity;
+use sec1::EcPrivateKey;
+use x509_parser::{
+    asn1_rs::{Any, FromBer, FromDer, Tag},
+    certificate::X509Certificate,
+    public_key::RSAPublicKey,
+};
 
 const RSA: &str = "1.2.840.113549.1.1.1";
 const RSA_PSS: &str = "1.2.840.113549.1.1.10";
@@ -34,7 +41,7 @@ impl PublicKey {
     /// Makes a key of its encoding in a certificate.
     fn new(algorithm: &str, encoded: &[u8]) -> Option<Self> {
         let number = match (algorithm, encoded) {
-            (RSA | RSA_PSS, _) => without_zeros(fields(encoded)?.first()?.value()),
+            (RSA | RSA_PSS, _) => without_zeros(RSAPublicKey::from_der(encoded).ok()?.1.modulus),
             // The other form of a point has x alone.
             (ELLIPTIC_CURVE, [4 | 6 | 7, point @ ..]) => &point[..point.len() / 2],
             (ELLIPTIC_CURVE, [_, x @ ..]) => x,
@@ -50,16 +57,18 @@ impl PublicKey {
             "EC PRIVATE KEY" => (ELLIPTIC_CURVE.to_owned(), block.contents()),
             "DSA PRIVATE KEY" => (DSA.to_owned(), block.contents()),
             _ => {
-                let [version, algorithm, key, ..] = fields(block.contents())?[..] else { return None };
-                version.tag().assert_eq(Tag::Integer).ok()?;
-                (identifier(algorithm)?, key.value())
+                let (info, _) = PrivateKeyInfoRef::from_der_partial(block.contents()).ok()?;
+                (info.algorithm.oid.to_string(), info.private_key.as_bytes())
             }
         };
         let number = match algorithm.as_str() {
-            RSA | RSA_PSS => Some(without_zeros(fields(key)?.get(1)?.value()).to_vec()),
+            RSA | RSA_PSS => {
+                Some(RsaPrivateKeyRef::from_der_partial(key).ok()?.0.modulus.as_bytes().to_vec())
+            }
             ELLIPTIC_CURVE => {
-                let stored = fields(key)?.into_iter().find(|field| is_numbered(*field, 1));
-                let stored = stored.and_then(|field| bits(*items(field.value())?.first()?));
+                // `sec1` reads no key whose curve lacks a name, so only a key that is no DER counts as damaged.
+                AnyRef::from_der_partial(key).ok()?;
+                let stored = EcPrivateKey::from_der_partial(key).ok().and_then(|(key, _)| key.public_key);
                 let point = stored.map(<[u8]>::to_vec).or_else(|| computed_public_key(block));
                 point.and_then(|point| Self::new(ELLIPTIC_CURVE, &point)?.number)
             }
@@ -80,37 +89,20 @@ impl PublicKey {
 pub(super) struct Certificate<'a> {
     pub(super) block: &'a Pem,
     pub(super) key: PublicKey,
-    /// Object identifier of the signature's algorithm.
-    signature: String,
-    issuer: AnyRef<'a>,
-    subject: AnyRef<'a>,
-    not_before: Option<Timestamp>,
-    not_after: Option<Timestamp>,
+    fields: X509Certificate<'a>,
 }
 
 impl<'a> Certificate<'a> {
     /// Parses a block. Returns `None` if it is damaged.
     pub(super) fn parse(block: &'a Pem) -> Option<Self> {
-        let signed = *fields(block.contents())?.first().filter(|signed| signed.tag() == Tag::Sequence)?;
-        let mut signed = items(signed.value())?;
-        // The first version of X.509 has no field for the version.
-        signed.retain(|field| !is_numbered(*field, 0));
-        let [_serial, signature, issuer, validity, subject, key, ..] = signed[..] else { return None };
-        let [not_before, not_after] = items(validity.value())?[..] else { return None };
-        let [algorithm, key] = items(key.value())?[..] else { return None };
-        Some(Self {
-            block,
-            key: PublicKey::new(&identifier(algorithm)?, bits(key)?)?,
-            signature: identifier(signature)?,
-            issuer,
-            subject,
-            not_before: time(not_before),
-            not_after: time(not_after),
-        })
+        let (_, fields) = X509Certificate::from_der(block.contents()).ok()?;
+        let key = fields.public_key();
+        let key = PublicKey::new(&key.algorithm.oid().to_id_string(), &key.subject_public_key.data)?;
+        Some(Self { block, key, fields })
     }
 
     pub(super) fn is_issued_by(&self, other: &Self) -> bool {
-        self.issuer == other.subject
+        self.fields.issuer().as_raw() == other.fields.subject().as_raw()
     }
 
     /// Describes a key or a signature that OpenSSL refuses. It ignores a certificate's signature of itself.
@@ -125,7 +117,8 @@ impl<'a> Certificate<'a> {
             }
             _ if self.is_issued_by(self) => None,
             _ => {
-                let weak = WEAK_SIGNATURES.iter().find(|(identifier, _)| *identifier == self.signature);
+                let signature = self.fields.signature_algorithm.oid().to_id_string();
+                let weak = WEAK_SIGNATURES.iter().find(|(identifier, _)| *identifier == signature);
                 weak.map(|(_, name)| format!("is signed with {name}"))
             }
         }
@@ -134,34 +127,30 @@ impl<'a> Certificate<'a> {
     /// Says why clients refuse the certificate at this time.
     pub(super) fn invalid_at(&self, now: Timestamp) -> Option<String> {
         let shown = |time: Timestamp| time.strftime("%Y-%m-%d %H:%M UTC").to_string();
-        if let Some(end) = self.not_after.filter(|end| *end < now) {
+        let validity = self.fields.validity();
+        let end = Timestamp::from_second(validity.not_after.timestamp()).ok();
+        if let Some(end) = end.filter(|end| *end < now) {
             return Some(format!("expired on {}: clients refuse it until you renew it", shown(end)));
         }
-        let start = self.not_before.filter(|start| *start > now)?;
+        let start =
+            Timestamp::from_second(validity.not_before.timestamp()).ok().filter(|start| *start > now)?;
         Some(format!("is valid from {}: clients refuse it until then", shown(start)))
     }
 }
 
 /// Names the format of a binary file with certificates or keys, and the command that converts it to PEM.
 pub(super) fn binary_format(bytes: &[u8]) -> Option<(&'static str, &'static str)> {
-    const PKCS12: (&str, &str) = ("PKCS#12 (.pfx, .p12)", "openssl pkcs12 -nodes -in FILE -out new.pem");
-    match bytes {
-        [0xfe, 0xed, 0xfe, 0xed, ..] => {
-            let command = "keytool -importkeystore -srckeystore FILE -destkeystore new.p12 && openssl pkcs12 -nodes \
-                           -in new.p12 -out new.pem";
-            return Some(("a key store of Java", command));
-        }
-        // A sequence without a length, and the version 3.
-        [0x30, 0x80, 2, 1, 3, ..] => return Some(PKCS12),
-        _ => {}
+    if bytes.starts_with(&[0xfe, 0xed, 0xfe, 0xed]) {
+        let command = "keytool -importkeystore -srckeystore FILE -destkeystore new.p12 && openssl pkcs12 -nodes \
+                       -in new.p12 -out new.pem";
+        return Some(("a key store of Java", command));
     }
-    let first = *fields(bytes)?.first()?;
-    Some(match (first.tag(), first.value()) {
-        (Tag::Integer, [3]) => PKCS12,
+    let (_, whole) = Any::from_ber(bytes).ok().filter(|(_, whole)| whole.tag() == Tag::Sequence)?;
+    let (_, first) = Any::from_ber(whole.data).ok()?;
+    Some(match (first.tag(), first.data) {
+        (Tag::Integer, [3]) => ("PKCS#12 (.pfx, .p12)", "openssl pkcs12 -nodes -in FILE -out new.pem"),
         (Tag::Integer, _) => ("a key in DER format", "openssl pkey -inform DER -in FILE -out new.key"),
-        (Tag::ObjectIdentifier, _) => {
-            ("PKCS#7 (.p7b)", "openssl pkcs7 -inform DER -print_certs -in FILE -out new.pem")
-        }
+        (Tag::Oid, _) => ("PKCS#7 (.p7b)", "openssl pkcs7 -inform DER -print_certs -in FILE -out new.pem"),
         _ => ("in DER format", "openssl x509 -inform DER -in FILE -out new.pem"),
     })
 }
@@ -181,44 +170,6 @@ fn computed_public_key(block: &Pem) -> Option<Vec<u8>> {
     field
 }
 
-/// Lists the fields of the sequence with which `bytes` start.
-fn fields(bytes: &[u8]) -> Option<Vec<AnyRef<'_>>> {
-    let (sequence, _) = AnyRef::from_der_partial(bytes).ok()?;
-    if sequence.tag() == Tag::Sequence { items(sequence.value()) } else { None }
-}
-
-/// Lists the values that follow one another in `bytes`.
-fn items(mut bytes: &[u8]) -> Option<Vec<AnyRef<'_>>> {
-    let mut items = Vec::new();
-    while !bytes.is_empty() {
-        let (item, rest) = AnyRef::from_der_partial(bytes).ok()?;
-        items.push(item);
-        bytes = rest;
-    }
-    Some(items)
-}
-
-fn is_numbered(field: AnyRef<'_>, number: u32) -> bool {
-    field.tag().is_context_specific() && field.tag().number().value() == number
-}
-
-/// Returns the object identifier of an algorithm, without its parameters.
-fn identifier(algorithm: AnyRef<'_>) -> Option<String> {
-    Some(items(algorithm.value())?.first()?.decode_as::<ObjectIdentifier>().ok()?.to_string())
-}
-
-/// Returns the bytes of a bit string. Its first byte counts unused bits.
-fn bits(field: AnyRef<'_>) -> Option<&[u8]> {
-    field.value().get(1..)
-}
-
 fn without_zeros(number: &[u8]) -> &[u8] {
     &number[number.iter().take_while(|byte| **byte == 0).count()..]
-}
-
-fn time(field: AnyRef<'_>) -> Option<Timestamp> {
-    let short = field.decode_as::<UtcTime>().map(|time| time.to_unix_duration());
-    let since_1970 =
-        short.or_else(|_| field.decode_as::<GeneralizedTime>().map(|time| time.to_unix_duration()));
-    Timestamp::from_duration(SignedDuration::try_from(since_1970.ok()?).ok()?).ok()
 }

@@ -113,6 +113,27 @@ fn keys_of_each_kind_are_matched_with_their_certificate() {
 }
 
 #[test]
+fn rare_forms_of_keys_and_certificates_are_read() {
+    let files = Files::made_by(
+        "new pss -newkey rsa-pss; new primes -newkey rsa:2048 -pkeyopt rsa_keygen_primes:3
+         openssl req -new -key own.key -subj /CN=own | openssl x509 -req -key own.key -out without-extensions.pem
+         openssl x509 -in own.pem -addtrust serverAuth -out trusted.pem",
+    );
+    for names in
+        ["pss.pem pss.key", "primes.pem primes.key", "without-extensions.pem own.key", "trusted.pem own.key"]
+    {
+        files.loaded(names);
+    }
+}
+
+#[test]
+fn a_key_whose_curve_lacks_a_name_gets_a_warning() {
+    let files = Files::made_by("openssl ec -in own.key -param_enc explicit -out explicit.key");
+    let warnings = files.read(&keys("own.pem explicit.key")).unwrap().warnings;
+    assert!(warnings[0].message.contains("cannot compare this kind of key"), "{warnings:?}");
+}
+
+#[test]
 fn weak_keys_and_signatures_are_refused() {
     let files = Files::made_by(
         "new small -newkey rsa:1024; new sha1 $curve -sha1 -CA root.pem -CAkey root.key; new itself $curve -sha1
@@ -134,7 +155,8 @@ fn other_formats_are_named() {
          openssl pkey -in own.key -aes128 -passout pass:sesame -out locked.key
          openssl ec -in own.key -aes128 -passout pass:sesame -out old-locked.key
          (printf 'friendlyName: M\\374ller\\n'; cat own.pem) > latin-1
-         head -n 4 own.pem > cut; sed 3d own.pem > lost-line",
+         head -n 4 own.pem > cut; sed 3d own.pem > lost-line; sed 3d own.key > lost-line.key
+         openssl ec -in own.key | sed 3d > lost-line-sec1.key",
     );
     remote::Identity::generate().save_new(&files.0.path().join("ssh")).unwrap();
     for (names, says) in [
@@ -151,6 +173,8 @@ fn other_formats_are_named() {
         ("latin-1 own.key", "line 1 is not UTF-8 text; save the file as UTF-8"),
         ("cut own.key", "has no end"),
         ("lost-line own.key", "damaged"),
+        ("own.pem lost-line.key", "damaged"),
+        ("own.pem lost-line-sec1.key", "damaged"),
     ] {
         files.refused(names, says);
     }
