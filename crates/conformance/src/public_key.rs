@@ -22,7 +22,7 @@ impl PublicKey {
             blob.extend(u32::try_from(part.len()).unwrap_or_default().to_be_bytes());
             blob.extend(part);
         }
-        let pairs: Vec<String> = Md5::digest(&blob).iter().map(|byte| format!("{byte:02x}")).collect();
+        let pairs: Vec<String> = Md5::digest(&blob).iter().map(|byte| hex::encode([*byte])).collect();
         Self {
             text: format!("ssh-ed25519 {} conformance", STANDARD.encode(&blob)),
             fingerprint: pairs.join(":"),

@@ -69,7 +69,7 @@ const ENABLED: &[&str] = &["ssh.service", "systemd-networkd.service", "systemd-r
 pub(super) fn digest(inputs: &impl serde::Serialize) -> String {
     // Plain text and lists always serialise.
     let text = serde_json::to_vec(inputs).unwrap_or_default();
-    Sha256::digest(text).iter().take(8).map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(&Sha256::digest(text)[..8])
 }
 
 /// Inputs that determine the base template.

@@ -114,7 +114,7 @@ fn describe(key: &PublicKey) -> Result<(String, String), ssh_key::Error> {
     let mut bare = key.clone();
     bare.set_comment("");
     let digest = Md5::digest(key.to_bytes()?);
-    let fingerprint: Vec<String> = digest.iter().map(|byte| format!("{byte:02x}")).collect();
+    let fingerprint: Vec<String> = digest.iter().map(|byte| hex::encode([*byte])).collect();
     Ok((bare.to_openssh()?.trim().to_owned(), fingerprint.join(":")))
 }
 

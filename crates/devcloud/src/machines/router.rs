@@ -229,7 +229,7 @@ impl Router<'_> {
 /// Returns a locally administered hardware address that is always the same for the same input.
 pub(crate) fn hardware_address(of: &[u8]) -> String {
     let digest = Sha256::digest(of);
-    let rest: Vec<_> = digest.iter().take(5).map(|byte| format!("{byte:02x}")).collect();
+    let rest: Vec<_> = digest.iter().take(5).map(|byte| hex::encode([*byte])).collect();
     format!("06:{}", rest.join(":"))
 }
 

@@ -26,7 +26,7 @@ impl OperatorKey {
 fn fingerprint(public: &str) -> String {
     let blob = public.split_whitespace().nth(1).and_then(|text| BASE64_STANDARD.decode(text).ok());
     let digest = Md5::digest(blob.unwrap_or_default());
-    digest.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().join(":")
+    digest.iter().map(|byte| hex::encode([*byte])).collect::<Vec<_>>().join(":")
 }
 
 /// Loads the private key at `path`; none if the file does not exist.

@@ -49,7 +49,7 @@ fn control_archive(control: &str, installed: &[Installed<'_>]) -> io::Result<Vec
     let mut sums = String::new();
     for entry in installed {
         if let Content::File { content, .. } = entry.content {
-            let sum: String = Md5::digest(content).iter().map(|byte| format!("{byte:02x}")).collect();
+            let sum = hex::encode(Md5::digest(content));
             sums.push_str(&format!("{sum}  {}\n", entry.path.trim_start_matches('/')));
         }
     }

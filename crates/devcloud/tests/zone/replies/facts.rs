@@ -112,11 +112,7 @@ fn plain(text: &str) -> String {
 }
 
 pub(super) fn digest(text: &str) -> String {
-    let bytes = Sha256::digest(plain(text));
-    bytes.iter().take(4).fold(String::new(), |mut hex, byte| {
-        write!(hex, "{byte:02x}").expect("written");
-        hex
-    })
+    hex::encode(&Sha256::digest(plain(text))[..4])
 }
 
 impl Facts {
