@@ -264,7 +264,7 @@ impl Default for ZoneConfig {
 impl ZoneConfig {
     /// Returns the settings with these delays.
     #[must_use]
-    pub fn with_delays(self, delays: Delays) -> Self {
+    pub(crate) fn with_delays(self, delays: Delays) -> Self {
         let Delays { network_gc, expunge: expunge_delay, job_results: job_retention, heartbeat } = delays;
         Self { network_gc, expunge_delay, job_retention, heartbeat, ..self }
     }

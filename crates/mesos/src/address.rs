@@ -26,7 +26,7 @@ impl Address {
     }
 
     /// Returns the address in a libprocess pid, such as `master@10.0.0.11:5050` or `slave(1)@10.0.0.21:5051`.
-    pub fn from_pid(pid: &str) -> Option<Self> {
+    pub(crate) fn from_pid(pid: &str) -> Option<Self> {
         let (_, address) = pid.rsplit_once('@')?;
         address.parse().ok()
     }

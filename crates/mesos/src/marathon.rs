@@ -26,7 +26,7 @@ pub use self::definitions::{ChangeReply, DefinitionKind};
 pub use self::failed_task::FailedTask;
 pub use self::needs::{Needs, VolumeNeeds};
 pub use self::queue::{Constraint, CountedQueue, Queue, QueueEntry};
-pub use self::run_specs::{Health, Instance, RunSpec, RunSpecList, TaskFailure};
+pub use self::run_specs::{Health, Instance, RunSpec, TaskFailure};
 pub use self::stored::{Conflict, FieldShape, IgnoredField, ScalarType, StoredDefinitions};
 pub use self::versions::{KnownVersions, Versions};
 pub use self::volumes::{InstanceVolume, LocalVolume};

@@ -157,7 +157,7 @@ impl Client {
     }
 
     /// Plans another number of instances, without the checks that need the definition.
-    pub fn plan_scale(&self, of: &RunSpec, instances: u32) -> PlannedCalls {
+    pub(crate) fn plan_scale(&self, of: &RunSpec, instances: u32) -> PlannedCalls {
         let mut differences = Vec::new();
         if of.wanted != instances {
             differences.push(Difference {

@@ -158,22 +158,10 @@ impl Job {
         })
     }
 
-    /// Returns the same as [`Self::observe_output`], as lines of text. A job that has lost output does not exit with 0.
-    pub async fn observe(&mut self, client: &mut Client) -> (Vec<Line>, JobState) {
-        let (parts, state) = self.observe_output(client, |_| true).await;
-        let state = match (state, self.losses().first()) {
-            (JobState::Exited(0), Some((_, reason))) => {
-                JobState::Lost(format!("output is missing, since {reason}"))
-            }
-            (state, _) => state,
-        };
-        (parts.iter().flat_map(JobOutput::lines).map(|(line, _)| line).collect(), state)
-    }
-
     /// Returns the next few megabytes of the output, and the job's state. A request that fails is repeated by the next call.
     ///
     /// `needs_lines` says whether the parts of an output have to end where a line ends. [`Self::losses`] says what is missing.
-    pub async fn observe_output(
+    pub async fn observe(
         &mut self,
         client: &mut Client,
         needs_lines: impl Fn(Stream) -> bool,

@@ -195,7 +195,7 @@ impl OutputFiles for FilesOnAgent {
         let deadline = soon();
         poll_in_task(|| async move {
             let offsets: Option<Offsets> = match self.agent.read_file(path, deadline).await {
-                // An outdated gateway lets no login read this file.
+                // The output is still readable if this file is absent or forbidden.
                 Err(Error::Status { status: 403 | 404, .. }) => None,
                 Err(error) => return Check::Done(Err(error)),
                 Ok(text) => serde_json::from_str(&text).ok(),

@@ -91,11 +91,8 @@ mod tests {
     use super::*;
 
     fn executor(id: &str, at: f64, cpu_seconds: f64) -> ExecutorUsage {
-        let mut usage = ExecutorUsage::default();
-        usage.id = id.replace("UUID", "d44be01f-fa86-11f1-98a3-75729e1f4489");
-        usage.at = at;
-        usage.cpu_seconds = Some(cpu_seconds);
-        usage
+        let id = id.replace("UUID", "d44be01f-fa86-11f1-98a3-75729e1f4489");
+        ExecutorUsage { id, at, cpu_seconds: Some(cpu_seconds), ..ExecutorUsage::default() }
     }
 
     #[test]

@@ -41,6 +41,9 @@ pub(super) fn find(bytes: &[u8], wanted: &[u8]) -> Option<usize> {
 impl Format {
     /// Recognizes the result of [`read_head`] for the file at `path`.
     pub(super) fn of(head: &[u8], path: &Path) -> Result<Self, Error> {
+        if head.is_empty() {
+            return Err(Error::NotABackup { path: path.to_owned(), reason: "it is empty".to_owned() });
+        }
         if head.starts_with(GZIP) {
             return Ok(Self::Gzip);
         }
@@ -90,8 +93,13 @@ mod tests {
     }
 
     #[test]
+    fn an_empty_file_is_called_empty() {
+        assert_eq!(format_of(b"").unwrap_err().to_string(), "file is not a backup: it is empty");
+    }
+
+    #[test]
     fn all_other_formats_get_one_error() {
-        for head in [&b""[..], b"PK\x03\x04", b"\xfd7zXZ", b"Welcome\n\x1f\x8b\x08"] {
+        for head in [&b"PK\x03\x04"[..], b"\xfd7zXZ", b"Welcome\n\x1f\x8b\x08"] {
             assert_eq!(
                 format_of(head).unwrap_err().to_string(),
                 "file is not a backup: it has none of the formats gzip, tar, age and Base64"

@@ -9,7 +9,7 @@
 //! cloud ──────────▶ Observed ─┘
 //! ```
 //!
-//! [`desired::Desired`] has the file and the command's [`Request`]. [`planner::plan_request`] makes a [`plan::Plan`] without any call,
+//! [`Desired`] has the file and the command's [`Request`]. [`planner::plan_request`] makes a [`Plan`] without any call,
 //! [`inspection::Draft`] adds the answers of the nodes and the account, and [`apply::apply_confirmed`] carries the plan out.
 //!
 //! The cloud is the state: nothing is kept on disk. The network's tags contain what a later run needs, such as host keys and
@@ -19,7 +19,7 @@
 
 pub mod apply;
 mod convert;
-pub mod desired;
+mod desired;
 mod discovery;
 mod engine;
 pub mod inspection;
@@ -28,7 +28,7 @@ pub mod lease;
 mod moves;
 pub mod networks;
 pub mod output;
-pub mod plan;
+mod plan;
 pub mod planner;
 mod record;
 mod saved_plan;
@@ -43,8 +43,8 @@ pub(crate) use self::record::{data_disks, host_name_of, left_by};
 pub use self::{
     apply::{Applied, Failure, MissingNode, Unfinished},
     desired::{
-        ClusterChange, ClusterRestore, DiskSource, Entrance, OperatorKey, Reads, Request, RequestedChanges,
-        Restore, WantedLoadBalancerRule, WantedMachine,
+        ClusterChange, ClusterRestore, Desired, DiskSource, Entrance, MoveOptions, OperatorKey, Reads,
+        Request, RequestedChanges, Restore, WantedLoadBalancerRule, WantedMachine,
         operator_key::{find_key, find_or_make_key},
     },
     discovery::{
@@ -61,10 +61,10 @@ pub use self::{
         ISOLATED_SERVICES, TIER_SERVICES, basic_zone_problem, network_offering_problem, network_problem,
         zone_problem, zone_problem_for,
     },
-    output::{Endpoint, Output, export::collect_export, interface_url},
+    output::{Endpoint, Output, export::collect_export},
     plan::{
-        Drift, MachineDifference, ONLY_PRIMARY_STORAGE, OUTDATED_EXPORTS, Resources, ServiceEffects, Step,
-        Totals, document::VERSION as PLAN_VERSION,
+        Drift, MachineDifference, ONLY_PRIMARY_STORAGE, OUTDATED_EXPORTS, Plan, Resources, ServiceEffects,
+        Step, Totals, document::VERSION as PLAN_VERSION,
     },
     planner::{
         AdoptedNode, KeptDiskSnapshot, LimitHolder, Shortage, StopMode,
@@ -72,11 +72,8 @@ pub use self::{
         stop_obstacle, temporary_disk_obstacles,
     },
     record::{
-        OperatorList, Record, Soak,
-        app_restore::{AppRestore, VolumeSwitch},
-        builds,
-        data_disks::name_of_copy,
-        host_key_tag, is_network_of, tags_of, templates,
+        AppRestore, NodeRecord, OperatorList, Record, Soak, VolumeSwitch, builds, data_disks::name_of_copy,
+        host_key_tag, is_network_of, templates,
     },
     saved_plan::{
         ChangedFact, Difference, MAX_FILE_SIZE as LARGEST_SAVED_PLAN, SavedPlan, SavedPlanError, save_plan,

@@ -32,6 +32,11 @@ pub(crate) fn desired(masters: u16, agents: u16) -> Desired {
     desired_from_toml(&format!("masters = {masters}\nagents = {agents}"), "\"10.0.0.0/8\"")
 }
 
+/// Returns a wanted cluster with 1 master and 1 to 5 agents, whose range never shrinks.
+pub(crate) fn never_shrinking() -> Desired {
+    desired_from_toml("masters = 1\nagents = 1\nmax_agents = 5\nshrink_after = 'never'", "\"10.0.0.0/8\"")
+}
+
 /// Returns a zone that offers everything `desired` needs, without a cluster.
 pub(crate) fn empty_zone(desired: &Desired) -> Observed {
     let cluster = &desired.spec.cluster;
@@ -112,7 +117,7 @@ impl TestCloud<'_> {
     ) -> &mut VirtualMachine {
         let observed = &mut *self.observed;
         assert!(observed.machine(host_name).is_none(), "a second {host_name}");
-        assert!(observed.record().host_key(host_name).is_some(), "{host_name} has no host key");
+        assert!(observed.record().node(host_name).host_key.is_some(), "{host_name} has no host key");
         let id = Id::from(format!("id-{host_name}-{}", observed.machines.len()));
         observed.machines.push(VirtualMachine {
             reference: ResourceRef { id, name: host_name.to_owned() },
@@ -175,4 +180,12 @@ pub(crate) fn unmanaged_egress_rule() -> EgressRule {
 pub(crate) fn machine_count(observed: &Observed, desired: &Desired, role: Role) -> usize {
     let wanted = desired.machines.iter().filter(|machine| machine.node.role == role);
     wanted.filter(|machine| observed.machine(&machine.host_name).is_some()).count()
+}
+
+pub(crate) fn set_tag(observed: &mut Observed, key: String, value: String) {
+    observed.network.as_mut().expect("a network").change_record(&[(key, value)], &[]);
+}
+
+pub(crate) fn remove_tag(observed: &mut Observed, key: String) {
+    observed.network.as_mut().expect("a network").change_record(&[], &[key]);
 }

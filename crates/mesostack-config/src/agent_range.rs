@@ -12,8 +12,6 @@ use super::{
 
 const DEFAULT_SHRINK_AFTER: Duration = Duration::from_secs(10 * 60);
 const LONGEST_SHRINK_AFTER: Duration = Duration::from_secs(7 * 24 * 3600);
-/// The time for `"never"`: 100 years. 0.1.6 reads that time from the range's tag, and so removes no agent either.
-const NEVER: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 
 /// The ranges by the names of their groups. `None` stands for the agents without a group.
 pub type AgentRanges = BTreeMap<Option<String>, AgentRange>;
@@ -23,19 +21,19 @@ pub type AgentRanges = BTreeMap<Option<String>, AgentRange>;
 pub struct AgentRange {
     pub min: u16,
     pub max: u16,
-    /// The time for which an agent's tasks have to fit elsewhere before the agent is removed.
-    pub shrink_after: Duration,
+    /// The time for which an agent's tasks have to fit elsewhere before the agent is removed. `None` stands for `"never"`.
+    pub shrink_after: Option<Duration>,
 }
 
 impl AgentRange {
     /// Returns true for `shrink_after = "never"`.
     pub fn never_shrinks(self) -> bool {
-        self.shrink_after >= NEVER
+        self.shrink_after.is_none()
     }
 
     /// Returns [`Self::shrink_after`] as the file has it, such as `10m`.
     pub fn shrink_after_text(self) -> String {
-        readable(self.shrink_after)
+        self.shrink_after.map_or_else(|| "never".to_owned(), readable)
     }
 }
 
@@ -51,7 +49,7 @@ impl fmt::Display for AgentRange {
 /// The values of the keys, which are collected while `[cluster]` and its groups are read.
 #[derive(Debug, Default)]
 pub(super) struct RangeKeys {
-    shrink_after: Duration,
+    shrink_after: Option<Duration>,
     maxima: BTreeMap<Option<String>, u16>,
 }
 
@@ -60,8 +58,8 @@ impl RangeKeys {
     pub(super) fn read(cluster: &mut Section<'_, '_>) -> Self {
         let shrink_after =
             match cluster.value("shrink_after", KeyType::Text).and_then(|value| value.get_ref().as_str()) {
-                Some("never") => NEVER,
-                _ => cluster.duration("shrink_after", LONGEST_SHRINK_AFTER, DEFAULT_SHRINK_AFTER),
+                Some("never") => None,
+                _ => Some(cluster.duration("shrink_after", LONGEST_SHRINK_AFTER, DEFAULT_SHRINK_AFTER)),
             };
         let mut keys = Self { shrink_after, maxima: BTreeMap::new() };
         keys.read_maximum(cluster, None);

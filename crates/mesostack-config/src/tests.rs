@@ -367,7 +367,7 @@ fn a_duration_can_have_days() {
     ]))
     .spec;
     assert_eq!(spec.deadlines.drain.as_secs(), 43_200);
-    assert_eq!(spec.agent_ranges[&None].shrink_after.as_secs(), 86_400);
+    assert_eq!(spec.agent_ranges[&None].shrink_after.unwrap().as_secs(), 86_400);
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::resource::Template;
 use jiff::Timestamp;
-use mesostack_cluster::templates::{fields_in, label_fields, label_tags};
+use mesostack_cluster::templates::{label_fields, label_tags};
 use mesostack_node::{NodeEndpoint, SshNodes};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -176,11 +176,6 @@ impl Label {
         label_tags(fields.into_iter().map(|(name, value)| (name.to_owned(), value)).chain(programs))
     }
 
-    /// Parses tags. Returns `None` if they do not belong to a finished image.
-    pub fn from_tags<'a>(tags: impl IntoIterator<Item = (&'a str, &'a str)>) -> Option<Self> {
-        Self::from_fields(fields_in(tags))
-    }
-
     /// Reads the label of a template. Returns `None` if the template is no finished image.
     pub(super) fn of(template: &Template) -> Option<Self> {
         Self::from_fields(label_fields(template))
@@ -210,6 +205,7 @@ impl Label {
 
 #[cfg(test)]
 pub(super) mod tests {
+    use mesostack_cluster::templates::fields_in;
     use proptest::prelude::*;
 
     use super::*;
@@ -243,7 +239,7 @@ pub(super) mod tests {
 
     #[test]
     fn a_template_without_our_tags_has_no_label() {
-        assert_eq!(Label::from_tags([("os", "debian"), ("mesostack.image", "mesos")]), None);
+        assert_eq!(Label::from_fields(fields_in([("os", "debian"), ("mesostack.image", "mesos")])), None);
     }
 
     proptest! {
@@ -252,7 +248,7 @@ pub(super) mod tests {
             let label = Label { head: Head { base, ..head() }, programs };
             let tags = label.tags();
             prop_assert!(tags.iter().all(|(_, value)| value.chars().count() <= 255));
-            prop_assert_eq!(Label::from_tags(tags.iter().map(|(k, v)| (k.as_str(), v.as_str()))), Some(label));
+            prop_assert_eq!(Label::from_fields(fields_in(tags.iter().map(|(k, v)| (k.as_str(), v.as_str())))), Some(label));
         }
 
         #[test]

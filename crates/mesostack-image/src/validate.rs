@@ -50,15 +50,6 @@ pub fn recipe(spec: &Spec, recipe: &Recipe) -> Result<()> {
     if obstacles.is_empty() { Ok(()) } else { Err(Error::Obstacles { obstacles }) }
 }
 
-/// Runs [`recipe`], and checks that the zone, offering, base template and network or network offering exist, and that the
-/// account's limits allow the build. Returns the reason why the zone builds no image all the same, if it is simulated.
-///
-/// # Errors
-/// [`Error::Obstacles`] with every problem of both checks, or [`Error::Cloud`] if a call fails.
-pub async fn against_zone(client: &Client, spec: &Spec, of: &Recipe) -> Result<Option<Obstacle>> {
-    Ok(inputs(client, spec, of).await?.0.simulation_obstacle())
-}
-
 /// Result of all checks before a build.
 #[derive(Debug)]
 pub struct Checked {
@@ -70,10 +61,11 @@ pub struct Checked {
     pub warnings: Vec<String>,
 }
 
-/// Runs [`against_zone`], and then checks the source of the packages, unless the zone is simulated.
+/// Runs [`recipe`], and checks that the zone, offering, base template and network or network offering exist, and that the
+/// account's limits allow the build. Then checks the source of the packages, unless the zone is simulated.
 ///
 /// # Errors
-/// The errors of [`against_zone`].
+/// [`Error::Obstacles`] with every problem of the recipe and the zone, or [`Error::Cloud`] if a call fails.
 pub async fn everything(client: &Client, spec: &Spec, of: &Recipe) -> Result<Checked> {
     let (inputs, supply, remarks) = inputs(client, spec, of).await?;
     let simulated = inputs.simulation_obstacle();

@@ -7,7 +7,7 @@ use cloudstack::{
 pub use mesostack_cluster::is_network_of;
 use mesostack_cluster::{
     Hazard, ISOLATED_SERVICES, Record, TIER_SERVICES, basic_zone_problem, fitting_offerings,
-    network_offering_problem, network_problem, offering_size, resource_ref, tags_of, templates::is_own_image,
+    network_offering_problem, network_problem, offering_size, resource_ref, templates::is_own_image,
     zone_problem,
 };
 use mesostack_config::{self as config, login_of};
@@ -117,11 +117,10 @@ pub fn vpcs(vpcs: &[Vpc], zone: &str) -> Question {
 /// Lists the networks and tiers of a zone that a cluster can join or has joined, each with its range.
 pub fn existing_networks(networks: &[Network], zone: &str, cluster: &str) -> Question {
     let usable = networks.iter().filter(|network| {
-        let tags = tags_of(network);
-        let record = Record::of(&tags);
+        let record = Record::of_network(network);
         resource_ref(&network.zone_id, &network.zone_name).matches(zone)
             && network_problem(network).is_none()
-            && record.cluster().is_none_or(|other| other == cluster && record.is_existing())
+            && record.cluster.as_deref().is_none_or(|other| other == cluster && record.is_existing)
     });
     let choices = usable.map(|network| choice(&network.id, &network.name, network.cidr.clone())).collect();
     Question { key: "network.name", kind: "network", has_best: false, choices }

@@ -1,4 +1,6 @@
-//! The one way to wait: repeat a check and show what is awaited, until a deadline or until the run is stopped.
+//! Waits that repeat a check and show what is awaited, until a deadline or until the run is stopped.
+//!
+//! Retries of a request, and loops whose pause or deadline follows from their last answer, are in their own modules.
 
 use std::{convert::Infallible, marker::PhantomData, time::Duration};
 

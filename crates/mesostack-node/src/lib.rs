@@ -30,7 +30,7 @@ pub use self::{
     actions::{
         change_log::LoggedChange,
         drain::{DrainOutcome, DrainedAgent, MAX_CONCURRENT_DRAINS, ReportWait},
-        election::{EndingCandidates, restart_script},
+        election::EndingCandidates,
         gateway_pages::{PageError, are_nodes_outdated, read_page},
         ingress::report::{ApplicationRoutes, IngressReport, routes_are_current, served_routes},
         lost_agent::LostAgent,

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures::future::select_ok;
-use mesostack_cluster::{Observed, desired::Desired, inspection::applied_teams};
+use mesostack_cluster::{Desired, Observed, inspection::applied_teams};
 use mesostack_config::Team;
 use miette::Result;
 

@@ -4,10 +4,9 @@ use std::{collections::BTreeMap, time::Duration};
 
 use jiff::Timestamp;
 use mesostack_cluster::{
-    Entrance, LostDisk, MachineState, Observed, VirtualMachine,
-    desired::Desired,
+    Desired, Entrance, LostDisk, MachineState, Observed, VirtualMachine,
     planner::has_lost_masters,
-    scaling::{Decision, settled_load, situation::Situation},
+    scaling::{Decision, Situation, settled_load},
     stop_obstacle,
 };
 use mesostack_config::{Node, NodeName, Role};
@@ -72,7 +71,11 @@ impl<'a> Inventory<'a> {
         let host_name = node::host_name(spec, &node);
         let entrance = Entrance::of(observed, &host_name).ok_or_else(|| missing("public address"))?;
         let record = observed.record();
-        record.host_key(&host_name).ok_or_else(|| missing(&format!("host key for {}", node.name())))?;
+        record
+            .node(&host_name)
+            .host_key
+            .as_deref()
+            .ok_or_else(|| missing(&format!("host key for {}", node.name())))?;
         let host_key = record.trusted_host_key(&host_name).ok_or_else(|| {
             let message = format!("the host key of {host_name} in the tags of the network is invalid");
             UserError::new(
@@ -144,7 +147,7 @@ impl<'a> Inventory<'a> {
         now: Timestamp,
     ) -> Decision {
         let Self { desired, observed } = self;
-        if observed.record().agent_ranges().is_empty() {
+        if observed.record().agent_ranges.is_empty() {
             return Decision::default();
         }
         let masters = self.masters_in_service();
@@ -219,7 +222,7 @@ impl<'a> Inventory<'a> {
     ) -> Result<Status> {
         let spec = self.desired.spec();
         let observed = self.observed;
-        if let Some(since) = observed.stopped_since().map(node::one_line) {
+        if let Some(since) = observed.record().stopped_since.as_deref().map(node::one_line) {
             let running = spec.masters().len() + self.joined_agents().len() - self.absent_nodes().len();
             let problems = vec![Problem { node: None, cause: Cause::ClusterStopped { since, running } }];
             return Ok(Status { problems, ..Status::default() });

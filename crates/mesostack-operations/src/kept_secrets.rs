@@ -80,7 +80,7 @@ pub(super) async fn ask_masters(
         let mut secrets =
             secrets.map_err(|error| UserError::new(failure, UNREAD_MASTER_HELP).caused_by(error))?;
         if let Some(secrets) = secrets.as_mut()
-            && observed.has_outdated_logins(&node::host_name(spec, &at.node))
+            && observed.record().node(&node::host_name(spec, &at.node)).has_outdated_logins
         {
             secrets.logins = Logins::default();
         }

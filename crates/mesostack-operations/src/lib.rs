@@ -30,8 +30,9 @@ mod tunnels;
 mod warning;
 mod zookeeper_logins;
 
+pub(crate) use self::time::CONFIRMATION_TIMEOUT;
 pub use self::{
-    change::{Refusal, allowed_networks_hint, check_obstacles, connection_hint, release_lease},
+    change::{Refusal, allowed_networks_hint, check_obstacles, connection_hint},
     error::{DeadlinePassed, Interrupted, SimulatedMachines, check_machines_are_real},
     health::{HEALTH_INTERVAL, HEALTH_TIMEOUT, KnownCloud},
     journal::Journal,
@@ -39,6 +40,6 @@ pub use self::{
     node_images::{NodeImage, image_problem},
     root_logins::{RootLogins, root_logins},
     saved_volumes::no_snapshots_note,
-    time::{CONFIRMATION_TIMEOUT, OBSERVE_TIMEOUT, TimeBudget, cancellable},
+    time::{OBSERVE_TIMEOUT, TimeBudget, cancellable},
 };
 pub(crate) use self::{repairs::Repairs, warning::Warning};

@@ -22,7 +22,8 @@ impl Inventory<'_> {
     /// Lists the masters that have missed the removal of a login. They do not make the cluster unhealthy.
     pub fn outdated_logins(self) -> Vec<Problem> {
         let masters = self.desired.spec().masters().into_iter();
-        let masters = masters.filter(|master| self.observed.has_outdated_logins(&self.host_name(master)));
+        let masters =
+            masters.filter(|master| self.observed.record().node(&self.host_name(master)).has_outdated_logins);
         masters.map(|master| Problem::of(&master.name(), Cause::LoginsOutdated)).collect()
     }
 
@@ -30,22 +31,22 @@ impl Inventory<'_> {
     pub fn unfinished_revocation(self) -> Option<Problem> {
         self.observed
             .record()
-            .is_revoking()
+            .is_revoking
             .then_some(Problem { node: None, cause: Cause::RevocationUnfinished })
     }
 
     /// Lists the nodes that have missed a change of the operators. They do not make the cluster unhealthy.
     pub fn outdated_operators(self) -> Vec<Problem> {
         let record = self.observed.record();
-        let operators = record.operators();
+        let operators = &record.operators;
         let machines = self.observed.machines.iter().filter(|machine| machine.state.is_usable());
         let listed = &self.desired.spec().access.operators;
         let is_outdated = |name: &&String| {
             if operators.is_empty() {
                 // A run has created this machine and was interrupted, and the file has lost its first operators since.
-                listed.is_empty() && record.admits_operators(name)
+                listed.is_empty() && record.node(name).operators_digest.is_some()
             } else {
-                !self.observed.admits_only(name, &operators)
+                !self.observed.admits_only(name, operators)
             }
         };
         let outdated = machines.map(|machine| &machine.reference.name).filter(is_outdated);
@@ -57,8 +58,8 @@ impl Inventory<'_> {
     pub fn unapplied_operators(self) -> Option<Problem> {
         let operators = &self.desired.spec().access.operators;
         let listed = OperatorList::of(operators);
-        let recorded = self.observed.record().operators();
-        let mut names = [recorded.names_without(&listed), listed.names_without(&recorded)].concat();
+        let recorded = &self.observed.record().operators;
+        let mut names = [recorded.names_without(&listed), listed.names_without(recorded)].concat();
         names.sort();
         names.dedup();
         if names.is_empty() || operators.iter().any(|operator| operator.key().is_none()) {
@@ -102,7 +103,7 @@ impl Inventory<'_> {
         let mut masters = self.masters().unwrap_or_default();
         masters.retain(|at| {
             let name = self.host_name(&at.node);
-            self.observed.runs(&name) && !self.observed.has_outdated_logins(&name)
+            self.observed.runs(&name) && !self.observed.record().node(&name).has_outdated_logins
         });
         let reading = masters.iter().map(async |at| {
             match timeout_at(deadline, nodes.read_secrets(at, deadline)).await {
@@ -119,7 +120,7 @@ impl Inventory<'_> {
             return Vec::new();
         }
         let mut masters = self.with_machines(Role::Master);
-        if !self.observed.record().is_reconfiguring_masters() {
+        if !self.observed.record().is_reconfiguring_masters {
             masters.retain(|master| !self.has_finished_set_up(master));
         }
         masters
@@ -154,7 +155,7 @@ impl Inventory<'_> {
 
     fn has_finished_set_up(self, node: &Node) -> bool {
         let name = self.host_name(node);
-        let mark = self.observed.record().set_up_mark(&name);
+        let mark = self.observed.record().node(&name).set_up_mark.as_ref();
         self.observed.was_set_up(&name) && mark.is_some_and(|mark| !mark.is_reconfiguring())
     }
 

@@ -4,9 +4,7 @@ use std::{fmt, net::Ipv4Addr, sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use cloudstack::Client;
-use mesostack_cluster::{
-    Observed, OperatorKey, desired::Desired, discover_existing, lease::Lease, plan::Plan,
-};
+use mesostack_cluster::{Desired, Observed, OperatorKey, Plan, discover_existing, lease::Lease};
 use mesostack_config::{Source, Spec};
 use mesostack_messages::{events::Listener, wait::Waiter};
 use mesostack_timeline::Estimate;

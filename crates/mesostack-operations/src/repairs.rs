@@ -1,6 +1,6 @@
 //! The plans that an operation carries out between its own steps, as `apply` would.
 
-use mesostack_cluster::plan::Plan;
+use mesostack_cluster::Plan;
 
 use crate::commands::upgrade::Error;
 

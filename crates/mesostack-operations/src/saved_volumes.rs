@@ -48,7 +48,7 @@ impl Inventory<'_> {
         let (with_disk, mut without): (Vec<_>, Vec<_>) = agents
             .iter()
             .filter(|agent| observed.is_in_service(&host_name(desired.spec(), agent)))
-            .partition(|agent| observed.record().data_disk(&host_name(desired.spec(), agent)).is_some());
+            .partition(|agent| observed.record().node(&host_name(desired.spec(), agent)).data_disk.is_some());
         without.retain(|agent| !closed.contains(&agent.group.as_deref()));
         let names = Vec::from_iter(without.iter().map(|agent| agent.name()));
         let is_due_disk = without
@@ -70,7 +70,7 @@ impl Inventory<'_> {
     }
 
     /// Returns true if the cluster has snapshots, and an agent without a data disk.
-    pub fn can_leave_volumes_out(self) -> bool {
+    pub(crate) fn can_leave_volumes_out(self) -> bool {
         let Self { desired, observed } = self;
         let lacks_disk = |agent| observed.mounted_data_disk(&host_name(desired.spec(), agent)).is_none();
         has_snapshots(desired, observed) && desired.agents(observed).iter().any(lacks_disk)

@@ -1,7 +1,7 @@
 //! The findings of `status` about snapshots. None of them makes a cluster unhealthy.
 
 use cloudstack::Client;
-use mesostack_cluster::{DataDisk, ONLY_PRIMARY_STORAGE, Observed, desired::Desired};
+use mesostack_cluster::{DataDisk, Desired, ONLY_PRIMARY_STORAGE, Observed};
 use mesostack_config::NodeName;
 use mesostack_messages::{counted, time_text};
 use mesostack_node::{Cause, Problem};
@@ -81,7 +81,7 @@ impl Inventory<'_> {
 
     /// Reports a restore of an application that is running, or was interrupted.
     pub fn unfinished_app_restore(self) -> Option<Problem> {
-        let restore = self.observed.record().app_restore()?;
+        let restore = self.observed.record().app_restore.as_ref()?;
         let application = restore.application.escape_debug().to_string();
         let cause = match restore.switch {
             Some(_) => Cause::AppSwitchUnfinished { application },
@@ -93,7 +93,7 @@ impl Inventory<'_> {
     /// Says that a restore has not finished, or why a later restore could lack a snapshot.
     pub fn notes_on_restores(self) -> impl Iterator<Item = String> {
         let mut notes = Vec::new();
-        if let Some(backup) = self.observed.interrupted_restore() {
+        if let Some(backup) = &self.observed.record().interrupted_restore {
             notes.push(format!(
                 "the restore from the backup of {backup} has not finished. If it was interrupted, run the same `mesostack restore` again"
             ));

@@ -12,7 +12,7 @@ use super::{DeadlinePassed, Interrupted};
 /// Time limit for reading the state of the cloud. Steps that change something have the deadlines of the file.
 pub const OBSERVE_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 /// Time limit for the user's confirmation. A run keeps the lease of the cluster while it waits.
-pub const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(60 * 60);
+pub(crate) const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 
 /// The time for a run: one deadline for the whole run, or else a time limit for each step.
 #[derive(Clone, Copy, Debug, Default)]

@@ -35,7 +35,7 @@ pub(super) fn abandoned(planned: &Planned, current: Protection) -> Option<Protec
     if !is_begun || without_key(planned, current.key_generation).is_empty() {
         return None;
     }
-    let mut next = Protection { revision: current.revision + 1, key_generation: 1, ..current };
+    let mut next = Protection { revision: current.revision + 1, ..current };
     next.accepted.encryption = false;
     Some(next)
 }

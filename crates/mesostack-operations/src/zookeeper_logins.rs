@@ -28,7 +28,7 @@ pub(super) const EFFECTS: &str = "ZooKeeper will refuse writes without a login. 
 
 /// Returns true if the cluster lacks the tag, or a client without a login can write although the cluster has the tag.
 pub(super) async fn are_missing(operation: &Operation<'_>, observed: &Observed) -> Result<bool> {
-    if !observed.requires_zookeeper_logins() {
+    if !observed.record().requires_zookeeper_logins {
         return Ok(true);
     }
     let nodes = operation.nodes()?;
@@ -48,7 +48,7 @@ pub(super) async fn require_and_record(confirmed: &Confirmed<'_>, unchanged: Pla
     confirmed
         .with_journal(async |listener| require(confirmed.operation, &observed, listener, "").await)
         .await?;
-    if observed.requires_zookeeper_logins() {
+    if observed.record().requires_zookeeper_logins {
         return Ok(());
     }
     let desired = desired.with_request(Request::RecordZooKeeperLogins);
@@ -62,7 +62,7 @@ pub(super) async fn require_after_restore(
     listener: Arc<dyn Listener>,
 ) -> Result<()> {
     let has_owner = observed.protection().required.authentication;
-    if has_owner && observed.requires_zookeeper_logins() {
+    if has_owner && observed.record().requires_zookeeper_logins {
         require(operation, observed, listener, "the data is restored, but ").await
     } else {
         Ok(())

@@ -11,7 +11,7 @@ use super::recorded_run::{RecordedRun, Step};
 
 /// A step of the path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-pub struct PathStep {
+pub(crate) struct PathStep {
     /// Index of the step in the record.
     pub step: usize,
     /// Reason why the step did not start earlier.
@@ -34,7 +34,7 @@ pub enum PathReason {
 }
 
 /// Returns the critical path, by time.
-pub fn critical_path(record: &RecordedRun) -> Vec<PathStep> {
+pub(crate) fn critical_path(record: &RecordedRun) -> Vec<PathStep> {
     let groups = ConcurrencyGroups::of(record);
     let has_started = |(_, step): &(usize, &Step)| step.started.is_some();
     let last =
@@ -51,7 +51,7 @@ pub fn critical_path(record: &RecordedRun) -> Vec<PathStep> {
 }
 
 /// Returns the sum of the durations of the path's steps. It is at most the duration of the run.
-pub fn path_duration(record: &RecordedRun, path: &[PathStep]) -> Duration {
+pub(crate) fn path_duration(record: &RecordedRun, path: &[PathStep]) -> Duration {
     let steps = path.iter().filter_map(|link| record.steps.get(link.step));
     steps.filter_map(|step| record.end_of(step).checked_sub(step.started?)).sum()
 }

@@ -12,7 +12,7 @@ use jiff::Timestamp;
 use super::{journal_writer::JournalWriter, recorded_run::RecordedRun};
 
 /// Number of runs that are kept.
-pub const RUNS_KEPT: usize = 20;
+pub(crate) const RUNS_KEPT: usize = 20;
 
 /// The journals of one cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]

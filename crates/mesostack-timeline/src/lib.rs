@@ -16,11 +16,11 @@ mod summary;
 mod svg;
 
 pub use self::{
-    critical::{PathReason, PathStep, critical_path, path_duration},
+    critical::PathReason,
     estimate::{Estimate, RoughDuration, StepDurations, StepRemaining, remaining_time},
     html::html,
     journal_writer::JournalWriter,
-    journals::{Journals, RUNS_KEPT},
+    journals::Journals,
     recorded_run::{Ended, Job, RecordedRun, Step, StepEnd, Wait},
     summary::{Kind, Summary},
     svg::svg,

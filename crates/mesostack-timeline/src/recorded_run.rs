@@ -134,7 +134,7 @@ impl RecordedRun {
     }
 
     /// Returns the duration of a step that has ended.
-    pub fn duration_of(&self, step: usize) -> Option<Duration> {
+    pub(crate) fn duration_of(&self, step: usize) -> Option<Duration> {
         let step = self.steps.get(step)?;
         step.ended?.checked_sub(step.started?)
     }

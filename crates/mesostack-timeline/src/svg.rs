@@ -107,7 +107,7 @@ const LEGEND: [LegendEntry; 4] = [
 ];
 
 fn legend(out: &mut String, record: &RecordedRun, picture: &Layout) {
-    let critical = super::path_duration(record, &picture.path);
+    let critical = crate::critical::path_duration(record, &picture.path);
     let calls = record.ended.map(|ended| format!(", {}", counted(ended.calls, "call"))).unwrap_or_default();
     let text = format!(
         "{}, {}{calls}; critical path {}, {}",

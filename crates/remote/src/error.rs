@@ -164,7 +164,7 @@ impl Error {
     }
 
     /// Returns true if the machine refused the key.
-    pub fn is_authentication(&self) -> bool {
+    pub(crate) fn is_authentication(&self) -> bool {
         matches!(self, Self::Authentication { .. })
     }
 

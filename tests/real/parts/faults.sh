@@ -1,7 +1,7 @@
 # The seeded run of faults in tests/faults, on a cluster with real programs.
 # shellcheck shell=bash disable=SC2154,SC2034 # the other files set and read the variables
 
-# Each program reads the nodes that the other program has set up, and no request fails during the change between them.
+# This program reads the nodes that the released program has set up, and no request fails while it takes them over.
 takes_over_under_requests() {
     local public failures
     check "status of the released nodes" mesostack status --wait-healthy 2m
@@ -14,8 +14,6 @@ takes_over_under_requests() {
     check "no request fails during the first apply of this program" \
         restarts_only '(marathon|mesos-gateway|mesostack-(scheduler|upkeep|watch|follower|resolver|launches|rotation|group-filter|encryption|encryption-rules)).service' \
         fails_no_request "first apply" mesostack apply --yes
-    check "status by the released program" "$RELEASED" status
-    check "audit by the released program" "$RELEASED" audit
     sed -i 's/^\[ingress\]$/&\nnames = ["web.example"]/' mesostack.toml
     check "a new certificate restarts nothing" restarts_only none fails_no_request "a new certificate" mesostack apply --yes
     check "the new certificate is served" within 10 says_hello secure web.example cluster.pem

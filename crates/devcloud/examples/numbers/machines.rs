@@ -48,7 +48,7 @@ pub(super) async fn serve(port: u16) -> Outcome {
         simulator: false,
         faults: None,
     };
-    Ok(host::serve(&places(), &options, CancellationToken::new()).await?)
+    Ok(host::serve(&places(), &options, host::Variant::default(), CancellationToken::new()).await?)
 }
 
 pub(super) async fn measure() -> Outcome<Figures> {

@@ -73,7 +73,12 @@ fn main() -> Outcome {
                 faults: Some(FaultsFile::parse(NO_LATENCIES).map_err(|problems| format!("{problems:?}"))?),
             };
             let shutdown = CancellationToken::new();
-            Ok(runtime.block_on(host::serve(&places(Path::new(directory)), &options, shutdown))?)
+            Ok(runtime.block_on(host::serve(
+                &places(Path::new(directory)),
+                &options,
+                host::Variant::default(),
+                shutdown,
+            ))?)
         }
         ["machines"] => runtime.block_on(print_medians(machines::measure)),
         ["machines", "serve", port] => runtime.block_on(machines::serve(port.parse()?)),

@@ -35,13 +35,13 @@ pub use self::down::down;
 pub use self::exec::exec;
 pub use self::isolation::{Cut, Direction, Isolation, Peers, isolate};
 pub use self::qemu::{QEMU_OFFERING, can_run_qemu, enable_qemu};
-pub use self::requirements::{can_run_machines, missing_packages};
-pub use self::serve::{serve, serve_as, serve_variant};
+pub use self::requirements::can_run_machines;
+pub use self::serve::serve;
 pub use self::served_zone::{advance_clock, clock, console, faults, running, set_faults};
 pub use self::snapshot::{InvalidSnapshotName, SnapshotName, reset, snapshot};
 pub use self::status::{Credentials, Status, credentials, log, status};
 pub use self::stock_settings::{use_external_dns, use_stock_settings};
-pub use self::up::{up, up_as, up_variant};
+pub use self::up::up;
 pub use self::variant::{Variant, shared_network};
 pub use crate::zone_name::{InvalidZoneName, ZoneName};
 

@@ -30,7 +30,7 @@ pub(super) fn is_installed(program: &str) -> bool {
 }
 
 /// Returns the packages that machines need and this host lacks.
-pub fn missing_packages() -> Vec<&'static str> {
+pub(crate) fn missing_packages() -> Vec<&'static str> {
     let mut missing: Vec<_> =
         PROGRAMS.iter().filter(|(program, _)| !is_installed(program)).map(|(_, package)| *package).collect();
     if !Path::new(KEYRING.0).exists() {

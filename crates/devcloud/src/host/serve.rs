@@ -15,7 +15,6 @@ use super::{Error, Options, Result, Variant, ZoneDirectories, lock};
 use crate::driver::Driver;
 use crate::faults_file::FaultsFile;
 use crate::simulator::Simulator;
-use crate::version::CloudStackVersion;
 use crate::{Networking, PublicRange, Records, Zone, ZoneConfig};
 
 /// Time for running jobs to finish when the zone is stopped. The next start cleans up after the others.
@@ -34,29 +33,8 @@ pub(super) const ACCOUNTS: [&str; 2] = ["mesostack", "admin"];
 ///
 /// # Errors
 /// Returns an error if the zone is already served, its port or range is in use, the host lacks a requirement,
-/// or the zone cannot be opened.
-pub async fn serve(places: &ZoneDirectories, options: &Options, shutdown: CancellationToken) -> Result<()> {
-    serve_as(places, options, CloudStackVersion::default(), shutdown).await
-}
-
-/// Serves the zone like [`serve`], with this CloudStack version.
-///
-/// # Errors
-/// Returns the same errors as [`serve`].
-pub async fn serve_as(
-    places: &ZoneDirectories,
-    options: &Options,
-    cloudstack: CloudStackVersion,
-    shutdown: CancellationToken,
-) -> Result<()> {
-    serve_variant(places, options, Variant::new(cloudstack, None), shutdown).await
-}
-
-/// Serves the zone like [`serve`], as this kind of cloud.
-///
-/// # Errors
-/// Returns the errors of [`serve`], and an error if the zone was created with another shared network.
-pub async fn serve_variant(
+/// or the zone cannot be opened or was created with another shared network.
+pub async fn serve(
     places: &ZoneDirectories,
     options: &Options,
     variant: Variant,

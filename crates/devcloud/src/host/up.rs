@@ -21,38 +21,13 @@ pub(super) const UP_OR_DOWN_TIMEOUT: Duration = Duration::from_secs(60);
 /// while.
 const START_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Creates the zone, or finds it served already. Reports each step to `progress`.
+/// Creates the zone, or finds it served already. A served zone keeps its CloudStack version. Reports each
+/// step to `progress`.
 ///
 /// # Errors
 /// Returns an error if machines cannot run here, a package is missing, the port or the range is in use, or
-/// the zone does not start.
+/// the zone does not start or was created with another shared network.
 pub async fn up(
-    places: &ZoneDirectories,
-    options: &Options,
-    progress: impl Fn(&str) + Clone + Send + 'static,
-) -> Result<Status> {
-    up_as(places, options, CloudStackVersion::default(), progress).await
-}
-
-/// Creates the zone like [`up`], with this CloudStack version. A zone that is already served keeps its
-/// version.
-///
-/// # Errors
-/// Returns the same errors as [`up`].
-pub async fn up_as(
-    places: &ZoneDirectories,
-    options: &Options,
-    cloudstack: CloudStackVersion,
-    progress: impl Fn(&str) + Clone + Send + 'static,
-) -> Result<Status> {
-    up_variant(places, options, Variant::new(cloudstack, None), progress).await
-}
-
-/// Creates the zone like [`up`], as this kind of cloud.
-///
-/// # Errors
-/// Returns the errors of [`up`], and an error if the zone was created with another shared network.
-pub async fn up_variant(
     places: &ZoneDirectories,
     options: &Options,
     variant: Variant,

@@ -15,7 +15,7 @@ use crate::zone_name::ZoneName;
 
 /// Resources of a zone that exist on this host.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ExistingResources {
+pub(crate) struct ExistingResources {
     /// True if the public bridge exists.
     pub bridge: bool,
     /// Number of routers, counted by their namespaces.
@@ -28,7 +28,7 @@ pub struct ExistingResources {
 ///
 /// # Errors
 /// Returns an error if the host has no unified control groups or its namespaces cannot be listed.
-pub fn existing_resources(zone: &ZoneName) -> Result<ExistingResources, HostError> {
+pub(crate) fn existing_resources(zone: &ZoneName) -> Result<ExistingResources, HostError> {
     let groups = Hierarchies::find()?.zone(zone).children();
     let runs = |name: &str| machine::machine_of_group(name).is_some();
     Ok(ExistingResources {

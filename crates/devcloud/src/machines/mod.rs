@@ -47,7 +47,9 @@ use ipnet::Ipv4Net;
 use self::cgroup::Hierarchies;
 pub use self::config::MachinesConfig;
 pub(crate) use self::disk::size as tree_size;
-pub use self::down::{ExistingResources, existing_resources, remove_everything};
+pub(crate) use self::down::ExistingResources;
+pub(crate) use self::down::existing_resources;
+pub use self::down::remove_everything;
 pub use self::driver::Machines;
 pub(crate) use self::enter::Entrance;
 pub use self::error::HostError;
@@ -65,7 +67,7 @@ use crate::zone_name::ZoneName;
 /// # Errors
 /// Returns an error if the host has no unified control groups or reserves them, or if a program cannot be
 /// killed.
-pub fn join_zone(zone: &ZoneName) -> Result<(), HostError> {
+pub(crate) fn join_zone(zone: &ZoneName) -> Result<(), HostError> {
     let daemon = Hierarchies::find()?.zone(zone).child("daemon");
     daemon.kill()?;
     daemon.join()
@@ -75,7 +77,7 @@ pub fn join_zone(zone: &ZoneName) -> Result<(), HostError> {
 ///
 /// # Errors
 /// Returns an error that names the user of the range, or says why the host's routes cannot be read.
-pub fn check_public_range(zone: &ZoneName, range: Ipv4Net) -> Result<(), HostError> {
+pub(crate) fn check_public_range(zone: &ZoneName, range: Ipv4Net) -> Result<(), HostError> {
     Uplink { zone: zone.clone(), range, reachable: Vec::new() }.check_free()
 }
 

@@ -34,15 +34,6 @@ pub struct RunSpec {
     pub versions: Versions,
 }
 
-/// The applications and pods with the starts of their instances.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct RunSpecList {
-    /// The applications and pods.
-    pub run_specs: Vec<RunSpec>,
-    /// The time at which each instance has started, by the instance's id.
-    pub starts: BTreeMap<String, Timestamp>,
-}
-
 /// An application's task, or the tasks of a pod on one agent.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Instance {
@@ -68,6 +59,8 @@ pub struct Instance {
     pub health: Option<Health>,
     /// Number of times that Marathon has launched it. Releases before 1.8 do not count.
     pub launches: u32,
+    /// Time of its last start.
+    pub started_at: Option<Timestamp>,
 }
 
 impl Instance {

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::{DefinitionKind, Marathon, RunSpec, RunSpecList};
+use super::{DefinitionKind, Marathon, RunSpec};
 use crate::Error;
 
 /// The fields of a pod whose change replaces its instances.
@@ -72,12 +72,12 @@ impl Marathon {
     /// The first error of a request, as for [`Marathon::apps`]. All other versions are still read.
     pub async fn read_earlier_versions(
         &self,
-        listed: &mut RunSpecList,
+        run_specs: &mut [RunSpec],
         known: &mut KnownVersions,
         deadline: Instant,
     ) -> Result<(), Error> {
         let mut needed = BTreeSet::new();
-        for spec in listed.run_specs.iter().filter(|spec| spec.needs_versions()) {
+        for spec in run_specs.iter().filter(|spec| spec.needs_versions()) {
             needed.extend(spec.versions.earlier_versions.values().cloned());
             if let Some(path) = path_of_present_pod(spec) {
                 if known.0.get(&path).is_some_and(|pod| pod.time != spec.changed_at) {
@@ -101,7 +101,7 @@ impl Marathon {
                 }
             }
         }
-        for spec in &mut listed.run_specs {
+        for spec in run_specs {
             spec.add_versions(known);
         }
         result

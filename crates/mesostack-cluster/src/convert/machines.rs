@@ -13,7 +13,7 @@ pub(crate) fn virtual_machines(
     network: &Network,
 ) -> NameIndex<VirtualMachine> {
     let machines = machines.into_iter().map(|machine| virtual_machine(machine, &network.reference.id));
-    record::with_node_names(machines.collect(), network.record())
+    record::with_node_names(machines.collect(), &network.record)
 }
 
 pub(crate) fn virtual_machine(machine: resource::VirtualMachine, network: &Id) -> VirtualMachine {

@@ -3,7 +3,7 @@
 use cloudstack::resource;
 
 use crate::{
-    record,
+    record::Record,
     state::{Network, NetworkState, PublicAddress, ResourceRef, Tier, names::resource_ref},
 };
 
@@ -13,15 +13,11 @@ pub(crate) fn is_in_zone(network: &resource::Network, zone: &str) -> bool {
 }
 
 pub(crate) fn network(network: &resource::Network) -> Network {
-    let tags = record::tags_of(network);
+    let record = Record::of_network(network);
     Network {
         reference: ResourceRef { id: network.id.clone(), name: network.name.clone() },
         state: NetworkState::of(network.state.as_str()),
-        range: if is_shared(network) {
-            record::Record::of(&tags).nodes_range()
-        } else {
-            network.cidr.parse().ok()
-        },
+        range: if is_shared(network) { record.nodes_range } else { network.cidr.parse().ok() },
         zone: ResourceRef { id: network.zone_id.clone(), name: network.zone_name.clone() },
         offering: ResourceRef {
             id: network.network_offering_id.clone(),
@@ -33,7 +29,7 @@ pub(crate) fn network(network: &resource::Network) -> Network {
             vpc: ResourceRef { name: network.vpc_name.clone().unwrap_or_else(|| id.to_string()), id },
             acl_list: network.acl_id.clone(),
         }),
-        tags,
+        record,
     }
 }
 

@@ -137,7 +137,7 @@ impl<'a> AgentChoice<'a> {
 
     /// Returns true for an extra agent of an earlier run.
     fn was_extra(&self, number: u16) -> bool {
-        self.observed.record().is_extra_agent(&NodeName::agent(number).host_name(self.desired.cluster()))
+        self.observed.record().node(&NodeName::agent(number).host_name(self.desired.cluster())).is_extra
     }
 
     /// Returns the agents that exist or are being replaced, without extra ones and those that are removed.

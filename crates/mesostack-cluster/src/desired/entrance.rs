@@ -45,7 +45,7 @@ impl Entrance {
         if observed.shared_network.is_none() {
             return Vec::from_iter(observed.public_address().map(|public| public.address));
         }
-        let cluster = observed.record().cluster().unwrap_or_default();
+        let cluster = observed.record().cluster.as_deref().unwrap_or_default();
         let masters = observed.machines.iter().filter_map(|machine| {
             let name = NodeName::of_host(cluster, &machine.reference.name)
                 .filter(|name| name.role == Role::Master)?;

@@ -16,9 +16,9 @@ impl Desired {
     pub fn existing(&self, observed: &Observed) -> Self {
         let mut spec = self.with_recorded_agents(observed).spec;
         // While the number of masters changes, there are several tags.
-        let mut masters = observed.record().master_counts();
+        let mut masters = observed.record().master_counts.iter();
         if let (Some(only), None) = (masters.next(), masters.next()) {
-            spec.cluster.masters = only;
+            spec.cluster.masters = *only;
         }
         let mut desired = self.with_recorded_spec(&spec).with_existing_agents(observed);
         // `observed` can lack the rules. So the choice of `ingress.client_addresses` is left to the plan.
@@ -35,7 +35,7 @@ impl Desired {
         let choice = self.agent_choice(observed);
         let kept = choice.kept();
         let has_served = |agent: &&RecordedNode<'_>| {
-            let is_extra = observed.record().is_extra_agent(&host_name_of(&self.spec, agent.name));
+            let is_extra = observed.record().node(&host_name_of(&self.spec, agent.name)).is_extra;
             !is_extra && agent.has_served()
         };
         let lost = choice.missing().filter(has_served).map(|agent| agent.group);
@@ -57,7 +57,7 @@ impl Desired {
                 });
             }
         }
-        let ranges = observed.record().agent_ranges();
+        let ranges = &observed.record().agent_ranges;
         // An agent that a run has only begun to create counts if the file has a place for that agent.
         let count = |group: Option<&str>, wanted: u16| {
             let wanted = ranges.get(&group.map(str::to_owned)).map_or(wanted, |range| range.min);
@@ -85,8 +85,6 @@ impl Desired {
             request: self.request.clone(),
             changes: self.changes.clone(),
             moves: self.moves.clone(),
-            default_restore: self.default_restore.clone(),
-            omits_surge_advice: self.omits_surge_advice,
             ..recorded
         }
         .with_recorded_sizes()

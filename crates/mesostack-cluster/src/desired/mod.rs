@@ -31,7 +31,7 @@ use mesostack_config::{self as config, AntiAffinity, CustomSize, DiskSize, Node,
 use mesostack_node::{self as node, AgentInfo, Ensemble, Facts, protection::Protection};
 
 use crate::{
-    record::{SetUpMark, TagKind},
+    record::{MarkedConfiguration, SetUpMark, TagKind},
     state::{HasName, NameIndex, Observed, OpenPortRange, VirtualMachine, identity},
 };
 
@@ -71,10 +71,6 @@ pub struct Desired {
     pub(crate) machines: NameIndex<WantedMachine>,
     /// True if `spec` has the numbers of the recorded agents, which no range changes.
     pub(crate) has_recorded_sizes: bool,
-    /// The restore while the request has none. It is empty for all of mesostack's commands.
-    pub(crate) default_restore: Restore,
-    /// True if no plan may advise `--surge`, whatever the request is. It is false for all of mesostack's commands.
-    pub(crate) omits_surge_advice: bool,
 }
 
 /// Operator's public key, as CloudStack registers it.
@@ -200,8 +196,6 @@ impl Desired {
             ],
             machines: NameIndex::default(),
             has_recorded_sizes: false,
-            default_restore: Restore::default(),
-            omits_surge_advice: false,
             spec: spec.clone(),
         };
         let ports = spec.ingress.iter().flat_map(config::Ingress::public_ports);
@@ -297,7 +291,7 @@ impl Desired {
     pub(super) fn has_lost_secrets(&self, observed: &Observed) -> bool {
         let record = observed.record();
         // A recovery removes the number of masters. It can be killed while it replaces the tags of the agents.
-        let is_recovering = observed.protection().has_secrets() && !record.has(TagKind::Masters);
+        let is_recovering = observed.protection().has_secrets() && record.master_counts.is_empty();
         let mut usable = observed.machines.iter().filter(|machine| machine.state.is_usable());
         (record.has(TagKind::SetUp) || is_recovering)
             && !usable.any(|machine| self.role_of(machine) == Some(Role::Master))
@@ -354,19 +348,17 @@ impl Desired {
         facts: &Facts,
     ) -> SetUpMark {
         let configuration = node::render(&self.spec, ensemble, node, facts);
+        let machine = machine.clone();
+        let digest = MarkedConfiguration::Digest(configuration.digest.clone());
         match node.role {
             Role::Master => {
                 let short = |unit| configuration.restart_digest(unit)[..8].to_owned();
-                SetUpMark::of_master(
-                    machine,
-                    &configuration.digest,
-                    ensemble.masters,
-                    &node::Unit::OF_MASTERS.map(short),
-                )
+                let services = Some(node::Unit::OF_MASTERS.map(short).into());
+                SetUpMark::Master { machine, configuration: digest, masters: ensemble.masters, services }
             }
             Role::Agent => {
                 let info = AgentInfo::from_flags(&self.spec.agent_flags(node)).encode();
-                SetUpMark::of_agent(machine, &configuration.digest, info.as_deref())
+                SetUpMark::Agent { machine, configuration: digest, info }
             }
         }
     }

@@ -13,7 +13,7 @@ impl Desired {
 
     /// Returns the operators that this command gives to nodes.
     pub(crate) fn operators(&self, observed: &Observed) -> Vec<&Operator> {
-        let recorded = observed.record().operators();
+        let recorded = &observed.record().operators;
         let is_recorded =
             |operator: &Operator| operator.key().is_some_and(|key| recorded.has_key(&key.to_string()));
         let may_add = !self.is_repair() || recorded.is_empty();
@@ -21,7 +21,7 @@ impl Desired {
     }
 
     /// Returns true if the file lists operators, and the key in use is not among those that this command gives to nodes.
-    pub fn lacks_key_in_use(&self, observed: &Observed) -> bool {
+    pub(crate) fn lacks_key_in_use(&self, observed: &Observed) -> bool {
         let is_given = |key: &str| OperatorList::of(self.operators(observed)).has_key(key);
         !self.spec.access.operators.is_empty() && self.key.as_ref().is_some_and(|key| !is_given(&key.public))
     }

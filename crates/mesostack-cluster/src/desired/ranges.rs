@@ -45,7 +45,11 @@ impl Desired {
 
     /// Returns the ranges that the cluster has after this command.
     pub(crate) fn agent_ranges(&self, observed: &Observed) -> AgentRanges {
-        if self.applies_ranges() { self.spec.agent_ranges.clone() } else { observed.record().agent_ranges() }
+        if self.applies_ranges() {
+            self.spec.agent_ranges.clone()
+        } else {
+            observed.record().agent_ranges.clone()
+        }
     }
 
     pub(crate) fn resize(&self) -> Option<&Resize> {
@@ -87,11 +91,11 @@ impl Desired {
     /// Returns the same as [`Self::most_agents`] for the cluster as the record has it, whatever the file says.
     pub(crate) fn most_recorded_agents(&self, observed: &Observed) -> Option<u16> {
         let record = observed.record();
-        let ranges = record.agent_ranges();
+        let ranges = &record.agent_ranges;
         let maxima = ranges.values().map(|range| range.max).reduce(u16::saturating_add)?;
         let mut fixed = observed.roster(self.cluster(), Role::Agent);
         fixed.retain(|agent| !ranges.contains_key(&agent.group.map(str::to_owned)));
-        fixed.retain(|agent| !record.is_extra_agent(&agent.name.host_name(self.cluster())));
+        fixed.retain(|agent| !record.node(&agent.name.host_name(self.cluster())).is_extra);
         Some(maxima.saturating_add(fixed.len().try_into().unwrap_or(u16::MAX)))
     }
 

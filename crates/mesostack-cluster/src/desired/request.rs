@@ -122,7 +122,7 @@ impl Desired {
 
     /// Returns false if the command has no option `--surge`, so that its plans must not advise that option.
     pub(crate) fn has_surge_option(&self) -> bool {
-        !matches!(self.request(), Request::RestoreDisk { .. }) && !self.omits_surge_advice
+        !matches!(self.request(), Request::RestoreDisk { .. })
     }
 
     /// Notes that `spec` has the numbers of the recorded agents, and drops a request for other numbers.

@@ -108,7 +108,8 @@ impl Restore {
 impl Desired {
     /// Returns what the running command restores.
     pub fn restore(&self) -> &Restore {
-        self.request.restore().unwrap_or(&self.default_restore)
+        static NOTHING: Restore = Restore { cluster: None, disks: BTreeMap::new(), agent_id: None };
+        self.request.restore().unwrap_or(&NOTHING)
     }
 
     /// Lists the agents that the cloud or the restored backup knows, by their numbers.

@@ -20,8 +20,9 @@ impl Desired {
         let Some(shared) = &observed.shared_network else { return };
         self.spec.security.measures = self.measures(observed);
         // A killed first run can have created machines before it has recorded a source.
-        let recorded =
-            Some(observed.record().admitted_sources()).filter(|recorded| recorded.contains_key(&SSH_PORT));
+        let recorded = Some(&observed.record().admitted_sources)
+            .filter(|recorded| recorded.contains_key(&SSH_PORT))
+            .cloned();
         let admitted =
             recorded.filter(|_| self.changes.only.is_some()).unwrap_or_else(|| admitted_sources(&self.spec));
         self.spec.shared_network = Some(config::SharedNetwork::new(shared.range, admitted));

@@ -56,7 +56,7 @@ pub async fn discover_for_adoption(
         list_all(client, ListVolumes::new().zone_id(&network.zone.id)),
     )?;
     // An adopted cluster keeps its address.
-    let recorded = if network.record().is_adopted() { network.record().adopted_address() } else { None };
+    let recorded = if network.record.is_adopted { network.record.adopted_address.as_ref() } else { None };
     let kept = addresses.iter().find(|address| recorded.is_some_and(|id| address.id == *id));
     let address = kept.map(|address| address.id.clone());
     let Some(address) = address.or_else(|| address_of_nodes(&forwards, &addresses)) else {
@@ -125,11 +125,11 @@ fn choose_network(
         let first = &network.reference.id;
         return Err(AdoptionObstacle::SeveralNetworks { wanted, first, second: &other.reference.id }.into());
     }
-    if let Some(owner) = network.record().cluster() {
+    if let Some(owner) = network.record.cluster.as_deref() {
         if owner != desired.cluster() {
             return Err(AdoptionObstacle::OtherCluster { wanted, owner }.into());
         }
-        if !network.record().is_adopted() {
+        if !network.record.is_adopted {
             return Err(AdoptionObstacle::MadeByMesostack { wanted, owner }.into());
         }
     }
@@ -216,6 +216,7 @@ impl From<AdoptionObstacle<'_>> for Obstacle {
 mod tests {
     use super::*;
     use crate::{
+        record::Record,
         state::{NetworkState, ResourceRef},
         test_model::{desired, named},
     };
@@ -229,7 +230,9 @@ mod tests {
             offering: named("offering"),
             tier: None,
             egress_allowed: false,
-            tags: tags.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect(),
+            record: Record::of(
+                tags.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect(),
+            ),
         }
     }
 

@@ -211,7 +211,7 @@ impl Catalogue {
         };
         let newest = find(name).map(|template| (&template.id, template.created.unwrap_or_default()));
         let target = newest.and_then(|(_, created)| observed.record().upgrade_target(name, created));
-        let target = target.filter(|image| find(image).is_some());
+        let target = target.map(Id::as_str).filter(|image| find(image).is_some());
         let in_use = |template: &Id| observed.machines.iter().any(|machine| machine.template.id == *template);
         self.look_up_image(desired.changes.image.as_deref().or(target).unwrap_or(name), templates, in_use);
         let is_passed_over = |newest: &Id| self.template.as_ref().is_some_and(|chosen| chosen.id != *newest);

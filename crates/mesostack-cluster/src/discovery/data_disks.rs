@@ -28,7 +28,7 @@ impl Observed {
         let is_needed = desired.spec.cluster.has_data_disks()
             || desired.changes.delete_data_disks
             || self.record().has(TagKind::DataDisk)
-            || self.record().has(TagKind::AppRestore);
+            || self.record().app_restore.is_some();
         if !is_needed {
             return Ok(());
         }

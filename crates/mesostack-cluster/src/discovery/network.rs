@@ -38,7 +38,7 @@ pub(super) fn find(
             continue;
         }
         if !network.zone.matches(&spec.cloud.zone) {
-            let ours = match network.record().cluster() {
+            let ours = match network.record.cluster.as_deref() {
                 Some(cluster) => cluster == desired.cluster(),
                 None => has_description,
             };
@@ -48,11 +48,11 @@ pub(super) fn find(
             continue;
         }
         observed.catalogue.zone.get_or_insert_with(|| network.zone.clone());
-        if network.record().cluster().is_none() {
+        if network.record.cluster.is_none() {
             observed.changes_of_others.untagged_networks.insert(network.reference.id.clone());
         }
         let same_name = is_same_name(&network.reference.name, &spec.network.name);
-        match (network.record().cluster(), &observed.network) {
+        match (network.record.cluster.as_deref(), &observed.network) {
             (Some(cluster), Some(other)) if cluster == desired.cluster() => {
                 return Err(Error::DuplicateNetworks {
                     cluster: desired.cluster().to_owned(),

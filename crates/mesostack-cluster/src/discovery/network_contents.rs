@@ -47,7 +47,7 @@ impl Observed {
         self.read_root_disks(client, desired, &machines).await?;
         self.find_moved_machines(client).await?;
         self.replaces_adopted_rules =
-            self.record().adopted_address().is_some() && desired.changes.replace_rules;
+            self.record().adopted_address.is_some() && desired.changes.replace_rules;
         let ours = self.public_address().map(|address| address.id.clone());
         self.load_balancer_rules = balancers.into_iter().flatten().collect();
         let has_egress_rules = egress.is_some();
@@ -84,7 +84,7 @@ impl Observed {
     pub(super) fn add_addresses(&mut self, mut addresses: Vec<PublicIpAddress>) {
         if self.network_kind().has_own_address() {
             self.surroundings.lacks_source_nat = !addresses.iter().any(|address| address.is_source_nat);
-            let own = self.record().own_address();
+            let own = self.record().own_address;
             let network = self.network.as_ref().map(|network| &network.reference.id);
             let is_of_own_tier = |address: &PublicIpAddress| {
                 !self.is_in_existing_network()
@@ -141,7 +141,7 @@ impl Observed {
     fn note_other_default_networks(&mut self, machines: &[VirtualMachine]) {
         let Some(network) = &self.network else { return };
         let own = &network.reference;
-        let marked = network.record().marked_host_names();
+        let marked = network.record.marked_host_names();
         for machine in machines.iter().filter(|machine| marked.contains_key(machine.id.as_str())) {
             if let Some(other) = machine.nic.iter().find(|nic| nic.is_default && nic.network_id != own.id) {
                 let what = format!(

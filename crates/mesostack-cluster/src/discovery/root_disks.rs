@@ -59,20 +59,23 @@ impl Observed {
     /// set-up that finds nothing to change does no harm. Until that set-up, the node may show its own host key or the key of its
     /// user-data.
     fn note_reinstalled(&mut self, roots: &[Volume], nodes: &BTreeMap<&Id, RestartedNode>) {
+        let mut tags = Vec::new();
         for root in roots {
             let node = root.virtual_machine_id.as_ref().and_then(|machine| nodes.get(machine));
             let Some(RestartedNode { host_name, own_disk_until }) = node else { continue };
             if root.created <= Some(*own_disk_until) {
                 continue;
             }
-            let mark = self.record().set_up_mark(host_name).filter(|mark| !mark.is_adopted());
-            let first_host_key = self.record().first_host_key_tag(host_name);
-            if let Some((network, mark)) = self.network.as_mut().zip(mark) {
-                network.change_record(&[Entry::SetUp(host_name, &mark.reconfiguring()).tag()], &[]);
-                network.change_record(first_host_key.as_slice(), &[]);
-                self.changes_of_others.reinstalled.insert(host_name.clone());
-                self.record_copy.newest_root_disk = self.record_copy.newest_root_disk.max(root.created);
-            }
+            let record = self.record();
+            let mark = record.node(host_name).set_up_mark.as_ref().filter(|mark| !mark.is_adopted());
+            let Some(mark) = mark else { continue };
+            tags.push(Entry::SetUp(host_name, &mark.reconfiguring()).tag());
+            tags.extend(record.first_host_key_tag(host_name));
+            self.changes_of_others.reinstalled.insert(host_name.clone());
+            self.record_copy.newest_root_disk = self.record_copy.newest_root_disk.max(root.created);
+        }
+        if let Some(network) = self.network.as_mut().filter(|_| !tags.is_empty()) {
+            network.change_record(&tags, &[]);
         }
     }
 

@@ -27,7 +27,7 @@ impl Observed {
     /// such a machine.
     pub(super) async fn find_moved_machines(&mut self, client: &Client) -> Result<(), Error> {
         let Some(network) = &self.network else { return Ok(()) };
-        let mut missing = network.record().marked_host_names();
+        let mut missing = network.record.marked_host_names();
         for machine in self.machines.iter().chain(self.removed.retired.values()) {
             missing.remove(machine.reference.id.as_str());
         }
@@ -60,7 +60,7 @@ impl Observed {
         if let Some(network) = &self.network {
             // Its display text says that the network is the cluster's, so `destroy` needs no tags.
             let has_nodes = self.machines.iter().any(|machine| is_node(&machine.reference.name));
-            if has_nodes && network.record().own_keys().next().is_none() {
+            if has_nodes && network.record.own_keys().next().is_none() {
                 let network = &network.reference.name;
                 let has_only_nodes = self.machines.iter().all(|machine| is_node(&machine.reference.name));
                 let obstacle = if has_only_nodes && self.protected_machines.is_empty() {

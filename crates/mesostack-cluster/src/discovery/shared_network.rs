@@ -36,7 +36,7 @@ impl SharedLists {
         let spec = &desired.spec;
         let mut in_zone = networks.iter().filter(|network| convert::is_in_zone(network, &spec.cloud.zone));
         let has_cluster =
-            |network: &Network| Record::of(&record::tags_of(network)).cluster() == Some(desired.cluster());
+            |network: &Network| Record::of_network(network).cluster.as_deref() == Some(desired.cluster());
         if !networks.iter().any(convert::is_shared) || in_zone.clone().any(has_cluster) {
             return Ok(Self::default());
         }
@@ -156,7 +156,7 @@ impl Observed {
                 .machine_addresses
                 .extend(machine.address.map(|address| (machine.reference.id.clone(), address)));
             machine.address =
-                network.record().public_keys(&machine.reference.name).first().map(|key| key.address);
+                network.record.node(&machine.reference.name).public_keys().first().map(|key| key.address);
         }
     }
 

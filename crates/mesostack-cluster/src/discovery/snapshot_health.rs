@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use mesostack_config::SnapshotInterval;
 
 use crate::{
-    record::TagKind,
+    record::RecordedPolicies,
     state::{DataDisk, Observed, Snapshots, snapshot_progress::Progress},
 };
 
@@ -48,6 +48,6 @@ impl Snapshots {
 impl Observed {
     /// Returns true if the cluster has ever been applied with `[snapshots]`.
     pub fn has_had_snapshot_policies(&self) -> bool {
-        self.record().has(TagKind::SnapshotPolicies)
+        self.record().policies != RecordedPolicies::NeverApplied
     }
 }

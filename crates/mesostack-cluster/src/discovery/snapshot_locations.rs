@@ -75,7 +75,7 @@ impl Observed {
     ///
     /// # Errors
     /// A call fails.
-    pub async fn read_snapshots_before_deletion(&mut self, client: &Client) -> Result<(), Error> {
+    pub(crate) async fn read_snapshots_before_deletion(&mut self, client: &Client) -> Result<(), Error> {
         self.read_snapshots(client).await?;
         if self.snapshots.by_agent.is_empty() {
             return Ok(());

@@ -13,7 +13,7 @@ use mesostack_config::{HostName, Role};
 use super::{list_all, read_allowance, snapshot_locations::of_zone};
 use crate::{
     desired::Desired,
-    record::{TagKind, app_restore::source_of_temporary_disk, data_disks, snapshots},
+    record::{app_restore::source_of_temporary_disk, data_disks, snapshots},
     state::{DataDisk, Observed, Reading, Snapshot, SnapshotPolicy, Snapshots, TemporaryDisk, identity},
 };
 
@@ -52,7 +52,7 @@ pub async fn read_snapshot_policies(
     client: &Client,
     desired: &Desired,
 ) -> Result<(), Error> {
-    let has_policies = !desired.spec.snapshots.is_empty() || observed.record().has(TagKind::SnapshotPolicies);
+    let has_policies = !desired.spec.snapshots.is_empty() || observed.has_had_snapshot_policies();
     if !has_policies || observed.all_data_disks().next().is_none() {
         return Ok(());
     }
@@ -94,9 +94,10 @@ impl Observed {
 
     /// Sorts the snapshots of the zone by their agents. The id of a disk counts before tags and names.
     pub(crate) fn add_snapshots(&mut self, mut listed: Vec<resource::Snapshot>, now: Timestamp) {
-        let cluster = self.record().cluster().unwrap_or_default();
+        let cluster = self.record().cluster.as_deref().unwrap_or_default();
         let agents = self.roster(cluster, Role::Agent).into_iter();
-        let mounted = agents.filter_map(|agent| Some((agent.data_disk?, agent.name.host_name(cluster))));
+        let mounted =
+            agents.filter_map(|agent| Some((agent.data_disk?.as_str(), agent.name.host_name(cluster))));
         let existing = self.all_data_disks().map(|(agent, disk)| (disk.reference.id.as_str(), agent.clone()));
         let agents =
             mounted.chain(existing).map(|(disk, agent)| (disk.to_owned(), agent)).collect::<BTreeMap<_, _>>();

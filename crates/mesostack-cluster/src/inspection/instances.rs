@@ -60,8 +60,7 @@ pub(super) async fn inspect_service(
         plan.add_remark(Remark::UnknownWorkloads);
         return;
     };
-    let records = observed.record().moves().collect::<Vec<_>>();
-    take_back(&records, &mut capacity.agents, &mut run_specs, &mut quotas);
+    take_back(&observed.record().moves, &mut capacity.agents, &mut run_specs, &mut quotas);
     let offered = capacity.agents.iter().filter(|agent| agent.agent.takes_tasks());
     let offered = offered.filter_map(address_of).collect::<BTreeSet<_>>();
     let mut agents = capacity.agents;
@@ -136,14 +135,14 @@ fn unmarked_agents(plan: &Plan, desired: &Desired, observed: &Observed) -> Vec<N
         Action::SetUp(step) if !step.fresh => Some(step.host_name.as_str()),
         _ => None,
     });
-    let unmarked = set_up_again.filter(|host_name| observed.record().set_up_mark(host_name).is_none());
+    let unmarked = set_up_again.filter(|host_name| observed.record().node(host_name).set_up_mark.is_none());
     unmarked.filter_map(|host_name| running_agent(desired, observed, host_name)).collect()
 }
 
 /// Returns an agent with the address and the group that its machine has.
 fn running_agent(desired: &Desired, observed: &Observed, host_name: &str) -> Option<Node> {
     let agent = desired.node_of(observed.machine(host_name)?).filter(|node| node.role == Role::Agent)?;
-    Some(agent.in_group(observed.record().group(host_name)))
+    Some(agent.in_group(observed.record().node(host_name).group.as_deref()))
 }
 
 /// The reason why the tasks of leaving agents cannot move.

@@ -12,7 +12,7 @@ use mesostack_node::{
 use crate::{
     desired::Desired,
     plan::{Plan, Remark, TeamRemark},
-    record::{Entry, TagKind},
+    record::Entry,
     state::Observed,
 };
 
@@ -32,7 +32,7 @@ pub async fn applied_teams(
     timeouts: &[Duration],
 ) -> Option<Vec<Team>> {
     let wanted = &desired.spec.teams;
-    let is_recorded = observed.record().has(TagKind::Teams);
+    let is_recorded = observed.record().teams.is_some();
     if !is_recorded && wanted.is_empty() {
         return Some(Vec::new());
     }

@@ -21,10 +21,9 @@ use crate::{
     data_disks::{agent_of_unused_copy, former_agent, tagged_agent},
     host_name_of, left_by,
     record::app_restore::is_temporary_disk,
-    tags_of,
 };
 
-pub use self::snapshots::{judged_snapshots, snapshots};
+pub use self::snapshots::snapshots;
 
 /// A cluster, and how many virtual machines it has.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -60,8 +59,7 @@ pub async fn clusters(client: &Client) -> Result<Vec<ClusterSummary>, Error> {
 
 /// Returns the name of the cluster that is in a network.
 pub fn cluster_of(network: &Network) -> Option<String> {
-    let tags = tags_of(network);
-    Record::of(&tags).cluster().map(str::to_owned)
+    Record::of_network(network).cluster
 }
 
 /// A network that `destroy` had to leave, since the account may not expunge the destroyed machines in it.
@@ -116,14 +114,6 @@ pub struct KeptDisk {
     pub id: Id,
 }
 
-/// Lists the account's data disks that are kept without their agents, in all zones. One call, and one more for each further page.
-///
-/// # Errors
-/// The call that failed.
-pub async fn kept_disks(client: &Client) -> Result<Vec<KeptDisk>, Error> {
-    Ok(left_disks(client).await?.kept)
-}
-
 /// The data disks that no agent uses as its own.
 #[derive(Debug)]
 pub struct LeftDisks {
@@ -132,7 +122,7 @@ pub struct LeftDisks {
     pub temporary: Vec<String>,
 }
 
-/// Lists the account's kept and temporary disks, in all zones.
+/// Lists the account's kept and temporary disks, in all zones. One call, and one more for each further page.
 ///
 /// # Errors
 /// The call that failed.
@@ -176,10 +166,9 @@ fn summarize(networks: &[Network], machines: &[VirtualMachine]) -> Vec<ClusterSu
 
 /// Counts the nodes among a network's machines. Returns `None` if no cluster is in the network.
 fn summarize_network(network: &Network, machines: &[&VirtualMachine]) -> Option<ClusterSummary> {
-    let tags = tags_of(network);
-    let record = Record::of(&tags);
+    let record = Record::of_network(network);
     let mut summary = ClusterSummary {
-        name: record.cluster()?.to_owned(),
+        name: record.cluster.clone()?,
         zone: network.zone_name.clone(),
         network: network.id.clone(),
         masters: 0,
@@ -199,7 +188,7 @@ fn summarize_network(network: &Network, machines: &[&VirtualMachine]) -> Option<
         if machine.state.as_str() == "Running" {
             summary.running += 1;
         }
-        if let Some(group) = record.group(host_name) {
+        if let Some(group) = record.node(host_name).group.as_deref() {
             *summary.groups.entry(group.to_owned()).or_default() += 1;
         }
     }

@@ -10,7 +10,7 @@ use mesostack_config::{HostName, Role};
 
 use super::cluster_of;
 use crate::{
-    DataDisks, Observed, Snapshot, convert,
+    DataDisks, Observed, convert,
     data_disks::{former_agent, tagged_agent},
     discovery::snapshot_locations::of_zone,
     record::snapshots::agent_of,
@@ -19,18 +19,11 @@ use crate::{
 
 /// Lists the finished snapshots of data disks in all zones by the host names of their agents, the newest first.
 ///
-/// # Errors
-/// The call that failed.
-pub async fn snapshots(client: &Client) -> Result<BTreeMap<String, Vec<Snapshot>>, Error> {
-    let judged = judged_snapshots(client).await?.into_iter();
-    Ok(judged.map(|(agent, all)| (agent, all.into_iter().map(|judged| judged.snapshot).collect())).collect())
-}
-
-/// Works like [`snapshots`], and gives the reason why each snapshot stays. One call if there are no snapshots, and otherwise four.
+/// Each snapshot comes with the reason why it stays. One call if there are no snapshots, and otherwise four.
 ///
 /// # Errors
 /// The first call that failed.
-pub async fn judged_snapshots(client: &Client) -> Result<BTreeMap<String, Vec<JudgedSnapshot>>, Error> {
+pub async fn snapshots(client: &Client) -> Result<BTreeMap<String, Vec<JudgedSnapshot>>, Error> {
     let mut by_agent = BTreeMap::<_, Vec<_>>::new();
     let listed = unless_forbidden(client.list(&ListSnapshots::new()).await)?;
     if listed.is_empty() {
@@ -52,7 +45,7 @@ pub async fn judged_snapshots(client: &Client) -> Result<BTreeMap<String, Vec<Ju
         observed.data_disks = DataDisks::among(cluster, &volumes);
         observed.snapshots.add_volumes(cluster, &volumes);
         observed.add_snapshots(of_zone, client.now());
-        if observed.has_had_snapshot_policies() && observed.record().policies().is_none() {
+        if observed.has_had_snapshot_policies() && observed.record().policies.known().is_none() {
             unless_forbidden(observed.read_all_policies(client).await)?;
         }
         let agents = match network {

@@ -125,7 +125,11 @@ impl Application {
     }
 
     pub(super) fn may_raise(&self) -> bool {
-        !matches!(self.completeness, Completeness::Incomplete { .. })
+        !self.is_incomplete()
+    }
+
+    pub(super) fn is_incomplete(&self) -> bool {
+        matches!(self.completeness, Completeness::Incomplete { .. })
     }
 
     /// Returns true if the application has the instances that it needs before another one ends.
@@ -152,7 +156,7 @@ impl Application {
             self.completeness = Completeness::Incomplete { ready };
             self.progressed_at = now;
         }
-        !self.may_raise() && ready >= self.goal(spec)
+        self.is_incomplete() && ready >= self.goal(spec)
     }
 
     /// Returns the request that follows when the extra instances are ready. `is_leaving` tells the instances to end first.

@@ -166,7 +166,7 @@ fn records_are_read_from_their_tags() {
     ] {
         let key = key.to_owned();
         let value = value.to_owned();
-        assert_eq!(Record::of(&[(key.clone(), value.clone())].into()).moves().next().as_ref(), Some(&record));
+        assert_eq!(Record::of([(key.clone(), value.clone())].into()).moves.first(), Some(&record));
         assert_eq!(record.tag(), (key, value));
     }
 }

@@ -35,8 +35,7 @@ pub(crate) fn choose<'a>(
             && vpc.is_none_or(|vpc| network.vpc_id.as_ref() == Some(&vpc.id))
     };
     let problem = |network: &Network| {
-        let tags = record::tags_of(network);
-        let other = Record::of(&tags).cluster().filter(|cluster| *cluster != spec.cluster.name);
+        let other = Record::of_network(network).cluster.filter(|cluster| *cluster != spec.cluster.name);
         let other =
             other.map(|other| format!("has the cluster {other}, and a network can have only one cluster"));
         other.or_else(|| network_problem(network))
@@ -78,7 +77,7 @@ impl Observed {
 
     /// Returns the tag with the cluster's name, unless the network gets another one when the cluster joins or adopts it.
     pub(crate) fn name_entry<'a>(&self, cluster: &'a str) -> Option<Entry<'a>> {
-        (!self.record().is_adopted() && !self.is_in_existing_network()).then_some(Entry::Cluster(cluster))
+        (!self.record().is_adopted && !self.is_in_existing_network()).then_some(Entry::Cluster(cluster))
     }
 
     /// Returns true if a machine without the tag of its host key counts as a machine of others, even if it has failed.
@@ -101,8 +100,8 @@ impl Observed {
             let record = self.record();
             let name = record::host_name_of(machine);
             marked.contains_key(machine.id.as_str())
-                || record.cluster().is_some_and(|cluster| identity::is_node_name(cluster, name))
-                    && (record.host_key(name).is_some() || record::is_retired(machine))
+                || record.cluster.as_deref().is_some_and(|cluster| identity::is_node_name(cluster, name))
+                    && (record.node(name).host_key.is_some() || record::is_retired(machine))
         };
         let others = machines.extract_if(.., |machine| !is_ours(machine)).collect::<Vec<_>>();
         let address = self.public_address().map(|address| address.id.clone());

@@ -172,7 +172,7 @@ impl Observed {
     /// Reports that the cluster is in another kind of network than the file says.
     pub(crate) fn network_kind_obstacle(&self, desired: &Desired) -> Option<Obstacle> {
         let network = self.network.as_ref()?;
-        let is_existing = network.record().is_existing();
+        let is_existing = network.record.is_existing;
         let vpc = network.tier.as_ref().map(|tier| &tier.vpc);
         let wanted = &desired.spec.network;
         let has_other_vpc = match (&wanted.vpc, vpc) {

@@ -222,7 +222,7 @@ pub fn weaknesses_of_groups(spec: &Spec, observed: &Observed) -> Vec<String> {
 
 /// Returns true if the record says that the nodes admit these sources at this port already.
 pub fn is_admitted(observed: &Observed, opening: &OpenPortRange) -> bool {
-    let admitted = observed.record().admitted_sources().remove(&opening.first).unwrap_or_default();
+    let admitted = observed.record().admitted_sources.get(&opening.first).cloned().unwrap_or_default();
     opening.sources.iter().all(|source| admitted.iter().any(|wider| wider.contains(source)))
 }
 
@@ -306,13 +306,13 @@ impl Observed {
     /// Returns true if an interrupted `destroy` has left only the cluster's name in a record on groups.
     pub(crate) fn lacks_cluster_id(&self) -> bool {
         self.keeps_record_on_groups()
-            && self.record().cluster_id().is_none()
+            && self.record().cluster_id.is_none()
             && !self.record().describes_nodes()
     }
 
     /// Returns the entry with the range of the nodes' addresses, if the record needs that entry and lacks it.
     pub(crate) fn missing_range_entry(&self, desired: &Desired) -> Option<Entry<'static>> {
-        (self.shared_network.is_some() && self.record().nodes_range().is_none())
+        (self.shared_network.is_some() && self.record().nodes_range.is_none())
             .then(|| Entry::NodesRange(desired.range()))
     }
 

@@ -40,7 +40,7 @@ impl Output {
 }
 
 /// Returns the address of a user interface.
-pub fn interface_url(public_ip: Ipv4Addr, port: u16, protection: Protection) -> String {
+pub(crate) fn interface_url(public_ip: Ipv4Addr, port: u16, protection: Protection) -> String {
     format!("{}/", node::public_url(public_ip, port, protection))
 }
 

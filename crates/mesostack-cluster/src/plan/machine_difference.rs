@@ -9,9 +9,6 @@ use crate::{
     storage::lost_disks::{DiskLoss, LostDisk},
 };
 
-/// The start of the text of each difference.
-pub(crate) const NEW_MACHINE: &str = "! new machine for";
-
 /// A way in which the new machines of some nodes differ from present machines.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MachineDifference {
@@ -38,7 +35,7 @@ impl MachineDifference {
 
 impl fmt::Display for MachineDifference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{NEW_MACHINE} {}: {}", join_first_few(&self.nodes), self.kind)
+        write!(f, "! new machine for {}: {}", join_first_few(&self.nodes), self.kind)
     }
 }
 

@@ -21,9 +21,6 @@ pub const ONLY_PRIMARY_STORAGE: &str = "this cloud keeps snapshots only on prima
 /// The effect of new host keys on the user's files.
 pub const OUTDATED_EXPORTS: &str = "Files of `mesostack export ssh-config`, `known-hosts` and `ansible` become outdated: export them again afterwards";
 
-/// The start of the remark on running jobs.
-pub(crate) const RUNNING_JOBS: &str = "running jobs: ";
-
 /// A finding that does not prevent a plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Remark {
@@ -271,7 +268,7 @@ impl fmt::Display for Remark {
             ),
             Self::RunningJobs { jobs } => write!(
                 f,
-                "{RUNNING_JOBS}{}. Before an agent's tasks end, the command waits up to {} for jobs",
+                "running jobs: {}. Before an agent's tasks end, the command waits up to {} for jobs",
                 join_first_few(jobs),
                 job_timeout_text()
             ),

@@ -16,17 +16,18 @@ pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<
         return;
     }
     // The interrupted removal of a framework's login has yet to restart Mesos masters.
-    let is_interrupted = observed.record().is_reconfiguring_masters();
+    let is_interrupted = observed.record().is_reconfiguring_masters;
     let must_keep_running =
         |unit: Unit| unit != Unit::Gateway && !(unit == Unit::MesosMaster && is_interrupted);
     let ensemble = Ensemble::of(desired.spec.cluster.masters);
     let mut others = desired.masters().filter(|master| {
-        desired.changes.include(&master.node) && !observed.has_outdated_logins(&master.host_name)
+        desired.changes.include(&master.node)
+            && !observed.record().node(&master.host_name).has_outdated_logins
     });
     let restarted = others.find_map(|master| {
-        let before = observed.record().set_up_mark(&master.host_name)?;
+        let before = observed.record().node(&master.host_name).set_up_mark.as_ref()?;
         let after = wanted_mark(desired, master, observed, ensemble)?;
-        let digests = before.service_digests().into_iter().zip(after.service_digests());
+        let digests = before.service_digests()?.iter().zip(after.service_digests()?);
         let mut units = Unit::OF_MASTERS.into_iter().zip(digests);
         units
             .find(|(unit, (before, after))| must_keep_running(*unit) && before != after)
@@ -50,7 +51,7 @@ pub(super) fn exclude(desired: &Desired, observed: &Observed, network: &[usize],
                 .then(|| RuleMember { rule: rule.id.clone(), machine: machine.clone() })
         });
         let memberships = memberships.collect::<Vec<_>>();
-        if !memberships.is_empty() || !observed.has_outdated_logins(host_name) {
+        if !memberships.is_empty() || !observed.record().node(host_name).has_outdated_logins {
             plan.add(
                 ExcludeMaster {
                     host_name: host_name.clone(),

@@ -18,16 +18,16 @@ pub(super) fn steps(
     plan: &mut Plan,
 ) -> Vec<usize> {
     let Some(shared) = &desired.spec.shared_network else { return Vec::new() };
-    let recorded = observed.record().admitted_sources();
+    let recorded = &observed.record().admitted_sources;
     // New machines wait for the other tags, so those are written first.
     let after = before.network.iter().copied().chain(before.tags).collect::<Vec<_>>();
     let mut steps = Vec::new();
-    for opening in without(&shared.admitted, &recorded) {
+    for opening in without(&shared.admitted, recorded) {
         steps.push(plan.add(AdmitSources { opening }, after.clone(), []));
     }
     // A repair after a killed run finds a source for SSH at any moment.
     let admitted = [after, steps.clone()].concat();
-    for opening in without(&recorded, &shared.admitted) {
+    for opening in without(recorded, &shared.admitted) {
         steps.push(plan.add(RefuseSources { opening }, admitted.clone(), []));
     }
     steps

@@ -15,8 +15,8 @@ use crate::{
 
 /// Returns the public address that others chose, if it is not the source NAT address.
 fn extra_address(observed: &Observed) -> Option<&PublicAddress> {
-    let id = observed.record().adopted_address()?;
-    observed.public_addresses.iter().find(|address| address.id.as_str() == id && !address.source_nat)
+    let id = observed.record().adopted_address.as_ref()?;
+    observed.public_addresses.iter().find(|address| address.id == *id && !address.source_nat)
 }
 
 /// Adds a remark if there is nothing to replace.

@@ -9,7 +9,7 @@ use super::empty_plan;
 use crate::{
     desired::Desired,
     plan::Plan,
-    record::{Entry, SetUpMark, Tag, TagKind, with_node_names},
+    record::{Entry, SetUpMark, Tag, with_node_names},
     state::Observed,
     steps::AdoptNetwork,
 };
@@ -31,11 +31,11 @@ pub fn plan_adoption(
     let Some(network) = &observed.network else { return plan };
     let keys = nodes.iter().map(|(node, key)| (node, key.to_string()));
     let tags = node_tags(desired, observed, keys);
-    let record = network.record();
+    let record = &network.record;
     let owner = owner_tags(desired, observed, address);
     // An adoption that was interrupted leaves tags, perhaps those of other nodes.
     let is_left =
-        |key: &String| !record.is_adopted() && tags.iter().chain(&owner).all(|(other, _)| other != key);
+        |key: &String| !record.is_adopted && tags.iter().chain(&owner).all(|(other, _)| other != key);
     let drop = record.own_keys().filter(is_left).collect::<Vec<_>>();
     if !(tags.iter().chain(&owner).all(|tag| record.has_tag(tag)) && drop.is_empty()) {
         let network = network.reference.name.clone();
@@ -57,7 +57,7 @@ pub fn after_adoption(
     let tags = node_tags(desired, observed, nodes.iter().map(|node| (node, String::new())));
     if let Some(network) = &mut after.network {
         network.change_record(&[owner_tags(desired, observed, address), tags].concat(), &[]);
-        after.machines = with_node_names(observed.machines.to_vec(), network.record());
+        after.machines = with_node_names(observed.machines.to_vec(), &network.record);
     }
     after
 }
@@ -76,7 +76,7 @@ fn node_tags<'a>(
         tags.extend([Entry::HostKey(&host_name, &host_key), Entry::SetUp(&host_name, &mark)].map(Entry::tag));
     }
     // An adopted cluster may be changing its number of masters. Before, the tag can only be left by an interrupted adoption.
-    if !observed.record().is_adopted() || !observed.record().has(TagKind::Masters) {
+    if !observed.record().is_adopted || observed.record().master_counts.is_empty() {
         tags.push(Entry::Masters(masters).tag());
     }
     tags
@@ -84,7 +84,7 @@ fn node_tags<'a>(
 
 /// Returns the tags that make the network the cluster's, unless the network is adopted already.
 fn owner_tags(desired: &Desired, observed: &Observed, address: &Id) -> Vec<Tag> {
-    if observed.record().is_adopted() {
+    if observed.record().is_adopted {
         return Vec::new();
     }
     vec![Entry::AdoptedAddress(address).tag(), Entry::AdoptedCluster(desired.cluster()).tag()]

@@ -44,7 +44,7 @@ pub(super) fn add_remark(
     machines: &MachineChanges<'_>,
     plan: &mut Plan,
 ) {
-    let group_of = |name: &str| observed.record().group(name);
+    let group_of = |name: &str| observed.record().node(name).group.as_deref();
     let has_agents = |group: &str| {
         observed.machines.iter().any(|machine| group_of(&machine.reference.name) == Some(group))
     };

@@ -31,10 +31,10 @@ fn cause_of_absence<'a>(desired: &'a Desired, observed: &'a Observed, node: Node
     let host_name = node::host_name_of(&desired.spec, node);
     let state = observed.node_state(&host_name);
     if observed.machine(&host_name).is_none() && state != NodeState::Lost {
-        let is_scaled = node.role == Role::Agent && !observed.record().agent_ranges().is_empty();
+        let is_scaled = node.role == Role::Agent && !observed.record().agent_ranges.is_empty();
         return AgentObstacle::UnknownNode { node, is_scaled };
     }
-    if state == NodeState::Leaving || observed.record().is_extra_agent(&host_name) {
+    if state == NodeState::Leaving || observed.record().node(&host_name).is_extra {
         return AgentObstacle::LeftToRemove { node };
     }
     if node.role == Role::Master {

@@ -4,7 +4,7 @@ use super::{empty_plan, limits, snapshot_policies::deletion_before_copy};
 use crate::{
     desired::{Desired, Needs},
     plan::Plan,
-    record::{Entry, TagKind, app_restore::AppRestore},
+    record::{AppRestore, Entry, TagKind},
     state::{LimitedResource, Observed, Obstacle, Snapshot, TemporaryDisk},
     steps::{
         AttachTemporaryDisk, CreateTemporaryDisk, DeleteTemporaryDisk, DetachTemporaryDisk,
@@ -46,8 +46,8 @@ pub fn plan_policies_pause(desired: &Desired, observed: &Observed, snapshots: &[
     let applied = observed.applied_policies().unwrap_or_default();
     let deletions = snapshots.iter().filter_map(|snapshot| deletion_before_copy(observed, snapshot));
     let deletions = deletions.filter(|deletion| applied.contains_key(&deletion.interval)).collect::<Vec<_>>();
-    // The tag of 0.1.5 lacks the numbers from which the policies return.
-    let lacks_numbers = !deletions.is_empty() && observed.record().policies().is_none();
+    // The policies return from the recorded numbers.
+    let lacks_numbers = !deletions.is_empty() && observed.record().policies.known().is_none();
     let recorded = lacks_numbers
         .then(|| plan.add(WriteTags::setting(vec![Entry::SnapshotPolicies(&applied).tag()]), [], []));
     for deletion in deletions {
@@ -62,7 +62,7 @@ pub fn plan_policies_return(desired: &Desired, observed: &Observed) -> Plan {
     for agent in desired.machines.iter().map(|wanted| &wanted.host_name) {
         let Some(disk) = observed.mounted_data_disk(agent).filter(|disk| !disk.is_new) else { continue };
         let Some(present) = observed.snapshots.policies_of(&disk.reference) else { continue };
-        for (interval, keep) in observed.record().policies().unwrap_or_default() {
+        for (&interval, &keep) in observed.record().policies.known().into_iter().flatten() {
             if present.iter().all(|policy| policy.interval != interval) {
                 plan.add(SetSnapshotPolicy { agent: agent.clone(), interval, keep, kept: None }, [], []);
             }

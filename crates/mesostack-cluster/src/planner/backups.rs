@@ -127,8 +127,8 @@ pub fn plan_backup_snapshots(
 /// Returns true if the agent has mounted a disk, or if an interrupted run was about to give it one.
 fn should_have_disk(wanted: &WantedMachine, observed: &Observed) -> bool {
     let agent = &wanted.host_name;
-    let is_unfinished = !observed.was_set_up(agent) && !observed.record().is_extra_agent(agent);
-    observed.record().data_disk(agent).is_some()
+    let is_unfinished = !observed.was_set_up(agent) && !observed.record().node(agent).is_extra;
+    observed.record().node(agent).data_disk.is_some()
         || observed.data_disks.by_agent.get(agent).is_some_and(|disk| disk.machine.is_some() || is_unfinished)
 }
 

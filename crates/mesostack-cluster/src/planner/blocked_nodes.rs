@@ -51,7 +51,7 @@ impl<'a> BlockedNodes<'a> {
         let name = &wanted.host_name;
         // The host key is recorded before the machine is created. Without a record, anyone could have created
         // the machine.
-        if observed.record().host_key(name).is_none() {
+        if observed.record().node(name).host_key.is_none() {
             let tag = host_key_tag(name);
             can_change = false;
             let what = format!("virtual machine {name}: host key unknown");
@@ -141,7 +141,7 @@ impl<'a> BlockedNodes<'a> {
         let name = &wanted.host_name;
         let address = wanted.node.address;
 
-        let has_served = observed.record().set_up_mark(name).is_some();
+        let has_served = observed.record().node(name).set_up_mark.is_some();
         let changes = &desired.changes;
         let are_all_new = changes.recovers
             || desired.spec.cluster.masters == 1

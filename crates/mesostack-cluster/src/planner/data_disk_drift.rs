@@ -63,7 +63,7 @@ fn unusable_disk(desired: &Desired, observed: &Observed, wanted: &WantedMachine)
                  again";
         return Some(DriftEntry::Other(Drift::unresolved(what, note)));
     }
-    if observed.record().data_disk(name).is_none() {
+    if observed.record().node(name).data_disk.is_none() {
         let DiskDrift { what, note } = unrecorded_disk(desired, observed, wanted)?;
         return Some(DriftEntry::Other(Drift::unresolved(what, note)));
     }

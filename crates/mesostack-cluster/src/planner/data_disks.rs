@@ -276,7 +276,7 @@ fn insert_removal_from_mesos(
 ) {
     let name = &wanted.host_name;
     let removal = || removal_from_mesos(name, wanted.node.clone(), observed);
-    if observed.record().host_key(name).is_none() {
+    if observed.record().node(name).host_key.is_none() {
         return;
     }
     let Some(machine) = observed.machine(name) else {

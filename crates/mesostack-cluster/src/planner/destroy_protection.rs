@@ -3,7 +3,6 @@
 use crate::{
     desired::Desired,
     plan::Plan,
-    record::TagKind,
     state::{ClusterState, Observed, Obstacle},
     steps::{Action, AllowDestruction, PreventDestruction},
 };
@@ -11,7 +10,7 @@ use crate::{
 /// Adds the step that turns `cluster.prevent_destroy` on or off as the file says. Only the plan of `apply` gets this step.
 pub(crate) fn add_step(desired: &Desired, observed: &Observed, plan: &mut Plan) {
     let is_wanted = desired.spec.prevents_destroy == Some(true);
-    if is_wanted == observed.record().has(TagKind::PreventsDestroy) {
+    if is_wanted == observed.record().prevents_destroy {
         return;
     }
     // The way back for a lost cluster begins with `destroy`. New masters with an empty Marathon must not come first.
@@ -43,7 +42,7 @@ pub(super) fn obstacle(desired: &Desired, observed: &Observed) -> Option<Obstacl
     let cluster = desired.cluster();
     if matches!(observed.state(), ClusterState::Restoring { .. }) {
         None
-    } else if observed.record().has(TagKind::PreventsDestroy) {
+    } else if observed.record().prevents_destroy {
         Some(PreventDestroyObstacle::InRecord { cluster }.into())
     } else if desired.spec.prevents_destroy == Some(true) {
         Some(PreventDestroyObstacle::OnlyInFile { cluster }.into())

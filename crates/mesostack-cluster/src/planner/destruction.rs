@@ -132,7 +132,7 @@ fn key_pair_to_delete(desired: &Desired, observed: &Observed, plan: &mut Plan) -
     let name = desired.spec.access.used_key_pair()?;
     let registered = observed.key_pair.as_ref()?;
     let same = desired.key.as_ref().is_none_or(|key| key.fingerprint == *registered);
-    if observed.record().key_pairs().all(|ours| ours.name != name) || !same {
+    if observed.record().key_pairs.iter().all(|ours| ours.name != name) || !same {
         plan.add_unmanaged(format!("key pair {name}"), "not registered for this cluster; kept");
         return None;
     }

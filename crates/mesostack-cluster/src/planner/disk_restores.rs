@@ -34,7 +34,7 @@ pub(crate) fn plan_disk_restores(desired: &Desired, observed: &mut Observed) -> 
     });
     let early_deletions = early_deletions.collect::<Vec<_>>();
 
-    let begins_cluster_restore = restore.cluster.is_some() && observed.interrupted_restore().is_none();
+    let begins_cluster_restore = restore.cluster.is_some() && observed.record().interrupted_restore.is_none();
     let mut insertions = Insertions::default();
     // The tag of the restore comes before the copies, so that no `apply` makes empty disks after an interruption.
     if begins_cluster_restore && let Action::WriteTags(tags) = &plan.steps[write_tags].action {

@@ -74,7 +74,7 @@ pub(super) fn add_step(desired: &Desired, observed: &Observed, plan: &mut Plan) 
             )
         });
         let wanted = observed.peer_list().filter(|list| !list.lines.is_empty());
-        changes_nodes || wanted.is_some_and(|list| Some(Published::of(&list)) != record.published_peers())
+        changes_nodes || wanted.is_some_and(|list| Some(Published::of(&list)) != record.published_peers)
     } else {
         TagKind::OF_ENCRYPTION.into_iter().any(|kind| record.has(kind))
     };

@@ -14,7 +14,7 @@ pub(super) fn add_steps(desired: &Desired, observed: &Observed, plan: &mut Plan)
     if !plan.obstacles.is_empty() {
         return;
     }
-    let recorded = observed.record().expected_routines();
+    let recorded = &observed.record().expected_routines;
     let first_tags = plan.steps.iter().position(|step| matches!(step.action, Action::WriteTags(_)));
     for routine in Routine::ALL {
         let from = recorded.get(&routine).copied();

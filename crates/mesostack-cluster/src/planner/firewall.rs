@@ -67,7 +67,7 @@ pub(super) fn steps(
         closing.into_iter().partition(|(rule, _)| !may_close_last || conflicts(rule));
     // A later plan knows the ports of new nodes as the cluster's own only if the record names these nodes.
     let is_new = |wanted: &WantedMachine| {
-        wanted.node.ssh_port.is_some() && observed.record().host_key(&wanted.host_name).is_none()
+        wanted.node.ssh_port.is_some() && observed.record().node(&wanted.host_name).host_key.is_none()
     };
     let adds_nodes = !observed.machines.is_empty() && desired.machines.iter().any(is_new);
     let recorded = if adds_nodes { before.tags } else { None };

@@ -25,7 +25,7 @@ fn set_up_nodes<'a>(desired: &'a Desired, observed: &'a Observed) -> impl Iterat
             observed.machine(host_name).is_some_and(|machine| observed.pending_removal(machine).is_none());
         stays
             && observed.was_set_up(host_name)
-            && observed.record().host_key(host_name).is_some()
+            && observed.record().node(host_name).host_key.is_some()
             && desired.changes.include(node)
             && !desired.changes.replaces(node)
             && adopted::machine(desired, observed, node).is_none()

@@ -14,8 +14,8 @@ pub(super) fn add_step(desired: &Desired, observed: &Observed, plan: &mut Plan) 
     let lines = desired.substitute_lines(&desired.other_addresses(observed));
     let is_outdated = desired.machines.iter().any(|wanted| {
         let name = &wanted.host_name;
-        let mark = hosts_mark(&lines, observed.record().host_key(name));
-        observed.record().hosts_digest(name) != mark.as_deref()
+        let mark = hosts_mark(&lines, observed.record().node(name).host_key.as_deref());
+        observed.record().node(name).hosts_digest != mark
             && observed.is_in_service(name)
             && adopted::machine(desired, observed, &wanted.node).is_none()
     });

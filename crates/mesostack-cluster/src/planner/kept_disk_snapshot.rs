@@ -22,8 +22,8 @@ impl KeptDiskSnapshot {
     /// Returns the snapshot that a disk needs. A disk needs no snapshot if the disk is unused, or has returned already.
     pub fn needed_for(observed: &Observed, agent: &str, kept: &ResourceRef) -> Option<Self> {
         let (_, disk) = observed.all_data_disks().find(|(_, disk)| disk.reference == *kept)?;
-        let has_returned = match observed.record().data_disk(agent) {
-            Some(recorded) => recorded == kept.id.as_str(),
+        let has_returned = match &observed.record().node(agent).data_disk {
+            Some(recorded) => *recorded == kept.id,
             // A run was interrupted between the tags of the old machine and the tags of the new machine.
             None => observed.data_disks.by_agent.get(agent) == Some(disk),
         };

@@ -17,8 +17,8 @@ use crate::{
 /// Returns the cluster's earlier key pairs with the keys of their tags, by name.
 pub(super) fn earlier<'a>(desired: &Desired, observed: &'a Observed) -> BTreeMap<&'a str, String> {
     let is_used = |name| desired.spec.access.used_key_pair().is_some_and(|used| is_same_name(name, used));
-    let earlier = observed.record().key_pairs().filter(|pair| !is_used(pair.name));
-    earlier.map(|pair| (pair.name, pair.key)).collect()
+    let earlier = observed.record().key_pairs.iter().filter(|pair| !is_used(&pair.name));
+    earlier.map(|pair| (pair.name.as_str(), pair.key.clone())).collect()
 }
 
 /// Returns true if the plan registers the operator's key under the name that the file has.

@@ -1,25 +1,12 @@
 //! The steps that only the first plan of `apply` or `replace` has. A command with extra agents plans again, and runs them at its end.
 
 use super::{empty_plan, snapshots::judge};
-use crate::{
-    desired::Desired,
-    plan::{Plan, Step},
-    state::Observed,
-    steps::Action,
-    storage::retention::CleanUp,
-};
+use crate::{desired::Desired, plan::Plan, state::Observed, steps::Action, storage::retention::CleanUp};
 
 impl Plan {
     /// Lists the actions that no plan for [`Desired::for_later_plans`] has.
     pub fn last_actions(&self) -> impl Iterator<Item = &Action> {
-        Step::last_actions(&self.steps)
-    }
-}
-
-impl Step {
-    /// Works like [`Plan::last_actions`], for the steps of a plan.
-    pub(crate) fn last_actions(steps: &[Self]) -> impl Iterator<Item = &Action> {
-        steps.iter().map(|step| &step.action).filter(|action| {
+        self.steps.iter().map(|step| &step.action).filter(|action| {
             matches!(
                 action,
                 Action::SpreadInstances(_)

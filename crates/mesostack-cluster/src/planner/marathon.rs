@@ -21,7 +21,7 @@ pub fn plan_marathon(
 ) -> Plan {
     let mut plan = empty_plan(desired, observed);
     let mut marked = None;
-    if !is_over && !observed.is_marathon_stopped() {
+    if !is_over && !observed.record().is_marathon_stopped {
         marked = Some(plan.add(WriteTags::setting(vec![Entry::MarathonStopped.tag()]), [], []));
     }
     let mut switched = Vec::new();

@@ -82,7 +82,7 @@ use std::{collections::BTreeMap, path::Path};
 
 use cloudstack::Id;
 use mesostack_config::AntiAffinity;
-use mesostack_node::{self as node};
+use mesostack_node as node;
 
 use self::{delete_protection::protection_obstacle, ensemble::EnsembleState};
 use crate::{
@@ -275,7 +275,7 @@ pub(super) fn delete_duplicate_networks(desired: &Desired, observed: &Observed, 
 /// Describes how the protection of an existing cluster differs from the file. `apply` changes it only on request.
 fn add_protection_remark(desired: &Desired, observed: &Observed, plan: &mut Plan) {
     let runs = observed.record().own_keys().next().is_some() && !observed.machines.is_empty();
-    if observed.record().is_adopted() || !runs || desired.changes.protection.is_some() {
+    if observed.record().is_adopted || !runs || desired.changes.protection.is_some() {
         return;
     }
     let current = observed.protection();
@@ -285,7 +285,7 @@ fn add_protection_remark(desired: &Desired, observed: &Observed, plan: &mut Plan
     if !missing.is_empty() || !surplus.is_empty() {
         plan.add_remark(Remark::OtherProtection { missing, surplus });
     } else if wanted.authentication
-        && !observed.requires_zookeeper_logins()
+        && !observed.record().requires_zookeeper_logins
         && !desired.adds_zookeeper_logins(observed)
     {
         plan.add_remark(Remark::OpenZooKeeper);

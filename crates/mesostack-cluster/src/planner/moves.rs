@@ -14,7 +14,7 @@ use crate::{
 pub(super) fn restore_instances(desired: &Desired, observed: &Observed, plan: &mut Plan) {
     let is_whole_plan = desired.changes.only.is_none() && !desired.changes.recovers;
     let shrinks = desired.resize().is_some_and(|resize| !resize.removed.is_empty());
-    if (is_whole_plan || shrinks) && observed.record().has(TagKind::Move) {
+    if (is_whole_plan || shrinks) && !observed.record().moves.is_empty() {
         plan.add(RestoreInstances {}, [], 0..plan.steps.len());
     }
 }
@@ -54,7 +54,7 @@ pub(super) fn extra_entries<'a>(
 
 /// Lists the keys of the tags of former extra agents, for which the file now has a place.
 pub(super) fn obsolete_extra_tags(desired: &Desired, observed: &Observed) -> impl Iterator<Item = String> {
-    let tagged = desired.machines.iter().filter(|wanted| observed.record().is_extra_agent(&wanted.host_name));
+    let tagged = desired.machines.iter().filter(|wanted| observed.record().node(&wanted.host_name).is_extra);
     let staying = tagged.filter(|wanted| !desired.is_repair() && !is_extra(desired, wanted));
     staying.map(|wanted| TagKind::ExtraAgent.key_for(&wanted.host_name))
 }

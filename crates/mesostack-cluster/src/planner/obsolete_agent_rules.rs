@@ -156,7 +156,7 @@ fn ssh_target(
     let led_there = match machine {
         Some(machine) => machine.reference.name == name,
         // CloudStack does not show a machine that is being removed, but its host key tag still exists.
-        None => observed.record().host_key(&name).is_some(),
+        None => observed.record().node(&name).host_key.is_some(),
     };
     led_there.then_some(target)
 }

@@ -18,7 +18,7 @@ pub(super) fn check(
     machines: &MachineChanges<'_>,
 ) -> Option<Obstacle> {
     if desired.spec.access.operators.is_empty() {
-        let recorded = observed.record().operators().names_without(&OperatorList::default());
+        let recorded = observed.record().operators.names_without(&OperatorList::default());
         if !recorded.is_empty() {
             return Some(OperatorObstacle::NobodyListed { recorded }.into());
         }
@@ -38,8 +38,8 @@ pub(super) fn add_step(
     plan: &mut Plan,
 ) {
     let wanted = OperatorList::of(desired.operators(observed));
-    let recorded = observed.record().operators();
-    if wanted.is_empty() || desired.is_repair() && wanted != recorded {
+    let recorded = &observed.record().operators;
+    if wanted.is_empty() || desired.is_repair() && wanted != *recorded {
         return;
     }
     let is_started = |name: &str| machines.stopped.iter().any(|started| started.host_name == name);
@@ -57,8 +57,8 @@ pub(super) fn add_step(
         .filter(is_outdated)
         .map(|machine| machine.host_name.clone())
         .collect::<Vec<_>>();
-    if !host_names.is_empty() || wanted != recorded {
-        let added = wanted.names_without(&recorded);
+    if !host_names.is_empty() || wanted != *recorded {
+        let added = wanted.names_without(recorded);
         let removed = recorded.names_without(&wanted);
         plan.add(AdmitOperators { added, removed, host_names }, [], 0..plan.steps.len());
     }

@@ -10,8 +10,8 @@ use crate::{
     desired::Desired,
     plan::Plan,
     record::{
-        TagKind,
-        ranges::{Decline, GrowthFailure, GrowthPause, is_decline_key, pause_key, range_key, range_tag},
+        Decline, GrowthPause, TagKind,
+        ranges::{GrowthFailure, pause_key, range_key, range_tag},
     },
     state::Observed,
     steps::{Action, RecordRange, RestoreInstances, WriteTags},
@@ -23,7 +23,7 @@ pub(super) fn add_steps(desired: &Desired, observed: &Observed, plan: &mut Plan)
         return;
     }
     let record = observed.record();
-    let applied = record.agent_ranges();
+    let applied = &record.agent_ranges;
     let wanted = &desired.spec.agent_ranges;
     // New agents need the open ports, and the earlier range says which ports are the cluster's own.
     let is_needed = |at: &usize| {
@@ -32,11 +32,12 @@ pub(super) fn add_steps(desired: &Desired, observed: &Observed, plan: &mut Plan)
     let needed = (0..plan.steps.len()).filter(is_needed).collect::<Vec<_>>();
     for group in applied.keys().chain(wanted.keys()).collect::<BTreeSet<_>>() {
         let name = group.as_deref();
-        let has_given_up = record.growth_pause(name).is_some_and(|pause| pause.needs_apply());
+        let has_given_up = record.growth_pauses.get(group).is_some_and(|pause| pause.needs_apply());
         if applied.get(group) == wanted.get(group) && !has_given_up {
             continue;
         }
-        let declines = record.decline_tags().into_keys().filter(|key| is_decline_key(key, name));
+        let declines = record.declines.iter().filter(|(_, decline)| decline.group == *group);
+        let declines = declines.map(|(key, _)| key.clone());
         let step = RecordRange {
             group: group.clone(),
             from: applied.get(group).map(ToString::to_string),
@@ -57,8 +58,8 @@ pub fn plan_growth_results(
 ) -> Plan {
     let mut tags = WriteTags::setting(Vec::new());
     for (group, result) in results {
+        let earlier = observed.record().growth_pauses.get(group);
         let group = group.as_deref();
-        let earlier = observed.record().growth_pause(group);
         match result {
             Err(failure) => tags.set.push(GrowthPause::after(failure, earlier, now).tag(group)),
             Ok(()) if earlier.is_some() => tags.drop.push(pause_key(group)),
@@ -70,14 +71,15 @@ pub fn plan_growth_results(
 
 /// Plans the tags after which the record has exactly these declines.
 pub fn plan_declines(desired: &Desired, observed: &Observed, declines: &[Decline]) -> Plan {
-    let mut obsolete = observed.record().decline_tags();
-    let mut tags = WriteTags::setting(Vec::new());
-    for (key, value) in declines.iter().map(Decline::tag) {
-        if obsolete.remove(&key).as_ref() != Some(&value) {
-            tags.set.push((key, value));
+    let recorded = &observed.record().declines;
+    let wanted = declines.iter().map(Decline::tag).collect::<Vec<_>>();
+    let present = recorded.values().map(Decline::tag).collect::<Vec<_>>();
+    let mut tags = WriteTags::setting(wanted.iter().filter(|tag| !present.contains(tag)).cloned().collect());
+    for (key, decline) in recorded {
+        if !wanted.contains(&decline.tag()) {
+            tags.drop.push(key.clone());
         }
     }
-    tags.drop.extend(obsolete.into_keys());
     plan_of_tags(desired, observed, tags)
 }
 
@@ -92,7 +94,8 @@ fn plan_of_tags(desired: &Desired, observed: &Observed, tags: WriteTags) -> Plan
 /// Plans the return to service of agents whose removal was interrupted before their drain.
 pub fn plan_keeping_agents(desired: &Desired, observed: &Observed, agents: &BTreeSet<NodeName>) -> Plan {
     let mut plan = empty_plan(desired, observed);
-    let restored = observed.record().has(TagKind::Move).then(|| plan.add(RestoreInstances {}, [], []));
+    let has_moves = !observed.record().moves.is_empty();
+    let restored = has_moves.then(|| plan.add(RestoreInstances {}, [], []));
     let marks = agents.iter().map(|agent| TagKind::Removal.key_for(agent.host_name(desired.cluster())));
     plan.add(WriteTags::removing(marks.collect()), restored, []);
     plan

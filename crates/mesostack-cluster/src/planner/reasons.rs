@@ -30,7 +30,7 @@ pub(super) fn for_creating(
         NodeState::BeingReplaced => "an earlier run started to replace it",
         NodeState::Lost | NodeState::Leaving | NodeState::Retired => "its machine is gone",
         // The host key is recorded before the machine is created.
-        _ if observed.record().host_key(name).is_none() => return None,
+        _ if observed.record().node(name).host_key.is_none() => return None,
         _ => "its machine is gone, or an earlier run was interrupted before it was created",
     };
     Some(why.to_owned())
@@ -54,10 +54,11 @@ pub(super) fn for_configuring(
 ) -> String {
     let name = wanted.host_name.as_str();
     let masters = desired.spec.cluster.masters;
-    let was_interrupted = wanted.is_master() && observed.record().is_reconfiguring_masters();
-    let why = match observed.record().set_up_mark(name).filter(|mark| !mark.is_empty_replica()) {
+    let was_interrupted = wanted.is_master() && observed.record().is_reconfiguring_masters;
+    let why = match observed.record().node(name).set_up_mark.as_ref().filter(|mark| !mark.is_empty_replica())
+    {
         _ if to_configure.new_machines.contains(name) => "its machine is replaced",
-        _ if observed.has_outdated_logins(name) => {
+        _ if observed.record().node(name).has_outdated_logins => {
             "it has missed the removal of a login; it returns to the load balancer rules afterwards"
         }
         _ if observed.changes_of_others.reinstalled.contains(name) => {
@@ -80,15 +81,16 @@ pub(super) fn for_configuring(
         },
         Some(mark) => {
             let next_mark = wanted_mark(desired, wanted, observed, Ensemble::of(masters));
-            let after = next_mark.as_ref().map(SetUpMark::service_digests).unwrap_or_default();
-            return format!("its configuration changed; {}", restarts(&mark.service_digests(), &after));
+            let after = next_mark.as_ref().and_then(SetUpMark::service_digests).unwrap_or_default();
+            let before = mark.service_digests().unwrap_or_default();
+            return format!("its configuration changed; {}", restarts(before, after));
         }
     };
     why.to_owned()
 }
 
 /// Says which services of a master restart when their digests change.
-fn restarts(before: &[&str], after: &[&str]) -> String {
+fn restarts(before: &[String], after: &[String]) -> String {
     if before.len() != after.len() {
         return "all its services can restart".to_owned();
     }
@@ -112,8 +114,9 @@ pub(crate) fn new_id_reason(desired: &Desired, observed: &Observed, node: &Node)
     if node.role != Role::Agent {
         return None;
     }
-    let mark = observed.record().set_up_mark(&node::host_name(&desired.spec, node))?;
-    let before = mark.agent_info();
+    let recorded = observed.record().node(&node::host_name(&desired.spec, node));
+    let Some(SetUpMark::Agent { info: before, .. }) = &recorded.set_up_mark else { return None };
+    let before = before.as_deref().unwrap_or_default();
     let info = AgentInfo::from_flags(&desired.spec.agent_flags(node));
     let restart = match AgentInfo::decode(before) {
         _ if info.encode().unwrap_or_default() == before => RestartEffect::Continues,

@@ -82,7 +82,7 @@ pub fn plan_recovery_end(desired: &Desired, observed: &Observed) -> Plan {
     );
     if !keys.is_empty() {
         let is_protected =
-            desired.spec.prevents_destroy == Some(true) && observed.interrupted_restore().is_some();
+            desired.spec.prevents_destroy == Some(true) && observed.record().interrupted_restore.is_some();
         let protection = is_protected.then(|| plan.add(PreventDestruction, [], []));
         plan.add(WriteTags::removing(keys), protection, []);
     }

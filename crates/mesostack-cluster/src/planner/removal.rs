@@ -50,8 +50,8 @@ pub(super) fn discard_steps(
     // A retired machine of a wanted node is reinstalled or removed by the step that creates the node's machine.
     for (host_name, machine) in &observed.removed.retired {
         // A finished removal leaves no host key.
-        let is_kept =
-            observed.record().host_key(host_name).is_none() && desired.keeps_for_growth(observed, host_name);
+        let is_kept = observed.record().node(host_name).host_key.is_none()
+            && desired.keeps_for_growth(observed, host_name);
         let is_unused = desired.machine(host_name).is_none() && observed.machine(host_name).is_none();
         if is_unused && !is_kept && desired.may_remove(host_name) {
             let why = "an earlier run began to remove it".to_owned();
@@ -80,7 +80,10 @@ fn with_reasons<'a>(
         let reason = match desired.role_of(machine) {
             Some(Role::Master) => reasons::for_fewer_masters(desired),
             _ if desired.shrinks_by(&machine.reference.name) => "its group shrinks".to_owned(),
-            _ => agent_groups::removal_reason(desired, observed.record().group(&machine.reference.name)),
+            _ => agent_groups::removal_reason(
+                desired,
+                observed.record().node(&machine.reference.name).group.as_deref(),
+            ),
         };
         removed.push((*machine, reason));
     }

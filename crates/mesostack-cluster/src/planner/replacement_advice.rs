@@ -74,7 +74,7 @@ pub(super) fn refusal(desired: &Desired, observed: &Observed, nodes: &[&WantedMa
     let others = || desired.masters().filter(is_needed);
     let is_blocked = |master: &&WantedMachine| {
         let address = observed.machine(&master.host_name).and_then(|machine| machine.address);
-        address != Some(master.node.address) || observed.record().host_key(&master.host_name).is_none()
+        address != Some(master.node.address) || observed.record().node(&master.host_name).host_key.is_none()
     };
     // The quorum has to do without the replaced master, and without the masters that cannot be configured.
     let spare = usize::from(masters - majority(masters)).saturating_sub(1);

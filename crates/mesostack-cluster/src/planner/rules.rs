@@ -193,7 +193,9 @@ pub(super) fn member_steps(
             .map(|machine| machine.host_name.clone())
             .filter(|host_name| !is_member(host_name) && !blocked.contains(host_name))
             // The step that marks such a master as set up also assigns it.
-            .filter(|host_name| !(wanted.leads_to_gateway() && observed.has_outdated_logins(host_name)))
+            .filter(|host_name| {
+                !(wanted.leads_to_gateway() && observed.record().node(host_name).has_outdated_logins)
+            })
             .collect::<Vec<_>>();
         if machines.is_empty() {
             continue;

@@ -279,7 +279,9 @@ pub(super) fn reconfiguration_marks(
         let name = &wanted.host_name;
         let mark = observed
             .record()
-            .set_up_mark(name)
+            .node(name)
+            .set_up_mark
+            .as_ref()
             .filter(|mark| observed.was_set_up(name) && !mark.is_adopted())?;
         Some(if wanted.is_master() {
             Entry::ReconfiguringMasters.tag()
@@ -293,12 +295,13 @@ pub(super) fn reconfiguration_marks(
 /// Returns true if the mark says that this machine has this configuration, for an ensemble of this size.
 fn is_set_up(desired: &Desired, wanted: &WantedMachine, observed: &Observed, ensemble: Ensemble) -> bool {
     if wanted.is_master()
-        && (observed.record().is_reconfiguring_masters() || observed.has_outdated_logins(&wanted.host_name))
+        && (observed.record().is_reconfiguring_masters
+            || observed.record().node(&wanted.host_name).has_outdated_logins)
     {
         return false;
     }
     let mark = wanted_mark(desired, wanted, observed, ensemble);
-    mark.is_some() && observed.record().set_up_mark(&wanted.host_name) == mark
+    mark.is_some() && observed.record().node(&wanted.host_name).set_up_mark == mark
 }
 
 /// Returns the mark that a node's present machine has after its set-up.

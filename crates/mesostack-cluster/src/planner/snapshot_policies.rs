@@ -7,7 +7,7 @@ use super::{data_disks::steps_by_machine, insertions::Insertions, snapshots};
 use crate::{
     desired::{Desired, WantedMachine},
     plan::{Plan, Remark},
-    record::{Entry, TagKind},
+    record::{Entry, RecordedPolicies},
     state::{DataDisk, Observed, Obstacle, Snapshot, SnapshotPolicy},
     steps::{Action, DeleteSnapshotPolicy, SetSnapshotPolicy},
 };
@@ -18,12 +18,11 @@ pub(super) fn entry<'a>(
     observed: &Observed,
     to_create: &[&WantedMachine],
 ) -> Option<Entry<'a>> {
-    let record = observed.record();
-    let is_written = if record.has(TagKind::SnapshotPolicies) {
-        // The tag of 0.1.5 gets its numbers with the next machine, so that an unchanged cluster has an empty plan.
-        !desired.is_repair() && (record.policies().is_some() || !to_create.is_empty())
-    } else {
-        !desired.spec.snapshots.is_empty()
+    let is_written = match observed.record().policies {
+        RecordedPolicies::NeverApplied => !desired.spec.snapshots.is_empty(),
+        // The tag gets its numbers with the next machine, so that an unchanged cluster has an empty plan.
+        RecordedPolicies::WithoutNumbers => !desired.is_repair() && !to_create.is_empty(),
+        RecordedPolicies::Known(_) => !desired.is_repair(),
     };
     is_written.then_some(Entry::SnapshotPolicies(&desired.spec.snapshots))
 }

@@ -17,7 +17,7 @@ use crate::{
 
 /// Returns the obstacle to the changes of a stopped cluster. Any other command would start the machines with drained agents.
 pub fn stop_obstacle(observed: &Observed) -> Option<Obstacle> {
-    ClusterState::Stopped { since: observed.stopped_since()? }.obstacle()
+    ClusterState::Stopped { since: observed.record().stopped_since.as_deref()? }.obstacle()
 }
 
 /// The way in which a stop treats tasks that could not be ended.
@@ -36,10 +36,10 @@ pub fn plan_stop(desired: &Desired, observed: &Observed, now: Timestamp, mode: S
         return plan;
     }
     let mut before = Vec::new();
-    if observed.stopped_since().is_none() {
+    if observed.record().stopped_since.is_none() {
         before.push(plan.add(WriteTags::setting(vec![Entry::Stopped(now).tag()]), [], []));
     }
-    if observed.record().policies().is_some_and(|policies| !policies.is_empty()) {
+    if observed.record().policies.known().is_some_and(|policies| !policies.is_empty()) {
         plan.add_remark(Remark::PoliciesOutlastStop);
     }
     let masters = machines(desired, observed, Role::Master);
@@ -91,7 +91,7 @@ pub fn plan_start(desired: &Desired, observed: &Observed) -> Plan {
     if !observed.is_simulated {
         over.push(plan.add(ResumeTasks { agents: staying(Role::Agent) }, network, over.clone()));
         plan.add(AwaitService { nodes: [Role::Master, Role::Agent].map(staying).concat() }, over, []);
-    } else if observed.stopped_since().is_some() {
+    } else if observed.record().stopped_since.is_some() {
         plan.add(WriteTags::removing(vec![TagKind::Stopped.key()]), over, []);
     }
     super::data_disks::insert_attachments(desired, observed, &mut plan);
@@ -111,7 +111,7 @@ fn checked_plan(desired: &Desired, observed: &Observed) -> Plan {
     let mut plan = empty_plan(desired, observed);
     plan.add_obstacles(observed.changes_of_others.lost_record.clone());
     plan.check(|obstacles| super::recovery::check(desired, observed, obstacles));
-    if observed.record().cluster().is_none() && plan.obstacles.is_empty() {
+    if observed.record().cluster.is_none() && plan.obstacles.is_empty() {
         plan.add_obstacle(StopObstacle::NoCluster { cluster: desired.cluster() });
     }
     if let Some(machine) = observed.machines.iter().find(|machine| observed.is_adopted(machine)) {

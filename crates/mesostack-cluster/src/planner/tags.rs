@@ -34,7 +34,7 @@ pub(super) fn add_step(
     // Tags are removed before others are written, and the newest state has to be known at any time.
     if !set.is_empty() {
         let newest = observed.protection();
-        let earlier = record.protections().filter(|state| state.revision < newest.revision);
+        let earlier = record.protections.iter().filter(|state| state.revision < newest.revision);
         drop.extend(earlier.map(|state| TagKind::Protection.key_for(state)));
     }
     drop.retain(|key| record.has_key(key) && !set.contains_key(key));
@@ -68,7 +68,7 @@ fn wanted_tags(comparison: Comparison<'_>, marks: Vec<Tag>) -> Vec<Tag> {
         entries.push(Entry::ZooKeeperLogins);
     }
     // A plan for some of the nodes can come from an outdated file.
-    let records_teams = desired.changes.only.is_none() || !observed.record().has(TagKind::Teams);
+    let records_teams = desired.changes.only.is_none() || observed.record().teams.is_none();
     if records_teams && !desired.spec.teams.is_empty() {
         entries.push(Entry::Teams(&desired.spec.teams));
     }
@@ -87,7 +87,7 @@ fn wanted_tags(comparison: Comparison<'_>, marks: Vec<Tag>) -> Vec<Tag> {
     tags.extend(marks);
     for wanted in &machines.to_create {
         if wanted.is_master() && ensemble_state.is_replacement(wanted.node.number) {
-            tags.push(Entry::SetUp(&wanted.host_name, &SetUpMark::empty_replica()).tag());
+            tags.push(Entry::SetUp(&wanted.host_name, &SetUpMark::EmptyReplica).tag());
         }
     }
     tags

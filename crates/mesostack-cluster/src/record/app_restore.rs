@@ -3,32 +3,10 @@
 use cloudstack::{Id, resource::Volume};
 use jiff::Timestamp;
 
-use super::{Record, Tag, TagKind, data_disks::is_deleted};
+use super::{AppRestore, Tag, TagKind, VolumeSwitch, data_disks::is_deleted};
 
 /// Text between the name of the cluster and the id of the snapshot, in the name of a temporary disk.
 const DISK_INFIX: &str = "-temporary-copy-of-";
-
-/// An unfinished restore of one application's volumes. A cluster has at most one such restore.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct AppRestore {
-    /// The id of the restore, which is the time of its start.
-    pub run: String,
-    /// A digest of the command's options, by which a repeated command is recognized.
-    pub request: String,
-    /// The application or pod whose volumes get other data.
-    pub application: String,
-    /// The state of the application once all copies are complete. Until then, the application and its volumes are unchanged.
-    pub switch: Option<VolumeSwitch>,
-}
-
-/// The facts that are recorded before a restore stops the application.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct VolumeSwitch {
-    /// The number of instances that the application has to get back.
-    pub instances: u32,
-    /// The number of volumes that get other data.
-    pub volumes: usize,
-}
 
 impl AppRestore {
     /// The length of the longest id of an application that fits into the tag.
@@ -71,15 +49,6 @@ impl VolumeSwitch {
     pub(super) fn read(value: &str) -> Option<Self> {
         let (instances, volumes) = value.split_once(' ')?;
         Some(Self { instances: instances.parse().ok()?, volumes: volumes.parse().ok()? })
-    }
-}
-
-impl Record<'_> {
-    /// Returns the restore of an application that is running, or was interrupted.
-    pub fn app_restore(self) -> Option<AppRestore> {
-        let mut restore = AppRestore::read(self.value(TagKind::AppRestore, "")?)?;
-        restore.switch = self.value(TagKind::VolumeSwitch, &restore.run).and_then(VolumeSwitch::read);
-        Some(restore)
     }
 }
 

@@ -16,9 +16,10 @@ use cloudstack::{
 use jiff::Timestamp;
 
 use super::{
-    Record, Tags,
+    Tags,
     kind::{PREFIX, TagKind},
     left_by,
+    network::subjects,
     obstacles::RecordObstacle,
 };
 use crate::state::{Observed, Obstacle, RecordCopy, removed::is_being_removed};
@@ -30,6 +31,10 @@ pub(super) const LAST_SET_UP: &str = "mesostack.set-up";
 /// Returns the time in the copy's tag [`LAST_SET_UP`].
 pub(super) fn last_set_up_in(copy: &RecordCopy) -> Option<Timestamp> {
     copy.tags.get(LAST_SET_UP)?.parse().ok()
+}
+
+pub(super) fn has_set_up_mark(tags: &Tags) -> bool {
+    subjects(tags, TagKind::SetUp).next().is_some()
 }
 
 /// Returns the tags of mesostack among the tags of a resource.
@@ -63,12 +68,12 @@ pub(super) fn complete_from_copy(network: &mut Network, holder: Option<(&Id, &[T
     // A tag that the copy lacks is from a killed run, or from a version that does not update the copy.
     let has_all = on_network.iter().all(|(key, value)| tags.get(key) == Some(value));
     // No version deletes the tag with the cluster's name before the others.
-    let has_lost_name = Record::of(&deleted).cluster().is_some();
+    let has_lost_name = TagKind::WITH_CLUSTER_NAME.iter().any(|kind| deleted.contains_key(&kind.key()));
     if !has_all && !has_lost_name {
         deleted.clear();
     }
     // A run that changes only the time can be killed after it has deleted the earlier time.
-    let lacks_time = Record::of(&on_network).has(TagKind::SetUp) && !tags.contains_key(LAST_SET_UP);
+    let lacks_time = has_set_up_mark(&on_network) && !tags.contains_key(LAST_SET_UP);
     let restored =
         deleted.iter().map(|(key, value)| Tag { key: key.clone(), value: value.clone(), ..Tag::default() });
     network.tags.extend(restored);

@@ -10,7 +10,7 @@ use cloudstack::{
     resource::{CreateTags, DeleteTags, Tag, Volume},
 };
 
-use super::{Record, TagKind, kind::PREFIX, obstacles::RecordObstacle};
+use super::{Record, kind::PREFIX, obstacles::RecordObstacle};
 use crate::state::{DataDisk, DataDisks, MachineState, ResourceRef, identity};
 
 /// Volume tag with the host name of the agent as its value.
@@ -89,18 +89,19 @@ fn intended_agent(volume: &Volume) -> Option<&str> {
     if is_unused { volume.name.strip_suffix(NAME_SUFFIX) } else { None }
 }
 
-impl Record<'_> {
+impl Record {
     /// Gives a listed volume its tag again if an agent's machine mounts the volume, and no volume has that agent's tag. Returns
     /// the host names of these agents.
-    pub(crate) fn add_deleted_disk_tags(self, volumes: &mut [Volume]) -> Vec<String> {
+    pub(crate) fn add_deleted_disk_tags(&self, volumes: &mut [Volume]) -> Vec<String> {
         let tagged = volumes.iter().filter_map(tagged_agent).collect::<BTreeSet<_>>();
-        let mounted = self.all(TagKind::DataDisk).filter(|(agent, _)| !tagged.contains(agent));
-        let agents = mounted.map(|(agent, id)| (id, agent)).collect::<BTreeMap<_, _>>();
+        let lacking = self.nodes.iter().filter(|(agent, _)| !tagged.contains(agent.as_str()));
+        let agents = lacking.filter_map(|(agent, node)| Some((node.data_disk.as_ref()?, agent)));
+        let agents = agents.collect::<BTreeMap<_, _>>();
         let untagged =
             volumes.iter_mut().filter(|volume| tagged_agent(volume).is_none() && !is_deleted(volume));
         let mut restored = Vec::new();
         for volume in untagged {
-            let Some(&agent) = agents.get(volume.id.as_str()) else { continue };
+            let Some(&agent) = agents.get(&volume.id) else { continue };
             volume.tags.push(Tag { key: AGENT_TAG.to_owned(), value: agent.to_owned(), ..Tag::default() });
             restored.push(agent.to_owned());
         }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::resource;
 
-use super::{Record, SetUpMark, TagKind};
+use super::Record;
 use crate::state::{NameIndex, ResourceRef, VirtualMachine};
 
 /// End of a retired machine's display name.
@@ -62,22 +62,23 @@ pub(crate) fn is_left_network(network: &resource::Network, cluster: &str) -> boo
     left_by(network) == Some(cluster)
 }
 
-impl<'a> Record<'a> {
+impl Record {
     /// Returns the host names of the nodes that were set up, by the ids of their machines. A machine can have another name: others
     /// have created it, or have renamed it.
-    pub(crate) fn marked_host_names(self) -> BTreeMap<String, &'a str> {
-        // An interrupted adoption leaves marks, which count only when the network is adopted.
-        let is_adopted = self.is_adopted();
-        let marks = self.all(TagKind::SetUp).map(|(host_name, mark)| (host_name, SetUpMark(mark.to_owned())));
-        let marks = marks.filter(|(_, mark)| !mark.is_empty_replica() && (is_adopted || !mark.is_adopted()));
-        marks.filter_map(|(host_name, mark)| Some((mark.word(0)?.to_owned(), host_name))).collect()
+    pub(crate) fn marked_host_names(&self) -> BTreeMap<&str, &str> {
+        let marked = self.nodes.iter().filter_map(|(host_name, node)| {
+            // An interrupted adoption leaves marks, which count only when the network is adopted.
+            let mark = node.set_up_mark.as_ref().filter(|mark| self.is_adopted || !mark.is_adopted())?;
+            Some((mark.machine()?.as_str(), host_name.as_str()))
+        });
+        marked.collect()
     }
 }
 
 /// Gives adopted and renamed machines the host names of their nodes.
 pub(crate) fn with_node_names(
     mut machines: Vec<VirtualMachine>,
-    record: Record<'_>,
+    record: &Record,
 ) -> NameIndex<VirtualMachine> {
     let names = record.marked_host_names();
     let taken = machines.iter().filter_map(|machine| names.get(machine.reference.id.as_str()).copied());
@@ -103,9 +104,9 @@ mod tests {
     #[test]
     fn the_marks_of_an_interrupted_adoption_rename_no_machine() {
         let mut tags = BTreeMap::from([("mesostack.node.mesos-agent-1".to_owned(), "7 adopted".to_owned())]);
-        assert_eq!(Record::of(&tags).marked_host_names(), BTreeMap::new());
+        assert_eq!(Record::of(tags.clone()).marked_host_names(), BTreeMap::new());
         tags.insert("mesostack.adopted".to_owned(), "mesos".to_owned());
-        assert_eq!(Record::of(&tags).marked_host_names(), [("7".to_owned(), "mesos-agent-1")].into());
+        assert_eq!(Record::of(tags).marked_host_names(), [("7", "mesos-agent-1")].into());
     }
 
     #[test]

@@ -9,10 +9,7 @@ use mesostack_node::protection::{LoginChanges, Protection};
 use serde_json::json;
 use sha2::{Digest, Sha256};
 
-use super::{
-    SetUpMark, TagKind,
-    snapshots::{Policies, policies_value},
-};
+use super::{PendingRemoval, Policies, RecordedRemoval, SetUpMark, TagKind, snapshots::policies_value};
 
 /// The key and the value of a tag.
 pub(crate) type Tag = (String, String);
@@ -24,15 +21,6 @@ pub(super) const REPLACEMENT: &str = "anew";
 /// Number of a host key's last characters that distinguish it from another key.
 const KEY_END_LENGTH: usize = 12;
 
-/// Removal of a machine that a run has started.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum PendingRemoval {
-    /// The node is removed too.
-    Permanent,
-    /// A new machine replaces the old machine.
-    Replacement,
-}
-
 /// A fact to record. A variant about one node has the node's host name first.
 ///
 /// CloudStack changes a tag only by deleting it first. So a fact that must be known at every moment is part of its key.
@@ -40,8 +28,7 @@ pub enum PendingRemoval {
 pub(crate) enum Entry<'a> {
     /// The name of the cluster that the network belongs to.
     Cluster(&'a str),
-    /// The cluster's name, if others made the network. Versions of mesostack that cannot work with such a cluster do not know
-    /// the tag: to them, the network belongs to somebody else.
+    /// The cluster's name, if others made the network.
     AdoptedCluster(&'a str),
     /// The public address that leads to an adopted cluster. While the tag exists, the firewall rules that others made stay.
     AdoptedAddress(&'a Id),
@@ -147,7 +134,7 @@ impl Entry<'_> {
             Self::Group(node, group) => (TagKind::Group.key_for(node), group.to_owned()),
             Self::DataDisk(node, id) => (TagKind::DataDisk.key_for(node), id.to_string()),
             Self::Hosts(node, digest) => (TagKind::Hosts.key_for(node), digest.to_owned()),
-            Self::SetUp(node, mark) => (TagKind::SetUp.key_for(node), mark.0.clone()),
+            Self::SetUp(node, mark) => (TagKind::SetUp.key_for(node), mark.to_string()),
             Self::Removal(node, id) => (TagKind::Removal.key_for(node), id.to_string()),
             Self::Replacement { node, machine, host_key } => {
                 let value = format!("{machine} {REPLACEMENT} {}", end_of_host_key(host_key));
@@ -188,54 +175,31 @@ pub(super) fn end_of_host_key(key: Option<&str>) -> &str {
     key.get(key.len().saturating_sub(KEY_END_LENGTH)..).unwrap_or(key)
 }
 
-/// Returns the value of the protection's tag. It names the generation of the masters' passwords among themselves, once they
-/// were changed. The numbers of changes to the logins follow, once there were any, then the generation of WireGuard's keys,
-/// and then the number of the last change to the secrets of applications.
+/// Returns the value of the protection's tag: the numbers that the text of the state lacks.
 fn protection_value(protection: Protection) -> String {
     let Protection { masters_generation, key_generation, task_secrets, logins, .. } = protection;
     let LoginChanges { all, frameworks } = logins;
-    if task_secrets > 0 {
-        format!("{masters_generation}.{all}.{frameworks}.{key_generation}.{task_secrets}")
-    } else if key_generation != 1 {
-        format!("{masters_generation}.{all}.{frameworks}.{key_generation}")
-    } else if all > 0 {
-        format!("{masters_generation}.{all}.{frameworks}")
-    } else if masters_generation != 1 {
-        masters_generation.to_string()
-    } else {
-        FLAG_VALUE.to_owned()
-    }
+    format!("{masters_generation}.{all}.{frameworks}.{key_generation}.{task_secrets}")
 }
 
 /// Reads the protection from the subject and the value of its tag.
 pub(super) fn read_protection(state: &str, value: &str) -> Option<Protection> {
-    let numbers = value.split('.').map(|number| number.parse().ok()).collect::<Option<Vec<u32>>>();
-    let [masters_generation, all, frameworks, key_generation, task_secrets] = match numbers.as_deref() {
-        None if value == FLAG_VALUE => [1, 0, 0, 1, 0],
-        Some(&[generation]) => [generation, 0, 0, 1, 0],
-        Some(&[generation, all, frameworks]) => [generation, all, frameworks, 1, 0],
-        Some(&[generation, all, frameworks, keys]) => [generation, all, frameworks, keys, 0],
-        Some(&[generation, all, frameworks, keys, secrets]) => [generation, all, frameworks, keys, secrets],
-        _ => return None,
+    let numbers = value.split('.').map(|number| number.parse().ok()).collect::<Option<Vec<u32>>>()?;
+    let [masters_generation, all, frameworks, key_generation, task_secrets] = numbers[..] else {
+        return None;
     };
     let logins = LoginChanges { all, frameworks };
     Some(Protection { masters_generation, key_generation, logins, task_secrets, ..state.parse().ok()? })
 }
 
-/// The content of a removal's tag.
-pub(super) struct RecordedRemoval<'a> {
-    pub(super) kind: PendingRemoval,
-    pub(super) machine: &'a str,
-}
-
-/// Reads the kind of a removal and the machine's id from the value of the removal's tag.
-pub(super) fn read_removal(value: &str) -> Option<RecordedRemoval<'_>> {
-    match *value.split(' ').collect::<Vec<_>>() {
-        [machine] => Some(RecordedRemoval { kind: PendingRemoval::Permanent, machine }),
-        [machine, REPLACEMENT] | [machine, REPLACEMENT, _] => {
-            Some(RecordedRemoval { kind: PendingRemoval::Replacement, machine })
-        }
-        _ => None,
+impl RecordedRemoval {
+    pub(super) fn read(value: &str) -> Option<Self> {
+        let (kind, machine, end) = match *value.split(' ').collect::<Vec<_>>() {
+            [machine] => (PendingRemoval::Permanent, machine, None),
+            [machine, REPLACEMENT, end] => (PendingRemoval::Replacement, machine, Some(end)),
+            _ => return None,
+        };
+        Some(Self { kind, machine: machine.into(), end_of_host_key: end.map(str::to_owned) })
     }
 }
 

@@ -21,44 +21,42 @@ pub(crate) struct HostKeyTags {
     pub(crate) earlier: String,
 }
 
-impl<'a> Record<'a> {
-    fn own_host_keys(self, host_name: &str) -> [Option<&'a str>; 2] {
-        TagKind::OF_OWN_HOST_KEYS.map(|kind| self.value(kind, host_name))
-    }
-
+impl Record {
     /// Lists the keys by which a node is known: one key, or two during a change. The likelier key is first.
-    pub(crate) fn trusted_host_keys(self, host_name: &str) -> Vec<&'a str> {
-        let Some(first) = self.host_key(host_name) else { return Vec::new() };
-        let mut keys = self.own_host_keys(host_name).into_iter().flatten().collect::<Vec<_>>();
+    pub(crate) fn trusted_host_keys(&self, host_name: &str) -> Vec<&str> {
+        let node = self.node(host_name);
+        let Some(first) = node.host_key.as_deref() else { return Vec::new() };
+        let mut keys = node.own_host_keys.iter().flatten().map(String::as_str).collect::<Vec<_>>();
         keys.sort_by_key(|key| *key == first);
         if keys.is_empty() {
             keys.push(first);
-            keys.extend(self.value(TagKind::SecondHostKey, host_name));
+            keys.extend(node.second_host_key.as_deref());
         }
         keys
     }
 
     /// Returns the key to which connections to a node are pinned. Returns `None` if no key is recorded, or none can be read.
-    pub fn trusted_host_key(self, host_name: &str) -> Option<HostKey> {
+    pub fn trusted_host_key(&self, host_name: &str) -> Option<HostKey> {
         let keys = self.trusted_host_keys(host_name).into_iter();
         keys.filter_map(|key| key.parse().ok()).reduce(HostKey::or)
     }
 
     /// Returns true if a node is known by the key that its machine was created or adopted with.
-    pub(crate) fn trusts_first_host_key(self, host_name: &str) -> bool {
-        self.host_key(host_name).is_some_and(|first| self.trusted_host_keys(host_name).contains(&first))
+    pub(crate) fn trusts_first_host_key(&self, host_name: &str) -> bool {
+        let first = self.node(host_name).host_key.as_deref();
+        first.is_some_and(|first| self.trusted_host_keys(host_name).contains(&first))
     }
 
     /// Returns true if a change of a node's own key has not ended.
-    pub(crate) fn is_changing_host_key(self, host_name: &str) -> bool {
-        self.own_host_keys(host_name).iter().all(Option::is_some)
+    pub(crate) fn is_changing_host_key(&self, host_name: &str) -> bool {
+        self.node(host_name).own_host_keys.iter().all(Option::is_some)
     }
 
     /// Returns the tags for a change. A tag that has the shown key stays as it is.
-    pub(crate) fn host_key_tags(self, host_name: &str, change: &HostKeyChange) -> HostKeyTags {
+    pub(crate) fn host_key_tags(&self, host_name: &str, change: &HostKeyChange) -> HostKeyTags {
         let [shown, next] = [&change.shown, &change.next].map(ToString::to_string);
         let mut keys = TagKind::OF_OWN_HOST_KEYS.map(|kind| kind.key_for(host_name));
-        if self.own_host_keys(host_name)[1] == Some(&shown) {
+        if self.node(host_name).own_host_keys[1].as_ref() == Some(&shown) {
             keys.reverse();
         }
         let [earlier, later] = keys;
@@ -67,9 +65,10 @@ impl<'a> Record<'a> {
 
     /// Returns the tag that makes the first key count again beside a node's own key. A machine that others have reinstalled
     /// has only its user-data.
-    pub(crate) fn first_host_key_tag(self, host_name: &str) -> Option<Tag> {
-        let first = self.host_key(host_name).filter(|_| !self.trusts_first_host_key(host_name))?;
-        let free = self.own_host_keys(host_name).iter().position(Option::is_none).unwrap_or_default();
+    pub(crate) fn first_host_key_tag(&self, host_name: &str) -> Option<Tag> {
+        let node = self.node(host_name);
+        let first = node.host_key.as_deref().filter(|_| !self.trusts_first_host_key(host_name))?;
+        let free = node.own_host_keys.iter().position(Option::is_none).unwrap_or_default();
         Some((TagKind::OF_OWN_HOST_KEYS[free].key_for(host_name), first.to_owned()))
     }
 }
@@ -88,7 +87,7 @@ mod tests {
     }
 
     fn trusts(tags: &Tags, key: &HostKey) -> bool {
-        Record::of(tags).trusted_host_key(NODE).is_some_and(|trusted| trusted.accepts(key))
+        Record::of(tags.clone()).trusted_host_key(NODE).is_some_and(|trusted| trusted.accepts(key))
     }
 
     #[test]
@@ -111,7 +110,7 @@ mod tests {
             let mut shown = first.clone();
             for _ in 0..4 {
                 let change = HostKeyChange { shown: shown.clone(), next: key() };
-                let HostKeyTags { both, earlier } = Record::of(&tags).host_key_tags(NODE, &change);
+                let HostKeyTags { both, earlier } = Record::of(tags.clone()).host_key_tags(NODE, &change);
                 tags.retain(|key, value| both.iter().all(|tag| tag.0 != *key || tag.1 == *value));
                 assert!(trusts(&tags, &shown));
                 // A long list of tags is written in parts, in the order of the keys.
@@ -119,7 +118,7 @@ mod tests {
                     tags.insert(key, value);
                     assert!(trusts(&tags, &shown));
                 }
-                assert!(Record::of(&tags).is_changing_host_key(NODE));
+                assert!(Record::of(tags.clone()).is_changing_host_key(NODE));
                 if ends % 3 > 0 {
                     shown = change.next;
                 }
@@ -138,12 +137,12 @@ mod tests {
         let [first, own] = [key(), key()];
         for kind in TagKind::OF_OWN_HOST_KEYS {
             let mut tags = Tags::from([Entry::HostKey(NODE, &first.to_string()).tag()]);
-            assert_eq!(Record::of(&tags).first_host_key_tag(NODE), None);
+            assert_eq!(Record::of(tags.clone()).first_host_key_tag(NODE), None);
             tags.insert(kind.key_for(NODE), own.to_string());
-            let tag = Record::of(&tags).first_host_key_tag(NODE);
+            let tag = Record::of(tags.clone()).first_host_key_tag(NODE);
             tags.extend(tag);
             assert!(trusts(&tags, &first) && trusts(&tags, &own));
-            assert_eq!(Record::of(&tags).trusted_host_keys(NODE)[0], own.to_string());
+            assert_eq!(Record::of(tags.clone()).trusted_host_keys(NODE)[0], own.to_string());
         }
     }
 }

@@ -50,6 +50,7 @@ pub(crate) enum TagKind {
     VolumeSwitch,
     Range,
     GrowthPause,
+    Decline,
     ScaledAgent,
     ZooKeeperLogins,
     OwnHostKey,
@@ -66,7 +67,7 @@ pub(crate) enum TagKind {
 
 /// The key of each kind after [`PREFIX`], in the order of the variants. A key that ends with a dot continues with the tag's
 /// subject, such as a host name or a number.
-const KEYS: [(TagKind, &str); 52] = [
+const KEYS: [(TagKind, &str); 53] = [
     (TagKind::Cluster, "cluster"),
     (TagKind::AdoptedCluster, "adopted"),
     (TagKind::AdoptedAddress, "adopted.address"),
@@ -107,6 +108,7 @@ const KEYS: [(TagKind, &str); 52] = [
     (TagKind::VolumeSwitch, "app-switch."),
     (TagKind::Range, "range."),
     (TagKind::GrowthPause, "growth."),
+    (TagKind::Decline, "declined."),
     (TagKind::ScaledAgent, "scaled."),
     (TagKind::ZooKeeperLogins, "zookeeper-logins"),
     (TagKind::OwnHostKey, "sshkey0."),
@@ -122,6 +124,9 @@ const KEYS: [(TagKind, &str); 52] = [
 ];
 
 impl TagKind {
+    /// The kinds whose value is the name of the network's cluster.
+    pub(super) const WITH_CLUSTER_NAME: [Self; 3] = [Self::Cluster, Self::AdoptedCluster, Self::GuestCluster];
+
     /// The kinds that are about one node, and that are removed with the node.
     pub(super) const OF_NODES: [Self; 17] = [
         Self::HostKey,

@@ -1,22 +1,11 @@
 //! Network tags that say what a run has changed in Mesos and Marathon to move tasks. A later run takes that back.
 
-use std::net::Ipv4Addr;
-
-use super::{Record, Tag, TagKind, entry::FLAG_VALUE};
+use super::{MoveRecord, Tag, TagKind, entry::FLAG_VALUE};
 
 /// Start of the subject of the tags about agents.
 const AGENT: &str = "agent.";
 /// Start of the subject of the tags about applications and pods.
 const INSTANCES: &str = "instances.";
-
-/// A change that is about to be made. Its tag is written first.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum MoveRecord {
-    /// The agent at this address is deactivated.
-    Deactivated(Ipv4Addr),
-    /// The application has `raised` instances in place of `own`. Any other number is the user's.
-    Raised { application: String, raised: u32, own: u32 },
-}
 
 impl MoveRecord {
     pub(crate) fn tag(&self) -> Tag {
@@ -38,12 +27,5 @@ impl MoveRecord {
         let raised = raised.parse().ok()?;
         let own = value.parse().ok()?;
         (own < raised).then(|| Self::Raised { application: application.to_owned(), raised, own })
-    }
-}
-
-impl<'a> Record<'a> {
-    /// Lists the changes that runs have made to move tasks, and have not taken back.
-    pub(crate) fn moves(self) -> impl Iterator<Item = MoveRecord> + use<'a> {
-        self.all(TagKind::Move).filter_map(|(subject, value)| MoveRecord::read(subject, value))
     }
 }

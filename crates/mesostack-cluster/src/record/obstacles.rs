@@ -3,7 +3,34 @@
 use cloudstack::Id;
 
 use super::data_disks::AGENT_TAG;
-use crate::state::{Obstacle, join_first_few};
+use crate::state::{Observed, Obstacle, join_first_few};
+
+impl Observed {
+    /// Lists the obstacles to every change: the record is deleted, cannot be read, or no longer leads to all machines.
+    pub fn record_obstacles(&self) -> Vec<Obstacle> {
+        let separated = self.changes_of_others.separated_machines.iter().cloned();
+        self.deleted_tags().into_iter().chain(self.unreadable_tags()).chain(separated).collect()
+    }
+
+    /// Returns the obstacle to every change if the cluster's network or a data disk has a tag of mesostack that this version
+    /// cannot read.
+    ///
+    /// A change that ignored the tag could undo what it records: an unknown measure of protection, for example, would make all nodes
+    /// look unprotected.
+    fn unreadable_tags(&self) -> Option<Obstacle> {
+        let record = self.record();
+        let mut tags = Vec::new();
+        // The tags of a network that belongs to no cluster are from an interrupted adoption, and the next adoption removes them.
+        if record.cluster.is_some() {
+            tags.extend(record.unreadable.iter().map(|key| format!("{key} = {:?}", record.tags[key])));
+        }
+        tags.extend(self.data_disks.unreadable_tags.iter().cloned());
+        if tags.is_empty() {
+            return None;
+        }
+        Some(RecordObstacle::UnreadableTags { tags }.into())
+    }
+}
 
 /// The reason why no change can rely on the cluster's record.
 #[derive(Debug, thiserror::Error)]

@@ -7,12 +7,8 @@ use std::collections::BTreeMap;
 
 use mesostack_config::Operator;
 
-use super::{Record, Tag, TagKind, digest};
+use super::{OperatorList, Tag, TagKind, digest};
 use crate::state::Observed;
-
-/// The names of operators, by the digests of their keys.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct OperatorList(BTreeMap<String, String>);
 
 /// Part of the digest in a node's tag. Another text makes the next plan admit the operators on all nodes again.
 const NODE_TAG_VERSION: &str = "2";
@@ -58,19 +54,6 @@ impl OperatorList {
     pub(crate) fn node_tag(&self, host_name: &str) -> Tag {
         let text = self.0.iter().map(|(key, name)| format!("{key} {name}\n")).collect::<String>();
         (TagKind::AdmittedOperators.key_for(host_name), digest(&(text + NODE_TAG_VERSION)))
-    }
-}
-
-impl Record<'_> {
-    /// Returns true if a node's machine has got the keys of any operators.
-    pub fn admits_operators(self, host_name: &str) -> bool {
-        self.value(TagKind::AdmittedOperators, host_name).is_some()
-    }
-
-    pub fn operators(self) -> OperatorList {
-        OperatorList(
-            self.all(TagKind::Operator).map(|(key, name)| (key.to_owned(), name.to_owned())).collect(),
-        )
     }
 }
 

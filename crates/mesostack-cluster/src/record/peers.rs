@@ -1,47 +1,35 @@
 //! The public keys of the nodes for WireGuard, and the list of peers that the masters have.
 
-use std::{collections::BTreeSet, net::Ipv4Addr};
+use std::net::Ipv4Addr;
 
 use mesostack_config::{NodeName, Role};
 use mesostack_node::{PeerList, is_public_key};
 
-use super::{Record, Tag, TagKind, digest, entry::end_of_host_key};
+use super::{
+    NodeRecord, PublicKey, Published, Record, RecordedKey, Tag, TagKind, digest, entry::end_of_host_key,
+};
 use crate::state::{MachineState, Observed};
 
 /// Stands for the digest of a list while a run publishes lists.
 const UNKNOWN: &str = "-";
 
-/// A public key of a node's machine.
-///
-/// Even and odd generations have tags of their own. A changed tag is missing for a moment, which must not happen to the key in use.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct PublicKey {
-    pub(crate) address: Ipv4Addr,
-    pub(crate) generation: u32,
-    pub(crate) key: String,
-}
-
-/// The content of a key's tag.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct RecordedKey<'a> {
-    key: PublicKey,
-    end_of_host_key: &'a str,
-}
-
 impl PublicKey {
     /// Spells the tag. The end of the host key follows, so that the tag does not apply to the node's next machine.
+    ///
+    /// Even and odd generations have tags of their own. A changed tag is missing for a moment, which must not happen to the key in use.
     pub(crate) fn tag(&self, host_name: &str, host_key: Option<&str>) -> Tag {
         let Self { address, generation, key } = self;
         let kind = if generation.is_multiple_of(2) { TagKind::EvenKey } else { TagKind::OddKey };
         (kind.key_for(host_name), format!("{address} {generation} {key} {}", end_of_host_key(host_key)))
     }
+}
 
-    /// Reads the value of a tag, with the end of the host key.
-    pub(super) fn read(value: &str) -> Option<RecordedKey<'_>> {
+impl RecordedKey {
+    pub(super) fn read(value: &str) -> Option<Self> {
         let [address, generation, key, host_key] = *value.split(' ').collect::<Vec<_>>() else { return None };
         let key = is_public_key(key).then(|| key.to_owned())?;
-        let key = Self { address: address.parse().ok()?, generation: generation.parse().ok()?, key };
-        Some(RecordedKey { key, end_of_host_key: host_key })
+        let key = PublicKey { address: address.parse().ok()?, generation: generation.parse().ok()?, key };
+        Some(Self { key, end_of_host_key: host_key.to_owned() })
     }
 }
 
@@ -52,16 +40,6 @@ pub(crate) enum PeerMachine {
     AtNodeAddress,
     /// The machine has this address in a shared network.
     At(Ipv4Addr),
-}
-
-/// The list of peers that the masters have got.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Published {
-    pub(crate) serial: u64,
-    /// Digest of the list.
-    pub(crate) digest: String,
-    /// Digest of the masters' lines in the last list that was sent to the agents too.
-    pub(crate) masters: String,
 }
 
 impl Published {
@@ -92,27 +70,24 @@ fn is_line_of_master(line: &str) -> bool {
     name.parse::<NodeName>().is_ok_and(|node| node.role == Role::Master)
 }
 
-impl Record<'_> {
-    /// Returns the keys of a node's present machine.
-    pub(crate) fn public_keys(self, host_name: &str) -> Vec<PublicKey> {
-        let values = [TagKind::EvenKey, TagKind::OddKey].map(|kind| self.value(kind, host_name));
-        let keys = values.into_iter().flatten().filter_map(PublicKey::read);
-        let present = end_of_host_key(self.host_key(host_name));
-        keys.filter(|recorded| recorded.end_of_host_key == present).map(|recorded| recorded.key).collect()
+impl NodeRecord {
+    /// Returns the keys of the node's present machine.
+    pub(crate) fn public_keys(&self) -> Vec<&PublicKey> {
+        let present = end_of_host_key(self.host_key.as_deref());
+        let keys = self.wireguard_keys.iter().filter(|recorded| recorded.end_of_host_key == present);
+        keys.map(|recorded| &recorded.key).collect()
     }
+}
 
-    pub(crate) fn published_peers(self) -> Option<Published> {
-        Published::read(self.value(TagKind::Peers, "")?)
-    }
-
+impl Record {
     /// Returns the list of the nodes that have keys and that `machine_of` knows, with the recorded serial number.
-    pub(crate) fn peer_list(self, machine_of: impl Fn(&str) -> Option<PeerMachine>) -> PeerList {
-        let names = self.all(TagKind::EvenKey).chain(self.all(TagKind::OddKey)).map(|(name, _)| name);
-        let lines = BTreeSet::from_iter(names).into_iter().filter_map(|name| {
+    pub(crate) fn peer_list(&self, machine_of: impl Fn(&str) -> Option<PeerMachine>) -> PeerList {
+        let lines = self.nodes.iter().filter_map(|(name, node)| {
+            let keys = node.public_keys();
+            let address = keys.first()?.address;
             let machine = machine_of(name)?;
-            let keys = self.public_keys(name);
-            let mut line = format!("{} {}", NodeName::of_host(self.cluster()?, name)?, keys.first()?.address);
-            for PublicKey { generation, key, .. } in &keys {
+            let mut line = format!("{} {address}", NodeName::of_host(self.cluster.as_ref()?, name)?);
+            for PublicKey { generation, key, .. } in keys {
                 line.push_str(&format!(" {generation}:{key}"));
             }
             if let PeerMachine::At(address) = machine {
@@ -121,7 +96,7 @@ impl Record<'_> {
             Some(line + "\n")
         });
         PeerList {
-            serial: self.published_peers().map_or(0, |published| published.serial),
+            serial: self.published_peers.as_ref().map_or(0, |published| published.serial),
             lines: lines.collect(),
         }
     }
@@ -132,7 +107,7 @@ impl Observed {
     pub fn peer_list(&self) -> Option<PeerList> {
         let machine_of = |name: &str| {
             let machine = self.machine(name).filter(|machine| machine.state != MachineState::Failed)?;
-            self.peer_machine(self.machine_address(machine), self.has_outdated_logins(name))
+            self.peer_machine(self.machine_address(machine), self.record().node(name).has_outdated_logins)
         };
         if self.protection().accepted.encryption { Some(self.record().peer_list(machine_of)) } else { None }
     }
@@ -155,7 +130,7 @@ impl Observed {
 
     /// Returns true if a node's present machine has published its key of this generation.
     pub fn has_public_key(&self, host_name: &str, generation: u32) -> bool {
-        self.record().public_keys(host_name).iter().any(|key| key.generation == generation)
+        self.record().node(host_name).public_keys().iter().any(|key| key.generation == generation)
     }
 }
 
@@ -178,11 +153,11 @@ mod tests {
             tags.extend([1, 2, 3].map(|generation| key(generation).tag(name, Some(host_key))));
         }
         assert_eq!(
-            Record::of(&tags).peer_list(|_| Some(PeerMachine::AtNodeAddress)).lines.lines().count(),
+            Record::of(tags.clone()).peer_list(|_| Some(PeerMachine::AtNodeAddress)).lines.lines().count(),
             3
         );
         tags.extend([Entry::HostKey("mesos-agent-1", "ssh-ed25519 AAAAsecondmachine").tag()]);
-        let list = Record::of(&tags)
+        let list = Record::of(tags.clone())
             .peer_list(|name| (name != "mesos-agent-2").then_some(PeerMachine::AtNodeAddress));
         assert_eq!(list.lines, format!("master-1 172.16.0.11 2:{} 3:{}\n", key(2).key, key(3).key));
     }
@@ -190,9 +165,12 @@ mod tests {
     #[test]
     fn a_value_with_anything_but_a_key_is_not_read() {
         let (_, value) = key(1).tag("mesos-agent-1", None);
-        assert_eq!(PublicKey::read(&value), Some(RecordedKey { key: key(1), end_of_host_key: "-" }));
+        assert_eq!(
+            RecordedKey::read(&value),
+            Some(RecordedKey { key: key(1), end_of_host_key: "-".to_owned() })
+        );
         for other in [value.replace('k', "\n"), value.replace(" 1 ", " one "), "172.16.0.11 -".to_owned()] {
-            assert_eq!(PublicKey::read(&other), None, "{other}");
+            assert_eq!(RecordedKey::read(&other), None, "{other}");
         }
     }
 }

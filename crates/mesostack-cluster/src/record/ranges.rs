@@ -1,19 +1,19 @@
 //! Network tags about scaling: the applied ranges, the pauses after a failed growth, the declines, and the agents that were added.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use mesos::RunSpec;
-use mesostack_config::{AgentRange, AgentRanges};
+use mesostack_config::AgentRange;
 use mesostack_node::one_line;
 
-use super::{NodeState, Record, Tag, TagKind, digest, kind::LONGEST_VALUE};
+use super::{Decline, GrowthPause, NodeState, Record, Tag, TagKind, digest, kind::LONGEST_VALUE};
 use crate::state::Observed;
 
 /// The subject of the tags about the agents without a group. No group can have this name.
 const NO_GROUP: &str = "-";
-/// The text between the group and the digest in the subject of a decline. No group has it in its name.
-const DECLINE_SEPARATOR: &str = ".declined.";
+/// Stands for the seconds of `shrink_after` if a group never shrinks.
+pub(super) const NEVER: &str = "never";
 /// The time between a failed growth and the next attempt. Each attempt whose agents did not register doubles this time.
 const PAUSE: SignedDuration = SignedDuration::from_mins(10);
 /// The number of attempts in a row whose agents may fail to register.
@@ -27,20 +27,30 @@ pub(crate) fn pause_key(group: Option<&str>) -> String {
     TagKind::GrowthPause.key_for(group.unwrap_or(NO_GROUP))
 }
 
-/// Returns true for the key of one of a group's declines.
-pub(crate) fn is_decline_key(key: &str, group: Option<&str>) -> bool {
-    key.starts_with(&(pause_key(group) + DECLINE_SEPARATOR))
+/// Reads the group in the subject of a tag.
+pub(super) fn read_group(subject: &str) -> Option<String> {
+    (subject != NO_GROUP).then(|| subject.to_owned())
 }
 
 pub(crate) fn range_tag(group: Option<&str>, range: AgentRange) -> Tag {
-    (range_key(group), format!("{} {} {}", range.min, range.max, range.shrink_after.as_secs_f64()))
+    let seconds = range.shrink_after.map_or_else(|| NEVER.to_owned(), |time| time.as_secs_f64().to_string());
+    (range_key(group), format!("{} {} {seconds}", range.min, range.max))
 }
 
 pub(super) fn read_range(value: &str) -> Option<AgentRange> {
     let [min, max, seconds] = *value.split(' ').collect::<Vec<_>>() else { return None };
-    let shrink_after = Duration::try_from_secs_f64(seconds.parse().ok()?).ok()?;
+    let shrink_after = match seconds {
+        NEVER => None,
+        seconds => Some(Duration::try_from_secs_f64(seconds.parse().ok()?).ok()?),
+    };
     let range = AgentRange { min: min.parse().ok()?, max: max.parse().ok()?, shrink_after };
     (range.min <= range.max).then_some(range)
+}
+
+/// Shortens a value that ends with a free text to what a tag can store.
+fn shortened(value: &str) -> String {
+    let value = value.chars().filter(char::is_ascii).take(LONGEST_VALUE).collect::<String>();
+    value.trim_end().to_owned()
 }
 
 /// The reason why a group has not got the agents that it needs.
@@ -52,18 +62,9 @@ pub enum GrowthFailure {
     NotRegistered(String),
 }
 
-/// The wait of a group after a failed growth. The record has it, so that `status` and a restarted watcher know it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct GrowthPause {
-    pub(crate) until: Timestamp,
-    /// The number of attempts since the last success whose agents did not register.
-    pub(crate) unregistered: u8,
-    pub(crate) cause: String,
-}
-
 impl GrowthPause {
     /// Returns the pause that follows a failure.
-    pub(crate) fn after(failure: &GrowthFailure, earlier: Option<Self>, now: Timestamp) -> Self {
+    pub(crate) fn after(failure: &GrowthFailure, earlier: Option<&Self>, now: Timestamp) -> Self {
         let mut unregistered = earlier.map_or(0, |earlier| earlier.unregistered);
         let cause = match failure {
             GrowthFailure::Refused(cause) => cause,
@@ -86,13 +87,7 @@ impl GrowthPause {
     }
 
     pub(crate) fn tag(&self, group: Option<&str>) -> Tag {
-        (pause_key(group), self.value())
-    }
-
-    fn value(&self) -> String {
-        let value = format!("{:.0} {} {}", self.until, self.unregistered, self.cause);
-        let value = value.chars().filter(char::is_ascii).take(LONGEST_VALUE).collect::<String>();
-        value.trim_end().to_owned()
+        (pause_key(group), shortened(&format!("{:.0} {} {}", self.until, self.unregistered, self.cause)))
     }
 
     pub(super) fn read(value: &str) -> Option<Self> {
@@ -103,64 +98,42 @@ impl GrowthPause {
     }
 }
 
-/// The fact that Marathon has not launched one version of an application or a pod on an empty agent of a group.
-///
-/// The tag has the form of a pause, whose subject is no group's name. So 0.1.6 can read the tag, and ignores it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Decline {
-    subject: String,
-    /// Marathon's time at which the instances waited.
-    pub(crate) at: Timestamp,
-    /// Marathon's reason.
-    pub(crate) cause: String,
-}
-
 impl Decline {
     pub(crate) fn new(group: Option<&str>, spec: &RunSpec, at: Timestamp, cause: String) -> Self {
-        Self { subject: Self::subject(group, spec), at, cause }
-    }
-
-    fn subject(group: Option<&str>, spec: &RunSpec) -> String {
-        let version = format!("{} {}", spec.id, spec.changed_at.unwrap_or_default());
-        format!("{}{DECLINE_SEPARATOR}{}", group.unwrap_or(NO_GROUP), digest(&version))
+        Self { group: group.map(str::to_owned), version: version_digest(spec), at, cause }
     }
 
     pub(crate) fn tag(&self) -> Tag {
-        let pause = GrowthPause { until: self.at, unregistered: 0, cause: self.cause.clone() };
-        (TagKind::GrowthPause.key_for(&self.subject), pause.value())
+        let subject = format!("{}.{}", self.group.as_deref().unwrap_or(NO_GROUP), self.version);
+        (TagKind::Decline.key_for(subject), shortened(&format!("{:.0} {}", self.at, self.cause)))
+    }
+
+    pub(super) fn read(subject: &str, value: &str) -> Option<Self> {
+        let (group, version) = subject.rsplit_once('.')?;
+        let (at, cause) = value.split_once(' ').unwrap_or((value, ""));
+        Some(Self {
+            group: read_group(group),
+            version: version.to_owned(),
+            at: at.parse().ok()?,
+            cause: one_line(cause),
+        })
     }
 }
 
-impl Record<'_> {
+/// Returns the text that stands for the present version of an application or a pod.
+fn version_digest(spec: &RunSpec) -> String {
+    digest(&format!("{} {}", spec.id, spec.changed_at.unwrap_or_default()))
+}
+
+impl Record {
     /// Returns the decline of a group's agents for the present version of an application or a pod.
-    pub(crate) fn decline(self, group: Option<&str>, spec: &RunSpec) -> Option<Decline> {
-        let subject = Decline::subject(group, spec);
-        let pause = GrowthPause::read(self.value(TagKind::GrowthPause, &subject)?)?;
-        Some(Decline { subject, at: pause.until, cause: pause.cause })
+    pub(crate) fn decline(&self, group: Option<&str>, spec: &RunSpec) -> Option<&Decline> {
+        let version = version_digest(spec);
+        self.declines.values().find(|decline| decline.group.as_deref() == group && decline.version == version)
     }
 
-    /// Returns the tags of the declines of all groups.
-    pub(crate) fn decline_tags(self) -> BTreeMap<String, String> {
-        let declines =
-            self.all(TagKind::GrowthPause).filter(|(subject, _)| subject.contains(DECLINE_SEPARATOR));
-        declines.map(|(subject, value)| (TagKind::GrowthPause.key_for(subject), value.to_owned())).collect()
-    }
-
-    /// Returns the ranges that were last applied.
-    pub fn agent_ranges(self) -> AgentRanges {
-        let ranges = self.all(TagKind::Range).filter_map(|(subject, value)| {
-            Some(((subject != NO_GROUP).then(|| subject.to_owned()), read_range(value)?))
-        });
-        ranges.collect()
-    }
-
-    /// Returns the last pause of a group that has not grown since. The pause may be over.
-    pub(crate) fn growth_pause(self, group: Option<&str>) -> Option<GrowthPause> {
-        GrowthPause::read(self.value(TagKind::GrowthPause, group.unwrap_or(NO_GROUP))?)
-    }
-
-    fn is_in_range(self, host_name: &str) -> bool {
-        self.has_key(&range_key(self.group(host_name)))
+    fn is_in_range(&self, host_name: &str) -> bool {
+        self.agent_ranges.contains_key(&self.node(host_name).group)
     }
 }
 
@@ -168,7 +141,7 @@ impl Observed {
     /// Returns true if `heal --watch` has begun to add this agent, and has not finished the agent's set-up.
     pub fn is_joining(&self, host_name: &str) -> bool {
         let record = self.record();
-        record.value(TagKind::ScaledAgent, host_name).is_some()
+        record.node(host_name).is_scaled
             && record.is_in_range(host_name)
             && matches!(self.node_state(host_name), NodeState::New | NodeState::Retired)
     }
@@ -177,7 +150,7 @@ impl Observed {
     pub fn is_leaving_range(&self, host_name: &str) -> bool {
         let record = self.record();
         record.is_in_range(host_name)
-            && record.data_disk(host_name).is_none()
+            && record.node(host_name).data_disk.is_none()
             && self.node_state(host_name) == NodeState::Leaving
     }
 }

@@ -19,7 +19,7 @@ use tokio::{sync::Mutex as AsyncMutex, time::timeout};
 
 use super::{
     Record, Tag, TagKind, Tags,
-    copy::{LAST_SET_UP, last_set_up_in, own_tags},
+    copy::{LAST_SET_UP, has_set_up_mark, last_set_up_in, own_tags},
     kind::PREFIX,
     queue::TagQueue,
 };
@@ -88,7 +88,7 @@ async fn read_group(engine: &Engine, id: &Id) -> Result<Option<Tags>, Error> {
 /// The network's tags during a run.
 #[derive(Debug)]
 pub(crate) struct Recorder {
-    tags: Mutex<Tags>,
+    record: Mutex<Record>,
     /// The lock is held while tags are written.
     stored: AsyncMutex<StoredTags>,
     queue: TagQueue,
@@ -117,7 +117,7 @@ enum TagCall {
 
 impl Recorder {
     pub(crate) fn new(observed: &Observed) -> Self {
-        let mut tags = observed.network.as_ref().map(|network| network.tags.clone()).unwrap_or_default();
+        let mut tags = observed.record().tags.clone();
         tags.retain(|key, _| key.starts_with(PREFIX));
         let copy = observed.record_copy.clone();
         let earliest_set_up = Mutex::new(last_set_up_in(&copy).max(copy.newest_root_disk));
@@ -131,12 +131,12 @@ impl Recorder {
             copy: copy.tags,
             keeps_copy: true,
         });
-        Self { tags: Mutex::new(tags), stored, queue: TagQueue::default(), earliest_set_up }
+        Self { record: Mutex::new(Record::of(tags)), stored, queue: TagQueue::default(), earliest_set_up }
     }
 
     /// Reads the record with the changes that this run has written so far.
-    pub(crate) fn read<T>(&self, read: impl FnOnce(Record<'_>) -> T) -> T {
-        read(Record::of(&self.tags()))
+    pub(crate) fn read<T>(&self, read: impl FnOnce(&Record) -> T) -> T {
+        read(&self.record())
     }
 
     /// Lists the keys of the present tags of a kind.
@@ -206,9 +206,10 @@ impl Recorder {
                     stored.network = listed;
                 }
                 // Others may have deleted tags since the plan was made.
-                let mut tags = self.tags();
+                let mut tags = self.record().tags.clone();
                 tags.retain(|key, value| stored.copy.get(key) == Some(value));
                 tags.extend(stored.network.clone());
+                self.set_tags(tags);
                 attempt += 1;
             }
             Ok(())
@@ -226,7 +227,8 @@ impl Recorder {
         drop: &[String],
         now: Timestamp,
     ) -> Result<(), Error> {
-        let mut wanted = self.tags().clone();
+        let mut present = self.record().tags.clone();
+        let mut wanted = present.clone();
         let drop = BTreeSet::from_iter(drop);
         wanted.retain(|key, _| !drop.contains(key));
         wanted.extend(set.clone());
@@ -235,14 +237,23 @@ impl Recorder {
         let kind = stored.holders.type_of_record();
         stored.change_copy(engine, TagCall::Delete, &copy).await?;
         TagCall::Delete.send(engine, kind, network, &mut stored.network, &wanted).await?;
-        self.tags().retain(|key, value| wanted.get(key) == Some(value));
+        present.retain(|key, value| wanted.get(key) == Some(value));
+        self.set_tags(present);
         TagCall::Create.send(engine, kind, network, &mut stored.network, &wanted).await?;
-        *self.tags() = wanted;
+        self.set_tags(wanted);
         stored.change_copy(engine, TagCall::Create, &copy).await
     }
 
-    fn tags(&self) -> MutexGuard<'_, Tags> {
-        self.tags.lock().unwrap_or_else(PoisonError::into_inner)
+    /// Parses the tags, unless the record has them already.
+    fn set_tags(&self, tags: Tags) {
+        let mut record = self.record();
+        if record.tags != tags {
+            *record = Record::of(tags);
+        }
+    }
+
+    fn record(&self) -> MutexGuard<'_, Record> {
+        self.record.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -274,11 +285,11 @@ impl StoredTags {
             matches!(TagKind::of(key), Some((TagKind::SetUp | TagKind::HostKey, _)))
                 && self.copy.get(key) != Some(value)
         };
-        let has_later_set_up = Record::of(set).has(TagKind::SetUp) || wanted.iter().any(is_new);
+        let has_later_set_up = has_set_up_mark(set) || wanted.iter().any(is_new);
         let mut copy = wanted.clone();
         if !has_later_set_up && let Some(time) = self.copy.get(LAST_SET_UP) {
             copy.insert(LAST_SET_UP.to_owned(), time.clone());
-        } else if Record::of(wanted).has(TagKind::SetUp) {
+        } else if has_set_up_mark(wanted) {
             copy.insert(LAST_SET_UP.to_owned(), now.to_string());
         }
         copy

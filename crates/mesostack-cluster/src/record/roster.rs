@@ -5,12 +5,10 @@ use std::{
     net::Ipv4Addr,
 };
 
+use cloudstack::Id;
 use mesostack_config::{NodeName, Role};
 
-use super::{
-    Entry, PendingRemoval, Tag, TagKind,
-    entry::{REPLACEMENT, RecordedRemoval, read_removal},
-};
+use super::{Entry, PendingRemoval, Tag, TagKind, entry::end_of_host_key};
 use crate::state::{DataDisk, MachineState, Observed, VirtualMachine};
 
 /// A node that the cluster has, had until recently, or is about to get.
@@ -22,7 +20,7 @@ pub struct RecordedNode<'a> {
     /// The group in which an agent was created.
     pub(crate) group: Option<&'a str>,
     /// The id of the disk that an agent's machine mounts as its work directory, or did before the machine was lost.
-    pub data_disk: Option<&'a str>,
+    pub data_disk: Option<&'a Id>,
     /// The public host key of the node's present or next machine.
     pub(crate) host_key: Option<&'a str>,
     pub(crate) state: NodeState,
@@ -74,9 +72,9 @@ impl RecordedNode<'_> {
 impl Observed {
     /// Lists the nodes of a role that have a machine or a tag, by their numbers.
     pub(crate) fn roster(&self, cluster: &str, role: Role) -> Vec<RecordedNode<'_>> {
-        let recorded = TagKind::OF_NODES.into_iter().flat_map(|kind| self.record().all(kind));
+        let recorded = self.record().nodes.keys().map(String::as_str);
         let machines = self.machines.iter().map(|machine| machine.reference.name.as_str());
-        let host_names = recorded.map(|(host_name, _)| host_name).chain(machines).collect::<BTreeSet<_>>();
+        let host_names = recorded.chain(machines).collect::<BTreeSet<_>>();
         let nodes = host_names.into_iter().filter_map(|host_name| self.node(cluster, host_name));
         let mut nodes = nodes.filter(|node| node.name.role == role).collect::<Vec<_>>();
         nodes.sort_by_key(|node| node.name.number);
@@ -85,27 +83,25 @@ impl Observed {
 
     /// Returns the node with this host name. Returns `None` if the name is not that of a node of the cluster.
     pub fn node(&self, cluster: &str, host_name: &str) -> Option<RecordedNode<'_>> {
+        let recorded = self.record().node(host_name);
         Some(RecordedNode {
             name: NodeName::of_host(cluster, host_name)?,
             machine: self.machine(host_name),
-            group: self.record().group(host_name),
-            data_disk: self.record().data_disk(host_name),
-            host_key: self.record().host_key(host_name),
+            group: recorded.group.as_deref(),
+            data_disk: recorded.data_disk.as_ref(),
+            host_key: recorded.host_key.as_deref(),
             state: self.node_state(host_name),
         })
     }
 
     pub(crate) fn node_state(&self, host_name: &str) -> NodeState {
         let machine = self.machine(host_name).filter(|machine| machine.state != MachineState::BeingDestroyed);
+        let recorded = self.record().node(host_name);
         let removal = match machine {
             Some(machine) => self.pending_removal(machine),
-            None => self
-                .record()
-                .value(TagKind::Removal, host_name)
-                .and_then(read_removal)
-                .map(|removal| removal.kind),
+            None => recorded.removal.as_ref().map(|removal| removal.kind),
         };
-        let has_served = || self.record().set_up_mark(host_name).is_some_and(|mark| !mark.is_empty_replica());
+        let has_served = || recorded.set_up_mark.as_ref().is_some_and(|mark| !mark.is_empty_replica());
         match (removal, machine) {
             (Some(PendingRemoval::Permanent), _) => NodeState::Leaving,
             (Some(PendingRemoval::Replacement), _) => NodeState::BeingReplaced,
@@ -120,11 +116,10 @@ impl Observed {
 
     /// Returns the removal that an earlier run started for exactly this machine.
     pub fn pending_removal(&self, machine: &VirtualMachine) -> Option<PendingRemoval> {
-        let value = self.record().value(TagKind::Removal, &machine.reference.name)?;
-        let RecordedRemoval { kind, machine: id } = read_removal(value)?;
-        // 10b1a07 and earlier wrote no end of the host key.
-        let applies = value.ends_with(REPLACEMENT) || value == self.removal_tag(machine, kind).1;
-        (applies && id == machine.reference.id.as_str()).then_some(kind)
+        let node = self.record().node(&machine.reference.name);
+        let removal = node.removal.as_ref().filter(|removal| removal.machine == machine.reference.id)?;
+        let present = end_of_host_key(node.host_key.as_deref());
+        removal.end_of_host_key.as_ref().is_none_or(|end| end == present).then_some(removal.kind)
     }
 
     /// Returns the tag that says that this machine is being removed.
@@ -134,7 +129,8 @@ impl Observed {
         match kind {
             PendingRemoval::Permanent => Entry::Removal(name, id).tag(),
             PendingRemoval::Replacement => {
-                Entry::Replacement { node: name, machine: id, host_key: self.record().host_key(name) }.tag()
+                let host_key = self.record().node(name).host_key.as_deref();
+                Entry::Replacement { node: name, machine: id, host_key }.tag()
             }
         }
     }
@@ -146,37 +142,37 @@ impl Observed {
 
     /// Returns true if the cluster has no machine, and no node of it was ever set up.
     pub fn is_new_cluster(&self) -> bool {
-        self.machines.is_empty() && self.record().keys(TagKind::SetUp).next().is_none()
+        self.machines.is_empty() && !self.record().has(TagKind::SetUp)
     }
 
     /// Returns true if a node's present machine was set up, whether or not it runs.
     pub fn was_set_up(&self, host_name: &str) -> bool {
-        let marked = self.machine(host_name).zip(self.record().set_up_mark(host_name));
+        let marked = self.machine(host_name).zip(self.record().node(host_name).set_up_mark.as_ref());
         marked.is_some_and(|(machine, mark)| mark.is_of(&machine.reference.id))
     }
 
     /// Returns true if a node's machine runs and its set-up was never finished. Masters that are reconfigured can have no mark
     /// either.
     pub fn lacks_set_up(&self, role: Role, host_name: &str) -> bool {
-        let may_be_reconfigured = role == Role::Master && self.record().is_reconfiguring_masters();
+        let may_be_reconfigured = role == Role::Master && self.record().is_reconfiguring_masters;
         self.runs(host_name) && !self.was_set_up(host_name) && !may_be_reconfigured
     }
 
     /// Returns true if others set this machine up, and no machine of mesostack's has replaced it.
     pub fn is_adopted(&self, machine: &VirtualMachine) -> bool {
-        let mark = self.record().set_up_mark(&machine.reference.name);
+        let mark = self.record().node(&machine.reference.name).set_up_mark.as_ref();
         mark.is_some_and(|mark| mark.is_adopted() && mark.is_of(&machine.reference.id))
     }
 
     /// Returns the node that a machine is already, if the network was adopted.
     pub fn known_node(&self, cluster: &str, machine: &VirtualMachine) -> Option<NodeName> {
         let node = self.node(cluster, &machine.reference.name)?;
-        (self.record().is_adopted() && node.host_key.is_some()).then_some(node.name)
+        (self.record().is_adopted && node.host_key.is_some()).then_some(node.name)
     }
 
     /// Returns the disk that the agent's machine mounts as its work directory, or did before it was lost.
     pub fn mounted_data_disk(&self, host_name: &str) -> Option<&DataDisk> {
-        let id = self.record().data_disk(host_name)?;
+        let id = self.record().node(host_name).data_disk.as_ref()?;
         self.data_disks.by_agent.get(host_name).filter(|disk| disk.reference.id == *id)
     }
 
@@ -185,7 +181,7 @@ impl Observed {
         if self.data_disks.by_agent.contains_key(host_name) {
             None
         } else {
-            self.record().data_disk(host_name)
+            self.record().node(host_name).data_disk.as_ref().map(Id::as_str)
         }
     }
 

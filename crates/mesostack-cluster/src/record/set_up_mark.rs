@@ -1,7 +1,13 @@
 //! The mark that says with which machine and configuration a node was set up.
+//!
+//! Its words are the machine's id, the digest of the configuration, and details that depend on the role.
+
+use std::fmt;
 
 use cloudstack::Id;
 use mesostack_config::Role;
+
+use super::{MarkedConfiguration, SetUpMark};
 
 /// Whole mark of a master whose machine was replaced.
 const EMPTY_REPLICA: &str = "new";
@@ -10,86 +16,112 @@ const UNKNOWN_CONFIGURATION: &str = "-";
 /// Stands for the configuration's digest if others set the node up.
 const ADOPTED_CONFIGURATION: &str = "adopted";
 
-/// A node's mark. Its words are the machine's id, the digest of the configuration, and details that depend on the role. A
-/// replaced machine has another id, so the old mark does not apply to the new machine.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SetUpMark(pub(super) String);
-
 impl SetUpMark {
-    /// Creates a master's mark, with the number of masters that it knows and a short digest of each service's files.
-    pub(crate) fn of_master(machine: &Id, digest: &str, masters: u16, services: &[String]) -> Self {
-        Self(format!("{machine} {digest} {masters} {}", services.join(".")).trim_end().to_owned())
-    }
-
-    /// Creates an agent's mark, with the attributes and resources that the file gives. A Mesos agent compares them with its
-    /// old ones when it starts.
-    pub(crate) fn of_agent(machine: &Id, digest: &str, info: Option<&str>) -> Self {
-        Self(info.map_or_else(|| format!("{machine} {digest}"), |info| format!("{machine} {digest} {info}")))
-    }
-
     /// Creates the mark of a node that others set up. `masters` is the number of masters that a master knows.
     pub(crate) fn adopted(machine: &Id, role: Role, masters: u16) -> Self {
+        let machine = machine.clone();
+        let configuration = MarkedConfiguration::Adopted;
         match role {
-            Role::Master => Self::of_master(machine, ADOPTED_CONFIGURATION, masters, &[]),
-            Role::Agent => Self::of_agent(machine, ADOPTED_CONFIGURATION, None),
+            Role::Master => Self::Master { machine, configuration, masters, services: None },
+            Role::Agent => Self::Agent { machine, configuration, info: None },
         }
     }
 
-    /// Creates the mark of a master whose machine was replaced. The new replica of the registry is empty, and has to learn the
-    /// data from the other masters.
-    pub(crate) fn empty_replica() -> Self {
-        Self(EMPTY_REPLICA.to_owned())
+    /// Takes the words of a mark.
+    pub(super) fn read<'a>(role: Role, words: &mut impl Iterator<Item = &'a str>) -> Option<Self> {
+        let machine = match words.next()? {
+            EMPTY_REPLICA => return (role == Role::Master).then_some(Self::EmptyReplica),
+            id => Id::from(id),
+        };
+        let configuration = match words.next()? {
+            UNKNOWN_CONFIGURATION => MarkedConfiguration::Unknown,
+            ADOPTED_CONFIGURATION => MarkedConfiguration::Adopted,
+            digest => MarkedConfiguration::Digest(digest.to_owned()),
+        };
+        Some(match role {
+            Role::Master => {
+                let masters = words.next()?.parse().ok()?;
+                let services = words.next().map(|digests| digests.split('.').map(str::to_owned).collect());
+                Self::Master { machine, configuration, masters, services }
+            }
+            Role::Agent => Self::Agent { machine, configuration, info: words.next().map(str::to_owned) },
+        })
     }
 
     /// Returns the mark with an unknown configuration. It is written while the node is reconfigured, so that a later run sets
     /// the node up again.
     pub(crate) fn reconfiguring(&self) -> Self {
-        let words = self.0.split(' ').enumerate();
-        let words = words.map(|(at, word)| if at == 1 { UNKNOWN_CONFIGURATION } else { word });
-        Self(words.collect::<Vec<_>>().join(" "))
+        let mut mark = self.clone();
+        if let Self::Master { configuration, .. } | Self::Agent { configuration, .. } = &mut mark {
+            *configuration = MarkedConfiguration::Unknown;
+        }
+        mark
+    }
+
+    pub(super) fn machine(&self) -> Option<&Id> {
+        match self {
+            Self::EmptyReplica => None,
+            Self::Master { machine, .. } | Self::Agent { machine, .. } => Some(machine),
+        }
+    }
+
+    fn configuration(&self) -> Option<&MarkedConfiguration> {
+        match self {
+            Self::EmptyReplica => None,
+            Self::Master { configuration, .. } | Self::Agent { configuration, .. } => Some(configuration),
+        }
     }
 
     /// Returns true if this machine was set up.
     pub(crate) fn is_of(&self, machine: &Id) -> bool {
-        self.word(0) == Some(machine.as_str())
+        self.machine() == Some(machine)
     }
 
     pub(crate) fn is_empty_replica(&self) -> bool {
-        self.0 == EMPTY_REPLICA
+        *self == Self::EmptyReplica
     }
 
     pub(crate) fn is_adopted(&self) -> bool {
-        self.word(1) == Some(ADOPTED_CONFIGURATION)
+        self.configuration() == Some(&MarkedConfiguration::Adopted)
     }
 
     pub fn is_reconfiguring(&self) -> bool {
-        self.word(1) == Some(UNKNOWN_CONFIGURATION)
+        self.configuration() == Some(&MarkedConfiguration::Unknown)
     }
 
     /// Returns the number of masters that a master knows.
     pub(crate) fn masters(&self) -> Option<u16> {
-        self.word(2)?.parse().ok()
+        if let Self::Master { masters, .. } = self { Some(*masters) } else { None }
     }
 
-    /// Returns the digests of a master's services. Marks of earlier releases have none.
-    pub(crate) fn service_digests(&self) -> Vec<&str> {
-        self.word(3).map(|digests| digests.split('.').collect()).unwrap_or_default()
+    /// Returns the digests of a master's services, if they are known.
+    pub(crate) fn service_digests(&self) -> Option<&[String]> {
+        if let Self::Master { services, .. } = self { services.as_deref() } else { None }
     }
+}
 
-    /// Returns an agent's attributes and resources; empty if the file gave none.
-    pub(crate) fn agent_info(&self) -> &str {
-        self.word(2).unwrap_or_default()
-    }
-
-    /// Returns true if the mark has a form that this version knows for the role.
-    pub(super) fn is_readable(&self, role: Role) -> bool {
-        match role {
-            Role::Master => self.is_empty_replica() || self.masters().is_some() && self.word(4).is_none(),
-            Role::Agent => self.word(1).is_some() && self.word(3).is_none(),
+impl fmt::Display for SetUpMark {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::EmptyReplica => f.write_str(EMPTY_REPLICA),
+            Self::Master { machine, configuration, masters, services } => {
+                write!(f, "{machine} {configuration} {masters}")?;
+                services.as_ref().map_or(Ok(()), |digests| write!(f, " {}", digests.join(".")))
+            }
+            Self::Agent { machine, configuration, info } => {
+                write!(f, "{machine} {configuration}")?;
+                info.as_ref().map_or(Ok(()), |info| write!(f, " {info}"))
+            }
         }
     }
+}
 
-    pub(super) fn word(&self, at: usize) -> Option<&str> {
-        self.0.split(' ').nth(at)
+impl fmt::Display for MarkedConfiguration {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Digest(digest) => digest,
+            Self::Unknown => UNKNOWN_CONFIGURATION,
+            Self::Adopted => ADOPTED_CONFIGURATION,
+        })
     }
 }

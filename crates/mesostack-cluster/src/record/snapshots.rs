@@ -2,8 +2,6 @@
 //!
 //! Each resource has a single tag, since `listSnapshots` of CloudStack 4.22 shows only one tag of a snapshot.
 
-use std::collections::BTreeMap;
-
 use cloudstack::{
     Id, JobLength, TagList,
     resource::{self, CreateTags, DeleteTags, ListTags},
@@ -14,16 +12,13 @@ use mesostack_messages::events::Work;
 use sha2::{Digest, Sha256};
 
 use super::{
-    Record, Tag, TagKind,
+    Policies, Record, RecordedPolicies, Tag, TagKind,
     data_disks::{AGENT_TAG, agent_in_name, source_in_name, value_of},
 };
 use crate::{
     engine::{Engine, StepError},
     state::{Observed, Snapshot, SnapshotOrigin, SnapshotPolicy, snapshot_progress::FINISHED},
 };
-
-/// The number of snapshots that the cloud keeps for each interval.
-pub(crate) type Policies = BTreeMap<SnapshotInterval, u32>;
 
 /// Tag with the agent's host name on a backup's snapshot, until the backup is complete. The agent's tag then takes its place.
 const UNFINISHED_TAG: &str = "mesostack.unfinished-backup";
@@ -65,7 +60,7 @@ pub(crate) fn name_for_backup(host_name: &str, now: Timestamp) -> String {
 ///
 /// Only a new machine can mount that disk, and the host key of each new machine is recorded first.
 pub(crate) fn name_for_kept_disk(host_name: &str, observed: &Observed) -> String {
-    let digest = match observed.record().value(TagKind::HostKey, host_name) {
+    let digest = match &observed.record().node(host_name).host_key {
         Some(host_key) => Sha256::digest(host_key),
         None => Sha256::digest(observed.snapshots.listed_at.known().copied().unwrap_or_default().to_string()),
     };
@@ -118,7 +113,7 @@ pub(super) fn policies_value(policies: &Policies) -> String {
         .join(" ")
 }
 
-fn read_policies(value: &str) -> Option<Policies> {
+pub(super) fn read_policies(value: &str) -> Option<Policies> {
     let mut policies = Policies::new();
     for part in value.split(' ') {
         let (name, count) = part.split_once('=')?;
@@ -129,28 +124,29 @@ fn read_policies(value: &str) -> Option<Policies> {
     Some(policies)
 }
 
-impl Record<'_> {
-    /// Returns the `[snapshots]` that was last applied. The tag of 0.1.5 does not have the numbers.
-    pub(crate) fn policies(self) -> Option<Policies> {
-        read_policies(self.value(TagKind::SnapshotPolicies, "")?)
+impl RecordedPolicies {
+    pub(crate) fn known(&self) -> Option<&Policies> {
+        if let Self::Known(policies) = self { Some(policies) } else { None }
     }
+}
 
+impl Record {
     /// Returns true if this tag would record fewer snapshots than the network's tag does.
-    pub fn is_reduction_of_policies(self, (key, value): &Tag) -> bool {
+    pub fn is_reduction_of_policies(&self, (key, value): &Tag) -> bool {
         if *key != TagKind::SnapshotPolicies.key() {
             return false;
         }
         let Some(next) = read_policies(value) else {
             return false;
         };
-        self.policies().iter().flatten().any(|(interval, count)| next.get(interval) < Some(count))
+        self.policies.known().into_iter().flatten().any(|(interval, count)| next.get(interval) < Some(count))
     }
 }
 
 impl Observed {
     /// Returns the policies that the cluster's disks are to have, if the record or a mounted disk tells them.
     pub(crate) fn applied_policies(&self) -> Option<Policies> {
-        self.record().policies().or_else(|| {
+        self.record().policies.known().cloned().or_else(|| {
             let disks = self.data_disks.by_agent.keys().filter_map(|agent| self.mounted_data_disk(agent));
             // After an interrupted `apply`, the disks can differ. The highest number counts.
             let mut highest = Policies::new();
@@ -171,10 +167,10 @@ impl Observed {
     /// Returns the newest snapshot of an agent's present or lost disk, or else the snapshot from which the disk was made.
     pub(crate) fn snapshot_of_own_disk(&self, host_name: &str) -> Option<&Snapshot> {
         let present = self.data_disks.by_agent.get(host_name).map(|disk| &disk.reference);
-        let recorded = self.record().data_disk(host_name);
+        let node = self.record().node(host_name);
+        let recorded = node.data_disk.as_ref().map(Id::as_str);
         let disk = present.map(|disk| disk.id.as_str()).or(recorded);
-        let recorded_source =
-            if disk == recorded { self.record().value(TagKind::DiskSource, host_name) } else { None };
+        let recorded_source = if disk == recorded { node.disk_source.as_ref().map(Id::as_str) } else { None };
         let source = present.and_then(|disk| source_in_name(&disk.name)).or(recorded_source);
         let all = self.snapshots.of(host_name);
         all.iter()

@@ -8,15 +8,7 @@ use std::time::Duration;
 use cloudstack::Id;
 use jiff::Timestamp;
 
-use super::{Record, Tag, TagKind, kind::LONGEST_VALUE};
-
-/// The time for which an upgrade watches the cluster after its first agents.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Soak {
-    pub duration: Duration,
-    /// Number of the first agents.
-    pub agents: u16,
-}
+use super::{Record, Soak, Tag, TagKind, Target, kind::LONGEST_VALUE};
 
 impl Soak {
     /// Returns the tag for an upgrade to this image.
@@ -32,52 +24,44 @@ impl Soak {
     }
 }
 
-/// Returns the value of the target's tag. `name` is the file's name of the image, and `newest` the creation time of the
-/// newest image with it.
-fn target_value(image: &str, name: &str, newest: Timestamp) -> String {
-    let value = format!("{image} {newest} {}", name.to_lowercase());
-    value.chars().take(LONGEST_VALUE).collect::<String>().trim_end().to_owned()
-}
-
-/// The content of the target's tag.
-pub(super) struct Target<'a> {
-    image: &'a str,
-    /// The creation time of the image that was the newest at the time of the choice.
-    newest_then: Timestamp,
-}
-
-/// Reads the image's id and the creation time from the value of the target's tag.
-pub(super) fn read_target(value: &str) -> Option<Target<'_>> {
-    let mut words = value.split(' ');
-    Some(Target { image: words.next()?, newest_then: words.next()?.parse().ok()? })
-}
-
-impl<'a> Record<'a> {
-    /// Returns the soak that an upgrade to this image has not finished.
-    pub fn unfinished_soak(self, image: &Id) -> Option<Soak> {
-        Soak::read(self.value(TagKind::Soak, image.as_str())?)
+impl Target {
+    /// Creates the choice of an image. `name` is the file's name of the image, and `newest` the creation time of the newest image
+    /// with it.
+    fn new(image: &Id, name: &str, newest: Timestamp) -> Self {
+        Self { image: image.clone(), newest, name: name.to_lowercase() }
     }
 
-    /// Returns the id of the image that an upgrade chose. The choice ends when the file has another name for the image, or
-    /// when a newer image with that name exists.
-    pub(crate) fn upgrade_target(self, name: &str, newest: Timestamp) -> Option<&'a str> {
-        let (_, value) = self.latest_target()?;
-        let Target { image, newest_then } = read_target(value)?;
-        (newest <= newest_then && value == target_value(image, name, newest_then)).then_some(image)
+    /// Returns the value of the tag, in which a long name is shortened.
+    fn value(&self) -> String {
+        let value = format!("{} {} {}", self.image, self.newest, self.name);
+        value.chars().take(LONGEST_VALUE).collect::<String>().trim_end().to_owned()
+    }
+
+    pub(super) fn read(value: &str) -> Option<Self> {
+        let mut words = value.splitn(3, ' ');
+        let image = words.next()?.into();
+        let newest = words.next()?.parse().ok()?;
+        Some(Self { image, newest, name: words.next().unwrap_or_default().to_owned() })
+    }
+}
+
+impl Record {
+    /// Returns the image that an upgrade chose. The choice ends when the file has another name for the image, or when a newer
+    /// image with that name exists.
+    pub(crate) fn upgrade_target(&self, name: &str, newest: Timestamp) -> Option<&Id> {
+        let (_, target) = self.targets.last_key_value()?;
+        let has_same_name = target.value() == Target::new(&target.image, name, target.newest).value();
+        (newest <= target.newest && has_same_name).then_some(&target.image)
     }
 
     /// Returns the tag that records the choice of this image. It is the existing tag if that says the same.
-    pub(crate) fn target_tag(self, image: &Id, name: &str, newest: Timestamp) -> Tag {
-        let value = target_value(image.as_str(), name, newest);
-        let number = match self.latest_target() {
-            Some((number, latest)) if latest == value => number,
+    pub(crate) fn target_tag(&self, image: &Id, name: &str, newest: Timestamp) -> Tag {
+        let value = Target::new(image, name, newest).value();
+        let number = match self.targets.last_key_value() {
+            Some((number, latest)) if latest.value() == value => *number,
             Some((number, _)) => number.saturating_add(1),
             None => 1,
         };
         (TagKind::Target.key_for(number), value)
-    }
-
-    fn latest_target(self) -> Option<(u32, &'a str)> {
-        self.all(TagKind::Target).filter_map(|(number, value)| Some((number.parse().ok()?, value))).max()
     }
 }

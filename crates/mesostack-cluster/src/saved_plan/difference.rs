@@ -2,13 +2,14 @@
 
 use std::{collections::BTreeMap, fmt};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{
     Facts, SavedPlan,
     facts::{WHOLE_FILE, with_current_states},
     updates::{Updates, is_bookkeeping},
 };
+use crate::record::earlier_forms;
 
 /// Maximum number of lines in each section.
 const MAX_SHOWN: usize = 12;
@@ -125,13 +126,26 @@ fn new_volumes(then: &Value, now: &Value) -> Vec<ChangedFact> {
     volumes.chain(agents).map(|what| ChangedFact { what, then: None, now: None }).collect()
 }
 
-/// Returns a step's data without its reason, whose wording can change between releases.
+/// Returns a step's data without its reason, whose wording can change between releases, and with today's forms of its tags.
 fn action(step: &Value) -> Value {
     let mut action = step["action"].clone();
     if let Some(fields) = action.as_object_mut() {
         fields.remove("why");
+        fields.entry("set").and_modify(convert_tags);
     }
     action
+}
+
+/// Converts a tag, or each tag of a list, to today's form.
+fn convert_tags(tags: &mut Value) {
+    let Value::Array(items) = tags else { return };
+    if let [Value::String(key), Value::String(value)] = items.as_slice() {
+        if let Some(tag) = earlier_forms::convert(key, value) {
+            *tags = json!(tag);
+        }
+    } else {
+        items.iter_mut().for_each(convert_tags);
+    }
 }
 
 fn changed_facts(then: &Facts, now: &Facts) -> Vec<ChangedFact> {

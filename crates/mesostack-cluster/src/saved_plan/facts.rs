@@ -315,7 +315,7 @@ pub(super) fn observed_facts(observed: &Observed) -> Facts {
             named(&network.offering)
         );
         add_fact(format!("network {}", named(&network.reference)), how);
-        for (key, value) in network.record().texts() {
+        for (key, value) in network.record.texts() {
             add_fact(format!("tag {key}"), value.to_owned());
         }
     }

@@ -195,7 +195,7 @@ impl SavedPlan {
     }
 
     /// Returns the remark that names the steps which this version adds to a valid saved plan, if it adds any.
-    pub fn remark_on_updates(&self, now: &Self) -> Option<String> {
+    pub(crate) fn remark_on_updates(&self, now: &Self) -> Option<String> {
         let steps = difference::added_lines(self, now);
         if steps.is_empty() {
             return None;

@@ -9,7 +9,9 @@ use crate::{
     planner::plan,
     saved_plan::save_plan,
     state::MachineState,
-    test_model::{complete_cluster, desired, desired_from_toml, empty_zone, named, simulate_step},
+    test_model::{
+        complete_cluster, desired, desired_from_toml, empty_zone, named, never_shrinking, simulate_step,
+    },
 };
 
 const CLOUD: &str = "https://cloud.example.org/client/api";
@@ -320,6 +322,18 @@ fn plans_with_the_words_of_earlier_releases_stay_valid() {
     let reasons = steps.iter_mut().filter_map(|step| step["action"].get_mut("why"));
     assert!(reasons.map(|why| *why = "another reason".into()).count() > 0);
     then.check_current(&now).expect("the same plan");
+}
+
+#[test]
+fn a_step_with_an_earlier_form_of_its_tag_stays_valid() {
+    let desired = never_shrinking();
+    let now = saved(&desired, &empty_zone(&desired));
+    let with_range = |value: &str| {
+        let text = now.plan.to_string().replace("1 5 never", value);
+        SavedPlan { plan: serde_json::from_str(&text).expect("JSON"), ..now.clone() }
+    };
+    with_range("1 5 3153600000").check_current(&now).expect("the same plan");
+    assert_eq!(difference(&with_range("1 5 600"), &now).changed_steps, ["record the scaling"]);
 }
 
 #[test]

@@ -14,7 +14,7 @@ use super::{
     groups::{Group, Stage},
     situation::Situation,
 };
-use crate::record::ranges::Decline;
+use crate::record::Decline;
 
 /// The time for which an instance has to wait beside an agent. Marathon declines an offer for this time by default.
 const DECLINE_TIME: SignedDuration = SignedDuration::from_mins(2);
@@ -38,11 +38,8 @@ pub(super) fn declines<'a>(
         let spec = waiting.spec;
         // A recorded decline holds for its version, since a new leader of Marathon begins each wait again.
         if let Some(recorded) = situation.observed.record().decline(group.name.as_deref(), spec) {
-            declines.insert(spec.id.clone(), recorded);
-        } else if is_long_ago(waiting.entry.waits_since)
-            && !empty.is_empty()
-            && room.fits(&room.request(spec))
-        {
+            declines.insert(spec.id.clone(), recorded.clone());
+        } else if is_long_ago(waiting.entry.waits_since) && room.fits(&room.request(spec)) {
             let decline = Decline::new(group.name.as_deref(), spec, now, reason(waiting.entry).to_string());
             declines.insert(spec.id.clone(), decline);
         }

@@ -74,9 +74,8 @@ fn without_agent(spec: &RunSpec, queued: usize) -> usize {
 fn keeps_failing(spec: &RunSpec, entry: &QueueEntry, load: &Load) -> bool {
     let now = load.launches.queue.read_at;
     let has_instance = |is_wanted: &dyn Fn(&Instance) -> bool| spec.instances.iter().any(is_wanted);
-    let is_old = |one: &Instance| {
-        load.starts.get(&one.id).is_some_and(|start| now.duration_since(*start) >= STEADY_TIME)
-    };
+    let is_old =
+        |one: &Instance| one.started_at.is_some_and(|start| now.duration_since(start) >= STEADY_TIME);
     let is_steady = has_instance(&|one| one.is_ready && is_old(one));
     let has_failed = spec.last_failure.as_ref().is_some_and(|failure| failure.is_recent(now));
     // A stop of the cluster leads to a launch too. Marathon records no failure when Mesos ends a task for its health check.

@@ -8,7 +8,7 @@ use mesostack_config::{AgentRange, NodeName, Role};
 use super::{Verdict, situation::Situation, unmovable_task_on_host, verdict::Reason};
 use crate::{
     moves::address_of,
-    record::{MoveRecord, RecordedNode, ranges::GrowthPause},
+    record::{GrowthPause, MoveRecord, RecordedNode},
 };
 
 /// A group with a range.
@@ -57,15 +57,15 @@ pub(super) fn size_key(agent: &AgentCapacity) -> (bool, Amounts) {
 impl<'a> Group<'a> {
     /// Lists the groups of the applied ranges.
     pub(super) fn all(situation: &Situation<'a>) -> Vec<Self> {
-        let ranges = situation.observed.record().agent_ranges();
-        ranges.into_iter().map(|(name, range)| Self::of(situation, name, range)).collect()
+        let ranges = &situation.observed.record().agent_ranges;
+        ranges.iter().map(|(name, range)| Self::of(situation, name.clone(), *range)).collect()
     }
 
     fn of(situation: &Situation<'a>, name: Option<String>, range: AgentRange) -> Self {
         let Situation { desired, observed, load, now, .. } = *situation;
-        let last_pause = observed.record().growth_pause(name.as_deref());
-        let has_failed_to_register = last_pause.as_ref().is_some_and(|pause| pause.unregistered > 0);
-        let pause = last_pause.filter(|pause| pause.holds_at(now));
+        let last_pause = observed.record().growth_pauses.get(&name);
+        let has_failed_to_register = last_pause.is_some_and(|pause| pause.unregistered > 0);
+        let pause = last_pause.filter(|pause| pause.holds_at(now)).cloned();
         // The master can still list an earlier machine at an agent's address.
         let listed = load.into_iter().flat_map(|load| &load.capacity.agents);
         let connected = listed.filter(|listed| listed.agent.active || listed.agent.deactivated);
@@ -118,7 +118,7 @@ impl Stage {
     ) -> Option<Self> {
         let observed = situation.observed;
         let host_name = &agent.name.host_name(situation.desired.cluster());
-        if observed.record().is_extra_agent(host_name) {
+        if observed.record().node(host_name).is_extra {
             None
         } else if observed.is_joining(host_name) {
             let is_idle = registered.is_none_or(|listed| listed.used == Amounts::default());
@@ -128,7 +128,7 @@ impl Stage {
             let is_undrained = registered.is_some_and(|listed| {
                 let deactivation = address_of(listed).map(MoveRecord::Deactivated);
                 listed.agent.takes_tasks()
-                    || observed.record().moves().any(|record| Some(record) == deactivation)
+                    || deactivation.is_some_and(|change| observed.record().moves.contains(&change))
             });
             let is_occupied = situation
                 .load

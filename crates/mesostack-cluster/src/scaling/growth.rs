@@ -17,7 +17,7 @@ use super::{
     models::NewAgents,
     situation::Situation,
 };
-use crate::record::ranges::Decline;
+use crate::record::Decline;
 
 #[derive(Default)]
 pub(super) struct Growth {

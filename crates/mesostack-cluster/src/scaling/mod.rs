@@ -8,7 +8,7 @@ mod groups;
 mod growth;
 mod models;
 mod shrinking;
-pub mod situation;
+mod situation;
 #[cfg(test)]
 mod tests;
 mod verdict;
@@ -19,7 +19,6 @@ use mesostack_config::NodeName;
 use mesostack_node::nodes::Load;
 
 pub(crate) use self::shrinking::unmovable_task_on_host;
-pub use self::verdict::Verdict;
 use self::{
     demand::Demand,
     groups::{Group, Stage},
@@ -27,11 +26,12 @@ use self::{
     shrinking::Shrinking,
     verdict::{Hold, Reason},
 };
+pub use self::{situation::Situation, verdict::Verdict};
 use crate::state::ClusterState;
 pub use crate::{
     desired::Resize,
     moves::settled_load,
-    record::ranges::{Decline, GrowthFailure},
+    record::{Decline, ranges::GrowthFailure},
 };
 
 /// The next change of the cluster's size.
@@ -62,7 +62,7 @@ pub struct Decision {
 
 impl Decision {
     /// Decides which agents the cluster gets or loses next.
-    pub fn new(situation: &situation::Situation<'_>) -> Self {
+    pub fn new(situation: &Situation<'_>) -> Self {
         let groups = Group::all(situation);
         let load = match usable_load(situation) {
             Ok(load) => load,
@@ -116,11 +116,13 @@ impl Decision {
 }
 
 /// Returns the load, unless the cluster is in a state in which the load says nothing about the needed agents.
-fn usable_load<'a>(situation: &situation::Situation<'a>) -> Result<&'a Load, Hold> {
+fn usable_load<'a>(situation: &Situation<'a>) -> Result<&'a Load, Hold> {
     match situation.observed.state() {
         ClusterState::Stopped { .. } => Err(Hold::Stopped),
         ClusterState::Restoring { .. } | ClusterState::Recovering { .. } => Err(Hold::UnfinishedCommand),
-        ClusterState::InService if situation.observed.is_marathon_stopped() => Err(Hold::UnfinishedCommand),
+        ClusterState::InService if situation.observed.record().is_marathon_stopped => {
+            Err(Hold::UnfinishedCommand)
+        }
         ClusterState::InService => match situation.load {
             None => Err(Hold::NoLeader),
             Some(load) if load.capacity.expects_agents => Err(Hold::AgentsReturning),

@@ -75,7 +75,7 @@ impl Shrinking {
                 let name = member.agent.recorded.name;
                 let is_postponed = !growth.awaited_by.is_empty() || member.jobs().next().is_some();
                 shrinking.unneeded.insert(name);
-                if member.unneeded_for >= Some(group.range.shrink_after) && !is_postponed {
+                if member.unneeded_for >= group.range.shrink_after && !is_postponed {
                     shrinking.due.insert(name);
                 }
             }
@@ -231,8 +231,8 @@ impl<'a> WorkingAgent<'a> {
     /// Looks for a job that is not short, or that began before the agent was unneeded.
     fn lasting_job(&self, load: &Load) -> Option<Need> {
         let is_long = |job: &Task<'_>| {
-            let start = load.starts.get(&job.instance.id);
-            start.is_some_and(|start| load.launches.queue.read_at.duration_since(*start) > SHORT_JOB_TIME)
+            let start = job.instance.started_at;
+            start.is_some_and(|start| load.launches.queue.read_at.duration_since(start) > SHORT_JOB_TIME)
         };
         let job = self.jobs().find(|job| self.unneeded_for.is_none() || is_long(job))?;
         Some(Need::Job(job.spec.id.clone()))

@@ -15,7 +15,7 @@ use mesostack_node::{
     volume_placement::{CACHE, VOLUMES_LABEL},
 };
 
-use super::{situation::Situation, *};
+use super::*;
 use crate::{
     desired::Desired,
     record::{Entry, MoveRecord, Tag, ranges::range_tag},
@@ -66,7 +66,6 @@ impl Case {
             empty_agents: agents,
             volumes: Vec::new(),
             run_specs: Vec::new(),
-            starts: BTreeMap::new(),
             launches: CountedQueue {
                 queue: Queue { read_at: NOW, entries: Vec::new() },
                 counts: BTreeMap::new(),
@@ -76,7 +75,7 @@ impl Case {
         let mut case = Self { observed: complete_cluster(&desired), desired: desired.clone(), load };
         for (group, _) in desired.spec.cluster.agent_counts() {
             if desired.spec.cluster.agent_data_disk_of(group).1.is_none() {
-                case.write(range_tag(group, AgentRange { min: 1, max: 5, shrink_after: TEN_MINUTES }));
+                case.write(range_tag(group, AgentRange { min: 1, max: 5, shrink_after: Some(TEN_MINUTES) }));
             }
         }
         case
@@ -92,6 +91,11 @@ impl Case {
         agent.unused.insert("*".to_owned(), agent.unused["*"] - cpus(processors));
     }
 
+    fn instance(&mut self, id: &str) -> &mut Instance {
+        let mut instances = self.load.run_specs.iter_mut().flat_map(|spec| &mut spec.instances);
+        instances.find(|one| one.id == id).expect("an instance")
+    }
+
     /// Adds an application with a ready instance on each of these agents, and with instances that have waited for a minute.
     fn with(mut self, id: &str, processors: f64, agents: &[usize], waiting: u32) -> Self {
         let mut instances = Vec::new();
@@ -99,8 +103,8 @@ impl Case {
             self.use_processors(*agent, processors);
             let agent_id = format!("agent-{agent}");
             let task = format!("{id}.{}", instances.len());
-            self.load.starts.insert(task.clone(), NOW - SignedDuration::from_mins(1));
             instances.push(Instance {
+                started_at: Some(NOW - SignedDuration::from_mins(1)),
                 id: task,
                 agent_id,
                 is_active: true,
@@ -318,7 +322,7 @@ fn a_failure_holds_no_agent_back_while_another_instance_runs_steadily() {
     let mut case = full(1);
     case.spec().last_failure = Some(TaskFailure { at: NOW, host: None, message: "exit 1".to_owned() });
     case.spec().instances.iter_mut().for_each(|instance| instance.launches = 3);
-    case.load.starts.insert("/web.1".to_owned(), NOW - TEN_MINUTES);
+    case.instance("/web.1").started_at = Some(NOW - TEN_MINUTES);
     case.expect("+2", "");
 }
 
@@ -351,7 +355,7 @@ fn two_agents_that_cannot_leave_together_keep_no_further_agent() {
     let mut case = Case::new(4, "").with("/web", 1.0, &[3, 4, 4], 0).with("/pair", 0.5, &[1, 2], 0);
     case.spec().needs.constraints = constraint("hostname", "LIKE", "mesos-agent-[12]");
     case.expect("-2 -3 -4", "");
-    case.write(range_tag(None, AgentRange { min: 2, max: 5, shrink_after: TEN_MINUTES }));
+    case.write(range_tag(None, AgentRange { min: 2, max: 5, shrink_after: Some(TEN_MINUTES) }));
     case.expect("-2 -3", "");
 }
 
@@ -532,7 +536,7 @@ fn a_short_job_postpones_a_removal_and_keeps_the_time() {
     assert!(stays_unneeded(&job(1.0, &[2], 0)), "the job runs");
     assert!(!stays_unneeded(&job(3.0, &[2], 0)), "the next run needs the agent");
     let mut long = job(1.0, &[2], 0);
-    long.load.starts.insert("/job.0".to_owned(), NOW - 2 * TEN_MINUTES);
+    long.instance("/job.0").started_at = Some(NOW - 2 * TEN_MINUTES);
     assert!(!stays_unneeded(&long));
 }
 

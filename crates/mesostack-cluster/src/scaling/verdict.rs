@@ -11,7 +11,7 @@ use mesostack_node::volume_placement::{CACHE, VOLUMES_LABEL};
 use serde::{Serialize, Serializer, ser::SerializeStruct};
 
 use super::growth::Refusal;
-use crate::{moves::LossCause, record::ranges::GrowthPause, state::join_first_few};
+use crate::{moves::LossCause, record::GrowthPause, state::join_first_few};
 
 /// The decision about one range.
 #[derive(Clone, Debug, PartialEq, Eq)]

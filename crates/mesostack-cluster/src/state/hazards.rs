@@ -131,7 +131,7 @@ impl Hazard {
     }
 
     /// Lists the hazards of a template.
-    pub fn of_template(template: &Template) -> Vec<Self> {
+    pub(crate) fn of_template(template: &Template) -> Vec<Self> {
         let mut found = Vec::new();
         let mut add =
             |property, severity| found.push(Self { name: template.name.clone(), property, severity });

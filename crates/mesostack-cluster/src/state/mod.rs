@@ -16,6 +16,7 @@ mod obstacle;
 mod offered_sizes;
 pub(crate) mod open_ports;
 mod reading;
+pub(crate) mod record;
 mod record_copy;
 pub(crate) mod removed;
 mod rule_label;

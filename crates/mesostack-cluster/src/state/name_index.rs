@@ -30,7 +30,7 @@ impl<T> Default for NameIndex<T> {
 
 impl<T: HasName> NameIndex<T> {
     /// Returns the first item with that name.
-    pub fn find_by_name(&self, name: &str) -> Option<&T> {
+    pub(crate) fn find_by_name(&self, name: &str) -> Option<&T> {
         let places = self.positions.get_or_init(|| {
             let mut places = HashMap::with_capacity(self.items.len());
             for (at, item) in self.items.iter().enumerate() {

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     Allowance, ChangesOfOthers, DataDisks, GivenAddress, HasName, Hazard, MachineLease, NameIndex, Obstacle,
     OfferedSizes, OpenPortRange, Reading, RecordCopy, Removed, SharedNetwork, Size, Snapshots, Tier,
-    UserResources,
+    UserResources, record::Record,
 };
 
 /// The cluster's existing resources, and the offerings and templates that new ones are created from.
@@ -143,8 +143,7 @@ pub struct Network {
     pub egress_allowed: bool,
     /// The VPC and the ACL list, if the network is a tier.
     pub tier: Option<Tier>,
-    /// The network's tags by their keys. Within this crate, only `record` reads them.
-    pub tags: BTreeMap<String, String>,
+    pub record: Record,
 }
 
 /// State of a network, reduced to what matters for creating rules.
@@ -350,7 +349,7 @@ pub struct AffinityGroup {
 
 impl Observed {
     /// Returns the limits of the account as far as they were read. Nothing is limited if they were not read.
-    pub fn known_allowance(&self) -> &Allowance {
+    pub(crate) fn known_allowance(&self) -> &Allowance {
         static UNLIMITED: LazyLock<Allowance> = LazyLock::new(Allowance::default);
         self.allowance.known().unwrap_or(&UNLIMITED)
     }

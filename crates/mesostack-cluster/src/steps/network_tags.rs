@@ -59,7 +59,7 @@ impl StepKind for WriteTags {
         cloud.update_tags(&self.set, &self.drop);
         for name in &self.host_keys {
             assert_eq!(
-                cloud.observed.record().host_key(name),
+                cloud.observed.record().node(name).host_key.as_deref(),
                 None,
                 "the old host key of {name} was not removed"
             );

@@ -8,7 +8,7 @@ use std::{
 use serde::Serialize;
 
 use crate::{
-    record::{data_disks::source_in_name, snapshots::Policies},
+    record::{Policies, data_disks::source_in_name},
     state::{DataDisk, Observed, Snapshot, SnapshotOrigin, identity},
 };
 

@@ -161,13 +161,13 @@ impl KnownVolume {
 }
 
 fn is_recorded(observed: &Observed, agent: &str) -> bool {
-    observed.record().set_up_mark(agent).is_some()
+    observed.record().node(agent).set_up_mark.is_some()
 }
 
 /// Returns true if the agent mounts a data disk, or was removed and has left its disk. A later agent of that name need not get the disk.
 fn is_on_data_disk(observed: &Observed, agent: &str) -> bool {
     let has_left_disk = !is_recorded(observed, agent) && observed.data_disks.by_agent.contains_key(agent);
-    has_left_disk || observed.record().data_disk(agent).is_some()
+    has_left_disk || observed.record().node(agent).data_disk.is_some()
 }
 
 impl Observed {

@@ -165,7 +165,7 @@ impl<'a> VolumeSearch<'a> {
         };
         found.remark = Some(reason.remark(&agents));
         // Only a framework with a role can create volumes. An outdated file can lack the role, but data disks exist for volumes.
-        let has_stopped_disks = self.observed.stopped_since().is_some()
+        let has_stopped_disks = self.observed.record().stopped_since.is_some()
             && agents.iter().any(|name| self.observed.mounted_data_disk(name).is_some());
         if has_stopped_disks
             || !frameworks.unknown.is_empty()

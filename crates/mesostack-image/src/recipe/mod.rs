@@ -152,7 +152,7 @@ impl Recipe {
     }
 
     /// Creates a recipe with the users' own packages, files and scripts. Without any, it is the same as [`Recipe::new`].
-    pub fn with_additions(material: &ResolvedPackages, ours: &[File], additions: &Additions) -> Self {
+    pub(crate) fn with_additions(material: &ResolvedPackages, ours: &[File], additions: &Additions) -> Self {
         Self::with_features(material, ours, additions, TaskFeatures::default())
     }
 
@@ -233,7 +233,7 @@ impl Recipe {
     }
 
     /// Returns true if packages of this machine have to be copied to the build machine.
-    pub fn uploads_local_files(&self) -> bool {
+    pub(crate) fn uploads_local_files(&self) -> bool {
         self.local_files
     }
 
@@ -252,7 +252,7 @@ impl Recipe {
     }
 
     /// Name and kind of each step, in their order.
-    pub fn step_names_and_kinds(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
+    pub(crate) fn step_names_and_kinds(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
         let last = [(MANIFEST, MANIFEST_KIND), (SEAL, SEAL)];
         self.steps.iter().map(|step| (step.name, step.kind)).chain(last)
     }
@@ -302,7 +302,7 @@ impl Recipe {
     }
 
     /// Script that has to succeed on a test machine made from the template. `host` is the machine's name.
-    pub fn smoke_check(&self, host: &str) -> String {
+    pub(crate) fn smoke_check(&self, host: &str) -> String {
         let check = script(
             &[
                 ("EXPECTED_HOST", host),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use mesostack_cluster::{Observed, VirtualMachine, desired::Desired};
+use mesostack_cluster::{Desired, Observed, VirtualMachine};
 use mesostack_config::Role;
 
 use super::proposal::Difference;

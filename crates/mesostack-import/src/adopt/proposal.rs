@@ -8,9 +8,7 @@ use std::{
 
 use cloudstack::{Id, is_same_name};
 use mesostack_cluster::{
-    AdoptedNode, MachineState, Observed, Obstacle, ResourceRef, VirtualMachine,
-    desired::Desired,
-    plan::Plan,
+    AdoptedNode, Desired, MachineState, Observed, Obstacle, Plan, ResourceRef, VirtualMachine,
     planner::{after_adoption, plan},
 };
 use mesostack_config::{NodeName, Role};
@@ -247,7 +245,8 @@ fn check_counts(
 ) {
     let cluster = &desired.spec().cluster;
     // Adopted agents are in no group.
-    let has_group = |node: &NodeName| observed.record().group(&host_name_of(desired.spec(), *node)).is_some();
+    let has_group =
+        |node: &NodeName| observed.record().node(&host_name_of(desired.spec(), *node)).group.is_some();
     let existing = existing.iter().filter(|node| !has_group(node)).collect::<Vec<_>>();
     let all = || nodes.iter().map(|node| &node.name).chain(existing.iter().copied());
     for (role, in_file) in [(Role::Master, cluster.masters), (Role::Agent, cluster.agents)] {

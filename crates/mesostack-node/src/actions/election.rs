@@ -139,7 +139,7 @@ async fn delete(data: &ZooKeeperData, paths: &[String]) -> Result<(), SessionErr
 }
 
 /// Script that restarts services. Needs root and bash.
-pub fn restart_script(services: &BTreeSet<Unit>) -> String {
+pub(crate) fn restart_script(services: &BTreeSet<Unit>) -> String {
     Script::default()
         .array("SERVICES", services.iter().map(|unit| unit.name()))
         .text(include_str!("scripts/restart-services.sh"))

@@ -6,6 +6,9 @@ use tokio::time::Instant;
 
 use crate::data::gateway::{NODES_VERSION, VERSION_PATH};
 
+/// The first version whose gateways have all pages that [`read_page`] is used for.
+const VERSION_WITH_PAGES: u32 = 1;
+
 /// The reason why a gateway has not served a page.
 #[derive(Debug, thiserror::Error)]
 pub enum PageError {
@@ -31,7 +34,9 @@ pub async fn read_page<T: DeserializeOwned>(
     deadline: Instant,
 ) -> Result<T, PageError> {
     match gateway.page(path, deadline).await {
-        Err(error) if may_be_unknown_path(&error) && are_nodes_outdated(gateway, deadline).await? => {
+        Err(error)
+            if may_be_unknown_path(&error) && version(gateway, deadline).await? < VERSION_WITH_PAGES =>
+        {
             Err(PageError::OutdatedNodes)
         }
         answer => Ok(answer?),
@@ -43,10 +48,14 @@ pub async fn read_page<T: DeserializeOwned>(
 /// # Errors
 /// The gateway does not answer.
 pub async fn are_nodes_outdated(gateway: &Marathon, deadline: Instant) -> Result<bool, Error> {
+    Ok(version(gateway, deadline).await? < NODES_VERSION)
+}
+
+async fn version(gateway: &Marathon, deadline: Instant) -> Result<u32, Error> {
     match gateway.page::<VersionPage>(VERSION_PATH, deadline).await {
-        Ok(page) => Ok(page.version < NODES_VERSION),
+        Ok(page) => Ok(page.version),
         // Only nodes from before the first version lack this page.
-        Err(error) if may_be_unknown_path(&error) => Ok(true),
+        Err(error) if may_be_unknown_path(&error) => Ok(0),
         Err(error) => Err(error),
     }
 }
@@ -88,8 +97,8 @@ mod tests {
     async fn only_the_version_makes_a_failed_page_a_case_for_apply() {
         for status in [403, 404, 500] {
             assert_eq!(result(status, Err(status)).await, "outdated");
-            assert_eq!(result(status, Ok(NODES_VERSION - 1)).await, "outdated");
-            assert_eq!(result(status, Ok(NODES_VERSION)).await, status.to_string());
+            assert_eq!(result(status, Ok(VERSION_WITH_PAGES - 1)).await, "outdated");
+            assert_eq!(result(status, Ok(VERSION_WITH_PAGES)).await, status.to_string());
             assert_eq!(result(status, Ok(NODES_VERSION + 1)).await, status.to_string());
             assert_eq!(result(status, Err(503)).await, "503");
         }

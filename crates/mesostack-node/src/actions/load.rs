@@ -1,11 +1,7 @@
 //! The answers of Mesos and Marathon from which the number of agents and the moves of tasks are decided.
 
-use std::collections::BTreeMap;
-
-use jiff::Timestamp;
 use mesos::{
     AgentCapacity, AgentOverview, AgentVolumes, Capacity, CountedQueue, Marathon, RoleQuotas, RunSpec,
-    RunSpecList,
 };
 use mesostack_config::lengthened;
 use tokio::time::Instant;
@@ -26,8 +22,6 @@ pub struct Load {
     pub volumes: Vec<AgentVolumes>,
     /// The applications and pods. Here [`RunSpec::is_deploying`] is known for pods too.
     pub run_specs: Vec<RunSpec>,
-    /// The time at which each instance has last started, by the instance's id.
-    pub starts: BTreeMap<String, Timestamp>,
     pub launches: CountedQueue,
     pub quotas: RoleQuotas,
 }
@@ -36,11 +30,10 @@ impl SshNodes {
     pub(crate) async fn read_workloads(&self, masters: &[NodeEndpoint]) -> Option<Workloads> {
         let deadline = Instant::now() + lengthened(MARATHON_TIMEOUT);
         // Marathon is first, so that the resources of each listed task count as used.
-        let listed = match self.leading_marathon(masters, deadline).await {
+        let run_specs = match self.leading_marathon(masters, deadline).await {
             Some(marathon) => self.run_specs_with_versions(&marathon, deadline).await,
             None => None,
         };
-        let run_specs = listed.map(|listed| listed.run_specs);
         let (agents, quotas) = self.agents_and_quotas(masters).await?;
         Some(Workloads { capacity: agents.capacity, run_specs, quotas })
     }
@@ -49,7 +42,7 @@ impl SshNodes {
         let deadline = Instant::now() + lengthened(MARATHON_TIMEOUT);
         let marathon = self.leading_marathon(masters, deadline).await?;
         // Marathon is first, so that the resources of each listed task count as used.
-        let RunSpecList { mut run_specs, starts } = self.run_specs_with_versions(&marathon, deadline).await?;
+        let mut run_specs = self.run_specs_with_versions(&marathon, deadline).await?;
         let (agents, quotas) = self.agents_and_quotas(masters).await?;
         // The queue is last, so that no instance counts as waiting whose resources count as used.
         let deadline = Instant::now() + lengthened(MARATHON_TIMEOUT);
@@ -64,14 +57,13 @@ impl SshNodes {
             empty_agents: agents.empty_agents,
             volumes: agents.volumes,
             run_specs,
-            starts,
             launches,
             quotas,
         })
     }
 
-    async fn run_specs_with_versions(&self, marathon: &Marathon, deadline: Instant) -> Option<RunSpecList> {
-        let mut listed = marathon.run_spec_list(deadline).await.ok()?;
+    async fn run_specs_with_versions(&self, marathon: &Marathon, deadline: Instant) -> Option<Vec<RunSpec>> {
+        let mut listed = marathon.run_specs(deadline).await.ok()?;
         let mut known = self.known_versions.lock().await;
         let deadline = deadline.min(Instant::now() + lengthened(ANSWER_TIMEOUT));
         if let Err(error) = marathon.read_earlier_versions(&mut listed, &mut known, deadline).await {
@@ -109,7 +101,7 @@ mod tests {
     const THIRD: &str = "2027-01-01T00:00:03.001Z";
 
     /// Reads from a Marathon with these replies by their paths. Also counts the requests for versions.
-    async fn read(nodes: &SshNodes, replies: Value) -> (RunSpecList, usize) {
+    async fn read(nodes: &SshNodes, replies: Value) -> (Vec<RunSpec>, usize) {
         let requests = Arc::new(AtomicUsize::new(0));
         let counter = Arc::clone(&requests);
         let Gateway { marathon, .. } = Gateway::new(scripted(move |_, request| {
@@ -145,7 +137,7 @@ mod tests {
         for (ids, expected) in [(&["/lost", "/web"][..], 2), (&["/web"], 0), (&[], 0), (&["/web"], 1)] {
             let (listed, requests) = read(&nodes, scaled(ids)).await;
             assert_eq!(requests, expected, "{ids:?}");
-            assert!(ids.is_empty() || listed.run_specs[ids.len() - 1].versions.wanted_at_launch["old"] == 2);
+            assert!(ids.is_empty() || listed[ids.len() - 1].versions.wanted_at_launch["old"] == 2);
         }
     }
 
@@ -165,7 +157,7 @@ mod tests {
                 first: pod(FIRST, "a"),
             });
             let (listed, requests) = read(&nodes, replies).await;
-            assert_eq!((listed.run_specs[0].versions.outdated_instances.len(), requests), expected);
+            assert_eq!((listed[0].versions.outdated_instances.len(), requests), expected);
         }
     }
 }

@@ -58,7 +58,7 @@ impl Script {
     }
 
     /// Returns the text without comments and indentation, for user-data. No text in the script may span several lines.
-    pub fn into_code(self) -> String {
+    pub(crate) fn into_code(self) -> String {
         let code = self.0.lines().map(str::trim_start).filter(|line| !line.starts_with('#'));
         code.flat_map(|line| [line, "\n"]).collect()
     }

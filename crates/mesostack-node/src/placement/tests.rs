@@ -43,9 +43,9 @@ async fn disagreement(Case { flags, replies, moved, launched, waiting }: Case) -
     let deadline = Instant::now() + Duration::from_secs(60);
     let agents = master.agent_overview(deadline).await.unwrap().leading().unwrap();
     let quotas = master.quotas(deadline).await.unwrap().leading().unwrap();
-    let mut listed = marathon.run_spec_list(deadline).await.unwrap();
+    let mut listed = marathon.run_specs(deadline).await.unwrap();
     marathon.read_earlier_versions(&mut listed, &mut KnownVersions::default(), deadline).await.unwrap();
-    let spec = &listed.run_specs[0];
+    let spec = &listed[0];
     let keys = Vec::from_iter(flags.iter().map(|(name, value)| format!("{name} = '{value}'")));
     let file = with_sections(&format!("[marathon]\n{}", keys.join("\n")));
 

@@ -193,13 +193,8 @@ impl Logins {
         &self.groups
     }
 
-    /// Adds a login with a new password. Does nothing if the name has a login.
-    pub fn add(&mut self, name: &LoginName, kind: LoginKind) {
-        self.add_for_group(name, kind, &LoginGroup::default());
-    }
-
-    /// Adds a login like [`Self::add`]. The group limits only a login for deployments.
-    pub fn add_for_group(&mut self, name: &LoginName, kind: LoginKind, group: &LoginGroup) {
+    /// Adds a login with a new password. Does nothing if the name has a login. The group limits only a login for deployments.
+    pub fn add(&mut self, name: &LoginName, kind: LoginKind, group: &LoginGroup) {
         if self.get(name).is_none() {
             self.by_name.insert(name.clone(), Login { kind, password: password() });
             if kind == LoginKind::Deploy {

@@ -148,10 +148,6 @@ impl Protection {
             next.required = goal.measures;
             next.accepted = goal.measures;
             next.other_generation = None;
-            if !goal.measures.encryption {
-                // Earlier releases can read the state again.
-                next.key_generation = 1;
-            }
             Transition::Require
         } else {
             return None;

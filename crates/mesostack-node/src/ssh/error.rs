@@ -94,16 +94,9 @@ pub enum Error {
     /// Marathon has definitions that its role does not allow.
     #[error("{0}; {help}", help = RoleConflict::HELP)]
     Role(RoleConflict),
-    /// An implementation of `Nodes` lacks the method with this name. A method of another trait is named with its trait.
-    #[error(
-        "a request was not sent to the nodes, since their connection lacks `{method}`; implement that method",
-        method = with_trait(.0)
-    )]
+    /// A fake of `Nodes` in a test lacks the method with this name.
+    #[error("a request was not sent to the nodes, since their connection lacks `Nodes::{0}`")]
     NotImplemented(&'static str),
-}
-
-fn with_trait(method: &str) -> String {
-    if method.contains("::") { method.to_owned() } else { format!("Nodes::{method}") }
 }
 
 impl Error {

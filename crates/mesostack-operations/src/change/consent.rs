@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use mesostack_cluster::{Action, Observed, Sign, SnapshotOrigin, VolumeLoss, desired::Desired, plan::Plan};
+use mesostack_cluster::{Action, Desired, Observed, Plan, Sign, SnapshotOrigin, VolumeLoss};
 use mesostack_config::NodeName;
 use mesostack_messages::UserError;
 

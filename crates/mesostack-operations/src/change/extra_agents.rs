@@ -1,6 +1,6 @@
 //! Changes with extra agents: these are created first, take tasks while others leave, and are removed at the end.
 
-use mesostack_cluster::{Action, Applied, RequestedChanges, desired::Desired, planner::plan_last_steps};
+use mesostack_cluster::{Action, Applied, Desired, RequestedChanges, planner::plan_last_steps};
 use mesostack_config::{Node, NodeName};
 use miette::Result;
 

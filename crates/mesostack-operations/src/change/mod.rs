@@ -22,8 +22,8 @@ mod step_risks;
 
 use futures::FutureExt;
 use mesostack_cluster::{
+    Plan,
     lease::{self, Lease, ReleaseOutcome},
-    plan::Plan,
 };
 use mesostack_config::NodeName;
 use miette::Result;
@@ -164,7 +164,7 @@ impl Operation<'_> {
 ///
 /// # Errors
 /// The error of the work. If the lease was lost, that loss takes its place.
-pub async fn release_lease<T>(lease: Lease, ended: Result<T>, note: impl FnOnce(&str)) -> Result<T> {
+pub(crate) async fn release_lease<T>(lease: Lease, ended: Result<T>, note: impl FnOnce(&str)) -> Result<T> {
     let ended = ended.map_err(|error| match lease.check() {
         Ok(()) => error,
         Err(lost_lease) => lost_lease.into(),

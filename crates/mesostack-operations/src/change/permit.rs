@@ -1,6 +1,6 @@
 //! The permits of the commands. The driver refuses everything that the command's permit does not name.
 
-use mesostack_cluster::{ClusterChange, ClusterState, Effect, Observed, plan::Plan};
+use mesostack_cluster::{ClusterChange, ClusterState, Effect, Observed, Plan};
 use mesostack_config::{Source, Spec};
 use mesostack_messages::UserError;
 use miette::Result;

@@ -8,8 +8,8 @@ use std::{
 };
 
 use mesostack_cluster::{
-    Observed, Reads, RequestedChanges, ResourceRef, desired::Desired, discover, inspection::Draft,
-    plan::Plan, planner::plan_request, read_snapshot_policies,
+    Desired, Observed, Plan, Reads, RequestedChanges, ResourceRef, discover, inspection::Draft,
+    planner::plan_request, read_snapshot_policies,
 };
 use mesostack_config::{NodeName, Role};
 use mesostack_timeline::Estimate;

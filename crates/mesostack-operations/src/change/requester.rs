@@ -5,10 +5,8 @@ use std::{sync::Arc, time::Duration};
 use cloudstack::Client;
 use futures::future::select_ok;
 use mesostack_cluster::{
-    Observed, SavedPlan,
-    desired::Desired,
+    Desired, Observed, Plan, SavedPlan,
     inspection::{Draft, Requester, SecretCounts},
-    plan::Plan,
     save_plan,
 };
 use mesostack_config::lengthened;

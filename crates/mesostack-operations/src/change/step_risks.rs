@@ -67,13 +67,13 @@ impl<'a> StepRisks<'a> {
     fn is_given_up(&self, host_name: &str) -> bool {
         let Planned { desired, observed, .. } = self.planned;
         let Some(node) = observed.node(desired.cluster(), host_name) else { return false };
-        node.is_leaving() || (node.data_disk.is_none() && observed.record().is_extra_agent(host_name))
+        node.is_leaving() || (node.data_disk.is_none() && observed.record().node(host_name).is_extra)
     }
 
     /// Returns the group of the step's agent, if the file lacks that group and a repair has added it.
     pub(super) fn unknown_group(&self, action: &Action) -> Option<&'a str> {
         let Planned { desired, observed, .. } = self.planned;
-        let group = observed.record().group(action.host_name()?)?;
+        let group = observed.record().node(action.host_name()?).group.as_deref()?;
         let is_unknown =
             self.file.cluster.group(group).is_none() && desired.spec().cluster.group(group).is_some();
         is_unknown.then_some(group)

@@ -6,7 +6,7 @@
 //! rules of the gateways. So it gets no public request when it returns, until a later plan has set it up.
 
 use futures::future::try_join_all;
-use mesostack_cluster::{Observed, RequestedChanges, desired::Desired};
+use mesostack_cluster::{Desired, Observed, RequestedChanges};
 use mesostack_config::{NodeName, lengthened};
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::{
@@ -94,7 +94,7 @@ fn add_login(
     {
         return Err(conflict(format!("has the group {other}")));
     }
-    secrets.logins.add_for_group(name, kind, group);
+    secrets.logins.add(name, kind, group);
     Ok(())
 }
 
@@ -133,7 +133,7 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
             matches!(change, LoginChange::Remove(name) if secrets.logins.get(name).is_none());
         let logins = change.apply_to(secrets)?.logins.changes();
         // An interrupted change has saved the secrets without their tag, or has not configured all masters.
-        let is_configuring = current.logins.all > 0 && planned.observed.record().is_reconfiguring_masters();
+        let is_configuring = current.logins.all > 0 && planned.observed.record().is_reconfiguring_masters;
         if removes_unknown_name && logins == current.logins && !is_configuring {
             return Ok(Proposal::Done(false));
         }
@@ -286,7 +286,7 @@ fn masters(
     let mut masters = desired.spec().masters();
     masters.retain(|master| {
         desired.changes().include(master)
-            && !observed.has_outdated_logins(&node::host_name(desired.spec(), master))
+            && !observed.record().node(&node::host_name(desired.spec(), master)).has_outdated_logins
     });
     operation.inventory(observed).existing_endpoints(masters)
 }

@@ -240,7 +240,7 @@ pub(crate) async fn checked(
         let message = "the cluster has no nodes yet";
         return Err(UserError::new(message, "`mesostack apply` creates a protected cluster").into());
     }
-    change.check(planned.observed.protection(), planned.observed.is_marathon_stopped())?;
+    change.check(planned.observed.protection(), planned.observed.record().is_marathon_stopped)?;
     operation.check_permit(change.permit(), &planned).await?;
     Ok(planned)
 }
@@ -375,7 +375,7 @@ async fn change_data_access(
     let changed = confirmed.with_journal(async |listener| {
         let request = async |nodes: &dyn Services, master: &NodeEndpoint, deadline| {
             nodes.change_data_access(master, access, deadline).await?;
-            if access == DataAccess::Owner && observed.requires_zookeeper_logins() {
+            if access == DataAccess::Owner && observed.record().requires_zookeeper_logins {
                 // The rights of ZooKeeper's root name the earlier password too.
                 zookeeper_logins::request(nodes, master, deadline).await?;
             }

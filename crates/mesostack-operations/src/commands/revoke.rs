@@ -9,9 +9,7 @@
 
 use jiff::Zoned;
 use mesostack_cluster::{
-    Observed, OperatorList,
-    desired::Desired,
-    plan::Plan,
+    Desired, Observed, OperatorList, Plan,
     planner::{HostKeyChoice, plan_revocation_end, plan_revocation_start},
 };
 use mesostack_config::{Role, Spec};
@@ -221,7 +219,7 @@ fn check_operators(
     operation: &Operation<'_>,
     Planned { desired, observed, .. }: &Planned,
 ) -> Result<(), UserError> {
-    let is_recorded = OperatorList::of(&desired.spec().access.operators) == observed.record().operators();
+    let is_recorded = OperatorList::of(&desired.spec().access.operators) == observed.record().operators;
     let message = match operation.inventory(observed).outdated_operators().first() {
         Some(problem) => problem.to_string(),
         None if is_recorded => return Ok(()),

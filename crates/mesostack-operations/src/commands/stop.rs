@@ -3,9 +3,7 @@
 use futures::{FutureExt, future::select_ok};
 use jiff::Timestamp;
 use mesostack_cluster::{
-    ClusterState, Observed, StopMode,
-    desired::Desired,
-    plan::Plan,
+    ClusterState, Desired, Observed, Plan, StopMode,
     planner::{plan_start, plan_stop},
 };
 use mesostack_config::lengthened;

@@ -18,12 +18,10 @@ use devcloud::{
 };
 use mesos::AgentResources;
 use mesostack_cluster::{
-    Limits, Observed, OperatorKey,
+    Desired, Limits, Observed, OperatorKey, Plan,
     apply::{Context, apply_confirmed},
-    desired::Desired,
     discover, discover_existing,
     lease::{self, Holder, Lease, LeaseRequest},
-    plan::Plan,
     planner::{plan, plan_destruction},
 };
 use mesostack_config::{Document, Node};

@@ -8,8 +8,8 @@ use mesos::{
     Queue, QueueEntry, RegisteredAgent, RunSpec,
 };
 use mesostack_cluster::{
-    desired::Desired,
-    scaling::{Decision, SizeChange, situation::Situation},
+    Desired,
+    scaling::{Decision, Situation, SizeChange},
 };
 use mesostack_config::{Node, Role};
 use mesostack_node::{AGENT_PORT, nodes::Load};
@@ -103,7 +103,6 @@ impl Case {
             empty_agents: nodes.iter().map(|node| agent(node, 0.0, used + self.unused_processors)).collect(),
             volumes: Vec::new(),
             run_specs,
-            starts: BTreeMap::new(),
             launches,
             quotas: BTreeMap::new(),
         }

@@ -16,9 +16,8 @@ use devcloud::{
 };
 use ipnet::Ipv4Net;
 use mesostack_cluster::{
-    self as cluster, Observed, OperatorKey,
+    self as cluster, Desired, Observed, OperatorKey,
     apply::{Context, apply_confirmed},
-    desired::Desired,
     discover, find_or_make_key,
     planner::plan,
 };

@@ -23,7 +23,7 @@ async fn a_login_for_deployments_reaches_only_its_group_and_each_change_is_logge
     let name = "ci".parse().unwrap();
     let protection = Protection::of_new_cluster(Measures::ALL);
     let mut secrets = Secrets::new("mesos", today()).unwrap().for_protection(protection);
-    secrets.logins.add_for_group(&name, LoginKind::Deploy, &"/shop".parse().unwrap());
+    secrets.logins.add(&name, LoginKind::Deploy, &"/shop".parse().unwrap());
     let mut configuration =
         configuration(network, Protection { logins: secrets.logins.changes(), ..protection }, &secrets);
     let folder = tempfile::tempdir().unwrap();

@@ -310,6 +310,16 @@ async fn checks_close_their_connections_and_are_not_passed_to_the_leading_marath
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_open_gateway_says_its_version_and_has_no_teams_and_no_routes() {
+    let cluster = Cluster::start(Ipv4Addr::new(127, 90, 34, 0), 1).await;
+    let cluster = cluster.with_leaders().await;
+    let page = async |path| cluster.ask(MARATHON, path).await.unwrap();
+    assert!(page("/mesostack/version").await.ends_with(r#"{"version":1}"#));
+    assert!(page("/mesostack/teams").await.ends_with(r#"{"teams":[]}"#));
+    assert_eq!(cluster.status(MARATHON, "GET /mesostack/routes HTTP/1.1\r\n", b"").await, "404");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn libprocess_messages_are_refused_and_the_http_api_is_served() {
     let cluster = Cluster::start(Ipv4Addr::new(127, 90, 7, 0), 1).await;
     let cluster = cluster.with_leaders().await;

@@ -11,7 +11,7 @@ use jiff::civil::Date;
 use mesostack_config::Measures;
 use mesostack_node::{
     Configuration, Facts, GATEWAY_USER,
-    protection::{Goal, LoginChanges, LoginKind, Protection, Secrets},
+    protection::{Goal, LoginChanges, LoginGroup, LoginKind, Protection, Secrets},
 };
 use rustls::{
     ClientConfig, ClientConnection, RootCertStore, StreamOwned,
@@ -121,7 +121,7 @@ async fn each_kind_of_login_has_its_requests_and_a_framework_keeps_its_own_name(
     let mut secrets = Secrets::new("mesos", today()).unwrap().for_protection(protection);
     let [full, read_only, framework] = LoginKind::ALL.map(|kind| {
         let name = kind.to_string().parse().unwrap();
-        secrets.logins.add(&name, kind);
+        secrets.logins.add(&name, kind, &LoginGroup::default());
         login(&kind.to_string(), secrets.logins.get(&name).unwrap().password.expose_secret())
     });
     protection.logins = secrets.logins.changes();

@@ -4,11 +4,9 @@ use std::{sync::Arc, time::Duration};
 
 use cloudstack::{Client, Effect, Id, JobLength, resource::*};
 use mesostack_cluster::{
-    Limits, Observed, OperatorKey, RequestedChanges,
+    Desired, Limits, Observed, OperatorKey, Plan, RequestedChanges,
     apply::Context,
-    desired::Desired,
     discover, discover_existing,
-    plan::Plan,
     planner::{plan, plan_destruction, plan_record_repair},
 };
 use mesostack_config::Document;

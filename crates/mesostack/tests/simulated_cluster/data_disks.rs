@@ -10,7 +10,7 @@ use cloudstack::{
         Volume,
     },
 };
-use mesostack_cluster::{discover_existing, inventory::kept_disks, planner::plan_destruction};
+use mesostack_cluster::{discover_existing, inventory::left_disks, planner::plan_destruction};
 use mesostack_config::Role;
 use mesostack_operations::commands::upgrade::Options;
 use secrecy::ExposeSecret;
@@ -65,7 +65,7 @@ impl TestCluster {
 
     /// Returns the agents whose disks `mesostack list` shows as kept.
     pub(crate) async fn kept(&self) -> Vec<String> {
-        kept_disks(&self.client()).await.expect("a list").into_iter().map(|disk| disk.agent).collect()
+        left_disks(&self.client()).await.expect("a list").kept.into_iter().map(|disk| disk.agent).collect()
     }
 
     /// Returns how agents were removed from Mesos since the last call.

@@ -91,7 +91,7 @@ async fn one_command_writes_the_tags_back_in_each_kind_of_network_and_no_other_c
 
         let observed = discover_existing(&zone.client(), &operation.desired).await.expect("lists");
         assert_eq!(observed.machines.len(), 5);
-        assert_eq!(observed.network.expect("the cluster").tags, tags);
+        assert_eq!(*observed.record().texts(), tags);
         assert_eq!(inventory::clusters(&zone.client()).await.expect("lists")[0].running, 5);
         for destroys in [false, true] {
             assert_refused(

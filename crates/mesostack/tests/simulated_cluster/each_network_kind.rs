@@ -72,7 +72,7 @@ async fn assert_guarded_in_shared_network(account: &Account, observed: &Observed
         .flat_map(|port| operators.iter().map(move |source| format!("{port}-{source}")));
     let wanted =
         of_operators.chain([80, 443].map(|port| format!("{port}-203.0.113.0/24"))).collect::<BTreeSet<_>>();
-    let tags = observed.network.as_ref().expect("a network").tags.keys();
+    let tags = observed.record().texts().keys();
     assert_eq!(
         tags.filter_map(|key| key.strip_prefix("mesostack.allow."))
             .map(str::to_owned)
@@ -176,7 +176,10 @@ async fn live(account: &Account, place: Place, mut passed: impl FnMut(&str)) {
     }
     account.recover_tags(&file).await;
     let listed = account.client.list(&ListTags::new().resource_id(holder)).await.expect("tags");
-    assert_eq!(listed.into_iter().map(|tag| (tag.key, tag.value)).collect::<BTreeMap<_, _>>(), network.tags);
+    assert_eq!(
+        listed.into_iter().map(|tag| (tag.key, tag.value)).collect::<BTreeMap<_, _>>(),
+        *network.record.texts()
+    );
     passed("deleted tags of the network");
 
     let agent = id(&observed, "mesos-agent-2");

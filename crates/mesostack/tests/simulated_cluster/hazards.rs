@@ -8,7 +8,7 @@ use cloudstack::{
 };
 use devcloud::faults::FaultyTransport;
 use jiff::SignedDuration;
-use mesostack_cluster::{inspection::validate, plan::Plan};
+use mesostack_cluster::{Plan, inspection::validate};
 use mesostack_operations::lease_problems;
 use miette::Diagnostic as _;
 use serde_json::Value;

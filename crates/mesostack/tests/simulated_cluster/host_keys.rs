@@ -96,7 +96,7 @@ impl TestCluster {
     async fn with_keys_of_user_data(file: &str) -> Self {
         let cluster = Self::running(file).await;
         let (.., observed) = cluster.plan(&cluster.client(), file).await;
-        let tags = observed.network.expect("a network").tags.into_keys();
+        let tags = observed.record().texts().keys().cloned();
         cluster
             .lose_tags(
                 &tags

@@ -6,7 +6,7 @@ use std::{
 };
 
 use cloudstack::Id;
-use mesostack_cluster::{Action, output::output, plan::Plan};
+use mesostack_cluster::{Action, Plan, output::output};
 use mesostack_messages::events::{Event, Listener};
 use rand::{RngExt, SeedableRng, rngs::StdRng, seq::IteratorRandom};
 use tokio_util::sync::CancellationToken;

@@ -292,7 +292,10 @@ async fn a_backup_keeps_the_earlier_snapshots_until_its_file_is_written() {
     let finish = async |cluster: &TestCluster, at: &str| {
         let listed = mesostack_cluster::inventory::snapshots(&cluster.client()).await.expect("a list");
         let is_written = cluster.nodes.disks.folder().join("all.tar.gz.age").exists();
-        assert!(is_written || listed["mesos-agent-2"].iter().any(|one| one.id == saved.snapshot()), "{at}");
+        assert!(
+            is_written || listed["mesos-agent-2"].iter().any(|one| one.snapshot.id == saved.snapshot()),
+            "{at}"
+        );
         run(cluster, cluster.client()).await;
         assert_eq!(cluster.origins().await, [SnapshotOrigin::Backup], "{at}");
     };

@@ -3,7 +3,7 @@
 use std::{sync::atomic::Ordering, time::Duration};
 
 use mesos::DefinitionKind::{App, Pod};
-use mesostack_cluster::{desired::MoveOptions, plan::Plan};
+use mesostack_cluster::{MoveOptions, Plan};
 use mesostack_operations::commands::upgrade::{self, MaxUnavailable, Options};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -55,7 +55,7 @@ impl TestCluster {
     pub(crate) async fn assert_nothing_is_pending(&self) {
         let (.., observed) = self.plan(&self.client(), file(3, 3)).await;
         assert_eq!(observed.machines.len(), 3 + 3);
-        let tags = observed.network.expect("a network").tags;
+        let tags = observed.record().texts();
         assert!(!tags.keys().any(|key| key.contains(".moving.") || key.contains(".leaving.")), "{tags:?}");
     }
 

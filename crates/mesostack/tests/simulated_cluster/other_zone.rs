@@ -5,7 +5,7 @@ use std::sync::Arc;
 use cloudstack::Client;
 use devcloud::InProcess;
 use mesostack_cluster::{
-    discover_existing, find_zone, inspection::validate, plan::Plan, planner::plan_destruction,
+    Plan, discover_existing, find_zone, inspection::validate, planner::plan_destruction,
 };
 
 use crate::{

@@ -6,7 +6,7 @@ use cloudstack::{
     JobLength, TagList,
     resource::{CreateTags, DeleteSshKeyPair, ListSshKeyPairs, RegisterSshKeyPair},
 };
-use mesostack_cluster::{OperatorKey, host_key_tag, plan::Plan};
+use mesostack_cluster::{OperatorKey, Plan, host_key_tag};
 use remote::Identity;
 use tokio::time::Instant;
 

@@ -125,6 +125,8 @@ async fn agents_get_new_passwords_after_a_recovery_that_was_killed_without_their
     cluster.lose_masters().await;
     let (_, desired, observed) = cluster.plan(&cluster.client(), &file(3, 1)).await;
     let mut after = after_masters_removal(&desired, &observed);
-    after.network.as_mut().expect("a network").tags.remove("mesostack.node.mesos-agent-1").expect("a tag");
+    let mark = "mesostack.node.mesos-agent-1".to_owned();
+    assert!(after.tag(&mark).is_some());
+    after.network.as_mut().expect("a network").change_record(&[], &[mark]);
     assert_eq!(desired.protection(&after).generation, 2);
 }

@@ -266,7 +266,7 @@ async fn a_stopped_cluster_of_each_release_is_recognized() {
         let stored = Stored::of(release);
         let cluster = stored.cluster("stopped").await;
         let (_, _, observed) = cluster.plan(&cluster.client(), &stored.text("running/unchanged.toml")).await;
-        assert!(observed.stopped_since().is_some(), "{release}");
+        assert!(observed.record().stopped_since.is_some(), "{release}");
     }
 }
 

@@ -1,11 +1,9 @@
 //! Short forms of the calls that plan, inspect and apply.
 
 use mesostack_cluster::{
-    Applied, ClusterChange, Observed, PlanOptions, Unfinished, Volumes,
+    Applied, ClusterChange, Desired, Observed, Plan, PlanOptions, Unfinished, Volumes,
     apply::{Context, apply_confirmed},
-    desired::Desired,
     inspection::Draft,
-    plan::Plan,
 };
 use mesostack_config::NodeName;
 use mesostack_node::nodes::Nodes;

@@ -468,10 +468,15 @@ impl Scheduler {
             });
         }
         let empty_agents = capacity.agents.iter().map(empty).collect();
-        let tasks = self.applications.values().flat_map(|application| &application.tasks);
-        let starts =
-            tasks.filter_map(|task| Some((task.id.clone(), read_at - task.ready_at?.elapsed()))).collect();
-        Some(Load { capacity, empty_agents, volumes, run_specs: run_specs?, starts, launches, quotas })
+        let mut run_specs = run_specs?;
+        for spec in &mut run_specs {
+            let tasks = self.applications.get(&spec.id).map_or(&[][..], |application| &application.tasks);
+            for instance in &mut spec.instances {
+                let task = tasks.iter().find(|task| task.id == instance.id);
+                instance.started_at = task.and_then(|task| Some(read_at - task.ready_at?.elapsed()));
+            }
+        }
+        Some(Load { capacity, empty_agents, volumes, run_specs, launches, quotas })
     }
 
     /// Removes the agents whose machines are gone, as the leading master does after a while.

@@ -62,7 +62,7 @@ impl TestCluster {
             .expect("a list")
             .into_values()
             .flatten()
-            .map(|one| one.origin)
+            .map(|one| one.snapshot.origin)
             .collect()
     }
 

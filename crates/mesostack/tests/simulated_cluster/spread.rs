@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mesos::DefinitionKind::{App, Pod};
-use mesostack_cluster::desired::MoveOptions;
+use mesostack_cluster::MoveOptions;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::{

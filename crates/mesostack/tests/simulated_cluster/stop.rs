@@ -149,7 +149,7 @@ async fn a_cluster_stays_stopped_while_the_cloud_starts_no_master() {
     ));
     let error = cluster.switch(Switch::Start).await.expect_err("no machine starts");
     assert!(error.contains("maintenance") && error.contains("destroy them in CloudStack"), "{error}");
-    assert!(cluster.plan(&cluster.client(), file(3, 2)).await.2.stopped_since().is_some());
+    assert!(cluster.plan(&cluster.client(), file(3, 2)).await.2.record().stopped_since.is_some());
 
     // The way out that the error names.
     cluster.zone.set_faults(&Faults::seeded(1));

@@ -7,7 +7,7 @@ use cloudstack::{
     resource::{CreateFirewallRule, ListFirewallRules, Protocol},
 };
 use mesos::DefinitionKind::App;
-use mesostack_cluster::{Action, ExistingSnapshots, PlanOptions, desired::MoveOptions, plan::Plan};
+use mesostack_cluster::{Action, ExistingSnapshots, MoveOptions, Plan, PlanOptions};
 use mesostack_config::Role;
 use mesostack_operations::{
     commands::{apply::change_cluster, upgrade::Options},

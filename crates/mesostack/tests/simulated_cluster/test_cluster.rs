@@ -19,13 +19,11 @@ use devcloud::{
 };
 use jiff::SignedDuration;
 use mesostack_cluster::{
-    Applied, Limits, Observed, OperatorKey, PlanOptions, Unfinished,
+    Applied, Desired, Limits, Observed, OperatorKey, Plan, PlanOptions, Unfinished,
     apply::Context,
-    desired::Desired,
     discover, discover_existing, host_key_tag,
     lease::{self, Holder, Lease, LeaseError, LeaseRequest},
     output::machine_addresses,
-    plan::Plan,
     planner::{plan_destruction, plan_request},
 };
 use mesostack_config::Document;

@@ -5,8 +5,8 @@ use std::{collections::BTreeSet, net::Ipv4Addr, sync::MutexGuard, time::Duration
 use cloudstack::{JobLength, resource::StopVirtualMachine};
 use mesos::{Address, AgentVolumes, DefinitionKind, LocalVolume, RegisteredAgent};
 use mesostack_cluster::{
-    Observed, PersistentVolume, StepError, Unfinished, desired::Desired, inspection::Draft, lease::Lease,
-    plan::Plan, planner::plan_destruction, save_plan,
+    Desired, Observed, PersistentVolume, Plan, StepError, Unfinished, inspection::Draft, lease::Lease,
+    planner::plan_destruction, save_plan,
 };
 use mesostack_node::FrameworkVolumes;
 use mesostack_operations::commands::stop::stop;

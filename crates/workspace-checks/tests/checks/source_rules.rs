@@ -38,7 +38,7 @@ fn product_sources() -> Vec<(String, String)> {
 #[test]
 fn only_the_record_reads_and_spells_tags() {
     let raw = Regex::new(concat!(
-        r#"(network|volume|template|machine)\w*(\(\))?\s*\.tags\b|observed\s*\.tag\(|\.display_name\b[^(,]"#,
+        r#"(network|record|volume|template|machine)\w*(\(\))?\s*\.tags\b|observed\s*\.tag\(|\.display_name\b[^(,]"#,
         r#"|(Create|Delete|List)Tags::new|"mesostack\.(\{|[a-z]+\.)"#
     ))
     .expect("a pattern");

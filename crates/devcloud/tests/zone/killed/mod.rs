@@ -124,7 +124,7 @@ fn serves_until_it_is_killed() {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
     let (places, options) =
         (victim.places(Path::new(&directory)), victim.options(port.parse().expect("a port")));
-    let served = host::serve(&places, &options, shutdown);
+    let served = host::serve(&places, &options, host::Variant::default(), shutdown);
     runtime.expect("a runtime").block_on(served).expect("served");
 }
 

@@ -58,10 +58,6 @@ struct TaskReply {
 }
 
 impl AppReply {
-    pub(super) fn starts(&self) -> impl Iterator<Item = (String, Timestamp)> {
-        self.tasks.iter().filter_map(|task| Some((task.id.clone(), task.started_at?)))
-    }
-
     fn versions(&self) -> Versions {
         let mut versions = Versions::default();
         for task in self.tasks.iter().filter(|task| task.version < self.version) {
@@ -133,6 +129,7 @@ impl From<AppReply> for RunSpec {
             is_ready: task.is_ready(app.health_checks.len()),
             health: task.health_check_results.iter().map(HealthReply::health).max(),
             launches: launches(&task.id),
+            started_at: task.started_at,
             defined_ports: app.needs.defined_ports(&task.ports),
             id: task.id,
             agent_id: task.slave_id,
@@ -201,10 +198,6 @@ struct PodInstanceReply {
 }
 
 impl PodReply {
-    pub(super) fn starts(&self) -> impl Iterator<Item = (String, Timestamp)> {
-        self.instances.iter().filter_map(|one| Some((one.id.clone(), one.status_since?)))
-    }
-
     fn versions(&self) -> Versions {
         let ids = self.earlier_instances();
         let earlier = self.instances.iter().filter(|one| ids.contains(&one.id));
@@ -267,7 +260,7 @@ impl From<PodReply> for RunSpec {
             TaskFailure { at: ended.terminated_at, host, message: without_secrets(&ended.message) }
         });
         let instances = pod.instances.into_iter().map(
-            |PodInstanceReply { id, status, agent_id, agent_hostname, containers, .. }| {
+            |PodInstanceReply { id, status, agent_id, agent_hostname, containers, status_since, .. }| {
                 let conditions = containers.iter().flat_map(|container| &container.conditions);
                 // Without a report the value is "false" too.
                 let reported = conditions.filter(|one| one.reason == "health-reported-by-mesos");
@@ -288,6 +281,7 @@ impl From<PodReply> for RunSpec {
                         .map(|one| if one.value == "true" { Health::Passing } else { Health::Failing })
                         .max(),
                     launches: containers.iter().map(|one| launches(&one.container_id)).max().unwrap_or(1),
+                    started_at: status_since,
                 }
             },
         );

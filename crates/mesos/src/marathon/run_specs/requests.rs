@@ -6,8 +6,8 @@ use hyper::StatusCode;
 use jiff::Timestamp;
 use tokio::time::Instant;
 
+use super::RunSpec;
 use super::replies::{AppReply, AppsReply, OneAppReply, PodReply};
-use super::{RunSpec, RunSpecList};
 use crate::Error;
 use crate::marathon::{DefinitionKind, Marathon, definitions::is_unknown_path};
 
@@ -63,18 +63,6 @@ impl Marathon {
             spec
         };
         Ok(all.map(without_earlier_health).collect())
-    }
-
-    /// Returns the same as [`Marathon::run_specs`], with the start of each instance.
-    ///
-    /// # Errors
-    /// See [`Marathon::apps`].
-    pub async fn run_spec_list(&self, deadline: Instant) -> Result<RunSpecList, Error> {
-        let (apps, pods) = self.apps_and_pods(deadline).await?;
-        let starts =
-            apps.iter().flat_map(AppReply::starts).chain(pods.iter().flat_map(PodReply::starts)).collect();
-        let run_specs = apps.into_iter().map(RunSpec::from).chain(pods.into_iter().map(RunSpec::from));
-        Ok(RunSpecList { run_specs: run_specs.collect(), starts })
     }
 
     async fn apps_and_pods(&self, deadline: Instant) -> Result<(Vec<AppReply>, Vec<PodReply>), Error> {

@@ -94,7 +94,7 @@ impl Mover {
         let absence =
             if leaving.instances.iter().all(agent_returns) { Absence::Temporary } else { Absence::Permanent };
         let was_complete =
-            self.applications.get(&leaving.spec.id).is_some_and(|application| application.may_raise());
+            self.applications.get(&leaving.spec.id).is_some_and(|application| !application.is_incomplete());
         was_complete && is_unmovable(leaving.spec, moved, absence)
     }
 }

@@ -43,7 +43,7 @@ pub(in crate::planner) fn check_fewer(
         return;
     }
     // While masters are being added, the next one may already be known to the others.
-    let reconfiguring = observed.record().is_reconfiguring_masters();
+    let reconfiguring = observed.record().is_reconfiguring_masters;
     if !ensemble_state.shrinks(to) && (machines.leaving_masters.is_empty() || !reconfiguring) {
         return;
     }
@@ -69,7 +69,7 @@ pub(in crate::planner) fn check_fewer(
         let address = desired.spec.node(Role::Master, *number).map(|node| node.address);
         machines.blocked.contains(&name)
             || machine.address != address
-            || observed.record().host_key(&name).is_none()
+            || observed.record().node(&name).host_key.is_none()
             || observed.is_adopted(machine)
     };
     let unmanageable = (1..=from).filter(is_unmanageable).collect::<Vec<_>>();

@@ -101,7 +101,7 @@ impl EnsembleState {
     pub(super) fn of(desired: &Desired, observed: &Observed) -> Self {
         let name = |number| NodeName::master(number).host_name(desired.cluster());
         let record = observed.record();
-        let mark = |number| record.set_up_mark(&name(number));
+        let mark = |number| record.node(&name(number)).set_up_mark.as_ref();
         let machine = |number| observed.machine(&name(number)).filter(|machine| machine.state.is_usable());
         let marked = desired.masters().filter_map(|master| {
             let number = master.node.number;
@@ -111,7 +111,7 @@ impl EnsembleState {
         // Without machines and marks, no master was configured for the number in the tag.
         let has_any_master =
             marked.is_some() || desired.masters().any(|master| observed.machine(&master.host_name).is_some());
-        let written = if has_any_master { record.master_counts().max() } else { None };
+        let written = if has_any_master { record.master_counts.last().copied() } else { None };
         let is_configured_for = |number, of: u16| {
             mark(number).and_then(|mark| mark.masters()).is_some_and(|masters| masters >= of)
         };
@@ -130,11 +130,10 @@ impl EnsembleState {
         let gone = (1..=masters).filter(|number| was_set_up(number) && !holders.contains(number)).collect();
         // Marks are deleted and written again while masters are reconfigured. An interrupted run can leave
         // none.
-        let was_healthy =
-            record.is_reconfiguring_masters() || (1..=masters).any(|number| was_set_up(&number));
+        let was_healthy = record.is_reconfiguring_masters || (1..=masters).any(|number| was_set_up(&number));
         let initializers = (1..=masters).filter_map(|number| {
-            let id = record.initializer(&name(number))?;
-            Some((number, machine(number).is_some_and(|machine| machine.reference.id.as_str() == id)))
+            let id = record.initializers.get(&name(number))?;
+            Some((number, machine(number).is_some_and(|machine| machine.reference.id == *id)))
         });
         Self {
             masters,
@@ -183,7 +182,7 @@ impl EnsembleState {
     /// step asks the master itself before it changes the master.
     fn serves(&self, desired: &Desired, observed: &Observed, number: u16) -> bool {
         let name = NodeName::master(number).host_name(desired.cluster());
-        let may_lack_mark = observed.record().is_reconfiguring_masters() && self.has_data(number);
+        let may_lack_mark = observed.record().is_reconfiguring_masters && self.has_data(number);
         observed.runs(&name) && (observed.was_set_up(&name) || may_lack_mark)
     }
 

@@ -8,7 +8,7 @@ use crate::{
     record::Entry,
     state::MachineState,
     steps::{Action, Discard, RollOut, WriteTags},
-    test_model::{complete_cluster, desired, empty_zone, simulate_step},
+    test_model::{complete_cluster, desired, empty_zone, remove_tag, set_tag, simulate_step},
 };
 
 fn steps(plan: &crate::plan::Plan) -> Vec<&Action> {
@@ -73,15 +73,14 @@ fn masters_that_were_never_healthy_count_as_an_ensemble() {
 #[test]
 fn ensemble_grows_while_marks_are_being_rewritten() {
     let mut observed = complete_cluster(&desired(4, 1));
-    let tags = &mut observed.network.as_mut().expect("it").tags;
-    tags.insert(TagKind::ReconfiguringMasters.key(), "told".to_owned());
+    set_tag(&mut observed, TagKind::ReconfiguringMasters.key(), "told".to_owned());
     for number in 1..=4 {
-        tags.remove(&TagKind::SetUp.key_for(format!("mesos-master-{number}")));
+        remove_tag(&mut observed, TagKind::SetUp.key_for(format!("mesos-master-{number}")));
     }
     let grown = plan(&desired(5, 1), &observed);
     assert!(grown.obstacles().is_empty(), "{grown}");
     assert!(steps(&grown).iter().any(|action| matches!(action, Action::RollOut(_))), "{grown}");
-    observed.network.as_mut().expect("it").tags.remove(&TagKind::ReconfiguringMasters.key());
+    remove_tag(&mut observed, TagKind::ReconfiguringMasters.key());
     assert_eq!(plan(&desired(5, 1), &observed).obstacles().len(), 1, "nobody has ever seen them serve");
 }
 
@@ -90,9 +89,8 @@ fn tag_is_written_before_masters_are_reconfigured() {
     let wanted = desired(3, 1);
     let mut observed = complete_cluster(&wanted);
     let key = TagKind::SetUp.key_for("mesos-master-1");
-    let tags = &mut observed.network.as_mut().expect("it").tags;
-    let other = format!("{} other 3", tags[&key].split(' ').next().expect("a machine"));
-    tags.insert(key, other);
+    let other = format!("{} other 3", observed.record().texts()[&key].split(' ').next().expect("a machine"));
+    set_tag(&mut observed, key, other);
     let plan = plan(&wanted, &observed);
     let Some(Action::WriteTags(WriteTags { set, .. })) = steps(&plan).first().copied() else {
         panic!("{plan}")
@@ -106,13 +104,12 @@ fn tag_is_written_before_masters_are_reconfigured() {
 fn ensemble_grows_from_the_smallest_configured_number() {
     let wanted = desired(4, 1);
     let mut observed = complete_cluster(&wanted);
-    let tags = &mut observed.network.as_mut().expect("it").tags;
-    tags.remove(&TagKind::Masters.key_for(4));
-    tags.insert(TagKind::Masters.key_for(3), "told".to_owned());
+    remove_tag(&mut observed, TagKind::Masters.key_for(4));
+    set_tag(&mut observed, TagKind::Masters.key_for(3), "told".to_owned());
     assert_eq!(EnsembleState::of(&wanted, &observed).masters, 4, "all are marked");
     let key = TagKind::SetUp.key_for("mesos-master-2");
     let old = observed.tag(&key).expect("a mark").replace(" 4 ", " 3 ");
-    observed.network.as_mut().expect("it").tags.insert(key, old);
+    set_tag(&mut observed, key, old);
     assert_eq!(EnsembleState::of(&wanted, &observed).masters, 3);
 }
 

@@ -28,7 +28,7 @@ fn by_group(observed: &Observed) -> BTreeMap<String, BTreeMap<u16, Id>> {
         let Some(number) = name.strip_prefix("mesos-agent-").and_then(|number| number.parse().ok()) else {
             continue;
         };
-        let group = observed.record().group(name).unwrap_or_default().to_owned();
+        let group = observed.record().node(name).group.as_deref().unwrap_or_default().to_owned();
         groups.entry(group).or_default().insert(number, machine.reference.id.clone());
     }
     groups
@@ -68,7 +68,7 @@ fn agents_of_a_group_that_is_gone_are_drained_and_their_tags_removed() {
     assert_eq!(next.steps.iter().filter(|step| matches!(step.action, Action::Drain(_))).count(), 2);
     assert!(lines(&next).iter().any(|line| line.ends_with("(the file has no group gpu)")), "{next}");
     assert_eq!(agents(&observed), ["1"]);
-    assert!(observed.record().texts().all(|(key, _)| !key.contains("agent-2")), "{:?}", observed.network);
+    assert!(observed.record().texts().keys().all(|key| !key.contains("agent-2")), "{:?}", observed.network);
 }
 
 #[test]

@@ -61,7 +61,7 @@ fn fewer_agents_in_the_file_remove_the_highest_numbers_with_their_rules() {
     let after = plan(&fewer, &observed);
     assert!(after.is_empty() && after.drift().is_empty(), "{after}");
     assert_eq!((agents(&observed), observed.port_forwarding_rules.len()), (vec!["1"], 4));
-    assert!(network(&mut observed).tags.keys().all(|key| !key.ends_with("agent-2")));
+    assert!(observed.record().texts().keys().all(|key| !key.ends_with("agent-2")));
 }
 
 #[test]

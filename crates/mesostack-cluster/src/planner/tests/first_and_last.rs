@@ -104,7 +104,7 @@ fn destruction_removes_the_network_last() {
 fn destruction_keeps_unmanaged_resources() {
     let desired = desired(1, 1);
     let mut observed = complete_cluster(&desired);
-    network(&mut observed).tags.remove(&TagKind::KeyPair.key());
+    remove_tag(&mut observed, TagKind::KeyPair.key());
     let down = crate::planner::plan_destruction(&desired, &observed);
     assert!(!has(&down, |action| matches!(action, Action::DeleteKeyPair(_))));
     observed.machines.push(VirtualMachine { reference: named("jumphost"), ..observed.machines[0].clone() });
@@ -123,7 +123,7 @@ fn only_a_new_cluster_rotates_its_tasks_output_unless_the_file_says_otherwise() 
     let mut observed = complete_cluster(&desired(1, 1));
     assert_eq!([chosen(None, &empty_zone(&desired(1, 1))), chosen(None, &observed)], [Some(5); 2]);
     assert_eq!(chosen(Some(0), &observed), Some(0));
-    network(&mut observed).tags.remove(&TagKind::RotatesOutput.key());
+    remove_tag(&mut observed, TagKind::RotatesOutput.key());
     assert_eq!([chosen(None, &observed), chosen(Some(7), &observed)], [None, Some(7)]);
     // The loss of all machines makes no new cluster.
     observed.machines = empty_zone(&desired(1, 1)).machines;

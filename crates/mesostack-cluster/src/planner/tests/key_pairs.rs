@@ -17,7 +17,7 @@ fn seen_for_another(observed: &Observed) -> Observed {
 }
 
 fn pairs(observed: &Observed) -> Vec<&str> {
-    observed.record().key_pairs().map(|pair| pair.name).collect()
+    observed.record().key_pairs.iter().map(|pair| pair.name.as_str()).collect()
 }
 
 #[test]

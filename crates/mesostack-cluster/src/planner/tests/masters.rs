@@ -48,7 +48,7 @@ fn masters_are_added_only_while_all_serve() {
     let mut observed = complete_cluster(&desired(3, 1));
     let next = plan(&desired(4, 1), &observed);
     carry_out_some(&desired(4, 1), &mut observed, &next, |at| next.steps[at].action.phase() != Phase::Nodes);
-    network(&mut observed).tags.remove(&TagKind::HostKey.key_for("mesos-master-4"));
+    remove_tag(&mut observed, TagKind::HostKey.key_for("mesos-master-4"));
     blocked(&plan(&desired(4, 1), &observed), "master-4 cannot be configured, so it cannot be added");
 }
 
@@ -57,11 +57,10 @@ fn number_of_masters_is_read_from_any_mark() {
     let mut observed = complete_cluster(&desired(3, 1));
     let key = TagKind::SetUp.key_for("mesos-master-1");
     let machine = observed.machine("mesos-master-1").expect("it").reference.id.clone();
-    let tags = &mut network(&mut observed).tags;
-    tags.retain(|key, _| {
-        !["mesos-master-2", "mesos-master-3"].map(|name| TagKind::SetUp.key_for(name)).contains(key)
-    });
-    tags.insert(key, format!("{machine} old 3"));
+    for name in ["mesos-master-2", "mesos-master-3"] {
+        remove_tag(&mut observed, TagKind::SetUp.key_for(name));
+    }
+    set_tag(&mut observed, key, format!("{machine} old 3"));
     let next = plan(&desired(3, 1), &observed);
     simulate_plan(&desired(3, 1), &mut observed, &next);
     assert!(plan(&desired(3, 1), &observed).is_empty());
@@ -72,9 +71,8 @@ fn serving_masters_are_reconfigured_one_at_a_time() {
     let mut observed = complete_cluster(&desired(3, 1));
     for key in ["mesos-master-1", "mesos-master-2", "mesos-master-3"].map(|name| TagKind::SetUp.key_for(name))
     {
-        let tags = &mut network(&mut observed).tags;
-        let machine = tags[&key].split(' ').next().expect("a machine").to_owned();
-        tags.insert(key, format!("{machine} old 3"));
+        let machine = observed.record().texts()[&key].split(' ').next().expect("a machine").to_owned();
+        set_tag(&mut observed, key, format!("{machine} old 3"));
     }
     let next = plan(&desired(3, 1), &observed);
     assert_eq!(on_nodes(&next), ["set up masters one at a time", "await health", "mark nodes as set up"]);

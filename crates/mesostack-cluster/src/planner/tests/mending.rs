@@ -115,11 +115,10 @@ fn only_machines_that_were_never_set_up_lack_it() {
         lacking.map(|one| one.node.name()).collect::<Vec<_>>()
     };
     assert_eq!(lacks(&observed), [""; 0]);
-    let tags = &mut network(&mut observed).tags;
-    tags.remove(&TagKind::SetUp.key_for("mesos-agent-2"));
-    tags.remove(&TagKind::SetUp.key_for("mesos-master-3"));
+    remove_tag(&mut observed, TagKind::SetUp.key_for("mesos-agent-2"));
+    remove_tag(&mut observed, TagKind::SetUp.key_for("mesos-master-3"));
     assert_eq!(lacks(&observed), ["master-3", "agent-2"]);
-    network(&mut observed).tags.insert(TagKind::ReconfiguringMasters.key(), String::new());
+    set_tag(&mut observed, TagKind::ReconfiguringMasters.key(), String::new());
     assert_eq!(lacks(&observed), ["agent-2"], "masters lose their marks while they are reconfigured");
 }
 
@@ -138,11 +137,10 @@ fn plans_show_the_reasons_for_repairs() {
     let gone =
         Action::Destroy(Destroy { host_name: "mesos-agent-1".to_owned(), machine: id("mesos-agent-1") });
     simulate_step(&wanted, &mut observed, &gone);
-    let tags = &mut network(&mut observed).tags;
     let mark = |machine: &Id, digest: &str| format!("{machine} {digest}");
-    tags.insert(TagKind::SetUp.key_for("mesos-agent-2"), mark(&id("mesos-agent-2"), "old"));
-    tags.insert(TagKind::SetUp.key_for("mesos-agent-3"), mark(&id("mesos-agent-1"), "old"));
-    tags.remove(&TagKind::SetUp.key_for("mesos-agent-4"));
+    set_tag(&mut observed, TagKind::SetUp.key_for("mesos-agent-2"), mark(&id("mesos-agent-2"), "old"));
+    set_tag(&mut observed, TagKind::SetUp.key_for("mesos-agent-3"), mark(&id("mesos-agent-1"), "old"));
+    remove_tag(&mut observed, TagKind::SetUp.key_for("mesos-agent-4"));
     assert_eq!(
         reasons(&plan(&wanted, &observed)),
         [
@@ -152,11 +150,15 @@ fn plans_show_the_reasons_for_repairs() {
             "set up mesos-agent-4: it was never seen healthy",
         ]
     );
-    let tags = &mut network(&mut observed).tags;
-    tags.remove(&TagKind::SetUp.key_for("mesos-agent-1"));
-    let mark =
-        format!("{} -", tags[&TagKind::SetUp.key_for("mesos-agent-2")].split(' ').next().expect("a machine"));
-    tags.insert(TagKind::SetUp.key_for("mesos-agent-2"), mark);
+    remove_tag(&mut observed, TagKind::SetUp.key_for("mesos-agent-1"));
+    let mark = format!(
+        "{} -",
+        observed.record().texts()[&TagKind::SetUp.key_for("mesos-agent-2")]
+            .split(' ')
+            .next()
+            .expect("a machine")
+    );
+    set_tag(&mut observed, TagKind::SetUp.key_for("mesos-agent-2"), mark);
     let next = plan(&wanted, &observed);
     assert!(reasons(&next)[0].ends_with(
         ": its machine is gone, or an earlier run was interrupted before it \

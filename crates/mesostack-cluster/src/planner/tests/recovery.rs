@@ -10,7 +10,7 @@ fn an_interrupted_recovery_is_continued_before_anything_else() {
     let mut observed = complete_cluster(&before);
     lose(&before, &mut observed, "mesos-master-1");
     lose(&before, &mut observed, "mesos-master-2");
-    assert!(has_lost_masters(&before, &observed) && observed.interrupted_recovery().is_none());
+    assert!(has_lost_masters(&before, &observed) && observed.record().interrupted_recovery.is_none());
     let recovering =
         before.clone().with_changes(RequestedChanges { recovers: true, ..RequestedChanges::default() });
 

@@ -36,7 +36,7 @@ fn replaced_agent_is_drained_and_keeps_name_address_and_port() {
     assert_eq!(agents(&observed), ["2", "3"]);
     let after = plan(&desired(3, 2), &observed);
     assert!(after.is_empty() && after.drift().is_empty(), "{after}");
-    assert!(network(&mut observed).tags.keys().all(|key| !key.contains("leaving")));
+    assert!(observed.record().texts().keys().all(|key| !key.contains("leaving")));
 }
 
 /// Returns the notes about blocked nodes.
@@ -83,7 +83,7 @@ fn two_agents_with_wrong_addresses_are_replaced_one_after_another() {
 fn two_agents_without_host_keys_are_replaced_one_after_another() {
     let mut observed = complete_cluster(&desired(3, 2));
     for name in ["mesos-agent-1", "mesos-agent-2"] {
-        network(&mut observed).tags.remove(&TagKind::HostKey.key_for(name));
+        remove_tag(&mut observed, TagKind::HostKey.key_for(name));
     }
     let notes = remaining(&plan(&desired(3, 2), &observed));
     assert!(notes[0].contains("host key unknown") && notes[0].contains("mesostack replace agent-1"));
@@ -95,7 +95,7 @@ fn masters_without_host_keys_are_replaced_if_the_others_have_a_quorum() {
     let lost = |masters| {
         let mut observed = complete_cluster(&desired(masters, 1));
         for name in ["mesos-master-1", "mesos-master-2"] {
-            network(&mut observed).tags.remove(&TagKind::HostKey.key_for(name));
+            remove_tag(&mut observed, TagKind::HostKey.key_for(name));
         }
         observed
     };
@@ -105,16 +105,14 @@ fn masters_without_host_keys_are_replaced_if_the_others_have_a_quorum() {
     blocked(&refused, "master-2 cannot be configured: without master-1 the quorum could be lost");
     // When the host key of one master is recorded again, the other can be replaced.
     let mut observed = lost(3);
-    network(&mut observed)
-        .tags
-        .insert(TagKind::HostKey.key_for("mesos-master-1"), "ssh-ed25519 AAAA".to_owned());
+    set_tag(&mut observed, TagKind::HostKey.key_for("mesos-master-1"), "ssh-ed25519 AAAA".to_owned());
     mended_one_after_the_other(&mut observed, 3, 1, &["master-2"]);
 }
 
 #[test]
 fn blocked_node_does_not_stop_other_steps() {
     let mut observed = complete_cluster(&desired(3, 2));
-    network(&mut observed).tags.remove(&TagKind::HostKey.key_for("mesos-agent-1"));
+    remove_tag(&mut observed, TagKind::HostKey.key_for("mesos-agent-1"));
     observed.machines[3].state = MachineState::Stopped;
     observed.port_forwarding_rules.retain(|forward| forward.public_ports.0 != 2222);
     observed.machines[4].state = MachineState::Stopped;
@@ -199,7 +197,7 @@ fn an_adopted_node_is_advised_to_be_replaced_exactly_if_that_is_not_refused() {
             let id = &observed.machine(&machine.host_name).expect("a machine").reference.id;
             let mark = SetUpMark::adopted(id, machine.node.role, masters);
             let (key, value) = Entry::SetUp(&machine.host_name, &mark).tag();
-            network(&mut observed).tags.insert(key, value);
+            set_tag(&mut observed, key, value);
         }
         change(&mut observed);
         let now = plan(&wanted, &observed);
@@ -235,12 +233,11 @@ fn wrong_addresses_of_most_masters_are_an_obstacle() {
 fn masters_are_not_reconfigured_while_the_quorum_is_at_risk() {
     let otherwise = |masters| {
         let mut observed = complete_cluster(&desired(masters, 1));
-        network(&mut observed).tags.remove(&TagKind::HostKey.key_for("mesos-master-1"));
+        remove_tag(&mut observed, TagKind::HostKey.key_for("mesos-master-1"));
         for number in 1..=masters {
             let key = TagKind::SetUp.key_for(format!("mesos-master-{number}"));
-            let tags = &mut network(&mut observed).tags;
-            let machine = tags[&key].split(' ').next().expect("a machine").to_owned();
-            tags.insert(key, format!("{machine} old {masters}"));
+            let machine = observed.record().texts()[&key].split(' ').next().expect("a machine").to_owned();
+            set_tag(&mut observed, key, format!("{machine} old {masters}"));
         }
         observed
     };

@@ -33,9 +33,8 @@ fn an_unknown_measure_of_protection_is_an_obstacle_to_every_plan() {
 fn tags_of_others_are_no_obstacle() {
     let wanted = desired(1, 1);
     let mut observed = complete_cluster(&wanted);
-    network(&mut observed)
-        .tags
-        .extend(["owner", "mesostack", "mesostack-notes"].map(|key| (key.into(), "7".into())));
+    let tags = ["owner", "mesostack", "mesostack-notes"].map(|key| (key.into(), "7".into()));
+    network(&mut observed).change_record(&tags, &[]);
     let next = plan(&wanted, &observed);
     assert!(next.is_empty() && next.obstacles().is_empty(), "{next}");
 }

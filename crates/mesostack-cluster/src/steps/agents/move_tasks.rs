@@ -84,7 +84,7 @@ pub(crate) struct Moves {
 impl Moves {
     pub(crate) fn new(desired: &Desired, observed: &Observed, actions: &[&Action], limits: &Limits) -> Self {
         let now = Instant::now();
-        let mut mover = Mover::new(observed.record().moves().collect(), limits.health, now);
+        let mut mover = Mover::new(observed.record().moves.iter().cloned().collect(), limits.health, now);
         if !desired.restore().disks.is_empty() {
             mover.expect_other_disks();
         }

@@ -9,7 +9,7 @@ use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 use crate::test_model::TestCloud;
 use crate::{
     engine::StepError,
-    record::{Entry, Record, TagKind, tags_of},
+    record::{Entry, Record, TagKind},
     state::ResourceRef,
 };
 
@@ -34,8 +34,8 @@ impl StepKind for JoinNetwork {
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         // A lease is for one cluster, so another cluster may have joined the network while this plan was shown.
         for network in run.engine.client.list(&ListNetworks::new().id(&self.network.id)).await? {
-            let tags = tags_of(&network);
-            if let Some(other) = Record::of(&tags).cluster().filter(|other| *other != run.desired.cluster()) {
+            let cluster = Record::of_network(&network).cluster;
+            if let Some(other) = cluster.filter(|other| other != run.desired.cluster()) {
                 let problem = format!("the cluster {other} is in it by now; choose another network");
                 return Err(StepError::Conflict { what: format!("the network {}", network.name), problem });
             }

@@ -142,10 +142,7 @@ impl RunContext<'_> {
     /// Returns the fingerprint that the network's tags record for a key pair of the cluster.
     fn registered_fingerprint(&self, name: &str) -> Option<String> {
         self.record.read(|record| {
-            record
-                .key_pairs()
-                .filter(|pair| pair.name == name)
-                .find_map(|pair| pair.fingerprint.map(str::to_owned))
+            record.key_pairs.iter().filter(|pair| pair.name == name).find_map(|pair| pair.fingerprint.clone())
         })
     }
 }

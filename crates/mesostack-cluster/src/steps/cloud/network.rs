@@ -123,7 +123,7 @@ impl StepKind for CreateNetwork {
                 .vpc
                 .clone()
                 .map(|vpc| Tier { vpc, acl_list: cloud.observed.acl_lists.first().cloned() }),
-            tags: Default::default(),
+            record: Default::default(),
         });
     }
 }

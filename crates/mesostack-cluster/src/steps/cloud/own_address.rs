@@ -131,7 +131,7 @@ impl RunContext<'_> {
             .bytes()
             .fold(0, |sum, byte| (sum * 31 + usize::from(byte)) % free.len().max(1));
         free.rotate_left(start);
-        let recorded = self.observed.record().own_address();
+        let recorded = self.observed.record().own_address;
         match purpose {
             AddressUse::Cluster => free.sort_by_key(|address| Some(*address) != recorded),
             AddressUse::SourceNat => free.sort_by_key(|address| Some(*address) == recorded),

@@ -187,7 +187,7 @@ impl RunContext<'_> {
     /// Returns the id of the disk that the agent's machine mounts.
     pub(in crate::steps) fn mounted_data_disk(&self, host_name: &str) -> Option<Id> {
         let disk = self.known().data_disks.get(host_name).cloned();
-        disk.filter(|disk| self.record.read(|record| record.data_disk(host_name) == Some(disk.as_str())))
+        disk.filter(|disk| self.record.read(|record| record.node(host_name).data_disk.as_ref() == Some(disk)))
     }
 
     /// Returns true if the agent's persistent volumes outlast its present machine and its id.

@@ -24,7 +24,7 @@ impl RunContext<'_> {
 
     /// Returns the address that a master's earlier machine has had.
     pub(super) fn earlier_address(&self, host_name: &str) -> Option<Ipv4Addr> {
-        self.record.read(|record| record.machine_address(host_name))
+        self.record.read(|record| record.node(host_name).machine_address)
     }
 
     /// Returns a machine's address if the network is a shared one.

@@ -238,8 +238,8 @@ impl RunContext<'_> {
         let old = [TagKind::HostKey, TagKind::SetUp].map(|kind| kind.key_for(host_name));
         let mut new = Vec::new();
         // The new master replaces a master that had data, and has to get the data from the other masters first.
-        if wanted.is_master() && self.record.read(|record| record.set_up_mark(host_name)).is_some() {
-            new.push(Entry::SetUp(host_name, &SetUpMark::empty_replica()).tag());
+        if wanted.is_master() && self.record.read(|record| record.node(host_name).set_up_mark.is_some()) {
+            new.push(Entry::SetUp(host_name, &SetUpMark::EmptyReplica).tag());
         }
         self.write_tags(work, &new, std::slice::from_ref(host_name), &old).await
     }

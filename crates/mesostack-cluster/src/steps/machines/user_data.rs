@@ -16,7 +16,8 @@ impl RunContext<'_> {
         template: &Id,
     ) -> Result<UserData, StepError> {
         // A shared network outlasts its clusters, so its id does not tell them apart.
-        let network = self.record.read(|record| record.cluster_id()).map_or_else(|| self.network_id(), Ok)?;
+        let network =
+            self.record.read(|record| record.cluster_id.clone()).map_or_else(|| self.network_id(), Ok)?;
         let disk = self.mounted_data_disk(host_name);
         // A disk that the run has not observed was created by the run. A restored disk has data in any case.
         let is_new = self.observed.data_disks.by_agent.get(host_name).is_none_or(|disk| disk.is_new)

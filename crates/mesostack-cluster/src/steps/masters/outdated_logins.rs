@@ -67,7 +67,7 @@ impl RunContext<'_> {
         set_up: &[&WantedMachine],
     ) -> Result<(), StepError> {
         for WantedMachine { host_name, .. } in
-            set_up.iter().filter(|wanted| self.observed.has_outdated_logins(&wanted.host_name))
+            set_up.iter().filter(|wanted| self.observed.record().node(&wanted.host_name).has_outdated_logins)
         {
             let _lock = self.engine.network_rule_lock.lock().await;
             for rule in self.desired.load_balancer_rules.iter().filter(|rule| rule.leads_to_gateway()) {

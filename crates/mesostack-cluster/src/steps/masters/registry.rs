@@ -16,7 +16,7 @@ use super::{Effect, Phase, RunContext, StepKind, StepResult};
 use crate::{
     desired::WantedMachine,
     engine::StepError,
-    record::{Entry, Tag, TagKind},
+    record::{Entry, Tag},
 };
 
 #[cfg(test)]
@@ -113,7 +113,7 @@ impl RunContext<'_> {
         let masters = ready.iter().filter(|machine| machine.is_master()).collect::<Vec<_>>();
         let existing = masters.len();
         let are_new = self.desired.masters().all(|master| self.observed.machine(&master.host_name).is_none());
-        let is_initialized = self.record.read(|record| record.has(TagKind::Initializer));
+        let is_initialized = self.record.read(|record| !record.initializers.is_empty());
         if !are_new || is_initialized || existing == usize::from(all) || existing < usize::from(majority(all))
         {
             return Ok(());

@@ -118,7 +118,7 @@ impl StepKind for MarkSetUp {
         }
         if let Some(outdated) = run.marks_if_all_masters_configured(ensemble, &healthy) {
             // From now on the masters' own marks say which of them have another configuration.
-            if run.record.read(|record| record.is_reconfiguring_masters()) {
+            if run.record.read(|record| record.is_reconfiguring_masters) {
                 run.update_tags(work, &outdated, &[]).await?;
             }
             run.write_master_count(work, ensemble.masters).await?;
@@ -139,12 +139,12 @@ impl StepKind for MarkSetUp {
             cloud.remove_tags(TagKind::Initializer);
         }
         let masters = desired.spec.cluster.masters;
-        let mark = |cloud: &TestCloud<'_>, name: &str| cloud.observed.record().set_up_mark(name);
+        let mark = |cloud: &TestCloud<'_>, name: &str| cloud.observed.record().node(name).set_up_mark.clone();
         let knows_all = |name: &str| mark(cloud, name).and_then(|mark| mark.masters()) == Some(masters);
         if !desired.masters().all(|master| knows_all(&master.host_name)) {
             return;
         }
-        if cloud.observed.record().is_reconfiguring_masters() {
+        if cloud.observed.record().is_reconfiguring_masters {
             for name in desired.masters().map(|master| &master.host_name) {
                 let mark = mark(cloud, name).expect("a mark");
                 if mark != cloud.set_up_mark(name) && !mark.is_adopted() {
@@ -184,7 +184,7 @@ impl RunContext<'_> {
         if has_rights && machine.is_master() && !self.still_serves(&machine.host_name) {
             let deadline = Instant::now() + self.engine.limits.set_up;
             self.nodes()?.protect_election(at, deadline).await?;
-            if self.record.read(|record| record.has(TagKind::ZooKeeperLogins)) {
+            if self.record.read(|record| record.requires_zookeeper_logins) {
                 self.nodes()?.require_zookeeper_logins(at, deadline).await?;
             }
         }
@@ -232,7 +232,7 @@ impl RunContext<'_> {
     ) -> Option<Vec<Tag>> {
         let mut outdated = Vec::new();
         // An earlier run may have started to configure them otherwise.
-        let may_differ = self.observed.record().is_reconfiguring_masters();
+        let may_differ = self.observed.record().is_reconfiguring_masters;
         // An absent master has a tag that makes it get its configuration later.
         for master in self
             .desired
@@ -240,7 +240,7 @@ impl RunContext<'_> {
             .filter(|wanted| !self.desired.changes.absent_masters.contains(&wanted.host_name))
         {
             let name = &master.host_name;
-            let mark = self.record.read(|record| record.set_up_mark(name))?;
+            let mark = self.record.read(|record| record.node(name).set_up_mark.clone())?;
             let wanted = self.set_up_mark(&master.node, ensemble).ok()?;
             // The configuration of a master that others set up is never known.
             if marked.contains(&master) || mark == wanted && !may_differ || mark.is_adopted() {

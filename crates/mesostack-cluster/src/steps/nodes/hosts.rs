@@ -57,11 +57,10 @@ impl RunContext<'_> {
         let lines = self.substitute_lines();
         let tag = |wanted: &WantedMachine, digest: &str| Entry::Hosts(&wanted.host_name, digest).tag();
         let mark = |wanted: &WantedMachine| {
-            self.record.read(|record| hosts_mark(&lines, record.host_key(&wanted.host_name)))
+            self.record.read(|record| hosts_mark(&lines, record.node(&wanted.host_name).host_key.as_deref()))
         };
         let outdated = self.desired.machines.iter().filter(|wanted| {
-            let recorded =
-                self.record.read(|record| record.hosts_digest(&wanted.host_name).map(str::to_owned));
+            let recorded = self.record.read(|record| record.node(&wanted.host_name).hosts_digest.clone());
             let is_set_up = self.known().set_up.contains(&wanted.host_name);
             recorded != mark(wanted)
                 && (is_set_up || self.still_serves(&wanted.host_name))

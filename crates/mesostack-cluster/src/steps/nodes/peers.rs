@@ -83,7 +83,7 @@ impl RunContext<'_> {
         let keys = self.nodes()?.public_keys(at, &generations, deadline()).await?;
         let tags = generations.into_iter().zip(keys).map(|(generation, key)| {
             let key = PublicKey { address: at.node.address, generation, key };
-            self.record.read(|record| key.tag(&host_name, record.host_key(&host_name)))
+            self.record.read(|record| key.tag(&host_name, record.node(&host_name).host_key.as_deref()))
         });
         let mut tags = tags.collect::<Vec<_>>();
         if let (Role::Master, Entrance::Machine(address)) = (at.node.role, self.entrance(&host_name)?) {
@@ -120,7 +120,7 @@ impl RunContext<'_> {
     /// Returns true for a master in a shared network that still has outdated logins.
     fn is_no_peer(&self, host_name: &str) -> bool {
         !self.network_kind().is_behind_router()
-            && self.record.read(|record| record.has_outdated_logins(host_name))
+            && self.record.read(|record| record.node(host_name).has_outdated_logins)
             && !self.known().with_present_logins.contains(host_name)
     }
 
@@ -153,7 +153,7 @@ impl RunContext<'_> {
         work: &Work,
         last: &mut Option<Arc<PeerList>>,
     ) -> Result<Publication, StepError> {
-        let recorded = self.record.read(|record| record.published_peers());
+        let recorded = self.record.read(|record| record.published_peers.clone());
         let earlier = last.take().as_deref().map(Published::of).or(recorded.clone());
         let changing = Published::changing(recorded).tag();
         let new = self.known().new_peers.clone();
@@ -175,7 +175,7 @@ impl RunContext<'_> {
             (wanted.is_master() || now.masters != earlier.masters)
                 && self.machine_id(&wanted.host_name).is_ok()
                 && !self.is_no_peer(&wanted.host_name)
-                && self.record.read(|record| !record.public_keys(&wanted.host_name).is_empty())
+                && self.record.read(|record| !record.node(&wanted.host_name).public_keys().is_empty())
         });
         let sent = recipients.map(|wanted| self.give_peers(wanted, &list)).collect::<Vec<_>>();
         let sent =

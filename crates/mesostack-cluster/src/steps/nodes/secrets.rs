@@ -159,7 +159,7 @@ impl RunContext<'_> {
     async fn read_secrets(&self) -> Result<Vec<MastersCopy>, StepError> {
         let existing = self.desired.masters().filter(|master| self.state_before(&master.host_name).is_some());
         let (outdated, current): (Vec<_>, Vec<_>) =
-            existing.partition(|master| self.observed.has_outdated_logins(&master.host_name));
+            existing.partition(|master| self.observed.record().node(&master.host_name).has_outdated_logins);
         let (running, mut stopped): (Vec<_>, Vec<_>) = current
             .into_iter()
             .partition(|master| self.state_before(&master.host_name) == Some(&MachineState::Running));

@@ -278,6 +278,7 @@ pub enum DifferingSecrets {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::protection::LoginGroup;
 
     fn state(generation: u32, other_generation: Option<u32>, masters_generation: u32) -> Protection {
         Protection { generation, other_generation, masters_generation, ..Protection::none() }
@@ -377,7 +378,7 @@ mod tests {
     fn a_login_is_read_back_and_never_printed() {
         let mut secrets = secrets();
         let name = "ci".parse().expect("a name");
-        secrets.logins.add(&name, LoginKind::Framework);
+        secrets.logins.add(&name, LoginKind::Framework, &LoginGroup::default());
         let text = secrets.clone().for_protection(state(2, None, 2)).to_text();
         let password = |secrets: &Secrets| {
             secrets.logins.get(&name).expect("a login").password.expose_secret().to_owned()
@@ -390,7 +391,7 @@ mod tests {
     fn the_group_of_a_login_for_deployments_is_read_back() {
         let mut secrets = secrets();
         let name = "ci".parse().expect("a name");
-        secrets.logins.add_for_group(&name, LoginKind::Deploy, &"/shop".parse().expect("a group"));
+        secrets.logins.add(&name, LoginKind::Deploy, &"/shop".parse().expect("a group"));
         let read = Secrets::parse(&secrets.to_text()).expect("secrets");
         assert_eq!(read.logins.groups()[&name].to_string(), "/shop");
     }
@@ -459,7 +460,7 @@ mod tests {
     fn a_restore_changes_present_values_and_the_authority_only_on_request() {
         let with = |value: &[u8]| {
             let mut secrets = Secrets::new("mesos", Date::constant(2026, 1, 1)).unwrap();
-            secrets.logins.add(&"ci".parse().unwrap(), LoginKind::Deploy);
+            secrets.logins.add(&"ci".parse().unwrap(), LoginKind::Deploy, &LoginGroup::default());
             secrets.of_tasks.put(
                 &"token".parse().unwrap(),
                 &super::super::TaskSecret::new(["db".to_owned()].into(), value),

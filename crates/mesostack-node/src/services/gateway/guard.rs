@@ -119,7 +119,11 @@ impl PortGuard {
 
     /// Returns the text if the gateway has passwords for the daemons, and else nothing.
     pub(super) fn with_secrets<'a>(&self, text: &'a str) -> &'a str {
-        if self.protection.has_secrets() { text } else { "" }
+        if self.has_secrets() { text } else { "" }
+    }
+
+    pub(super) fn has_secrets(&self) -> bool {
+        self.protection.has_secrets()
     }
 
     /// Rule that replaces the user's password by the gateway's own. `variable` has it; without one, the password is removed.

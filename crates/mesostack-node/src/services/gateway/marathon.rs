@@ -44,7 +44,7 @@ pub(super) fn frontend(guard: &PortGuard) -> String {
     )
 }
 
-/// Rules for the pages that the gateway answers itself: its version, and the teams of a cluster without any.
+/// Rules for the pages that the gateway answers itself: its version, and the teams and the routes of a cluster without any.
 fn own_pages(guard: &PortGuard) -> String {
     let page = |path: &str, body: Value| {
         format!(
@@ -54,6 +54,10 @@ fn own_pages(guard: &PortGuard) -> String {
     let mut rules = page(VERSION_PATH, json!({ "version": NODES_VERSION }));
     if !guard.filters_teams() {
         rules += &page(TEAMS_PATH, json!({ "teams": [] }));
+    }
+    if !guard.has_secrets() {
+        // Marathon would answer an unknown path with 500.
+        rules += &format!("    http-request return status 404 if {{ path {ROUTES_PATH} }}\n");
     }
     rules
 }

@@ -183,10 +183,9 @@ async fn a_task_whose_agent_fetches_its_image_for_a_minute_lacks_no_offer() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_start_of_a_task_is_found_by_the_id_of_its_instance() {
+async fn an_instance_has_the_start_of_its_task() {
     let replies = crash(|app| app["tasks"][0]["startedAt"] = json!("2026-12-25T18:31:23.589Z"));
     let deadline = Instant::now() + Duration::from_secs(5);
-    let mesos::RunSpecList { run_specs, starts, .. } =
-        marathon(&replies).run_spec_list(deadline).await.unwrap();
-    assert_eq!(starts[&run_specs[0].instances[0].id].to_string(), "2026-12-25T18:31:23.589Z");
+    let run_specs = marathon(&replies).run_specs(deadline).await.unwrap();
+    assert_eq!(run_specs[0].instances[0].started_at.unwrap().to_string(), "2026-12-25T18:31:23.589Z");
 }

@@ -11,8 +11,7 @@ use mesostack_backup::{
     ClusterPart, Recipient, SavedAgent, SavedSecrets, SecretsPart, Taken, take::BackupSource,
 };
 use mesostack_cluster::{
-    Action, AppRestore, ONLY_PRIMARY_STORAGE, Observed, PersistentVolume, Saving,
-    plan::Plan,
+    Action, AppRestore, ONLY_PRIMARY_STORAGE, Observed, PersistentVolume, Plan, Saving,
     planner::{BackupPlans, plan_backup_snapshots},
 };
 use mesostack_config::{Routine, lengthened};
@@ -278,7 +277,8 @@ async fn write(
     for agent in operation.desired.agents(observed) {
         let name = host_name(operation.desired.spec(), &agent);
 
-        let data_disk = observed.node(cluster, &name).and_then(|node| node.data_disk).map(str::to_owned);
+        let data_disk =
+            observed.node(cluster, &name).and_then(|node| node.data_disk).map(ToString::to_string);
         part.agents.push(SavedAgent {
             number: agent.number,
             group: agent.group,
@@ -297,7 +297,7 @@ async fn write(
     if taken.manifest.marathon.is_none() {
         missing.push(MissingPart::Applications);
     }
-    if let Some(AppRestore { application, switch: Some(_), .. }) = observed.record().app_restore() {
+    if let Some(AppRestore { application, switch: Some(_), .. }) = &observed.record().app_restore {
         let advice = format!("run `mesostack restore --app {application}`, and take another backup");
         warn(
             operation,

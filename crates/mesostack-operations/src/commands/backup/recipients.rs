@@ -30,13 +30,13 @@ pub(super) fn recipients(
     request: BackupRequest<'_>,
 ) -> Result<Vec<Recipient>> {
     let operators = &operation.desired.spec().access.operators;
-    let recorded = observed.record().operators();
+    let recorded = &observed.record().operators;
     let warn_of = |name: &str, why: UnusedKey| {
         warn(operation, format!("the backup is not encrypted to a key of {name}: {why}"));
     };
 
     let mut recipients = Vec::new();
-    let mut add = |name: &str, key: Option<&str>| match recipient(name, key, &recorded) {
+    let mut add = |name: &str, key: Option<&str>| match recipient(name, key, recorded) {
         Ok(recipient) => recipients.push(recipient),
         Err(why) => warn_of(name, why),
     };

@@ -16,7 +16,7 @@ const MAX_MACHINES: u32 = 2;
 const MAX_FAILED_REPLACEMENTS: usize = 2;
 
 /// Reason for leaving a cluster alone that has lost most masters with their data.
-pub const LOST_MASTERS: &str =
+pub(crate) const LOST_MASTERS: &str =
     "most masters and their data are lost: `mesostack recover` creates new masters";
 
 /// Input of the choice.

@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use mesostack_cluster::{
-    desired::Desired,
+    Desired,
     lease::LeaseError,
     scaling::{Decision, SizeChange},
 };

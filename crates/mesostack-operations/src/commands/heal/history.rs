@@ -50,7 +50,7 @@ struct RefusedRepair {
 
 impl History {
     /// Creates a history for a run that waits for this time before it restarts a service.
-    pub fn with_patience(patience: Duration) -> Self {
+    pub(crate) fn with_patience(patience: Duration) -> Self {
         Self { patience, ..Self::default() }
     }
 
@@ -87,7 +87,7 @@ impl History {
     }
 
     /// Takes note of the end of a repair: its nodes get time to recover.
-    pub fn note_end(&mut self, repair: &Repair, now: Instant) {
+    pub(crate) fn note_end(&mut self, repair: &Repair, now: Instant) {
         for name in repair.nodes() {
             self.nodes.entry(name).or_default().last = Some(now);
         }

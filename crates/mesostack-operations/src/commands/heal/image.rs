@@ -1,6 +1,6 @@
 //! The image of the virtual machines that a repair creates.
 
-use mesostack_cluster::{Observed, desired::Desired};
+use mesostack_cluster::{Desired, Observed};
 use mesostack_node::Status;
 
 use super::Repair;
@@ -10,7 +10,12 @@ use crate::change::{running_image, use_image};
 ///
 /// The newest image may be untested, or have another Marathon. So a master gets the image of the leading Marathon. Otherwise
 /// the most frequent image of the node's role counts.
-pub fn keep_running_image(observed: &mut Observed, desired: &Desired, repair: &Repair, status: &Status) {
+pub(crate) fn keep_running_image(
+    observed: &mut Observed,
+    desired: &Desired,
+    repair: &Repair,
+    status: &Status,
+) {
     let role = repair.nodes().first().map(|node| node.role);
     let leader = status.leading_marathon.as_deref();
     use_image(observed, role.and_then(|role| running_image(desired, observed, role, leader)));

@@ -34,14 +34,16 @@ use mesostack_config::NodeName;
 use mesostack_node::Unit;
 use serde::{Serialize, Serializer, ser::SerializeStruct};
 
+pub(crate) use self::choice::LOST_MASTERS;
+pub(crate) use self::image::keep_running_image;
+pub(crate) use self::node_faults::node_faults;
 pub(crate) use self::refused_advice::refusal_text;
 pub use self::{
-    choice::{Case, LOST_MASTERS, Next, next, steps},
+    choice::{Case, Next, next, steps},
     events::given_up_text,
     healer::{Healer, new_healer},
     history::History,
-    image::keep_running_image,
-    node_faults::{NodeFault, node_faults},
+    node_faults::NodeFault,
     once::{HealOverview, HealPreview, Healed},
     refused_advice::explain_refused_advice,
     reports::WatcherReport,

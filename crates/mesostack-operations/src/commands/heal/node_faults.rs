@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mesostack_cluster::{MachineState, Observed, desired::Desired};
+use mesostack_cluster::{Desired, MachineState, Observed};
 use mesostack_config::NodeName;
 use mesostack_node::{AgentState, DaemonFault, Fault, Status, Unit};
 
@@ -33,9 +33,13 @@ pub enum NodeFault {
 ///
 /// Agents that an operator deactivated or drains are left out, and so are machines of others that are stopped: both
 /// can be on purpose. Marathon is left out while an interrupted upgrade keeps it stopped: only one of its versions may run.
-pub fn node_faults(desired: &Desired, observed: &Observed, status: &Status) -> BTreeMap<NodeName, NodeFault> {
+pub(crate) fn node_faults(
+    desired: &Desired,
+    observed: &Observed,
+    status: &Status,
+) -> BTreeMap<NodeName, NodeFault> {
     let mut faults = BTreeMap::new();
-    let mut of_daemons = of_daemons(status, observed.is_marathon_stopped());
+    let mut of_daemons = of_daemons(status, observed.record().is_marathon_stopped);
     // Scaling finishes or removes the agents that it has begun to add.
     for wanted in desired.machines().iter().filter(|wanted| !observed.is_joining(&wanted.host_name)) {
         let name = NodeName::from(&wanted.node);

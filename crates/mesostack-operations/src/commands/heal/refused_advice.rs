@@ -3,9 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::Client;
-use mesostack_cluster::{
-    Error, Observed, Obstacle, desired::Desired, discover, planner::replacement_refusal,
-};
+use mesostack_cluster::{Desired, Error, Observed, Obstacle, discover, planner::replacement_refusal};
 use mesostack_config::NodeName;
 use mesostack_node::{AdvisedCommand, Cause, Problem, Remedy, Status, host_name_of};
 

@@ -6,7 +6,7 @@ use std::{
 };
 
 use futures::{FutureExt, future::join_all};
-use mesostack_cluster::{Observed, Request, Unfinished, desired::Desired, plan::Plan};
+use mesostack_cluster::{Desired, Observed, Plan, Request, Unfinished};
 use mesostack_config::{NodeName, Spec, lengthened};
 use mesostack_messages::{ErrorContext, UserError, events::Steps};
 use mesostack_node::{Status, Unit, host_name_of};
@@ -229,5 +229,10 @@ pub(super) fn plan_repair(
 
 /// Returns the group of an agent, if the file lacks that group.
 pub(super) fn unknown_group<'a>(file: &Spec, observed: &'a Observed, node: NodeName) -> Option<&'a str> {
-    observed.record().group(&host_name_of(file, node)).filter(|group| file.cluster.group(group).is_none())
+    observed
+        .record()
+        .node(&host_name_of(file, node))
+        .group
+        .as_deref()
+        .filter(|group| file.cluster.group(group).is_none())
 }

@@ -6,8 +6,7 @@ use std::{
 };
 
 use mesostack_cluster::{
-    Observed,
-    plan::Plan,
+    Observed, Plan,
     planner::{plan_declines, plan_keeping_agents},
     scaling::{Decision, Decline, Resize, SizeChange, Verdict},
 };

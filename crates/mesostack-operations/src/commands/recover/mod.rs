@@ -59,7 +59,7 @@ impl RemainingData {
         observed: &Observed,
         request: RecoverRequest<'_>,
     ) -> Result<Self> {
-        let interrupted = observed.interrupted_recovery();
+        let interrupted = observed.record().interrupted_recovery.as_deref();
         let backup = if request.without_data {
             None
         } else if let Some(file) = interrupted {
@@ -143,7 +143,7 @@ pub async fn recover(operation: &Operation<'_>, request: RecoverRequest<'_>) -> 
         let overview = RecoverOverview {
             remaining: masters_in(operation, &observed, MachineState::Running),
             backup: data.backup.clone(),
-            continues: observed.interrupted_recovery().is_some(),
+            continues: observed.record().interrupted_recovery.is_some(),
             secrets: secrets_text(&observed, data.secrets.as_ref(), is_lost),
             removed: removed.map(|(_, line)| line).collect(),
             differences: planned.difference_texts(),
@@ -229,7 +229,7 @@ async fn checked_plan(
     request: RecoverRequest<'_>,
 ) -> Result<Planned> {
     let is_lost = has_lost_masters(&operation.desired, observed);
-    let is_interrupted = observed.interrupted_recovery().is_some();
+    let is_interrupted = observed.record().interrupted_recovery.is_some();
     if !is_lost && !is_interrupted {
         let message = "most masters of this cluster still have their data";
         return Err(

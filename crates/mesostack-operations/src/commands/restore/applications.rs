@@ -3,7 +3,7 @@
 use futures::FutureExt;
 use mesos::Marathon;
 use mesostack_backup::{self as backup, Backup, Change, Definitions, Merge, compare, merge};
-use mesostack_cluster::plan::Plan;
+use mesostack_cluster::Plan;
 use mesostack_config::lengthened;
 use mesostack_messages::{ErrorContext, UserError, events::Steps};
 use mesostack_node::NodeEndpoint;

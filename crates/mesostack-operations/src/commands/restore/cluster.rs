@@ -9,7 +9,7 @@ use std::{
 
 use mesostack_backup::{Backup, Filling, Keys, Manifest, Summary, compare, restore::RestoreTarget};
 use mesostack_cluster::{
-    ClusterRestore, DiskSource, Observed, Request, Restore, desired::Desired, planner::plan_restored_mark,
+    ClusterRestore, Desired, DiskSource, Observed, Request, Restore, planner::plan_restored_mark,
 };
 use mesostack_config::NodeName;
 use mesostack_messages::UserError;
@@ -53,7 +53,7 @@ struct Overview<'a> {
 
 /// Returns true if a restore has to create the cluster, or to finish its creation.
 pub fn needs_creation(observed: &Observed) -> bool {
-    observed.is_new_cluster() || observed.interrupted_restore().is_some()
+    observed.is_new_cluster() || observed.record().interrupted_restore.is_some()
 }
 
 /// Creates the file's cluster with all that the backup and its snapshots have. Returns `None` if the user does not want that.
@@ -144,7 +144,7 @@ async fn propose(
         backup: Summary::of(manifest),
         disks: &disks,
         not_returned: not_returned(&desired.with_existing_agents(&observed), backup, has_secrets),
-        continues: observed.interrupted_restore().is_some(),
+        continues: observed.record().interrupted_restore.is_some(),
         has_secrets,
     };
     let text = overview.text(&observed, &manifest.cluster, desired.cluster());
@@ -202,7 +202,7 @@ async fn create(
     let operation = confirmed.operation;
     let nodes = operation.nodes()?;
     let planned = Box::pin(kept_secrets::give_to_new_masters(confirmed, planned, secrets)).await?;
-    let mut has_data = planned.observed.record().has_restored_data();
+    let mut has_data = planned.observed.record().has_restored_data;
     // Only with secrets do the masters' machines run by now.
     if !has_data && secrets.is_some() {
         // Unless volumes may be destroyed, those on the disks are checked before Marathon gets its data.

@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::Id;
 use mesostack_cluster::{
-    DiskSource, Observed, PersistentVolume, Request, Restore, Volumes, desired::Desired,
-    volumes::VolumeSearch,
+    Desired, DiskSource, Observed, PersistentVolume, Request, Restore, Volumes, volumes::VolumeSearch,
 };
 use mesostack_config::{NodeName, Role};
 use mesostack_messages::UserError;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use mesostack_backup::{Manifest, SavedAgent};
-use mesostack_cluster::{DataDisk, DiskSource, Observed, Snapshot, desired::Desired, name_of_copy};
+use mesostack_cluster::{DataDisk, Desired, DiskSource, Observed, Snapshot, name_of_copy};
 use mesostack_config::NodeName;
 use mesostack_messages::UserError;
 

@@ -27,7 +27,7 @@ use mesostack_backup::{
     check_masters, compare, restore::RestoreTarget, take::BackupSource,
 };
 use mesostack_cluster::{
-    MachineState, Observed, PersistentVolume, VolumeLoss, desired::Desired, planner::plan_recovery_end,
+    Desired, MachineState, Observed, PersistentVolume, VolumeLoss, planner::plan_recovery_end,
     volumes::VolumeSearch,
 };
 use mesostack_config::{NodeName, Routine, lengthened};
@@ -239,7 +239,7 @@ impl<'a> Prepared<'a> {
         let nodes = &*self.nodes;
         let masters = &self.masters[..];
         let is_interrupted = self.is_interrupted();
-        let is_new_cluster = observed.interrupted_restore().is_some();
+        let is_new_cluster = observed.record().interrupted_restore.is_some();
         let has_new_masters = (operation.desired.changes().recovers || is_new_cluster) && !is_interrupted;
         agents::await_registration(operation, observed, nodes, has_new_masters, listener.clone()).await?;
         let saved = if is_interrupted {

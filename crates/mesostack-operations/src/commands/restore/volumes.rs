@@ -10,7 +10,11 @@ use futures::FutureExt;
 use mesos::Instance;
 use mesostack_cluster::Observed;
 use mesostack_config::lengthened;
-use mesostack_messages::{UserError, events::Steps, wait::Waiter};
+use mesostack_messages::{
+    UserError,
+    events::Steps,
+    wait::{Check, until},
+};
 use mesostack_node::{
     NodeEndpoint, Stability, Unit,
     nodes::{Nodes, Workloads},
@@ -57,13 +61,14 @@ pub(super) async fn await_applications(
         let mut late = Vec::from_iter(ids.iter().cloned());
         let mut has_restarted = false;
         let mut stability = Stability::default();
-        while began.elapsed() < lengthened(operation.desired.spec().deadlines.health) {
+        let end = began + lengthened(operation.desired.spec().deadlines.health);
+        let is_running = until(operation, async || {
             let workloads = operation.cancellable(OBSERVE_TIMEOUT, nodes.workloads(&masters).map(Ok)).await?;
             let instances =
                 workloads.as_ref().map(|workloads| instances_of(workloads, ids, host)).unwrap_or_default();
             if let Some(awaited) = workloads.and_then(|workloads| awaited(workloads, ids, host)) {
                 if stability.observe(&instances, awaited.is_empty(), Instant::now()) {
-                    return Ok(());
+                    return Ok(Check::Done(true));
                 }
                 if awaited.iter().any(AwaitedApplication::needs_reconciliation)
                     && !has_restarted
@@ -75,7 +80,11 @@ pub(super) async fn await_applications(
                     late = awaited.into_iter().map(|application| application.id).collect();
                 }
             }
-            operation.pause(POLL_INTERVAL).await?;
+            Ok(Check::again_until(POLL_INTERVAL, end, false))
+        })
+        .await?;
+        if is_running {
+            return Ok(());
         }
         let message = format!(
             "the data is restored, but these applications do not run with their volumes yet: {}",

@@ -7,7 +7,7 @@
 use std::{collections::BTreeMap, fmt};
 
 use cloudstack::Id;
-use mesostack_cluster::{Observed, desired::Desired};
+use mesostack_cluster::{Desired, Observed};
 use mesostack_config::NodeName;
 use mesostack_image::manifest::Label;
 use mesostack_node::{Status, host_name_of};

@@ -16,7 +16,7 @@ mod rounds;
 use std::{fmt, net::Ipv4Addr, str::FromStr, time::Duration};
 
 use mesos::AgentResources;
-use mesostack_cluster::{Capacity, MayLeave, Observed, ResourceRef, Soak, Way, desired::Desired};
+use mesostack_cluster::{Capacity, Desired, MayLeave, Observed, ResourceRef, Soak, Way};
 use mesostack_config::{NodeName, Role};
 use mesostack_node::Status;
 use serde::Serialize;
@@ -101,7 +101,7 @@ pub struct Upgrade {
 
 /// Nodes that are replaced in one round.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Batch {
+pub(crate) struct Batch {
     /// The nodes: agents, or a single master.
     pub nodes: Vec<NodeName>,
     /// The most of them that are away at the same time.
@@ -148,7 +148,7 @@ pub(crate) fn find_upgrade(desired: &Desired, observed: &Observed, only: Option<
         }
     }
     let upgraded_agents = upgraded.len();
-    let unfinished_soak = observed.record().unfinished_soak(&image.id);
+    let unfinished_soak = observed.record().unfinished_soaks.get(&image.id).copied();
     Some(Upgrade {
         image,
         masters,
@@ -173,12 +173,12 @@ impl Upgrade {
     }
 
     /// Returns the number of agents that may be away at the same time, before the tasks are considered.
-    pub fn batch_size(&self, options: &Options) -> usize {
+    pub(crate) fn batch_size(&self, options: &Options) -> usize {
         options.max_unavailable.of(self.agents.len() + self.upgraded_agents)
     }
 
     /// Returns the number of agents that are replaced before the masters.
-    pub fn canary_size(&self, options: &Options) -> usize {
+    pub(crate) fn canary_size(&self, options: &Options) -> usize {
         let canary = self.soak(options).map_or(options.canary, |soak| soak.agents);
         usize::from(canary).saturating_sub(self.upgraded_agents).min(self.agents.len())
     }
@@ -208,7 +208,7 @@ impl Upgrade {
     ///
     /// # Errors
     /// [`NoCapacity`] if tasks would have to wait.
-    pub fn next_batch(
+    pub(crate) fn next_batch(
         &self,
         options: &Options,
         status: &Status,

@@ -1,7 +1,7 @@
 //! An upgrade as a change of the driver, which gives its rounds the lease, the confirmation and the journals.
 
 use futures::FutureExt;
-use mesostack_cluster::plan::Plan;
+use mesostack_cluster::Plan;
 use miette::Result;
 
 use super::{

@@ -1,7 +1,7 @@
 //! Options of the commands that make agents leave.
 
 use clap::Args;
-use mesostack_cluster::desired::MoveOptions;
+use mesostack_cluster::MoveOptions;
 
 /// Options for the tasks of agents that leave.
 #[derive(Args, Clone, Copy, Debug, Default)]

@@ -5,7 +5,7 @@ use std::{borrow::Cow, collections::BTreeMap, time::Duration};
 use futures::future::join_all;
 use mesostack_cluster::{
     JudgedVolume, Observed,
-    scaling::{Decision, Verdict, situation::Situation},
+    scaling::{Decision, Situation, Verdict},
 };
 use mesostack_config::lengthened;
 use mesostack_node::{

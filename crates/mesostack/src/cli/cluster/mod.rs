@@ -17,7 +17,7 @@ use std::{
 };
 
 use futures::{FutureExt, future::select_ok};
-use mesostack_cluster::{MachineState, Observed, Obstacle, OperatorKey, RequestedChanges, desired::Desired};
+use mesostack_cluster::{Desired, MachineState, Observed, Obstacle, OperatorKey, RequestedChanges};
 use mesostack_config::{Access, Document, HostName, InvalidNodeName, Node, NodeName, Spec};
 use mesostack_node::{
     self as node, FailingService, LoginResults, NodeEndpoint, SshNodes, Status, transfer::NodeSelection,

@@ -321,7 +321,7 @@ async fn read_from_masters(
     let mut masters = cluster.inventory(&observed).masters()?;
     masters.retain(|at| {
         let host_name = NodeName::from(&at.node).host_name(&cluster.spec().cluster.name);
-        !observed.has_outdated_logins(&host_name)
+        !observed.record().node(&host_name).has_outdated_logins
     });
     let mut problem = None;
     for master in &masters {

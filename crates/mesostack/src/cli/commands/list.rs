@@ -42,9 +42,8 @@ pub(super) async fn list(run: &Run) -> miette::Result<Exit> {
 }
 
 pub(super) async fn snapshots(run: &Run) -> miette::Result<Exit> {
-    let read = async {
-        inventory::judged_snapshots(&open(run).await?.0).await.context("could not list the snapshots")
-    };
+    let read =
+        async { inventory::snapshots(&open(run).await?.0).await.context("could not list the snapshots") };
     let snapshots = run.within(TIMEOUT, read).await?;
     run.print_answer(&snapshots, || snapshot_table(&snapshots))?;
     Ok(Exit::Done)
@@ -81,7 +80,7 @@ async fn other_tables(client: &Client, zone: Option<String>) -> miette::Result<V
             name.escape_debug()
         ));
     }
-    let snapshots = inventory::judged_snapshots(client).await.context("could not list the snapshots")?;
+    let snapshots = inventory::snapshots(client).await.context("could not list the snapshots")?;
     if !snapshots.is_empty() {
         tables.push(format!("snapshots of data disks:\n{}", snapshot_table(&snapshots)));
     }

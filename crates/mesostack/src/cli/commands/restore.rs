@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use mesostack_backup::{Backup, Keys, SavedSecrets};
-use mesostack_cluster::desired::MoveOptions;
+use mesostack_cluster::MoveOptions;
 use mesostack_messages::counted;
 use mesostack_operations::{
     commands::restore::{self, DiskChoice, RestoreRequest, Restored, UnknownVolumes},

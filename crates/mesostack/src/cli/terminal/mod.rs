@@ -10,7 +10,7 @@ pub(super) mod table;
 use std::{net::Ipv4Addr, sync::Arc};
 
 use async_trait::async_trait;
-use mesostack_cluster::{Limits, Observed, OperatorKey, find_or_make_key, lease::Lease, plan::Plan};
+use mesostack_cluster::{Limits, Observed, OperatorKey, Plan, find_or_make_key, lease::Lease};
 use mesostack_config::Spec;
 use mesostack_operations::{
     Journal, OBSERVE_TIMEOUT,

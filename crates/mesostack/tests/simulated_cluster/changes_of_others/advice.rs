@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use mesostack_cluster::{Observed, inspection::validate, plan::Plan};
+use mesostack_cluster::{Observed, Plan, inspection::validate};
 use mesostack_node::{Problem, Remedy};
 use mesostack_operations::{
     HEALTH_TIMEOUT,

@@ -12,7 +12,7 @@ mod replacements;
 use std::{collections::BTreeSet, thread, time::Duration};
 
 use devcloud::ZoneConfig;
-use mesostack_cluster::{Action, discover_existing, plan::Plan, planner::plan_destruction};
+use mesostack_cluster::{Action, Plan, discover_existing, planner::plan_destruction};
 use rand::{SeedableRng, rngs::StdRng, seq::IndexedRandom};
 use tokio::{runtime, time::sleep};
 

@@ -6,7 +6,7 @@ use cloudstack::{
 };
 use devcloud::ZoneConfig;
 use mesos::DefinitionKind::App;
-use mesostack_cluster::{Unfinished, desired::MoveOptions};
+use mesostack_cluster::{MoveOptions, Unfinished};
 use mesostack_operations::{
     commands::{
         heal::new_healer,

@@ -379,7 +379,7 @@ async fn list_has_the_snapshot_of_a_renamed_disk_that_a_restore_uses() {
         words,
     }));
     let snapshot = cluster.snapshot_by_hand(AGENT).await;
-    assert_eq!(inventory::snapshots(&client).await.expect("a list")[AGENT][0].id, snapshot);
+    assert_eq!(inventory::snapshots(&client).await.expect("a list")[AGENT][0].snapshot.id, snapshot);
     restore(&cluster, client, &DiskChoice::default()).await;
     assert_returned(&cluster, &snapshot).await;
 }

@@ -16,6 +16,7 @@ fn set_restored_volumes(cluster: &TestCluster, ids: &[&str]) {
 
 async fn extra_snapshots(cluster: &TestCluster) -> Vec<Id> {
     let all = inventory::snapshots(&cluster.client()).await.expect("a list").into_values().flatten();
+    let all = all.map(|judged| judged.snapshot);
     all.filter(|snapshot| snapshot.origin == SnapshotOrigin::Restore).map(|snapshot| snapshot.id).collect()
 }
 

@@ -1,7 +1,7 @@
 //! Only `apply` changes a range, and no command undoes the scaling.
 
 use mesos::Constraint;
-use mesostack_cluster::{desired::MoveOptions, inspection::validate};
+use mesostack_cluster::{MoveOptions, inspection::validate};
 use mesostack_operations::commands::{
     heal::new_healer,
     upgrade::{UpgradeRequest, upgrade},

@@ -20,7 +20,7 @@ async fn declining(file: &str) -> TestCluster {
 async fn recorded_declines(cluster: &TestCluster) -> usize {
     let tags = cluster.client().list(&cloudstack::resource::ListTags::new()).await.expect("a list");
     let keys = BTreeSet::from_iter(tags.iter().map(|tag| &tag.key));
-    keys.iter().filter(|key| key.starts_with("mesostack.growth.")).count()
+    keys.iter().filter(|key| key.starts_with("mesostack.declined.")).count()
 }
 
 #[tokio::test(start_paused = true)]

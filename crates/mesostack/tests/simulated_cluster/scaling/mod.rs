@@ -13,7 +13,7 @@ use std::time::Duration;
 use cloudstack::{Client, resource::ListVirtualMachines};
 use devcloud::{MemoryRecords, ZoneConfig, simulator::Simulator};
 use mesos::DefinitionKind::App;
-use mesostack_cluster::plan::Plan;
+use mesostack_cluster::Plan;
 use mesostack_operations::{TimeBudget, commands::heal::new_healer, operation::Operation};
 
 use crate::{

@@ -120,7 +120,7 @@ impl World {
     /// Returns true if `status` would find an interrupted restore on a master. The fake nodes report no conditions.
     fn has_stopped_zookeeper(&self, observed: &Observed) -> bool {
         let masters = self.master_disks();
-        observed.stopped_since().is_none()
+        observed.record().stopped_since.is_none()
             && masters.iter().any(|disk| disk.has_unfinished_restore() || !disk.runs("marathon"))
     }
 

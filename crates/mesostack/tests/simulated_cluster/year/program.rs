@@ -9,8 +9,7 @@ use std::{
 use futures::FutureExt;
 use mesostack_backup::{Backup, BackupFile, Keys, Recipient};
 use mesostack_cluster::{
-    ExistingSnapshots, NetworkChoice, Observed, PlanOptions, Volumes, desired::MoveOptions,
-    discover_for_adoption,
+    ExistingSnapshots, MoveOptions, NetworkChoice, Observed, PlanOptions, Volumes, discover_for_adoption,
 };
 use mesostack_messages::UserError;
 use mesostack_node::protection::{LoginKind, TaskSecret};

@@ -1,6 +1,6 @@
 //! Short sequences that have once broken a rule of the year.
 
-use mesostack_cluster::{SnapshotReason, inventory::judged_snapshots};
+use mesostack_cluster::{SnapshotReason, inventory};
 
 use super::{
     calendar::{WATCH, WORK, cron_line},
@@ -232,7 +232,7 @@ async fn destroy_is_refused_with_any_file_until_apply_has_turned_the_key_off() {
 async fn list_gives_the_reason_for_each_snapshot() {
     use SnapshotReason::*;
     let reasons = async |world: &World| {
-        let listed = judged_snapshots(&world.cluster.client()).await.expect("a list");
+        let listed = inventory::snapshots(&world.cluster.client()).await.expect("a list");
         Vec::from_iter(listed.into_values().flatten().map(|one| one.reason))
     };
     let failed = killed(&cron_line("backup"), "take a snapshot");

@@ -60,7 +60,9 @@ fn masters_leave_one_at_a_time_before_their_machines_and_rules_go() {
     let after = plan(&fewer, &observed);
     assert!(after.is_empty() && after.drift().is_empty(), "{after}");
     assert_eq!(master_names(&observed), ["mesos-master-1", "mesos-master-2", "mesos-master-3"].into());
-    assert!(!observed.record().texts().any(|(key, _)| key.contains("master-4") || key.contains("master-5")));
+    assert!(
+        !observed.record().texts().keys().any(|key| key.contains("master-4") || key.contains("master-5"))
+    );
 }
 
 #[test]

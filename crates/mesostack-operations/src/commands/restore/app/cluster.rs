@@ -11,9 +11,7 @@ use std::{
 use cloudstack::Id;
 use futures::{FutureExt, future::join_all};
 use mesostack_cluster::{
-    AppRestore, Observed, PersistentVolume, Snapshot,
-    desired::Desired,
-    plan::Plan,
+    AppRestore, Desired, Observed, PersistentVolume, Plan, Snapshot,
     planner::{
         plan_app_restore_record, plan_policies_return, plan_temporary_disk, plan_temporary_disk_attachment,
         plan_temporary_disks_release,
@@ -231,7 +229,7 @@ impl<'a> Cluster<'a> {
     }
 
     pub(super) fn has_leftovers(&self) -> bool {
-        self.observed.record().app_restore().is_some() || !self.observed.snapshots.temporary_disks.is_empty()
+        self.observed.record().app_restore.is_some() || !self.observed.snapshots.temporary_disks.is_empty()
     }
 
     /// Removes what a restore has left that did not get as far as to stop its application. Keeps the disks of `needed` snapshots.

@@ -10,7 +10,7 @@ use futures::FutureExt;
 use jiff::Timestamp;
 use mesostack_backup::Change;
 use mesostack_cluster::{
-    Obstacle, PersistentVolume, plan::Plan, planner::plan_policies_pause, read_snapshot_policies,
+    Obstacle, PersistentVolume, Plan, planner::plan_policies_pause, read_snapshot_policies,
     temporary_disk_obstacles,
 };
 use mesostack_messages::{

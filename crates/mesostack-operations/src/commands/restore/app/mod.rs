@@ -22,7 +22,7 @@ mod targets;
 use std::collections::BTreeSet;
 
 use futures::FutureExt;
-use mesostack_cluster::{AppRestore, PersistentVolume, VolumeSwitch, plan::Plan};
+use mesostack_cluster::{AppRestore, PersistentVolume, Plan, VolumeSwitch};
 use mesostack_node::VolumeChange;
 use miette::Result;
 use serde::Serialize;
@@ -92,7 +92,7 @@ pub async fn restore_app(operation: &Operation<'_>, request: &AppRequest<'_>) ->
                 ..RestoredApp::default()
             })));
         }
-        if let Some(other) = cluster.observed.record().app_restore()
+        if let Some(other) = &cluster.observed.record().app_restore
             && other.application != request.target
         {
             operation.command.note(&format!(
@@ -118,11 +118,11 @@ let planned = Planned::new(&cluster.desired, cluster.observed, policies_pause);
 impl<'a> Task<'a> {
     async fn of(cluster: &mut Cluster<'_>, request: &'a AppRequest<'a>) -> Result<Self> {
         let target = &request.target;
-        if let Some(restore) = cluster.observed.record().app_restore()
+        if let Some(restore) = &cluster.observed.record().app_restore
             && let Some(mut switch) = restore.switch
         {
-            if !request.finishes(&restore) {
-                return Err(Refused::Unfinished { application: restore.application }.into());
+            if !request.finishes(restore) {
+                return Err(Refused::Unfinished { application: restore.application.clone() }.into());
             }
             // Somebody can have scaled the application since. With the recorded number, Marathon would choose among the volumes.
             if let Some(application) = cluster.find_application(target).await?
@@ -131,7 +131,7 @@ impl<'a> Task<'a> {
                 application.check_spare_volumes()?;
                 switch.instances = application.spec.wanted;
             }
-            return Ok(Self::Finish { restore, switch });
+            return Ok(Self::Finish { restore: restore.clone(), switch });
         }
         Ok(match &request.action {
             AppAction::Restore(saved) => {

@@ -77,7 +77,8 @@ impl AppRequest<'_> {
     pub(super) fn repeats(&self, observed: &Observed) -> Option<AppRestore> {
         observed
             .record()
-            .app_restore()
+            .app_restore
+            .clone()
             .filter(|restore| restore.application == self.target && restore.request == self.digest())
     }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use mesostack_cluster::{MachineState, Observed, RequestedChanges};
 use mesostack_config::{NodeName, Role, lengthened};
-use mesostack_messages::wait::Waiter;
+use mesostack_messages::wait::{Check, until};
 use mesostack_node::host_name_of;
 use miette::Result;
 use tokio::time::Instant;
@@ -34,24 +34,25 @@ impl Rounds<'_> {
                 machine.state == MachineState::Running && observed.pending_removal(machine).is_none()
             })
         });
-        let mut since = None;
-        while !broken.is_empty() {
+        if broken.is_empty() {
+            return Ok(broken);
+        }
+        let mut end = None;
+        until(self.operation, async || {
             let status = self.status(observed, upgrade).await?;
             let silent = status.silent_nodes();
             broken.retain(|name| silent.contains(name.to_string().as_str()));
-            let Some(first) = broken.first() else { break };
-            let since = since.get_or_insert_with(|| {
-                self.operation.command.note(&format!(
-                    "{first} does not work: waiting {} s for it",
-                    lengthened(BROKEN_AFTER).as_secs()
-                ));
-                Instant::now()
+            let Some(first) = broken.first() else { return Ok(Check::Done(())) };
+            let end = end.get_or_insert_with(|| {
+                let limit = lengthened(BROKEN_AFTER);
+                self.operation
+                    .command
+                    .note(&format!("{first} does not work: waiting {} s for it", limit.as_secs()));
+                Instant::now() + limit
             });
-            if since.elapsed() >= lengthened(BROKEN_AFTER) {
-                break;
-            }
-            self.operation.pause(HEALTH_INTERVAL).await?;
-        }
+            Ok(Check::again_until(HEALTH_INTERVAL, *end, ()))
+        })
+        .await?;
         Ok(broken)
     }
 

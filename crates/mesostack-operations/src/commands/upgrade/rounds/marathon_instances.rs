@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mesostack_cluster::{Observed, ResourceRef, plan::Plan, planner::plan_marathon};
+use mesostack_cluster::{Observed, Plan, ResourceRef, planner::plan_marathon};
 use mesostack_config::{NodeName, Role};
 use mesostack_node::Status;
 use miette::Result;
@@ -49,7 +49,7 @@ impl Rounds<'_> {
         switched: &mut Switches,
     ) -> Result<Option<Plan>> {
         let Some(change) = &upgrade.marathon else {
-            if !observed.is_marathon_stopped() {
+            if !observed.record().is_marathon_stopped {
                 return Ok(None);
             }
             // All masters have the same version now, so all instances run again.
@@ -62,7 +62,7 @@ impl Rounds<'_> {
         if upgrade.masters.is_empty() || change.new.is_empty() && is_canary_left {
             return Ok(None);
         }
-        if observed.is_marathon_stopped() {
+        if observed.record().is_marathon_stopped {
             let status = self.status(observed, upgrade).await?;
             let start = switched.starts.allow(change.to_start(&status));
             if !start.is_empty() {
@@ -117,7 +117,7 @@ impl Rounds<'_> {
         upgrade: &Upgrade,
     ) -> Option<ResourceRef> {
         let change = upgrade.marathon.as_ref()?;
-        if !change.new.is_empty() || observed.is_marathon_stopped() {
+        if !change.new.is_empty() || observed.record().is_marathon_stopped {
             return None;
         }
         running_image(self.desired, observed, Role::Master, None)

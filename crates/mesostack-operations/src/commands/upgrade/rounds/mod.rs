@@ -8,10 +8,8 @@ use std::{collections::BTreeMap, time::Duration};
 
 use cloudstack::{Client, Id, is_same_name};
 use mesostack_cluster::{
-    self as cluster, Observed, Request, RequestedChanges, ResourceRef, Volumes,
-    desired::Desired,
-    discover, other_frameworks_resources,
-    plan::Plan,
+    self as cluster, Desired, Observed, Plan, Request, RequestedChanges, ResourceRef, Volumes, discover,
+    other_frameworks_resources,
     planner::{plan_agent_replacements, plan_request, plan_upgrade_tags, upgrade_target_remark},
 };
 use mesostack_config::{Node, NodeName, Role, Spec, lengthened};
@@ -198,7 +196,7 @@ impl Rounds<'_> {
             let image = self.desired.changes().image.as_ref().unwrap_or(&spec.image.name);
             let upgrade = find_upgrade(self.desired, &observed, self.request.options.only);
             let mut upgrade = upgrade.ok_or_else(|| Error::NoImage(image.clone()))?;
-            if !upgrade.masters.is_empty() || observed.is_marathon_stopped() || plan.creates_master() {
+            if !upgrade.masters.is_empty() || observed.record().is_marathon_stopped || plan.creates_master() {
                 let labels = match labels {
                     Some(labels) => labels,
                     None => {
@@ -397,7 +395,7 @@ impl Rounds<'_> {
         let mut status =
             cancellable(&self.operation.stop, deadline + HEALTH_INTERVAL, Box::pin(status)).await?;
         if let Some(change) = &upgrade.marathon
-            && observed.is_marathon_stopped()
+            && observed.record().is_marathon_stopped
         {
             status.accept_stopped_marathon(&change.old.iter().map(ToString::to_string).collect::<Vec<_>>());
         }

@@ -48,9 +48,11 @@ pub(super) async fn run_job(run: &Run, client: &mut Client, mut job: Job) -> mie
     match ended {
         Some(Ok(Ok(exited))) => report_exit(run, client, &id, exited).await,
         Some(Ok(Err(reason))) => {
-            let next =
-                client.advice_on_outdated_nodes().await.unwrap_or("a full disk of the agent ends a job");
-            Err(no_exit_code(&id, &reason, next).into())
+            let mut next = "a full disk of the agent ends a job".to_owned();
+            if let Some(advice) = client.advice_on_outdated_nodes().await {
+                next += &format!(". Also, {advice}");
+            }
+            Err(no_exit_code(&id, &reason, &next).into())
         }
         Some(Err(_)) => {
             Err(no_exit_code(&id, "its time limit has passed", "--deadline sets a longer limit").into())
@@ -110,8 +112,7 @@ async fn follow(run: &Run, client: &mut Client, job: &mut Job) -> Result<ExitedJ
     let mut shown = None;
     let mut failed = Vec::<(Stream, String)>::new();
     loop {
-        let (mut parts, state) =
-            job.observe_output(client, |stream| format_of(stream) != Format::Unchanged).await;
+        let (mut parts, state) = job.observe(client, |stream| format_of(stream) != Format::Unchanged).await;
         parts.retain(|part| failed.iter().all(|(stream, _)| *stream != part.stream));
         for part in parts {
             // A slow reader blocks only that thread, so Ctrl-C and the time limit still work.

@@ -32,7 +32,7 @@ impl NewAgents<'_> {
             }
             Self::Expected => Some(format!("{id}: waiting for an agent with room")),
             Self::OfScaling(ObservedCluster { observed, .. })
-                if observed.record().agent_ranges().is_empty() =>
+                if observed.record().agent_ranges.is_empty() =>
             {
                 None
             }

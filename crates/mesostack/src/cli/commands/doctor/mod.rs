@@ -11,7 +11,7 @@ use cloudstack::{Client, Effect, Proxy, resource::ListZones};
 use futures::{StreamExt, stream};
 use jiff::Timestamp;
 use mesostack_cluster::{
-    self as cluster, Entrance, Observed, OperatorKey, Validation, desired::Desired, find_key, in_project,
+    self as cluster, Desired, Entrance, Observed, OperatorKey, Validation, find_key, in_project,
 };
 use mesostack_config::{Document, SLOW_MACHINE_HELP, lengthened};
 use mesostack_messages::counted;

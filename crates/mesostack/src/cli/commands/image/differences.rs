@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use cloudstack::{Client, Id};
-use mesostack_cluster::desired::Desired;
+use mesostack_cluster::Desired;
 use mesostack_config::{Document, lengthened};
 use mesostack_image::manifest::{Manifest, PackageChange};
 use mesostack_messages::{counted, first_few};

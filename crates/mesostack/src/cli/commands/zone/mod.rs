@@ -79,8 +79,7 @@ pub(super) async fn zone(run: &Run, command: arguments::Zone) -> miette::Result<
         arguments::Zone::Snapshot { zone, snapshot } => state::snapshot(run, &zone.name, &snapshot).await,
         arguments::Zone::Reset { zone, snapshot } => state::reset(run, &zone.name, snapshot.as_ref()).await,
         arguments::Zone::Serve(up) => {
-            let served =
-                host::serve_variant(&host_folders()?, &options(&up)?, up.variant(), run.stop.clone()).await;
+            let served = host::serve(&host_folders()?, &options(&up)?, up.variant(), run.stop.clone()).await;
             served.context("the zone cannot be served")?;
             Ok(Exit::Done)
         }
@@ -162,7 +161,7 @@ pub(super) async fn start(run: &Run, up: &ZoneUp, extras: &ZoneExtras) -> miette
         }
     };
     let raising = run.within(START_TIMEOUT, async {
-        let raised = host::up_variant(&places, &options, up.variant(), progress.clone()).await;
+        let raised = host::up(&places, &options, up.variant(), progress.clone()).await;
         let status = raised.context(format!("zone {} was not started", options.name))?;
         if qemu || template.is_some() {
             let enabled = host::enable_qemu(&places, &options.name, progress.clone()).await;
