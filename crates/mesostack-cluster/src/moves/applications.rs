@@ -34,11 +34,11 @@ impl Launch {
 /// The instances that an application had before the run ended one of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Completeness {
-    /// It has not had all its instances yet, and may still get them.
+    /// The application has not had all its instances yet, and may still get them.
     Unknown,
-    /// It has had all its instances, and has to keep them.
+    /// The application has had all its instances, and has to keep them.
     Complete,
-    /// It lacks instances, and has to keep this number of ready ones.
+    /// The application lacks instances, and has to keep this number of ready ones.
     Incomplete { ready: u32 },
 }
 
