@@ -29,7 +29,7 @@ pub(crate) fn network(network: &resource::Network) -> Network {
             vpc: ResourceRef { name: network.vpc_name.clone().unwrap_or_else(|| id.to_string()), id },
             acl_list: network.acl_id.clone(),
         }),
-        record,
+        record: Box::new(record),
     }
 }
 

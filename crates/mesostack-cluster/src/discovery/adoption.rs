@@ -230,9 +230,9 @@ mod tests {
             offering: named("offering"),
             tier: None,
             egress_allowed: false,
-            record: Record::of(
+            record: Box::new(Record::of(
                 tags.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect(),
-            ),
+            )),
         }
     }
 

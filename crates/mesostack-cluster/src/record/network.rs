@@ -113,7 +113,7 @@ impl Network {
             tags.remove(key);
         }
         tags.extend(set.iter().cloned());
-        self.record = Record::of(tags);
+        *self.record = Record::of(tags);
     }
 }
 

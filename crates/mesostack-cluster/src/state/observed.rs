@@ -143,7 +143,8 @@ pub struct Network {
     pub egress_allowed: bool,
     /// The VPC and the ACL list, if the network is a tier.
     pub tier: Option<Tier>,
-    pub record: Record,
+    /// The record is large, and each future of a command would otherwise have copies of it on the stack.
+    pub record: Box<Record>,
 }
 
 /// State of a network, reduced to what matters for creating rules.

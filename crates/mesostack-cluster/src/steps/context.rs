@@ -49,7 +49,7 @@ pub(crate) struct RunContext<'a> {
     /// The moves of Marathon's tasks from agents that leave.
     pub(super) moves: Moves,
     /// The network's tags.
-    pub(super) record: Recorder,
+    pub(super) record: Box<Recorder>,
     /// The security group with the tags in a shared network, after the first step needed it.
     pub(super) record_group: OnceCell<Id>,
     /// Masters that join others in this run.
@@ -96,7 +96,7 @@ impl<'a> RunContext<'a> {
             snapshot_start: tokio::sync::Mutex::default(),
             last_peers: tokio::sync::Mutex::default(),
             agents_away: AgentsAway::default(),
-            record: Recorder::new(observed),
+            record: Box::new(Recorder::new(observed)),
             record_group: OnceCell::new(),
             joining_masters: joining_masters.flatten().flat_map(|stage| stage.nodes.clone()).collect(),
             volume_loss,
