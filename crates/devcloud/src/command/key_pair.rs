@@ -92,8 +92,7 @@ impl GeneratedKey {
         };
         let pair = ssh_key::private::RsaKeypair::random(&mut rand::rng(), 2048);
         let key = PrivateKey::from(pair.map_err(|error| failed(&error))?);
-        let mut pkcs8 = Vec::new();
-        russh::keys::encode_pkcs8_pem(&key, &mut pkcs8).map_err(|error| failed(&error))?;
+        let pkcs8 = russh::keys::pkcs8::encode_pkcs8(&key).map_err(|error| failed(&error))?;
         let private_pem =
             SecretString::from(pkcs1_pem(&pkcs8).ok_or_else(|| failed(&"its encoding is not PKCS#8"))?);
         let (public_key, fingerprint) = describe(key.public_key()).map_err(|error| failed(&error))?;
@@ -103,8 +102,7 @@ impl GeneratedKey {
 
 /// Extracts the PKCS#1 key from a PKCS#8 key, because CloudStack returns PKCS#1.
 fn pkcs1_pem(pkcs8: &[u8]) -> Option<String> {
-    let block = pem::parse(pkcs8).ok()?;
-    let info = PrivateKeyInfoRef::try_from(block.contents()).ok()?;
+    let info = PrivateKeyInfoRef::try_from(pkcs8).ok()?;
     let pkcs1 = Pem::new("RSA PRIVATE KEY", info.private_key.as_bytes());
     Some(pem::encode_config(&pkcs1, EncodeConfig::new().set_line_ending(LineEnding::LF)))
 }
