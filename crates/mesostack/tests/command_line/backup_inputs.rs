@@ -130,7 +130,7 @@ fn what_a_transfer_or_age_has_made_of_a_backup_is_read_or_refused() {
             ["head -c -1 secret", "is damaged"],
             ["echo age-encryption.org/v1; head -c 300000 /dev/zero", "256 KiB"],
             ["gzip <plain | gzip | gzip | gzip | gzip | gzip | gzip | gzip", "8 times"],
-            ["true", UNKNOWN_FORMAT],
+            ["true", "it is empty"],
             ["yes", UNKNOWN_FORMAT],
         ],
     );
