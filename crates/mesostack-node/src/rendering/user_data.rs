@@ -24,7 +24,7 @@ use crate::{
 };
 
 /// Largest text for CloudStack's default limit of 32 KiB in base64, without its first line. A larger configuration goes over SSH.
-const MAX_LENGTH: usize = 24_550;
+const MAX_LENGTH: usize = 24_560;
 
 /// Rule that lets a login use sudo without a password.
 pub const SUDO_RULE: &str = "ALL=(ALL) NOPASSWD:ALL";
@@ -190,12 +190,13 @@ pub(crate) fn install_script(files: &[File]) -> String {
 /// Adds files to those that cloud-init writes.
 fn write_files(config: &mut Map<String, Value>, files: &[File]) {
     let files = files.iter().map(|file| {
-        json!({
-            "path": file.path,
-            "permissions": format!("{:04o}", file.mode),
-            "owner": file.owner,
-            "content": file.contents,
-        })
+        let mut entry =
+            json!({ "path": file.path, "permissions": format!("{:04o}", file.mode), "content": file.contents });
+        // Root is cloud-init's default, and a master's user-data has few bytes to spare.
+        if file.owner != "root:root" {
+            entry["owner"] = json!(file.owner);
+        }
+        entry
     });
     if let Value::Array(written) = config.entry("write_files").or_insert_with(|| json!([])) {
         written.extend(files);

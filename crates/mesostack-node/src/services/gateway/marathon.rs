@@ -48,7 +48,7 @@ pub(super) fn frontend(guard: &PortGuard) -> String {
 fn own_pages(guard: &PortGuard) -> String {
     let page = |path: &str, body: Value| {
         format!(
-            "    http-request return status 200 content-type application/json string '{body}' if {{ path {path} }}\n"
+            "    http-request return content-type application/json string '{body}' if {{ path {path} }}\n"
         )
     };
     let mut rules = page(VERSION_PATH, json!({ "version": NODES_VERSION }));
