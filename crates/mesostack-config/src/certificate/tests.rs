@@ -127,10 +127,10 @@ fn rare_forms_of_keys_and_certificates_are_read() {
 }
 
 #[test]
-fn a_key_whose_curve_lacks_a_name_gets_a_warning() {
+fn a_key_whose_curve_lacks_a_name_is_compared_with_its_certificate() {
     let files = Files::made_by("openssl ec -in own.key -param_enc explicit -out explicit.key");
-    let warnings = files.read(&keys("own.pem explicit.key")).unwrap().warnings;
-    assert!(warnings[0].message.contains("cannot compare this kind of key"), "{warnings:?}");
+    assert_eq!(files.read(&keys("own.pem explicit.key")).unwrap().warnings, []);
+    assert!(files.read(&keys("root.pem explicit.key")).is_err());
 }
 
 #[test]
