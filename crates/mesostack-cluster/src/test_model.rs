@@ -35,6 +35,7 @@ pub(crate) fn desired(masters: u16, agents: u16) -> Desired {
 /// Returns a wanted cluster with 1 master and 1 to 5 agents, whose range never shrinks.
 pub(crate) fn never_shrinking() -> Desired {
     desired_from_toml("masters = 1\nagents = 1\nmax_agents = 5\nshrink_after = 'never'", "\"10.0.0.0/8\"")
+        .with_request(crate::Request::MatchFileAndRanges)
 }
 
 /// Returns a zone that offers everything `desired` needs, without a cluster.

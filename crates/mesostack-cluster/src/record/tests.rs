@@ -92,7 +92,7 @@ fn earlier_forms_need_no_step_and_are_removed_with_their_facts() {
     simulate_plan(&scaling, &mut without_declines, &plan_declines(&scaling, &observed, &[]));
     assert!(!without_declines.record().has(TagKind::GrowthPause));
 
-    let fixed = desired(1, 1);
+    let fixed = desired(1, 1).with_request(crate::Request::MatchFileAndRanges);
     let end_of_scaling = plan(&fixed, &observed);
     simulate_plan(&fixed, &mut observed, &end_of_scaling);
     assert!(!observed.record().has(TagKind::GrowthPause) && !observed.record().has(TagKind::Range));

@@ -246,7 +246,8 @@ fn haproxy_accepts_every_state_of_the_protection() {
         }
     }
     let logins = LoginChanges { all: 1, frameworks: 1 };
-    for state in states.into_iter().flat_map(|state| [state, Protection { logins, ..state }]) {
+    let with_logins = |state: Protection| Protection { revision: state.revision + 1, logins, ..state };
+    for state in states.into_iter().flat_map(|state| [state, with_logins(state)]) {
         let network = Ipv4Addr::new(127, 90, 21, 0);
         let directory = tempfile::tempdir().unwrap();
         let path =

@@ -46,6 +46,18 @@ impl HostKeys {
         self.shown.get(machine).cloned().unwrap_or_else(|| machine.parse().expect("a key"))
     }
 
+    /// Lets the machines of a stored cluster show the own keys that its record has.
+    pub(crate) fn take_from_record(&mut self, observed: &Observed) {
+        for name in observed.machines.iter().map(|machine| &machine.reference.name) {
+            let first = observed.tag(&host_key_tag(name)).expect("a key");
+            let own = observed.record().trusted_host_key(name).expect("a key");
+            if !own.accepts(&self.shown_by(first)) {
+                FIRST_KEYS.lock().expect("no panic").insert(own.to_string(), first.to_owned());
+                self.shown.insert(first.to_owned(), own);
+            }
+        }
+    }
+
     pub(crate) fn make(&mut self, at: &NodeEndpoint) -> HostKeyChange {
         self.keep(at, HostKeyPair::generate().public)
     }

@@ -27,6 +27,7 @@ use tempfile::TempDir;
 
 use crate::{
     command::{TestCommand, document},
+    host_keys::machine_of,
     restore::read_backup,
     runs::change_of,
     test_cluster::{TestCluster, file},
@@ -90,11 +91,8 @@ impl Stored {
             let (_, desired, observed) = cluster.plan(&cluster.client(), &file).await;
             let masters = Inventory { desired: &desired, observed: &observed }.masters().expect("a master");
             let nodes = &cluster.nodes;
-            nodes.voters.lock().expect("no panic").add_serving(
-                "master-1",
-                masters[0].host_key.to_string(),
-                1,
-            );
+            nodes.host_keys.lock().expect("no panic").take_from_record(&observed);
+            nodes.voters.lock().expect("no panic").add_serving("master-1", machine_of(&masters[0]), 1);
             if let Ok(secrets) = fs::read_to_string(self.path("secrets.json")) {
                 nodes.passwords.lock().expect("no panic").keep(&masters[0], &secrets.into());
             }
