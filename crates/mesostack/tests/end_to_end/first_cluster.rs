@@ -31,7 +31,6 @@ const OTHER_PAGES: &[&str] = &[
     "reference/protection.md",
     "reference/gateway.md",
     "reference/versions.md",
-    "reference/compatibility.md",
     "reference/images.md",
     "reference/updates.md",
     "reference/applications.md",
