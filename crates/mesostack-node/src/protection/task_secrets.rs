@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use secrecy::{ExposeSecret, SecretString};
-use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
+use serde::{Deserialize, Serialize};
 
 use super::LoginName;
 
@@ -34,24 +34,53 @@ impl SecretName {
     }
 }
 
-fn read_by_name<'a, D: Deserializer<'a>>(source: D) -> Result<BTreeMap<SecretName, TaskSecret>, D::Error> {
-    let all = BTreeMap::<String, TaskSecret>::deserialize(source)?.into_iter();
-    all.map(|(name, secret)| Ok((SecretName::of_secret(&name).map_err(D::Error::custom)?, secret))).collect()
-}
-
-/// The secrets of applications.
+/// The secrets of applications. Each secret belongs to a user and a name.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(try_from = "Stored")]
 pub struct TaskSecrets {
     /// Number of the last change. Agents are set up again when the protection's tag has another number.
     pub changes: u32,
-    /// A removed secret stays without users and without a value, so that agents delete its files.
+    /// The values of each name. No user has two values of one name.
+    ///
+    /// The name of a removed secret stays without values, so that agents delete its files.
     /// Agents keep the files of unknown names, which are the last copies if new masters have reached no agent.
-    #[serde(deserialize_with = "read_by_name")]
-    pub by_name: BTreeMap<SecretName, TaskSecret>,
+    by_name: BTreeMap<SecretName, Vec<TaskSecret>>,
+}
+
+/// The secrets as a master's file, an agent's copy or a backup has them.
+#[derive(Deserialize)]
+struct Stored {
+    changes: u32,
+    by_name: BTreeMap<String, StoredValues>,
+}
+
+#[derive(Deserialize)]
+#[serde(untagged)]
+enum StoredValues {
+    List(Vec<TaskSecret>),
+    /// The form up to version 6 of the masters' file. A removed secret has no users.
+    One(TaskSecret),
+}
+
+impl TryFrom<Stored> for TaskSecrets {
+    type Error = InvalidSecretName;
+
+    fn try_from(stored: Stored) -> Result<Self, Self::Error> {
+        let mut by_name = BTreeMap::new();
+        for (name, values) in stored.by_name {
+            let mut values = match values {
+                StoredValues::List(values) => values,
+                StoredValues::One(value) => vec![value],
+            };
+            values.retain(|value| !value.users.is_empty());
+            by_name.insert(SecretName::of_secret(&name)?, values);
+        }
+        Ok(Self { changes: stored.changes, by_name })
+    }
 }
 
 /// A value, and the users whose tasks can read the value.
-#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct TaskSecret {
     pub users: BTreeSet<String>,
     #[serde(with = "super::secret_text")]
@@ -77,18 +106,53 @@ impl TaskSecrets {
     pub const MAX_COUNT: usize = 200;
     pub const MAX_TOTAL_SIZE: usize = 1 << 20;
 
-    /// Lists the secrets by name.
+    /// Lists the values by name.
     pub fn iter(&self) -> impl Iterator<Item = (&SecretName, &TaskSecret)> {
-        self.by_name.iter().filter(|(_, secret)| !secret.users.is_empty())
+        self.by_name.iter().flat_map(|(name, values)| values.iter().map(move |value| (name, value)))
     }
 
-    /// Replaces a secret. A change gets a number above `recorded`, since new masters begin with 0 after the loss of all masters.
+    /// Returns the values of a name, or `None` if no secret has ever had that name.
+    pub fn values_of(&self, name: &SecretName) -> Option<&[TaskSecret]> {
+        self.by_name.get(name).map(Vec::as_slice)
+    }
+
+    /// Returns the value that a user has under a name.
+    pub fn of_user(&self, name: &SecretName, user: &str) -> Option<&TaskSecret> {
+        self.values_of(name)?.iter().find(|value| value.users.contains(user))
+    }
+
+    /// Gives the secret's users its value. Other users keep their values of that name.
+    ///
+    /// A change gets a number above `recorded`, since new masters begin with 0 after the loss of all masters.
     pub fn put(&mut self, name: &SecretName, secret: &TaskSecret, recorded: u32) {
-        let old = self.by_name.get(name).cloned().unwrap_or_default();
-        if old.users != secret.users || old.base64.expose_secret() != secret.base64.expose_secret() {
-            self.by_name.insert(name.clone(), secret.clone());
-            self.changes = self.changes.max(recorded) + 1;
+        let is_same = |old: &TaskSecret| old.base64.expose_secret() == secret.base64.expose_secret();
+        if secret.users.iter().all(|user| self.of_user(name, user).is_some_and(is_same)) {
+            return;
         }
+        self.take_from(name, &secret.users, recorded).push(secret.clone());
+    }
+
+    /// Removes the secret of each of these users. Other users keep their values of that name.
+    pub fn remove(&mut self, name: &SecretName, users: &BTreeSet<String>, recorded: u32) {
+        if users.iter().any(|user| self.of_user(name, user).is_some()) {
+            self.take_from(name, users, recorded);
+        }
+    }
+
+    /// Counts a change in which these users lose their values of a name. Returns the values of the other users.
+    fn take_from(
+        &mut self,
+        name: &SecretName,
+        users: &BTreeSet<String>,
+        recorded: u32,
+    ) -> &mut Vec<TaskSecret> {
+        self.changes = self.changes.max(recorded) + 1;
+        let values = self.by_name.entry(name.clone()).or_default();
+        for value in values.iter_mut() {
+            value.users.retain(|user| !users.contains(user));
+        }
+        values.retain(|value| !value.users.is_empty());
+        values
     }
 
     pub fn is_too_large(&self) -> bool {
@@ -99,7 +163,8 @@ impl TaskSecrets {
 
 #[cfg(test)]
 mod tests {
-    use proptest::prelude::*;
+    use proptest::{collection, option, prelude::*};
+    use serde_json::json;
 
     use super::*;
 
@@ -111,16 +176,34 @@ mod tests {
     fn only_a_change_gets_a_new_number_which_is_above_the_recorded_one() {
         let mut all = TaskSecrets::default();
         let name = "db".parse().unwrap();
-        let mut put = |secret: TaskSecret, recorded| {
-            all.put(&name, &secret, recorded);
+        let mut change = |value: Option<&[u8]>, recorded| {
+            match value {
+                Some(value) => all.put(&name, &secret(value), recorded),
+                None => all.remove(&name, &["shop".to_owned()].into(), recorded),
+            }
             (all.changes, all.iter().count())
         };
-        assert_eq!(put(TaskSecret::default(), 0), (0, 0));
+        assert_eq!(change(None, 0), (0, 0));
         assert_eq!(
-            [put(secret(b"a"), 7), put(secret(b"a"), 7), put(secret(b"b"), 7)],
+            [change(Some(b"a"), 7), change(Some(b"a"), 7), change(Some(b"b"), 7)],
             [(8, 1), (8, 1), (9, 1)]
         );
-        assert_eq!([put(TaskSecret::default(), 9), put(TaskSecret::default(), 10)], [(10, 0); 2]);
+        assert_eq!([change(None, 9), change(None, 10)], [(10, 0); 2]);
+    }
+
+    #[test]
+    fn the_form_with_one_value_for_each_name_is_read_whole() {
+        let stored = json!({ "changes": 3, "by_name": {
+            "DB_PASSWORD": { "users": ["db", "shop"], "base64": "YQ==" },
+            "removed": { "users": [], "base64": "" },
+        } });
+        let newest = json!({ "changes": 3, "by_name": {
+            "DB_PASSWORD": [{ "users": ["db", "shop"], "base64": "YQ==" }],
+            "removed": [],
+        } });
+        for form in [stored, newest.clone()] {
+            assert_eq!(json!(serde_json::from_value::<TaskSecrets>(form).unwrap()), newest);
+        }
     }
 
     #[test]
@@ -135,6 +218,34 @@ mod tests {
     }
 
     proptest! {
+        #[test]
+        fn a_change_concerns_only_the_users_that_it_names(
+            changes in collection::vec(("[ab]", collection::btree_set("[xyz]", 1..3), option::of(0..3_u8)), 0..20),
+        ) {
+            let mut all = TaskSecrets::default();
+            let mut expected = BTreeMap::new();
+            for (name, users, value) in changes {
+                let name = SecretName::of_secret(&name).unwrap();
+                match value {
+                    Some(value) => all.put(&name, &TaskSecret::new(users.clone(), &[value]), 0),
+                    None => all.remove(&name, &users, 0),
+                }
+                for user in users {
+                    match value {
+                        Some(value) => expected.insert((name.clone(), user), BASE64_STANDARD.encode([value])),
+                        None => expected.remove(&(name.clone(), user)),
+                    };
+                }
+            }
+            let mut files = Vec::new();
+            for (name, value) in all.iter() {
+                let file = |user: &String| ((name.clone(), user.clone()), value.base64.expose_secret().to_owned());
+                files.extend(value.users.iter().map(file));
+            }
+            files.sort();
+            prop_assert_eq!(files, Vec::from_iter(expected));
+        }
+
         #[test]
         fn the_size_is_that_of_the_value(value: Vec<u8>) {
             prop_assert_eq!(secret(&value).size(), value.len());

@@ -1,5 +1,7 @@
 //! Sets and removes the secrets of applications, in the same steps as [named logins](super::logins).
 
+use std::collections::BTreeSet;
+
 use mesostack_config::Spec;
 use mesostack_messages::UserError;
 use mesostack_node::{
@@ -19,18 +21,33 @@ use crate::{
     operation::Operation,
 };
 
-/// Sets a secret, or removes it if `secret` has no users. Returns false if nothing had to change, and `None` if the user declines.
+/// A change of the secrets that have one name.
+#[derive(Clone, Debug)]
+pub enum SecretChange {
+    Set(TaskSecret),
+    /// The removal of these users' secrets. Without users, the name has to have only one value.
+    Remove(BTreeSet<String>),
+}
+
+/// Sets or removes a secret. Returns false if nothing had to change, and `None` if the user declines.
 ///
 /// # Errors
 /// The change was refused, or did not finish. The same change continues it.
-pub async fn put_secret(
+pub async fn change_secret(
     operation: &Operation<'_>,
     name: &SecretName,
-    secret: &TaskSecret,
+    requested: &SecretChange,
 ) -> Result<Option<bool>> {
-    check_users(operation.desired.spec(), secret)?;
+    if let SecretChange::Set(secret) = requested {
+        check_users(operation.desired.spec(), &secret.users)?;
+    }
     let change = |planned: &Planned, mut secrets: Secrets| {
-        secrets.of_tasks.put(name, secret, planned.observed.protection().task_secrets);
+        let users = concerned_users(&secrets.of_tasks, name, requested)?;
+        let recorded = planned.observed.protection().task_secrets;
+        match requested {
+            SecretChange::Set(secret) => secrets.of_tasks.put(name, secret, recorded),
+            SecretChange::Remove(_) => secrets.of_tasks.remove(name, &users, recorded),
+        }
         if secrets.of_tasks.is_too_large() {
             let count = TaskSecrets::MAX_COUNT;
             let size = TaskSecrets::MAX_TOTAL_SIZE;
@@ -43,18 +60,19 @@ pub async fn put_secret(
         let mut planned =
             plan(operation, &operation.desired, operation.observe(&operation.desired).await?).await?;
         operation.check(&mut planned, APPLY_FIRST).await?;
-        let secrets = change(&planned, read_secrets(operation, &planned).await?)?.of_tasks;
-        if !secrets.by_name.contains_key(name) {
-            let message = format!("the cluster has no secret {name}");
-            return Err(UserError::new(message, "`mesostack secrets list` shows its secrets").into());
+        let before = read_secrets(operation, &planned).await?;
+        let users = concerned_users(&before.of_tasks, name, requested)?;
+        // A user without a secret is probably misspelled, unless an earlier run has removed that secret.
+        if let SecretChange::Remove(named) = requested {
+            check_users(operation.desired.spec(), &(named - &users))?;
         }
+        let secret = format!("the secret {name}{}", of_users(&users));
+        let secrets = change(&planned, before)?.of_tasks;
         let changes = secrets.changes > planned.observed.protection().task_secrets;
-        let effect = if !changes {
-            "The secrets stay as they are.".to_owned()
-        } else if secret.users.is_empty() {
-            format!("All nodes lose the secret {name}. No task restarts.")
-        } else {
-            format!("All agents get the secret {name}. No task restarts.")
+        let effect = match requested {
+            _ if !changes => "The secrets stay as they are.".to_owned(),
+            SecretChange::Set(_) => format!("All agents get {secret}. No task restarts."),
+            SecretChange::Remove(_) => format!("All nodes lose {secret}. No task restarts."),
         };
         let plan = planned.plan();
         let effects = after_plan(&planned, &effect);
@@ -84,14 +102,46 @@ pub async fn put_secret(
     changing.await
 }
 
+/// Returns the users whose secrets a change concerns. There are none if an earlier run has removed the secret.
+fn concerned_users(
+    secrets: &TaskSecrets,
+    name: &SecretName,
+    change: &SecretChange,
+) -> Result<BTreeSet<String>> {
+    let named = match change {
+        SecretChange::Set(secret) => return Ok(secret.users.clone()),
+        SecretChange::Remove(named) => named,
+    };
+    let Some(values) = secrets.values_of(name) else {
+        let message = format!("the cluster has no secret {name}");
+        return Err(UserError::new(message, "`mesostack secrets list` shows its secrets").into());
+    };
+    let owners = values.iter().flat_map(|value| value.users.iter().cloned()).collect::<BTreeSet<_>>();
+    if !named.is_empty() {
+        return Ok(&owners & named);
+    }
+    if values.len() > 1 {
+        let message =
+            format!("there are several secrets {name}{}, so nothing was removed", of_users(&owners));
+        return Err(UserError::new(message, "add `--user USER` for each user whose secret you mean").into());
+    }
+    Ok(owners)
+}
+
+/// Returns a text such as " of db and shop", or an empty text without users.
+pub fn of_users(users: &BTreeSet<String>) -> String {
+    let names = Vec::from_iter(users.iter().map(String::as_str));
+    if names.is_empty() { String::new() } else { format!(" of {}", names.join(" and ")) }
+}
+
 /// Checks that the agents have each user of a secret.
-fn check_users(spec: &Spec, secret: &TaskSecret) -> Result<()> {
+fn check_users(spec: &Spec, users: &BTreeSet<String>) -> Result<()> {
     let tasks = spec.tasks.as_ref();
     let is_known = |user: &str| {
         matches!(user, "root" | "nobody")
             || tasks.is_some_and(|tasks| tasks.user == user || tasks.users.contains_key(user))
     };
-    if let Some(user) = secret.users.iter().find(|user| !is_known(user)) {
+    if let Some(user) = users.iter().find(|user| !is_known(user)) {
         let help = "add the user to `users` in [tasks], so that every agent has that user";
         return Err(UserError::new(format!("mesostack.toml has no user {user:?}"), help).into());
     }

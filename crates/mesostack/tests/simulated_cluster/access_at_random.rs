@@ -13,15 +13,12 @@ use cloudstack::{
 };
 use futures::FutureExt;
 use mesostack_cluster::{OperatorKey, host_key_tag};
-use mesostack_node::{
-    Problem,
-    protection::{LoginKind, TaskSecret},
-};
+use mesostack_node::{Problem, protection::LoginKind};
 use mesostack_operations::{
     TimeBudget,
     commands::{
         logins::{LoginChange, change_logins},
-        task_secrets::put_secret,
+        task_secrets::{SecretChange, change_secret},
     },
     inventory::Inventory,
     operation::Operation,
@@ -38,6 +35,7 @@ use crate::{
     request::Request,
     runs::apply_or_replace,
     sample::{environment_number, is_long, seed},
+    task_secrets::setting,
     test_cluster::TestCluster,
     transport::NetworkFaults,
 };
@@ -101,11 +99,14 @@ impl Sequence {
                 change_logins(&operation, &change).boxed_local().await.map(drop)
             }
             Command::Put(Item::Secret(name), value) => {
-                let secret = match value {
-                    0 => TaskSecret::default(),
-                    _ => TaskSecret::new(["nobody".to_owned()].into(), &[value]),
+                let change = match value {
+                    0 => SecretChange::Remove(BTreeSet::new()),
+                    _ => setting("nobody", &[value]),
                 };
-                put_secret(&operation, &name.parse().expect("a name"), &secret).boxed_local().await.map(drop)
+                change_secret(&operation, &name.parse().expect("a name"), &change)
+                    .boxed_local()
+                    .await
+                    .map(drop)
             }
         }
     }
@@ -209,7 +210,8 @@ impl Sequence {
                 let value = match (item, node.starts_with("master")) {
                     (Item::Login(name), true) => access.logins.contains(*name).into(),
                     (Item::Secret(name), false) => {
-                        let base64 = access.secrets.get(*name).and_then(|secret| secret["base64"].as_str());
+                        let base64 =
+                            access.secrets.get(*name).and_then(|secret| secret[0]["base64"].as_str());
                         BASE64_STANDARD.decode(base64.unwrap_or_default()).expect("Base64").pop().unwrap_or(0)
                     }
                     _ => continue,

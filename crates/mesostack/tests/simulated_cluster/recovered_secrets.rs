@@ -2,10 +2,10 @@
 
 use std::{fs, os::unix::fs::PermissionsExt, path::PathBuf};
 
-use mesostack_node::protection::{LoginKind, Secrets, TaskSecret};
+use mesostack_node::protection::{LoginKind, Secrets};
 use mesostack_operations::commands::{
     logins::{LoginChange, change_logins},
-    task_secrets::put_secret,
+    task_secrets::change_secret,
 };
 use secrecy::ExposeSecret;
 
@@ -15,6 +15,7 @@ use crate::{
     crashes::operations::kill_operation,
     logins::change,
     task_secrets::SET,
+    task_secrets::setting,
     test_cluster::{TestCluster, file},
 };
 
@@ -24,9 +25,9 @@ pub(crate) async fn with_login_and_secret(file: &str) -> TestCluster {
     let command = TestCommand::of(&cluster);
     let operation = command.operation(&cluster, cluster.client(), file);
     let login = LoginChange::Add("ci".parse().expect("a name"), LoginKind::Framework);
-    let secret = TaskSecret::new(["nobody".to_owned()].into(), b"value");
+    let secret = setting("nobody", b"value");
     Box::pin(change_logins(&operation, &login)).await.expect("a login");
-    Box::pin(put_secret(&operation, &"token".parse().expect("a name"), &secret)).await.expect("a secret");
+    Box::pin(change_secret(&operation, &"token".parse().expect("a name"), &secret)).await.expect("a secret");
     cluster
 }
 

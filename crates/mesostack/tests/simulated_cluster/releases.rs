@@ -224,6 +224,12 @@ fn the_secrets_in_the_backups_of_each_release_are_decrypted() {
             let part = read_backup(&file, &keys).expect(release).manifest.of_cluster.secrets.expect(release);
             let text = part.open(&keys, &file).expect(release).secrets.to_text();
             let saved = serde_json::from_str::<Value>(text.expose_secret()).unwrap();
+            let mut of_master = of_master.clone();
+            if of_master["version"] == 6 {
+                // That version has one value for each name.
+                let by_name = of_master["of_tasks"]["by_name"].as_object_mut().expect(release);
+                by_name.values_mut().for_each(|value| *value = Value::Array(vec![value.take()]));
+            }
             for name in ["authority", "logins", "of_tasks"] {
                 assert!(!saved[name].is_null() && saved[name] == of_master[name], "{release}: {name}");
             }

@@ -1,14 +1,14 @@
 //! The commands that change secrets, logins and passwords, with a file that differs from the cluster.
 
 use futures::FutureExt;
-use mesostack_node::protection::{LoginKind, TaskSecret};
+use mesostack_node::protection::LoginKind;
 use mesostack_operations::commands::{
     apply::apply_tags,
     logins::{LoginChange, change_logins},
     protect::{Change, protect},
     recover::{RecoverRequest, recover},
     revoke::revoke,
-    task_secrets::put_secret,
+    task_secrets::change_secret,
 };
 
 use crate::{
@@ -16,6 +16,7 @@ use crate::{
     account::{ALLOW, Place},
     command::TestCommand,
     runs::preview,
+    task_secrets::setting,
     test_cluster::{TestCluster, file, file_with_bastion},
 };
 
@@ -23,9 +24,9 @@ async fn run(cluster: &TestCluster, command: &str, file: &str) -> miette::Result
     let user = TestCommand::of(cluster);
     let operation = &user.operation(cluster, cluster.client(), file);
     let name = "a".parse().expect("a name");
-    let secret = TaskSecret::new(["root".to_owned()].into(), b"value");
+    let secret = setting("root", b"value");
     match command {
-        "secrets" => put_secret(operation, &name, &secret).boxed_local().await.map(drop),
+        "secrets" => change_secret(operation, &name, &secret).boxed_local().await.map(drop),
         "credentials" => {
             change_logins(operation, &LoginChange::Add(name, LoginKind::Full)).boxed_local().await.map(drop)
         }

@@ -1,8 +1,13 @@
 //! Secrets of applications on a running cluster.
 
+use std::collections::BTreeSet;
+
 use cloudstack::Client;
 use mesostack_node::protection::TaskSecret;
-use mesostack_operations::commands::{protect::Change, task_secrets::put_secret};
+use mesostack_operations::commands::{
+    protect::Change,
+    task_secrets::{SecretChange, change_secret},
+};
 
 use crate::{
     command::TestCommand,
@@ -11,8 +16,8 @@ use crate::{
 };
 
 /// The secret on an agent that gives the user `nobody` the value "value", and the removed secret.
-pub(crate) const SET: &str = r#"{"base64":"dmFsdWU=","users":["nobody"]}"#;
-pub(crate) const REMOVED: &str = r#"{"base64":"","users":[]}"#;
+pub(crate) const SET: &str = r#"[{"base64":"dmFsdWU=","users":["nobody"]}]"#;
+pub(crate) const REMOVED: &str = "[]";
 
 /// Sets the secret `token` for a user, or removes the secret.
 pub(crate) async fn put(
@@ -20,14 +25,42 @@ pub(crate) async fn put(
     client: Client,
     user: Option<&str>,
 ) -> miette::Result<Option<bool>> {
-    let secret = user.map(|user| TaskSecret::new([user.to_owned()].into(), b"value")).unwrap_or_default();
+    match user {
+        Some(user) => change(cluster, client, setting(user, b"value")).await,
+        None => change(cluster, client, SecretChange::Remove(BTreeSet::new())).await,
+    }
+}
+
+/// Returns the change that gives one user a value.
+pub(crate) fn setting(user: &str, value: &[u8]) -> SecretChange {
+    SecretChange::Set(TaskSecret::new([user.to_owned()].into(), value))
+}
+
+async fn change(cluster: &TestCluster, client: Client, change: SecretChange) -> miette::Result<Option<bool>> {
     let command = TestCommand::of(cluster);
-    Box::pin(put_secret(
-        &command.operation(cluster, client, &file(3, 2)),
-        &"token".parse().expect("a name"),
-        &secret,
-    ))
-    .await
+    let operation = command.operation(cluster, client, &file(3, 2));
+    Box::pin(change_secret(&operation, &"token".parse().expect("a name"), &change)).await
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_command_removes_the_secret_of_a_user_that_it_does_not_name() {
+    let cluster = TestCluster::running(&file(3, 2)).await;
+    let removal = |user: &str| SecretChange::Remove([user.to_owned()].into());
+    put(&cluster, cluster.client(), Some("nobody")).await.unwrap();
+    change(&cluster, cluster.client(), setting("root", b"a")).await.unwrap();
+    let both = r#"[{"base64":"dmFsdWU=","users":["nobody"]},{"base64":"YQ==","users":["root"]}]"#;
+    assert_eq!(cluster.task_secrets(), [both; 2]);
+
+    let refusal = put(&cluster, cluster.client(), None).await.unwrap_err().to_string();
+    assert_eq!(refusal, "there are several secrets token of nobody and root, so nothing was removed");
+    let refusal = change(&cluster, cluster.client(), removal("rot")).await.unwrap_err().to_string();
+    assert_eq!(refusal, "mesostack.toml has no user \"rot\"");
+    assert_eq!(cluster.task_secrets(), [both; 2]);
+
+    for changes in [true, false] {
+        assert_eq!(change(&cluster, cluster.client(), removal("root")).await.unwrap(), Some(changes));
+        assert_eq!(cluster.task_secrets(), [SET; 2]);
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -225,7 +225,8 @@ impl RunContext<'_> {
                 let message = "no remaining node has the last change of the secrets of applications, so a secret can be missing, have an \
                                earlier value, or exist after its removal. Check `mesostack secrets list`, and repeat the last changes";
                 self.engine.emit(Event::Warning { message: message.to_owned() });
-                Ok(TaskSecrets { changes: recorded, ..newest })
+                newest.changes = recorded;
+                Ok(newest)
             }
             Some(agent) => Err(StepError::Secrets(format!(
                 "{agent} may have the only copy of the secrets of applications, and the copy cannot be read over SSH; run the command \

@@ -30,10 +30,11 @@ settings = typed_json.read(Settings, json.loads(Path(sys.argv[1]).read_text()))
 # mesostack.toml can have lost a user since a secret was set.
 ids = {user.pw_name: user.pw_uid for user in pwd.getpwall()}
 secrets = typed_json.read(Secrets, json.loads(Path(settings.secrets_file).read_text()))
-for name, secret in secrets.by_name.items():
-    for user in ids.keys() & secret.users:
-        write(Path(settings.folder, user, name), base64.b64decode(secret.base64), ids[user])
+for name, values in secrets.by_name.items():
+    by_user = {user: value.base64 for value in values for user in value.users}
+    for user in ids.keys() & by_user.keys():
+        write(Path(settings.folder, user, name), base64.b64decode(by_user[user]), ids[user])
     for path in Path(settings.folder).glob(f"*/{name}"):
-        if path.parent.name not in secret.users:
+        if path.parent.name not in by_user:
             path.unlink()
 write(Path(settings.change_file), str(secrets.changes).encode(), os.getuid())

@@ -15,7 +15,6 @@ class Settings:
 
 @dataclass(frozen=True, repr=False)
 class Secret:
-    # A removed secret has no users.
     users: list[str]
     base64: str
 
@@ -23,4 +22,5 @@ class Secret:
 @dataclass(frozen=True)
 class Secrets:
     changes: int
-    by_name: dict[str, Secret]
+    # The name of a removed secret has no values.
+    by_name: dict[str, list[Secret]]

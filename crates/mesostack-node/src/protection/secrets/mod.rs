@@ -12,8 +12,9 @@ use super::{LoginChanges, LoginKind, Logins, Protection, TaskSecrets, authority:
 
 mod format_1;
 
-/// Version of the file with the secrets. The versions from 2 on only lack fields and values of the later ones.
-const VERSION: u32 = 6;
+/// Version of the file with the secrets. The versions from 2 on only lack fields and values of the later ones,
+/// apart from the form that [`TaskSecrets`] converts.
+const VERSION: u32 = 7;
 /// Length of a password. ZooKeeper's and Mesos' formats allow letters and digits everywhere.
 const PASSWORD_LENGTH: usize = 32;
 
@@ -159,11 +160,11 @@ impl Secrets {
         let mut restored = logins.iter().map(|name| format!("login {name}")).collect::<Vec<_>>();
         for (name, secret) in saved.of_tasks.iter() {
             let before = self.of_tasks.changes;
-            if replaces || self.of_tasks.iter().all(|(own, _)| own != name) {
-                self.of_tasks.put(name, secret, recorded.task_secrets);
-            }
+            let mut secret = secret.clone();
+            secret.users.retain(|user| replaces || self.of_tasks.of_user(name, user).is_none());
+            self.of_tasks.put(name, &secret, recorded.task_secrets);
             if self.of_tasks.changes != before {
-                restored.push(format!("secret {name}"));
+                restored.push(format!("secret {name} of {}", Vec::from_iter(secret.users).join(" and ")));
             }
         }
         if replaces && self.authority.certificate != saved.authority.certificate {
@@ -365,7 +366,7 @@ mod tests {
     fn a_file_of_each_version_from_2_on_is_written_in_the_newest_version() {
         let mut file: serde_json::Value = serde_json::from_str(secrets().to_text().expose_secret()).unwrap();
         let newest = file.clone();
-        assert_eq!(newest["version"], 6);
+        assert_eq!(newest["version"], 7);
         file.as_object_mut().unwrap().retain(|field, _| field != "logins" && field != "of_tasks");
         for version in 2..=VERSION {
             file["version"] = version.into();
@@ -404,7 +405,7 @@ mod tests {
             let mut secrets = secrets();
             let name = SecretName::of_secret(name).unwrap();
             secrets.of_tasks.put(&name, &TaskSecret::new(["root".to_owned()].into(), b"value"), 0);
-            assert!(Secrets::parse(&secrets.to_text()).unwrap().of_tasks.by_name.contains_key(&name));
+            assert!(Secrets::parse(&secrets.to_text()).unwrap().of_tasks.of_user(&name, "root").is_some());
         }
         for name in ["", ".new", "..", "-a", "a/b", "a*", "A=b", "ä", &"a".repeat(31), &"a_".repeat(33)] {
             assert!(SecretName::of_secret(name).is_err(), "{name}");
@@ -416,7 +417,7 @@ mod tests {
         let text = secrets().to_text().expose_secret().replace("\"gateway\": \"", "\"gateway\": 1\"");
         let error = Secrets::parse(&text.into()).expect_err("damaged").to_string();
         assert!(error.starts_with("the file is damaged (line"), "{error}");
-        let newer = secrets().to_text().expose_secret().replace("\"version\": 6", "\"version\": 9");
+        let newer = secrets().to_text().expose_secret().replace("\"version\": 7", "\"version\": 9");
         assert!(matches!(Secrets::parse(&newer.into()), Err(UnreadableSecrets::Newer(9))));
     }
 
@@ -457,6 +458,27 @@ mod tests {
     }
 
     #[test]
+    fn a_restore_returns_the_secret_of_one_user_beside_that_of_another() {
+        let name = "token".parse().unwrap();
+        let with = |users: &[&str], value: &[u8]| {
+            let mut secrets = secrets();
+            let users = users.iter().map(|&user| user.to_owned()).collect();
+            secrets.of_tasks.put(&name, &super::super::TaskSecret::new(users, value), 0);
+            secrets
+        };
+        let saved = with(&["db", "shop"], b"old");
+        let mut present = with(&["bank", "db"], b"newer");
+        let restored = present.restore(&saved, DifferingSecrets::Keep, Protection::none());
+        assert_eq!(restored, ["secret token of shop"]);
+        let sizes = |secrets: &Secrets| {
+            ["bank", "db", "shop"].map(|user| secrets.of_tasks.of_user(&name, user).unwrap().size())
+        };
+        assert_eq!(sizes(&present), [5, 5, 3]);
+        present.restore(&saved, DifferingSecrets::Replace, Protection::none());
+        assert_eq!(sizes(&present), [5, 3, 3]);
+    }
+
+    #[test]
     fn a_restore_changes_present_values_and_the_authority_only_on_request() {
         let with = |value: &[u8]| {
             let mut secrets = Secrets::new("mesos", Date::constant(2026, 1, 1)).unwrap();
@@ -473,7 +495,7 @@ mod tests {
         assert_eq!(present.restore(&saved, DifferingSecrets::Keep, Protection::none()), [""; 0]);
         assert_eq!(
             present.restore(&saved, DifferingSecrets::Replace, Protection::none()),
-            ["login ci", "secret token", "certificate authority"]
+            ["login ci", "secret token of db", "certificate authority"]
         );
         assert_eq!(present.restore(&saved, DifferingSecrets::Replace, Protection::none()), [""; 0]);
         assert!(present.changes() > saved.changes() && present.logins.groups() == saved.logins.groups());

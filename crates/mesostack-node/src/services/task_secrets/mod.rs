@@ -75,9 +75,11 @@ mod tests {
         // Masters that have lost the secrets know no name.
         run(&TaskSecrets::default());
         assert!(path("a").exists());
-        secrets.put(&"a".parse().unwrap(), &TaskSecret::default(), 0);
+        secrets.remove(&"a".parse().unwrap(), &[user.to_owned()].into(), 0);
+        secrets.put(&"b".parse().unwrap(), &TaskSecret::new(["no-such-user".to_owned()].into(), b"other"), 0);
         run(&secrets);
-        assert!(!path("a").exists() && path("b").exists());
-        assert_eq!(fs::read_to_string(below_root(CHANGE_FILE)).unwrap(), "3");
+        assert!(!path("a").exists());
+        assert_eq!(fs::read(path("b")).unwrap(), value);
+        assert_eq!(fs::read_to_string(below_root(CHANGE_FILE)).unwrap(), "4");
     }
 }

@@ -56,7 +56,7 @@ pub(crate) enum Logins {
 pub(crate) enum Secrets {
     /// Give every agent the file /etc/task-secrets/USER/NAME, which only that user can read
     ///
-    /// The value comes from standard input or from a file, byte for byte. No task restarts.
+    /// The value comes from standard input or from a file, byte for byte. Other users keep their secrets of that name. No task restarts.
     Set {
         /// Name of the secret, and of its file
         #[arg(value_parser = SecretName::of_secret)]
@@ -75,6 +75,9 @@ pub(crate) enum Secrets {
         /// Name of the secret
         #[arg(value_parser = SecretName::of_secret)]
         name: SecretName,
+        /// Remove only this user's secret. Needed if several secrets have the name. Repeat the option for several users
+        #[arg(long)]
+        user: Vec<String>,
         #[command(flatten)]
         options: OperationOptions,
     },

@@ -1,6 +1,7 @@
 //! `mesostack secrets`: the secrets of applications.
 
 use std::{
+    collections::BTreeSet,
     fs::File,
     io::{IsTerminal, Read},
     path::PathBuf,
@@ -11,7 +12,7 @@ use mesostack_node::{
     TASK_SECRETS_FOLDER,
     protection::{SecretName, TaskSecret},
 };
-use mesostack_operations::commands::task_secrets::put_secret;
+use mesostack_operations::commands::task_secrets::{SecretChange, change_secret, of_users};
 use serde_json::{Value, json};
 use zeroize::Zeroizing;
 
@@ -30,7 +31,9 @@ use crate::cli::{
 pub(super) async fn secrets(run: &Run, command: Secrets) -> miette::Result<Exit> {
     match command {
         Secrets::List => list(run).await,
-        Secrets::Remove { name, options } => Box::pin(put(run, name, TaskSecret::default(), options)).await,
+        Secrets::Remove { name, user, options } => {
+            Box::pin(change(run, name, SecretChange::Remove(user.into_iter().collect()), options)).await
+        }
         Secrets::Set { name, user, from, options } => {
             let reading = run.until_interrupted(tokio::task::spawn_blocking(|| read_value(from))).await?;
             let value = reading.context("could not read the value")??;
@@ -43,31 +46,32 @@ pub(super) async fn secrets(run: &Run, command: Secrets) -> miette::Result<Exit>
             }
             let secret = TaskSecret::new(user.into_iter().collect(), &value);
             drop(value);
-            Box::pin(put(run, name, secret, options)).await
+            Box::pin(change(run, name, SecretChange::Set(secret), options)).await
         }
     }
 }
 
-/// Gives a secret to the agents. A secret without users is removed.
-async fn put(
+async fn change(
     run: &Run,
     name: SecretName,
-    secret: TaskSecret,
+    change: SecretChange,
     options: OperationOptions,
 ) -> miette::Result<Exit> {
     let terminal = Terminal::open(run, options).await?;
-    let Some(changed) = put_secret(&terminal.operation("secrets"), &name, &secret).await? else {
+    let Some(changed) = change_secret(&terminal.operation("secrets"), &name, &change).await? else {
         return Ok(run.unconfirmed());
     };
-    let mut result = described(&name, &secret);
-    result["changed"] = changed.into();
-    run.print_result(&result, || {
-        if secret.users.is_empty() {
-            format!("the cluster has no secret {name} any more")
-        } else {
-            format!("every agent has {}", paths(&name, &secret).join(" and "))
+    let (mut result, text) = match &change {
+        SecretChange::Set(secret) => {
+            (described(&name, secret), format!("every agent has {}", paths(&name, secret).join(" and ")))
         }
-    })?;
+        SecretChange::Remove(users) => (
+            described(&name, &TaskSecret::new(BTreeSet::new(), b"")),
+            format!("the cluster has no secret {name}{} any more", of_users(users)),
+        ),
+    };
+    result["changed"] = changed.into();
+    run.print_result(&result, || text)?;
     Ok(Exit::Done)
 }
 

@@ -56,7 +56,7 @@ pub(super) const WORK: &[&[&str]] = &[
     &["rotate --yes --all"],
     &["rotate --yes --revoke"],
     &["secrets set token --user nobody --yes"],
-    &["secrets remove token --yes"],
+    &["secrets remove token --user nobody --yes"],
     &["stop --yes", "start --yes"],
     &["stop --yes --force"],
     &["upgrade"],

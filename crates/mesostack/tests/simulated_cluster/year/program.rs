@@ -12,7 +12,7 @@ use mesostack_cluster::{
     ExistingSnapshots, MoveOptions, NetworkChoice, Observed, PlanOptions, Volumes, discover_for_adoption,
 };
 use mesostack_messages::UserError;
-use mesostack_node::protection::{LoginKind, TaskSecret};
+use mesostack_node::protection::LoginKind;
 use mesostack_operations::{
     TimeBudget,
     commands::{
@@ -25,7 +25,7 @@ use mesostack_operations::{
         restore::{self, AppAction, AppRequest, DiskChoice, RestoreRequest, SavedData, UnknownVolumes},
         revoke::revoke,
         stop::{start, stop},
-        task_secrets::put_secret,
+        task_secrets::{SecretChange, change_secret},
         upgrade::{UpgradeRequest, upgrade},
     },
     operation::{Operation, observe_existing},
@@ -34,7 +34,7 @@ use miette::Result;
 use remote::Identity;
 
 use super::event::Run;
-use crate::{command::document, runs::change_of, upgrade::OPTIONS};
+use crate::{command::document, runs::change_of, task_secrets::setting, upgrade::OPTIONS};
 
 /// The key that decrypts all backups.
 static BACKUP_KEY: LazyLock<Identity> = LazyLock::new(Identity::generate);
@@ -104,9 +104,12 @@ impl Program<'_> {
                 protect(operation, Change::NewPasswords { all: run.has("--all") }).boxed_local().await?;
             }
             "secrets" => {
-                let secret =
-                    run.value("--user").map(|user| TaskSecret::new([user.to_owned()].into(), b"value"));
-                put_secret(operation, &run.word(2).parse().expect("a name"), &secret.unwrap_or_default())
+                let user = run.value("--user").expect("a user");
+                let change = match run.word(1) {
+                    "set" => setting(user, b"value"),
+                    _ => SecretChange::Remove([user.to_owned()].into()),
+                };
+                change_secret(operation, &run.word(2).parse().expect("a name"), &change)
                     .boxed_local()
                     .await?;
             }
