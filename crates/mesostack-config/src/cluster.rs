@@ -21,6 +21,9 @@ use super::{
     section::{Findings, Located, Section, defaults},
 };
 
+/// The name of a cluster whose file has none.
+pub const DEFAULT_NAME: &str = "mesos";
+
 /// Each master is a ZooKeeper server, and their ids are 1 to 255.
 const MAX_MASTERS: u16 = 255;
 
@@ -96,7 +99,7 @@ impl Cluster {
     pub(super) fn read(mut keys: Section<'_, '_>, base_path: &BasePath, range_keys: &mut RangeKeys) -> Self {
         let placements = [AntiAffinity::Strict, AntiAffinity::NonStrict, AntiAffinity::None];
         let cluster = Self {
-            name: keys.text("name", "mesos"),
+            name: keys.text("name", DEFAULT_NAME),
             masters: keys.number("masters", 0..=MAX_MASTERS, 3),
             agents: keys.number("agents", 0..=u16::MAX, 3),
             groups: agent_group::read(&mut keys, base_path, range_keys),

@@ -83,7 +83,7 @@ pub use self::{
     base_path::expand_path,
     certificate::{CertificateCopies, GivenCertificate},
     cloud::{Cloud, Credentials},
-    cluster::{AntiAffinity, Cluster},
+    cluster::{AntiAffinity, Cluster, DEFAULT_NAME},
     container_image::ContainerImage,
     custom_size::CustomSize,
     daemons::{Daemons, Variables},

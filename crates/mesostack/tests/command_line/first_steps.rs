@@ -72,7 +72,7 @@ fn the_only_name_that_the_cloud_has_is_suggested_once() {
 }
 
 #[test]
-fn init_warns_of_a_cluster_with_the_same_name_and_of_its_network() {
+fn init_takes_the_name_of_an_existing_cluster_only_if_the_user_sets_it() {
     let zone = TestZone::with(Limits::CLOUDSTACK);
     let url = format!("cloud.api_url={}", zone.url);
     let init = |values: &[&str]| {
@@ -83,11 +83,17 @@ fn init_warns_of_a_cluster_with_the_same_name_and_of_its_network() {
         assert_eq!(code, 0, "{text}");
         text
     };
-    let (same_name, same_network) =
-        ("already has a cluster mesos in zone devcloud: `apply`", "belongs to the cluster mesos");
+    let (same_name, same_network) = (
+        "already has a cluster mesos in zone devcloud. In that zone, `apply`",
+        "belongs to the cluster mesos",
+    );
     assert!(!init(&[]).contains(same_name));
     assert_eq!(zone.run(&["apply", "--only", "infrastructure", "--yes"]).0, 0);
     let text = init(&[]);
+    assert!(text.contains("cluster.name = \"mesos2\"") && !text.contains(same_name), "{text}");
+    let (_, plan) = say(&zone, &["--file", "new.toml", "plan", "--only", "infrastructure"]);
+    assert!(plan.contains("mesos2-agent-1") && !plan.contains("mesos-agent-"), "{plan}");
+    let text = init(&["cluster.name=mesos"]);
     assert!(text.contains(same_name) && !text.contains(same_network), "{text}");
     let text = init(&["cluster.name=second", "network.name=subnet01"]);
     assert!(text.contains(same_network) && !text.contains(same_name), "{text}");

@@ -9,14 +9,14 @@ use cloudstack::{
         ListZones, Template, TemplateFilter, Zone,
     },
 };
-use mesostack_cluster::{Site, basic_zone_problem, resource_ref, zone_problem};
+use mesostack_cluster::{Site, basic_zone_problem, inventory, resource_ref, zone_problem};
 use mesostack_config::{CustomSize, login_of};
 use mesostack_import::{Question, base_templates, default_login, service_offerings, zones};
 use toml::Value;
 
 use super::{
     access::{allow, choose_key_pair},
-    cloud_document, hazards,
+    cloud_document, cluster_name, hazards,
     interview::Interview,
     network::{self, Account},
     own_address::own_address,
@@ -155,6 +155,13 @@ async fn choose_rest(interview: &mut Interview<'_>, client: &Client, zones: &[Zo
                 listed => listed,
             }
         };
+        let disks = async {
+            match inventory::left_disks(client).await {
+                // A role without the command has no data disks.
+                Err(error) if error.is_forbidden() => Ok(Vec::new()),
+                listed => listed.map(|disks| disks.kept),
+            }
+        };
         let found = tokio::try_join!(
             client.list(&templates),
             client.list(&offerings),
@@ -162,10 +169,13 @@ async fn choose_rest(interview: &mut Interview<'_>, client: &Client, zones: &[Zo
             client.list(&pairs),
             client.list(&existing),
             vpcs,
+            inventory::clusters(client),
+            disks,
         );
         found.context("could not list what the zone has")
     });
-    let (templates, offerings, mut networks, pairs, existing, vpcs) = lists.await?;
+    let (templates, offerings, mut networks, pairs, existing, vpcs, clusters, disks) = lists.await?;
+    cluster_name::choose(interview, &clusters, &disks);
     let chosen = zones.iter().map(|one| resource_ref(&one.id, &one.name)).find(|one| one.matches(&zone));
     let site = Site::in_zone(chosen.as_ref());
     let is_here = |zone_id: &Id| zone_id.is_empty() || site.zone.is_none_or(|own| own == zone_id);

@@ -2,6 +2,7 @@
 
 mod access;
 mod cloud;
+mod cluster_name;
 mod connection;
 mod hazards;
 mod interview;

@@ -1,9 +1,6 @@
 //! Chooses the cluster's network: a new isolated network, a new tier in one of the account's VPCs, or an existing network.
 
-use cloudstack::{
-    is_same_name,
-    resource::{Network, NetworkOffering, Vpc},
-};
+use cloudstack::resource::{Network, NetworkOffering, Vpc};
 use ipnet::Ipv4Net;
 use mesostack_cluster::{inventory::cluster_of, network_problem, networks::shared, resource_ref};
 use mesostack_config as config;
@@ -35,10 +32,7 @@ pub(super) struct Account<'a> {
 /// Completes the keys of `[network]`.
 pub(super) async fn choose(interview: &mut Interview<'_>, account: Account<'_>) -> miette::Result<()> {
     let zone = interview.proposal.text("cloud.zone").unwrap_or_default().to_owned();
-    let cluster = interview.proposal.text("cluster.name").unwrap_or("mesos").to_owned();
-    interview
-        .warnings
-        .extend(account.networks.iter().filter_map(|network| name_warning(network, &cluster, &zone)));
+    let cluster = interview.proposal.text("cluster.name").unwrap_or(config::DEFAULT_NAME).to_owned();
     let networks = existing_networks(account.networks, &zone, &cluster);
     let in_zone = vpcs(account.vpcs, &zone);
     let has_offering = !network_offerings(account.offerings).choices.is_empty();
@@ -152,23 +146,6 @@ fn take_offering_of(interview: &mut Interview<'_>, tier: &Network, offerings: &Q
             interview.warnings.push(format!("{why}. A cluster cannot use that offering: choose another VPC"))
         }
     }
-}
-
-/// Returns a warning if the network has a cluster with the name of the new one.
-fn name_warning(network: &Network, cluster: &str, zone: &str) -> Option<String> {
-    let effect = match is_same_name(&network.zone_name, zone) || network.zone_id.as_str() == zone {
-        true => {
-            ": `apply` with this file changes that cluster, and removes the nodes that the file does not have"
-        }
-        false => "",
-    };
-    (cluster_of(network)? == cluster).then(|| {
-        printable(&format!(
-            "the account already has a cluster {cluster} in zone {}{effect}. For a second cluster, run `init` again with \
-             --force --set cluster.name=NAME",
-            network.zone_name
-        ))
-    })
 }
 
 /// Offers the account's VPCs and networks. Without a terminal, it names them and the options that choose one.
