@@ -60,13 +60,7 @@ async fn inspect_volumes(
     });
     host_names.sort_unstable();
     host_names.dedup();
-    let mut found = VolumeSearch::new(desired, observed, nodes).on(host_names).await;
-    // A broken cluster can be destroyed. The volumes of a stopped cluster are expected back, and so keep their guard.
-    if observed.record().stopped_since.is_none()
-        && plan.steps.iter().any(|step| matches!(step.action, Action::Destroy(_)))
-    {
-        found.loss.unchecked_agents.clear();
-    }
+    let found = VolumeSearch::new(desired, observed, nodes).on(host_names).await;
     plan.volume_loss = found.loss;
     plan.add_worded_remarks(found.remark);
 }

@@ -165,9 +165,8 @@ impl<'a> VolumeSearch<'a> {
         };
         found.remark = Some(reason.remark(&agents));
         // Only a framework with a role can create volumes. An outdated file can lack the role, but data disks exist for volumes.
-        let has_stopped_disks = self.observed.record().stopped_since.is_some()
-            && agents.iter().any(|name| self.observed.mounted_data_disk(name).is_some());
-        if has_stopped_disks
+        let has_data_disks = agents.iter().any(|name| self.observed.mounted_data_disk(name).is_some());
+        if has_data_disks
             || !frameworks.unknown.is_empty()
             || node::marathon_role(&self.desired.spec) != node::DEFAULT_ROLE
         {

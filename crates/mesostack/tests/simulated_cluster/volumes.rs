@@ -297,7 +297,7 @@ async fn an_agent_that_cannot_be_checked_needs_the_option_only_where_a_framework
         let (replacement, ..) = cluster.inspected(Request::replacing(file.clone(), "agent-2")).await;
         assert_eq!(replacement.volume_loss().check().is_err(), needs_option, "{replacement}");
         let destruction = cluster.inspected_destruction(&file).await;
-        assert_eq!(destruction.volume_loss().check(), Ok(()), "a broken cluster can be destroyed");
+        assert_eq!(destruction.volume_loss().check().is_err(), needs_option, "{destruction}");
         for plan in [replacement, destruction] {
             assert!(plan.to_string().contains("could not be checked on mesos-agent-2"), "{plan}");
         }
