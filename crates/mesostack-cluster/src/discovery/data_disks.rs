@@ -82,8 +82,7 @@ impl Observed {
                     desired.machines.iter().find(|wanted| desired.data_disk_gib(&wanted.node) == Some(gib));
                 desired.spec.cluster.agent_data_disk_of(agent.and_then(|agent| agent.node.group.as_deref())).0
             };
-            let has_snapshots = !desired.spec.snapshots.is_empty();
-            let chosen = |gib| choose_within(&offerings, site, has_snapshots, named, &key(gib), gib, &custom);
+            let chosen = |gib| choose_within(&offerings, site, named, &key(gib), gib, &custom);
             self.data_disks.offerings = sizes.into_iter().map(|gib| (gib, chosen(gib))).collect();
             let is_chosen = |id: &Id| {
                 self.data_disks.offerings.values().flatten().any(|choice| choice.reference.id == *id)
@@ -106,18 +105,17 @@ impl Observed {
 fn choose_within(
     offerings: &[DiskOffering],
     site: Site<'_>,
-    has_snapshots: bool,
     named: Option<&str>,
     path: &str,
     gib: u64,
     custom: &RangeInclusive<u64>,
 ) -> Result<DiskOfferingChoice, Obstacle> {
-    let choice = choose(offerings, site, has_snapshots, named, gib)?;
+    let choice = choose(offerings, site, named, gib)?;
     if !choice.is_custom || custom.contains(&gib) {
         return Ok(choice);
     }
     let fixed = offerings.iter().filter(|offering| !offering.is_customized).cloned().collect::<Vec<_>>();
-    choose(&fixed, site, has_snapshots, named, gib).map_err(|_| {
+    choose(&fixed, site, named, gib).map_err(|_| {
         DiskOfferingObstacle::SizeOutOfRange { path, gib, least: *custom.start(), most: *custom.end() }.into()
     })
 }
@@ -126,7 +124,6 @@ fn choose_within(
 fn choose(
     offerings: &[DiskOffering],
     site: Site<'_>,
-    has_snapshots: bool,
     named: Option<&str>,
     gib: u64,
 ) -> Result<DiskOfferingChoice, Obstacle> {
@@ -143,8 +140,8 @@ fn choose(
         let best = shared.min_by_key(|offering| {
             (
                 hazard(offering).is_some(),
-                // The plan refuses snapshots of an encrypted disk.
-                has_snapshots && offering.encrypt,
+                // An encrypted disk never gets snapshots.
+                offering.encrypt,
                 offering.has_custom_iops,
                 !offering.is_customized,
                 &offering.name,
@@ -224,13 +221,8 @@ mod tests {
             { "id": "4", "name": "Plain", "iscustomized": true, "storagetype": "shared" },
         ]))
         .unwrap();
-        let chosen = |among: usize, named, gib| match choose(
-            &offerings[..among],
-            Site::default(),
-            false,
-            named,
-            gib,
-        ) {
+        let chosen = |among: usize, named, gib| match choose(&offerings[..among], Site::default(), named, gib)
+        {
             Ok(choice) => choice.reference.name,
             Err(obstacle) => obstacle.message,
         };
@@ -242,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn an_encrypted_offering_needs_a_hypervisor_that_takes_its_disks() {
+    fn an_encrypted_offering_is_the_last_choice_and_needs_a_hypervisor_that_takes_its_disks() {
         let offerings: Vec<DiskOffering> = serde_json::from_value(json!([
             { "id": "1", "name": "Encrypted", "iscustomized": true, "encrypt": true },
             { "id": "2", "name": "Fixed", "disksize": 20 },
@@ -250,10 +242,14 @@ mod tests {
         .unwrap();
         let chosen = |hypervisor, named, gib| {
             let site = Site { hypervisor: Some(hypervisor), ..Site::default() };
-            choose(&offerings, site, false, named, gib).map(|choice| choice.reference.name)
+            choose(&offerings, site, named, gib).map(|choice| choice.reference.name)
         };
-        for (hypervisor, expected) in [("KVM", "Encrypted"), ("LXC", "Encrypted"), ("VMware", "Fixed")] {
-            assert_eq!(chosen(hypervisor, None, 20).unwrap(), expected);
+        for hypervisor in ["KVM", "LXC", "VMware"] {
+            assert_eq!(chosen(hypervisor, None, 20).unwrap(), "Fixed");
+        }
+        for hypervisor in ["KVM", "LXC"] {
+            assert_eq!(chosen(hypervisor, None, 30).unwrap(), "Encrypted");
+            assert_eq!(chosen(hypervisor, Some("Encrypted"), 20).unwrap(), "Encrypted");
         }
         for (named, gib) in [(Some("Encrypted"), 20), (None, 30)] {
             assert!(chosen("VMware", named, gib).unwrap_err().message.contains("needs KVM"));
