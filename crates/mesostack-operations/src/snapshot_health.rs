@@ -42,7 +42,8 @@ impl Inventory<'_> {
     /// Lists the agents whose disks lack a snapshot: it has failed, is stuck, is overdue, or has no policy.
     /// The agents are those of the cloud, since the file can be outdated.
     pub fn overdue_snapshots(self) -> Vec<Problem> {
-        if self.has_unknown_snapshots() {
+        // `stop` has paused the policies.
+        if self.has_unknown_snapshots() || self.observed.record().stopped_since.is_some() {
             return Vec::new();
         }
         let problems = self.observed.data_disks.by_agent.keys().filter_map(|host_name| {

@@ -132,7 +132,6 @@ pub(crate) enum Remark {
         id: Id,
         count: usize,
     },
-    PoliciesOutlastStop,
     DisksOfRestoresKept {
         ids: Vec<Id>,
     },
@@ -327,10 +326,6 @@ impl fmt::Display for Remark {
                 f,
                 "the data disks that restores have left are kept too: {}. --delete-data-disks deletes them",
                 join_first_few(ids)
-            ),
-            Self::PoliciesOutlastStop => write!(
-                f,
-                "the snapshot policies continue during the stop, and replace earlier snapshots with snapshots of the stopped disks"
             ),
 
             Self::DiskIsLastCopy { id, agent, newest_snapshot } => {

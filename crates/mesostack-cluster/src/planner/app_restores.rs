@@ -1,15 +1,15 @@
 //! The cloud's part of `mesostack restore --app`: its record, and the temporary disks from which agents copy volumes.
 
-use super::{empty_plan, limits, snapshot_policies::deletion_before_copy};
+use super::{
+    empty_plan, limits,
+    snapshot_policies::{add_pause, add_return, deletion_before_copy},
+};
 use crate::{
     desired::{Desired, Needs},
     plan::Plan,
-    record::{AppRestore, Entry, TagKind},
+    record::{AppRestore, TagKind},
     state::{LimitedResource, Observed, Obstacle, Snapshot, TemporaryDisk},
-    steps::{
-        AttachTemporaryDisk, CreateTemporaryDisk, DeleteTemporaryDisk, DetachTemporaryDisk,
-        SetSnapshotPolicy, WriteTags,
-    },
+    steps::{AttachTemporaryDisk, CreateTemporaryDisk, DeleteTemporaryDisk, DetachTemporaryDisk, WriteTags},
 };
 
 /// Plans to record the state of a restore, or with `None` its end.
@@ -43,31 +43,15 @@ pub fn temporary_disk_obstacles(observed: &Observed, snapshots: &[&Snapshot]) ->
 /// Plans to delete the policies that would delete these snapshots during their copies. [`plan_policies_return`] undoes that.
 pub fn plan_policies_pause(desired: &Desired, observed: &Observed, snapshots: &[&Snapshot]) -> Plan {
     let mut plan = empty_plan(desired, observed);
-    let applied = observed.applied_policies().unwrap_or_default();
     let deletions = snapshots.iter().filter_map(|snapshot| deletion_before_copy(observed, snapshot));
-    let deletions = deletions.filter(|deletion| applied.contains_key(&deletion.interval)).collect::<Vec<_>>();
-    // The policies return from the recorded numbers.
-    let lacks_numbers = !deletions.is_empty() && observed.record().policies.known().is_none();
-    let recorded = lacks_numbers
-        .then(|| plan.add(WriteTags::setting(vec![Entry::SnapshotPolicies(&applied).tag()]), [], []));
-    for deletion in deletions {
-        plan.add(deletion, recorded, []);
-    }
+    add_pause(observed, &mut plan, deletions, &[]);
     plan
 }
 
 /// Plans to set the policies that the cluster's record has, and that a mounted disk is known to lack.
 pub fn plan_policies_return(desired: &Desired, observed: &Observed) -> Plan {
     let mut plan = empty_plan(desired, observed);
-    for agent in desired.machines.iter().map(|wanted| &wanted.host_name) {
-        let Some(disk) = observed.mounted_data_disk(agent).filter(|disk| !disk.is_new) else { continue };
-        let Some(present) = observed.snapshots.policies_of(&disk.reference) else { continue };
-        for (&interval, &keep) in observed.record().policies.known().into_iter().flatten() {
-            if present.iter().all(|policy| policy.interval != interval) {
-                plan.add(SetSnapshotPolicy { agent: agent.clone(), interval, keep, kept: None }, [], []);
-            }
-        }
-    }
+    add_return(desired, observed, &mut plan, &[]);
     plan
 }
 

@@ -9,7 +9,7 @@ use crate::{
     plan::{Plan, Remark},
     record::{Entry, RecordedPolicies},
     state::{DataDisk, Observed, Obstacle, Snapshot, SnapshotPolicy},
-    steps::{Action, DeleteSnapshotPolicy, SetSnapshotPolicy},
+    steps::{Action, DeleteSnapshotPolicy, SetSnapshotPolicy, WriteTags},
 };
 
 /// Returns the record of the file's policies, if the plan is to keep that record current. A repair changes no record.
@@ -141,6 +141,50 @@ pub(super) fn deletion_before_copy(observed: &Observed, snapshot: &Snapshot) -> 
     let mut own = observed.snapshots.known_own_policies(disk);
     own.find(|policy| observed.snapshots.is_rotated_soon(snapshot, policy))
         .map(|policy| deletion(disk, policy))
+}
+
+/// Returns the deletion of each of mesostack's policies.
+pub(super) fn deletions_of_all(observed: &Observed) -> impl Iterator<Item = DeleteSnapshotPolicy> {
+    observed.all_data_disks().flat_map(|(_, disk)| {
+        observed.snapshots.known_own_policies(disk).map(move |policy| deletion(disk, policy))
+    })
+}
+
+/// Adds those deletions that [`add_return`] can undo, after the steps `after`.
+pub(super) fn add_pause(
+    observed: &Observed,
+    plan: &mut Plan,
+    deletions: impl Iterator<Item = DeleteSnapshotPolicy>,
+    after: &[usize],
+) {
+    let applied = observed.applied_policies().unwrap_or_default();
+    let deletions = deletions.filter(|deletion| applied.contains_key(&deletion.interval)).collect::<Vec<_>>();
+    let mut after = after.to_vec();
+    // The policies return from the recorded numbers.
+    if !deletions.is_empty() && observed.record().policies.known().is_none() {
+        let numbers = WriteTags::setting(vec![Entry::SnapshotPolicies(&applied).tag()]);
+        after = vec![plan.add(numbers, after, [])];
+    }
+    for deletion in deletions {
+        plan.add(deletion, after.clone(), []);
+    }
+}
+
+/// Adds the policies that the cluster's record has, and that a mounted disk is known to lack, once the steps `over` have ended.
+pub(super) fn add_return(desired: &Desired, observed: &Observed, plan: &mut Plan, over: &[usize]) {
+    for agent in desired.machines.iter().map(|wanted| &wanted.host_name) {
+        let Some(disk) = observed.mounted_data_disk(agent).filter(|disk| !disk.is_new) else { continue };
+        let Some(present) = observed.snapshots.policies_of(&disk.reference) else { continue };
+        for (&interval, &keep) in observed.record().policies.known().into_iter().flatten() {
+            if present.iter().all(|policy| policy.interval != interval) {
+                plan.add(
+                    SetSnapshotPolicy { agent: agent.clone(), interval, keep, kept: None },
+                    [],
+                    over.to_vec(),
+                );
+            }
+        }
+    }
 }
 
 /// Inserts the deletion of mesostack's obsolete policies. The policy of a disk that the plan deletes ends with that disk.

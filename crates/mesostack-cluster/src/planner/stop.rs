@@ -6,10 +6,13 @@
 use jiff::Timestamp;
 use mesostack_config::{Node, Role};
 
-use super::empty_plan;
+use super::{
+    empty_plan,
+    snapshot_policies::{add_pause, add_return, deletions_of_all},
+};
 use crate::{
     desired::Desired,
-    plan::{Plan, Remark},
+    plan::Plan,
     record::{Entry, TagKind},
     state::{ClusterState, MachineState, Observed, Obstacle, VirtualMachine},
     steps::{AwaitNetwork, AwaitService, EndTasks, ResumeTasks, Start, Stop, WriteTags},
@@ -29,7 +32,7 @@ pub enum StopMode {
     Forced,
 }
 
-/// Plans to end all tasks and to stop all machines.
+/// Plans to pause the snapshot policies, to end all tasks and to stop all machines.
 pub fn plan_stop(desired: &Desired, observed: &Observed, now: Timestamp, mode: StopMode) -> Plan {
     let mut plan = checked_plan(desired, observed);
     if !plan.obstacles.is_empty() {
@@ -39,9 +42,8 @@ pub fn plan_stop(desired: &Desired, observed: &Observed, now: Timestamp, mode: S
     if observed.record().stopped_since.is_none() {
         before.push(plan.add(WriteTags::setting(vec![Entry::Stopped(now).tag()]), [], []));
     }
-    if observed.record().policies.known().is_some_and(|policies| !policies.is_empty()) {
-        plan.add_remark(Remark::PoliciesOutlastStop);
-    }
+    // A policy would replace all earlier snapshots with copies of one state.
+    add_pause(observed, &mut plan, deletions_of_all(observed), &before);
     let masters = machines(desired, observed, Role::Master);
     let agents = machines(desired, observed, Role::Agent);
     let running = agents.iter().filter(|machine| machine.state != MachineState::Stopped);
@@ -59,7 +61,7 @@ pub fn plan_stop(desired: &Desired, observed: &Observed, now: Timestamp, mode: S
     plan
 }
 
-/// Plans to start all machines, to let the agents take tasks, and to wait for the nodes and the applications.
+/// Plans to start all machines, to set the snapshot policies again, to let the agents take tasks, and to wait for the nodes and the applications.
 ///
 /// The plan is the same without the tag of a stop, so that it finishes any earlier start.
 pub fn plan_start(desired: &Desired, observed: &Observed) -> Plan {
@@ -81,6 +83,7 @@ pub fn plan_start(desired: &Desired, observed: &Observed) -> Plan {
         let starts = starts.map(|start| plan.add(start, network.clone(), over.clone()));
         over.extend(starts.collect::<Vec<_>>());
     }
+    add_return(desired, observed, &mut plan, &over);
     // An agent whose removal has begun stays drained.
     let staying = |role| -> Vec<Node> {
         let all = machines(desired, observed, role).into_iter();

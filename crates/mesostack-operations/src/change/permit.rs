@@ -86,16 +86,17 @@ const DESTROY: Permit = Permit {
     harms_if_read: &[],
 };
 
+/// `stop`, which pauses the snapshot policies.
 pub(crate) const STOP: Permit = Permit {
     also_runs_in: |state| matches!(state, ClusterState::Stopped { .. }),
-    effects: &[TAGS, &[Effect::StopsNodes]],
-    harms: &[],
+    effects: &[TAGS, &[Effect::StopsNodes, Effect::ReducesPolicy]],
+    harms: &[&[Harm::FewerSnapshots]],
     harms_if_read: &[],
 };
 
 pub(crate) const START: Permit = Permit {
     also_runs_in: |state| matches!(state, ClusterState::Stopped { .. }),
-    effects: &[TAGS, &[Effect::StartsNodes]],
+    effects: &[TAGS, &[Effect::StartsNodes, Effect::ChangesResources]],
     harms: &[],
     harms_if_read: &[],
 };

@@ -1,8 +1,11 @@
 //! `stop` and `start` of a whole cluster.
 
-use std::{sync::atomic::Ordering, time::Duration};
+use std::{collections::BTreeSet, sync::atomic::Ordering, time::Duration};
 
-use cloudstack::{Client, resource::ListVirtualMachines};
+use cloudstack::{
+    Client,
+    resource::{ListSnapshots, ListVirtualMachines},
+};
 use devcloud::faults::{Faults, JobFault, When};
 use mesos::DefinitionKind::App;
 use mesostack_operations::{
@@ -20,6 +23,7 @@ use crate::{
     command::{TestCommand, document},
     crashes::kill_operation,
     scheduler::Application,
+    snapshots::file_with_snapshots,
     test_cluster::{TestCluster, file},
 };
 
@@ -191,4 +195,28 @@ async fn a_stop_that_reaches_no_master_changes_nothing() {
     let error = cluster.switch(Switch::Stop).await.expect_err("no master answers");
     assert!(error.contains("the cluster was not stopped"), "{error}");
     cluster.assert_complete(file(3, 2)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_stopped_cluster_keeps_its_earlier_snapshots_and_gets_new_ones_after_the_start() {
+    let file = file_with_snapshots(2);
+    let cluster = TestCluster::running(&file).await;
+    let snapshots = async || {
+        let listed = cluster.client().list(&ListSnapshots::new()).await.expect("a list");
+        BTreeSet::from_iter(listed.into_iter().map(|snapshot| snapshot.id))
+    };
+    cluster.pass_days(2).await;
+    let before = snapshots().await;
+    assert_eq!(before.len(), 4);
+
+    // The file of these commands has neither data disks nor snapshots.
+    cluster.switch(Switch::Stop).await.expect("stopped");
+    cluster.pass_days(3).await;
+    assert_eq!(snapshots().await, before);
+
+    cluster.switch(Switch::Start).await.expect("started");
+    cluster.assert_complete(file).await;
+    cluster.pass_days(1).await;
+    let after = snapshots().await;
+    assert_eq!((after.len(), after.difference(&before).count()), (4, 2));
 }

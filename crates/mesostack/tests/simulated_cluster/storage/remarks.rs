@@ -3,11 +3,9 @@
 use std::sync::Arc;
 
 use devcloud::{InProcess, Limits, ZoneConfig};
-use mesostack_operations::commands::stop::stop;
 
 use super::zone::{AGENT, assert_says};
 use crate::{
-    command::TestCommand,
     data_disks::file_with_disks,
     rewritten_replies::RewrittenReplies,
     snapshots::file_with_snapshots,
@@ -36,16 +34,6 @@ async fn a_plan_warns_of_an_offering_with_local_storage() {
         words: (r#""shared""#, r#""local""#),
     }));
     assert_says(&cluster.plan(&client, file).await.0.to_string(), "offering Custom has local storage");
-}
-
-#[tokio::test(start_paused = true)]
-async fn stop_says_that_policies_continue() {
-    for (file, has_policies) in [(file_with_snapshots(1), true), (file_with_disks(1), false)] {
-        let cluster = TestCluster::running(&file).await;
-        let command = TestCommand::of(&cluster);
-        Box::pin(stop(&command.operation(&cluster, cluster.client(), &file), false)).await.expect("a stop");
-        assert_eq!(command.shown.take().contains("policies continue during the stop"), has_policies);
-    }
 }
 
 #[tokio::test(start_paused = true)]
