@@ -48,7 +48,7 @@ use crate::{
 
 pub(crate) use self::disk::plan_for_lost_disk;
 pub use self::{
-    app::{AppAction, AppRequest, NotReady, ReplacedData, RestoredApp, SavedData, restore_app},
+    app::{AppAction, AppRequest, BackupData, NotReady, ReplacedData, RestoredApp, SavedData, restore_app},
     applications::{Sent, restore_applications},
     cluster::{needs_creation, restore_cluster},
     disk::{RestoredDisk, restore_data_disk},

@@ -14,7 +14,7 @@ const CHOICES: [&str; 6] = ["backup", "identity", "snapshot", "before", "volume"
 #[group(conflicts_with_all = OTHER_RESTORES, requires = "app")]
 pub(crate) struct AppOptions {
     /// Only return the persistent volumes of this application or pod to the newest snapshot. No other application stops, and the
-    /// replaced data is kept. With FILE, an application that was removed is deployed again
+    /// replaced data is kept. With FILE, the data is that of the backup, and an application that was removed is deployed again
     #[arg(long, value_name = "ID")]
     pub(crate) app: Option<String>,
     /// With --app: use the newest snapshot that is not later than this time, such as "2027-01-31 14:30", in UTC unless it has an offset

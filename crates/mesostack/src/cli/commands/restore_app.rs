@@ -2,7 +2,7 @@
 
 use mesostack_messages::counted;
 use mesostack_operations::commands::restore::{
-    AppAction, AppRequest, NotReady, RestoredApp, SavedData, restore_app,
+    AppAction, AppRequest, BackupData, NotReady, RestoredApp, SavedData, restore_app,
 };
 use miette::Diagnostic;
 use serde_json::json;
@@ -29,6 +29,7 @@ pub(super) async fn restore(run: &Run, application: &str, arguments: &Restore) -
             snapshots: arguments.snapshot.clone(),
             volumes: options.volume.clone(),
             definitions: backup.as_ref().map(|backup| &backup.definitions),
+            backup: backup.as_ref().map(|backup| BackupData::from(&backup.manifest)),
         })
     };
     let target = mesostack_apps::absolute(options.into.as_deref().unwrap_or(application));

@@ -196,6 +196,7 @@ impl Program<'_> {
                 snapshots: Vec::from_iter(value("--snapshot")),
                 volumes: Vec::from_iter(value("--volume")),
                 definitions: None,
+                backup: None,
             }),
         };
         restore::restore_app(&self.operation, &AppRequest { target, action }).await.map(drop)

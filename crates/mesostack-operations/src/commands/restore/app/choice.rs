@@ -8,9 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 use mesostack_cluster::{Observed, PersistentVolume, Reading, Snapshot};
 use mesostack_config::NodeName;
+use mesostack_messages::time_text;
 use serde::Serialize;
 
-use super::{refusal::Refused, request::SavedData};
+use super::{
+    refusal::Refused,
+    request::{BackupData, SavedData},
+};
 use crate::commands::restore::named_snapshot;
 
 /// A snapshot with the host name of the agent whose disk it has.
@@ -76,10 +80,12 @@ pub(super) fn sources(
     if observed.snapshots.listed_at == Reading::Forbidden {
         return Err(Refused::SnapshotsForbidden);
     }
-    let mut snapshots = if saved.snapshots.is_empty() {
-        newest_snapshots(cluster, observed, saved.before, began)
-    } else {
+    let mut snapshots = if !saved.snapshots.is_empty() {
         named_snapshots(observed, &saved.snapshots)?
+    } else if let Some(backup) = saved.backup.as_ref().filter(|_| saved.before.is_none()) {
+        snapshots_of_backup(cluster, observed, backup)?
+    } else {
+        newest_snapshots(cluster, observed, saved.before, began)
     };
     if snapshots.is_empty() {
         return Err(Refused::NoSnapshot);
@@ -122,6 +128,24 @@ fn newest_snapshots(
         newest.retain(|source| oldest.duration_since(source.snapshot.created).as_hours() < 1);
     }
     newest
+}
+
+/// Returns the snapshots that a backup has taken, or else the newest snapshots that existed at its time.
+fn snapshots_of_backup(
+    cluster: &str,
+    observed: &Observed,
+    backup: &BackupData,
+) -> Result<Vec<AgentSnapshot>, Refused> {
+    let snapshots = if backup.snapshots.is_empty() {
+        newest_snapshots(cluster, observed, Some(backup.created), None)
+    } else {
+        // A snapshot that cannot be found has been deleted.
+        named_snapshots(observed, &backup.snapshots).unwrap_or_default()
+    };
+    if snapshots.is_empty() {
+        return Err(Refused::NoSnapshotOfBackup { time: time_text(backup.created) });
+    }
+    Ok(snapshots)
 }
 
 fn named_snapshots(observed: &Observed, names: &[String]) -> Result<Vec<AgentSnapshot>, Refused> {

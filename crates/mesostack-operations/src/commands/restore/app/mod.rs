@@ -35,7 +35,7 @@ use self::{
 };
 pub use self::{
     replaced::ReplacedData,
-    request::{AppAction, AppRequest, SavedData},
+    request::{AppAction, AppRequest, BackupData, SavedData},
     switch::NotReady,
 };
 use crate::{

@@ -93,6 +93,12 @@ pub(super) enum Refused {
     ))]
     NoSnapshot,
 
+    #[error("the cloud does not have the snapshots with the data of the backup of {time}")]
+    #[diagnostic(help(
+        "`mesostack list --snapshots` shows the other snapshots. Add --before TIME or --snapshot ID to choose among them"
+    ))]
+    NoSnapshotOfBackup { time: String },
+
     #[error("no data disk has a finished snapshot {name:?}")]
     #[diagnostic(help("`mesostack list` shows the snapshots"))]
     UnknownSnapshot { name: String },

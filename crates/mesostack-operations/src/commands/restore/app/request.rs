@@ -1,9 +1,10 @@
 //! The user's request for one application, and the checks that need neither the cloud nor the cluster.
 
 use jiff::Timestamp;
-use mesostack_backup::Definitions;
+use mesostack_backup::{Definitions, Manifest};
 use mesostack_cluster::{AppRestore, Observed};
 use mesostack_node::marathon_definition::is_id;
+use serde::Serialize;
 use sha2::{Digest, Sha256};
 
 use super::refusal::Refused;
@@ -43,6 +44,26 @@ pub struct SavedData<'a> {
     pub volumes: Vec<String>,
     /// The definitions of a backup, from which an application that was removed is deployed again.
     pub definitions: Option<&'a Definitions>,
+    /// The backup that the user has named. It chooses the snapshots, unless `before` or `snapshots` does.
+    pub backup: Option<BackupData>,
+}
+
+/// The snapshots that belong to a backup.
+#[derive(Clone, Debug, Serialize)]
+pub struct BackupData {
+    pub created: Timestamp,
+    /// The ids of the snapshots that were taken for the backup. There are none without `backup --snapshots`.
+    pub snapshots: Vec<String>,
+}
+
+impl From<&Manifest> for BackupData {
+    fn from(manifest: &Manifest) -> Self {
+        let agents = manifest.of_cluster.agents.iter();
+        Self {
+            created: manifest.created,
+            snapshots: agents.filter_map(|agent| agent.snapshot.clone()).collect(),
+        }
+    }
 }
 
 impl SavedData<'_> {
@@ -69,7 +90,7 @@ impl AppRequest<'_> {
 
     /// Returns true if the request is that of an interrupted restore, or only names the application of that restore.
     pub(super) fn finishes(&self, restore: &AppRestore) -> bool {
-        let has_no_options = matches!(&self.action, AppAction::Restore(saved) if saved.application == self.target && saved.before.is_none() && !saved.is_named());
+        let has_no_options = matches!(&self.action, AppAction::Restore(saved) if saved.application == self.target && saved.before.is_none() && saved.backup.is_none() && !saved.is_named());
         self.target == restore.application && (has_no_options || self.digest() == restore.request)
     }
 
@@ -85,9 +106,17 @@ impl AppRequest<'_> {
     /// Returns a short text that is the same for requests that ask for the same data.
     pub(super) fn digest(&self) -> String {
         let options = match &self.action {
-            AppAction::Restore(SavedData { application, before, snapshots, volumes, definitions: _ }) => {
-                serde_json::json!([application, before, snapshots, volumes])
-            }
+            AppAction::Restore(SavedData {
+                application,
+                before,
+                snapshots,
+                volumes,
+                definitions: _,
+                backup,
+            }) => match backup {
+                Some(backup) => serde_json::json!([application, before, snapshots, volumes, backup]),
+                None => serde_json::json!([application, before, snapshots, volumes]),
+            },
             AppAction::Undo { run } => serde_json::json!(run),
             AppAction::Cancel | AppAction::DeleteReplaced => serde_json::Value::Null,
         };

@@ -104,6 +104,25 @@ fn before_chooses_the_newest_snapshot_that_is_not_later() {
 }
 
 #[test]
+fn a_named_backup_chooses_the_snapshots_unless_an_option_does() {
+    let of_backup = |hour, snapshots: &[&str]| {
+        let snapshots = snapshots.iter().map(|&id| id.to_owned()).collect();
+        SavedData { backup: Some(BackupData { created: time(hour), snapshots }), ..newest() }
+    };
+    let chosen =
+        |saved: SavedData<'_>| choose(&saved, &instance(1, 1, ONE)).map(|sources| ids(&sources).concat());
+    let taken = of_backup(21, &["mesos-agent-1@10", "mesos-agent-2@10"]);
+    assert_eq!(chosen(taken.clone()).unwrap(), "mesos-agent-1@10");
+    assert_eq!(chosen(of_backup(19, &[])).unwrap(), "mesos-agent-1@10");
+    assert_eq!(chosen(SavedData { before: Some(time(20)), ..taken.clone() }).unwrap(), "mesos-agent-1@20");
+    let snapshots = vec!["mesos-agent-1@20".to_owned()];
+    assert_eq!(chosen(SavedData { snapshots, ..taken }).unwrap(), "mesos-agent-1@20");
+    for lacking in [of_backup(9, &[]), of_backup(21, &["mesos-agent-1@10", "deleted"])] {
+        assert!(matches!(chosen(lacking), Err(Refused::NoSnapshotOfBackup { .. })));
+    }
+}
+
+#[test]
 fn a_named_snapshot_has_to_exist_and_is_read_once() {
     let named =
         |names: [&str; 2]| choose(&SavedData { snapshots: names.map(str::to_owned).into(), ..newest() }, &[]);
