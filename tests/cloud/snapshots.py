@@ -84,6 +84,7 @@ class Cluster:
             "image": {"name": self.template["name"]},
             "cluster": {"name": NAME, "masters": 1, "agents": len(AGENTS), "agent_data_disk": "1GB", **offerings},
             "snapshots": policies,
+            "risks": {"api_without_tls": True},
         }
         lines = [f"{name}.{key} = {json.dumps(value)}\n" for name, section in sections.items() for key, value in section.items()]
         (self.folder / "mesostack.toml").write_text("".join(lines))

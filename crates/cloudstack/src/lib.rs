@@ -50,4 +50,5 @@ pub use parameters::{
 pub use resource::Success;
 pub use transport::{
     BuildError, HttpSettings, HttpTransport, Method, Obstruction, Proxy, RawReply, SignedRequest, Transport,
+    is_loopback,
 };

@@ -127,8 +127,9 @@ pub(super) fn check_target(target: &Path) -> Result<(), Error> {
 fn is_backup(path: &Path) -> io::Result<bool> {
     let head = read_head(File::open(path)?)?;
     if matches!(Format::of(&head, path), Ok(Format::Age)) {
-        // Only the name says what an encrypted file is.
-        return Ok(path.file_name().is_some_and(|name| name.to_string_lossy().contains(".tar.gz")));
+        // A backup has no mark if 0.1.8 or the program `age` has encrypted it.
+        let has_name = path.file_name().is_some_and(|name| name.to_string_lossy().contains(".tar.gz"));
+        return Ok(super::encryption::has_mark(&head) || has_name);
     }
     let mut archive = tar::Archive::new(GzDecoder::new(&head[..]));
     let first = archive.entries()?.raw(true).next().and_then(Result::ok);

@@ -1,13 +1,15 @@
 //! The keys of encrypted backups. The format is that of the program `age`.
 
 use std::{
+    collections::HashSet,
     fmt,
     io::{self, BufRead, Cursor, Read, Write},
     path::Path,
     sync::Arc,
 };
 
-use age::{DecryptError, Decryptor, Encryptor};
+use age::{DecryptError, Decryptor, EncryptError, Encryptor};
+use age_core::format::{FileKey, Stanza};
 use secrecy::{ExposeSecret, SecretString};
 
 use super::{Error, error::unreadable, format::find};
@@ -16,6 +18,8 @@ use super::{Error, error::unreadable, format::find};
 const MAX_HEADER: u64 = 256 << 10;
 /// The beginning of each private key of `age-keygen`.
 const KEY_PREFIX: &str = "AGE-SECRET-KEY-";
+/// The type of the entry that [`Mark`] adds to a header.
+const MARK: &str = "mesostack-backup";
 
 type PrivateKey = Arc<dyn age::Identity + Send + Sync>;
 
@@ -62,9 +66,28 @@ impl Recipient {
     }
 }
 
+/// An entry in the header that has no key, and that `age` ignores. It tells a backup from other encrypted files.
+struct Mark;
+
+impl age::Recipient for Mark {
+    fn wrap_file_key(&self, _: &FileKey) -> Result<(Vec<Stanza>, HashSet<String>), EncryptError> {
+        Ok((vec![Stanza { tag: MARK.to_owned(), args: Vec::new(), body: Vec::new() }], HashSet::new()))
+    }
+}
+
+/// Returns true if the beginning of an encrypted file says that mesostack has written the file.
+pub(super) fn has_mark(head: &[u8]) -> bool {
+    find(head, format!("\n-> {MARK}\n").as_bytes()).is_some()
+}
+
 pub(super) fn encrypt<W: Write>(recipients: &[Recipient], mut plain: impl Read, to: W) -> io::Result<W> {
-    let keys = recipients.iter().map(|recipient| &*recipient.key as &dyn age::Recipient);
-    let mut writer = Encryptor::with_recipients(keys).map_err(io::Error::other)?.wrap_output(to)?;
+    if recipients.is_empty() {
+        return Err(io::Error::other(EncryptError::MissingRecipients));
+    }
+    let mut keys: Vec<&dyn age::Recipient> = vec![&Mark];
+    keys.extend(recipients.iter().map(|recipient| &*recipient.key as &dyn age::Recipient));
+    let mut writer =
+        Encryptor::with_recipients(keys.into_iter()).map_err(io::Error::other)?.wrap_output(to)?;
     io::copy(&mut plain, &mut writer)?;
     writer.finish()
 }

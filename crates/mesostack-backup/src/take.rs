@@ -87,9 +87,10 @@ impl Copied {
     }
 }
 
-/// Returns the name of a new backup, such as `mesos-20261218T134500Z.tar.gz`.
-pub fn default_name(cluster: &str, now: Timestamp) -> String {
-    format!("{cluster}-{}.tar.gz", now.strftime("%Y%m%dT%H%M%SZ"))
+/// Returns the name of a new backup, such as `mesos-20261218T134500Z.tar.gz.age`.
+pub fn default_name(cluster: &str, now: Timestamp, is_encrypted: bool) -> String {
+    let extension = if is_encrypted { "tar.gz.age" } else { "tar.gz" };
+    format!("{cluster}-{}.{extension}", now.strftime("%Y%m%dT%H%M%SZ"))
 }
 
 impl BackupSource<'_> {
@@ -137,14 +138,15 @@ impl BackupSource<'_> {
     ///
     /// # Errors
     /// The last problem, if no master has data that can be read.
-    pub async fn take_without_quorum(&self, target: &Path) -> Result<Taken, Error> {
+    pub async fn take_without_quorum(&self, target: &Path, recipients: &[Recipient]) -> Result<Taken, Error> {
         archive::check_target(target)?;
         let steps = Steps { phase: "backup", listener: Arc::clone(&self.listener) };
-        let copying = self.copy_newest(parent_folder(target)).boxed_local();
+        let folder = &archive::folder_for_plain_data(target, recipients);
+        let copying = self.copy_newest(folder).boxed_local();
         let step = "copy the newest data of the remaining masters";
         let copied = steps.run(step, copying, |copied| Some(copied.describe())).await?;
         let manifest = Manifest::new(self.cluster, Timestamp::now(), copied.zookeeper_part(None), None);
-        write(&steps, target, manifest, copied, Vec::new()).await
+        write(&steps, target, manifest, copied, recipients.to_vec()).await
     }
 
     /// Copies the data of each master, and keeps the copy with the latest transaction.
@@ -285,6 +287,6 @@ mod tests {
     #[test]
     fn a_new_backup_is_named_after_its_cluster_and_time() {
         let now = "2026-12-18T13:45:00Z".parse().unwrap();
-        assert_eq!(default_name("mesos", now), "mesos-20261218T134500Z.tar.gz");
+        assert_eq!(default_name("mesos", now, true), "mesos-20261218T134500Z.tar.gz.age");
     }
 }

@@ -63,8 +63,8 @@ pub use self::{
     },
     output::{Endpoint, Output, export::collect_export},
     plan::{
-        Drift, MachineDifference, ONLY_PRIMARY_STORAGE, OUTDATED_EXPORTS, Plan, Resources, ServiceEffects,
-        Step, Totals, document::VERSION as PLAN_VERSION,
+        Drift, MachineDifference, ONLY_PRIMARY_STORAGE, OUTDATED_EXPORTS, OpenChoice, Plan, Resources,
+        ServiceEffects, Step, Totals, document::VERSION as PLAN_VERSION,
     },
     planner::{
         AdoptedNode, KeptDiskSnapshot, LimitHolder, Shortage, StopMode,

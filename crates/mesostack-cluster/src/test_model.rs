@@ -23,7 +23,11 @@ pub(crate) fn desired_from_toml(lines: &str, allow: &str) -> Desired {
         Document::parse(&text, "mesostack.toml", std::path::Path::new("/")).expect("a specification");
     Desired::of(
         &document.spec,
-        Some(OperatorKey { public: "ssh-ed25519 AAAA".to_owned(), fingerprint: "aa:bb".to_owned() }),
+        Some(OperatorKey {
+            public: "ssh-ed25519 AAAA".to_owned(),
+            fingerprint: "aa:bb".to_owned(),
+            is_only_in_agent: false,
+        }),
     )
 }
 

@@ -288,6 +288,7 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
     let has_encryption_key = keys.contains("encryption");
     let security = Security::read(keys, &program_flags, base_path);
     let refuses_encryption = has_encryption_key && !security.measures.encryption;
+    let accepted_risks = super::risks::read(root.section("risks"));
     let tasks = Tasks::read(root.section("tasks"), &program_flags.marathon, base_path);
     let daemons = Daemons::read(&mut root);
     let ingress = Ingress::read(root.section("ingress"), base_path);
@@ -306,6 +307,7 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
         logs,
         program_flags,
         security,
+        accepted_risks,
         tasks,
         daemons,
         ingress,

@@ -51,6 +51,7 @@ mod ports;
 mod program_flags;
 mod proxy;
 mod public_keys;
+mod risks;
 mod schema;
 mod section;
 mod security;
@@ -71,7 +72,7 @@ mod unknown_keys;
 mod unreachable_servers;
 mod whole_file;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 // For the program and the operations only.
 pub use self::{
@@ -113,6 +114,7 @@ pub use self::{
     program_flags::{FlagValue, FlagValues, MesosValue, ProgramFlags, entries},
     proxy::Proxy,
     public_keys::{parse as parse_public_keys, public_key_format_problem},
+    risks::Risk,
     security::{Measures, Security},
     settings::{Setting, without_passwords},
     shared_network::{AdmittedSources, SharedNetwork},
@@ -156,6 +158,8 @@ pub struct Spec {
     pub program_flags: ProgramFlags,
     /// `[security]`: what protects the services from others.
     pub security: Security,
+    /// `[risks]`: the unsafe conditions that the user has accepted.
+    pub accepted_risks: BTreeSet<Risk>,
     /// `[tasks]`: limits, Docker, the tasks' user and Marathon's role. `None` if the file has no such section.
     pub tasks: Option<Tasks>,
     /// `[heap]` and `[environment]`: settings of the daemons' processes.
@@ -233,6 +237,10 @@ impl Spec {
     /// Returns the parts of `[tasks]` that an image from this file provides.
     pub fn task_features(&self) -> TaskFeatures {
         self.tasks.as_ref().map(|tasks| tasks.effective(&self.image.packages).features()).unwrap_or_default()
+    }
+
+    pub fn accepts(&self, risk: Risk) -> bool {
+        self.accepted_risks.contains(&risk)
     }
 
     /// Returns how many masters are a majority.

@@ -8,15 +8,17 @@ use std::{
 };
 
 use futures::future::join_all;
+use mesostack_backup::{Keys, Recipient, SavedSecrets, SecretsPart};
 use mesostack_cluster::Observed;
-use mesostack_config::{lengthened, write_whole};
+use mesostack_config::{CertificateCopies, lengthened, write_whole};
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::{
     self as node,
     protection::{ChangeCounts, Logins, Protection, Secrets},
 };
-use miette::Result;
-use secrecy::ExposeSecret;
+use miette::{Report, Result};
+use secrecy::{ExposeSecret, SecretString};
+use serde_json::json;
 use tokio::time::Instant;
 
 use crate::{
@@ -30,7 +32,9 @@ const UNREAD_MASTER_HELP: &str = "nothing was changed. Run the command again whe
 
 /// Returns the path of the file that belongs to a backup.
 pub(super) fn path(backup: &Path) -> PathBuf {
-    backup.with_extension("").with_extension("secrets")
+    let is_encrypted = backup.extension().is_some_and(|extension| extension == "age");
+    let archive = if is_encrypted { backup.with_extension("") } else { backup.to_owned() };
+    archive.with_extension("").with_extension("secrets")
 }
 
 /// The answers of the running masters about their secrets.
@@ -93,20 +97,45 @@ pub(super) async fn ask_masters(
     Ok(Answers { newest: newest.map(|secrets| secrets.for_new_masters(recorded)), error })
 }
 
-/// Writes the file, which only its owner can read.
-pub(super) fn save(secrets: &Secrets, backup: &Path) -> Result<()> {
+/// Writes the file, which only its owner can read. It is encrypted if there are `recipients`.
+pub(super) fn save(secrets: &Secrets, backup: &Path, recipients: &[Recipient]) -> Result<()> {
     let path = path(backup);
-    write_whole(&path, secrets.to_text().expose_secret(), 0o600)
-        .context(format!("could not write {}, so nothing was changed", path.display()))
+    let failure = format!("could not write {}, so nothing was changed", path.display());
+    let text = if recipients.is_empty() {
+        secrets.to_text()
+    } else {
+        let saved = SavedSecrets { secrets: secrets.clone(), certificates: CertificateCopies::default() };
+        json!(SecretsPart::new(&saved, recipients).context(failure.clone())?).to_string().into()
+    };
+    write_whole(&path, text.expose_secret(), 0o600).context(failure)
 }
 
 /// Reads the file of an interrupted recovery, if the file exists.
-pub(super) fn load(backup: &Path) -> Result<Option<Secrets>> {
-    let failure = format!("could not read {}", path(backup).display());
-    match fs::read_to_string(path(backup)) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-        text => Secrets::parse(&text.context(failure.clone())?.into()).map(Some).context(failure),
+pub(super) fn load(backup: &Path, keys: &Keys) -> Result<Option<Secrets>> {
+    let path = path(backup);
+    let failure = format!("could not read {}", path.display());
+    let text = match fs::read_to_string(&path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        text => SecretString::from(text.context(failure.clone())?),
+    };
+    match serde_json::from_str::<SecretsPart>(text.expose_secret()) {
+        Ok(encrypted) => {
+            let saved = encrypted.open(keys, &path).map_err(|error| with_advice_on_key(error.into()))?;
+            Ok(Some(saved.secrets))
+        }
+        Err(_) => Secrets::parse(&text).map(Some).context(failure),
     }
+}
+
+/// Replaces the advice for a file that this run cannot decrypt, since `recover` has no `--identity`.
+pub(super) fn with_advice_on_key(error: Report) -> Report {
+    let Some(mesostack_backup::Error::WrongKey { path, .. }) = error.downcast_ref() else { return error };
+    let message = format!(
+        "{} of the interrupted recovery is encrypted, and this run has no key for it",
+        path.display()
+    );
+    let help = "run `mesostack recover` without ssh-agent, and name the file of an operator's Ed25519 or RSA key in MESOSTACK_SSH_KEY";
+    UserError::new(message, help).into()
 }
 
 /// Begins a plan that creates all masters, and gives these masters the `kept` secrets. Returns the plan for the rest.

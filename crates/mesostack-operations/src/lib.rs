@@ -6,6 +6,7 @@
 //! It reaches the user and the nodes only through a [`Command`](operation::Command), so tests run the same code as the program.
 
 mod applied_settings;
+pub mod backup_keys;
 mod certificates;
 pub mod change;
 pub mod commands;
@@ -14,6 +15,7 @@ mod health;
 pub mod inventory;
 mod journal;
 mod kept_secrets;
+mod local_conditions;
 mod machine_leases;
 mod missed_changes;
 mod node_images;
@@ -36,6 +38,7 @@ pub use self::{
     error::{DeadlinePassed, Interrupted, SimulatedMachines, check_machines_are_real},
     health::{HEALTH_INTERVAL, HEALTH_TIMEOUT, KnownCloud},
     journal::Journal,
+    local_conditions::{lacks_tls, local_conditions},
     machine_leases::lease_problems,
     node_images::{NodeImage, image_problem},
     root_logins::{RootLogins, root_logins},

@@ -15,8 +15,8 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    Interrupted, Journal, OBSERVE_TIMEOUT, TimeBudget, cancellable, check_obstacles, inventory::Inventory,
-    node_requests::Services,
+    Interrupted, Journal, OBSERVE_TIMEOUT, TimeBudget, backup_keys::OwnKey, cancellable, check_obstacles,
+    inventory::Inventory, node_requests::Services,
 };
 
 /// The command that runs an operation. It connects to the nodes, and talks to the user.
@@ -71,6 +71,9 @@ pub trait Command: fmt::Debug {
     async fn caller_address(&self, _observed: &Observed, _deadline: Instant) -> Option<Ipv4Addr> {
         None
     }
+
+    /// Returns the operator's private key, if this run has loaded that key from a file, and the key can decrypt.
+    fn own_key(&self) -> Option<OwnKey>;
 
     /// Creates the operator's key for the first apply. [`Self::nodes`] uses that key afterwards.
     ///

@@ -11,6 +11,8 @@ common_settings() {
     ! has_real_programs || source="{ debs = $(texts "$packages"/*.deb) }"
     cat <<END
 cloud.zone = $(text "$CLOUDSTACK_ZONE")
+risks.api_without_tls = true
+risks.neighbours_can_pose_as_nodes = true
 access.allow = $(texts "${networks[@]}")
 access.key_pair = "$cluster"
 access.private_key = "key"

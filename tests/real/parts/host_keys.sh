@@ -86,7 +86,7 @@ reboots_with_first_key() {
 
 gets_protection_of_user_data() {
     check "tasks of the released program reach the user-data" tasks_reach "user-data password $1"
-    check "audit names the key" ends_with 3 "trusts the SSH host key that is in the node's user-data" mesostack audit
+    check "audit names the key" ends_with 3 "trusts the SSH host key that is in the user-data" mesostack audit
     check "audit names the bridge network" ends_with 3 "tasks in bridge networks reach the node's user-data" mesostack audit
     check "the plan names the exported files" ends_with 2 "\`known-hosts\` and \`ansible\` become outdated" mesostack plan
     mesostack export ssh-config >outdated

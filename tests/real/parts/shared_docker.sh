@@ -58,7 +58,8 @@ part_shared_docker() {
     local name port public stranger_id stranger_name=mesos-agent-1 patience=600
     local -x MESOSTACK_DEADLINE_FACTOR=5
     start_shared_zone --shared-network --qemu
-    write_file 1 0 "${with_kernel[@]}" '[ingress]' "allow = [\"198.18.$number.1\"]" '[network]' 'existing = true' 'name = "shared"'
+    write_file 1 0 "${with_kernel[@]}" '[ingress]' "allow = [\"198.18.$number.1\"]" '[risks]' 'neighbours_can_pose_as_nodes = true' \
+        '[network]' 'existing = true' 'name = "shared"'
     need "a stranger has the agent's host name" deploy_stranger "198.19.$number.200"
     build_with_limits || return 0
     need "apply with an agent under QEMU" mesostack apply --yes

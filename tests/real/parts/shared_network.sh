@@ -137,7 +137,8 @@ start_shared_zone() {
 create_in_shared_network() {
     start_shared_zone "$1"
     write_file 3 2 'agent_data_disk = "2GB"' '[mesos.agent]' 'resources = { mem = "1GB" }' '[tasks]' 'limits = false' 'docker = false' \
-        '[ingress]' "allow = [\"198.18.$number.1\"]" '[network]' 'existing = true' 'name = "shared"'
+        '[ingress]' "allow = [\"198.18.$number.1\"]" '[risks]' 'neighbours_can_pose_as_nodes = true' \
+        '[network]' 'existing = true' 'name = "shared"'
     serve_packages
     need "image build" build_beside_stranger
     need "the machines" mesostack apply --yes --only infrastructure

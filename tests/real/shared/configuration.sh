@@ -44,6 +44,7 @@ END
     [ -n "${SHARED_NETWORK:-}" ] || return 0
     grep -qxF '[network]' mesostack.toml || echo '[network]' >>mesostack.toml
     sed -i 's/^\[network\]$/&\nexisting = true\nname = "shared"/' mesostack.toml
+    printf '%s\n' '[risks]' 'neighbours_can_pose_as_nodes = true' >>mesostack.toml
 }
 
 # Creates the cluster of the parts `service_ports` and `unusual_applications`, unless the cluster exists.

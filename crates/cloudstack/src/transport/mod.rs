@@ -12,5 +12,5 @@ mod request;
 
 pub use http::{BuildError, HttpSettings, HttpTransport};
 pub use obstruction::Obstruction;
-pub use proxy::Proxy;
+pub use proxy::{Proxy, is_loopback};
 pub use request::{Method, RawReply, SignedRequest, Transport};

@@ -75,6 +75,19 @@ fn parse(address: &str) -> Option<Url> {
     matches!(url.scheme(), "http" | "https" | "socks5" | "socks5h").then_some(url)
 }
 
+/// Returns true if an address leads to this machine.
+pub fn is_loopback(address: &Url) -> bool {
+    match address.host() {
+        None => false,
+        Some(Host::Domain(name)) => {
+            let name = name.trim_end_matches('.').to_lowercase();
+            name == "localhost" || name.ends_with(".localhost")
+        }
+        Some(Host::Ipv4(address)) => address.is_loopback(),
+        Some(Host::Ipv6(address)) => address.to_canonical().is_loopback(),
+    }
+}
+
 /// Returns true if requests to `endpoint` go through a proxy.
 fn needs_proxy(endpoint: &Url, exceptions: &str) -> bool {
     let (host, address) = match endpoint.host() {
@@ -83,8 +96,7 @@ fn needs_proxy(endpoint: &Url, exceptions: &str) -> bool {
         Some(Host::Ipv4(address)) => (address.to_string(), Some(IpAddr::from(address))),
         Some(Host::Ipv6(address)) => (address.to_string(), Some(IpAddr::from(address))),
     };
-    let is_local = host == "localhost" || host.ends_with(".localhost");
-    if is_local || address.is_some_and(|address| address.to_canonical().is_loopback()) {
+    if is_loopback(endpoint) {
         return false;
     }
     let port = endpoint.port_or_known_default();

@@ -146,6 +146,18 @@ fn only_backups_are_overwritten() {
 }
 
 #[test]
+fn an_encrypted_backup_of_any_name_is_overwritten_and_another_encrypted_file_is_not() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("nightly.backup");
+    let key = remote::Identity::generate().public_openssh();
+    let recipients = [Recipient::new("ada", &key).unwrap()];
+    fs::write(&path, crate::encryption::encrypt(&recipients, &b"data"[..], Vec::new()).unwrap()).unwrap();
+    assert!(check_target(&path).is_ok());
+    fs::write(&path, age::encrypt(&age::pq::Identity::generate().to_public(), b"data").unwrap()).unwrap();
+    assert!(matches!(check_target(&path), Err(Error::WouldOverwrite { .. })));
+}
+
+#[test]
 fn files_that_cannot_be_used_are_refused_with_the_reason() {
     let text = |change: &dyn Fn(&mut Value)| {
         let mut manifest = serde_json::to_value(manifest()).unwrap();

@@ -80,6 +80,8 @@ pub struct OperatorKey {
     pub public: String,
     /// CloudStack's fingerprint: the MD5 of the key's blob, as pairs of hexadecimal digits with colons.
     pub fingerprint: String,
+    /// True if this computer has no file with the private key. ssh-agent can sign with a key, but cannot decrypt.
+    pub is_only_in_agent: bool,
 }
 
 /// A load balancer rule for HAProxy on the masters.

@@ -17,7 +17,7 @@ impl OperatorKey {
     /// Computes the fingerprint of a public key in the format of `authorized_keys`.
     pub fn from_public(public: String) -> Self {
         let fingerprint = fingerprint(&public);
-        Self { public, fingerprint }
+        Self { public, fingerprint, is_only_in_agent: false }
     }
 }
 

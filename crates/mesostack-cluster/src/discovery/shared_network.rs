@@ -12,7 +12,9 @@ use super::{Error, find_affinity_group, list_all, resource_ref};
 use crate::{
     convert,
     desired::Desired,
-    networks::shared::{has_security_groups, is_rule_for_members, warnings_of_first_boot},
+    networks::shared::{
+        has_security_groups, is_rule_for_members, lets_neighbours_pose_as_nodes, warnings_of_first_boot,
+    },
     record::{self, Record},
     state::{GroupUse, Observed, RecordCopy, SharedNetwork, UnresolvedChange},
 };
@@ -117,6 +119,8 @@ impl Observed {
         self.surroundings.lacks_tcp_proxy = false;
         self.shared_network = Some(SharedNetwork {
             id: listed.id.clone(),
+            name: listed.name.clone(),
+            lets_neighbours_pose_as_nodes: lets_neighbours_pose_as_nodes(listed),
             range,
             has_security_groups: has_security_groups(listed),
             warnings_of_first_boot: warnings_of_first_boot(listed),

@@ -14,7 +14,7 @@ use crate::{
     desired::{ClusterChange, Desired, Request},
     discovery::Error,
     plan::{Plan, Remark},
-    planner::check_replacements,
+    planner::{LocalConditions, check_replacements, choices},
     saved_plan::SavedPlan,
     state::Observed,
     steps::{Action, Effect},
@@ -66,6 +66,8 @@ impl ExistingSnapshots {
 /// The command that has requested a plan. It has the connections and the time limits, and can only read the plan.
 pub trait Requester {
     fn client(&self) -> &Client;
+
+    fn local_conditions(&self) -> LocalConditions;
 
     /// Returns the connections to the nodes, or `None` without a private key.
     fn connections(&self, observed: &Observed) -> Option<Arc<dyn Nodes>>;
@@ -130,6 +132,10 @@ impl<'a> Draft<'a> {
     /// The cloud cannot be read, the nodes refuse the key, or the saved plan is not current.
     pub async fn complete(&mut self, requester: &impl Requester, options: PlanOptions<'_>) -> Result<()> {
         self.inspect_change(requester, options).await?;
+        // The comparison with a saved plan comes first, since these conditions can differ between computers.
+        if *self.desired.request() == Request::Change(ClusterChange::Apply) {
+            choices::add_to(self.plan, self.desired, self.observed, requester.local_conditions());
+        }
         self.delete_or_keep_snapshots(requester, options.snapshots).await?;
         self.name_ending_secrets(requester).await;
         self.name_last_copies();

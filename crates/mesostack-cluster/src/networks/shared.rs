@@ -139,6 +139,11 @@ fn has_config_drive(network: &Network) -> bool {
         .any(|provider| provider.name.eq_ignore_ascii_case("ConfigDrive"))
 }
 
+/// Returns true if a machine of another account can forge the address of a new machine, and get its user-data from the router.
+pub fn lets_neighbours_pose_as_nodes(network: &Network) -> bool {
+    is_shared(network) && !has_security_groups(network) && !has_config_drive(network)
+}
+
 /// Returns true for the rule that admits WireGuard between the members of a group.
 pub(crate) fn is_rule_for_members(rule: &SecurityGroupRule, group: &SecurityGroup) -> bool {
     convert::protocol(&rule.protocol) == Protocol::Udp

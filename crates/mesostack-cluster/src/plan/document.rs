@@ -9,7 +9,7 @@ use mesostack_node::RoleChange;
 use serde::{Serialize, Serializer};
 
 use crate::{
-    plan::{Drift, Plan, Resources, ServiceEffects, Totals},
+    plan::{Drift, OpenChoice, Plan, Resources, ServiceEffects, Totals},
     state::{Obstacle, VolumeLoss},
     steps::{Action, Sign},
 };
@@ -26,6 +26,8 @@ struct Document<'a> {
     steps: Vec<StepDocument<'a>>,
     drift: &'a [Drift],
     obstacles: &'a [Obstacle],
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    open_choices: &'a [OpenChoice],
     remarks: &'a [String],
     resources: Option<Resources>,
     #[serde(flatten)]
@@ -71,6 +73,7 @@ impl Serialize for Plan {
             steps: steps.collect(),
             drift: &self.drift(),
             obstacles: &self.obstacles(),
+            open_choices: &self.open_choices,
             remarks: &self.remarks(),
             resources: self.resources,
             volume_loss: &self.volume_loss,

@@ -1,5 +1,6 @@
 //! A plan: steps, their order, and the obstacles. Plans are shown before anything is changed.
 
+mod choice;
 pub(crate) mod document;
 mod drift;
 mod graph;
@@ -25,6 +26,7 @@ use crate::{
     storage::lost_disks::LostDisk,
 };
 
+pub use self::choice::OpenChoice;
 pub use self::drift::Drift;
 pub use self::machine_difference::MachineDifference;
 pub use self::remark::{ONLY_PRIMARY_STORAGE, OUTDATED_EXPORTS};
@@ -49,6 +51,8 @@ pub struct Plan {
     pub(crate) drift: Vec<DriftEntry>,
     /// Problems that have to be solved first. While there is one, nothing is changed.
     pub(crate) obstacles: Vec<ObstacleEntry>,
+    /// Conditions about which the user has to decide. They prevent no step.
+    pub(crate) open_choices: Vec<OpenChoice>,
     /// Remarks that do not prevent the plan, such as information that could not be read.
     pub(crate) remarks: Vec<Remark>,
     /// Sum of the new virtual machines' sizes, if there are any.
@@ -175,6 +179,15 @@ impl Plan {
     /// Returns the steps. Each depends only on earlier ones.
     pub fn steps(&self) -> &[Step] {
         &self.steps
+    }
+
+    pub fn open_choices(&self) -> &[OpenChoice] {
+        &self.open_choices
+    }
+
+    /// Returns true if the cluster still differs from the file after the steps.
+    pub fn leaves_differences(&self) -> bool {
+        self.unresolved_drift().next().is_some() || !self.open_choices.is_empty()
     }
 
     pub fn volume_loss(&self) -> &VolumeLoss {

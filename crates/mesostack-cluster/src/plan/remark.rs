@@ -28,14 +28,6 @@ pub(crate) enum Remark {
         zone: String,
         cluster: String,
     },
-    OtherProtection {
-        missing: Measures,
-        surplus: Measures,
-    },
-    OpenZooKeeper,
-    HostKeysInUserData {
-        nodes: usize,
-    },
     NewHostKeys {
         host_names: Vec<String>,
     },
@@ -171,22 +163,6 @@ impl fmt::Display for Remark {
                 "zone {zone} has a cluster {cluster} too. If the cloud requires unique host names beyond \
                  a network (vm.distinct.hostname.scope), it refuses this cluster's machines; another \
                  cluster.name avoids that"
-            ),
-            Self::OtherProtection { missing, surplus } => write!(
-                f,
-                "the services are {differences}. `mesostack apply --secure` changes the protection in \
-                 steps, while the cluster stays in service",
-                differences = protection_differences(*missing, *surplus)
-            ),
-            Self::OpenZooKeeper => write!(
-                f,
-                "every task can write to ZooKeeper without a login. `mesostack apply --secure` ends that, and restarts nothing for it"
-            ),
-            Self::HostKeysInUserData { nodes } => write!(
-                f,
-                "tasks may have read the private SSH host key of {nodes} in the user-data. `mesostack apply --secure` keeps tasks from \
-                 the user-data, and gives the nodes new keys. {OUTDATED_EXPORTS}",
-                nodes = counted(*nodes, "node")
             ),
             Self::NewHostKeys { host_names } => write!(
                 f,
@@ -433,15 +409,4 @@ fn agents_of_groups(groups: &[Option<String>]) -> String {
         None => "agents without a group".to_owned(),
     });
     texts.collect::<Vec<_>>().join(", ")
-}
-
-fn protection_differences(missing: Measures, surplus: Measures) -> String {
-    let mut differences = Vec::new();
-    if !missing.is_empty() {
-        differences.push(format!("not protected by: {}", missing.names().join(", ")));
-    }
-    if !surplus.is_empty() {
-        differences.push(format!("still protected by: {}", surplus.names().join(", ")));
-    }
-    differences.join("; ")
 }

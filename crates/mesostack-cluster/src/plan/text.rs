@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use mesostack_messages::counted;
+
 use super::{Drift, DriftEntry, Plan};
 
 /// Most further rules of one kind that a plan shows one by one. JSON has all.
@@ -36,18 +38,29 @@ impl fmt::Display for Plan {
         if let Some(resources) = &self.resources {
             writeln!(f, "  {resources}")?;
         }
+        for choice in &self.open_choices {
+            writeln!(f, "{choice}")?;
+        }
         for obstacle in self.obstacles() {
             writeln!(f, "  ✗ {}", obstacle.message)?;
         }
         let left = self.unresolved_drift().count();
         match (self.obstacles.len(), self.is_empty()) {
-            (0, true) if left > 0 => write!(f, "cluster {}: differs from the file", self.cluster)?,
+            (0, true) if self.leaves_differences() => {
+                write!(f, "cluster {}: differs from the file", self.cluster)?
+            }
             (0, true) => write!(f, "cluster {}: no changes", self.cluster)?,
             (0, false) => write!(f, "cluster {}: {}", self.cluster, self.totals())?,
             (many, _) => {
                 return write!(f, "cluster {}: nothing can be changed ({many} in the way)", self.cluster);
             }
         }
-        if left > 0 { write!(f, ", {left} not corrected by apply") } else { Ok(()) }
+        if left > 0 {
+            write!(f, ", {left} not corrected by apply")?;
+        }
+        if !self.open_choices.is_empty() {
+            write!(f, ", {}", counted(self.open_choices.len(), "open choice"))?;
+        }
+        Ok(())
     }
 }

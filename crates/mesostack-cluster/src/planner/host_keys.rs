@@ -54,19 +54,19 @@ pub fn plan_host_keys(desired: &Desired, observed: &Observed, choice: HostKeyCho
     plan
 }
 
-/// Ends the changes of keys that a killed run or a reinstall has left, and names the nodes that need `apply --secure`.
+/// Ends the changes of keys that a killed run or a reinstall has left.
 ///
 /// A node's set-up ends such a change. Only `apply` has a step for the other nodes, so that a node that is away stops no other command.
 pub(super) fn add_step(desired: &Desired, observed: &Observed, plan: &mut Plan) {
     let record = observed.record();
     let names = set_up_nodes(desired, observed).map(|wanted| wanted.host_name.clone());
-    let (changing, mut others): (Vec<_>, Vec<_>) = names.partition(|name| record.is_changing_host_key(name));
+    let changing = names.filter(|name| record.is_changing_host_key(name));
     let is_set_up = |name: &String| {
         plan.steps
             .iter()
             .any(|step| matches!(&step.action, Action::MarkSetUp(step) if step.host_names.contains(name)))
     };
-    let (with_set_up, mut host_names): (Vec<_>, Vec<_>) = changing.into_iter().partition(is_set_up);
+    let (with_set_up, mut host_names): (Vec<_>, Vec<_>) = changing.partition(is_set_up);
     host_names
         .retain(|name| observed.runs(name) && *desired.request() == Request::Change(ClusterChange::Apply));
     let changed = [with_set_up, host_names.clone()].concat();
@@ -75,9 +75,5 @@ pub(super) fn add_step(desired: &Desired, observed: &Observed, plan: &mut Plan) 
     }
     if !host_names.is_empty() {
         plan.add(ReplaceHostKeys { host_names }, [], 0..plan.steps.len());
-    }
-    others.retain(|name| record.trusts_first_host_key(name));
-    if !others.is_empty() && !desired.spec.security.measures.is_empty() {
-        plan.add_remark(Remark::HostKeysInUserData { nodes: others.len() });
     }
 }

@@ -20,6 +20,7 @@ mod agents;
 mod app_restores;
 mod backups;
 mod blocked_nodes;
+pub(crate) mod choices;
 mod client_addresses;
 mod data_disk_drift;
 mod data_disks;
@@ -102,6 +103,7 @@ pub use self::{
         plan_temporary_disk_attachment, plan_temporary_disks_release, temporary_disk_obstacles,
     },
     backups::{BackupPlans, plan_backup_snapshots},
+    choices::{LocalConditions, new_cluster_obstacles, open_choices},
     destruction::plan_destruction,
     encryption::encryption_obstacle,
     host_keys::{HostKeyChoice, plan_host_keys},
@@ -229,7 +231,6 @@ fn add_remarks(desired: &Desired, observed: &Observed, machines: &MachineChanges
             cluster: desired.cluster().to_owned(),
         });
     }
-    add_protection_remark(desired, observed, plan);
     if let Some(remark) = upgrade_tags::chosen_image(desired, observed) {
         plan.add_remark(remark);
     }
@@ -269,26 +270,6 @@ pub(super) fn delete_duplicate_networks(desired: &Desired, observed: &Observed, 
     for network in &observed.duplicate_networks {
         let name = format!("{} ({network})", desired.spec.network.name);
         plan.add(DeleteNetwork::new(name, network.clone()), [], []);
-    }
-}
-
-/// Describes how the protection of an existing cluster differs from the file. `apply` changes it only on request.
-fn add_protection_remark(desired: &Desired, observed: &Observed, plan: &mut Plan) {
-    let runs = observed.record().own_keys().next().is_some() && !observed.machines.is_empty();
-    if observed.record().is_adopted || !runs || desired.changes.protection.is_some() {
-        return;
-    }
-    let current = observed.protection();
-    let wanted = desired.spec.security.measures;
-    let missing = wanted.without(current.required);
-    let surplus = current.accepted.without(wanted);
-    if !missing.is_empty() || !surplus.is_empty() {
-        plan.add_remark(Remark::OtherProtection { missing, surplus });
-    } else if wanted.authentication
-        && !observed.record().requires_zookeeper_logins
-        && !desired.adds_zookeeper_logins(observed)
-    {
-        plan.add_remark(Remark::OpenZooKeeper);
     }
 }
 

@@ -175,6 +175,8 @@ fn digest(spec: &Spec) -> String {
         logs,
         program_flags,
         security,
+        // These keys add no step to a plan.
+        accepted_risks: _,
         tasks,
         daemons,
         ingress,

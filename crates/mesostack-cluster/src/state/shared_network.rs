@@ -9,10 +9,13 @@ use ipnet::Ipv4Net;
 #[derive(Clone, Debug)]
 pub(crate) struct SharedNetwork {
     pub(crate) id: Id,
+    pub(crate) name: String,
     /// The range of the machines' addresses.
     pub(crate) range: Ipv4Net,
     /// True if security groups filter the network's traffic. Any other network ignores the groups of its machines.
     pub(crate) has_security_groups: bool,
+    /// True if a neighbour can read the user-data of a new machine, which has its first host key.
+    pub(crate) lets_neighbours_pose_as_nodes: bool,
     /// The ways in which neighbours can attack the first boot of a machine.
     pub(crate) warnings_of_first_boot: Vec<String>,
     /// The cluster's security groups that exist.

@@ -56,6 +56,20 @@ impl AuditFacts {
             .collect()
     }
 
+    /// Names the root and the cluster's own znodes if a client without a login can write there. Open data is a problem of its own.
+    pub fn judge_own_znodes(&self) -> Option<AuditProblem> {
+        let writable =
+            self.writable_znodes().filter(|path| OWN_NODES.contains(&path.as_str())).collect::<Vec<_>>();
+        let message =
+            format!("every task can write to ZooKeeper without a login, at {}", writable.join(", "));
+        (!self.is_data_open() && !writable.is_empty()).then_some(AuditProblem { message, cure: SECURE })
+    }
+
+    fn is_data_open(&self) -> bool {
+        // Agents read the data of Mesos without a password, to find the leader.
+        self.get("mesos-data").contains(|right| right != 'r') || self.get("marathon-data") == "r"
+    }
+
     fn writable_znodes(&self) -> impl Iterator<Item = String> {
         serde_json::from_str::<Vec<String>>(self.get("writable-znodes")).unwrap_or_default().into_iter()
     }
@@ -114,21 +128,13 @@ fn open_services(role: Role, facts: &AuditFacts, wanted: Measures, required: Mea
 fn open_data(facts: &AuditFacts, required: Measures) -> Vec<AuditProblem> {
     let mut problems = Vec::new();
     let mut add = |message: String, cure| problems.push(AuditProblem { message, cure });
-    // Agents read the data of Mesos without a password, to find the leader.
-    let is_data_open =
-        facts.get("mesos-data").contains(|right| right != 'r') || facts.get("marathon-data") == "r";
-    if is_data_open {
+    if facts.is_data_open() {
         let cure = if required.authentication {
             "`mesostack rotate --all` sets the access rights again"
         } else {
             SECURE
         };
         add("the data in ZooKeeper is open to clients without a password".to_owned(), cure);
-    }
-    let writable =
-        facts.writable_znodes().filter(|path| OWN_NODES.contains(&path.as_str())).collect::<Vec<_>>();
-    if !is_data_open && !writable.is_empty() {
-        add(format!("every task can write to ZooKeeper without a login, at {}", writable.join(", ")), SECURE);
     }
     if facts.0.get("mesos-data").is_some_and(String::is_empty) {
         add(

@@ -7,6 +7,7 @@ use futures::future::select_ok;
 use mesostack_cluster::{
     Desired, Observed, Plan, SavedPlan,
     inspection::{Draft, Requester, SecretCounts},
+    planner::LocalConditions,
     save_plan,
 };
 use mesostack_config::lengthened;
@@ -15,7 +16,10 @@ use mesostack_node::nodes::Nodes;
 use miette::Result;
 use tokio::time::Instant;
 
-use crate::{OBSERVE_TIMEOUT, check_obstacles, inventory::Inventory, kept_secrets, operation::Operation};
+use crate::{
+    OBSERVE_TIMEOUT, check_obstacles, inventory::Inventory, kept_secrets, local_conditions,
+    operation::Operation,
+};
 
 /// Time limit for the login that tries the key in use.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(8);
@@ -23,6 +27,10 @@ const LOGIN_TIMEOUT: Duration = Duration::from_secs(8);
 impl Requester for Operation<'_> {
     fn client(&self) -> &Client {
         &self.client
+    }
+
+    fn local_conditions(&self) -> LocalConditions {
+        local_conditions(&self.client, &self.desired)
     }
 
     fn connections(&self, observed: &Observed) -> Option<Arc<dyn Nodes>> {

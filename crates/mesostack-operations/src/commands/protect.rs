@@ -8,7 +8,7 @@ use mesostack_cluster::{
     Action, OUTDATED_EXPORTS, Observed, RequestedChanges,
     planner::{HostKeyChoice, encryption_obstacle, plan_host_keys},
 };
-use mesostack_config::{NodeName, Spec};
+use mesostack_config::{NodeName, Risk, Spec};
 use mesostack_messages::{
     UserError, counted,
     events::{Listener, Steps},
@@ -131,11 +131,14 @@ pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option
             check_obstacles(obstacle.as_slice(), &operation.source)?;
         }
         operation.check(&mut planned, APPLY_FIRST).await?;
+        let spec = operation.desired.spec();
         let closes_zookeeper = change == Change::ToFile
+            && !spec.accepts(Risk::WritableZooKeeper)
             && goal.measures.authentication
             && zookeeper_logins::are_missing(operation, &planned.observed).await?;
-        let host_keys =
-            (change == Change::ToFile && !goal.measures.is_empty()).then_some(HostKeyChoice::FromUserData);
+        let replaces_host_keys =
+            change == Change::ToFile && !goal.measures.is_empty() && !spec.accepts(Risk::ReadableHostKeys);
+        let host_keys = replaces_host_keys.then_some(HostKeyChoice::FromUserData);
         let new_keys =
             host_keys.map_or(0, |choice| choice.host_names(&planned.desired, &planned.observed).len());
         let overview = overview(current, goal, closes_zookeeper, new_keys);

@@ -14,6 +14,7 @@ use mesostack_messages::events::NullListener;
 use mesostack_node::{self as node, Condition, Members, NodeEndpoint, Status, protection::DataAccess};
 use mesostack_operations::{
     Journal, TimeBudget,
+    backup_keys::OwnKey,
     node_requests::Services,
     operation::{Command, Operation},
 };
@@ -47,6 +48,10 @@ impl Rehearsal {
 impl Command for Rehearsal {
     fn nodes(&self, _: &Spec) -> Result<Arc<dyn Services>> {
         Ok(Arc::new(self.nodes.clone()))
+    }
+
+    fn own_key(&self) -> Option<OwnKey> {
+        None
     }
 
     async fn acquire_lease(&self, _: &Operation<'_>) -> Result<Lease> {

@@ -464,7 +464,7 @@ impl Rehearsal {
 fn client(zone: &Arc<Zone>) -> Outcome<Client> {
     let keys = zone.credentials("mesostack").ok_or("the zone has no account mesostack")?;
     let credentials = Credentials { api_key: keys.api_key.into(), secret_key: keys.secret_key };
-    Ok(Client::builder("http://zone.invalid/client/api".parse()?, credentials)
+    Ok(Client::builder("https://zone.invalid/client/api".parse()?, credentials)
         .transport(Arc::new(InProcess::new(zone.clone())))
         .clock({
             let zone = zone.clone();

@@ -20,6 +20,7 @@ use mesostack_config::{Document, Spec};
 use mesostack_messages::events::{Event, Listener, NullListener, Outcome};
 use mesostack_operations::{
     Journal, TimeBudget,
+    backup_keys::OwnKey,
     node_requests::Services,
     operation::{Command, Operation},
 };
@@ -28,7 +29,10 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use crate::{nodes::FakeNodes, test_cluster::TestCluster};
+use crate::{
+    nodes::FakeNodes,
+    test_cluster::{OPERATOR, TestCluster},
+};
 
 /// A command whose user answers with yes, unless the test chooses a question to decline.
 #[derive(Debug)]
@@ -214,6 +218,10 @@ impl TestCommand {
 impl Command for TestCommand {
     fn nodes(&self, _: &Spec) -> Result<Arc<dyn Services>> {
         Ok(self.nodes.clone())
+    }
+
+    fn own_key(&self) -> Option<OwnKey> {
+        OwnKey::new(&OPERATOR.public_openssh(), &OPERATOR.private_openssh()?)
     }
 
     async fn acquire_lease(&self, operation: &Operation<'_>) -> Result<Lease> {

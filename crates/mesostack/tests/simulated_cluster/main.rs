@@ -50,6 +50,7 @@ mod node_answers;
 mod node_calls;
 mod nodes;
 mod one_application;
+mod open_choices;
 mod operators;
 mod other_zone;
 mod outdated_nodes;

@@ -17,7 +17,7 @@ use mesostack_operations::{
 use crate::{
     command::TestCommand,
     master_disks::BACKUP,
-    test_cluster::{TestCluster, file},
+    test_cluster::{OPERATOR, TestCluster, file},
 };
 
 pub(crate) fn read_backup(file: &Path, keys: &Keys) -> Result<Backup, mesostack_backup::Error> {
@@ -75,10 +75,10 @@ async fn a_restore_saves_the_present_state_replaces_it_and_writes_a_journal() {
     let restored = cluster.restore(&command, cluster.client(), &file(3, 0)).await.expect("a restore");
     cluster.assert_restored("after one run");
     assert_eq!((restored.nodes, restored.applications), (11, Some(3)));
-    assert_eq!(
-        read_backup(&restored.saved.expect("a file"), &Keys::default()).expect("a backup").contents.nodes,
-        3
-    );
+    let saved = restored.saved.expect("a file");
+    assert!(matches!(read_backup(&saved, &Keys::default()), Err(mesostack_backup::Error::WrongKey { .. })));
+    let keys = Keys::parse(&OPERATOR.private_openssh().expect("a key"));
+    assert_eq!(read_backup(&saved, &keys).expect("a backup").contents.nodes, 3);
     let [journal] = &command.journals()[..] else { panic!("{:?}", command.journals()) };
     assert!(journal.iter().any(|step| step == "replace ZooKeeper's data"), "{journal:?}");
 }

@@ -3,7 +3,7 @@
 use std::{
     collections::BTreeMap,
     sync::{
-        Arc, OnceLock,
+        Arc, LazyLock,
         atomic::{AtomicU64, Ordering},
     },
     time::Duration,
@@ -43,7 +43,7 @@ use crate::{
 };
 
 /// The operator's key, which all tests share: otherwise two zones could not be compared.
-static OPERATOR: OnceLock<OperatorKey> = OnceLock::new();
+pub(crate) static OPERATOR: LazyLock<Identity> = LazyLock::new(Identity::generate);
 
 /// A simulated zone with fake nodes, and functions that plan, apply and destroy a cluster.
 pub(crate) struct TestCluster {
@@ -134,13 +134,13 @@ impl TestCluster {
         let simulator = Arc::new(simulator);
         let zone = Zone::open(config, simulator.clone(), Records::memory(records.clone())).await;
         let zone = zone.expect("a zone");
-        let key = OPERATOR.get_or_init(|| OperatorKey::of(&Identity::generate())).clone();
+        let key = OperatorKey::of(&OPERATOR);
         Self {
             zone,
             simulator,
             nodes: Arc::default(),
             key,
-            api_url: "http://zone.invalid/client/api".to_owned(),
+            api_url: "https://zone.invalid/client/api".to_owned(),
             records,
             next_lease_seed: AtomicU64::new(1),
         }

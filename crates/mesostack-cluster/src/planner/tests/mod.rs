@@ -54,7 +54,11 @@ fn blocked(plan: &Plan, what: &str) {
 }
 
 fn operator_key() -> OperatorKey {
-    OperatorKey { public: "ssh-ed25519 AAAA".to_owned(), fingerprint: "aa:bb".to_owned() }
+    OperatorKey {
+        public: "ssh-ed25519 AAAA".to_owned(),
+        fingerprint: "aa:bb".to_owned(),
+        is_only_in_agent: false,
+    }
 }
 
 /// Creates a cluster whose agents are reached in that way.

@@ -144,7 +144,9 @@ fn a_machine_in_a_further_range_of_a_shared_network_may_not_have_an_address_of_t
     observed.shared_network = Some(SharedNetwork {
         id: Id::from("shared"),
         range: "198.19.0.0/24".parse().expect("a range"),
+        name: "shared".to_owned(),
         has_security_groups: false,
+        lets_neighbours_pose_as_nodes: true,
         warnings_of_first_boot: Vec::new(),
         groups: Default::default(),
         admits_members: false,

@@ -5,7 +5,7 @@ mod overview;
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
-use mesostack_backup::{self as backup, take::BackupSource};
+use mesostack_backup::{self as backup, Keys, Recipient, take::BackupSource};
 use mesostack_cluster::{
     MachineState, Observed, RequestedChanges, Sign,
     planner::{after_masters_removal, has_lost_masters, plan_masters_removal, plan_record_repair},
@@ -22,6 +22,7 @@ use super::{
 };
 use crate::{
     OBSERVE_TIMEOUT,
+    backup_keys::default_recipients,
     change::{Confirmed, Planned, Proposal, permit, running_image},
     check_machines_are_real, check_obstacles, kept_secrets,
     operation::Operation,
@@ -50,6 +51,25 @@ struct RemainingData {
     secrets: Option<Secrets>,
     /// The backup beside which the secrets are saved until the recovery has finished.
     secrets_beside: Option<PathBuf>,
+    encryption: Encryption,
+}
+
+/// The keys of a recovery's files. These files are the only copy for a while, so they are encrypted only if this run can read them.
+#[derive(Default)]
+struct Encryption {
+    recipients: Vec<Recipient>,
+    keys: Keys,
+}
+
+impl Encryption {
+    fn of(operation: &Operation<'_>, observed: &Observed) -> Self {
+        let Some(own) = operation.command.own_key() else { return Self::default() };
+        let mut recipients = default_recipients(&operation.desired, observed);
+        if !recipients.is_empty() {
+            recipients.push(own.recipient);
+        }
+        Self { recipients, keys: own.keys }
+    }
 }
 
 impl RemainingData {
@@ -60,6 +80,7 @@ impl RemainingData {
         request: RecoverRequest<'_>,
     ) -> Result<Self> {
         let interrupted = observed.record().interrupted_recovery.as_deref();
+        let encryption = Encryption::of(operation, observed);
         let backup = if request.without_data {
             None
         } else if let Some(file) = interrupted {
@@ -67,13 +88,13 @@ impl RemainingData {
         } else if masters_in(operation, observed, MachineState::Running).is_empty() {
             None
         } else {
-            Some(save(operation, observed, request.folder).await?)
+            Some(save(operation, observed, request.folder, &encryption.recipients).await?)
         };
 
         // The secrets that an interrupted recovery has saved count even if the user now gives the data up.
         let secrets_beside = backup.clone().or_else(|| saved_earlier(interrupted?, request.folder).ok());
         let mut secrets = match &secrets_beside {
-            Some(file) => kept_secrets::load(file)?,
+            Some(file) => kept_secrets::load(file, &encryption.keys)?,
             None => None,
         };
         if secrets.is_none() {
@@ -98,14 +119,14 @@ impl RemainingData {
                 file.display()
             ));
         }
-        Ok(Self { backup, secrets, secrets_beside })
+        Ok(Self { backup, secrets, secrets_beside, encryption })
     }
 
     fn save_secrets(&self) -> Result<()> {
         if let Some(secrets) = &self.secrets
             && let Some(backup) = &self.secrets_beside
         {
-            kept_secrets::save(secrets, backup)?;
+            kept_secrets::save(secrets, backup, &self.encryption.recipients)?;
         }
         Ok(())
     }
@@ -215,10 +236,12 @@ async fn create_masters(
         ));
         return Err(error);
     }
-    let backup = operation.cancellable(restore::LONGEST, read_backup(file)).await?;
+    let keys = data.encryption.keys.clone();
+    let backup = operation.cancellable(restore::LONGEST, read_backup(file, keys.clone())).await;
+    let backup = backup.map_err(kept_secrets::with_advice_on_key)?;
     let request = restore::RestoreRequest { file, backup: &backup, folder, destroy_volumes: false };
     let planned = restore::checked_plan(operation).await?;
-    let prepared = Prepared::new(operation, &planned.observed, request, backup::Keys::default()).await?;
+    let prepared = Prepared::new(operation, &planned.observed, request, keys).await?;
     Ok(Recovered { restored: Some(prepared.restore(confirmed, planned.observed).await?) })
 }
 
@@ -316,18 +339,28 @@ fn masters_in(operation: &Operation<'_>, observed: &Observed, state: MachineStat
 }
 
 /// Saves the newest data that a master still has. A dry run only returns the name of the file.
-async fn save(operation: &Operation<'_>, observed: &Observed, folder: &Path) -> Result<PathBuf> {
+async fn save(
+    operation: &Operation<'_>,
+    observed: &Observed,
+    folder: &Path,
+    recipients: &[Recipient],
+) -> Result<PathBuf> {
     let nodes = operation.nodes()?;
     let cluster = operation.desired.cluster();
     let masters = operation.inventory(observed).masters()?;
-    let file = folder.join(backup::default_name(&format!("{cluster}-before-recovery"), Timestamp::now()));
+    let file = folder.join(backup::default_name(
+        &format!("{cluster}-before-recovery"),
+        Timestamp::now(),
+        !recipients.is_empty(),
+    ));
     if operation.command.is_dry_run() {
         return Ok(file);
     }
     let source =
         BackupSource { cluster, nodes: &*nodes, masters: &masters, listener: operation.listener.clone() };
-    let taken =
-        operation.cancellable(OBSERVE_TIMEOUT, async { Ok(source.take_without_quorum(&file).await) }).await?;
+    let taken = operation
+        .cancellable(OBSERVE_TIMEOUT, async { Ok(source.take_without_quorum(&file, recipients).await) })
+        .await?;
     Ok(taken.map(|taken| taken.file).map_err(|error| {
         let help = "start the machines of the remaining masters, or give the data up with --without-data";
         UserError::new("the data of the remaining masters could not be saved, and nothing was changed", help)

@@ -107,13 +107,13 @@ impl Restored {
     }
 }
 
-/// Reads a backup in its own thread. The backup must not be encrypted as a whole.
+/// Reads a backup in its own thread.
 ///
 /// # Errors
-/// The file is no intact backup.
-pub async fn read_backup(file: &Path) -> Result<Backup> {
+/// The file is no intact backup, or none of the keys decrypts it.
+pub(crate) async fn read_backup(file: &Path, keys: Keys) -> Result<Backup> {
     let file = file.to_owned();
-    let read = move || Backup::of(&BackupFile::open(&file)?, &Keys::default());
+    let read = move || Backup::of(&BackupFile::open(&file)?, &keys);
     Ok(tokio::task::spawn_blocking(read).await.context("the backup could not be read")??)
 }
 
@@ -245,7 +245,7 @@ impl<'a> Prepared<'a> {
         let saved = if is_interrupted {
             None
         } else {
-            operation.cancellable(LONGEST, self.save(operation, listener.clone())).await?
+            operation.cancellable(LONGEST, self.save(operation, observed, listener.clone())).await?
         };
         let target = RestoreTarget { nodes, masters, listener: listener.clone() };
         let file = self.request.backup.file(self.request.file)?;
@@ -278,13 +278,23 @@ impl<'a> Prepared<'a> {
     }
 
     /// Saves the present state. Returns `None` if ZooKeeper has no quorum that could have one.
-    async fn save(&self, operation: &Operation<'_>, listener: Arc<dyn Listener>) -> Result<Option<PathBuf>> {
+    async fn save(
+        &self,
+        operation: &Operation<'_>,
+        observed: &Observed,
+        listener: Arc<dyn Listener>,
+    ) -> Result<Option<PathBuf>> {
         let command = operation.command;
         let cluster = operation.desired.cluster();
-        let name = backup::default_name(&format!("{cluster}-before-restore"), Timestamp::now());
+        let recipients = crate::backup_keys::default_recipients(&operation.desired, observed);
+        let name = backup::default_name(
+            &format!("{cluster}-before-restore"),
+            Timestamp::now(),
+            !recipients.is_empty(),
+        );
         let source = BackupSource { cluster, nodes: &*self.nodes, masters: &self.masters, listener };
         let file = self.request.folder.join(name);
-        match source.write_backup(&file, ClusterPart::default(), &[]).boxed_local().await {
+        match source.write_backup(&file, ClusterPart::default(), &recipients).boxed_local().await {
             Ok(Taken { file, .. }) => {
                 command.note(&format!("the present state is saved in {}", file.display()));
                 Ok(Some(file))

@@ -4,10 +4,13 @@
 
 use std::{fmt, path::PathBuf, time::Duration};
 
-use cloudstack::credentials::{self, Connection};
+use cloudstack::{
+    credentials::{self, Connection},
+    is_loopback,
+};
 use mesostack_config::{Cloud, Credentials, Document, expand_path, looks_like_secret, without_passwords};
 use serde::Serialize;
-use url::{Host, Url};
+use url::Url;
 
 use crate::cli::{
     terminal::report::{ErrorContext, UserError},
@@ -263,14 +266,8 @@ fn is_same_api(text: &str, api: &Url) -> bool {
 
 /// Returns true if two addresses have the same host. All addresses of this machine count as one.
 fn is_same_host(one: &Url, other: &Url) -> bool {
-    let is_local = |url: &Url| match url.host() {
-        Some(Host::Domain(name)) => name == "localhost",
-        Some(Host::Ipv4(address)) => address.is_loopback(),
-        Some(Host::Ipv6(address)) => address.is_loopback(),
-        None => false,
-    };
     let name = |url: &Url| url.host_str().map(|host| host.trim_end_matches('.').to_lowercase());
-    name(one) == name(other) || is_local(one) && is_local(other)
+    name(one) == name(other) || is_loopback(one) && is_loopback(other)
 }
 
 async fn find_credentials(source: &Credentials) -> Result<Connection, credentials::Error> {

@@ -66,7 +66,11 @@ impl Cluster {
     }
 
     fn new(run: &Run, document: Document, client: cloudstack::Client, identity: Option<Identity>) -> Self {
-        let desired = Desired::of(&document.spec, identity.as_ref().map(OperatorKey::of));
+        let key = identity.as_ref().map(|identity| OperatorKey {
+            is_only_in_agent: private_key::is_only_in_agent(identity, &document.spec.access),
+            ..OperatorKey::of(identity)
+        });
+        let desired = Desired::of(&document.spec, key);
         let identity = identity.map(OnceLock::from).unwrap_or_default();
         Self { client, identity, desired, document, logins: run.logins.clone() }
     }

@@ -14,8 +14,22 @@ const ATTEMPTS: usize = 3;
 
 /// Returns true if `access.operators` lists the key of this file.
 fn is_listed(access: &Access, file: &Path) -> bool {
-    let key = Identity::public_key_of(file).or_else(|| Some(Identity::load(file).ok()?.public_openssh()));
-    key.is_some_and(|key| access.operator_with(&key).is_some())
+    public_key(file).is_some_and(|key| access.operator_with(&key).is_some())
+}
+
+/// Returns the public key of a file with a private key, without asking for a passphrase.
+pub(crate) fn public_key(file: &Path) -> Option<String> {
+    Identity::public_key_of(file).or_else(|| Some(Identity::load(file).ok()?.public_openssh()))
+}
+
+/// Returns true if the key in use is in the SSH agent, and `access.private_key` does not have that key behind a passphrase.
+pub(super) fn is_only_in_agent(identity: &Identity, access: &Access) -> bool {
+    let file = &access.private_key;
+    let is_in_file = || {
+        matches!(find_key(file), Err(KeyError::Encrypted { .. }))
+            && (access.operators.is_empty() || is_listed(access, file))
+    };
+    identity.private_openssh().is_none() && !is_in_file()
 }
 
 /// Sets `access.private_key` to the file that the variable names. Without the variable, it chooses the first file with a listed key:

@@ -117,18 +117,19 @@ pub(super) async fn print_outcome(
     let run = terminal.run;
     let plan = planned.plan();
     let remains = plan.unresolved_drift().collect::<Vec<_>>();
-    let differs = scope != Scope::Steps && !remains.is_empty();
+    let open_choices = plan.open_choices();
+    let differs = scope != Scope::Steps && plan.leaves_differences();
     if run.is_dry_run {
         print_plan(terminal, planned.clone())?;
         plan.volume_loss().check()?;
         return Ok(Exit::of_preview(differs || !plan.is_empty()));
     }
     if let Some(applied) = applied {
-        let result =
-            json!({ "cluster": plan.cluster(), "changed": true, "applied": applied, "remains": remains });
+        let result = json!({ "cluster": plan.cluster(), "changed": true, "applied": applied, "remains": remains, "open_choices": open_choices });
         run.print_result(&result, || text(plan.cluster(), &applied) + &addresses(&planned, &applied, scope))?;
-        if !remains.is_empty() {
-            let lines = remains.iter().map(|drift| format!("\n  {drift}")).collect::<String>();
+        if plan.leaves_differences() {
+            let mut lines = remains.iter().map(|drift| format!("\n  {drift}")).collect::<String>();
+            lines.extend(open_choices.iter().map(|choice| format!("\n{choice}")));
             run.print_note(&format!("the cluster still differs from the file:{lines}"));
         }
     } else {
@@ -138,7 +139,7 @@ pub(super) async fn print_outcome(
             None
         };
         let result = json!({
-            "cluster": plan.cluster(), "changed": false, "remains": remains,
+            "cluster": plan.cluster(), "changed": false, "remains": remains, "open_choices": open_choices,
             "healthy": problems.as_ref().map(Vec::is_empty), "problems": problems,
         });
         run.print_result(&result, String::new)?;

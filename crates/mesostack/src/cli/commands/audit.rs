@@ -8,13 +8,14 @@ use std::{
 };
 
 use futures::{StreamExt, stream};
-use mesostack_cluster::{Entrance, Observed, networks::shared, planner::HostKeyChoice};
-use mesostack_config::{MARATHON_PORT, MESOS_PORT, NodeName, Role, lengthened};
+use mesostack_cluster::{Entrance, networks::shared, planner::open_choices};
+use mesostack_config::{MARATHON_PORT, MESOS_PORT, Risk, Role, lengthened};
 use mesostack_messages::{counted, first_few};
 use mesostack_node::{
     self as node, AuditFacts, IngressReport, NodeEndpoint, SshNodes, ZNODE_COMMAND, ZooKeeperData,
     protection::Protection, transfer::NodeSelection,
 };
+use mesostack_operations::local_conditions;
 use remote::Command;
 use serde::Serialize;
 use tokio::{
@@ -117,9 +118,13 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
         place: problem.node.unwrap_or_else(|| "cluster".to_owned()),
     });
     let mut problems = outdated.collect::<Vec<_>>();
-    if !wanted.is_empty() {
-        problems.extend(keys_in_user_data(&cluster, &observed));
-    }
+    let choices =
+        open_choices(&cluster.desired, &observed, local_conditions(&cluster.client, &cluster.desired));
+    problems.extend(choices.iter().map(|choice| Weakness {
+        place: "cluster".to_owned(),
+        message: choice.message(),
+        cure: choice.help(),
+    }));
     for address in Entrance::of_clients(&observed).into_iter().filter(|_| wanted.tls) {
         problems.extend(outside(address, protection).await);
     }
@@ -146,6 +151,11 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
         let lacking = node::judge(node.role, &facts, protection, wanted).into_iter();
         let lacking = lacking
             .chain(peers.as_ref().and_then(|peers| facts.judge_peers(peers)))
+            .chain(
+                facts
+                    .judge_own_znodes()
+                    .filter(|_| wanted.authentication && !spec.accepts(Risk::WritableZooKeeper)),
+            )
             .chain(facts.judge_keys(operators))
             .chain(facts.judge_user_data(protection))
             .chain(node::judge_shared_network(&facts, spec, node.role));
@@ -187,18 +197,6 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
         problems,
         not_checked,
     })
-}
-
-/// Names the nodes that mesostack still knows by the host keys in their user-data.
-fn keys_in_user_data(cluster: &Cluster, observed: &Observed) -> Vec<Weakness> {
-    let host_names = HostKeyChoice::FromUserData.host_names(&cluster.desired, observed);
-    let nodes = host_names.iter().filter_map(|name| NodeName::of_host(cluster.desired.cluster(), name));
-    let weakness = |node: NodeName| Weakness {
-        place: node.to_string(),
-        message: "mesostack trusts the SSH host key that is in the node's user-data".to_owned(),
-        cure: "`mesostack apply --secure` gives the node a new key".to_owned(),
-    };
-    nodes.map(weakness).collect()
 }
 
 /// Collects the facts about a node. Returns `None` if it does not answer.

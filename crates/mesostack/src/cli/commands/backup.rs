@@ -8,8 +8,10 @@ use std::{
 
 use jiff::Timestamp;
 use mesostack_backup::{self as backup, Summary};
-use mesostack_operations::commands::backup::{
-    BackupRequest, DiskSnapshots, MissingPart, Written, take_backup,
+use mesostack_config::Risk;
+use mesostack_operations::{
+    backup_keys::default_recipients,
+    commands::backup::{BackupRequest, DiskSnapshots, MissingPart, Written, take_backup},
 };
 use serde::Serialize;
 
@@ -62,13 +64,11 @@ pub(super) async fn backup(run: &Run, arguments: Backup) -> miette::Result<Exit>
     if let Some(deleted) = observed.deleted_tags() {
         run.warn(deleted.with_its_help());
     }
-    let name = backup::default_name(operation.desired.cluster(), Timestamp::now())
-        + if arguments.encrypt { ".age" } else { "" };
-    let request = BackupRequest {
-        file: &target(arguments.backup, &name)?,
-        recipients,
-        encrypts_all: arguments.encrypt,
-    };
+    let has_recipients = !default_recipients(&operation.desired, &observed).is_empty()
+        || !recipients.is_empty() && !operation.desired.spec().accepts(Risk::UnencryptedBackups);
+    let encrypts_all = arguments.encrypt || has_recipients;
+    let name = backup::default_name(operation.desired.cluster(), Timestamp::now(), encrypts_all);
+    let request = BackupRequest { file: &target(arguments.backup, &name)?, recipients, encrypts_all };
     let snapshots = if arguments.snapshots {
         DiskSnapshots::Take { keep: arguments.keep.map(usize::from) }
     } else {

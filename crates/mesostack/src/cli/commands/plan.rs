@@ -32,7 +32,7 @@ pub(super) async fn plan(run: &Run, arguments: Plan) -> miette::Result<Exit> {
     let (terminal, whole) = run.within(TIMEOUT, planning).await?;
     let shown = if arguments.only.is_some() { whole.clone().infrastructure_part() } else { whole.clone() };
     // Differences that an apply does not resolve count as changes too.
-    let exit = Exit::of_preview(!shown.plan().is_empty() || shown.plan().unresolved_drift().next().is_some());
+    let exit = Exit::of_preview(!shown.plan().is_empty() || shown.plan().leaves_differences());
     match arguments.graph {
         Some(format) => {
             check_obstacles(&shown.plan().obstacles(), &terminal.cluster.document.source)?;

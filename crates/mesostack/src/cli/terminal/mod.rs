@@ -14,6 +14,7 @@ use mesostack_cluster::{Limits, Observed, OperatorKey, Plan, find_or_make_key, l
 use mesostack_config::Spec;
 use mesostack_operations::{
     Journal, OBSERVE_TIMEOUT,
+    backup_keys::OwnKey,
     node_requests::Services,
     operation::{Command, Operation},
 };
@@ -79,6 +80,11 @@ impl<'a> Terminal<'a> {
 impl Command for Terminal<'_> {
     fn nodes(&self, spec: &Spec) -> miette::Result<Arc<dyn Services>> {
         Ok(Arc::new(self.cluster.nodes_with(&spec.access)?))
+    }
+
+    fn own_key(&self) -> Option<OwnKey> {
+        let identity = self.cluster.identity.get()?;
+        OwnKey::new(&identity.public_openssh(), &identity.private_openssh()?)
     }
 
     async fn acquire_lease(&self, operation: &Operation<'_>) -> miette::Result<Lease> {

@@ -139,7 +139,7 @@ impl Tenant {
     pub(super) fn client_over(&self, cluster: &TestCluster, transport: Arc<dyn Transport>) -> Client {
         let credentials =
             Credentials { api_key: self.keys.0.clone().into(), secret_key: self.keys.1.clone().into() };
-        let endpoint = "http://zone.invalid/client/api".parse().expect("an address");
+        let endpoint = "https://zone.invalid/client/api".parse().expect("an address");
         let zone = cluster.zone.clone();
         let builder = Client::builder(endpoint, credentials).transport(transport).clock(move || zone.now());
         let client = builder.jitter_seed(7).build().expect("a client");

@@ -17,7 +17,8 @@ use crate::{
 };
 
 /// The keys of a file for devcloud's shared network.
-pub(crate) const SHARED_NETWORK: &str = "[network]\nexisting = true\nname = 'shared'\n";
+pub(crate) const SHARED_NETWORK: &str =
+    "[risks]\nneighbours_can_pose_as_nodes = true\n[network]\nexisting = true\nname = 'shared'\n";
 
 /// The filter that the cloud has before the machines of a shared network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

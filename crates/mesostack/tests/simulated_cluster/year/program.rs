@@ -152,8 +152,7 @@ impl Program<'_> {
         let options = PlanOptions { volumes, snapshots, ..PlanOptions::default() };
         let change = change_of(&self.operation, self.run.word(0) == "destroy");
         let outcome = change_cluster(&self.operation, change, options).await?;
-        let differs =
-            outcome.is_some_and(|outcome| outcome.planned.plan().unresolved_drift().next().is_some());
+        let differs = outcome.is_some_and(|outcome| outcome.planned.plan().leaves_differences());
         Ok(if differs && self.run.word(0) == "apply" { Exit::Failed } else { Exit::Done })
     }
 

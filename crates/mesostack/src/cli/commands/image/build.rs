@@ -3,6 +3,11 @@
 use std::{fmt::Write, sync::Arc};
 
 use async_trait::async_trait;
+use cloudstack::Client;
+use mesostack_cluster::{
+    Desired,
+    planner::{LocalConditions, new_cluster_obstacles},
+};
 use mesostack_config::{BuildAccess, Document, Source, Spec, lengthened};
 use mesostack_image::{
     Builder, Built, Error,
@@ -10,7 +15,7 @@ use mesostack_image::{
     manifest,
     recipe::Recipe,
 };
-use mesostack_operations::check_obstacles;
+use mesostack_operations::{OBSERVE_TIMEOUT, check_obstacles, lacks_tls, operation::observe_existing};
 use serde_json::json;
 
 use super::{differences, key_directory};
@@ -68,6 +73,7 @@ pub(in crate::cli) async fn build(
     let recipe = Recipe::of_spec(spec, None).await.context("the build recipe cannot be created")?;
     let recipe = if origin == PackagesFrom::Sources { recipe.downloading() } else { recipe };
     let client = connect(run, &document).await?;
+    Box::pin(check_first_machine(run, &document, &client)).await?;
     let journal = start_journal(run, "image build", spec, &client);
     let builder =
         Builder { client, access: Arc::new(Ssh), listener: journal.listener(), stop: run.stop.clone() };
@@ -177,4 +183,15 @@ fn text(built: &Built) -> String {
         let _ = writeln!(text, "! a temporary resource could not be removed: {left}");
     }
     text
+}
+
+/// Refuses a build whose machine others could pose as, unless the file accepts that. An existing cluster keeps getting its updates.
+async fn check_first_machine(run: &Run, document: &Document, client: &Client) -> miette::Result<()> {
+    let desired = Desired::of(&document.spec, None);
+    let local = LocalConditions { api_lacks_tls: lacks_tls(client.endpoint()), lacks_key_for_backups: false };
+    if !local.api_lacks_tls && !document.spec.network.existing {
+        return Ok(());
+    }
+    let observed = run.within(OBSERVE_TIMEOUT, observe_existing(client, &desired, &document.source)).await?;
+    check_obstacles(&new_cluster_obstacles(&desired, &observed, local), &document.source)
 }

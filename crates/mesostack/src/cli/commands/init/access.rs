@@ -10,14 +10,16 @@ use crate::cli::terminal::report::UserError;
 /// Name of the key pair without another wish.
 const KEY_PAIR: &str = "mesostack";
 
+/// Returns `access.private_key` or its default.
+pub(super) fn private_key_file(interview: &Interview<'_>) -> String {
+    interview.proposal.text("access.private_key").unwrap_or("~/.ssh/mesostack").to_owned()
+}
+
 /// Chooses a key pair. `apply` makes a new one if its name is free.
 pub(super) async fn choose_key_pair(interview: &mut Interview<'_>, pairs: &[String]) -> miette::Result<()> {
     let has = |name: &str| pairs.iter().any(|pair| pair == name);
-    let file = |interview: &Interview<'_>| {
-        interview.proposal.text("access.private_key").unwrap_or("~/.ssh/mesostack").to_owned()
-    };
     if let Some(name) = interview.proposal.text("access.key_pair").map(str::to_owned) {
-        let file = file(interview);
+        let file = private_key_file(interview);
         if has(&name) && !mesostack_config::expand_path(&file).exists() {
             let text = format!(
                 "access.private_key: copy the private key of {name} to {file}, or set another key pair"
@@ -42,7 +44,7 @@ pub(super) async fn choose_key_pair(interview: &mut Interview<'_>, pairs: &[Stri
             return Ok(());
         }
     }
-    if has(KEY_PAIR) && !mesostack_config::expand_path(file(interview)).exists() {
+    if has(KEY_PAIR) && !mesostack_config::expand_path(private_key_file(interview)).exists() {
         // Its private key is on another machine.
         let free =
             (2..).map(|number| format!("{KEY_PAIR}-{number}")).find(|name| !has(name)).unwrap_or_default();

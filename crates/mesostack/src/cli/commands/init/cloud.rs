@@ -20,7 +20,7 @@ use super::{
     interview::Interview,
     network::{self, Account},
     own_address::own_address,
-    printable,
+    printable, risks,
 };
 use crate::cli::{
     cloud::{connect, connection_errors::explain, key_errors::cause},
@@ -82,6 +82,7 @@ pub(super) async fn complete(interview: &mut Interview<'_>, path: &Path) -> miet
         choose_rest(interview, client, found).await?;
         own = own_address(client.endpoint(), &zone).await;
     }
+    risks::of_this_computer(interview, client.as_ref().map(|(client, _)| client.endpoint())).await?;
     interview.ask_number("cluster.masters", "Number of masters", 3).await?;
     interview.ask_number("cluster.agents", "Number of agents", 3).await?;
     allow(interview, own).await?;

@@ -9,6 +9,7 @@ mod interview;
 mod network;
 mod own_address;
 mod profile;
+mod risks;
 
 use std::{io::ErrorKind, path::Path};
 

@@ -2,14 +2,14 @@
 
 use cloudstack::resource::{Network, NetworkOffering, Vpc};
 use ipnet::Ipv4Net;
-use mesostack_cluster::{inventory::cluster_of, network_problem, networks::shared, resource_ref};
+use mesostack_cluster::{OpenChoice, inventory::cluster_of, network_problem, networks::shared, resource_ref};
 use mesostack_config as config;
 use mesostack_import::{
     Question, balancing_tier, existing_networks, is_network_of, network_offerings, tier_offerings,
     tier_range, vpcs,
 };
 
-use super::{interview::Interview, printable};
+use super::{interview::Interview, printable, risks};
 use crate::cli::terminal::report::UserError;
 
 const NAME: &str = "network.name";
@@ -59,7 +59,13 @@ pub(super) async fn choose(interview: &mut Interview<'_>, account: Account<'_>) 
                 .iter()
                 .find(|network| network.id == *chosen.id() && shared::is_shared(network))
             {
-                Some(network) => keep_range_apart(interview, network),
+                Some(network) => {
+                    keep_range_apart(interview, network);
+                    if shared::lets_neighbours_pose_as_nodes(network) {
+                        let choice = OpenChoice::ForgingNeighbours { network: network.name.clone() };
+                        risks::require(interview, &choice).await?;
+                    }
+                }
                 None => set_range(interview, &chosen.details),
             }
         }

@@ -2,8 +2,6 @@
 //!
 //! Only snapshots change the cloud, so a backup without snapshots takes no lease.
 
-mod recipients;
-
 use std::{fmt, path::Path, time::Duration};
 
 use futures::{StreamExt, stream};
@@ -21,9 +19,9 @@ use miette::Result;
 use serde::Serialize;
 use tokio::time::Instant;
 
-use self::recipients::recipients;
 use crate::{
     HEALTH_TIMEOUT, OBSERVE_TIMEOUT,
+    backup_keys::OperatorKeys,
     change::{Confirmed, Planned, Proposal, permit},
     check_obstacles,
     kept_secrets::{self, Answers},
@@ -141,6 +139,24 @@ async fn write_only_file(
     // A backup without the secrets is still worth having.
     let parts = read_secrets(operation, observed, recipients).await?;
     write(operation, observed, BackupRequest { recipients, ..request }, parts).await
+}
+
+/// Lists the operators whose keys can decrypt, and the recipients of the request.
+fn recipients(
+    operation: &Operation<'_>,
+    observed: &Observed,
+    request: BackupRequest<'_>,
+) -> Result<Vec<Recipient>> {
+    let OperatorKeys { mut recipients, warnings } = OperatorKeys::of(&operation.desired, observed);
+    for warning in warnings {
+        warn(operation, warning);
+    }
+    recipients.extend_from_slice(request.recipients);
+    if recipients.is_empty() && request.encrypts_all {
+        let message = "no backup was written, since no operator has a key that could decrypt it";
+        return Err(UserError::new(message, "name a public key with --recipient").into());
+    }
+    Ok(recipients)
 }
 
 /// Returns the operation for the nodes that the cluster has, whatever the file says.

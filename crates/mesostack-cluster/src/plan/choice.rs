@@ -1,0 +1,165 @@
+//! An unsafe condition about which the user has to decide, with the two ways to decide.
+
+use std::fmt;
+
+use mesostack_config::{Measures, Risk};
+use mesostack_messages::counted;
+use serde::{Serialize, Serializer};
+
+use super::OUTDATED_EXPORTS;
+use crate::state::Obstacle;
+
+/// A condition that `apply` does not end by itself, since a client would notice or the cloud does not allow that.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum OpenChoice {
+    ApiWithoutTls,
+    /// A shared network that has neither security groups nor a config drive.
+    ForgingNeighbours {
+        network: String,
+    },
+    NoKeyForBackups,
+    OtherProtection {
+        missing: Measures,
+        surplus: Measures,
+        has_adopted_nodes: bool,
+    },
+    WritableZooKeeper,
+    ReadableHostKeys {
+        nodes: usize,
+    },
+}
+
+impl OpenChoice {
+    /// Returns the line of `[risks]` that decides this choice. The measures have their own keys in `[security]`.
+    pub fn risk(&self) -> Option<Risk> {
+        match self {
+            Self::ApiWithoutTls => Some(Risk::ApiWithoutTls),
+            Self::ForgingNeighbours { .. } => Some(Risk::NeighboursCanPoseAsNodes),
+            Self::NoKeyForBackups => Some(Risk::UnencryptedBackups),
+            Self::OtherProtection { .. } => None,
+            Self::WritableZooKeeper => Some(Risk::WritableZooKeeper),
+            Self::ReadableHostKeys { .. } => Some(Risk::ReadableHostKeys),
+        }
+    }
+
+    /// Describes the condition.
+    pub fn message(&self) -> String {
+        match self {
+            Self::ApiWithoutTls => {
+                "the cloud's API has no TLS, so whoever can read the traffic to the API gets the first SSH \
+                                    host key of each new machine, and can pose as that machine"
+                    .to_owned()
+            }
+            Self::ForgingNeighbours { network } => format!(
+                "the shared network {} has neither security groups nor a config drive, so a machine of another account can \
+                 pose as a new node, and get the cluster's secrets",
+                network.escape_debug()
+            ),
+            Self::NoKeyForBackups => {
+                "no operator has a key that can decrypt a backup, so backups have the passwords of \
+                                      definitions in plain text"
+                    .to_owned()
+            }
+            Self::OtherProtection { missing, surplus, .. } => {
+                let lists =
+                    [("not", missing), ("still", surplus)].into_iter().filter(|(_, list)| !list.is_empty());
+                let lists =
+                    lists.map(|(word, list)| format!("{word} protected by: {}", list.names().join(", ")));
+                format!("the services are {}", Vec::from_iter(lists).join("; "))
+            }
+            Self::WritableZooKeeper => "every task can write to ZooKeeper without a login".to_owned(),
+            Self::ReadableHostKeys { nodes } => format!(
+                "mesostack trusts the SSH host key that is in the user-data of {}, where tasks may have read that key",
+                counted(*nodes, "node")
+            ),
+        }
+    }
+
+    /// Describes how to end the condition.
+    pub fn safe_way(&self) -> String {
+        match self {
+            Self::ApiWithoutTls => "use an address of the API that begins with https://, or an SSH tunnel to the API".to_owned(),
+            Self::ForgingNeighbours { .. } => {
+                "ask the cloud's administrator for an isolated network, or for a network with security groups".to_owned()
+            }
+            Self::NoKeyForBackups => "list an Ed25519 or RSA key in `access.operators`, and keep its private key as a file: \
+                                      other keys, and keys in ssh-agent, cannot decrypt"
+                .to_owned(),
+            Self::OtherProtection { has_adopted_nodes: true, .. } => {
+                "replace the adopted nodes with `mesostack upgrade`, and then run `mesostack apply --secure`".to_owned()
+            }
+            Self::OtherProtection { .. } => {
+                "run `mesostack apply --secure`, which changes the protection while the cluster stays in service".to_owned()
+            }
+            Self::WritableZooKeeper => "run `mesostack apply --secure`, which restarts nothing for that".to_owned(),
+            Self::ReadableHostKeys { .. } => {
+                format!("run `mesostack apply --secure`, which gives the nodes new keys. {OUTDATED_EXPORTS}")
+            }
+        }
+    }
+
+    /// Returns the section of the file in which the user can accept the condition.
+    fn section(&self) -> &'static str {
+        if self.risk().is_some() { "risks" } else { "security" }
+    }
+
+    /// Lists the lines that accept the condition.
+    fn lines(&self) -> Vec<String> {
+        let mut lines = Vec::from_iter(self.risk().map(|risk| format!("{} = true", risk.key())));
+        if let Self::OtherProtection { missing, surplus, .. } = self {
+            lines.extend(missing.names().iter().map(|name| format!("{name} = false")));
+            lines.extend(surplus.names().iter().map(|name| format!("{name} = true")));
+        }
+        lines
+    }
+
+    fn other_way(&self) -> String {
+        format!("keep that state, and write `{}` into [{}]", self.lines().join("`, `"), self.section())
+    }
+
+    /// Describes both ways in one text.
+    pub fn help(&self) -> String {
+        format!("{}. Or {}", self.safe_way(), self.other_way())
+    }
+
+    /// Returns the refusal of a new cluster with this condition.
+    pub fn obstacle(&self) -> Obstacle {
+        let path = match self {
+            Self::ApiWithoutTls => "cloud",
+            Self::ForgingNeighbours { .. } => "network.name",
+            Self::NoKeyForBackups => "access",
+            Self::OtherProtection { .. } | Self::WritableZooKeeper | Self::ReadableHostKeys { .. } => {
+                "security"
+            }
+        };
+        Obstacle::new(path, self.message()).with_help(self.help())
+    }
+}
+
+/// The lines of a plan.
+impl fmt::Display for OpenChoice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "  ? {}", self.message())?;
+        writeln!(f, "      either {}", self.safe_way())?;
+        write!(f, "      or {}", self.other_way())
+    }
+}
+
+impl Serialize for OpenChoice {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        #[derive(Serialize)]
+        struct Document {
+            message: String,
+            help: String,
+            section: &'static str,
+            lines: Vec<String>,
+        }
+        Document {
+            message: self.message(),
+            help: self.safe_way(),
+            section: self.section(),
+            lines: self.lines(),
+        }
+        .serialize(serializer)
+    }
+}

@@ -1,0 +1,47 @@
+//! The section `[risks]`: the unsafe conditions that the user has accepted, each with its own line.
+
+use std::collections::BTreeSet;
+
+use super::section::Section;
+
+/// An unsafe condition that a cluster may have only if its file names that condition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Risk {
+    ApiWithoutTls,
+    NeighboursCanPoseAsNodes,
+    UnencryptedBackups,
+    ReadableHostKeys,
+    WritableZooKeeper,
+}
+
+impl Risk {
+    const ALL: [Self; 5] = [
+        Self::ApiWithoutTls,
+        Self::NeighboursCanPoseAsNodes,
+        Self::UnencryptedBackups,
+        Self::ReadableHostKeys,
+        Self::WritableZooKeeper,
+    ];
+
+    /// Returns the key in the section.
+    pub fn key(self) -> &'static str {
+        match self {
+            Self::ApiWithoutTls => "api_without_tls",
+            Self::NeighboursCanPoseAsNodes => "neighbours_can_pose_as_nodes",
+            Self::UnencryptedBackups => "unencrypted_backups",
+            Self::ReadableHostKeys => "readable_host_keys",
+            Self::WritableZooKeeper => "writable_zookeeper",
+        }
+    }
+
+    /// Returns the key with its section.
+    pub fn path(self) -> String {
+        format!("risks.{}", self.key())
+    }
+}
+
+pub(super) fn read(mut keys: Section<'_, '_>) -> BTreeSet<Risk> {
+    let accepted = Risk::ALL.into_iter().filter(|risk| keys.boolean(risk.key(), false)).collect();
+    keys.reject_unknown_keys();
+    accepted
+}

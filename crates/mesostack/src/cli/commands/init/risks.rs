@@ -1,0 +1,43 @@
+//! Asks for the lines of `[risks]` without which `apply` would refuse the new cluster. No such line is written unasked.
+
+use mesostack_backup::Recipient;
+use mesostack_cluster::OpenChoice;
+use mesostack_config::expand_path;
+use mesostack_operations::lacks_tls;
+use url::Url;
+
+use super::{access::private_key_file, interview::Interview, printable};
+use crate::cli::{cluster::private_key::public_key, terminal::report::UserError};
+
+/// Asks about the API's address, and about the operator's key. `api` is the address of the cloud, if the cloud has answered.
+pub(super) async fn of_this_computer(interview: &mut Interview<'_>, api: Option<&Url>) -> miette::Result<()> {
+    let written = interview.proposal.text("cloud.api_url").and_then(|text| text.parse::<Url>().ok());
+    if api.or(written.as_ref()).is_some_and(lacks_tls) {
+        require(interview, &OpenChoice::ApiWithoutTls).await?;
+    }
+    let key = public_key(&expand_path(private_key_file(interview)));
+    let has_operators = interview.proposal.values().any(|(key, _)| key.starts_with("access.operators"));
+    if !has_operators && key.is_some_and(|key| Recipient::new("", &key).is_none()) {
+        require(interview, &OpenChoice::NoKeyForBackups).await?;
+    }
+    Ok(())
+}
+
+/// Sets the line that accepts a condition, if the user agrees. Otherwise fails with both ways.
+pub(super) async fn require(interview: &mut Interview<'_>, choice: &OpenChoice) -> miette::Result<()> {
+    let Some(path) = choice.risk().map(|risk| risk.path()) else { return Ok(()) };
+    if interview.proposal.get(&path).is_some_and(|given| given.value.as_bool() == Some(true)) {
+        return Ok(());
+    }
+    let message = printable(&choice.message());
+    if interview.is_interactive {
+        let answer =
+            interview.ask(&format!("\nRisk: {message}.\nAccept that risk ({path})? [y/N]: ")).await?;
+        if ["y", "yes"].contains(&answer.to_lowercase().as_str()) {
+            interview.proposal.set(&path, true);
+            return Ok(());
+        }
+    }
+    let help = format!("{}. Or accept that risk with --set {path}=true", choice.safe_way());
+    Err(UserError::new(format!("nothing was written: {message}"), help).into())
+}
