@@ -4,8 +4,8 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use jiff::{ToSpan, civil::Date};
 use rcgen::{
-    BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer,
-    KeyPair, KeyUsagePurpose, SanType, date_time_ymd,
+    BasicConstraints, CertificateParams, CidrSubnet, DistinguishedName, DnType, ExtendedKeyUsagePurpose,
+    GeneralSubtree, IsCa, Issuer, KeyPair, KeyUsagePurpose, NameConstraints, SanType, date_time_ymd,
 };
 use secrecy::{ExposeSecret, SecretString};
 use serde::{Deserialize, Serialize};
@@ -32,6 +32,33 @@ impl Authority {
         let key = KeyPair::generate()?;
         let certificate = parameters(&name, today)?.self_signed(&key)?.pem();
         Ok(Self { name, since: today, certificate, private_key: key.serialize_pem().into() })
+    }
+
+    /// Makes a certificate with the authority's key that counts only for these addresses and host names.
+    ///
+    /// A browser trusts an authority for every site, so whoever has the key could otherwise pose as any site.
+    pub(super) fn constrained(
+        &self,
+        addresses: &[Ipv4Addr],
+        names: &[String],
+    ) -> Result<String, rcgen::Error> {
+        let of_address = |address| GeneralSubtree::IpAddress(CidrSubnet::from_addr_prefix(address, 32));
+        let of_name = |name: &String| match name.parse::<Ipv4Addr>() {
+            Ok(address) => of_address(address.into()),
+            Err(_) => GeneralSubtree::DnsName(name.trim_start_matches("*.").to_owned()),
+        };
+        // A kind of name without any entry would have no constraint. The gateway's certificate has the address of localhost.
+        let mut permitted_subtrees =
+            vec![GeneralSubtree::DnsName("invalid".to_owned()), of_address(Ipv4Addr::LOCALHOST.into())];
+        permitted_subtrees.extend(addresses.iter().map(|&address| of_address(address.into())));
+        permitted_subtrees.extend(names.iter().map(of_name));
+        let mut parameters = parameters(&self.name, self.since)?;
+        parameters.name_constraints =
+            Some(NameConstraints { permitted_subtrees, excluded_subtrees: Vec::new() });
+        parameters.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
+        // Firefox refuses two certificates of one issuer with the same number.
+        parameters.serial_number = Some(rand::random::<u64>().into());
+        Ok(parameters.self_signed(&KeyPair::from_pem(self.private_key.expose_secret())?)?.pem())
     }
 
     /// Issues a certificate for a service with these addresses and host names. Returns it with its private key and the authority's certificate, as HAProxy
@@ -80,4 +107,44 @@ fn set_validity(parameters: &mut CertificateParams, from: Date, until: Date) {
     };
     parameters.not_before = time(from.saturating_sub(1.day()));
     parameters.not_after = time(until);
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{fs, process::Command};
+
+    use super::*;
+
+    #[test]
+    fn the_constrained_certificate_counts_only_for_the_clusters_addresses_and_names() {
+        let today = jiff::Zoned::now().date();
+        let authority = Authority::new("mesos", today).unwrap();
+        let own = Ipv4Addr::new(198, 51, 100, 10);
+        let folder = tempfile::tempdir().unwrap();
+        let accepts = |known: &[&str], address: Ipv4Addr, names: &[&str]| {
+            let owned = |names: &[&str]| Vec::from_iter(names.iter().map(|&name| name.to_owned()));
+            let issued =
+                authority.issue("ingress", &[address, Ipv4Addr::LOCALHOST], &owned(names), today).unwrap();
+            fs::write(folder.path().join("chain"), issued.expose_secret()).unwrap();
+            fs::write(folder.path().join("trusted"), authority.constrained(&[own], &owned(known)).unwrap())
+                .unwrap();
+            let arguments =
+                ["verify", "-purpose", "sslserver", "-CAfile", "trusted", "-untrusted", "chain", "chain"];
+            Command::new("openssl")
+                .args(arguments)
+                .current_dir(folder.path())
+                .output()
+                .unwrap()
+                .status
+                .success()
+        };
+        let known = ["mesos.example.org", "*.apps.example.org", "203.0.113.7"];
+        assert!(accepts(&[], own, &[]) && accepts(&known, own, &known));
+        for known in [&[][..], &known] {
+            for foreign in ["bank.example", "example.org", "*.example.org", "203.0.113.8", "2001:db8::1"] {
+                assert!(!accepts(known, own, &[foreign]), "{foreign}");
+            }
+            assert!(!accepts(known, Ipv4Addr::new(198, 51, 100, 11), &[]));
+        }
+    }
 }

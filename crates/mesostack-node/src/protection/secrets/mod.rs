@@ -202,6 +202,18 @@ impl Secrets {
         &self.authority.certificate
     }
 
+    /// Makes a certificate of the cluster's authority that counts only for these addresses and host names, in PEM format.
+    ///
+    /// # Errors
+    /// The authority's key is damaged.
+    pub fn certificate_for_browsers(
+        &self,
+        addresses: &[Ipv4Addr],
+        names: &[String],
+    ) -> Result<String, rcgen::Error> {
+        self.authority.constrained(addresses, names)
+    }
+
     /// Issues a certificate for the gateway, with its private key.
     pub(crate) fn issue_certificate(
         &self,

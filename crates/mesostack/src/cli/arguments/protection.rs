@@ -111,7 +111,7 @@ impl From<Kind> for LoginKind {
 /// Files that a login is written to.
 #[derive(Args, Debug)]
 pub(crate) struct LoginFiles {
-    /// Write the certificate of the cluster's authority to this file, for browsers and curl --cacert
+    /// Write the certificate of the cluster's authority to this file, for browsers. It counts only for the cluster's present addresses and names
     #[arg(long, value_name = "FILE")]
     pub(crate) certificate: Option<PathBuf>,
     /// Write the password to this file, which only you can read

@@ -57,6 +57,15 @@ impl ProtectedCluster {
         others.fold(self.output.marathon_url.clone(), |all, host| format!("{all},{host}"))
     }
 
+    /// Makes the certificate that a browser can trust without trusting the cluster for other sites.
+    fn certificate_for_browsers(&self) -> miette::Result<String> {
+        let spec = self.cluster.spec();
+        let of_ingress = spec.ingress.iter().flat_map(|ingress| &ingress.names);
+        let names = Vec::from_iter(spec.public_names.iter().chain(of_ingress).cloned());
+        let addresses = Vec::from_iter(Entrance::of_clients(&self.observed));
+        self.secrets.certificate_for_browsers(&addresses, &names).context("could not make the certificate")
+    }
+
     async fn root_logins(&self, run: &Run) -> miette::Result<RootLogins> {
         let nodes = self.cluster.nodes()?;
         let inventory = self.cluster.inventory(&self.observed);
@@ -219,7 +228,8 @@ fn hand_out(
     let password = password.expose_secret();
     let certificate = secrets.authority_certificate();
     if let Some(path) = &files.certificate {
-        std::fs::write(path, certificate).context(format!("could not write {}", path.display()))?;
+        std::fs::write(path, read.certificate_for_browsers()?)
+            .context(format!("could not write {}", path.display()))?;
     }
     if let Some(path) = &files.password {
         write_whole(path, password, 0o600).context(format!("could not write {}", path.display()))?;
