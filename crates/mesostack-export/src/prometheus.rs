@@ -16,12 +16,12 @@ const AGENT_SERVICES: &[&str] = &["mesos-agent", "tasks", "node"];
 
 /// Settings of all targets, which say how Prometheus reaches the gateway.
 const ACCESS: &str = "    scheme: http\n";
-/// The same for a protected cluster. The files are those that `mesostack credentials` writes.
+/// The same for a protected cluster. The files are those of a read-only login.
 const PROTECTED_ACCESS: &str = "\
 \x20   scheme: https
-    # mesostack credentials --certificate cluster.pem --password cluster.password
-    tls_config: { ca_file: cluster.pem }
-    basic_auth: { username: mesos, password_file: cluster.password }
+    # mesostack credentials add prometheus --password prometheus.password --curl prometheus.curl
+    tls_config: { ca_file: prometheus.curl.pem }
+    basic_auth: { username: prometheus, password_file: prometheus.password }
 ";
 
 /// Writes a scrape configuration that reads all metrics at the public address. The text is YAML, with values quoted

@@ -25,7 +25,7 @@ start_computer() {
 start_prometheus() {
     mesostack export prometheus-config >prometheus.yml &&
         mesostack export alerts >mesos-alerts.yml &&
-        mesostack credentials --certificate cluster.pem --password cluster.password >/dev/null &&
+        mesostack credentials add prometheus --password prometheus.password --curl prometheus.curl --yes >/dev/null &&
         printf 'rule_files: [mesos-alerts.yml]\nglobal: { scrape_interval: 15s, evaluation_interval: 15s }\n' >>prometheus.yml &&
         promtool check config prometheus.yml &&
         in_background prometheus prometheus --config.file prometheus.yml --web.listen-address "127.0.0.1:$(prometheus_port)" \

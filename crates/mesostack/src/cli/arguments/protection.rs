@@ -108,7 +108,7 @@ impl From<Kind> for LoginKind {
     }
 }
 
-/// Files that a login is written to.
+/// Files that a login is written to. A password that goes to a file is not printed.
 #[derive(Args, Debug)]
 pub(crate) struct LoginFiles {
     /// Write the certificate of the cluster's authority to this file, for browsers. It counts only for the cluster's present addresses and names
@@ -120,7 +120,7 @@ pub(crate) struct LoginFiles {
     /// Write a file for `curl --config`, with the password and the certificate
     #[arg(long, value_name = "FILE")]
     pub(crate) curl: Option<PathBuf>,
-    /// Write a file for `mesostack apps --login-file`, with the address, the certificate and the login. Only --json then prints the password
+    /// Write a file for `mesostack apps --login-file`, with the address, the certificate and the login
     #[arg(long, value_name = "FILE")]
     pub(crate) login_file: Option<PathBuf>,
     /// The cluster's host name for that file, if security.certificate was issued for a name [default: the public address]

@@ -252,8 +252,9 @@ fn hand_out(
         write_whole(path, login.to_text().expose_secret(), 0o600)
             .context(format!("could not write {}", path.display()))?;
     }
-    let shown =
-        files.login_file.as_ref().map_or(password.to_owned(), |path| format!("in {}", path.display()));
+    let file = files.password.as_ref().or(files.login_file.as_ref()).or(files.curl.as_ref());
+    let shown = file.map_or(password.to_owned(), |path| format!("in {}", path.display()));
+    let password = file.is_none().then_some(password);
     let mesos = &output.mesos_url;
     Ok(ShownLogin {
         json: json!({ "mesos_url": mesos, "marathon_url": marathon, "user": user, "password": password, "certificate": certificate }),
