@@ -10,7 +10,7 @@ cluster_for_node_guides() {
 write_greeting_shop() { write_small shop "echo $1 && exec sleep infinity" '{id: "/shop/web"}'; }
 
 guide_on_ci() {
-    check "a login for deployments" guide team ci-login
+    check "a login for deployments" guide team ci-login --replace '/shop --login-file' '/shop --may-become-root --login-file'
     write_greeting_shop first
     need "a first version" as_ci deploy shop.json
     write_greeting_shop second

@@ -90,7 +90,7 @@ part_late_ingress() {
     write_file 3 2 "${with_tasks[@]}" '[ingress]' "allow = [\"198.18.$number.1\"]"
     need "image build with [ingress]" build_image "$program"
     need "apply with [ingress]" mesostack apply --yes
-    need "a login for deployments" mesostack credentials add late --kind deploy --group /shop --login-file late.login --yes
+    need "a login for deployments" mesostack credentials add late --kind deploy --group /shop --may-become-root --login-file late.login --yes
     for kind in web pod; do
         write_late "$kind"
         check "deploy waits for the ingress: $kind" waits_for_ingress 200 deploy late.json

@@ -57,7 +57,7 @@ part_job_output() {
     write_file 1 1 "${in_containers[@]}" '[tasks]' 'limits = false' 'docker = false'
     need "image build" build_image "${RELEASED:-$program}"
     need "apply" "${RELEASED:-$program}" apply --yes
-    need "a login for deployments" "${RELEASED:-$program}" credentials add ci --kind deploy --group /shop --login-file ci.login --yes
+    need "a login for deployments" add_unconfined_login ci --group /shop --login-file ci.login
     jq -n '{id: "/shop/web", cmd: "serve", cpus: 0.1, mem: 64}' >dump.json
     if [ -n "${RELEASED:-}" ]; then
         note "the released program:"

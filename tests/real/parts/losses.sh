@@ -152,7 +152,7 @@ creates_shop_for_losses() {
     cp shop-1.tar.gz served/
     need "the migration and the deployment" guide web-application deploy
     need "the shop answers" within 90 shop_has 1
-    need "a login for deployments" mesostack credentials add ci --kind deploy --group /shop --login-file ci.login --yes
+    need "a login for deployments" mesostack credentials add ci --kind deploy --group /shop --may-become-root --login-file ci.login --yes
     need "a table" sql 'create table orders (number bigint)'
 }
 

@@ -39,7 +39,7 @@ dumps_the_shop() {
     need "the secrets and the definition" guide web-application dump-definition
     need "the first dump" ends_with 0 "snapshot" guide web-application first-dump
     need "a second product" mesostack apps run web.yaml --var version=1 -- python3 shop.py migrate
-    need "a login for deployments" mesostack credentials add ci --kind deploy --group /shop --login-file ci.login --yes
+    need "a login for deployments" mesostack credentials add ci --kind deploy --group /shop --may-become-root --login-file ci.login --yes
     MESOSTACK_LOGIN_FILE=ci.login check "that login deploys the next version" ends_with 0 shop-2.tar.gz guide web-application next-version
     for name in db web dump; do
         check "that login prints $name, and deploys it without a change" ends_with 0 "/shop/$name: no changes" print_and_deploy "$name"

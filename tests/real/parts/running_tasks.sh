@@ -62,7 +62,7 @@ part_running_tasks() {
         write_file 1 1 "${lines[@]}" '[logs]' 'task_output_mb = 5'
         need "the file asks for the rotation" mesostack apply --yes
     fi
-    need "a login for deployments" mesostack credentials add ci --kind deploy --group /shop --login-file ci.login --yes
+    need "a login for deployments" mesostack credentials add ci --kind deploy --group /shop --may-become-root --login-file ci.login --yes
     need "a read-only login" mesostack credentials add viewer --kind read-only --login-file viewer.login --yes
     log_in
     jq -n --arg command "$chatty" '{id: "/shop/chatty", cmd: $command, env: {OUTPUT: "1"}, cpus: 0.2, mem: 64, disk: 50}' >chatty.json

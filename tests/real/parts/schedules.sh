@@ -58,7 +58,7 @@ part_schedules() {
     need "image build" build_image "$program"
     need "apply" mesostack apply --yes
     log_in
-    need "a login for deployments" mesostack credentials add ci --kind deploy --group /shop --login-file ci.login --yes
+    need "a login for deployments" mesostack credentials add ci --kind deploy --group /shop --may-become-root --login-file ci.login --yes
     need "a secret" mesostack secrets set word --user shop --yes <<<s3cret
     checks_schedule_commands
     [ -n "${KEEP:-}" ] || check "destroy" mesostack destroy --yes --delete-data-disks

@@ -126,7 +126,7 @@ adds_an_operator() {
 }
 
 deploys_from_ci() {
-    need "a login for deployments" as bob guide team ci-login
+    need "a login for deployments" as bob guide team ci-login --replace '/shop --login-file' '/shop --may-become-root --login-file'
     need "a read-only login" as bob mesostack credentials add viewer --login-file viewer.login --curl viewer.curl --yes
     mv homes/bob/{ci,viewer}.login homes/ci/
     write_team_shop /bank/web secret

@@ -141,7 +141,8 @@ starts_teams() {
     define earlier '{id: "/shop/earlier", cmd: "exec sleep infinity"}'
     jq '.id = "/shop/kept" | .cpus = 0.1' "$here/shared/applications/volume.json" >kept.json
     need "applications of before" "$earlier" apps deploy monitor.json earlier.json kept.json
-    need "a login of before" "$earlier" credentials add shop --kind deploy --group /shop --yes >/dev/null
+    need "a login of before" add_unconfined_login shop --group /shop >/dev/null
+    check "another one needs the option" ends_with 1 "the group /shop has no limits" mesostack credentials add more --kind deploy --group /shop --yes
     check "that login can become root" ends_with 0 "the group /shop has no limits" mesostack credentials list
     write_teams_file "${shop_limits[@]}" "${bank_limits[@]}"
     check "the plan names an application that exceeds the limits" ends_with 2 '/shop/monitor exceeds the limits of /shop: `user`' mesostack plan

@@ -63,7 +63,7 @@ places_volumes() {
     local name plugin=/var/lib/mesostack-volume-placement
     check "Marathon has the plugin" ends_with 0 mesostack-volume-placement marathon /v2/plugins
     write_keeper ci && write_keeper curl && write_keeping_pod pod
-    need "a login for deployments" mesostack credentials add ci --kind deploy --group /v --login-file ci.login --yes
+    need "a login for deployments" mesostack credentials add ci --kind deploy --group /v --may-become-root --login-file ci.login --yes
     check "a deployment by an operator" deploy_keeper db
     check "a deployment by that login" as_ci deploy ci.json
     check "a pod" mesostack apps deploy pod.json

@@ -114,7 +114,7 @@ deploys_the_shop() {
     check "status names the failing name" within 60 ends_with 0 "certificate for broken.example.org fails" mesostack status
     check "the metrics have both" has_certificate_metrics
     check "another user cannot read the secret" ends_with 1 "Permission denied" mesostack apps exec /broken -- cat /etc/task-secrets/shop/db-password
-    need "a login for deployments" mesostack credentials add ci --kind deploy --group /shop --login-file ci.login --yes
+    need "a login for deployments" mesostack credentials add ci --kind deploy --group /shop --may-become-root --login-file ci.login --yes
     changed_definition web '.user = "stranger"' >stranger.json
     check "deploy refuses an unknown user" ends_with 1 "the agents lack its user stranger" mesostack apps --login-file ci.login deploy stranger.json
     changed_definition web '.secrets = {a: {source: "a"}} | .env.A = {secret: "a"}' >secrets.json

@@ -91,3 +91,10 @@ verify_in_turns() {
     remove idle
     return "$status"
 }
+
+# add_unconfined_login NAME OPTION…: adds a login for deployments that can become root, with RELEASED if that variable is set.
+add_unconfined_login() {
+    local adding=("${RELEASED:-$program}" credentials add "$@" --kind deploy --yes)
+    ! "${RELEASED:-$program}" credentials add --help | grep -qF -- --may-become-root || adding+=(--may-become-root)
+    "${adding[@]}"
+}

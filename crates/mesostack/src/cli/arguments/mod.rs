@@ -38,7 +38,7 @@ pub(crate) use self::{
     machines::{Adopt, Replace, Upgrade, UpgradedNodes},
     moves::Moves,
     nodes::{CopyFiles, ExportFormat, Logs, Open, Ssh, Status},
-    protection::{Changes, Credentials, LoginFiles, Logins, Rotate, Secrets},
+    protection::{Changes, Credentials, Kind, LoginFiles, Logins, Rotate, Secrets},
     verify::Verify,
 };
 use crate::cli::{commands::completion::names, usage::environment};

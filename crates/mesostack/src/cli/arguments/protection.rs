@@ -35,6 +35,9 @@ pub(crate) enum Logins {
         /// Limit a login of the kind deploy to the applications and pods of this group, such as /shop [default: all groups]
         #[arg(long, value_name = "ID")]
         group: Option<LoginGroup>,
+        /// Add a login of the kind deploy even if no limits of a team keep it from becoming root on the agents
+        #[arg(long)]
+        may_become_root: bool,
         #[command(flatten)]
         files: LoginFiles,
         #[command(flatten)]

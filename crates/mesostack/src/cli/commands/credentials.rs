@@ -12,7 +12,7 @@ use mesostack_config::{NodeName, lengthened, write_whole};
 use mesostack_node::{
     GATEWAY_USER,
     nodes::NodeSecrets as _,
-    protection::{LoginKind, LoginName, Protection, Secrets},
+    protection::{LoginGroup, LoginKind, LoginName, Protection, Secrets},
     teams::RootAccess,
 };
 use mesostack_operations::{
@@ -24,7 +24,7 @@ use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Value, json};
 
 use crate::cli::{
-    arguments::{Credentials, LoginFiles, Logins},
+    arguments::{Credentials, Kind, LoginFiles, Logins},
     cluster::Cluster,
     run::Run,
     terminal::{
@@ -96,7 +96,8 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
             print_hint(run, output, *protection, &arguments.files);
         }
         Some(Logins::List) => list(run).await?,
-        Some(Logins::Add { name, kind, group, files, options }) => {
+        Some(Logins::Add { name, kind, group, may_become_root, files, options }) => {
+            let confined_group = (matches!(kind, Kind::Deploy) && !may_become_root).then(|| group.clone().unwrap_or_default());
             let change = match (LoginKind::from(kind), group) {
                 (kind, None) => LoginChange::Add(name.clone(), kind),
                 (LoginKind::Deploy, Some(group)) => LoginChange::AddForGroup(name.clone(), group),
@@ -112,6 +113,9 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
                     BasicCredentials { user: name.to_string(), password: "".into() },
                     None,
                 )?;
+            }
+            if let Some(group) = &confined_group {
+                check_confined(run, &name, group).await?;
             }
             let terminal = Terminal::open(run, options).await?;
             let Some(changed) = change_logins(&terminal.operation("credentials"), &change).await? else {
@@ -153,6 +157,22 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
         }
     }
     Ok(Exit::Done)
+}
+
+/// Refuses a new login for deployments that could become root.
+async fn check_confined(run: &Run, name: &LoginName, group: &LoginGroup) -> miette::Result<()> {
+    let mut read = read(run).await?;
+    if read.secrets.logins.get(name).is_some() {
+        return Ok(());
+    }
+    read.secrets.logins.add(name, LoginKind::Deploy, group);
+    let Some(access) = read.root_logins(run).await?.ways.remove(name) else { return Ok(()) };
+    let safe_way = match access {
+        RootAccess::ByKind => "a confined login needs `--group` with the group of a team".to_owned(),
+        other => other.to_string(),
+    };
+    let message = format!("the login {name} was not added, since it could become root on the agents, and read all secrets");
+    Err(UserError::new(message, format!("{safe_way}. Or allow that with --may-become-root")).into())
 }
 
 async fn list(run: &Run) -> miette::Result<()> {
