@@ -151,7 +151,7 @@ fn an_encrypted_backup_of_any_name_is_overwritten_and_another_encrypted_file_is_
     let path = folder.path().join("nightly.backup");
     let key = remote::Identity::generate().public_openssh();
     let recipients = [Recipient::new("ada", &key).unwrap()];
-    fs::write(&path, crate::encryption::encrypt(&recipients, &b"data"[..], Vec::new()).unwrap()).unwrap();
+    fs::write(&path, encrypt(&recipients, &b"data"[..], Vec::new()).unwrap()).unwrap();
     assert!(check_target(&path).is_ok());
     fs::write(&path, age::encrypt(&age::pq::Identity::generate().to_public(), b"data").unwrap()).unwrap();
     assert!(matches!(check_target(&path), Err(Error::WouldOverwrite { .. })));

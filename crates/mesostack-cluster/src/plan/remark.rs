@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, fmt};
 
 use cloudstack::Id;
-use mesostack_config::{Measures, Role, TaskFeatures};
+use mesostack_config::{Role, TaskFeatures};
 use mesostack_messages::counted;
 use mesostack_node::{protection::SecretTotals, quote};
 
