@@ -99,9 +99,7 @@ if help_has --check backup; then
     "$program" credentials --certificate cluster.pem --curl cluster.curl >/dev/null
     curl --noproxy '*' --config cluster.curl -fsS --retry 10 --max-time 60 -H 'Content-Type: application/json' \
         -d '{"id": "/shop/web", "cmd": "sleep 1d", "instances": 0}' "$("$program" output --json | jq -r '.marathon_url | rtrimstr("/")')/v2/apps"
-    # The test of releases reads this backup without a key.
-    sed '1i risks.unencrypted_backups = true' mesostack.toml >plain.toml
-    "$program" --file plain.toml backup stored/backup.tar.gz
+    "$program" backup stored/backup.tar.gz
     "$program" ssh master-1 -- sudo cat /etc/mesostack/secrets.json >stored/secrets.json </dev/null
 fi
 save_plan running unchanged ''

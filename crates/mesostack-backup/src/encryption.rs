@@ -123,6 +123,14 @@ impl Keys {
         keys
     }
 
+    /// Adds a new key that exists only in this value, and returns its public key.
+    pub fn add_temporary(&mut self) -> Recipient {
+        let key = age::x25519::Identity::generate();
+        let recipient = Recipient { name: "a key of the run".to_owned(), key: Arc::new(key.to_public()) };
+        self.0.push(Arc::new(key));
+        recipient
+    }
+
     /// Returns the number of the first line with a damaged key of `age-keygen`.
     pub fn damaged_line(text: &SecretString) -> Option<usize> {
         let index = text.expose_secret().lines().position(|line| age_keys(line).any(|key| key.is_none()))?;

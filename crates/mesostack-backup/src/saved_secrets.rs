@@ -39,28 +39,55 @@ struct Plain {
     ingress_certificates: Vec<String>,
 }
 
+impl SavedSecrets {
+    /// Returns the secrets as a file of `age`.
+    ///
+    /// # Errors
+    /// There is no recipient.
+    pub fn encrypt(&self, recipients: &[Recipient]) -> io::Result<Vec<u8>> {
+        let text = |secret: &SecretString| secret.expose_secret().to_owned();
+        let plain = Plain {
+            secrets: text(&self.secrets.to_text()),
+            gateway_certificate: self.certificates.gateway.as_ref().map(text),
+            ingress_certificates: self.certificates.ingress.iter().map(text).collect(),
+        };
+        encrypt(recipients, &serde_json::to_vec(&plain)?[..], Vec::new())
+    }
+
+    /// Reads the result of [`Self::encrypt`]. An error names the file at `path`, and the `recipients`.
+    ///
+    /// # Errors
+    /// No key fits, or the secrets are damaged or have a later format.
+    pub fn decrypt(encrypted: &[u8], keys: &Keys, path: &Path, recipients: &str) -> Result<Self, Error> {
+        let damaged = |why: &str| Error::Damaged {
+            path: path.to_owned(),
+            reason: format!("its secrets cannot be read: {why}"),
+        };
+        let plain = keys.decrypt(encrypted, path, recipients)?;
+        // serde's own messages can quote the text.
+        let plain: Plain =
+            serde_json::from_reader(io::BufReader::new(plain)).map_err(|_| damaged("they were changed"))?;
+        let ingress = plain.ingress_certificates.into_iter().map(Into::into).collect();
+        Ok(Self {
+            secrets: Secrets::parse(&plain.secrets.into()).map_err(|error| damaged(&error.to_string()))?,
+            certificates: CertificateCopies::new(plain.gateway_certificate.map(Into::into), ingress),
+        })
+    }
+}
+
 impl SecretsPart {
     /// Encrypts secrets.
     ///
     /// # Errors
     /// There is no recipient.
-    pub fn new(
-        SavedSecrets { secrets, certificates }: &SavedSecrets,
-        recipients: &[Recipient],
-    ) -> io::Result<Self> {
-        let text = |secret: &SecretString| secret.expose_secret().to_owned();
-        let plain = Plain {
-            secrets: text(&secrets.to_text()),
-            gateway_certificate: certificates.gateway.as_ref().map(text),
-            ingress_certificates: certificates.ingress.iter().map(text).collect(),
-        };
+    pub fn new(saved: &SavedSecrets, recipients: &[Recipient]) -> io::Result<Self> {
         let mut names = recipients.iter().map(|recipient| recipient.name.clone()).collect::<Vec<_>>();
         names.dedup();
         Ok(Self {
-            logins: secrets.logins.iter().count(),
-            of_applications: secrets.of_tasks.iter().count(),
+            logins: saved.secrets.logins.iter().count(),
+            of_applications: saved.secrets.of_tasks.iter().count(),
             recipients: names,
-            encrypted: encrypt(recipients, &serde_json::to_vec(&plain)?[..], Vec::new())?,
+            encrypted: saved.encrypt(recipients)?,
         })
     }
 
@@ -69,19 +96,7 @@ impl SecretsPart {
     /// # Errors
     /// No key fits, or the secrets are damaged or have a later format.
     pub fn open(&self, keys: &Keys, path: &Path) -> Result<SavedSecrets, Error> {
-        let damaged = |why: &str| Error::Damaged {
-            path: path.to_owned(),
-            reason: format!("its secrets cannot be read: {why}"),
-        };
-        let plain = keys.decrypt(&self.encrypted[..], path, &self.recipients_text())?;
-        // serde's own messages can quote the text.
-        let plain: Plain =
-            serde_json::from_reader(io::BufReader::new(plain)).map_err(|_| damaged("they were changed"))?;
-        let ingress = plain.ingress_certificates.into_iter().map(Into::into).collect();
-        Ok(SavedSecrets {
-            secrets: Secrets::parse(&plain.secrets.into()).map_err(|error| damaged(&error.to_string()))?,
-            certificates: CertificateCopies::new(plain.gateway_certificate.map(Into::into), ingress),
-        })
+        SavedSecrets::decrypt(&self.encrypted, keys, path, &self.recipients_text())
     }
 
     pub(super) fn recipients_text(&self) -> String {

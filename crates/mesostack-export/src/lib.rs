@@ -27,6 +27,8 @@ pub struct ExportedCluster {
     pub public_address: Ipv4Addr,
     /// True if Mesos and Marathon answer with TLS at the public address.
     pub has_tls: bool,
+    /// True if the gateway asks for a password.
+    pub has_password: bool,
     pub private_key: PathBuf,
     /// True if the key can be one that only the SSH agent has.
     pub uses_ssh_agent: bool,
@@ -175,6 +177,7 @@ pub(crate) mod tests {
             name: "mesos".to_owned(),
             public_address: Ipv4Addr::new(198, 18, 0, 10),
             has_tls: false,
+            has_password: false,
             private_key: PathBuf::from(private_key),
             uses_ssh_agent: false,
             wanted_masters: 1,

@@ -16,6 +16,12 @@ const AGENT_SERVICES: &[&str] = &["mesos-agent", "tasks", "node"];
 
 /// Settings of all targets, which say how Prometheus reaches the gateway.
 const ACCESS: &str = "    scheme: http\n";
+/// The same for a cluster that has TLS and no password.
+const ACCESS_WITHOUT_PASSWORD: &str = "\
+\x20   scheme: https
+    # mesostack credentials --certificate cluster.pem
+    tls_config: { ca_file: cluster.pem }
+";
 /// The same for a protected cluster. The files are those of a read-only login.
 const PROTECTED_ACCESS: &str = "\
 \x20   scheme: https
@@ -28,7 +34,11 @@ const PROTECTED_ACCESS: &str = "\
 /// as in JSON.
 pub(super) fn scrape_configuration(export: &ExportedCluster) -> String {
     let cluster = &export.name;
-    let access = if export.has_tls { PROTECTED_ACCESS } else { ACCESS };
+    let access = match (export.has_tls, export.has_password) {
+        (false, _) => ACCESS,
+        (true, false) => ACCESS_WITHOUT_PASSWORD,
+        (true, true) => PROTECTED_ACCESS,
+    };
     let mut text = format!(
         "# Cluster {cluster}, written by `mesostack export prometheus-config`. Use this file as prometheus.yml, or name it in\n\
          # scrape_config_files (Prometheus 2.43 or later).\n\

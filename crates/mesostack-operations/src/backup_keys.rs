@@ -1,9 +1,13 @@
 //! The keys to which a backup is encrypted.
 
-use mesostack_backup::{Keys, Recipient};
-use mesostack_cluster::{Desired, Observed, OperatorList};
+use std::path::Path;
+
+use mesostack_backup::Recipient;
+use mesostack_cluster::{Desired, Observed, OpenChoice, OperatorList};
 use mesostack_config::Risk;
-use secrecy::SecretString;
+use mesostack_messages::events::Event;
+
+use crate::operation::Operation;
 
 /// The reason why a backup is not encrypted to an operator's key.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
@@ -18,21 +22,6 @@ enum UnusedKey {
         "the cluster has that operator, and the file lacks the key; get the team's present mesostack.toml"
     )]
     NotInFile,
-}
-
-/// The private key of a run, with which that run can read its own files again.
-#[derive(Clone, Debug)]
-pub struct OwnKey {
-    pub(crate) recipient: Recipient,
-    pub(crate) keys: Keys,
-}
-
-impl OwnKey {
-    /// Parses a key in OpenSSH's formats. Returns `None` if its type or size cannot decrypt.
-    pub fn new(public: &str, private: &SecretString) -> Option<Self> {
-        let keys = Some(Keys::parse(private)).filter(|keys| !keys.is_empty())?;
-        Some(Self { recipient: Recipient::new("the key of the run", public)?, keys })
-    }
 }
 
 /// The operators' keys, divided by whether a backup is encrypted to them.
@@ -52,11 +41,12 @@ impl OperatorKeys {
             let key = operator.key().map(ToString::to_string);
             found.add(&operator.name, recipient(&operator.name, key.as_deref(), recorded));
         }
-        if recorded.is_empty()
-            && let Some(shared_key) = desired.key()
+        // A file is encrypted because this key can decrypt, so the key counts even if mesostack.toml is outdated.
+        if let Some(own) = desired.key()
+            && (recorded.is_empty() || desired.spec().access.operator_with(&own.public).is_none())
         {
             let name = "access.private_key";
-            found.add(name, recipient(name, Some(&shared_key.public), recorded));
+            found.add(name, recipient(name, Some(&own.public), recorded));
         }
         for name in recorded.names_without(&OperatorList::of(operators)) {
             // The loop above has named the operators whose key files cannot be read.
@@ -77,40 +67,29 @@ impl OperatorKeys {
     }
 }
 
-/// Returns true if the SSH key of this run is known to be unable to decrypt a backup.
-pub(crate) fn own_cannot_decrypt(desired: &Desired) -> bool {
+/// Returns true if the SSH key of this run cannot decrypt a backup. A run without a key creates one that can.
+pub fn own_cannot_decrypt(desired: &Desired) -> bool {
     desired.key().is_some_and(|key| key.is_only_in_agent || Recipient::new("", &key.public).is_none())
-}
-
-/// Returns true if each key of the file is known to be unable to decrypt a backup.
-pub(crate) fn are_missing(desired: &Desired) -> bool {
-    let access = &desired.spec().access;
-    if access.operators.is_empty() {
-        return own_cannot_decrypt(desired);
-    }
-    let only_in_agent = desired.key().filter(|key| key.is_only_in_agent);
-    let cannot_decrypt = |key: String| {
-        Recipient::new("", &key).is_none() || only_in_agent.is_some_and(|own| blob(&own.public) == blob(&key))
-    };
-    access
-        .operators
-        .iter()
-        .all(|operator| operator.key().map(ToString::to_string).is_some_and(cannot_decrypt))
-}
-
-/// Returns a public key without its type and its comment.
-fn blob(key: &str) -> Option<&str> {
-    key.split_whitespace().nth(1)
 }
 
 /// Returns the recipients of a whole file with ZooKeeper's data, besides the keys that a command names.
 ///
-/// There are none if the user has accepted plain files, or if nobody could read an encrypted file.
+/// There are none if the key of this run cannot decrypt. The other operators' keys may be in agents too, and nobody could then
+/// read the file.
 pub fn default_recipients(desired: &Desired, observed: &Observed) -> Vec<Recipient> {
-    if desired.spec().accepts(Risk::UnencryptedBackups) || are_missing(desired) {
-        return Vec::new();
+    if own_cannot_decrypt(desired) { Vec::new() } else { OperatorKeys::of(desired, observed).recipients }
+}
+
+/// Warns of a file that is not encrypted as a whole, unless mesostack.toml accepts that.
+pub(crate) fn warn_of_plain_file(operation: &Operation<'_>, file: &Path) {
+    if !operation.desired.spec().accepts(Risk::UnencryptedBackups) {
+        let help = OpenChoice::NoKeyForBackups.help();
+        let message = format!(
+            "{} is not encrypted, since the SSH key of this run could not decrypt it: {help}",
+            file.display()
+        );
+        operation.listener.on_event(Event::Warning { message });
     }
-    OperatorKeys::of(desired, observed).recipients
 }
 
 /// Makes a recipient of a key that mesostack.toml names. `recorded` has the operators that the cluster admits.

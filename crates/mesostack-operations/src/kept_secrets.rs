@@ -8,7 +8,7 @@ use std::{
 };
 
 use futures::future::join_all;
-use mesostack_backup::{Keys, Recipient, SavedSecrets, SecretsPart};
+use mesostack_backup::{Keys, Recipient, SavedSecrets};
 use mesostack_cluster::Observed;
 use mesostack_config::{CertificateCopies, lengthened, write_whole};
 use mesostack_messages::{ErrorContext, UserError};
@@ -16,9 +16,8 @@ use mesostack_node::{
     self as node,
     protection::{ChangeCounts, Logins, Protection, Secrets},
 };
-use miette::{Report, Result};
-use secrecy::{ExposeSecret, SecretString};
-use serde_json::json;
+use miette::Result;
+use secrecy::ExposeSecret;
 use tokio::time::Instant;
 
 use crate::{
@@ -30,11 +29,15 @@ use crate::{
 /// The advice of `recover` for a master whose secrets cannot be read.
 const UNREAD_MASTER_HELP: &str = "nothing was changed. Run the command again when that master answers, or give up all of its data with --without-data";
 
-/// Returns the path of the file that belongs to a backup.
+/// Returns the path of the file that belongs to a backup. That file is encrypted if the backup is.
 pub(super) fn path(backup: &Path) -> PathBuf {
-    let is_encrypted = backup.extension().is_some_and(|extension| extension == "age");
-    let archive = if is_encrypted { backup.with_extension("") } else { backup.to_owned() };
+    let archive = if is_encrypted(backup) { backup.with_extension("") } else { backup.to_owned() };
     archive.with_extension("").with_extension("secrets")
+}
+
+/// Returns true if the name of a recovery's backup says that the backup is encrypted.
+pub(super) fn is_encrypted(backup: &Path) -> bool {
+    backup.extension().is_some_and(|extension| extension == "age")
 }
 
 /// The answers of the running masters about their secrets.
@@ -97,45 +100,31 @@ pub(super) async fn ask_masters(
     Ok(Answers { newest: newest.map(|secrets| secrets.for_new_masters(recorded)), error })
 }
 
-/// Writes the file, which only its owner can read. It is encrypted if there are `recipients`.
+/// Writes the file, which only its owner can read.
 pub(super) fn save(secrets: &Secrets, backup: &Path, recipients: &[Recipient]) -> Result<()> {
     let path = path(backup);
     let failure = format!("could not write {}, so nothing was changed", path.display());
-    let text = if recipients.is_empty() {
-        secrets.to_text()
-    } else {
+    let contents = if is_encrypted(backup) {
         let saved = SavedSecrets { secrets: secrets.clone(), certificates: CertificateCopies::default() };
-        json!(SecretsPart::new(&saved, recipients).context(failure.clone())?).to_string().into()
+        saved.encrypt(recipients).context(failure.clone())?
+    } else {
+        secrets.to_text().expose_secret().as_bytes().to_vec()
     };
-    write_whole(&path, text.expose_secret(), 0o600).context(failure)
+    write_whole(&path, &contents, 0o600).context(failure)
 }
 
 /// Reads the file of an interrupted recovery, if the file exists.
 pub(super) fn load(backup: &Path, keys: &Keys) -> Result<Option<Secrets>> {
     let path = path(backup);
     let failure = format!("could not read {}", path.display());
-    let text = match fs::read_to_string(&path) {
+    let contents = match fs::read(&path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-        text => SecretString::from(text.context(failure.clone())?),
+        contents => contents.context(failure.clone())?,
     };
-    match serde_json::from_str::<SecretsPart>(text.expose_secret()) {
-        Ok(encrypted) => {
-            let saved = encrypted.open(keys, &path).map_err(|error| with_advice_on_key(error.into()))?;
-            Ok(Some(saved.secrets))
-        }
-        Err(_) => Secrets::parse(&text).map(Some).context(failure),
+    if is_encrypted(backup) {
+        return Ok(Some(SavedSecrets::decrypt(&contents, keys, &path, "the operators")?.secrets));
     }
-}
-
-/// Replaces the advice for a file that this run cannot decrypt, since `recover` has no `--identity`.
-pub(super) fn with_advice_on_key(error: Report) -> Report {
-    let Some(mesostack_backup::Error::WrongKey { path, .. }) = error.downcast_ref() else { return error };
-    let message = format!(
-        "{} of the interrupted recovery is encrypted, and this run has no key for it",
-        path.display()
-    );
-    let help = "run `mesostack recover` without ssh-agent, and name the file of an operator's Ed25519 or RSA key in MESOSTACK_SSH_KEY";
-    UserError::new(message, help).into()
+    Secrets::parse(&String::from_utf8(contents).context(failure.clone())?.into()).map(Some).context(failure)
 }
 
 /// Begins a plan that creates all masters, and gives these masters the `kept` secrets. Returns the plan for the rest.

@@ -14,7 +14,7 @@ pub fn lacks_tls(api: &Url) -> bool {
 pub fn local_conditions(client: &Client, desired: &Desired) -> LocalConditions {
     LocalConditions {
         api_lacks_tls: lacks_tls(client.endpoint()),
-        lacks_key_for_backups: backup_keys::are_missing(desired),
+        lacks_key_for_backups: backup_keys::own_cannot_decrypt(desired),
     }
 }
 

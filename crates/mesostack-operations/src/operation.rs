@@ -4,6 +4,7 @@ use std::{fmt, net::Ipv4Addr, sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use cloudstack::Client;
+use mesostack_backup::Keys;
 use mesostack_cluster::{Desired, Observed, OperatorKey, Plan, discover_existing, lease::Lease};
 use mesostack_config::{Source, Spec};
 use mesostack_messages::{events::Listener, wait::Waiter};
@@ -15,8 +16,8 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    Interrupted, Journal, OBSERVE_TIMEOUT, TimeBudget, backup_keys::OwnKey, cancellable, check_obstacles,
-    inventory::Inventory, node_requests::Services,
+    Interrupted, Journal, OBSERVE_TIMEOUT, TimeBudget, cancellable, check_obstacles, inventory::Inventory,
+    node_requests::Services,
 };
 
 /// The command that runs an operation. It connects to the nodes, and talks to the user.
@@ -72,8 +73,11 @@ pub trait Command: fmt::Debug {
         None
     }
 
-    /// Returns the operator's private key, if this run has loaded that key from a file, and the key can decrypt.
-    fn own_key(&self) -> Option<OwnKey>;
+    /// Loads the operator's private key for an encrypted file. The user can be asked for its passphrase.
+    ///
+    /// # Errors
+    /// This computer has no file with a key that can decrypt.
+    async fn backup_keys(&self) -> Result<Keys>;
 
     /// Creates the operator's key for the first apply. [`Self::nodes`] uses that key afterwards.
     ///

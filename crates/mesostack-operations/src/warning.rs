@@ -18,8 +18,6 @@ pub(crate) enum Warning {
     AddressLockedOut { address: Ipv4Addr },
     /// The plan narrows the nodes' own firewalls, and this run does not know whether it keeps its access.
     AccessUnknown,
-    /// Backups are encrypted to the keys of other operators only.
-    KeyCannotDecrypt,
     /// Another run has the lease.
     OtherRun(HeldLease),
 }
@@ -49,10 +47,6 @@ impl fmt::Display for Warning {
                 f,
                 "{}. Apply the plan from a computer that both the present and the new `access.allow` admit",
                 Self::ACCESS_UNKNOWN
-            ),
-            Self::KeyCannotDecrypt => f.write_str(
-                "your SSH key cannot decrypt backups, so a restore needs another operator's key. Only an Ed25519 or RSA key in a \
-                 file can decrypt",
             ),
             Self::OtherRun(held) => write!(
                 f,

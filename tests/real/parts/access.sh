@@ -71,7 +71,7 @@ random_access_command() {
     case $((RANDOM % 8)) in
     0 | 1 | 2) toggle_operator "$name"; disturbed apply || { toggle_operator "$name" && disturbed apply; } ;;
     3 | 4) echo "$value" >value && secrets+=" $value" && disturbed secrets set DATABASE_URL --user nobody --from value && secrets=$value ;;
-    5) secrets+=" none" && disturbed secrets remove DATABASE_URL && secrets=none ;;
+    5) secrets+=" none" && disturbed secrets remove DATABASE_URL --user nobody && secrets=none ;;
     6) if [ "$logins" = added ]; then
         logins+=" none" && disturbed credentials remove ci && logins=none
     else

@@ -16,6 +16,7 @@ takes_over_under_requests() {
         fails_no_request "first apply" mesostack apply --yes
     sed -i 's/^\[ingress\]$/&\nnames = ["web.example"]/' mesostack.toml
     check "a new certificate restarts nothing" restarts_only none fails_no_request "a new certificate" mesostack apply --yes
+    log_in
     check "the new certificate is served" within 10 says_hello secure web.example cluster.pem
     remove web
 }

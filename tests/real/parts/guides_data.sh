@@ -60,7 +60,7 @@ guides_data_other_losses() {
     check "restore --disk" guide restore disk --replace agent-1 "$agent" --replace bcbbb073-4199-465d-9bcf-a600e5b3fb74 "$snapshot"
     check "the table is back" within 120 prints tea sql 'table products'
     need "the database is removed" mesostack apps remove /shop/db --destroy-volumes --yes
-    need "the secret is removed" mesostack secrets remove db-password --yes
+    need "the secret is removed" mesostack secrets remove db-password --user db --user shop --yes
     check "restore --secrets-only" with_guides_backup guide restore secrets
     check "a removed application" with_guides_backup guide restore removed
     check "restore --apps-only" with_guides_backup guide restore definitions

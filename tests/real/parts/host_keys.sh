@@ -91,7 +91,7 @@ gets_protection_of_user_data() {
     check "the plan names the exported files" ends_with 2 "\`known-hosts\` and \`ansible\` become outdated" mesostack plan
     mesostack export ssh-config >outdated
     shown_keys >keys.released
-    need "apply" mesostack apply --yes
+    need "apply does its work, and names the open choice" ends_with 1 "readable_host_keys = true" mesostack apply --yes
     check "apply has kept the keys" prints "$(cat keys.released)" shown_keys
     check "apply --secure gives new keys, and no service restarts" changes_keys 2 restarts_only none guide updating-mesostack secure
     check "the earlier export is refused" ends_with 255 "Host key verification failed" ssh -n -F outdated -o BatchMode=yes agent-1 true

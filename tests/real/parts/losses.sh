@@ -127,7 +127,7 @@ rehearses() {
 restores_as_second_operator() {
     cp mesostack.toml shop.tar.gz homes/bob/
     need "all machines, disks and the network are deleted" loses_everything
-    check "another key is refused" ends_with 1 "is encrypted to ada, bob" mesostack restore shop.tar.gz --identity stranger --yes
+    check "another key is refused" ends_with 1 "is encrypted to other keys" mesostack restore shop.tar.gz --identity stranger --yes
     need "bob restores the cluster" as bob mesostack restore shop.tar.gz --yes
     public=$(mesostack output --json | jq -r .public_ip)
     check_shop "a lost cluster"

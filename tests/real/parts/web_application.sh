@@ -163,7 +163,7 @@ part_web_application() {
     check "recover" mesostack recover --yes
     check "the new masters have the secret" ends_with 0 "db-password 49" mesostack secrets list
     check "the new masters serve the certificate" within 60 masters_agree master-{1,2,3}
-    check "a secret is removed" mesostack secrets remove db-password --yes
+    check "a secret is removed" mesostack secrets remove db-password --user db --user shop --yes
     check "the agents have lost it" ends_with 0 /etc/task-secrets/db in_machine agent-2 find /etc/task-secrets/db -empty
     [ -n "${KEEP:-}" ] || check "destroy" mesostack destroy --yes --delete-data-disks --destroy-volumes
 }

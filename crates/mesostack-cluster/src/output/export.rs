@@ -22,6 +22,7 @@ pub fn collect_export(desired: &Desired, observed: &Observed) -> Option<Exported
     Some(ExportedCluster {
         name: output.cluster,
         public_address: output.public_ip,
+        has_password: desired.protection(observed).required.password,
         has_tls: desired.protection(observed).required.tls,
         private_key: spec.access.private_key.clone(),
         uses_ssh_agent: !spec.access.operators.is_empty(),

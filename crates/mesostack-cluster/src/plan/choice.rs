@@ -3,11 +3,10 @@
 use std::fmt;
 
 use mesostack_config::{Measures, Risk};
-use mesostack_messages::counted;
 use serde::{Serialize, Serializer};
 
 use super::OUTDATED_EXPORTS;
-use crate::state::Obstacle;
+use crate::state::{Obstacle, join_first_few};
 
 /// A condition that `apply` does not end by itself, since a client would notice or the cloud does not allow that.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,9 +22,11 @@ pub enum OpenChoice {
         surplus: Measures,
         has_adopted_nodes: bool,
     },
+    /// A change of the measures that was interrupted. No line of the file describes that state.
+    UnfinishedProtection,
     WritableZooKeeper,
     ReadableHostKeys {
-        nodes: usize,
+        host_names: Vec<String>,
     },
 }
 
@@ -36,7 +37,7 @@ impl OpenChoice {
             Self::ApiWithoutTls => Some(Risk::ApiWithoutTls),
             Self::ForgingNeighbours { .. } => Some(Risk::NeighboursCanPoseAsNodes),
             Self::NoKeyForBackups => Some(Risk::UnencryptedBackups),
-            Self::OtherProtection { .. } => None,
+            Self::OtherProtection { .. } | Self::UnfinishedProtection => None,
             Self::WritableZooKeeper => Some(Risk::WritableZooKeeper),
             Self::ReadableHostKeys { .. } => Some(Risk::ReadableHostKeys),
         }
@@ -55,11 +56,7 @@ impl OpenChoice {
                  pose as a new node, and get the cluster's secrets",
                 network.escape_debug()
             ),
-            Self::NoKeyForBackups => {
-                "no operator has a key that can decrypt a backup, so backups have the passwords of \
-                                      definitions in plain text"
-                    .to_owned()
-            }
+            Self::NoKeyForBackups => "your SSH key cannot decrypt, so the backups that this computer writes have the passwords of definitions in plain text".to_owned(),
             Self::OtherProtection { missing, surplus, .. } => {
                 let lists =
                     [("not", missing), ("still", surplus)].into_iter().filter(|(_, list)| !list.is_empty());
@@ -67,10 +64,11 @@ impl OpenChoice {
                     lists.map(|(word, list)| format!("{word} protected by: {}", list.names().join(", ")));
                 format!("the services are {}", Vec::from_iter(lists).join("; "))
             }
+            Self::UnfinishedProtection => "a change of the protection was interrupted".to_owned(),
             Self::WritableZooKeeper => "every task can write to ZooKeeper without a login".to_owned(),
-            Self::ReadableHostKeys { nodes } => format!(
+            Self::ReadableHostKeys { host_names } => format!(
                 "mesostack trusts the SSH host key that is in the user-data of {}, where tasks may have read that key",
-                counted(*nodes, "node")
+                join_first_few(host_names)
             ),
         }
     }
@@ -82,13 +80,11 @@ impl OpenChoice {
             Self::ForgingNeighbours { .. } => {
                 "ask the cloud's administrator for an isolated network, or for a network with security groups".to_owned()
             }
-            Self::NoKeyForBackups => "list an Ed25519 or RSA key in `access.operators`, and keep its private key as a file: \
-                                      other keys, and keys in ssh-agent, cannot decrypt"
-                .to_owned(),
+            Self::NoKeyForBackups => "use an Ed25519 or RSA key that is in a file, and not only in ssh-agent".to_owned(),
             Self::OtherProtection { has_adopted_nodes: true, .. } => {
                 "replace the adopted nodes with `mesostack upgrade`, and then run `mesostack apply --secure`".to_owned()
             }
-            Self::OtherProtection { .. } => {
+            Self::OtherProtection { .. } | Self::UnfinishedProtection => {
                 "run `mesostack apply --secure`, which changes the protection while the cluster stays in service".to_owned()
             }
             Self::WritableZooKeeper => "run `mesostack apply --secure`, which restarts nothing for that".to_owned(),
@@ -114,6 +110,9 @@ impl OpenChoice {
     }
 
     fn other_way(&self) -> String {
+        if *self == Self::UnfinishedProtection {
+            return "write the earlier measures into [security], and run the same command".to_owned();
+        }
         format!("keep that state, and write `{}` into [{}]", self.lines().join("`, `"), self.section())
     }
 
@@ -128,9 +127,10 @@ impl OpenChoice {
             Self::ApiWithoutTls => "cloud",
             Self::ForgingNeighbours { .. } => "network.name",
             Self::NoKeyForBackups => "access",
-            Self::OtherProtection { .. } | Self::WritableZooKeeper | Self::ReadableHostKeys { .. } => {
-                "security"
-            }
+            Self::OtherProtection { .. }
+            | Self::UnfinishedProtection
+            | Self::WritableZooKeeper
+            | Self::ReadableHostKeys { .. } => "security",
         };
         Obstacle::new(path, self.message()).with_help(self.help())
     }

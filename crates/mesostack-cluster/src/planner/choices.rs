@@ -15,7 +15,7 @@ use crate::{
 pub struct LocalConditions {
     /// True if calls to the cloud leave this computer without TLS.
     pub api_lacks_tls: bool,
-    /// True if no operator is known to have a key that can decrypt a backup.
+    /// True if the operator's SSH key cannot decrypt a backup.
     pub lacks_key_for_backups: bool,
 }
 
@@ -73,6 +73,9 @@ fn has_record(observed: &Observed) -> bool {
 fn of_services(desired: &Desired, observed: &Observed) -> Option<OpenChoice> {
     // The plan can be that of an interrupted first `apply`, which has not recorded its protection yet.
     let current = desired.protection(observed);
+    if current.accepted != current.required {
+        return Some(OpenChoice::UnfinishedProtection);
+    }
     let wanted = desired.spec.security.measures;
     let missing = wanted.without(current.required);
     let surplus = current.accepted.without(wanted);
@@ -89,5 +92,5 @@ fn of_host_keys(desired: &Desired, observed: &Observed) -> Option<OpenChoice> {
     // `apply` finishes such a change.
     host_names.retain(|name| !observed.record().is_changing_host_key(name));
     let is_open = !host_names.is_empty() && !desired.spec.security.measures.is_empty();
-    is_open.then_some(OpenChoice::ReadableHostKeys { nodes: host_names.len() })
+    is_open.then_some(OpenChoice::ReadableHostKeys { host_names })
 }

@@ -248,9 +248,10 @@ mod tests {
         assert_eq!(count("mesos-data \n"), 1, "no answer");
         assert_eq!(count("mesos-data cdrwa\n"), 1);
         assert_eq!(count("mesos-data r\nmarathon-data r\n"), 1);
-        assert_eq!(count("mesos-data r\nwritable-znodes [\"/\", \"/kafka\"]\n"), 1);
+        let with_root = AuditFacts::parse("mesos-data r\nwritable-znodes [\"/\", \"/kafka\"]\n");
+        assert!(with_root.judge_own_znodes().unwrap().message.ends_with("without a login, at /"));
         let of_users = "mesos-data r\nwritable-znodes [\"/kafka\"]\n";
-        assert_eq!(count(of_users), 0);
+        assert!(count(of_users) == 0 && AuditFacts::parse(of_users).judge_own_znodes().is_none());
         assert_eq!(AuditFacts::parse(of_users).open_znodes_of_users(), ["/kafka"]);
     }
 

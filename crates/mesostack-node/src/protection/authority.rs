@@ -52,9 +52,13 @@ impl Authority {
             vec![GeneralSubtree::DnsName("invalid".to_owned()), of_address(Ipv4Addr::LOCALHOST.into())];
         permitted_subtrees.extend(addresses.iter().map(|&address| of_address(address.into())));
         permitted_subtrees.extend(names.iter().map(of_name));
+        // An entry also permits all names below it. A leading dot stands for these names alone.
+        let below = names.iter().filter(|name| !name.starts_with("*.") && name.parse::<Ipv4Addr>().is_err());
+        let below = below.map(|name| format!(".{name}"));
+        let unused = below.filter(|below| !names.iter().any(|name| name.ends_with(below)));
+        let excluded_subtrees = unused.map(GeneralSubtree::DnsName).collect();
         let mut parameters = parameters(&self.name, self.since)?;
-        parameters.name_constraints =
-            Some(NameConstraints { permitted_subtrees, excluded_subtrees: Vec::new() });
+        parameters.name_constraints = Some(NameConstraints { permitted_subtrees, excluded_subtrees });
         parameters.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
         // Firefox refuses two certificates of one issuer with the same number.
         parameters.serial_number = Some(rand::random::<u64>().into());
@@ -140,8 +144,17 @@ mod tests {
         };
         let known = ["mesos.example.org", "*.apps.example.org", "203.0.113.7"];
         assert!(accepts(&[], own, &[]) && accepts(&known, own, &known));
+        let nested = ["example.org", "www.example.org"];
+        assert!(accepts(&nested, own, &nested));
         for known in [&[][..], &known] {
-            for foreign in ["bank.example", "example.org", "*.example.org", "203.0.113.8", "2001:db8::1"] {
+            for foreign in [
+                "bank.example",
+                "example.org",
+                "*.example.org",
+                "a.mesos.example.org",
+                "203.0.113.8",
+                "2001:db8::1",
+            ] {
                 assert!(!accepts(known, own, &[foreign]), "{foreign}");
             }
             assert!(!accepts(known, Ipv4Addr::new(198, 51, 100, 11), &[]));

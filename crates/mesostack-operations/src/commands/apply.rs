@@ -6,7 +6,7 @@ use mesostack_messages::events::Event;
 use miette::Result;
 
 use crate::{
-    Warning, backup_keys,
+    Warning,
     change::{
         Confirmed, Planned, Proposal,
         permit::{self, Permit},
@@ -36,12 +36,6 @@ pub async fn plan_change(
     let desired = operation.desired.clone().with_request(Request::Change(change));
     let mut planned = operation.plan(&desired, None).boxed_local().await?;
     planned.draft().complete(operation, options).boxed_local().await?;
-    if change == ClusterChange::Apply
-        && backup_keys::own_cannot_decrypt(&desired)
-        && !backup_keys::are_missing(&desired)
-    {
-        planned.add_warning(&Warning::KeyCannotDecrypt);
-    }
     // A caller can use this value for another operation, which must not plan a destruction.
     planned.desired = desired.for_later_plans();
     Ok(planned)

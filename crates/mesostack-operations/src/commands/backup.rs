@@ -21,7 +21,7 @@ use tokio::time::Instant;
 
 use crate::{
     HEALTH_TIMEOUT, OBSERVE_TIMEOUT,
-    backup_keys::OperatorKeys,
+    backup_keys::{OperatorKeys, own_cannot_decrypt, warn_of_plain_file},
     change::{Confirmed, Planned, Proposal, permit},
     check_obstacles,
     kept_secrets::{self, Answers},
@@ -310,6 +310,9 @@ async fn write(
             Ok(source.write_backup(request.file, part, recipients_of_file).await?)
         })
         .await?;
+    if !request.encrypts_all && own_cannot_decrypt(&operation.desired) {
+        warn_of_plain_file(operation, &taken.file);
+    }
     if taken.manifest.marathon.is_none() {
         missing.push(MissingPart::Applications);
     }

@@ -25,7 +25,7 @@ use crate::{
 #[derive(Clone, Debug)]
 pub enum SecretChange {
     Set(TaskSecret),
-    /// The removal of these users' secrets. Without users, the name has to have only one value.
+    /// The removal of these users' secrets.
     Remove(BTreeSet<String>),
 }
 
@@ -42,11 +42,10 @@ pub async fn change_secret(
         check_users(operation.desired.spec(), &secret.users)?;
     }
     let change = |planned: &Planned, mut secrets: Secrets| {
-        let users = concerned_users(&secrets.of_tasks, name, requested)?;
         let recorded = planned.observed.protection().task_secrets;
         match requested {
             SecretChange::Set(secret) => secrets.of_tasks.put(name, secret, recorded),
-            SecretChange::Remove(_) => secrets.of_tasks.remove(name, &users, recorded),
+            SecretChange::Remove(users) => secrets.of_tasks.remove(name, users, recorded),
         }
         if secrets.of_tasks.is_too_large() {
             let count = TaskSecrets::MAX_COUNT;
@@ -60,19 +59,20 @@ pub async fn change_secret(
         let mut planned =
             plan(operation, &operation.desired, operation.observe(&operation.desired).await?).await?;
         operation.check(&mut planned, APPLY_FIRST).await?;
-        let before = read_secrets(operation, &planned).await?;
-        let users = concerned_users(&before.of_tasks, name, requested)?;
-        // A user without a secret is probably misspelled, unless an earlier run has removed that secret.
-        if let SecretChange::Remove(named) = requested {
-            check_users(operation.desired.spec(), &(named - &users))?;
+        let secrets = change(&planned, read_secrets(operation, &planned).await?)?.of_tasks;
+        if secrets.values_of(name).is_none() {
+            let message = format!("the cluster has no secret {name}");
+            return Err(UserError::new(message, "`mesostack secrets list` shows its secrets").into());
         }
-        let secret = format!("the secret {name}{}", of_users(&users));
-        let secrets = change(&planned, before)?.of_tasks;
         let changes = secrets.changes > planned.observed.protection().task_secrets;
         let effect = match requested {
             _ if !changes => "The secrets stay as they are.".to_owned(),
-            SecretChange::Set(_) => format!("All agents get {secret}. No task restarts."),
-            SecretChange::Remove(_) => format!("All nodes lose {secret}. No task restarts."),
+            SecretChange::Set(secret) => {
+                format!("All agents get the secret {}. No task restarts.", secret_of(name, &secret.users))
+            }
+            SecretChange::Remove(users) => {
+                format!("All nodes lose the secret {}. No task restarts.", secret_of(name, users))
+            }
         };
         let plan = planned.plan();
         let effects = after_plan(&planned, &effect);
@@ -86,6 +86,10 @@ pub async fn change_secret(
         // The plan leaves out the nodes that others have made unreachable.
         let leaves_out_nodes = plan.unresolved_drift().next().is_some();
         if plan.is_empty() && !changes {
+            // A removal has nothing to do if it has run before, or if a user is misspelled.
+            if let SecretChange::Remove(users) = requested {
+                check_users(operation.desired.spec(), users)?;
+            }
             if leaves_out_nodes {
                 check_agents(operation).await?;
             }
@@ -102,36 +106,9 @@ pub async fn change_secret(
     changing.await
 }
 
-/// Returns the users whose secrets a change concerns. There are none if an earlier run has removed the secret.
-fn concerned_users(
-    secrets: &TaskSecrets,
-    name: &SecretName,
-    change: &SecretChange,
-) -> Result<BTreeSet<String>> {
-    let named = match change {
-        SecretChange::Set(secret) => return Ok(secret.users.clone()),
-        SecretChange::Remove(named) => named,
-    };
-    let Some(values) = secrets.values_of(name) else {
-        let message = format!("the cluster has no secret {name}");
-        return Err(UserError::new(message, "`mesostack secrets list` shows its secrets").into());
-    };
-    let owners = values.iter().flat_map(|value| value.users.iter().cloned()).collect::<BTreeSet<_>>();
-    if !named.is_empty() {
-        return Ok(&owners & named);
-    }
-    if values.len() > 1 {
-        let message =
-            format!("there are several secrets {name}{}, so nothing was removed", of_users(&owners));
-        return Err(UserError::new(message, "add `--user USER` for each user whose secret you mean").into());
-    }
-    Ok(owners)
-}
-
-/// Returns a text such as " of db and shop", or an empty text without users.
-pub fn of_users(users: &BTreeSet<String>) -> String {
-    let names = Vec::from_iter(users.iter().map(String::as_str));
-    if names.is_empty() { String::new() } else { format!(" of {}", names.join(" and ")) }
+/// Returns a text such as "token of db and shop".
+pub fn secret_of(name: &SecretName, users: &BTreeSet<String>) -> String {
+    format!("{name} of {}", Vec::from_iter(users.iter().map(String::as_str)).join(" and "))
 }
 
 /// Checks that the agents have each user of a secret.

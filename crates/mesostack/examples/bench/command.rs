@@ -7,6 +7,7 @@ use mesos::{
     Marathon,
     zookeeper::{NodeCounts, SrvrReply},
 };
+use mesostack_backup::Keys;
 use mesostack_backup::{Error, connections::Masters};
 use mesostack_cluster::{OperatorKey, lease::Lease};
 use mesostack_config::Spec;
@@ -14,7 +15,6 @@ use mesostack_messages::events::NullListener;
 use mesostack_node::{self as node, Condition, Members, NodeEndpoint, Status, protection::DataAccess};
 use mesostack_operations::{
     Journal, TimeBudget,
-    backup_keys::OwnKey,
     node_requests::Services,
     operation::{Command, Operation},
 };
@@ -50,8 +50,8 @@ impl Command for Rehearsal {
         Ok(Arc::new(self.nodes.clone()))
     }
 
-    fn own_key(&self) -> Option<OwnKey> {
-        None
+    async fn backup_keys(&self) -> miette::Result<Keys> {
+        Ok(Keys::default())
     }
 
     async fn acquire_lease(&self, _: &Operation<'_>) -> Result<Lease> {

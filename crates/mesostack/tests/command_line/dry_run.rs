@@ -93,7 +93,7 @@ fn no_dry_run_makes_a_writing_call() {
             1,
             "are simulated",
         ),
-        (&simulated, "secrets remove", &["a", "--dry-run"], 1, "are simulated"),
+        (&simulated, "secrets remove", &["a", "--user", "nobody", "--dry-run"], 1, "are simulated"),
         (&simulated, "credentials remove", &["ann", "--dry-run"], 1, "are simulated"),
         (&simulated, "apps deploy", &[DEFINITION, "--dry-run"], 1, "are simulated"),
         (&simulated, "apps scale", &["web", "2", "--dry-run"], 1, "are simulated"),

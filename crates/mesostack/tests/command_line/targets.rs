@@ -82,7 +82,7 @@ fn a_login_and_a_file_have_to_name_the_same_cluster() {
 #[test]
 fn in_a_shared_network_the_certificate_tells_whether_a_login_is_for_the_files_cluster() {
     let place = TestZone::at(Limits::NONE, 89);
-    place.add_shared_network(SharedNetwork::new("127.89.1.0/24".parse().unwrap(), false));
+    place.add_shared_network(SharedNetwork::new("127.89.1.0/24".parse().unwrap(), true));
     let file = fs::read_to_string(place.path("mesostack.toml")).unwrap();
     fs::write(place.path("mesostack.toml"), file + "\n[network]\nexisting = true\nname = 'shared'\n")
         .unwrap();

@@ -100,7 +100,7 @@ impl Sequence {
             }
             Command::Put(Item::Secret(name), value) => {
                 let change = match value {
-                    0 => SecretChange::Remove(BTreeSet::new()),
+                    0 => SecretChange::Remove(["nobody".to_owned()].into()),
                     _ => setting("nobody", &[value]),
                 };
                 change_secret(&operation, &name.parse().expect("a name"), &change)

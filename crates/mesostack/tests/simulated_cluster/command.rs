@@ -12,6 +12,7 @@ use std::{
 
 use async_trait::async_trait;
 use cloudstack::Client;
+use mesostack_backup::Keys;
 use mesostack_cluster::{
     Observed, OperatorKey, lease,
     lease::{Lease, LeaseRequest},
@@ -20,7 +21,6 @@ use mesostack_config::{Document, Spec};
 use mesostack_messages::events::{Event, Listener, NullListener, Outcome};
 use mesostack_operations::{
     Journal, TimeBudget,
-    backup_keys::OwnKey,
     node_requests::Services,
     operation::{Command, Operation},
 };
@@ -220,8 +220,8 @@ impl Command for TestCommand {
         Ok(self.nodes.clone())
     }
 
-    fn own_key(&self) -> Option<OwnKey> {
-        OwnKey::new(&OPERATOR.public_openssh(), &OPERATOR.private_openssh()?)
+    async fn backup_keys(&self) -> miette::Result<Keys> {
+        Ok(Keys::parse(&OPERATOR.private_openssh().expect("a key")))
     }
 
     async fn acquire_lease(&self, operation: &Operation<'_>) -> Result<Lease> {

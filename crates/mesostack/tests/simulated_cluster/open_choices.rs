@@ -1,6 +1,6 @@
 //! Unsafe conditions that the file does not name: a new cluster is refused, and an existing cluster keeps working.
 
-use mesostack_cluster::{OpenChoice, OperatorKey, Plan};
+use mesostack_cluster::{OpenChoice, Plan};
 use mesostack_operations::{backup_keys::default_recipients, commands::protect::Change};
 
 use crate::{
@@ -19,7 +19,7 @@ fn accepting(file: &str, risk: &str) -> String {
 }
 
 impl TestCluster {
-    async fn plan_of_apply(&self, file: &str) -> Plan {
+    pub(crate) async fn plan_of_apply(&self, file: &str) -> Plan {
         let command = TestCommand::of(self);
         let operation = command.operation(self, self.client(), file);
         Box::pin(preview(&operation)).await.expect("a plan").plan().clone()
@@ -78,29 +78,27 @@ async fn a_shared_network_needs_its_line_only_if_neighbours_can_pose_as_nodes() 
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_key_that_is_only_in_the_agent_needs_the_line_for_backups_or_a_second_key() {
+async fn a_key_that_is_only_in_the_agent_needs_the_line_for_backups() {
     let mut cluster = TestCluster::for_operations(stock_settings()).await;
-    cluster.key = OperatorKey { is_only_in_agent: true, ..cluster.key.clone() };
+    cluster.key.is_only_in_agent = true;
     cluster.assert_needs_line(file, "unencrypted_backups", OpenChoice::NoKeyForBackups).await;
 
-    let with_operators = |keys: &[&OperatorKey]| {
-        let lines = (1..).zip(keys).map(|(number, key)| format!("o{number} = '{}'\n", key.public));
-        format!("{}[access.operators]\n{}", file(1, 2), lines.collect::<String>())
-    };
-    let recipients = async |file: &str| {
-        let (_, desired, observed) = cluster.plan(&cluster.client(), file).await;
-        default_recipients(&desired, &observed).len()
-    };
-    let alone = with_operators(&[&cluster.key]);
-    assert_eq!(cluster.open_after_apply(&alone).await.unwrap(), [OpenChoice::NoKeyForBackups]);
-    assert_eq!(recipients(&alone).await, 0);
-
-    let with_colleague = with_operators(&[&cluster.key, &new_key()]);
-    assert_eq!(cluster.open_after_apply(&with_colleague).await.unwrap(), []);
-    assert_eq!(recipients(&with_colleague).await, 2);
-    assert_eq!(recipients(&accepting(&with_colleague, "unencrypted_backups")).await, 0);
-    let plan = cluster.plan_of_apply(&with_colleague).await.to_string();
-    assert!(plan.contains("your SSH key cannot decrypt backups"), "{plan}");
+    // The colleague's key can be in an agent too, so only the own key is a reason to encrypt.
+    let operators = format!(
+        "[access.operators]
+ada = '{}'
+bob = '{}'
+",
+        cluster.key.public,
+        new_key().public
+    );
+    let file = file(1, 2) + &operators;
+    assert_eq!(cluster.open_after_apply(&file).await.unwrap(), [OpenChoice::NoKeyForBackups]);
+    for (is_only_in_agent, recipients) in [(true, 0), (false, 2)] {
+        cluster.key.is_only_in_agent = is_only_in_agent;
+        let (_, desired, observed) = cluster.plan(&cluster.client(), &file).await;
+        assert_eq!(default_recipients(&desired, &observed).len(), recipients);
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -66,7 +66,7 @@ async fn the_logins_and_secrets_of_the_remaining_master_outlast_a_killed_recover
         for file in fs::read_dir(cluster.nodes.disks.folder()).unwrap().map(|file| file.unwrap().path()) {
             if file.to_string_lossy().contains("-before-recovery-") {
                 let text = String::from_utf8_lossy(&fs::read(&file).unwrap()).into_owned();
-                let is_encrypted = text.starts_with("age-encryption.org/") || text.contains("\"encrypted\":");
+                let is_encrypted = text.starts_with("age-encryption.org/");
                 assert!(is_encrypted && !text.contains(&before.0[0]), "{at}: {}", file.display());
             }
         }

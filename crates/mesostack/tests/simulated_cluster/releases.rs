@@ -10,7 +10,7 @@ use flate2::read::GzDecoder;
 use jiff::Timestamp;
 use mesostack_apps::GatewayLogin;
 use mesostack_backup::Keys;
-use mesostack_cluster::{OperatorKey, PlanOptions, SavedPlan, SnapshotOrigin, name_of_copy};
+use mesostack_cluster::{OpenChoice, OperatorKey, PlanOptions, SavedPlan, SnapshotOrigin, name_of_copy};
 use mesostack_messages::events::Outcome;
 use mesostack_operations::{
     commands::{
@@ -203,7 +203,8 @@ async fn the_backups_of_each_release_are_read_and_their_applications_are_restore
     let cluster = TestCluster::running(&file(1, 0)).await;
     for release in releases_since("8cac21e") {
         let stored = Stored::of(release);
-        let backup = read_backup(&stored.path("backup.tar.gz"), &Keys::default()).expect(release);
+        let keys = Keys::parse(&fs::read_to_string(stored.path("key")).unwrap_or_default().into());
+        let backup = read_backup(&stored.path("backup.tar.gz"), &keys).expect(release);
         assert!(backup.contents.nodes > 0, "{release}");
         cluster.nodes.applications.lock().unwrap().all.clear();
         let command = TestCommand::of(&cluster);
@@ -291,17 +292,15 @@ async fn the_zookeeper_of_an_earlier_cluster_needs_logins_only_after_apply_secur
     let cluster = stored.cluster("running").await;
     let file = stored.text("running/unchanged.toml");
     let requires_logins = || cluster.nodes.machines.lock().unwrap().zookeeper_requires_logins;
-    let has_remark = async || {
-        let (plan, ..) = cluster.plan(&cluster.client(), &file).await;
-        plan.remarks().iter().any(|remark| remark.contains("every task can write to ZooKeeper"))
-    };
+    let is_open =
+        async || cluster.plan_of_apply(&file).await.open_choices().contains(&OpenChoice::WritableZooKeeper);
     stored.apply(&cluster, "running/unchanged", &file).await.unwrap();
-    assert!(has_remark().await && !requires_logins());
+    assert!(is_open().await && !requires_logins());
     let command = TestCommand::of(&cluster);
     let secure = async || cluster.protect(&command, cluster.client(), &file, Change::ToFile).await;
     assert!(matches!(secure().await, Protected::Changed(_)));
     assert!(command.questions.borrow()[0].contains("ZooKeeper will refuse writes without a login"));
-    assert!(!has_remark().await && requires_logins());
+    assert!(!is_open().await && requires_logins());
     assert_eq!(secure().await, Protected::Unchanged);
 }
 
@@ -313,10 +312,10 @@ async fn the_nodes_of_earlier_releases_get_their_own_host_keys_only_from_apply_s
         let cluster = stored.cluster("running").await;
         let file = stored.text("running/unchanged.toml");
         let shown = stored.apply(&cluster, "running/unchanged", &file).await.unwrap();
-        assert!(
-            shown.contains("`mesostack apply --secure` keeps tasks from the user-data"),
-            "{release}: {shown}"
-        );
+        assert!(shown.contains("write `readable_host_keys = true` into [risks]"), "{release}: {shown}");
+        let accepting = format!("risks = {{ readable_host_keys = true, writable_zookeeper = true }}\n{file}");
+        assert_eq!(cluster.plan_of_apply(&accepting).await.open_choices(), []);
+        cluster.protect(&TestCommand::of(&cluster), cluster.client(), &accepting, Change::ToFile).await;
         assert!(cluster.nodes.host_keys.lock().unwrap().shown.is_empty(), "{release}");
         cluster.protect(&TestCommand::of(&cluster), cluster.client(), &file, Change::ToFile).await;
         cluster.own_host_keys(&file).await;

@@ -13,7 +13,7 @@ use mesostack_cluster::{
 use mesostack_config::{HostName, NodeName, Role};
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::protection::Secrets;
-use miette::Result;
+use miette::{Report, Result};
 
 use self::overview::{RecoverOverview, secrets_text};
 use super::{
@@ -21,8 +21,8 @@ use super::{
     restore::{self, Prepared, Restored, end_recovery, read_backup},
 };
 use crate::{
-    OBSERVE_TIMEOUT,
-    backup_keys::default_recipients,
+    Interrupted, OBSERVE_TIMEOUT,
+    backup_keys::{OperatorKeys, default_recipients, warn_of_plain_file},
     change::{Confirmed, Planned, Proposal, permit, running_image},
     check_machines_are_real, check_obstacles, kept_secrets,
     operation::Operation,
@@ -54,7 +54,7 @@ struct RemainingData {
     encryption: Encryption,
 }
 
-/// The keys of a recovery's files. These files are the only copy for a while, so they are encrypted only if this run can read them.
+/// The keys of a recovery's files.
 #[derive(Default)]
 struct Encryption {
     recipients: Vec<Recipient>,
@@ -62,13 +62,30 @@ struct Encryption {
 }
 
 impl Encryption {
-    fn of(operation: &Operation<'_>, observed: &Observed) -> Self {
-        let Some(own) = operation.command.own_key() else { return Self::default() };
+    /// Adds a key of the run to the operators' keys, so that only an interrupted recovery needs a private key as a file.
+    fn of_new_files(operation: &Operation<'_>, observed: &Observed) -> Self {
         let mut recipients = default_recipients(&operation.desired, observed);
+        let mut keys = Keys::default();
         if !recipients.is_empty() {
-            recipients.push(own.recipient);
+            recipients.push(keys.add_temporary());
         }
-        Self { recipients, keys: own.keys }
+        Self { recipients, keys }
+    }
+
+    /// Loads the operator's key if the backup of an interrupted recovery is encrypted, and checks that the key fits.
+    async fn of_earlier_files(operation: &Operation<'_>, observed: &Observed, backup: &Path) -> Result<Self> {
+        if !kept_secrets::is_encrypted(backup) {
+            return Ok(Self::default());
+        }
+        let no_key = |cause: Report| {
+            let message =
+                format!("the interrupted recovery cannot continue with {}: {cause}", backup.display());
+            let help = "name the file of an operator's Ed25519 or RSA key in MESOSTACK_SSH_KEY, or give the data up with --without-data";
+            if cause.is::<Interrupted>() { cause } else { UserError::new(message, help).into() }
+        };
+        let keys = operation.command.backup_keys().await.map_err(no_key)?;
+        operation.cancellable(restore::LONGEST, read_backup(backup, keys.clone())).await.map_err(no_key)?;
+        Ok(Self { recipients: OperatorKeys::of(&operation.desired, observed).recipients, keys })
     }
 }
 
@@ -80,11 +97,13 @@ impl RemainingData {
         request: RecoverRequest<'_>,
     ) -> Result<Self> {
         let interrupted = observed.record().interrupted_recovery.as_deref();
-        let encryption = Encryption::of(operation, observed);
+        let mut encryption = Encryption::of_new_files(operation, observed);
         let backup = if request.without_data {
             None
         } else if let Some(file) = interrupted {
-            Some(saved_earlier(file, request.folder)?)
+            let file = saved_earlier(file, request.folder)?;
+            encryption = Encryption::of_earlier_files(operation, observed, &file).await?;
+            Some(file)
         } else if masters_in(operation, observed, MachineState::Running).is_empty() {
             None
         } else {
@@ -92,7 +111,14 @@ impl RemainingData {
         };
 
         // The secrets that an interrupted recovery has saved count even if the user now gives the data up.
-        let secrets_beside = backup.clone().or_else(|| saved_earlier(interrupted?, request.folder).ok());
+        let mut secrets_beside = backup.clone();
+        if backup.is_none()
+            && let Some(file) = interrupted.and_then(|file| saved_earlier(file, request.folder).ok())
+            && let Ok(earlier) = Encryption::of_earlier_files(operation, observed, &file).await
+        {
+            encryption = earlier;
+            secrets_beside = Some(file);
+        }
         let mut secrets = match &secrets_beside {
             Some(file) => kept_secrets::load(file, &encryption.keys)?,
             None => None,
@@ -237,8 +263,7 @@ async fn create_masters(
         return Err(error);
     }
     let keys = data.encryption.keys.clone();
-    let backup = operation.cancellable(restore::LONGEST, read_backup(file, keys.clone())).await;
-    let backup = backup.map_err(kept_secrets::with_advice_on_key)?;
+    let backup = operation.cancellable(restore::LONGEST, read_backup(file, keys.clone())).await?;
     let request = restore::RestoreRequest { file, backup: &backup, folder, destroy_volumes: false };
     let planned = restore::checked_plan(operation).await?;
     let prepared = Prepared::new(operation, &planned.observed, request, keys).await?;
@@ -361,6 +386,9 @@ async fn save(
     let taken = operation
         .cancellable(OBSERVE_TIMEOUT, async { Ok(source.take_without_quorum(&file, recipients).await) })
         .await?;
+    if taken.is_ok() && recipients.is_empty() {
+        warn_of_plain_file(operation, &file);
+    }
     Ok(taken.map(|taken| taken.file).map_err(|error| {
         let help = "start the machines of the remaining masters, or give the data up with --without-data";
         UserError::new("the data of the remaining masters could not be saved, and nothing was changed", help)

@@ -41,6 +41,7 @@ use tokio::time::Instant;
 
 use self::overview::RestoreOverview;
 use crate::{
+    backup_keys::{default_recipients, warn_of_plain_file},
     change::{Confirmed, Planned, Proposal, permit},
     node_requests::Services,
     operation::Operation,
@@ -286,7 +287,7 @@ impl<'a> Prepared<'a> {
     ) -> Result<Option<PathBuf>> {
         let command = operation.command;
         let cluster = operation.desired.cluster();
-        let recipients = crate::backup_keys::default_recipients(&operation.desired, observed);
+        let recipients = default_recipients(&operation.desired, observed);
         let name = backup::default_name(
             &format!("{cluster}-before-restore"),
             Timestamp::now(),
@@ -297,6 +298,9 @@ impl<'a> Prepared<'a> {
         match source.write_backup(&file, ClusterPart::default(), &recipients).boxed_local().await {
             Ok(Taken { file, .. }) => {
                 command.note(&format!("the present state is saved in {}", file.display()));
+                if recipients.is_empty() {
+                    warn_of_plain_file(operation, &file);
+                }
                 Ok(Some(file))
             }
             Err(backup::Error::NoLeader) => {

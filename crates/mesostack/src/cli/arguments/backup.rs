@@ -27,7 +27,7 @@ pub(crate) struct Backup {
     /// With --snapshots: only show which snapshots would be taken and deleted
     #[arg(long, requires = "snapshots")]
     pub(crate) dry_run: bool,
-    /// Fail if the whole backup cannot be encrypted, whatever [risks] says
+    /// Encrypt the whole backup to the other operators' keys even if your own key cannot decrypt
     #[arg(long, conflicts_with = "check")]
     pub(crate) encrypt: bool,
     /// Encrypt to this public key of SSH or age besides the operators' keys, or to the keys in this file; can be used several times

@@ -73,13 +73,13 @@ pub(crate) enum Secrets {
         #[command(flatten)]
         options: OperationOptions,
     },
-    /// Remove a secret from the masters and from every agent
+    /// Remove a user's secret from the masters and from every agent
     Remove {
         /// Name of the secret
         #[arg(value_parser = SecretName::of_secret)]
         name: SecretName,
-        /// Remove only this user's secret. Needed if several secrets have the name. Repeat the option for several users
-        #[arg(long)]
+        /// The user who loses the secret. Repeat the option for several users
+        #[arg(long, required = true)]
         user: Vec<String>,
         #[command(flatten)]
         options: OperationOptions,

@@ -127,13 +127,12 @@ pub(super) async fn print_outcome(
     if let Some(applied) = applied {
         let result = json!({ "cluster": plan.cluster(), "changed": true, "applied": applied, "remains": remains, "open_choices": open_choices });
         run.print_result(&result, || text(plan.cluster(), &applied) + &addresses(&planned, &applied, scope))?;
-        if plan.leaves_differences() {
-            let mut lines = remains.iter().map(|drift| format!("\n  {drift}")).collect::<String>();
-            lines.extend(open_choices.iter().map(|choice| format!("\n{choice}")));
+        if !remains.is_empty() {
+            let lines = remains.iter().map(|drift| format!("\n  {drift}")).collect::<String>();
             run.print_note(&format!("the cluster still differs from the file:{lines}"));
         }
     } else {
-        let problems = if scope == Scope::Cluster && !differs {
+        let problems = if scope == Scope::Cluster && remains.is_empty() {
             health_problems(terminal, &planned.observed).await?
         } else {
             None
@@ -146,6 +145,10 @@ pub(super) async fn print_outcome(
         if let Some(problems) = &problems {
             run.print_note(&health_text(problems));
         }
+    }
+    // A warning is also printed with `--quiet`.
+    for choice in open_choices {
+        run.warn(format!("open choice: {}: {}", choice.message(), choice.help()));
     }
     Ok(if differs { Exit::Failed } else { Exit::Done })
 }

@@ -8,9 +8,8 @@ use std::{
 
 use jiff::Timestamp;
 use mesostack_backup::{self as backup, Summary};
-use mesostack_config::Risk;
 use mesostack_operations::{
-    backup_keys::default_recipients,
+    backup_keys::own_cannot_decrypt,
     commands::backup::{BackupRequest, DiskSnapshots, MissingPart, Written, take_backup},
 };
 use serde::Serialize;
@@ -64,9 +63,7 @@ pub(super) async fn backup(run: &Run, arguments: Backup) -> miette::Result<Exit>
     if let Some(deleted) = observed.deleted_tags() {
         run.warn(deleted.with_its_help());
     }
-    let has_recipients = !default_recipients(&operation.desired, &observed).is_empty()
-        || !recipients.is_empty() && !operation.desired.spec().accepts(Risk::UnencryptedBackups);
-    let encrypts_all = arguments.encrypt || has_recipients;
+    let encrypts_all = arguments.encrypt || !recipients.is_empty() || !own_cannot_decrypt(&operation.desired);
     let name = backup::default_name(operation.desired.cluster(), Timestamp::now(), encrypts_all);
     let request = BackupRequest { file: &target(arguments.backup, &name)?, recipients, encrypts_all };
     let snapshots = if arguments.snapshots {

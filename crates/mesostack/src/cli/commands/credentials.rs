@@ -97,7 +97,8 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
         }
         Some(Logins::List) => list(run).await?,
         Some(Logins::Add { name, kind, group, may_become_root, files, options }) => {
-            let confined_group = (matches!(kind, Kind::Deploy) && !may_become_root).then(|| group.clone().unwrap_or_default());
+            let confined_group =
+                (matches!(kind, Kind::Deploy) && !may_become_root).then(|| group.clone().unwrap_or_default());
             let change = match (LoginKind::from(kind), group) {
                 (kind, None) => LoginChange::Add(name.clone(), kind),
                 (LoginKind::Deploy, Some(group)) => LoginChange::AddForGroup(name.clone(), group),
@@ -167,11 +168,18 @@ async fn check_confined(run: &Run, name: &LoginName, group: &LoginGroup) -> miet
     }
     read.secrets.logins.add(name, LoginKind::Deploy, group);
     let Some(access) = read.root_logins(run).await?.ways.remove(name) else { return Ok(()) };
+    let is_unknown = matches!(access, RootAccess::NodesBehind(_) | RootAccess::NotReviewed);
     let safe_way = match access {
         RootAccess::ByKind => "a confined login needs `--group` with the group of a team".to_owned(),
         other => other.to_string(),
     };
-    let message = format!("the login {name} was not added, since it could become root on the agents, and read all secrets");
+    if is_unknown {
+        let message = format!("the login {name} was not added, since its limits could not be checked");
+        return Err(UserError::new(message, safe_way).into());
+    }
+    let message = format!(
+        "the login {name} was not added, since it could become root on the agents, and read all secrets"
+    );
     Err(UserError::new(message, format!("{safe_way}. Or allow that with --may-become-root")).into())
 }
 

@@ -12,7 +12,7 @@ use mesostack_node::{
     TASK_SECRETS_FOLDER,
     protection::{SecretName, TaskSecret},
 };
-use mesostack_operations::commands::task_secrets::{SecretChange, change_secret, of_users};
+use mesostack_operations::commands::task_secrets::{SecretChange, change_secret, secret_of};
 use serde_json::{Value, json};
 use zeroize::Zeroizing;
 
@@ -67,7 +67,7 @@ async fn change(
         }
         SecretChange::Remove(users) => (
             described(&name, &TaskSecret::new(BTreeSet::new(), b"")),
-            format!("the cluster has no secret {name}{} any more", of_users(users)),
+            format!("the cluster has no secret {} any more", secret_of(&name, users)),
         ),
     };
     result["changed"] = changed.into();

@@ -10,11 +10,11 @@ pub(super) mod table;
 use std::{net::Ipv4Addr, sync::Arc};
 
 use async_trait::async_trait;
+use mesostack_backup::Keys;
 use mesostack_cluster::{Limits, Observed, OperatorKey, Plan, find_or_make_key, lease::Lease};
 use mesostack_config::Spec;
 use mesostack_operations::{
     Journal, OBSERVE_TIMEOUT,
-    backup_keys::OwnKey,
     node_requests::Services,
     operation::{Command, Operation},
 };
@@ -82,9 +82,8 @@ impl Command for Terminal<'_> {
         Ok(Arc::new(self.cluster.nodes_with(&spec.access)?))
     }
 
-    fn own_key(&self) -> Option<OwnKey> {
-        let identity = self.cluster.identity.get()?;
-        OwnKey::new(&identity.public_openssh(), &identity.private_openssh()?)
+    async fn backup_keys(&self) -> miette::Result<Keys> {
+        super::cluster::backup_keys::load(self.run, None).await
     }
 
     async fn acquire_lease(&self, operation: &Operation<'_>) -> miette::Result<Lease> {

@@ -9,7 +9,10 @@ const OTHER_OPTIONS: &[(&str, &str)] = &[
     ("adopt", "--state --network --node --host-key"),
     ("apply", "--remove --replace-rules --only"),
     ("backup", "--check --identity --dry-run --recipient"),
-    ("credentials add", "--kind --group --may-become-root --certificate --password --curl --login-file --address"),
+    (
+        "credentials add",
+        "--kind --group --may-become-root --certificate --password --curl --login-file --address",
+    ),
     ("heal", "--plan --unit"),
     ("restore", "--allow-outage --identity --destroy-volumes"),
     ("secrets set", "--from"),

@@ -139,8 +139,11 @@ fn snapshots_of_backup(
     let snapshots = if backup.snapshots.is_empty() {
         newest_snapshots(cluster, observed, Some(backup.created), None)
     } else {
-        // A snapshot that cannot be found has been deleted.
-        named_snapshots(observed, &backup.snapshots).unwrap_or_default()
+        // The snapshot of an agent without the application may be deleted. A missing instance is refused later.
+        let all = observed.snapshots.by_agent.values().flatten();
+        let mut ids = backup.snapshots.clone();
+        ids.retain(|id| all.clone().any(|snapshot| snapshot.has_id_or_name(id)));
+        named_snapshots(observed, &ids)?
     };
     if snapshots.is_empty() {
         return Err(Refused::NoSnapshotOfBackup { time: time_text(backup.created) });

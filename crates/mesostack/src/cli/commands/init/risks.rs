@@ -1,9 +1,10 @@
 //! Asks for the lines of `[risks]` without which `apply` would refuse the new cluster. No such line is written unasked.
 
 use mesostack_backup::Recipient;
-use mesostack_cluster::OpenChoice;
+use mesostack_cluster::{OpenChoice, find_key};
 use mesostack_config::expand_path;
 use mesostack_operations::lacks_tls;
+use remote::KeyError;
 use url::Url;
 
 use super::{access::private_key_file, interview::Interview, printable};
@@ -15,9 +16,11 @@ pub(super) async fn of_this_computer(interview: &mut Interview<'_>, api: Option<
     if api.or(written.as_ref()).is_some_and(lacks_tls) {
         require(interview, &OpenChoice::ApiWithoutTls).await?;
     }
-    let key = public_key(&expand_path(private_key_file(interview)));
+    let file = expand_path(private_key_file(interview));
+    let needs_agent = matches!(find_key(&file), Err(KeyError::Public { .. } | KeyError::SecurityKey { .. }));
+    let has_wrong_type = public_key(&file).is_some_and(|key| Recipient::new("", &key).is_none());
     let has_operators = interview.proposal.values().any(|(key, _)| key.starts_with("access.operators"));
-    if !has_operators && key.is_some_and(|key| Recipient::new("", &key).is_none()) {
+    if !has_operators && (needs_agent || has_wrong_type) {
         require(interview, &OpenChoice::NoKeyForBackups).await?;
     }
     Ok(())

@@ -117,7 +117,8 @@ fn a_named_backup_chooses_the_snapshots_unless_an_option_does() {
     assert_eq!(chosen(SavedData { before: Some(time(20)), ..taken.clone() }).unwrap(), "mesos-agent-1@20");
     let snapshots = vec!["mesos-agent-1@20".to_owned()];
     assert_eq!(chosen(SavedData { snapshots, ..taken }).unwrap(), "mesos-agent-1@20");
-    for lacking in [of_backup(9, &[]), of_backup(21, &["mesos-agent-1@10", "deleted"])] {
+    assert_eq!(chosen(of_backup(21, &["mesos-agent-1@10", "deleted"])).unwrap(), "mesos-agent-1@10");
+    for lacking in [of_backup(9, &[]), of_backup(21, &["deleted"])] {
         assert!(matches!(chosen(lacking), Err(Refused::NoSnapshotOfBackup { .. })));
     }
 }
