@@ -124,6 +124,7 @@ impl Keys {
     }
 
     /// Adds a new key that exists only in this value, and returns its public key.
+    #[expect(deprecated, reason = "age does not mix its post-quantum keys with the operators' SSH keys")]
     pub fn add_temporary(&mut self) -> Recipient {
         let key = age::x25519::Identity::generate();
         let recipient = Recipient { name: "a key of the run".to_owned(), key: Arc::new(key.to_public()) };

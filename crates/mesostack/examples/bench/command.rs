@@ -50,7 +50,7 @@ impl Command for Rehearsal {
         Ok(Arc::new(self.nodes.clone()))
     }
 
-    async fn backup_keys(&self) -> miette::Result<Keys> {
+    async fn backup_keys(&self) -> Result<Keys> {
         Ok(Keys::default())
     }
 

@@ -220,7 +220,7 @@ impl Command for TestCommand {
         Ok(self.nodes.clone())
     }
 
-    async fn backup_keys(&self) -> miette::Result<Keys> {
+    async fn backup_keys(&self) -> Result<Keys> {
         Ok(Keys::parse(&OPERATOR.private_openssh().expect("a key")))
     }
 

@@ -18,7 +18,6 @@ use crate::{
     data_disks::file_with_disks,
     request::Request,
     rewritten_replies::RewrittenReplies,
-    snapshots::file_with_snapshots,
     test_cluster::{TestCluster, file, stock_settings},
 };
 
@@ -190,21 +189,12 @@ async fn encryption_without_kvm_is_found_before_the_image_is_built() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_file_with_snapshots_gets_a_disk_offering_without_encryption() {
-    let cluster = zone(&[]).await;
-    create_encrypted_disk_offering(&cluster).await;
-    let (_, _, observed) = cluster.plan(&cluster.client(), file_with_snapshots(1)).await;
-    let chosen = observed.data_disks.offerings.values().flatten().next().expect("an offering");
-    assert_ne!(chosen.reference.name, "A safe");
-}
-
-#[tokio::test(start_paused = true)]
-async fn an_encrypted_disk_offering_is_neither_chosen_nor_accepted_without_kvm() {
+async fn an_encrypted_disk_offering_is_not_chosen_and_is_accepted_only_with_kvm() {
     for (cluster, is_kvm) in [(zone(&[]).await, true), (TestCluster::new().await, false)] {
         create_encrypted_disk_offering(&cluster).await;
         let (_, _, observed) = cluster.plan(&cluster.client(), file_with_disks(1)).await;
         let chosen = observed.data_disks.offerings.values().flatten().next().expect("an offering");
-        assert_eq!(chosen.reference.name == "A safe", is_kvm);
+        assert_ne!(chosen.reference.name, "A safe");
         let plan = plan_of(&cluster, file_with_disks(1) + "data_disk_offering = 'A safe'\n").await;
         if is_kvm {
             assert_eq!(plan.obstacles(), []);

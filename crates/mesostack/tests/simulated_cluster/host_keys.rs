@@ -7,7 +7,7 @@ use std::{
 };
 
 use cloudstack::{Client, JobLength, resource::RestoreVirtualMachine};
-use mesostack_cluster::{Observed, host_key_tag};
+use mesostack_cluster::{Observed, OpenChoice, host_key_tag};
 use mesostack_node::{HostKeyChange, NodeEndpoint};
 use mesostack_operations::commands::{
     protect::{Change, Protected, protect},
@@ -165,10 +165,10 @@ async fn a_first_apply_that_is_killed_ends_with_own_keys() {
 async fn an_older_cluster_gets_new_keys_from_apply_secure_after_its_plan_has_named_the_exported_files() {
     let file = &file(3, 1);
     let cluster = TestCluster::with_keys_of_user_data(file).await;
-    let (plan, ..) = cluster.plan(&cluster.client(), file).await;
+    let plan = cluster.plan_of_apply(file).await;
     let exports = "`mesostack export ssh-config`, `known-hosts` and `ansible` become outdated";
-    assert!(plan.is_empty() && plan.remarks().concat().contains("host key of 4 nodes"), "{plan}");
-    assert!(plan.remarks().concat().contains(exports), "{plan}");
+    let [OpenChoice::ReadableHostKeys { host_names }] = plan.open_choices() else { panic!("{plan}") };
+    assert!(plan.is_empty() && host_names.len() == 4 && plan.to_string().contains(exports), "{plan}");
 
     cluster.stop_machine("mesos-agent-1").await;
     let changes = cluster.nodes.change_counts();
@@ -196,8 +196,11 @@ async fn a_node_that_is_away_keeps_no_other_node_from_its_new_key() {
     let failed =
         Box::pin(protect(&command.operation(&cluster, cluster.client(), file), Change::ToFile)).await;
     assert!(format!("{:?}", failed.unwrap_err()).contains("agent-1"));
-    let (plan, ..) = cluster.plan(&cluster.client(), file).await;
-    assert!(plan.is_empty() && plan.remarks().concat().contains("host key of 1 node "), "{plan}");
+    let plan = cluster.plan_of_apply(file).await;
+    assert!(
+        plan.is_empty() && plan.to_string().contains("in the user-data of mesos-agent-1, where"),
+        "{plan}"
+    );
     cluster.nodes.unreachable.lock().expect("no panic").clear();
     cluster.protect(&command, cluster.client(), file, Change::ToFile).await;
     assert_eq!(cluster.own_host_keys(file).await.len(), 3);

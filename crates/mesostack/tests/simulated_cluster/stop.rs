@@ -201,6 +201,7 @@ async fn a_stop_that_reaches_no_master_changes_nothing() {
 async fn a_stopped_cluster_keeps_its_earlier_snapshots_and_gets_new_ones_after_the_start() {
     let file = file_with_snapshots(2);
     let cluster = TestCluster::running(&file).await;
+    cluster.scheduler(|scheduler| scheduler.keeps_drained_agents = true);
     let snapshots = async || {
         let listed = cluster.client().list(&ListSnapshots::new()).await.expect("a list");
         BTreeSet::from_iter(listed.into_iter().map(|snapshot| snapshot.id))

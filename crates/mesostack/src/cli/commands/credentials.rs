@@ -313,7 +313,7 @@ fn write_curl_config(path: &Path, login: &str, certificate: &str) -> std::io::Re
     std::fs::write(&certificate_path, certificate)?;
     // curl reads backslashes and quotes in these texts as escapes.
     let quoted = certificate_path.to_string_lossy().replace('\\', "\\\\").replace('"', "\\\"");
-    write_whole(&path, &format!("user = \"{login}\"\ncacert = \"{quoted}\"\n"), 0o600)
+    write_whole(&path, format!("user = \"{login}\"\ncacert = \"{quoted}\"\n"), 0o600)
 }
 
 async fn read(run: &Run) -> miette::Result<ProtectedCluster> {

@@ -145,7 +145,8 @@ async fn no_task_ends_during_a_running_snapshot() {
 
 #[tokio::test(start_paused = true)]
 async fn no_task_ends_right_before_the_snapshot_of_a_policy() {
-    for change in CHANGES {
+    // `stop` pauses the policy instead.
+    for change in CHANGES.into_iter().filter(|change| !matches!(change, Change::Stop)) {
         let scene = Scene::new(stock_settings(), hourly_file(2)).await;
         scene.cluster.wait_for_minute(7).await;
         let end = scene.cluster.zone.now() + 42 * MINUTE;
