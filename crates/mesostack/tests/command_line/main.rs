@@ -24,6 +24,7 @@ mod pages;
 mod plans;
 mod private_keys;
 mod public_keys;
+mod risks;
 mod settings;
 mod shared_networks;
 mod simulated_machines;

@@ -146,9 +146,17 @@ pub(super) async fn print_outcome(
             run.print_note(&health_text(problems));
         }
     }
-    // A warning is also printed with `--quiet`.
-    for choice in open_choices {
-        run.warn(format!("open choice: {}: {}", choice.message(), choice.help()));
+    if !open_choices.is_empty() {
+        let lines = open_choices
+            .iter()
+            .map(|choice| {
+                format!(
+                    "
+{choice}"
+                )
+            })
+            .collect::<String>();
+        run.print_failure(&format!("all other work is done, and these choices are open:{lines}"));
     }
     Ok(if differs { Exit::Failed } else { Exit::Done })
 }

@@ -232,6 +232,13 @@ impl Run {
         self.progress.listener().on_event(Event::Warning { message: message.into() });
     }
 
+    /// Prints why a command fails after its result, also with `--quiet`. With `--json`, the result has to say that.
+    pub(crate) fn print_failure(&self, text: &str) {
+        if !self.options.json {
+            let _ = writeln!(std::io::stderr(), "{text}");
+        }
+    }
+
     /// Prints a note for the user to standard error.
     pub(crate) fn print_note(&self, text: &str) {
         if !self.options.quiet && !self.options.json {

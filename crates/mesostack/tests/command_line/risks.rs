@@ -1,0 +1,68 @@
+//! The lines of `[risks]`: `init` names them, and an existing cluster fails `apply` until its file has them.
+
+use std::{fs, process::Command};
+
+use devcloud::{Limits, Networking, SharedNetwork};
+
+use super::{
+    first_steps::{edit_file, say},
+    test_zone::TestZone,
+};
+
+fn init(zone: &TestZone, values: &[&str]) -> (i32, String) {
+    let url = format!("cloud.api_url={}", zone.url);
+    let always = [url.as_str(), "access.allow=192.0.2.1", "access.private_key=key"];
+    let values = always.iter().chain(values).flat_map(|value| ["--set", value]);
+    say(zone, &["init", "--yes", "--out", "new.toml"].into_iter().chain(values).collect::<Vec<_>>())
+}
+
+/// Checks that `init` writes a file only with the option for this risk.
+fn assert_needs_option(zone: &TestZone, values: &[&str], risk: &str) {
+    let option = format!("risks.{risk}=true");
+    let (code, text) = init(zone, values);
+    assert!(code == 1 && text.contains(&format!("--set {option}")), "{text}");
+    assert!(!zone.path("new.toml").exists());
+    let (code, text) = init(zone, &[values, &[option.as_str()]].concat());
+    assert_eq!(code, 0, "{text}");
+    assert!(fs::read_to_string(zone.path("new.toml")).unwrap().contains(&format!("\n{risk} = true")));
+}
+
+#[test]
+fn a_shared_network_without_security_groups_needs_its_line_from_init_on() {
+    let network = SharedNetwork::new(SharedNetwork::DEFAULT_RANGE, false);
+    let zone = TestZone::with_shared_network(Networking::Advanced, network);
+    assert_needs_option(
+        &zone,
+        &["network.existing=true", "network.name=shared"],
+        "neighbours_can_pose_as_nodes",
+    );
+    fs::rename(zone.path("new.toml"), zone.path("mesostack.toml")).unwrap();
+    let apply = ["apply", "--only", "infrastructure", "--yes", "--quiet"];
+    let (with, without) = ("pose_as_nodes = true", "pose_as_nodes = false");
+    let advice = "write `neighbours_can_pose_as_nodes = true` into [risks]";
+
+    edit_file(&zone, with, without);
+    for command in [&apply[..], &["image", "build"]] {
+        let (code, text) = say(&zone, command);
+        assert!(code == 1 && text.contains(advice), "{text}");
+    }
+
+    edit_file(&zone, without, with);
+    assert_eq!(say(&zone, &apply).0, 0);
+
+    edit_file(&zone, with, without);
+    let (code, text) = say(&zone, &apply);
+    assert!(code == 1 && text.contains("these choices are open") && text.contains(advice), "{text}");
+    let (code, text) = say(&zone, &["plan", "--only", "infrastructure"]);
+    assert!(code == 2 && text.contains("differs from the file, 1 open choice"), "{text}");
+}
+
+#[test]
+fn init_names_the_line_for_a_key_that_cannot_decrypt() {
+    let zone = TestZone::with(Limits::CLOUDSTACK);
+    let mut keygen = Command::new("ssh-keygen");
+    assert!(
+        keygen.args(["-q", "-t", "ecdsa", "-N", "", "-f"]).arg(zone.path("key")).status().unwrap().success()
+    );
+    assert_needs_option(&zone, &[], "unencrypted_backups");
+}
