@@ -89,7 +89,9 @@ save_plan infrastructure more-agents 's/^agents = 1/agents = 2/'
 "$program" apply --yes
 
 if help_has --login-file credentials; then
-    "$program" credentials add ci --kind deploy --group /shop --may-become-root --login-file stored/ci.login --yes >/dev/null
+    unconfined=()
+    ! help_has --may-become-root credentials add || unconfined=(--may-become-root)
+    "$program" credentials add ci --kind deploy --group /shop "${unconfined[@]}" --login-file stored/ci.login --yes >/dev/null
 fi
 if help_has --snapshots backup; then
     # No login can have this name, so the secrets get version 6.

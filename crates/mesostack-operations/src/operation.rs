@@ -1,6 +1,6 @@
 //! What all commands share while they run: the client, the wanted cluster, the lease and the way to the user.
 
-use std::{fmt, net::Ipv4Addr, sync::Arc, time::Duration};
+use std::{fmt, net::Ipv4Addr, path::Path, sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use cloudstack::Client;
@@ -73,11 +73,11 @@ pub trait Command: fmt::Debug {
         None
     }
 
-    /// Loads the operator's private key for an encrypted file. The user can be asked for its passphrase.
+    /// Loads the private key for an encrypted file: that in `identity`, or else the operator's. The user can be asked for a passphrase.
     ///
     /// # Errors
     /// This computer has no file with a key that can decrypt.
-    async fn backup_keys(&self) -> Result<Keys>;
+    async fn backup_keys(&self, file: &Path, identity: Option<&Path>) -> Result<Keys>;
 
     /// Creates the operator's key for the first apply. [`Self::nodes`] uses that key afterwards.
     ///

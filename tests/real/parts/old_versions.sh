@@ -68,7 +68,7 @@ cures_old_versions() {
     check "status names the exits and their cause" within 600 ends_with 3 "is out of range" mesostack status
     check "heal does not call the cluster healthy" within 120 ends_with 3 "is out of range" mesostack heal --dry-run
     check "heal names the cure" ends_with 3 "mesostack apply" mesostack heal --yes
-    need "apply" mesostack apply --yes
+    need "apply" ends_with 1 "all other work is done" mesostack apply --yes
     check "the old versions are deleted" has_fewer_versions_than 200
     check "all works after the cure" all_still_works
     on_masters systemctl stop mesostack-upkeep.timer
@@ -80,7 +80,7 @@ cures_old_versions() {
 
 closes_zookeeper() {
     local login
-    check "plan names the open ZooKeeper" ends_with 0 "every task can write to ZooKeeper" mesostack plan
+    check "plan names the open ZooKeeper" ends_with 2 "every task can write to ZooKeeper" mesostack plan
     check "audit finds it" ends_with 3 "every task can write to ZooKeeper" mesostack audit
     check "apply --secure restarts nothing" restarts_only 'mesostack-(scheduler|upkeep).*' mesostack apply --secure --yes
     for path in /new /mesostack-jobs/new /zookeeper/new /marathon/new /mesos/new; do

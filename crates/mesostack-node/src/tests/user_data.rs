@@ -69,7 +69,6 @@ fn a_node_configured_at_boot_gets_the_files_that_ssh_would_deliver_except_the_la
     for node in [&spec.masters()[0], &spec.agents()[0]] {
         let text = user_data_for_file(&spec, node, Some(&facts()), &HostKeyPair::generate());
         let config = parsed(text.expose_secret());
-        println!("{}: {} bytes", node.name(), text.expose_secret().len());
         let [file] = config["write_files"].as_array().unwrap().as_slice() else { panic!("{config}") };
         // YAML readers may parse a number as decimal or as octal.
         assert_eq!(file["permissions"], "0600");

@@ -147,6 +147,8 @@ fn recipients(
     observed: &Observed,
     request: BackupRequest<'_>,
 ) -> Result<Vec<Recipient>> {
+    // A missing private key is the cause if no recipient is left.
+    operation.nodes()?;
     let OperatorKeys { mut recipients, warnings } = OperatorKeys::of(&operation.desired, observed);
     for warning in warnings {
         warn(operation, warning);

@@ -69,7 +69,11 @@ impl Revocation {
 fn new_files(spec: &Spec, secrets: &Secrets) -> Vec<String> {
     let mut lines = Vec::new();
     for (name, login) in secrets.logins.iter() {
-        let option = if login.kind == LoginKind::Framework { "--password" } else { "--login-file" };
+        let option = match login.kind {
+            LoginKind::Framework => "--password",
+            LoginKind::ReadOnly => "--login-file FILE, or for Prometheus --password FILE --curl",
+            LoginKind::Full | LoginKind::Deploy => "--login-file",
+        };
         lines.push(format!(
             "the login {name} ({}): mesostack credentials --login {name} {option} FILE",
             login.kind

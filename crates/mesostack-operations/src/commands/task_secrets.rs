@@ -59,7 +59,16 @@ pub async fn change_secret(
         let mut planned =
             plan(operation, &operation.desired, operation.observe(&operation.desired).await?).await?;
         operation.check(&mut planned, APPLY_FIRST).await?;
-        let secrets = change(&planned, read_secrets(operation, &planned).await?)?.of_tasks;
+        let before = read_secrets(operation, &planned).await?;
+        let is_unfinished = before.of_tasks.changes > planned.observed.protection().task_secrets;
+        // A user without the secret is misspelled, or has lost the secret in an earlier run.
+        if let SecretChange::Remove(users) = requested
+            && !is_unfinished
+        {
+            let lacking = users.iter().filter(|user| before.of_tasks.of_user(name, user).is_none());
+            check_users(operation.desired.spec(), &lacking.cloned().collect())?;
+        }
+        let secrets = change(&planned, before)?.of_tasks;
         if secrets.values_of(name).is_none() {
             let message = format!("the cluster has no secret {name}");
             return Err(UserError::new(message, "`mesostack secrets list` shows its secrets").into());
@@ -86,10 +95,6 @@ pub async fn change_secret(
         // The plan leaves out the nodes that others have made unreachable.
         let leaves_out_nodes = plan.unresolved_drift().next().is_some();
         if plan.is_empty() && !changes {
-            // A removal has nothing to do if it has run before, or if a user is misspelled.
-            if let SecretChange::Remove(users) = requested {
-                check_users(operation.desired.spec(), users)?;
-            }
             if leaves_out_nodes {
                 check_agents(operation).await?;
             }

@@ -50,7 +50,7 @@ impl Command for Rehearsal {
         Ok(Arc::new(self.nodes.clone()))
     }
 
-    async fn backup_keys(&self) -> Result<Keys> {
+    async fn backup_keys(&self, _: &Path, _: Option<&Path>) -> Result<Keys> {
         Ok(Keys::default())
     }
 

@@ -220,7 +220,7 @@ impl Command for TestCommand {
         Ok(self.nodes.clone())
     }
 
-    async fn backup_keys(&self) -> Result<Keys> {
+    async fn backup_keys(&self, _: &Path, _: Option<&Path>) -> Result<Keys> {
         Ok(Keys::parse(&OPERATOR.private_openssh().expect("a key")))
     }
 

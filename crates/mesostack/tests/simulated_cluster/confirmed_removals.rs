@@ -52,7 +52,8 @@ async fn a_recovery_removes_no_agent_that_its_file_lacks() {
     let cluster = TestCluster::running(&file(3, 2)).await;
     cluster.lose_masters().await;
     let command = TestCommand::of(&cluster);
-    let request = recover::RecoverRequest { folder: cluster.nodes.disks.folder(), without_data: true };
+    let request =
+        recover::RecoverRequest { folder: cluster.nodes.disks.folder(), without_data: true, identity: None };
     let operation = command.operation(&cluster, cluster.client(), &file(3, 1));
     Box::pin(recover(&operation, request)).await.expect("a recovery").expect("a confirmation");
     let shown = command.shown.take();

@@ -104,7 +104,8 @@ async fn one_command_writes_the_tags_back_in_each_kind_of_network_and_no_other_c
             Box::pin(protect(&operation, Change::NewPasswords { all: true })).await,
             "repair-tags",
         );
-        let request = recover::RecoverRequest { folder: zone.nodes.disks.folder(), without_data: true };
+        let request =
+            recover::RecoverRequest { folder: zone.nodes.disks.folder(), without_data: true, identity: None };
         assert_refused(Box::pin(recover(&operation, request)).await, "repair-tags");
         assert_eq!(resources_by_id(&zone).await, before);
 

@@ -76,7 +76,7 @@ async fn a_dry_run_shows_an_operation_and_changes_nothing() {
 
     cluster.lose_masters().await;
     let events = dry_run(&cluster, async |operation| {
-        let request = recover::RecoverRequest { folder, without_data: false };
+        let request = recover::RecoverRequest { folder, without_data: false, identity: None };
         assert_eq!(Box::pin(recover(operation, request)).await.expect("no refusal"), None);
     });
     assert_eq!(events.await, ["recover"]);

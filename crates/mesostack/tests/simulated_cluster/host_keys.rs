@@ -50,10 +50,10 @@ impl HostKeys {
     pub(crate) fn take_from_record(&mut self, observed: &Observed) {
         for name in observed.machines.iter().map(|machine| &machine.reference.name) {
             let first = observed.tag(&host_key_tag(name)).expect("a key");
-            let own = observed.record().trusted_host_key(name).expect("a key");
-            if !own.accepts(&self.shown_by(first)) {
-                FIRST_KEYS.lock().expect("no panic").insert(own.to_string(), first.to_owned());
-                self.shown.insert(first.to_owned(), own);
+            if let Some(own) = (0..2).find_map(|slot| observed.tag(&format!("mesostack.sshkey{slot}.{name}")))
+            {
+                FIRST_KEYS.lock().expect("no panic").insert(own.to_owned(), first.to_owned());
+                self.shown.insert(first.to_owned(), own.parse().expect("a key"));
             }
         }
     }

@@ -28,7 +28,8 @@ impl TestCluster {
 
     pub(crate) async fn recover(&self, client: Client, file: &str) -> miette::Result<Recovered> {
         let command = TestCommand::of(self);
-        let request = RecoverRequest { folder: self.nodes.disks.folder(), without_data: false };
+        let request =
+            RecoverRequest { folder: self.nodes.disks.folder(), without_data: false, identity: None };
         Ok(Box::pin(recover(&command.operation(self, client, file), request)).await?.expect("a confirmation"))
     }
 }

@@ -1,10 +1,11 @@
 //! Named logins and secrets of applications through the loss of masters.
 
-use std::{fs, os::unix::fs::PermissionsExt, path::PathBuf};
+use std::{fs, os::unix::fs::PermissionsExt, path::PathBuf, time::Duration};
 
 use mesostack_node::protection::{LoginKind, Secrets};
 use mesostack_operations::commands::{
     logins::{LoginChange, change_logins},
+    recover::{RecoverRequest, recover},
     task_secrets::change_secret,
 };
 use secrecy::ExposeSecret;
@@ -110,4 +111,38 @@ async fn a_silent_agent_does_not_count_as_an_agent_without_secrets() {
     cut_off(&cluster, &[]);
     cluster.apply(file(1, 1)).await;
     assert_eq!((kept(&cluster).1, cluster.task_secrets()), (1, vec![SET.to_owned()]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_recovery_without_data_keeps_the_saved_secrets_beside_a_damaged_backup() {
+    let file = &file(3, 0);
+    let cluster = with_login_and_secret(file).await;
+    let before = kept(&cluster);
+    cluster.nodes.master_disks()[0].fill();
+    cluster.lose_masters().await;
+    let folder = cluster.nodes.disks.folder();
+    let request = RecoverRequest { folder, without_data: false, identity: None };
+    let command = TestCommand::of(&cluster);
+    let operation = command.operation(&cluster, cluster.client(), file);
+    cut_off_after_saving(&cluster, Box::pin(recover(&operation, request))).await;
+
+    let files = fs::read_dir(folder).unwrap().map(|file| file.unwrap().path());
+    let backup = files.into_iter().find(|path| path.extension().is_some_and(|end| end == "age")).unwrap();
+    fs::write(backup, "damaged").unwrap();
+    assert!(Box::pin(recover(&operation, request)).await.is_err());
+    Box::pin(recover(&operation, RecoverRequest { without_data: true, ..request })).await.unwrap();
+    assert_eq!(kept(&cluster), before);
+}
+
+/// Lets a recovery save its files and remove the old masters, and then fail at the new masters.
+async fn cut_off_after_saving<T>(cluster: &TestCluster, recovery: impl Future<Output = miette::Result<T>>) {
+    let cutting = async {
+        while local_files(cluster).is_empty() {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+        cut_off(cluster, &["master-1", "master-2", "master-3"]);
+    };
+    let (result, cut) = tokio::join!(recovery, tokio::time::timeout(Duration::from_secs(3600), cutting));
+    assert!(result.is_err() && cut.is_ok());
+    cut_off(cluster, &[]);
 }

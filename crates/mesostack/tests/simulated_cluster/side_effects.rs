@@ -141,7 +141,8 @@ async fn limits_that_no_node_tells_are_not_replaced_by_the_file() {
         [(without_teams, true), (present.replace("cpus = 2", "cpus = 3"), true), (present, false)]
     {
         let operation = user.operation(&cluster, cluster.client(), &file);
-        let request = RecoverRequest { folder: cluster.nodes.disks.folder(), without_data: false };
+        let request =
+            RecoverRequest { folder: cluster.nodes.disks.folder(), without_data: false, identity: None };
         let error = recover(&operation, request).boxed_local().await.err().map(|error| error.to_string());
         assert_eq!(
             error.as_ref().is_some_and(|text| text.contains("[teams]: no node answers")),

@@ -49,7 +49,8 @@ async fn no_command_removes_the_secret_of_a_user_that_it_does_not_name() {
     let both = r#"[{"base64":"dmFsdWU=","users":["nobody"]},{"base64":"YQ==","users":["root"]}]"#;
     assert_eq!(cluster.task_secrets(), [both; 2]);
 
-    let refusal = change(&cluster, cluster.client(), removal("rot")).await.unwrap_err().to_string();
+    let misspelled = SecretChange::Remove(["nobody", "rot"].map(str::to_owned).into());
+    let refusal = change(&cluster, cluster.client(), misspelled).await.unwrap_err().to_string();
     assert_eq!(refusal, "mesostack.toml has no user \"rot\"");
     assert_eq!(cluster.task_secrets(), [both; 2]);
 

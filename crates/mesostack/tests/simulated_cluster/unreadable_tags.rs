@@ -74,7 +74,8 @@ async fn no_command_changes_a_cluster_with_an_unknown_measure_of_protection() {
     assert_refused(Box::pin(new_healer(operation.clone()).expect("a key").repair_all()).await);
     cluster.lose_masters().await;
     assert_refused(
-        Box::pin(recover(&operation, recover::RecoverRequest { folder, without_data: true })).await,
+        Box::pin(recover(&operation, recover::RecoverRequest { folder, without_data: true, identity: None }))
+            .await,
     );
 
     assert!(command.questions.borrow().is_empty() && command.journals().is_empty());

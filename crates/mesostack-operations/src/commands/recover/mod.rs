@@ -13,7 +13,7 @@ use mesostack_cluster::{
 use mesostack_config::{HostName, NodeName, Role};
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::protection::Secrets;
-use miette::{Report, Result};
+use miette::Result;
 
 use self::overview::{RecoverOverview, secrets_text};
 use super::{
@@ -35,6 +35,8 @@ pub struct RecoverRequest<'a> {
     pub folder: &'a Path,
     /// True to give that data up.
     pub without_data: bool,
+    /// File with the private key for the files of an interrupted recovery, in place of the operator's SSH key.
+    pub identity: Option<&'a Path>,
 }
 
 /// A finished recovery.
@@ -72,19 +74,14 @@ impl Encryption {
         Self { recipients, keys }
     }
 
-    /// Loads the operator's key if the backup of an interrupted recovery is encrypted, and checks that the key fits.
-    async fn of_earlier_files(operation: &Operation<'_>, observed: &Observed, backup: &Path) -> Result<Self> {
-        if !kept_secrets::is_encrypted(backup) {
-            return Ok(Self::default());
-        }
-        let no_key = |cause: Report| {
-            let message =
-                format!("the interrupted recovery cannot continue with {}: {cause}", backup.display());
-            let help = "name the file of an operator's Ed25519 or RSA key in MESOSTACK_SSH_KEY, or give the data up with --without-data";
-            if cause.is::<Interrupted>() { cause } else { UserError::new(message, help).into() }
-        };
-        let keys = operation.command.backup_keys().await.map_err(no_key)?;
-        operation.cancellable(restore::LONGEST, read_backup(backup, keys.clone())).await.map_err(no_key)?;
+    /// Loads the key of an encrypted file that an interrupted recovery has written.
+    async fn of_earlier_file(
+        operation: &Operation<'_>,
+        observed: &Observed,
+        file: &Path,
+        identity: Option<&Path>,
+    ) -> Result<Self> {
+        let keys = operation.command.backup_keys(file, identity).await?;
         Ok(Self { recipients: OperatorKeys::of(&operation.desired, observed).recipients, keys })
     }
 }
@@ -102,7 +99,12 @@ impl RemainingData {
             None
         } else if let Some(file) = interrupted {
             let file = saved_earlier(file, request.folder)?;
-            encryption = Encryption::of_earlier_files(operation, observed, &file).await?;
+            if kept_secrets::is_encrypted(&file) {
+                encryption =
+                    Encryption::of_earlier_file(operation, observed, &file, request.identity).await?;
+                // A wrong key is refused before any change.
+                operation.cancellable(restore::LONGEST, read_backup(&file, encryption.keys.clone())).await?;
+            }
             Some(file)
         } else if masters_in(operation, observed, MachineState::Running).is_empty() {
             None
@@ -111,13 +113,23 @@ impl RemainingData {
         };
 
         // The secrets that an interrupted recovery has saved count even if the user now gives the data up.
-        let mut secrets_beside = backup.clone();
-        if backup.is_none()
-            && let Some(file) = interrupted.and_then(|file| saved_earlier(file, request.folder).ok())
-            && let Ok(earlier) = Encryption::of_earlier_files(operation, observed, &file).await
+        let mut secrets_beside = backup.clone().or_else(|| saved_earlier(interrupted?, request.folder).ok());
+        if request.without_data
+            && let Some(file) = secrets_beside.clone().filter(|file| kept_secrets::is_encrypted(file))
         {
-            encryption = earlier;
-            secrets_beside = Some(file);
+            let file = kept_secrets::path(&file);
+            if file.exists() {
+                let loaded = Encryption::of_earlier_file(operation, observed, &file, request.identity).await;
+                let failure = format!(
+                    "the saved logins and secrets cannot be read. To give them up too, delete {}",
+                    file.display()
+                );
+                encryption = loaded.map_err(|error| {
+                    if error.is::<Interrupted>() { error } else { error.wrap_err(failure) }
+                })?;
+            } else {
+                secrets_beside = None;
+            }
         }
         let mut secrets = match &secrets_beside {
             Some(file) => kept_secrets::load(file, &encryption.keys)?,

@@ -87,6 +87,9 @@ pub(crate) struct Recover {
     /// Give up the data of the remaining masters
     #[arg(long)]
     pub(crate) without_data: bool,
+    /// Decrypt the files of an interrupted recovery with this private key [default: your SSH key]
+    #[arg(long, value_name = "FILE")]
+    pub(crate) identity: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) options: OperationOptions,
 }

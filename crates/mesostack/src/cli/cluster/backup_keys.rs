@@ -51,6 +51,21 @@ pub(crate) async fn load(run: &Run, identity: Option<&Path>) -> miette::Result<K
     }
 }
 
+/// Loads the key of an encrypted file. The SSH key in use comes first, so that its passphrase is not asked for again.
+pub(crate) async fn load_for(
+    run: &Run,
+    path: &Path,
+    identity: Option<&Path>,
+    in_use: Option<&Identity>,
+) -> miette::Result<Keys> {
+    if let Some(identity) = identity {
+        return load_file(run, identity).await;
+    }
+    let file = backup_path::read(run, path).await?;
+    let own = in_use.and_then(Identity::private_openssh).map(|text| Keys::parse(&text)).unwrap_or_default();
+    if needs_other_keys(run, &file, &own).await? { find(run, Some(&file)).await } else { Ok(own) }
+}
+
 async fn in_thread<T: Send + 'static>(
     run: &Run,
     read: impl FnOnce() -> T + Send + 'static,

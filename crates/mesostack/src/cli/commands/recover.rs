@@ -25,7 +25,11 @@ pub(super) async fn repair_tags(run: &Run, options: OperationOptions) -> miette:
 
 pub(super) async fn recover(run: &Run, arguments: Recover) -> miette::Result<Exit> {
     let terminal = Terminal::open(run, arguments.options).await?;
-    let request = RecoverRequest { folder: Path::new(""), without_data: arguments.without_data };
+    let request = RecoverRequest {
+        folder: Path::new(""),
+        without_data: arguments.without_data,
+        identity: arguments.identity.as_deref(),
+    };
     let recovered = recover::recover(&terminal.operation("recover"), request).await?;
     let Some(Recovered { restored }) = recovered else { return Ok(run.unconfirmed()) };
     if let Some(restored) = &restored {

@@ -209,6 +209,7 @@ mod tests {
     fn arguments_of_user(command: AdvisedCommand<'_>) -> &'static [&'static str] {
         use AdvisedCommand::*;
         match command {
+            AnyChangeWith { command: "secrets" } => &["remove", "name", "--user", "nobody"],
             AnyChangeWith { .. } => &["remove", "name"],
             SameRestore => &["backup.tar.gz"],
             Apply

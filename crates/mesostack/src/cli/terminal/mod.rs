@@ -7,7 +7,7 @@ pub(super) mod progress;
 pub(super) mod report;
 pub(super) mod table;
 
-use std::{net::Ipv4Addr, sync::Arc};
+use std::{net::Ipv4Addr, path::Path, sync::Arc};
 
 use async_trait::async_trait;
 use mesostack_backup::Keys;
@@ -29,7 +29,7 @@ use super::{
     run::{Run, TimeBudget},
 };
 use crate::cli::{
-    cluster::lease::acquire,
+    cluster::{backup_keys, lease::acquire},
     run::journal::{start_journal, step_durations},
 };
 
@@ -82,8 +82,8 @@ impl Command for Terminal<'_> {
         Ok(Arc::new(self.cluster.nodes_with(&spec.access)?))
     }
 
-    async fn backup_keys(&self) -> miette::Result<Keys> {
-        super::cluster::backup_keys::load(self.run, None).await
+    async fn backup_keys(&self, file: &Path, identity: Option<&Path>) -> miette::Result<Keys> {
+        backup_keys::load_for(self.run, file, identity, self.cluster.identity.get()).await
     }
 
     async fn acquire_lease(&self, operation: &Operation<'_>) -> miette::Result<Lease> {

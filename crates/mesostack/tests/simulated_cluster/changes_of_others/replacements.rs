@@ -212,7 +212,8 @@ async fn each_command_names_a_smaller_machine_before_it_creates_the_machine() {
             }
             "recover" => {
                 zone.lose_masters().await;
-                let request = RecoverRequest { folder: zone.nodes.disks.folder(), without_data: true };
+                let request =
+                    RecoverRequest { folder: zone.nodes.disks.folder(), without_data: true, identity: None };
                 Box::pin(recover(&operation, request)).await.expect("an overview");
             }
             "heal's question" => {

@@ -173,8 +173,11 @@ impl Scenario {
             .map(drop),
             Run::Rotate => Box::pin(protect(&operation, Change::NewPasswords { all: true })).await.map(drop),
             Run::Recover => {
-                let request =
-                    recover::RecoverRequest { folder: cluster.nodes.disks.folder(), without_data: false };
+                let request = recover::RecoverRequest {
+                    folder: cluster.nodes.disks.folder(),
+                    without_data: false,
+                    identity: None,
+                };
                 Box::pin(recover::recover(&operation, request)).await.map(drop)
             }
             _ => Box::pin(apply_or_replace(&operation)).await.map(drop),

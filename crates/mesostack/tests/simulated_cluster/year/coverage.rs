@@ -14,6 +14,7 @@ const OTHER_OPTIONS: &[(&str, &str)] = &[
         "--kind --group --may-become-root --certificate --password --curl --login-file --address",
     ),
     ("heal", "--plan --unit"),
+    ("recover", "--identity"),
     ("restore", "--allow-outage --identity --destroy-volumes"),
     ("secrets set", "--from"),
     ("upgrade", "--image --back --only --plan --max-unavailable --canary --soak"),

@@ -92,8 +92,11 @@ impl Program<'_> {
             }
             "heal" => return self.heal().boxed_local().await,
             "recover" => {
-                let request =
-                    RecoverRequest { folder: self.folder(), without_data: run.has("--without-data") };
+                let request = RecoverRequest {
+                    folder: self.folder(),
+                    without_data: run.has("--without-data"),
+                    identity: None,
+                };
                 recover(operation, request).boxed_local().await?;
             }
             "repair-tags" => drop(recover_tags(operation).boxed_local().await?),

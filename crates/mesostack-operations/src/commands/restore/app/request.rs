@@ -90,7 +90,7 @@ impl AppRequest<'_> {
 
     /// Returns true if the request is that of an interrupted restore, or only names the application of that restore.
     pub(super) fn finishes(&self, restore: &AppRestore) -> bool {
-        let has_no_options = matches!(&self.action, AppAction::Restore(saved) if saved.application == self.target && saved.before.is_none() && !saved.is_named());
+        let has_no_options = matches!(&self.action, AppAction::Restore(saved) if saved.application == self.target && saved.before.is_none() && saved.backup.is_none() && !saved.is_named());
         self.target == restore.application && (has_no_options || self.digest() == restore.request)
     }
 

@@ -19,8 +19,7 @@ pub(super) async fn of_this_computer(interview: &mut Interview<'_>, api: Option<
     let file = expand_path(private_key_file(interview));
     let needs_agent = matches!(find_key(&file), Err(KeyError::Public { .. } | KeyError::SecurityKey { .. }));
     let has_wrong_type = public_key(&file).is_some_and(|key| Recipient::new("", &key).is_none());
-    let has_operators = interview.proposal.values().any(|(key, _)| key.starts_with("access.operators"));
-    if !has_operators && (needs_agent || has_wrong_type) {
+    if needs_agent || has_wrong_type {
         require(interview, &OpenChoice::NoKeyForBackups).await?;
     }
     Ok(())
