@@ -4,7 +4,7 @@ import random
 import unittest
 from typing import Any
 
-from mesostack_node.group_filter import marathon, mesos
+from mesostack_node.group_filter import marathon, mesos, variables
 from mesostack_node.group_filter.groups import Group, RefusedError, ReplyFilter, Request, resolve
 
 UUID = "d44be01f-fa86-11f1-98a3-75729e1f4489"
@@ -155,6 +155,15 @@ class Bodies(unittest.TestCase):
 
 
 class Replies(unittest.TestCase):
+    def test_a_read_only_login_gets_the_names_of_variables_without_their_values(self) -> None:
+        def reply(value: str) -> Any:
+            docker = {"parameters": [{"key": "env", "value": f"A={value}"}, {"key": "user", "value": "1"}]}
+            app = {"id": "/a", "env": {"A": value}, "labels": {"env": "prod"}, "container": {"docker": docker}}
+            pod = {"environment": {"A": value}, "containers": [{"environment": {"B": value}}]}
+            return {"groups": [{"apps": [app], "pods": [pod]}]}
+
+        self.assertEqual(variables.hidden(reply("pass=word")), reply("(hidden)"))
+
     def test_lists_have_only_the_group(self) -> None:
         both = [{"id": "/shop/web"}, {"id": "/bank/web"}, {"id": "/shop"}]
         self.assertEqual(shown("GET /v2/apps", {"apps": both}), {"apps": both[:1]})
@@ -180,6 +189,11 @@ class Replies(unittest.TestCase):
         reduced = shown("GET /agent/10.0.0.1/state", state)
         self.assertEqual(reduced["flags"], {"isolation": "a"})
         self.assertEqual(reduced["frameworks"], [{"id": "F1", "executors": own, "completed_executors": []}])
+
+    def test_an_agent_shows_no_variables_of_a_task_that_waits(self) -> None:
+        executor = {"id": OWN_TASK, "queued_tasks": [{"id": OWN_TASK, "command": {"environment": {"variables": ["secret"]}}}]}
+        state = shown("GET /agent/172.16.0.100/state", {"frameworks": [{"id": "F1", "executors": [executor]}]})
+        self.assertEqual(state["frameworks"][0]["executors"][0]["queued_tasks"], [{"id": OWN_TASK}])
 
     def test_an_agent_shows_only_the_usage_of_the_group(self) -> None:
         usage = [{"framework_id": name, "executor_id": task} for name in ("F1", "F2") for task in (OWN_TASK, OTHER_TASK)]

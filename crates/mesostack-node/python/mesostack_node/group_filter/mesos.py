@@ -45,12 +45,21 @@ def judge_for_team(group: Group, request: Request, read: ReadMarathon) -> tuple[
     return replace(request, path=re.sub("/files/read$", "/output", request.path)), keep
 
 
+def _without_commands(executor: Any) -> Any:
+    """Removes the commands of the tasks that wait for their executor. These commands have the values of the variables."""
+    for task in executor.get("queued_tasks", []):
+        task.pop("command", None)
+    return executor
+
+
 def _own_part(group: Group, marathon: str, state: Any) -> Any:
     """Reduces an agent's state to some flags, and to the executors of the group."""
 
+    def shown(executors: Any) -> Any:
+        return [_without_commands(one) for one in executors if group.has_executor(one["id"])]
+
     def own(framework: Any) -> Any:
-        kinds = ("executors", "completed_executors")
-        return {"id": marathon} | {key: [one for one in framework.get(key, []) if group.has_executor(one["id"])] for key in kinds}
+        return {"id": marathon} | {key: shown(framework.get(key, [])) for key in ("executors", "completed_executors")}
 
     lists = {
         key: [own(one) for one in state.get(key, []) if one["id"] == marathon] for key in ("frameworks", "completed_frameworks")

@@ -12,7 +12,7 @@ from typing import Any
 from urllib.parse import parse_qsl, urlencode
 
 from .. import http_server, typed_json
-from . import marathon, mesos, team_requests
+from . import marathon, mesos, team_requests, variables
 from .groups import Group, RefusedError, Request, resolve
 from .settings import Limits, Settings
 from .team_requests import UnknownIdError
@@ -36,6 +36,13 @@ def _message(status: int, text: str) -> _Reply:
 
 def _json(status: int, value: object) -> _Reply:
     return _Reply(status, {"Content-Type": "application/json"}, json.dumps(value).encode())
+
+
+def _without_variables(reply: _Reply) -> _Reply:
+    if "json" not in reply.headers.get("Content-Type", "") or not reply.body:
+        return reply
+    shown = variables.hidden(json.loads(reply.body.decode(errors="replace")))
+    return _Reply(reply.status, reply.headers, json.dumps(shown).encode())
 
 
 def _address(name: str) -> bytes:
@@ -73,13 +80,15 @@ class _Handler(http_server.SilentHandler):
         self.send_response(reply.status)
         self.send_body(reply.body, {**reply.headers, "Connection": "close"})
 
-    do_POST = do_PUT = do_PATCH = do_DELETE = do_GET
+    do_HEAD = do_POST = do_PUT = do_PATCH = do_DELETE = do_GET
 
     def _answer(self) -> _Reply:
         settings, request = self.own_settings, self._request()
-        # HAProxy sets both headers.
+        # HAProxy sets these headers.
         login, frontend = self.headers["X-Mesostack-Login"], self.headers["X-Mesostack-Frontend"]
         is_about_teams = frontend == "marathon" and request.path == settings.teams_path
+        if frontend == "marathon" and self.headers["X-Mesostack-Reads-Only"] == "1" and not is_about_teams:
+            return _without_variables(self._send(frontend, request))
         # For that path, HAProxy also passes the requests of logins that have no group.
         default = "/" if is_about_teams else None
         group = Group(resolve(json.loads(Path(settings.groups_file).read_text()).get(login, default)))

@@ -39,7 +39,7 @@ const SOURCES: &[(&str, &str)] = modules![
     "group_filter/__init__", "group_filter/__main__", "group_filter/groups", "group_filter/marathon", "group_filter/mesos",
     "group_filter/server", "group_filter/settings", "group_filter/changes", "group_filter/definitions", "group_filter/docker",
     "group_filter/fields", "group_filter/review", "group_filter/routes", "group_filter/share", "group_filter/stored",
-    "group_filter/team_requests",
+    "group_filter/team_requests", "group_filter/variables",
     "launches/__init__", "launches/__main__", "launches/server", "launches/settings", "launches/ticket_requests",
     "old_sandboxes/__init__", "old_sandboxes/__main__", "old_sandboxes/deletion", "old_sandboxes/settings",
     "own_znodes/__init__", "own_znodes/__main__", "own_znodes/access", "own_znodes/settings",
