@@ -1,6 +1,6 @@
 //! The parts of a definition that Marathon accepts, and that only some agents can run.
 
-use std::{collections::BTreeMap, net::Ipv4Addr, ops::RangeInclusive};
+use std::{collections::BTreeMap, ops::RangeInclusive};
 
 use futures::{StreamExt, stream};
 use mesos::DefinitionKind;
@@ -14,6 +14,7 @@ use tokio::time::Instant;
 
 use super::{
     Client, PlannedCalls,
+    agent_users::is_plain,
     client::soon,
     tasks::{AGENT_TIMEOUT, MAX_AGENTS},
 };
@@ -77,14 +78,7 @@ impl Client {
             .collect::<Vec<_>>();
         let addresses = agents.iter().map(|one| one.agent.ip_address()).collect::<Vec<_>>();
         for (user, id) in users {
-            if self.lack_user(&addresses, user).await {
-                let help = "add the user to `users` in [tasks] of mesostack.toml, and run `mesostack apply`";
-                return Err(UserError::new(
-                    format!("no agent can run {id}: the agents lack its user {user}"),
-                    help,
-                )
-                .into());
-            }
+            self.check_user(&addresses, id, user).await?;
         }
         let ask = async |address: Option<_>| {
             self.gateway.agent(address?).flags(Instant::now() + lengthened(AGENT_TIMEOUT)).await.ok()
@@ -100,22 +94,10 @@ impl Client {
         }
         Ok(())
     }
-
-    /// Returns true if each of these agents says that it lacks a user.
-    async fn lack_user(&self, agents: &[Option<Ipv4Addr>], user: &str) -> bool {
-        let ask = async |address: &Option<_>| {
-            let agent = self.gateway.agent((*address)?);
-            let path = format!("/users/{user}");
-            agent.page::<bool>(&path, Instant::now() + lengthened(AGENT_TIMEOUT)).await.ok()
-        };
-        stream::iter(agents).map(ask).buffer_unordered(MAX_AGENTS).all(async |has| has == Some(false)).await
-    }
 }
 
 /// Lists the users of an application or a pod that an agent can lack, and whose names can be a part of a path.
 fn users(form: &Value) -> impl Iterator<Item = &str> {
-    let is_plain =
-        |user: &str| !user.is_empty() && user.chars().all(|c| c.is_ascii_alphanumeric() || "_.-".contains(c));
     let all = entries(&form["containers"]).chain([form]).filter_map(|part| part["user"].as_str());
     all.filter(move |user| !matches!(*user, "root" | "nobody") && is_plain(user))
 }

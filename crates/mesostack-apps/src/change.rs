@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 use super::{
     Action, Change, Client, Definition, Difference, PlannedCalls,
     client::{absolute, soon, unknown},
+    defaults::Predecessor,
     difference::differences,
     requests::MarathonCall,
     schedules::{has_schedule, keep_pause, refuse_schedule},
@@ -48,7 +49,7 @@ impl Client {
         definitions: Vec<Definition>,
         has_ingress: bool,
     ) -> Result<PlannedCalls> {
-        self.plan_for_teams(&self.teams().await?, definitions, has_ingress).await
+        self.plan_for_teams(&self.teams().await?, definitions, Predecessor::SameId, has_ingress).await
     }
 
     /// Plans a deployment for a caller that has asked for the teams already.
@@ -56,6 +57,7 @@ impl Client {
         &self,
         teams: &Teams,
         mut definitions: Vec<Definition>,
+        predecessor: Predecessor<'_>,
         has_ingress: bool,
     ) -> Result<PlannedCalls> {
         let stored = self.stored().await?;
@@ -64,6 +66,7 @@ impl Client {
         }
         let schedules = self.prepare_schedules(&mut definitions, &stored).await?;
         let privileged = self.complete_for_teams(teams, &mut definitions).await?;
+        let mut of_defaults = self.add_defaults(&mut definitions, &stored, predecessor).await?;
         let members = definitions.iter().flat_map(Definition::members).collect::<Vec<_>>();
         let mut of_labels =
             if has_ingress { self.remarks_of_ingress(&members).await } else { BTreeMap::new() };
@@ -76,6 +79,7 @@ impl Client {
                 remarks.extend(super::images::remark_on_same_names(member));
             }
             remarks.extend(member.remarks());
+            remarks.extend(of_defaults.remove(&member.id));
             remarks.extend(privileged.get(&member.id).map(|reason| {
                 format!("it is not confined, and the team cannot change it: {}", one_line(reason))
             }));

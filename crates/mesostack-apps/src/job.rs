@@ -29,6 +29,7 @@ use self::output::OutputReader;
 use super::{
     Client, Definition, Line, LogReader, PlannedCalls, Stream, Task,
     client::soon,
+    defaults::Predecessor,
     logs::{JOB_FOLDER, ended_lines},
     tasks::AGENT_TIMEOUT,
 };
@@ -45,6 +46,8 @@ const READ_TIMEOUT: Duration = Duration::from_secs(120);
 #[derive(Debug)]
 pub struct Job {
     pub definition: Definition,
+    /// The id of its application.
+    application: String,
     /// The `disk` of its application.
     disk: Option<Value>,
     /// The task whose output is read.
@@ -105,7 +108,7 @@ pub async fn plan_job(client: &Client, job: &Job) -> Result<PlannedCalls> {
     {
         definition.json["disk"] = disk.clone();
     }
-    client.plan_for_teams(&teams, vec![definition], false).await
+    client.plan_for_teams(&teams, vec![definition], Predecessor::OfJob(&job.application), false).await
 }
 
 impl Job {
@@ -150,6 +153,7 @@ impl Job {
         let disk = of.json.get("disk").cloned();
         Ok(Self {
             definition,
+            application: of.id.clone(),
             disk,
             task: None,
             readers,

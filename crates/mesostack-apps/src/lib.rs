@@ -6,8 +6,10 @@
 //! `files`, `definition`, `difference`, `planned` and `deployment` decide without a request. Requests to Marathon go through a master's gateway.
 
 mod agent_needs;
+mod agent_users;
 mod change;
 mod client;
+mod defaults;
 mod definition;
 mod deployment;
 mod difference;

@@ -2,6 +2,7 @@
 
 use std::sync::LazyLock;
 
+use mesos::DefinitionKind;
 use mesostack_node::one_line;
 use miette::Diagnostic;
 use regex_lite::{Captures, Regex};
@@ -47,6 +48,19 @@ impl Refusal {
     pub(super) fn of_gateway(id: String, field: String, problem: &str, advice: &str) -> Self {
         let help = format!("nothing has been changed. {}", one_line(advice));
         Self { judge: "the gateway", id, field, reason: one_line(problem), help }
+    }
+
+    pub(super) fn of_volume_on_root_disk(id: String, kind: DefinitionKind) -> Self {
+        let field = if kind == DefinitionKind::Pod { "/volumes" } else { "/container/volumes" };
+        Self {
+            judge: "the cluster",
+            id,
+            field: field.to_owned(),
+            reason: "no agent has a data disk, and a persistent volume on a root disk is lost with its machine".to_owned(),
+            help: "nothing has been changed. Write agent_data_disk = \"20GB\" into [cluster] of mesostack.toml, and follow \
+                   `mesostack apply`. Or give the definition the label MESOSTACK_VOLUMES: cache, if it can do without its data"
+                .to_owned(),
+        }
     }
 }
 

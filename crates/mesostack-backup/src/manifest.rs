@@ -40,6 +40,12 @@ pub struct ClusterPart {
     pub public_address: Option<Ipv4Addr>,
     pub agents: Vec<SavedAgent>,
     pub secrets: Option<SecretsPart>,
+    /// The names of the cluster's safe defaults.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub safe_defaults: Vec<String>,
+    /// The user of the tasks that name none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub task_user: Option<String>,
 }
 
 /// An agent at the time of a backup.

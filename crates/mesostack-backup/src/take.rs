@@ -138,14 +138,20 @@ impl BackupSource<'_> {
     ///
     /// # Errors
     /// The last problem, if no master has data that can be read.
-    pub async fn take_without_quorum(&self, target: &Path, recipients: &[Recipient]) -> Result<Taken, Error> {
+    pub async fn take_without_quorum(
+        &self,
+        target: &Path,
+        part: ClusterPart,
+        recipients: &[Recipient],
+    ) -> Result<Taken, Error> {
         archive::check_target(target)?;
         let steps = Steps { phase: "backup", listener: Arc::clone(&self.listener) };
         let folder = &archive::folder_for_plain_data(target, recipients);
         let copying = self.copy_newest(folder).boxed_local();
         let step = "copy the newest data of the remaining masters";
         let copied = steps.run(step, copying, |copied| Some(copied.describe())).await?;
-        let manifest = Manifest::new(self.cluster, Timestamp::now(), copied.zookeeper_part(None), None);
+        let mut manifest = Manifest::new(self.cluster, Timestamp::now(), copied.zookeeper_part(None), None);
+        manifest.of_cluster = part;
         write(&steps, target, manifest, copied, recipients.to_vec()).await
     }
 

@@ -286,13 +286,15 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
     let program_flags = ProgramFlags::read(&mut root, base_path);
     let keys = root.section("security");
     let has_encryption_key = keys.contains("encryption");
-    let security = Security::read(keys, &program_flags, base_path);
-    let refuses_encryption = has_encryption_key && !security.measures.encryption;
+    let security = Security::read(keys, &network, &program_flags, base_path);
+    let written_encryption = has_encryption_key.then_some(security.measures.encryption);
     let accepted_risks = super::risks::read(root.section("risks"));
     let tasks = Tasks::read(root.section("tasks"), &program_flags.marathon, base_path);
     let daemons = Daemons::read(&mut root);
     let ingress = Ingress::read(root.section("ingress"), base_path);
-    let snapshots = super::snapshots::read(root.section("snapshots"), &cluster);
+    let written_snapshots = super::snapshots::read(root.section("snapshots"), &cluster);
+    let has_default_snapshots = written_snapshots.is_none();
+    let snapshots = written_snapshots.unwrap_or_else(|| super::snapshots::default_for(&cluster));
     let teams = teams::read(root.section("teams"), tasks.as_ref());
     let expected_routines = super::monitoring::read(root.section("monitoring"));
     root.reject_unknown_keys();
@@ -308,10 +310,12 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
         program_flags,
         security,
         accepted_risks,
+        safe_defaults: super::SafeDefault::of_new_cluster(),
         tasks,
         daemons,
         ingress,
         snapshots,
+        has_default_snapshots,
         proxy,
         installs_updates,
         build_logins,
@@ -320,7 +324,7 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
         teams: Vec::new(),
         expected_routines,
         public_names,
-        refuses_encryption,
+        written_encryption,
         shared_network: None,
     };
     teams::set_teams(&mut spec, teams);

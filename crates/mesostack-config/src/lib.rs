@@ -52,6 +52,7 @@ mod program_flags;
 mod proxy;
 mod public_keys;
 mod risks;
+mod safe_defaults;
 mod schema;
 mod section;
 mod security;
@@ -115,11 +116,12 @@ pub use self::{
     proxy::Proxy,
     public_keys::{parse as parse_public_keys, public_key_format_problem},
     risks::Risk,
+    safe_defaults::{SafeDefault, UNPRIVILEGED_USER},
     security::{Measures, Security},
     settings::{Setting, without_passwords},
     shared_network::{AdmittedSources, SharedNetwork},
     similarity::most_similar,
-    snapshots::SnapshotInterval,
+    snapshots::{DEFAULT_DAILY_SNAPSHOTS, SnapshotInterval},
     source::Source,
     tasks::{RegistryLogins, TaskFeatures, Tasks},
     teams::{EXECUTOR_PORTS, Team, TeamUser, looser_limits, set_teams},
@@ -160,6 +162,8 @@ pub struct Spec {
     pub security: Security,
     /// `[risks]`: the unsafe conditions that the user has accepted.
     pub accepted_risks: BTreeSet<Risk>,
+    /// The safe defaults of a new cluster, until the cloud has been read. An existing cluster has those of its record.
+    pub safe_defaults: BTreeSet<SafeDefault>,
     /// `[tasks]`: limits, Docker, the tasks' user and Marathon's role. `None` if the file has no such section.
     pub tasks: Option<Tasks>,
     /// `[heap]` and `[environment]`: settings of the daemons' processes.
@@ -168,6 +172,8 @@ pub struct Spec {
     pub ingress: Option<Ingress>,
     /// `[snapshots]`: the number of snapshots of each data disk that the cloud keeps for each interval.
     pub snapshots: BTreeMap<SnapshotInterval, u32>,
+    /// True if `[snapshots]` has no key. Data disks then get daily snapshots, as far as the account has room.
+    pub has_default_snapshots: bool,
     /// `network.proxy`, with its login and its exceptions.
     pub proxy: Option<Proxy>,
     /// `image.updates`: true if a build installs the distribution's updates.
@@ -184,8 +190,8 @@ pub struct Spec {
     pub expected_routines: ExpectedRoutines,
     /// `network.public_names`: the user's DNS names and balancers for the cluster, which its certificates have.
     pub public_names: Vec<String>,
-    /// True if the file says `security.encryption = false`. Without the key, only a shared network turns encryption on.
-    pub refuses_encryption: bool,
+    /// `security.encryption`, if the file has that key. Without it, an existing network has encryption.
+    pub written_encryption: Option<bool>,
     /// The shared network that the cluster is in. `None` in other networks, and until the cloud has been read.
     pub shared_network: Option<SharedNetwork>,
 }

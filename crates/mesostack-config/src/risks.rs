@@ -12,15 +12,17 @@ pub enum Risk {
     UnencryptedBackups,
     ReadableHostKeys,
     WritableZooKeeper,
+    VolumesOnRootDisks,
 }
 
 impl Risk {
-    const ALL: [Self; 5] = [
+    const ALL: [Self; 6] = [
         Self::ApiWithoutTls,
         Self::NeighboursCanPoseAsNodes,
         Self::UnencryptedBackups,
         Self::ReadableHostKeys,
         Self::WritableZooKeeper,
+        Self::VolumesOnRootDisks,
     ];
 
     /// Returns the key in the section.
@@ -31,6 +33,7 @@ impl Risk {
             Self::UnencryptedBackups => "unencrypted_backups",
             Self::ReadableHostKeys => "readable_host_keys",
             Self::WritableZooKeeper => "writable_zookeeper",
+            Self::VolumesOnRootDisks => "volumes_on_root_disks",
         }
     }
 

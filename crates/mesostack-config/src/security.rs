@@ -1,6 +1,8 @@
 //! The section `[security]`: what protects a cluster's services from others.
 
-use super::{GivenCertificate, ProgramFlags, base_path::BasePath, mistake::Mistake, section::Section};
+use super::{
+    GivenCertificate, Network, ProgramFlags, base_path::BasePath, mistake::Mistake, section::Section,
+};
 
 /// Protection of a cluster's services.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -27,7 +29,7 @@ pub struct Measures {
 }
 
 impl Measures {
-    /// All measures that are on by default. Only `encryption` is not.
+    /// The measures that are on by default in a cluster's own network: all but `encryption`.
     pub const ALL: Self =
         Self { tls: true, password: true, authentication: true, firewall: true, encryption: false };
 
@@ -80,7 +82,12 @@ impl Measures {
 
 impl Security {
     /// Reads the section. The file's own flags for authentication take the place of `authentication`.
-    pub(super) fn read(mut keys: Section<'_, '_>, flags: &ProgramFlags, base_path: &BasePath) -> Self {
+    pub(super) fn read(
+        mut keys: Section<'_, '_>,
+        network: &Network,
+        flags: &ProgramFlags,
+        base_path: &BasePath,
+    ) -> Self {
         let own_flag = flags.first_about_authentication();
         let written = keys.contains("authentication");
         let mut measures = Measures {
@@ -88,7 +95,8 @@ impl Security {
             password: keys.boolean("password", true),
             authentication: keys.boolean("authentication", true),
             firewall: keys.boolean("firewall", true),
-            encryption: keys.boolean("encryption", false),
+            // Other machines can be in an existing network.
+            encryption: keys.boolean("encryption", network.existing),
         };
         if let Some(flag) = own_flag
             && measures.authentication

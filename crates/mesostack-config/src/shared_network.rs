@@ -31,7 +31,7 @@ impl Spec {
     /// Lists the keys of `[security]` that the file turns off, although a shared network needs all of these measures.
     pub fn measures_turned_off(&self) -> Vec<&'static str> {
         let mut off = super::Measures::ALL.without(self.security.measures).names();
-        if self.refuses_encryption {
+        if self.written_encryption == Some(false) {
             off.push("encryption");
         }
         off

@@ -9,6 +9,9 @@ use super::{cluster::Cluster, section::Section};
 /// The most snapshots of one policy with CloudStack's default settings. Users cannot read these settings.
 const DEFAULT_MOST: u32 = 8;
 
+/// The number of daily snapshots of each data disk, if the file has no number and the account has room.
+pub const DEFAULT_DAILY_SNAPSHOTS: u32 = 3;
+
 /// The time between two snapshots of a policy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
@@ -37,7 +40,15 @@ impl SnapshotInterval {
     }
 }
 
-pub(super) fn read(mut keys: Section<'_, '_>, cluster: &Cluster) -> BTreeMap<SnapshotInterval, u32> {
+pub(super) fn default_for(cluster: &Cluster) -> BTreeMap<SnapshotInterval, u32> {
+    BTreeMap::from_iter(
+        cluster.has_data_disks().then_some((SnapshotInterval::Daily, DEFAULT_DAILY_SNAPSHOTS)),
+    )
+}
+
+/// Reads the section. Returns `None` if it has no key.
+pub(super) fn read(mut keys: Section<'_, '_>, cluster: &Cluster) -> Option<BTreeMap<SnapshotInterval, u32>> {
+    let has_key = SnapshotInterval::ALL.iter().any(|interval| keys.contains(interval.name()));
     let mut kept = BTreeMap::new();
     for interval in SnapshotInterval::ALL {
         let name = interval.name();
@@ -58,5 +69,5 @@ pub(super) fn read(mut keys: Section<'_, '_>, cluster: &Cluster) -> BTreeMap<Sna
         kept.insert(interval, count);
     }
     keys.reject_unknown_keys();
-    kept
+    has_key.then_some(kept)
 }

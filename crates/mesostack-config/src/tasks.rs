@@ -68,7 +68,7 @@ impl Tasks {
             }
             own.map_or(text, str::to_owned)
         };
-        let user = name("user", "nobody", "mesos_user", check_user);
+        let user = name("user", super::UNPRIVILEGED_USER, "mesos_user", check_user);
         let role = name("role", "marathon", "mesos_role", check_role);
         let logins = keys.optional_text("registry_logins");
         if let Some(logins) = logins.as_ref()

@@ -31,7 +31,7 @@ pub use self::{
         change_log::LoggedChange,
         drain::{DrainOutcome, DrainedAgent, MAX_CONCURRENT_DRAINS, ReportWait},
         election::EndingCandidates,
-        gateway_pages::{PageError, are_nodes_outdated, read_page},
+        gateway_pages::{PageError, are_nodes_outdated, read_page, read_version_page},
         ingress::report::{ApplicationRoutes, IngressReport, routes_are_current, served_routes},
         lost_agent::LostAgent,
         new_id::NEW_ID_PENDING,
@@ -55,7 +55,7 @@ pub use self::{
     },
     data::{
         facts::{Ensemble, Facts},
-        gateway::{GATEWAY_USER, ROUTES_PATH, public_url},
+        gateway::{GATEWAY_USER, ROUTES_PATH, VersionPage, public_url},
         host_names::{host_name, host_name_of},
         jobs::{JOB_FIELDS, JOB_LABEL, is_job},
         marathon_definition,
@@ -67,7 +67,8 @@ pub use self::{
             SSH_PORT, ZOOKEEPER_PORT,
         },
         roles::{
-            DEFAULT_ROLE, RoleChange, RoleConflict, StoredRoles, marathon_role, marathon_user, set_role,
+            DEFAULT_ROLE, RoleChange, RoleConflict, StoredRoles, has_principal, marathon_role, marathon_user,
+            set_role,
         },
         shell::{Script, quote, quote_all},
         task_use::{TaskUse, agent_address},
@@ -91,7 +92,6 @@ pub use self::{
     services::{
         data_disk::DataDiskMount,
         encryption::TUNNEL_PORTS,
-        firewall::further_masters_accepted,
         gateway::metrics::path as metrics_path,
         marathon::MARATHON_JAVA_VARIABLES,
         mesos::agent_info::{AgentInfo, RestartEffect, attributes_of_new_agent, keeps_id, restart_effect},

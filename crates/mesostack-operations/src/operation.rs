@@ -1,4 +1,4 @@
-//! What all commands share while they run: the client, the wanted cluster, the lease and the way to the user.
+//! The state that all commands share while they run: the client, the wanted cluster, the lease and the way to the user.
 
 use std::{fmt, net::Ipv4Addr, path::Path, sync::Arc, time::Duration};
 

@@ -7,10 +7,10 @@ use std::{
 
 use mesos::{AgentVolumes, InstanceVolume};
 use mesostack_cluster::{JudgedVolume, KnownVolume, PersistentVolume, Presence, Saving, has_snapshots};
-use mesostack_config::lengthened;
+use mesostack_config::{Risk, lengthened};
 use mesostack_messages::first_few;
 use mesostack_node::{
-    MARATHON_TIMEOUT, host_name,
+    DEFAULT_ROLE, MARATHON_TIMEOUT, host_name, marathon_role,
     volume_placement::{groups_closed_to_volumes, has_cache_volumes},
 };
 use tokio::time::{Instant, sleep};
@@ -43,6 +43,7 @@ impl Inventory<'_> {
     /// Names the agents without data disks that Marathon's plugin does not exclude, although other agents have data disks.
     pub fn note_on_volume_placement(self) -> Option<String> {
         let Self { desired, observed } = self;
+        let desired = &desired.clone().with_safe_defaults(observed);
         let closed = groups_closed_to_volumes(desired.spec());
         let agents = desired.agents(observed);
         let (with_disk, mut without): (Vec<_>, Vec<_>) = agents
@@ -65,8 +66,10 @@ impl Inventory<'_> {
     }
 
     /// Returns true if a volume can fail `status --strict`.
-    pub fn has_snapshots(self) -> bool {
-        has_snapshots(self.desired, self.observed)
+    pub fn expects_saved_volumes(self) -> bool {
+        let spec = self.desired.spec();
+        let can_have_unasked = marathon_role(spec) != DEFAULT_ROLE && !spec.accepts(Risk::VolumesOnRootDisks);
+        can_have_unasked || has_snapshots(self.desired, self.observed)
     }
 
     /// Returns true if the cluster has snapshots, and an agent without a data disk.

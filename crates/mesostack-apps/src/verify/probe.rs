@@ -4,6 +4,7 @@ use std::net::Ipv4Addr;
 
 use mesos::{DefinitionKind, RunSpec};
 use mesostack_config::{Spec, Tasks};
+use mesostack_node::volume_placement::{CACHE, VOLUMES_LABEL};
 use serde_json::{Value, json};
 
 use super::{CheckName, placement::Place};
@@ -184,6 +185,8 @@ impl Probe {
                     "type": "MESOS",
                     "volumes": [{ "containerPath": "data", "mode": "RW", "persistent": { "size": 16 } }],
                 },
+                // The agent may have no data disk.
+                "labels": { LABEL: "true", VOLUMES_LABEL: CACHE },
                 // Its first task ends, and the second follows at once.
                 "backoffSeconds": 1,
                 "backoffFactor": HOUR,

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mesostack_config::{AgentRanges, Node, NodeName, Role};
+use mesostack_config::{AgentRanges, Node, NodeName, Role, SafeDefault};
 use mesostack_node::protection::Protection;
 
 use super::{
@@ -31,6 +31,8 @@ pub struct RequestedChanges {
     pub delete_data_disks: bool,
     /// Next state of the services' protection.
     pub protection: Option<Protection>,
+    /// Safe defaults that an existing cluster is to get.
+    pub safe_defaults: BTreeSet<SafeDefault>,
     /// True if the cluster's own rules are to replace those that others made for an adopted cluster.
     pub replace_rules: bool,
     /// True if the command continues a recovery. All others wait for its end.

@@ -61,6 +61,17 @@ impl Desired {
         self.data_disk_gib(&wanted.node)
     }
 
+    /// Returns the size in GiB of the agent's present disk, or else of the restored or empty disk that the agent gets.
+    pub(crate) fn next_disk_gib(&self, wanted: &WantedMachine, observed: &Observed) -> Option<u64> {
+        if let Some(disk) = observed.data_disks.by_agent.get(&wanted.host_name) {
+            return Some(disk.size_gib);
+        }
+        match self.restore().data_for(&wanted.host_name) {
+            Some(source) => source.size_gib(observed),
+            None => self.data_disk_gib(&wanted.node),
+        }
+    }
+
     /// Returns true if the node's next machine has a data disk. An agent keeps its disk even if the file no longer asks for one.
     pub(crate) fn gets_data_disk(&self, wanted: &WantedMachine, observed: &Observed) -> bool {
         self.data_disk_gib(&wanted.node).is_some()

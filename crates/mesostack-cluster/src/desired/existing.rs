@@ -75,6 +75,7 @@ impl Desired {
         }
         if let Some(policies) = observed.applied_policies() {
             spec.snapshots = policies;
+            spec.has_default_snapshots = false;
         }
         self.with_recorded_spec(&spec)
     }

@@ -19,6 +19,7 @@ mod reinstall;
 mod request;
 mod restore;
 mod rotation;
+mod safe_defaults;
 mod shared_network;
 mod sizes;
 mod spare_addresses;
@@ -219,11 +220,11 @@ impl Desired {
 
     /// Chooses the agents again, for the existing ones: they keep their names while they are needed.
     ///
-    /// Leaves out the load balancer rules that adopted masters cannot serve. Chooses `ingress.client_addresses` and
-    /// `logs.task_output_mb` if the file does not, and adds the settings of a shared network.
+    /// Leaves out the load balancer rules that adopted masters cannot serve. Chooses `ingress.client_addresses`,
+    /// `logs.task_output_mb` and `[snapshots]` if the file does not, and adds the safe defaults and the settings of a shared network.
     #[must_use]
     pub fn with_existing_agents(&self, observed: &Observed) -> Self {
-        let mut desired = self.clone();
+        let mut desired = self.clone().with_safe_defaults(observed);
         desired.adapt_to_shared_network(observed);
         let agents = desired.agents(observed);
         let mut desired = desired.with_agents(agents);
@@ -231,6 +232,7 @@ impl Desired {
         desired.add_leaving_masters(observed);
         desired.choose_client_addresses(observed);
         desired.choose_rotation(observed);
+        desired.choose_snapshots(observed);
         desired.load_balancer_rules.retain(|rule| adopted::can_balance(self, observed, rule.public_port));
         desired
     }
@@ -274,7 +276,7 @@ impl Desired {
         }
         let current = observed.protection();
         if !observed.record().describes_nodes() {
-            Protection::of_new_cluster(self.measures(observed))
+            Protection::of_new_cluster(self.spec.security.measures)
         } else if current.has_secrets() && self.has_lost_secrets(observed) {
             current.with_lost_secrets()
         } else {

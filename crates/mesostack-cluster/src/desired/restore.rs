@@ -1,8 +1,8 @@
 //! The request of a restore: the agents that return from a backup, and the sources of their data disks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use mesostack_config::Role;
+use mesostack_config::{Role, SafeDefault};
 use serde::Serialize;
 
 use super::{Desired, Needs};
@@ -28,6 +28,8 @@ pub struct ClusterRestore {
     pub backup: String,
     /// The groups of the backup's agents, by their host names in this cluster. These agents count as missing, and so keep their numbers.
     pub agents: BTreeMap<String, Option<String>>,
+    /// The safe defaults of the backup's cluster.
+    pub safe_defaults: BTreeSet<SafeDefault>,
 }
 
 /// The origin of a restored data disk.

@@ -1,24 +1,17 @@
 //! The settings that follow from a shared network.
 
-use mesostack_config::{self as config, AdmittedSources, Measures, Spec};
+use mesostack_config::{self as config, AdmittedSources, Spec};
 use mesostack_node::SSH_PORT;
 
 use super::{Desired, ports_to_open};
 use crate::state::{Observed, OpenPortRange};
 
 impl Desired {
-    /// Returns the file's measures of protection, with those that a shared network needs.
-    pub(crate) fn measures(&self, observed: &Observed) -> Measures {
-        let of_file = self.spec.security.measures;
-        Measures { encryption: of_file.encryption || observed.shared_network.is_some(), ..of_file }
-    }
-
     /// Adapts the wanted cluster if it is in a shared network, which has no public address and no load balancer.
     ///
     /// The nodes of a limited plan admit the recorded sources, since the file can have an edit that nobody has applied.
     pub(super) fn adapt_to_shared_network(&mut self, observed: &Observed) {
         let Some(shared) = &observed.shared_network else { return };
-        self.spec.security.measures = self.measures(observed);
         // A killed first run can have created machines before it has recorded a source.
         let recorded = Some(&observed.record().admitted_sources)
             .filter(|recorded| recorded.contains_key(&SSH_PORT))

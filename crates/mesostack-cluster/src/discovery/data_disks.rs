@@ -48,6 +48,11 @@ impl Observed {
         Ok(())
     }
 
+    /// Returns the first reason why the zone has no offering for a disk that an agent lacks.
+    pub fn obstacle_to_new_disks(&self) -> Option<&Obstacle> {
+        self.data_disks.offerings.values().find_map(|choice| choice.as_ref().err())
+    }
+
     /// Reads the disks, and in three more calls the disk offerings, their limits and the snapshots if an agent lacks its disk.
     pub(super) async fn read_data_disks_and_offerings(
         &mut self,

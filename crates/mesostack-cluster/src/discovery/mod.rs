@@ -182,16 +182,10 @@ impl Observed {
             observed.find_machines_without_record(client, desired).await?;
         }
         observed.read_data_disks_and_offerings(client, desired, templates).await?;
-        let images = || {
-            observed
-                .catalogue
-                .template
-                .iter()
-                .chain(observed.machines.iter().map(|machine| &machine.template))
-        };
-        observed.snapshots.is_kvm = templates
-            .iter()
-            .any(|template| template.hypervisor == "KVM" && images().any(|image| image.id == template.id));
+        let has_kvm_machine = templates.iter().any(|template| {
+            template.hypervisor == "KVM" && observed.machines.iter().any(|one| one.template.id == template.id)
+        });
+        observed.snapshots.is_kvm = has_kvm_machine || observed.hypervisor(spec, templates) == Some("KVM");
         Box::pin(observed.read_for_policies(client, desired)).await?;
         observed.given_address = given_address::read(client, desired, &mut observed).await?;
         Ok(observed)

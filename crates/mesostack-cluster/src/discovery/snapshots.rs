@@ -52,12 +52,21 @@ pub async fn read_snapshot_policies(
     client: &Client,
     desired: &Desired,
 ) -> Result<(), Error> {
-    let has_policies = !desired.spec.snapshots.is_empty() || observed.has_had_snapshot_policies();
-    if !has_policies || observed.all_data_disks().next().is_none() {
+    let has_disks = observed.all_data_disks().next().is_some();
+    let needs_answer = if desired.spec.has_default_snapshots {
+        // Before the first disk, the answer tells whether the account may have policies.
+        has_disks || desired.spec.cluster.has_data_disks()
+    } else {
+        has_disks && (!desired.spec.snapshots.is_empty() || observed.has_had_snapshot_policies())
+    };
+    if !needs_answer {
         return Ok(());
     }
     match observed.read_all_policies(client).await {
-        Err(error) if error.is_forbidden() && desired.spec.snapshots.is_empty() => {
+        Err(error)
+            if error.is_forbidden()
+                && (desired.spec.snapshots.is_empty() || desired.spec.has_default_snapshots) =>
+        {
             observed.snapshots.policies = Reading::Forbidden;
             Ok(())
         }
@@ -160,10 +169,12 @@ impl Observed {
         desired: &Desired,
     ) -> Result<(), Error> {
         read_snapshot_policies(self, client, desired).await?;
-        let lacks = |desired: Desired| {
-            desired.machines.iter().any(|wanted| !desired.lacking_policies(wanted, self).is_empty())
-        };
-        if !desired.spec.snapshots.is_empty() && lacks(desired.with_existing_agents(self)) {
+        if !desired.spec.has_default_snapshots && desired.spec.snapshots.is_empty() {
+            return Ok(());
+        }
+        let desired = desired.with_existing_agents(self);
+        let lacks = desired.machines.iter().any(|wanted| !desired.lacking_policies(wanted, self).is_empty());
+        if lacks || desired.refits_snapshots() && !desired.spec.snapshots.is_empty() {
             self.read_snapshot_limits(client).await?;
         }
         Ok(())

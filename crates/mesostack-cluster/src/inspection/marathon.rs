@@ -26,7 +26,7 @@ pub(super) async fn inspect(
         return;
     }
     let frameworks = nodes.frameworks(&desired.running_masters(observed)).await.unwrap_or_default();
-    plan.add_obstacles(user_obstacle(&desired.spec, &frameworks));
+    plan.add_obstacles(user_obstacle(&desired.clone().with_safe_defaults(observed).spec, &frameworks));
     add_role_change(plan, desired, observed, nodes).await;
     super::teams::inspect(plan, desired, observed, nodes).await;
 }

@@ -139,9 +139,10 @@ fn has_config_drive(network: &Network) -> bool {
         .any(|provider| provider.name.eq_ignore_ascii_case("ConfigDrive"))
 }
 
-/// Returns true if a machine of another account can forge the address of a new machine, and get its user-data from the router.
+/// Returns true if a machine of another account can attack the first boot. Even with security groups, it can take the name
+/// `data-server`, at which cloud-init asks for the user-data.
 pub fn lets_neighbours_pose_as_nodes(network: &Network) -> bool {
-    is_shared(network) && !has_security_groups(network) && !has_config_drive(network)
+    is_shared(network) && !has_config_drive(network)
 }
 
 /// Returns true for the rule that admits WireGuard between the members of a group.

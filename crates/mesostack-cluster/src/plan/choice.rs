@@ -4,6 +4,7 @@ use std::fmt;
 
 use mesostack_config::{Measures, Risk};
 use serde::{Serialize, Serializer};
+use serde_json::Value;
 
 use super::OUTDATED_EXPORTS;
 use crate::state::{Obstacle, join_first_few};
@@ -12,7 +13,7 @@ use crate::state::{Obstacle, join_first_few};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum OpenChoice {
     ApiWithoutTls,
-    /// A shared network that has neither security groups nor a config drive.
+    /// A shared network whose router serves the user-data.
     ForgingNeighbours {
         network: String,
     },
@@ -28,16 +29,33 @@ pub enum OpenChoice {
     ReadableHostKeys {
         host_names: Vec<String>,
     },
+    TasksRunAsRoot {
+        has_adopted_nodes: bool,
+    },
+    /// Marathon can create volumes on the agents of a group without data disks.
+    OpenRootDisks {
+        has_own_plugins: bool,
+    },
+    /// Agents whose machines are older than the data disks of their group.
+    MissingDataDisks {
+        host_names: Vec<String>,
+    },
+    /// The cloud cannot take the snapshots of a file without `[snapshots]`.
+    NoSnapshots(Obstacle),
 }
 
 impl OpenChoice {
-    /// Returns the line of `[risks]` that decides this choice. The measures have their own keys in `[security]`.
+    /// Returns the line of `[risks]` that decides this choice. The other choices have keys of their own.
     pub fn risk(&self) -> Option<Risk> {
         match self {
             Self::ApiWithoutTls => Some(Risk::ApiWithoutTls),
             Self::ForgingNeighbours { .. } => Some(Risk::NeighboursCanPoseAsNodes),
             Self::NoKeyForBackups => Some(Risk::UnencryptedBackups),
-            Self::OtherProtection { .. } | Self::UnfinishedProtection => None,
+            Self::OtherProtection { .. }
+            | Self::UnfinishedProtection
+            | Self::TasksRunAsRoot { .. }
+            | Self::NoSnapshots(_) => None,
+            Self::OpenRootDisks { .. } | Self::MissingDataDisks { .. } => Some(Risk::VolumesOnRootDisks),
             Self::WritableZooKeeper => Some(Risk::WritableZooKeeper),
             Self::ReadableHostKeys { .. } => Some(Risk::ReadableHostKeys),
         }
@@ -52,8 +70,8 @@ impl OpenChoice {
                     .to_owned()
             }
             Self::ForgingNeighbours { network } => format!(
-                "the shared network {} has neither security groups nor a config drive, so a machine of another account can \
-                 pose as a new node, and get the cluster's secrets",
+                "the shared network {} has no config drive, so a machine of another account can pose as a new node or as the \
+                 server of its user-data, and get the cluster's secrets",
                 network.escape_debug()
             ),
             Self::NoKeyForBackups => "your SSH key cannot decrypt, so the backups that this computer writes have the passwords of definitions in plain text".to_owned(),
@@ -70,6 +88,15 @@ impl OpenChoice {
                 "mesostack trusts the SSH host key that is in the user-data of {}, where tasks may have read that key",
                 join_first_few(host_names)
             ),
+            Self::TasksRunAsRoot { .. } => "each task that names no user runs as root, and can read all secrets".to_owned(),
+            Self::OpenRootDisks { .. } => {
+                "a new persistent volume can land on a root disk, which is lost with its machine".to_owned()
+            }
+            Self::MissingDataDisks { host_names } => format!(
+                "a new persistent volume can land on the root disk of {}, which is lost with its machine",
+                join_first_few(host_names)
+            ),
+            Self::NoSnapshots(obstacle) => format!("data disks get no daily snapshots: {}", obstacle.message),
         }
     }
 
@@ -78,10 +105,10 @@ impl OpenChoice {
         match self {
             Self::ApiWithoutTls => "use an address of the API that begins with https://, or an SSH tunnel to the API".to_owned(),
             Self::ForgingNeighbours { .. } => {
-                "ask the cloud's administrator for an isolated network, or for a network with security groups".to_owned()
+                "ask the cloud's administrator for an isolated network, or for a network whose user-data come on a config drive".to_owned()
             }
             Self::NoKeyForBackups => "use an Ed25519 or RSA key that is in a file, and not only in ssh-agent".to_owned(),
-            Self::OtherProtection { has_adopted_nodes: true, .. } => {
+            Self::OtherProtection { has_adopted_nodes: true, .. } | Self::TasksRunAsRoot { has_adopted_nodes: true } => {
                 "replace the adopted nodes with `mesostack upgrade`, and then run `mesostack apply --secure`".to_owned()
             }
             Self::OtherProtection { .. } | Self::UnfinishedProtection => {
@@ -91,22 +118,45 @@ impl OpenChoice {
             Self::ReadableHostKeys { .. } => {
                 format!("run `mesostack apply --secure`, which gives the nodes new keys. {OUTDATED_EXPORTS}")
             }
+            Self::TasksRunAsRoot { .. } => {
+                "run `mesostack apply --secure`, after which `mesostack apps` gives new applications the user nobody".to_owned()
+            }
+            Self::OpenRootDisks { has_own_plugins: true } => {
+                "give all agents data disks, since your `plugin_dir` replaces the plugin that chooses among them".to_owned()
+            }
+            Self::OpenRootDisks { has_own_plugins: false } => {
+                "run `mesostack apply --secure`, after which new volumes need a data disk. Existing volumes stay".to_owned()
+            }
+            Self::MissingDataDisks { .. } => "give each of these agents its data disk with `mesostack replace`".to_owned(),
+            Self::NoSnapshots(obstacle) => obstacle.help.clone().unwrap_or_default(),
         }
     }
 
     /// Returns the section of the file in which the user can accept the condition.
-    fn section(&self) -> &'static str {
-        if self.risk().is_some() { "risks" } else { "security" }
+    pub fn section(&self) -> &'static str {
+        match self {
+            Self::OtherProtection { .. } | Self::UnfinishedProtection => "security",
+            Self::TasksRunAsRoot { .. } => "marathon",
+            Self::NoSnapshots(_) => "snapshots",
+            _ => "risks",
+        }
     }
 
-    /// Lists the lines that accept the condition.
-    fn lines(&self) -> Vec<String> {
-        let mut lines = Vec::from_iter(self.risk().map(|risk| format!("{} = true", risk.key())));
-        if let Self::OtherProtection { missing, surplus, .. } = self {
-            lines.extend(missing.names().iter().map(|name| format!("{name} = false")));
-            lines.extend(surplus.names().iter().map(|name| format!("{name} = true")));
+    /// Lists the keys of that section that accept the condition, with their values.
+    pub fn settings(&self) -> Vec<(&'static str, Value)> {
+        match self {
+            Self::OtherProtection { missing, surplus, .. } => {
+                let off = missing.names().into_iter().map(|name| (name, false.into()));
+                off.chain(surplus.names().into_iter().map(|name| (name, true.into()))).collect()
+            }
+            Self::TasksRunAsRoot { .. } => vec![("mesos_user", "root".into())],
+            Self::NoSnapshots(_) => vec![("daily", 0.into())],
+            _ => Vec::from_iter(self.risk().map(|risk| (risk.key(), true.into()))),
         }
-        lines
+    }
+
+    fn lines(&self) -> Vec<String> {
+        self.settings().iter().map(|(key, value)| format!("{key} = {value}")).collect()
     }
 
     fn other_way(&self) -> String {
@@ -127,6 +177,8 @@ impl OpenChoice {
             Self::ApiWithoutTls => "cloud",
             Self::ForgingNeighbours { .. } => "network.name",
             Self::NoKeyForBackups => "access",
+            Self::TasksRunAsRoot { .. } => "tasks",
+            Self::OpenRootDisks { .. } | Self::MissingDataDisks { .. } | Self::NoSnapshots(_) => "cluster",
             Self::OtherProtection { .. }
             | Self::UnfinishedProtection
             | Self::WritableZooKeeper

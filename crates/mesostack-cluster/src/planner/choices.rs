@@ -3,7 +3,15 @@
 //! A new cluster is refused. An existing cluster keeps such a condition as an open choice: only the plan of `apply` has these
 //! choices, and they change none of its steps, so they block no work.
 
-use super::HostKeyChoice;
+use std::collections::BTreeSet;
+
+use mesostack_config::{Risk, SafeDefault};
+use mesostack_node::{
+    DEFAULT_ROLE, marathon_role,
+    volume_placement::{has_open_root_disks, has_own_plugins},
+};
+
+use super::{HostKeyChoice, snapshot_policies};
 use crate::{
     desired::Desired,
     plan::{OpenChoice, Plan},
@@ -38,8 +46,31 @@ pub fn open_choices(desired: &Desired, observed: &Observed, local: LocalConditio
         choices.extend(of_services(desired, observed));
         choices.extend(of_host_keys(desired, observed));
     }
+    if starts_new_applications_as_root(desired) {
+        choices.push(OpenChoice::TasksRunAsRoot { has_adopted_nodes: has_adopted_nodes(observed) });
+    }
+    choices.extend(of_root_disks(desired, observed));
+    choices.extend(snapshot_policies::obstacle_to_default(desired, observed).map(OpenChoice::NoSnapshots));
     choices.retain(|choice| !choice.risk().is_some_and(|risk| desired.spec.accepts(risk)));
     choices
+}
+
+/// Lists the safe defaults that would decide open choices. `apply --secure` adds them.
+pub fn missing_safe_defaults(desired: &Desired, observed: &Observed) -> BTreeSet<SafeDefault> {
+    let desired = &desired.clone().with_safe_defaults(observed);
+    let spec = &desired.spec;
+    let mut missing = BTreeSet::new();
+    // mesostack does not configure adopted masters.
+    if has_adopted_nodes(observed) {
+        return missing;
+    }
+    if starts_new_applications_as_root(desired) {
+        missing.insert(SafeDefault::UnprivilegedNewApplications);
+    }
+    if has_open_root_disks(spec) && !has_own_plugins(spec) && !spec.accepts(Risk::VolumesOnRootDisks) {
+        missing.insert(SafeDefault::ClosedRootDisks);
+    }
+    missing
 }
 
 /// Lists the reasons why no machine may be created for a cluster that does not exist yet.
@@ -70,6 +101,28 @@ fn has_record(observed: &Observed) -> bool {
     observed.record().own_keys().next().is_some()
 }
 
+fn has_adopted_nodes(observed: &Observed) -> bool {
+    observed.machines.iter().any(|machine| observed.is_adopted(machine))
+}
+
+fn starts_new_applications_as_root(desired: &Desired) -> bool {
+    let spec = &desired.spec;
+    spec.has_unasked_root() && !spec.safe_defaults.contains(&SafeDefault::UnprivilegedNewApplications)
+}
+
+fn of_root_disks(desired: &Desired, observed: &Observed) -> Option<OpenChoice> {
+    if has_open_root_disks(&desired.spec) {
+        return Some(OpenChoice::OpenRootDisks { has_own_plugins: has_own_plugins(&desired.spec) });
+    }
+    // Marathon's plugin closes only whole groups.
+    let with_disks = desired.machines.iter().filter(|wanted| desired.data_disk_gib(&wanted.node).is_some());
+    let lacks_disk =
+        |name: &String| observed.is_in_service(name) && observed.record().node(name).data_disk.is_none();
+    let host_names = Vec::from_iter(with_disks.map(|wanted| wanted.host_name.clone()).filter(lacks_disk));
+    let is_open = !host_names.is_empty() && marathon_role(&desired.spec) != DEFAULT_ROLE;
+    is_open.then_some(OpenChoice::MissingDataDisks { host_names })
+}
+
 fn of_services(desired: &Desired, observed: &Observed) -> Option<OpenChoice> {
     // The plan can be that of an interrupted first `apply`, which has not recorded its protection yet.
     let current = desired.protection(observed);
@@ -80,8 +133,11 @@ fn of_services(desired: &Desired, observed: &Observed) -> Option<OpenChoice> {
     let missing = wanted.without(current.required);
     let surplus = current.accepted.without(wanted);
     if !missing.is_empty() || !surplus.is_empty() {
-        let has_adopted_nodes = observed.machines.iter().any(|machine| observed.is_adopted(machine));
-        return Some(OpenChoice::OtherProtection { missing, surplus, has_adopted_nodes });
+        return Some(OpenChoice::OtherProtection {
+            missing,
+            surplus,
+            has_adopted_nodes: has_adopted_nodes(observed),
+        });
     }
     let has_logins = observed.record().requires_zookeeper_logins || desired.adds_zookeeper_logins(observed);
     (wanted.authentication && !has_logins).then_some(OpenChoice::WritableZooKeeper)

@@ -103,7 +103,7 @@ pub use self::{
         plan_temporary_disk_attachment, plan_temporary_disks_release, temporary_disk_obstacles,
     },
     backups::{BackupPlans, plan_backup_snapshots},
-    choices::{LocalConditions, new_cluster_obstacles, open_choices},
+    choices::{LocalConditions, missing_safe_defaults, new_cluster_obstacles, open_choices},
     destruction::plan_destruction,
     encryption::encryption_obstacle,
     host_keys::{HostKeyChoice, plan_host_keys},

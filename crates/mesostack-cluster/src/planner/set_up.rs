@@ -150,9 +150,7 @@ impl SetUpSteps<'_> {
             initial.push(self.add_node(wanted, registry, &[], plan));
         }
         // The agents' new firewalls would refuse a master that could not be removed.
-        let refuses_leaving =
-            ensemble_state.masters > masters + node::further_masters_accepted(&desired.spec);
-        let last_removal = if refuses_leaving { removed.last().copied() } else { None };
+        let last_removal = removed.last().copied();
 
         // Masters without data come first, each with its own step: the more masters serve, the safer is the
         // restart of one. A failure does not stop the others.

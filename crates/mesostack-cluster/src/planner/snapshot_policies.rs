@@ -3,14 +3,37 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{data_disks::steps_by_machine, insertions::Insertions, snapshots};
+use super::{
+    data_disks::steps_by_machine,
+    insertions::Insertions,
+    snapshots::{self, SnapshotObstacle},
+};
 use crate::{
     desired::{Desired, WantedMachine},
     plan::{Plan, Remark},
     record::{Entry, RecordedPolicies},
-    state::{DataDisk, Observed, Obstacle, Snapshot, SnapshotPolicy},
+    state::{DataDisk, Observed, Obstacle, Reading, Snapshot, SnapshotPolicy},
     steps::{Action, DeleteSnapshotPolicy, SetSnapshotPolicy, WriteTags},
 };
+
+/// Returns the reason why a disk cannot get the daily snapshots of a file without `[snapshots]`. All policies then stay as they are.
+pub(super) fn obstacle_to_default(desired: &Desired, observed: &Observed) -> Option<Obstacle> {
+    if !desired.spec.has_default_snapshots {
+        return None;
+    }
+    let lacks_policy = |wanted: &&WantedMachine| !desired.lacking_policies(wanted, observed).is_empty();
+    let agents = Vec::from_iter(desired.machines.iter().filter(lacks_policy));
+    if agents.is_empty() {
+        None
+    } else if matches!(observed.snapshots.policies, Reading::Forbidden) {
+        Some(SnapshotObstacle::PoliciesForbidden.into())
+    } else if desired.room_for_daily_snapshots(observed) == Some(0) {
+        Some(SnapshotObstacle::NoRoomForDefault.into())
+    } else {
+        // The number of daily snapshots fits the limit already.
+        snapshots::check(desired, observed, &agents, 0, &[]).into_iter().next().map(Obstacle::from)
+    }
+}
 
 /// Returns the record of the file's policies, if the plan is to keep that record current. A repair changes no record.
 pub(super) fn entry<'a>(
@@ -24,12 +47,14 @@ pub(super) fn entry<'a>(
         RecordedPolicies::WithoutNumbers => !desired.is_repair() && !to_create.is_empty(),
         RecordedPolicies::Known(_) => !desired.is_repair(),
     };
-    is_written.then_some(Entry::SnapshotPolicies(&desired.spec.snapshots))
+    (is_written && obstacle_to_default(desired, observed).is_none())
+        .then_some(Entry::SnapshotPolicies(&desired.spec.snapshots))
 }
 
 /// Adds the steps for policies to a plan that has the steps for disks, or the obstacles to these policies.
 pub(super) fn add_steps(desired: &Desired, observed: &Observed, plan: &mut Plan) {
-    if !desired.spec.snapshots.is_empty() {
+    let is_open_choice = obstacle_to_default(desired, observed).is_some();
+    if !desired.spec.snapshots.is_empty() && !is_open_choice {
         add_lacking(desired, observed, plan);
     }
     if plan.obstacles.is_empty() && !desired.is_repair() {
@@ -40,7 +65,7 @@ pub(super) fn add_steps(desired: &Desired, observed: &Observed, plan: &mut Plan)
             }
             let is_used =
                 desired.machine(agent).is_some() && observed.data_disks.by_agent.get(agent) == Some(disk);
-            !is_used || !desired.spec.snapshots.contains_key(&policy.interval)
+            !is_used || !is_open_choice && !desired.spec.snapshots.contains_key(&policy.interval)
         });
     }
 }
@@ -75,7 +100,9 @@ fn add_lacking(desired: &Desired, observed: &Observed, plan: &mut Plan) {
             let kept = present.iter().find(|policy| policy.interval == interval).map(|policy| policy.keep);
             added.push((SetSnapshotPolicy { agent: agent.clone(), interval, keep, kept }, after.clone()));
         }
-        needed += further_snapshots(desired, observed, agent);
+        if !desired.spec.has_default_snapshots {
+            needed += further_snapshots(desired, observed, agent);
+        }
         agents.push(wanted);
     }
     for policy in of_others {

@@ -43,7 +43,7 @@ pub(super) fn check<'a>(
     let more_snapshots = count.saturating_sub(deleted.len() as u64);
     // CloudStack asks for room for the whole volume, and then counts only the bytes that it has stored.
     let largest_gib =
-        agents.iter().filter_map(|wanted| disk_gib(desired, observed, wanted)).max().unwrap_or_default();
+        agents.iter().filter_map(|wanted| desired.next_disk_gib(wanted, observed)).max().unwrap_or_default();
     // A snapshot frees at most the size of its disk. If it frees too little, the cloud refuses the new snapshot.
     let more_gib = largest_gib.saturating_sub(deleted.iter().map(|judged| judged.snapshot.size_gib).sum());
     let is_obsolete =
@@ -66,17 +66,6 @@ fn has_encrypted_disk(desired: &Desired, observed: &Observed, wanted: &WantedMac
     let offering =
         desired.new_data_disk_gib(wanted, observed).and_then(|gib| observed.data_disks.offerings.get(&gib));
     matches!(offering, Some(Ok(offering)) if encrypted.contains(&offering.reference.id))
-}
-
-/// Returns the size in GiB of the agent's present disk, or else of the restored or empty disk that the agent gets.
-fn disk_gib(desired: &Desired, observed: &Observed, wanted: &WantedMachine) -> Option<u64> {
-    if let Some(disk) = observed.data_disks.by_agent.get(&wanted.host_name) {
-        return Some(disk.size_gib);
-    }
-    match desired.restore().data_for(&wanted.host_name) {
-        Some(source) => source.size_gib(observed),
-        None => desired.data_disk_gib(&wanted.node),
-    }
 }
 
 /// Lists the limits that further snapshots and further secondary storage would exceed.
@@ -135,7 +124,7 @@ pub(super) fn remark_on_room(
     }
     let owners = observed.snapshots.limits.known()?.owners.iter();
     let limit_gib = owners.filter_map(LimitOwner::secondary_storage_gib).map(|(limit, _)| limit).min()?;
-    let sizes = agents.iter().filter_map(|wanted| disk_gib(desired, observed, wanted));
+    let sizes = agents.iter().filter_map(|wanted| desired.next_disk_gib(wanted, observed));
     let needed_gib = sizes.clone().sum::<u64>().saturating_mul(kept).saturating_add(sizes.max()?);
     (needed_gib > limit_gib).then_some(Remark::SnapshotsCanFillStorage { kept, needed_gib, limit_gib })
 }
@@ -292,6 +281,12 @@ pub(super) enum SnapshotObstacle<'a> {
         join_first_few(.agents)
     )]
     EncryptedDisks { agents: Vec<NodeName> },
+    #[error("the account's role does not allow snapshot policies")]
+    PoliciesForbidden,
+    #[error(
+        "the limits `snapshot` and `secondary_storage` have no room for them beside the snapshots of backups"
+    )]
+    NoRoomForDefault,
     #[error("{shortage}")]
     Limit { shortage: Shortage<'a>, obsolete: usize, can_keep_fewer: bool },
 }
@@ -303,9 +298,14 @@ impl From<SnapshotObstacle<'_>> for Obstacle {
             SnapshotObstacle::NoDataDisks => Self::new("cluster", message).with_help("leave out --snapshots"),
             SnapshotObstacle::RunningMachines => Self::new(keys::SNAPSHOTS, message)
                 .with_help("ask the cloud's administrator to turn on kvm.snapshot.enabled"),
-            SnapshotObstacle::EncryptedDisks { .. } => Self::new(keys::SNAPSHOTS, message).with_help(
-                "do without snapshots, or name an offering without encryption in \
-                 cluster.data_disk_offering for new disks",
+            SnapshotObstacle::EncryptedDisks { .. } => Self::new(keys::SNAPSHOTS, message)
+                .with_help("name an offering without encryption in cluster.data_disk_offering for new disks"),
+            SnapshotObstacle::PoliciesForbidden => Self::new(keys::SNAPSHOTS, message).with_help(
+                "ask the cloud's administrator to allow listSnapshotPolicies, createSnapshotPolicy and deleteSnapshotPolicies",
+            ),
+            SnapshotObstacle::NoRoomForDefault => Self::new(keys::SNAPSHOTS, message).with_help(
+                "ask the cloud's administrator for room for 6 snapshots of each data disk, delete those that `mesostack list --snapshots` \
+                 shows as not needed, or write `daily = 1` into [snapshots]",
             ),
             SnapshotObstacle::Limit { shortage, obsolete, can_keep_fewer } => {
                 Self::new(keys::SNAPSHOTS, message)

@@ -64,6 +64,7 @@ fn wanted_tags(comparison: Comparison<'_>, marks: Vec<Tag>) -> Vec<Tag> {
     if observed.is_new_cluster() {
         entries.push(Entry::RotatesOutput);
     }
+    entries.extend(desired.spec.safe_defaults.iter().copied().map(Entry::SafeDefault));
     if desired.adds_zookeeper_logins(observed) {
         entries.push(Entry::ZooKeeperLogins);
     }
@@ -106,6 +107,9 @@ fn obsolete_keys(comparison: Comparison<'_>) -> Vec<String> {
     if desired.spec.teams.is_empty() && desired.changes.only.is_none() {
         keys.push(TagKind::Teams.key());
     }
+    // An interrupted first `apply` can have recorded defaults that a restored cluster lacks.
+    let unwanted = observed.record().safe_defaults.difference(&desired.spec.safe_defaults);
+    keys.extend(unwanted.map(|default| TagKind::SafeDefault.key_for(default.name())));
     keys.extend(agent_groups::obsolete_tags(&machines.to_create));
     keys.extend(moves::obsolete_extra_tags(desired, observed));
     keys

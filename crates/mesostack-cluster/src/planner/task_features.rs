@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use mesostack_node::has_principal;
+
 use super::machines::MachineChanges;
 use crate::{
     desired::Desired,
@@ -42,13 +44,7 @@ pub(super) fn add_remarks(
     for (present, agents) in differing.into_values() {
         plan.add_remark(Remark::OtherTaskFeatures { wanted, present, agents, commands });
     }
-    if desired.spec.tasks.is_some() && !has_principal(desired, observed) {
+    if desired.spec.tasks.is_some() && !has_principal(&desired.spec, desired.protection(observed)) {
         plan.add_remark(Remark::MarathonWithoutPrincipal);
     }
-}
-
-/// Returns true if Marathon has a principal. Marathon reserves only with a principal, and Mesos never lets it get one later.
-fn has_principal(desired: &Desired, observed: &Observed) -> bool {
-    let has_own = desired.spec.program_flags.marathon.text("mesos_authentication_principal").is_some();
-    has_own || desired.protection(observed).frameworks
 }

@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 
 use cloudstack::Id;
 use ipnet::Ipv4Net;
-use mesostack_config::{Routine, RoutineInterval, Team};
+use mesostack_config::{Routine, RoutineInterval, SafeDefault, Team};
 use mesostack_node::protection::{LoginChanges, Protection};
 use serde_json::json;
 use sha2::{Digest, Sha256};
@@ -111,6 +111,8 @@ pub(crate) enum Entry<'a> {
     MachineAddress(&'a str, Ipv4Addr),
     /// The random id that tells a cluster in a shared network from earlier ones of its name. It is written with the cluster's name.
     ClusterId(&'a str),
+    /// The cluster has this default. It is written before the first node is configured in that way.
+    SafeDefault(SafeDefault),
 }
 
 impl Entry<'_> {
@@ -158,6 +160,7 @@ impl Entry<'_> {
             Self::MachineAddress(node, address) => {
                 (TagKind::MachineAddress.key_for(node), address.to_string())
             }
+            Self::SafeDefault(default) => (TagKind::SafeDefault.key_for(default.name()), flag()),
             Self::Revoking => (TagKind::Revoking.key(), flag()),
             Self::PreventsDestroy => (TagKind::PreventsDestroy.key(), flag()),
             Self::Restoring(backup) => (TagKind::Restoring.key(), backup.to_owned()),

@@ -63,11 +63,12 @@ pub(crate) enum TagKind {
     AdmittedSource,
     MachineAddress,
     ClusterId,
+    SafeDefault,
 }
 
 /// The key of each kind after [`PREFIX`], in the order of the variants. A key that ends with a dot continues with the tag's
 /// subject, such as a host name or a number.
-const KEYS: [(TagKind, &str); 53] = [
+const KEYS: [(TagKind, &str); 54] = [
     (TagKind::Cluster, "cluster"),
     (TagKind::AdoptedCluster, "adopted"),
     (TagKind::AdoptedAddress, "adopted.address"),
@@ -121,6 +122,7 @@ const KEYS: [(TagKind, &str); 53] = [
     (TagKind::AdmittedSource, "allow."),
     (TagKind::MachineAddress, "machine-address."),
     (TagKind::ClusterId, "id"),
+    (TagKind::SafeDefault, "default."),
 ];
 
 impl TagKind {

@@ -3,7 +3,7 @@
 //! A tag of mesostack that cannot be parsed is listed as unreadable. A later version has probably written it.
 
 use cloudstack::{Id, resource};
-use mesostack_config::{HostName, Routine, RoutineInterval};
+use mesostack_config::{HostName, Routine, RoutineInterval, SafeDefault};
 
 use super::{
     AppRestore, Decline, GrowthPause, MoveRecord, NodeRecord, Published, Record, RecordedKey,
@@ -79,6 +79,9 @@ impl Record {
             TagKind::Peers => self.published_peers = Some(Published::read(value)?),
 
             TagKind::RotatesOutput => self.rotates_output = true,
+            TagKind::SafeDefault => {
+                self.safe_defaults.insert(SafeDefault::named(subject)?);
+            }
             TagKind::PreventsDestroy => self.prevents_destroy = true,
             TagKind::Teams => self.teams = text(),
             TagKind::ExpectedRoutine => {

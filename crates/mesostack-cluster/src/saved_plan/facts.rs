@@ -6,7 +6,7 @@
 
 use cloudstack::Id;
 use mesostack_config::{
-    AgentAccess, AgentGroup, AntiAffinity, Bootstrap, BuildAccess, Measures, Operator, Security, Spec, Tasks,
+    AgentAccess, AgentGroup, AntiAffinity, Bootstrap, BuildAccess, Measures, Operator, Spec, Tasks,
 };
 use mesostack_node::Service;
 use secrecy::ExposeSecret;
@@ -121,6 +121,7 @@ fn disk_settings(spec: &Spec) -> Vec<(String, String)> {
     let snapshots = spec
         .snapshots
         .iter()
+        .filter(|_| !spec.has_default_snapshots)
         .map(|(interval, count)| (format!("snapshots.{}", interval.name()), count.to_string()));
     sizes
         .filter_map(|(path, size)| Some((path, size?.to_string())))
@@ -182,6 +183,7 @@ fn digest(spec: &Spec) -> String {
         ingress,
         // `disk_settings` lists the snapshots.
         snapshots: _,
+        has_default_snapshots: _,
         proxy,
         installs_updates: _,
         build_logins: _,
@@ -191,8 +193,9 @@ fn digest(spec: &Spec) -> String {
         expected_routines: _,
         // `cloud_settings` lists the names.
         public_names: _,
-        // The key only refuses a plan, and the shared network is a fact of the cloud.
-        refuses_encryption: _,
+        written_encryption,
+        // These are facts of the cloud.
+        safe_defaults: _,
         shared_network: _,
         teams,
     } = spec;
@@ -266,10 +269,11 @@ fn digest(spec: &Spec) -> String {
             text += &format!("\n{program}.{name}={:?}", value.text());
         }
     }
-    if *security != (Security { measures: Measures::ALL, certificate: None }) {
+    let written = Measures { encryption: *written_encryption == Some(true), ..security.measures };
+    if written != Measures::ALL || security.certificate.is_some() {
         let certificate =
             security.certificate.as_ref().map(|given| sha256(given.contents().expose_secret().as_bytes()));
-        text += &format!("\nsecurity={:?} {certificate:?}", security.measures.names());
+        text += &format!("\nsecurity={:?} {certificate:?}", written.names());
     }
     for AgentGroup { name, agents, offering, flags, .. } in &cluster.groups {
         text += &format!("\ngroup {name:?}: {agents}, {offering:?}");

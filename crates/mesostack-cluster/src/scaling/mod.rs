@@ -63,6 +63,8 @@ pub struct Decision {
 impl Decision {
     /// Decides which agents the cluster gets or loses next.
     pub fn new(situation: &Situation<'_>) -> Self {
+        let desired = &situation.desired.clone().with_safe_defaults(situation.observed);
+        let situation = &Situation { desired, ..*situation };
         let groups = Group::all(situation);
         let load = match usable_load(situation) {
             Ok(load) => load,

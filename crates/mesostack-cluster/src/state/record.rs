@@ -9,7 +9,7 @@ use std::{
 use cloudstack::Id;
 use ipnet::Ipv4Net;
 use jiff::Timestamp;
-use mesostack_config::{AdmittedSources, AgentRanges, ExpectedRoutines, SnapshotInterval};
+use mesostack_config::{AdmittedSources, AgentRanges, ExpectedRoutines, SafeDefault, SnapshotInterval};
 use mesostack_node::protection::Protection;
 
 /// The tags of a resource, by their keys.
@@ -66,6 +66,7 @@ pub struct Record {
 
     /// True if the agents rotate the tasks' output unless the file says otherwise.
     pub(crate) rotates_output: bool,
+    pub safe_defaults: BTreeSet<SafeDefault>,
     pub(crate) prevents_destroy: bool,
     /// A digest of the applied `[teams]`.
     pub(crate) teams: Option<String>,

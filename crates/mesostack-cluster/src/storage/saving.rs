@@ -1,7 +1,7 @@
 //! The one decision whether a persistent volume is saved, and when last. Pure functions.
 
 use cloudstack::Id;
-use mesostack_config::NodeName;
+use mesostack_config::{NodeName, Risk};
 use mesostack_node::{Cause, Problem};
 use serde::Serialize;
 
@@ -40,9 +40,9 @@ pub enum Saving {
     Pending,
     /// The volume needs no copy.
     Cache,
-    /// The cluster has snapshots, and the volume is on a root disk.
+    /// The volume is on a root disk, and needs a copy.
     LeftOut,
-    /// The volume's data disk gets no snapshots, or the cluster has no snapshots at all.
+    /// The volume's data disk gets no snapshots, or the file accepts a root disk in a cluster without snapshots.
     NoSnapshots,
     /// The volume is gone, and its instance waits for it.
     Lost,
@@ -75,7 +75,7 @@ pub struct JudgedVolume {
     pub state: Saving,
     /// The newest snapshot that is expected to have the volume.
     pub snapshot: Option<Snapshot>,
-    /// True if the cluster has snapshots, and the volume is no cache.
+    /// True unless the volume is a cache, or the file accepts that the volume has no copy.
     #[serde(skip)]
     pub needs_copy: bool,
     #[serde(skip)]
@@ -105,7 +105,8 @@ impl KnownVolume {
             && observed.machine(agent).is_none()
             && NodeName::of_host(desired.cluster(), agent).is_some();
         let has_backups = observed.snapshots.of(agent).iter().any(|one| one.origin == SnapshotOrigin::Backup);
-        let needs_copy = !self.is_cache && has_snapshots(desired, observed);
+        let is_unasked = !is_on_data_disk && !desired.spec.accepts(Risk::VolumesOnRootDisks);
+        let needs_copy = !self.is_cache && (is_unasked || has_snapshots(desired, observed));
         let state = if loss.is_some() {
             Saving::Lost
         } else if observed.lost_data_disk(agent).is_some() {
@@ -189,9 +190,8 @@ pub fn has_snapshots(desired: &Desired, observed: &Observed) -> bool {
 /// Returns true if the agent's disk has a policy in the cloud or in the file. `status` reports a policy that only the file has.
 fn has_policy(desired: &Desired, observed: &Observed, agent: &str) -> bool {
     let disk = observed.mounted_data_disk(agent);
-    disk.is_some_and(|disk| {
-        !desired.spec.snapshots.is_empty() || observed.snapshots.shortest_interval(disk).is_some()
-    })
+    let is_in_file = !desired.spec.has_default_snapshots && !desired.spec.snapshots.is_empty();
+    disk.is_some_and(|disk| is_in_file || observed.snapshots.shortest_interval(disk).is_some())
 }
 
 impl JudgedVolume {

@@ -56,5 +56,5 @@ class Jobs(unittest.TestCase):
             until("the server answers", lambda: get(address, "/") is None)
             return [json.loads(get(address, f"/users/{user}") or "null") for user in ("root", "no-such-user")]
 
-        self.assertEqual(answers("127.0.0.1"), [True, False])
+        self.assertEqual(answers("127.0.0.1"), [[0, 0], False])
         self.assertEqual(answers("127.0.0.2"), [None, None])

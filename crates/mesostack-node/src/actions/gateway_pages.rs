@@ -1,10 +1,10 @@
 //! The pages that mesostack's own programs serve at the gateway, and the one check whether the masters are too old for a page.
 
 use mesos::{Error, Marathon};
-use serde::{Deserialize, de::DeserializeOwned};
+use serde::de::DeserializeOwned;
 use tokio::time::Instant;
 
-use crate::data::gateway::{NODES_VERSION, VERSION_PATH};
+use crate::data::gateway::{NODES_VERSION, VERSION_PATH, VersionPage};
 
 /// The first version whose gateways have all pages that [`read_page`] is used for.
 const VERSION_WITH_PAGES: u32 = 1;
@@ -19,11 +19,6 @@ pub enum PageError {
     Request(#[from] Error),
 }
 
-#[derive(Deserialize)]
-struct VersionPage {
-    version: u32,
-}
-
 /// Reads a page at the gateway's port for Marathon.
 ///
 /// # Errors
@@ -35,7 +30,8 @@ pub async fn read_page<T: DeserializeOwned>(
 ) -> Result<T, PageError> {
     match gateway.page(path, deadline).await {
         Err(error)
-            if may_be_unknown_path(&error) && version(gateway, deadline).await? < VERSION_WITH_PAGES =>
+            if may_be_unknown_path(&error)
+                && read_version_page(gateway, deadline).await?.version < VERSION_WITH_PAGES =>
         {
             Err(PageError::OutdatedNodes)
         }
@@ -48,15 +44,18 @@ pub async fn read_page<T: DeserializeOwned>(
 /// # Errors
 /// The gateway does not answer.
 pub async fn are_nodes_outdated(gateway: &Marathon, deadline: Instant) -> Result<bool, Error> {
-    Ok(version(gateway, deadline).await? < NODES_VERSION)
+    Ok(read_version_page(gateway, deadline).await?.version < NODES_VERSION)
 }
 
-async fn version(gateway: &Marathon, deadline: Instant) -> Result<u32, Error> {
-    match gateway.page::<VersionPage>(VERSION_PATH, deadline).await {
-        Ok(page) => Ok(page.version),
+/// Reads what a gateway says about its cluster.
+///
+/// # Errors
+/// The gateway does not answer.
+pub async fn read_version_page(gateway: &Marathon, deadline: Instant) -> Result<VersionPage, Error> {
+    match gateway.page(VERSION_PATH, deadline).await {
         // Only nodes from before the first version lack this page.
-        Err(error) if may_be_unknown_path(&error) => Ok(0),
-        Err(error) => Err(error),
+        Err(error) if may_be_unknown_path(&error) => Ok(VersionPage::default()),
+        answer => answer,
     }
 }
 

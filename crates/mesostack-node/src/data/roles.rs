@@ -5,9 +5,11 @@
 
 use std::fmt;
 
-use mesostack_config::Spec;
+use mesostack_config::{Spec, UNPRIVILEGED_USER};
 use serde::Serialize;
 use serde_json::{Value, json};
+
+use crate::protection::Protection;
 
 /// The role of a framework that names none. It cannot have persistent volumes.
 pub const DEFAULT_ROLE: &str = "*";
@@ -18,11 +20,14 @@ pub fn marathon_role(spec: &Spec) -> &str {
     spec.program_flags.marathon.text("mesos_role").or(of_tasks).unwrap_or(DEFAULT_ROLE)
 }
 
-/// Returns the user that the file gives Marathon's tasks.
+/// Returns the user of Marathon's tasks that name none. Marathon's own user does not exist on agents.
 pub fn marathon_user(spec: &Spec) -> &str {
-    let of_tasks = spec.tasks.as_ref().map(|tasks| tasks.user.as_str());
-    // Marathon's own user does not exist on agents.
-    spec.program_flags.marathon.text("mesos_user").or(of_tasks).unwrap_or("root")
+    if spec.has_unasked_root() { "root" } else { spec.named_task_user().unwrap_or(UNPRIVILEGED_USER) }
+}
+
+/// Returns true if Marathon has a principal. Marathon reserves only with a principal, and Mesos never lets it get one later.
+pub fn has_principal(spec: &Spec, protection: Protection) -> bool {
+    protection.frameworks || spec.program_flags.marathon.text("mesos_authentication_principal").is_some()
 }
 
 /// The role of the leading Marathon, and the definitions that it has stored.

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use mesos::{Constraint, RunSpec};
 use mesostack_config::Spec;
 
+use super::roles::{DEFAULT_ROLE, marathon_role};
+
 /// Label of an application or a pod. With [`CACHE`] as its value, the volumes need no copy.
 pub const VOLUMES_LABEL: &str = "MESOSTACK_VOLUMES";
 pub const CACHE: &str = "cache";
@@ -15,10 +17,12 @@ pub fn has_cache_volumes(labels: &BTreeMap<String, String>) -> bool {
 }
 
 /// Returns true if a definition has persistent volumes, and has not asked for another place than a data disk.
-pub fn needs_data_disk(spec: &RunSpec) -> bool {
+///
+/// A constraint can ask for that only in a cluster that allows volumes on root disks.
+pub fn needs_data_disk(spec: &RunSpec, closes_root_disks: bool) -> bool {
     spec.needs.is_resident
         && !has_cache_volumes(&spec.labels)
-        && !spec.needs.constraints.iter().any(chooses_agents)
+        && (closes_root_disks || !spec.needs.constraints.iter().any(chooses_agents))
 }
 
 pub(crate) fn chooses_agents(Constraint { field, operator, value }: &Constraint) -> bool {
@@ -31,19 +35,46 @@ pub(crate) fn chooses_agents(Constraint { field, operator, value }: &Constraint)
 ///
 /// The list does not depend on the present size of a range, so scaling restarts no Marathon.
 pub fn groups_closed_to_volumes(spec: &Spec) -> Vec<Option<&str>> {
-    let largest = spec.largest_cluster();
-    let has_agents = |group: &Option<&str>| match group {
-        Some(name) => largest.group(name).is_some_and(|group| group.agents > 0),
-        None => largest.agents > 0,
-    };
-    let named = spec.cluster.groups.iter().map(|group| Some(group.name.as_str()));
-    let groups = named.chain([None]).filter(has_agents);
-    let (with_disks, mut without): (Vec<_>, Vec<_>) =
-        groups.partition(|group| spec.cluster.agent_data_disk_of(*group).1.is_some());
-    // Marathon takes only one folder of plugins.
-    if with_disks.is_empty() || spec.program_flags.marathon.text("plugin_dir").is_some() {
-        return Vec::new();
+    let Groups { with_disks, without_disks } = Groups::of(spec);
+    let closes_all = spec.closes_root_disks() && marathon_role(spec) != DEFAULT_ROLE;
+    if has_own_plugins(spec) || with_disks.is_empty() && !closes_all { Vec::new() } else { without_disks }
+}
+
+/// Returns true if Marathon has the role that volumes need, and can create any volume on a root disk of one of the file's groups.
+pub fn has_open_root_disks(spec: &Spec) -> bool {
+    let is_closed = spec.closes_root_disks() && !has_own_plugins(spec);
+    marathon_role(spec) != DEFAULT_ROLE && !is_closed && !Groups::of(spec).without_disks.is_empty()
+}
+
+/// Returns true if no agent may get a volume that is no cache.
+pub(crate) fn has_no_place_for_volumes(spec: &Spec) -> bool {
+    spec.closes_root_disks() && Groups::of(spec).with_disks.is_empty()
+}
+
+/// Returns true if the file leaves no place for mesostack's plugin. Marathon takes only one folder of plugins.
+pub fn has_own_plugins(spec: &Spec) -> bool {
+    spec.program_flags.marathon.text("plugin_dir").is_some()
+}
+
+/// The groups that can have agents.
+struct Groups<'a> {
+    with_disks: Vec<Option<&'a str>>,
+    /// In the order of their names.
+    without_disks: Vec<Option<&'a str>>,
+}
+
+impl<'a> Groups<'a> {
+    fn of(spec: &'a Spec) -> Self {
+        let largest = spec.largest_cluster();
+        let has_agents = |group: &Option<&str>| match group {
+            Some(name) => largest.group(name).is_some_and(|group| group.agents > 0),
+            None => largest.agents > 0,
+        };
+        let named = spec.cluster.groups.iter().map(|group| Some(group.name.as_str()));
+        let groups = named.chain([None]).filter(has_agents);
+        let (with_disks, mut without_disks): (Vec<_>, Vec<_>) =
+            groups.partition(|group| spec.cluster.agent_data_disk_of(*group).1.is_some());
+        without_disks.sort_unstable();
+        Self { with_disks, without_disks }
     }
-    without.sort_unstable();
-    without
 }

@@ -77,7 +77,7 @@ impl<'a> Request<'a> {
                 || accepts_own && role == UNRESERVED,
             accepts_reserved: !spec.needs.is_resident && accepts_own,
             gpu_agents: GpuAgents::of(spec, rules),
-            closed_groups: if needs_data_disk(spec) {
+            closed_groups: if needs_data_disk(spec, rules.closes_root_disks) {
                 rules.groups_closed_to_volumes.clone()
             } else {
                 Vec::new()

@@ -18,6 +18,7 @@ pub struct Rules<'a> {
     pub(super) accepts_reserved_by_default: bool,
     /// See [`groups_closed_to_volumes`].
     pub(super) groups_closed_to_volumes: Vec<Option<&'a str>>,
+    pub(super) closes_root_disks: bool,
     teams: &'a [Team],
     /// The teams whose quotas have no limits.
     pub(super) lifted: &'a [Team],
@@ -28,6 +29,7 @@ impl<'a> Rules<'a> {
     pub fn new(quotas: &'a RoleQuotas, file: &'a Spec) -> Self {
         Self {
             groups_closed_to_volumes: groups_closed_to_volumes(file),
+            closes_root_disks: file.closes_root_disks(),
             teams: &file.teams,
             ..Self::with_flags(quotas, &file.program_flags)
         }
@@ -55,6 +57,7 @@ impl<'a> Rules<'a> {
             accepts_unreserved_by_default: default_roles != Some("reserved"),
             accepts_reserved_by_default: default_roles != Some("unreserved"),
             groups_closed_to_volumes: Vec::new(),
+            closes_root_disks: false,
             teams: &[],
             lifted: &[],
         }

@@ -14,7 +14,9 @@ fn daemons_of_existing_nodes_restart_only_on_purpose() {
     let mut page = String::new();
     for (name, sections, protection) in clusters {
         let text = format!("cloud.zone = 'z'\naccess.allow = ['198.18.0.1']\n{sections}");
-        let (spec, _) = Spec::parse(&text, "mesostack.toml", Path::new("/")).unwrap();
+        let (mut spec, _) = Spec::parse(&text, "mesostack.toml", Path::new("/")).unwrap();
+        // The clusters of 0.1.8 have none.
+        spec.safe_defaults.clear();
         for node in [&spec.masters()[0], &spec.agents()[0]] {
             let configuration = render_for_file(&spec, node, &Facts { protection, ..facts() });
             page += &format!("{name} {}\n", node.name());

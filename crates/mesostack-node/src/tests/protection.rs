@@ -177,32 +177,12 @@ fn a_cluster_without_protection_has_the_files_of_earlier_releases() {
 }
 
 #[test]
-fn the_firewall_lets_in_a_master_that_joins_before_the_others_know_it() {
-    for masters in 1..=7 {
-        let before = spec(masters, 0);
-        let after = spec(masters + 1, 0);
-        let newest = after.masters().pop().unwrap().address.to_string();
-        for node in before.masters() {
-            let configuration = render_for_file(&before, &node, &protected(all()));
-            let rules = text(&configuration, "/etc/mesostack/firewall.nft");
-            let line = rules.lines().find(|line| line.contains("2888")).unwrap();
-            assert!(line.contains(&newest), "{line}");
-        }
-    }
-}
-
-#[test]
-fn no_firewall_takes_an_agent_for_a_further_master() {
-    for (first_agent, last_master) in [(23, 22), (24, 23), (25, 24), (100, 24), (10, 24)] {
-        let mut spec = spec(3, 2);
-        spec.cluster.first_agent = first_agent;
-        let masters =
-            (20..=last_master).map(|last| format!("172.16.0.{last}")).collect::<Vec<_>>().join(", ");
-        for node in [&spec.masters()[0], &spec.agents()[0]] {
-            let configuration = render_for_file(&spec, node, &protected(all()));
-            let rules = text(&configuration, "/etc/mesostack/firewall.nft");
-            assert!(rules.contains(&format!("ip saddr != {{ {masters} }} drop")), "{rules}");
-        }
+fn a_firewall_takes_only_the_masters_of_the_file_for_masters() {
+    let spec = spec(3, 2);
+    for node in [&spec.masters()[0], &spec.agents()[0]] {
+        let configuration = render_for_file(&spec, node, &protected(all()));
+        let rules = text(&configuration, "/etc/mesostack/firewall.nft");
+        assert!(rules.contains("ip saddr != { 172.16.0.20, 172.16.0.21, 172.16.0.22 } drop"), "{rules}");
     }
 }
 

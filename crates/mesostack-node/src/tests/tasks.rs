@@ -23,13 +23,13 @@ fn variable(files: &[File], paths: &[&str], name: &str) -> Option<String> {
 }
 
 #[test]
-fn marathon_gets_user_and_role_only_with_the_section() {
+fn marathon_always_gets_an_unprivileged_user_and_a_role_only_with_the_section() {
     let flags = |sections| {
         let [master, _] = nodes(sections);
         ["MARATHON_MESOS_USER", "MARATHON_MESOS_ROLE"]
             .map(|name| variable(&master.files, &["/etc/mesostack/marathon.env"], name))
     };
-    assert_eq!(flags(""), [Some("root".into()), None]);
+    assert_eq!(flags(""), [Some("nobody".into()), None]);
     assert_eq!(flags("[tasks]"), [Some("nobody".into()), Some("marathon".into())]);
 }
 

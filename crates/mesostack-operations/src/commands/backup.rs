@@ -9,12 +9,12 @@ use mesostack_backup::{
     ClusterPart, Recipient, SavedAgent, SavedSecrets, SecretsPart, Taken, take::BackupSource,
 };
 use mesostack_cluster::{
-    Action, AppRestore, ONLY_PRIMARY_STORAGE, Observed, PersistentVolume, Plan, Saving,
+    Action, AppRestore, Desired, ONLY_PRIMARY_STORAGE, Observed, PersistentVolume, Plan, Saving,
     planner::{BackupPlans, plan_backup_snapshots},
 };
 use mesostack_config::{Routine, lengthened};
 use mesostack_messages::{ErrorContext, UserError, events::Event};
-use mesostack_node::host_name;
+use mesostack_node::{host_name, marathon_user};
 use miette::Result;
 use serde::Serialize;
 use tokio::time::Instant;
@@ -242,6 +242,16 @@ async fn carry_out(
     cleaned_up.map(|()| written)
 }
 
+/// Returns the part that each backup has: the defaults on which its applications rely.
+pub(super) fn part_with_defaults(desired: &Desired, observed: &Observed) -> ClusterPart {
+    let desired = desired.clone().with_safe_defaults(observed);
+    ClusterPart {
+        safe_defaults: desired.spec().safe_defaults.iter().map(|default| default.name().to_owned()).collect(),
+        task_user: Some(marathon_user(desired.spec()).to_owned()),
+        ..ClusterPart::default()
+    }
+}
+
 /// Lists the persistent volumes that the snapshots do not have.
 async fn left_out_volumes(operation: &Operation<'_>, observed: &Observed) -> Result<Vec<MissingPart>> {
     let inventory = operation.inventory(observed);
@@ -289,8 +299,8 @@ async fn write(
     let cluster = operation.desired.cluster();
     let mut part = ClusterPart {
         public_address: observed.public_address().map(|address| address.address),
-        agents: Vec::new(),
         secrets,
+        ..part_with_defaults(&operation.desired, observed)
     };
     for agent in operation.desired.agents(observed) {
         let name = host_name(operation.desired.spec(), &agent);

@@ -1,14 +1,14 @@
 //! Changes the protection of a running cluster, state by state. Each state is a plan of its own, so an interrupted change
 //! continues.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use futures::FutureExt;
 use mesostack_cluster::{
     Action, OUTDATED_EXPORTS, Observed, RequestedChanges,
-    planner::{HostKeyChoice, encryption_obstacle, plan_host_keys},
+    planner::{HostKeyChoice, encryption_obstacle, missing_safe_defaults, plan_host_keys},
 };
-use mesostack_config::{NodeName, Risk, Spec};
+use mesostack_config::{NodeName, Risk, SafeDefault, Spec};
 use mesostack_messages::{
     UserError, counted,
     events::{Listener, Steps},
@@ -125,7 +125,7 @@ pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option
                 .note("the cloud's limits allow no new machines, so only the existing nodes are changed");
         }
         let current = planned.observed.protection();
-        let goal = change.goal(current, operation.desired.with_existing_agents(&planned.observed).spec());
+        let goal = change.goal(current, operation.desired.spec());
         if goal.measures.encryption {
             let obstacle = encryption_obstacle(&planned.desired, &planned.observed);
             check_obstacles(obstacle.as_slice(), &operation.source)?;
@@ -141,7 +141,11 @@ pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option
         let host_keys = replaces_host_keys.then_some(HostKeyChoice::FromUserData);
         let new_keys =
             host_keys.map_or(0, |choice| choice.host_names(&planned.desired, &planned.observed).len());
-        let overview = overview(current, goal, closes_zookeeper, new_keys);
+        let safe_defaults = match change {
+            Change::ToFile => missing_safe_defaults(&planned.desired, &planned.observed),
+            Change::NewPasswords { .. } => BTreeSet::new(),
+        };
+        let overview = overview(current, goal, closes_zookeeper, new_keys, &safe_defaults);
         if operation.command.is_dry_run() {
             show_effects(operation, &planned, current, goal, overview.as_deref())?;
         }
@@ -149,8 +153,12 @@ pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option
             return Ok(Proposal::Done(Protected::Unchanged));
         };
         Ok(Proposal::ask(question, planned, async move |confirmed, planned| {
-            let reached =
+            let mut reached =
                 reach_goal(confirmed, planned, change, goal, host_keys.filter(|_| new_keys > 0)).await?;
+            if !safe_defaults.is_empty() {
+                Box::pin(add_safe_defaults(confirmed, reached, safe_defaults)).await?;
+                reached = Box::pin(plan(confirmed.operation, change)).await?;
+            }
             if closes_zookeeper {
                 zookeeper_logins::require_and_record(confirmed, reached).await?;
             }
@@ -194,6 +202,18 @@ pub(crate) async fn reach_goal(
         }
         planned = plan(confirmed.operation, change).await?;
     }
+}
+
+/// Records these defaults, and configures the masters for them. `unchanged` is the cluster's plan, which has no steps.
+async fn add_safe_defaults(
+    confirmed: &Confirmed<'_>,
+    unchanged: Planned,
+    safe_defaults: BTreeSet<SafeDefault>,
+) -> Result<()> {
+    let changes = RequestedChanges { safe_defaults, ..unchanged.desired.changes().clone() };
+    let planned = Planned::with_image(&unchanged.desired.with_changes(changes), unchanged.observed, None);
+    check_obstacles(&planned.plan().obstacles(), &confirmed.operation.source)?;
+    confirmed.apply(planned).await.map(drop)
 }
 
 /// Gives the chosen nodes new host keys. `unchanged` is the cluster's plan, which has no steps.
@@ -321,12 +341,31 @@ pub(crate) fn after_plan(planned: &Planned, text: &str) -> String {
 }
 
 /// Names what changes for users. `new_keys` is the number of nodes that get a new host key. Returns `None` without a change.
-fn overview(current: Protection, goal: Goal, closes_zookeeper: bool, new_keys: usize) -> Option<String> {
+fn overview(
+    current: Protection,
+    goal: Goal,
+    closes_zookeeper: bool,
+    new_keys: usize,
+    safe_defaults: &BTreeSet<SafeDefault>,
+) -> Option<String> {
     let of_keys = (new_keys > 0)
         .then(|| format!("The SSH host keys of {} change. {OUTDATED_EXPORTS}.", counted(new_keys, "node")));
     let of_zookeeper = closes_zookeeper.then(|| zookeeper_logins::EFFECTS.to_owned());
     let texts = overview_of_states(current, goal).into_iter().chain(of_zookeeper).chain(of_keys);
-    texts.reduce(|first, second| format!("{first} {second}"))
+    let of_defaults = safe_defaults.iter().map(|default| effect_of(*default).to_owned());
+    texts.chain(of_defaults).reduce(|first, second| format!("{first} {second}"))
+}
+
+fn effect_of(default: SafeDefault) -> &'static str {
+    match default {
+        SafeDefault::UnprivilegedTasks | SafeDefault::UnprivilegedNewApplications => {
+            "`mesostack apps` will give each new application that names no user the user nobody. Existing applications keep root."
+        }
+        SafeDefault::ClosedRootDisks => {
+            "Marathon restarts on one master at a time, and will then create volumes on root disks only for caches. Existing \
+             volumes stay."
+        }
+    }
 }
 
 fn overview_of_states(current: Protection, goal: Goal) -> Option<String> {

@@ -244,6 +244,7 @@ fn every_key_that_is_set_is_in_the_new_file() {
         [image]
         environment = { PORT = "3128" }
         [cluster]
+        agent_data_disk = "20GB"
         group = [{ name = "gpu", agents = 2, mesos = { attributes = { kind = "a100" } } }]
         master_addresses = ["172.16.0.5", "172.16.0.7", "172.16.0.9"]
         [mesos.master]

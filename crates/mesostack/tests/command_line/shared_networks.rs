@@ -17,7 +17,12 @@ fn zone(networking: Networking, range: &str) -> TestZone {
 /// Replaces the zone's file by a file of `init`. Returns the exit code, and all output on one line.
 fn init(zone: &TestZone, values: &[&str]) -> (i32, String) {
     let url = format!("cloud.api_url={}", zone.url);
-    let always = [url.as_str(), "access.allow=192.0.2.1", "access.private_key=key"];
+    let always = [
+        url.as_str(),
+        "access.allow=192.0.2.1",
+        "access.private_key=key",
+        "risks.neighbours_can_pose_as_nodes=true",
+    ];
     let values = always.iter().chain(values).flat_map(|value| ["--set", value]);
     said(zone, &["init", "--force"].into_iter().chain(values).collect::<Vec<_>>())
 }

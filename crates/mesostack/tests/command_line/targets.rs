@@ -84,7 +84,7 @@ fn in_a_shared_network_the_certificate_tells_whether_a_login_is_for_the_files_cl
     let place = TestZone::at(Limits::NONE, 89);
     place.add_shared_network(SharedNetwork::new("127.89.1.0/24".parse().unwrap(), true));
     let file = fs::read_to_string(place.path("mesostack.toml")).unwrap();
-    fs::write(place.path("mesostack.toml"), file + "\n[network]\nexisting = true\nname = 'shared'\n")
+    fs::write(place.path("mesostack.toml"), file + "\n[risks]\nneighbours_can_pose_as_nodes = true\n[network]\nexisting = true\nname = 'shared'\n")
         .unwrap();
     assert_outcome(outcome(&place, &[], "apply --yes --only infrastructure"), 0, "");
     let output: serde_json::Value = serde_json::from_str(&place.run(&["output", "--json"]).1).unwrap();

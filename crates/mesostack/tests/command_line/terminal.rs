@@ -230,8 +230,6 @@ fn init_offers_the_vpcs_and_the_networks_of_the_account() {
         terminal.end(0);
         let file = fs::read_to_string(zone.path("new.toml")).unwrap().parse::<toml::Table>().unwrap();
         assert_eq!(file["network"].as_table(), Some(&expected.parse::<toml::Table>().unwrap()), "{number}");
-        let encryption = file.get("security").and_then(|keys| keys.get("encryption")?.as_bool());
-        assert_eq!(encryption, (expected == in_network).then_some(true), "{number}");
     }
 }
 

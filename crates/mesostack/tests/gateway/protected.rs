@@ -142,7 +142,10 @@ async fn each_kind_of_login_has_its_requests_and_a_framework_keeps_its_own_name(
         (MESOS, "GET /files/read?path=/master/log", "200 403 403"),
         (MESOS, "POST /api/v1", "200 403 403"),
         (MESOS, "POST /api/v1/scheduler", "200 403 200"),
-        (MARATHON, "GET /v2/apps", "200 200 403"),
+        (MARATHON, "GET /metrics", "200 200 403"),
+        // These requests of a read-only login go to the group filter, which this test does not start.
+        (MARATHON, "GET /v2/apps", "200 503 403"),
+        (MARATHON, "GET /metrics/../v2/apps", "200 503 403"),
         (MARATHON, "DELETE /v2/leader", "200 403 403"),
     ] {
         let mut statuses = Vec::new();

@@ -190,8 +190,8 @@ async fn destroy_names_a_volume_only_if_it_deletes_the_disk() {
 #[tokio::test(start_paused = true)]
 async fn a_change_of_the_key_touches_no_existing_agent() {
     let cluster = TestCluster::new().await;
-    let without = file(1, 2);
-    let with = file_with_disks(2);
+    let without = format!("risks.volumes_on_root_disks = true\nsnapshots.daily = 0\n{}", file(1, 2));
+    let with = without.clone() + KEY;
     cluster.apply(&without).await;
     let assert_drift = async |file: &str, line: &str| {
         let (plan, ..) = cluster.inspected(file).await;

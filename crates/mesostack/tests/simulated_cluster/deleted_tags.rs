@@ -30,7 +30,7 @@ use crate::{
 };
 
 impl TestCluster {
-    async fn delete_tags(&self, command: DeleteTags) {
+    pub(crate) async fn delete_tags(&self, command: DeleteTags) {
         let deadline = Instant::now() + Duration::from_secs(60);
         self.client().run(&command, JobLength::Short, deadline).await.expect("tags");
     }
@@ -41,7 +41,7 @@ impl TestCluster {
     }
 
     /// Deletes the copy, which a cluster of 94ed5e00 does not have.
-    async fn delete_copy(&self) {
+    pub(crate) async fn delete_copy(&self) {
         let rules = self.client().list(&ListLoadBalancerRules::new()).await.expect("a list");
         self.delete_tags(DeleteTags::new(
             rules.into_iter().map(|rule| rule.id).collect::<Vec<_>>(),

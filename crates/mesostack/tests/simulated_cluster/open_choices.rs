@@ -1,10 +1,18 @@
 //! Unsafe conditions that the file does not name: a new cluster is refused, and an existing cluster keeps working.
 
+use cloudstack::{
+    TagList,
+    resource::{DeleteTags, ListSnapshotPolicies},
+};
+use devcloud::{Limits, ZoneConfig};
 use mesostack_cluster::{OpenChoice, Plan};
+use mesostack_config::{SafeDefault, Spec};
+use mesostack_node::{marathon_user, volume_placement::groups_closed_to_volumes};
 use mesostack_operations::{backup_keys::default_recipients, commands::protect::Change};
 
 use crate::{
     command::TestCommand,
+    data_disks::file_with_disks,
     operators::new_key,
     runs::{apply_or_replace, preview},
     shared_network::Filtering,
@@ -62,18 +70,14 @@ async fn an_api_without_tls_needs_its_line() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_shared_network_needs_its_line_only_if_neighbours_can_pose_as_nodes() {
+async fn a_shared_network_without_a_config_drive_needs_its_line_also_with_security_groups() {
     let file =
         |masters, agents| format!("[network]\nexisting = true\nname = 'shared'\n{}", file(masters, agents));
     for filtering in Filtering::BOTH {
         let cluster = TestCluster::for_operations(stock_settings()).await;
         cluster.add_shared_network(filtering).await;
-        if filtering == Filtering::SecurityGroups {
-            assert_eq!(cluster.open_after_apply(&file(1, 1)).await.unwrap(), []);
-        } else {
-            let choice = OpenChoice::ForgingNeighbours { network: "shared".to_owned() };
-            cluster.assert_needs_line(file, "neighbours_can_pose_as_nodes", choice).await;
-        }
+        let choice = OpenChoice::ForgingNeighbours { network: "shared".to_owned() };
+        cluster.assert_needs_line(file, "neighbours_can_pose_as_nodes", choice).await;
     }
 }
 
@@ -118,4 +122,113 @@ async fn other_protection_than_the_files_stays_open_until_one_of_both_ways_is_ta
     let text = plan.to_string();
     assert!(text.contains("write `encryption = false`, `firewall = true` into [security]"), "{text}");
     assert!(plan.leaves_differences());
+}
+
+impl TestCluster {
+    /// Removes the tags that the clusters of 0.1.8 lack, also from the record's copy.
+    async fn forget_safe_defaults(&self) {
+        let keys =
+            SafeDefault::of_new_cluster().into_iter().map(|one| format!("mesostack.default.{}", one.name()));
+        let tags = TagList::keys(Vec::from_iter(keys));
+        let network = self.network().await.expect("a network").id;
+        self.delete_tags(DeleteTags::new(vec![network], "Network").tags(tags)).await;
+        self.delete_copy().await;
+    }
+
+    /// Returns the settings that the nodes get.
+    async fn settings_of_nodes(&self, file: &str) -> Spec {
+        let (_, desired, observed) = self.plan(&self.client(), file).await;
+        desired.with_existing_agents(&observed).spec().clone()
+    }
+
+    /// Lists the numbers of snapshots that the cloud's policies keep.
+    async fn kept_snapshots(&self) -> Vec<u32> {
+        let policies = self.client().list(&ListSnapshotPolicies::new()).await.expect("a list");
+        policies.iter().map(|policy| policy.max_snaps).collect()
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_older_cluster_keeps_root_and_only_its_new_applications_can_get_another_user() {
+    let cluster = TestCluster::running(&file(1, 1)).await;
+    assert_eq!(marathon_user(&cluster.settings_of_nodes(&file(1, 1)).await), "nobody");
+
+    cluster.forget_safe_defaults().await;
+    cluster.nodes.roles.lock().unwrap().user = None;
+    assert_eq!(
+        cluster.open_after_apply(&file(1, 2)).await.unwrap(),
+        [OpenChoice::TasksRunAsRoot { has_adopted_nodes: false }]
+    );
+    assert_eq!(marathon_user(&cluster.settings_of_nodes(&file(1, 2)).await), "root");
+    let keeping = cluster.plan_of_apply(&(file(1, 2) + "[marathon]\nmesos_user = 'root'\n")).await;
+    assert_eq!(keeping.open_choices(), []);
+
+    cluster.protect(&TestCommand::of(&cluster), cluster.client(), &file(1, 2), Change::ToFile).await;
+    assert!(cluster.plan_of_apply(&file(1, 2)).await.to_string().ends_with("no changes"));
+    let spec = cluster.settings_of_nodes(&file(1, 2)).await;
+    assert_eq!(marathon_user(&spec), "root");
+    assert!(spec.safe_defaults.contains(&SafeDefault::UnprivilegedNewApplications));
+}
+
+#[tokio::test(start_paused = true)]
+async fn root_disks_of_an_older_cluster_stay_open_to_volumes_until_the_user_chooses() {
+    let file = file(1, 1) + "[tasks]\n";
+    let cluster = TestCluster::running(&file).await;
+    assert_eq!(groups_closed_to_volumes(&cluster.settings_of_nodes(&file).await), [None]);
+
+    cluster.forget_safe_defaults().await;
+    let open = OpenChoice::OpenRootDisks { has_own_plugins: false };
+    assert_eq!(cluster.open_after_apply(&file).await.unwrap(), [open]);
+    assert_eq!(groups_closed_to_volumes(&cluster.settings_of_nodes(&file).await), []);
+    assert_eq!(cluster.plan_of_apply(&accepting(&file, "volumes_on_root_disks")).await.open_choices(), []);
+    let with_disks = cluster.plan_of_apply(&(file_with_disks(1) + "[tasks]\n")).await;
+    assert_eq!(
+        with_disks.open_choices(),
+        [OpenChoice::MissingDataDisks { host_names: vec!["mesos-agent-1".into()] }]
+    );
+
+    cluster.protect(&TestCommand::of(&cluster), cluster.client(), &file, Change::ToFile).await;
+    assert!(cluster.plan_of_apply(&file).await.to_string().ends_with("no changes"));
+    assert_eq!(groups_closed_to_volumes(&cluster.settings_of_nodes(&file).await), [None]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn daily_snapshots_leave_room_for_backups_within_the_stock_limit() {
+    let limits = Limits { snapshots: 20, ..stock_settings().limits };
+    let cluster = TestCluster::for_operations(ZoneConfig { limits, ..stock_settings() }).await;
+    let refused = cluster.plan_of_apply(&file_with_disks(6)).await.obstacles();
+    assert!(refused[0].with_its_help().ends_with("write `daily = 0` into [snapshots]"), "{refused:?}");
+
+    for (agents, keep) in [(3, 3), (4, 2), (5, 1)] {
+        let file = file_with_disks(agents);
+        assert_eq!(cluster.open_after_apply(&file).await.unwrap(), []);
+        assert_eq!(cluster.kept_snapshots().await, vec![keep; agents.into()]);
+        assert!(cluster.plan_of_apply(&file).await.to_string().ends_with("no changes"));
+    }
+
+    let file = file_with_disks(6);
+    for _ in 0..2 {
+        let choices = cluster.open_after_apply(&file).await.expect("a sixth agent");
+        assert!(matches!(choices[..], [OpenChoice::NoSnapshots(_)]), "{choices:?}");
+        assert_eq!(cluster.kept_snapshots().await, [1; 5]);
+    }
+    assert_eq!(cluster.open_after_apply(&(file + "[snapshots]\ndaily = 0\n")).await.unwrap(), []);
+    assert!(cluster.kept_snapshots().await.is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn daily_snapshots_follow_the_limits_and_leave_the_room_of_another_cluster() {
+    let limits = Limits { snapshots: 20, secondary_storage_gib: 400, ..stock_settings().limits };
+    let cluster = TestCluster::for_operations(ZoneConfig { limits, ..stock_settings() }).await;
+    let large = cluster.plan_of_apply(&file_with_disks(3).replace("10GB", "50GB")).await.to_string();
+    assert!(large.contains("daily snapshot policy of mesos-agent-1: keep 1"), "{large}");
+
+    cluster.open_after_apply(&file_with_disks(3)).await.unwrap();
+    let second = format!("network.name = 'second'\n{}name = 'second'\n", file_with_disks(1));
+    let refused = cluster.plan_of_apply(&second).await.obstacles();
+    assert!(refused[0].message.contains("no room"), "{refused:?}");
+
+    let lowered = cluster.fork_with_limits(Limits { snapshots: 15, ..cluster.zone.config().limits }).await;
+    lowered.open_after_apply(&file_with_disks(3)).await.unwrap();
+    assert_eq!(lowered.kept_snapshots().await, [2; 3]);
 }

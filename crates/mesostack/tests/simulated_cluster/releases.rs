@@ -313,7 +313,9 @@ async fn the_nodes_of_earlier_releases_get_their_own_host_keys_only_from_apply_s
         let file = stored.text("running/unchanged.toml");
         let shown = stored.apply(&cluster, "running/unchanged", &file).await.unwrap();
         assert!(shown.contains("write `readable_host_keys = true` into [risks]"), "{release}: {shown}");
-        let accepting = format!("risks = {{ readable_host_keys = true, writable_zookeeper = true }}\n{file}");
+        let accepting = format!(
+            "risks = {{ readable_host_keys = true, writable_zookeeper = true }}\nmarathon.mesos_user = 'root'\n{file}"
+        );
         assert_eq!(cluster.plan_of_apply(&accepting).await.open_choices(), []);
         cluster.protect(&TestCommand::of(&cluster), cluster.client(), &accepting, Change::ToFile).await;
         assert!(cluster.nodes.host_keys.lock().unwrap().shown.is_empty(), "{release}");

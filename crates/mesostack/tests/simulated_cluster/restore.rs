@@ -29,7 +29,9 @@ impl TestCluster {
     pub(crate) fn backup(&self) -> (PathBuf, Backup) {
         let file = self.nodes.disks.folder().join("backup.tar.gz");
         fs::write(&file, BACKUP).expect("a file");
-        let backup = read_backup(&file, &Keys::default()).expect("a backup");
+        let mut backup = read_backup(&file, &Keys::default()).expect("a backup");
+        // The file stands for a backup of the test's own cluster.
+        backup.manifest.of_cluster.task_user = Some("nobody".to_owned());
         (file, backup)
     }
 
@@ -163,6 +165,25 @@ async fn a_backup_has_the_data_of_zookeeper_whenever_marathon_restarts() {
             (manifest.zookeeper.nodes, manifest.marathon.is_some()),
             (11, has_definitions),
             "{answers}"
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn applications_of_an_older_cluster_lose_root_only_if_the_file_names_their_user() {
+    let cluster = TestCluster::running(&file(1, 0)).await;
+    let (path, mut backup) = cluster.backup();
+    backup.manifest.of_cluster.task_user = None;
+    let mut command = TestCommand::of(&cluster);
+    command.is_dry_run = true;
+    let folder = cluster.nodes.disks.folder();
+    for (lines, is_refused) in [("", true), ("[marathon]\nmesos_user = 'nobody'", false)] {
+        let request = RestoreRequest { file: &path, backup: &backup, folder, destroy_volumes: false };
+        let operation = command.operation(&cluster, cluster.client(), &(file(1, 0) + lines));
+        let refusal = Box::pin(restore_zookeeper(&operation, request, Keys::default())).await.err();
+        assert_eq!(
+            refusal.map(|error| error.to_string().contains("as nobody instead of root")),
+            is_refused.then_some(true)
         );
     }
 }

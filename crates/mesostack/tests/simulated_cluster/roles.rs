@@ -18,6 +18,8 @@ use crate::{
 pub(crate) struct Roles {
     /// The role on each master. The first one leads.
     masters: BTreeMap<u16, String>,
+    /// The user of the tasks. It is `None` in a cluster of an earlier release, whose tasks run as root.
+    pub(crate) user: Option<String>,
     apps: Vec<Value>,
     pods: Vec<Value>,
     /// The number of requests that have changed applications.
@@ -26,8 +28,10 @@ pub(crate) struct Roles {
 
 impl Roles {
     pub(crate) fn configure(&mut self, at: &NodeEndpoint, configuration: &Configuration) {
-        let mut lines = configuration.files.iter().flat_map(|file| file.contents.lines());
-        let role = lines.find_map(|line| line.strip_prefix("MARATHON_MESOS_ROLE="));
+        let lines = configuration.files.iter().flat_map(|file| file.contents.lines());
+        let value = |start: &str| lines.clone().find_map(|line| line.strip_prefix(start));
+        self.user = value("MARATHON_MESOS_USER=").map(str::to_owned).or(self.user.take());
+        let role = value("MARATHON_MESOS_ROLE=");
         self.masters.insert(at.node.number, role.unwrap_or("*").to_owned());
     }
 
@@ -69,7 +73,7 @@ impl TestCluster {
 }
 
 fn file_with_role() -> String {
-    file(3, 1) + "[tasks]\nrole = \"apps\"\nuser = \"root\"\n"
+    file(3, 1) + "[tasks]\nrole = \"apps\"\n"
 }
 
 #[tokio::test(start_paused = true)]
@@ -130,7 +134,7 @@ async fn a_repair_does_not_give_one_master_another_role() {
 #[tokio::test(start_paused = true)]
 async fn another_user_than_marathon_has_registered_with_is_an_obstacle() {
     let cluster = TestCluster::with_two_applications().await;
-    let (plan, ..) = cluster.inspected(file(3, 1) + "[tasks]\n").await;
+    let (plan, ..) = cluster.inspected(file(3, 1) + "[tasks]\nuser = 'root'\n").await;
     let help = plan.obstacles()[0].help.clone().unwrap_or_default();
-    assert!(plan.is_empty() && help.starts_with("write `user = \"root\"` in [tasks]"), "{plan}{help}");
+    assert!(plan.is_empty() && help.starts_with("write `user = \"nobody\"` in [tasks]"), "{plan}{help}");
 }

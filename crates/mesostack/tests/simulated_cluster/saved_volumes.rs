@@ -18,14 +18,16 @@ use tokio::time::sleep;
 
 use crate::{
     command::TestCommand, data_disks::file_with_disks, one_application::marathon::definition,
-    test_cluster::TestCluster, volumes::DATABASE,
+    snapshots::NO_SNAPSHOTS, test_cluster::TestCluster, volumes::DATABASE,
 };
 
 const WITH_DISK: &str = "mesos-agent-1";
 const WITHOUT_DISK: &str = "mesos-agent-2";
 
 fn mixed_file() -> String {
-    file_with_disks(1) + "\n[[cluster.group]]\nname = 'burst'\ndata_disk = 'none'\nagents = 1\n"
+    file_with_disks(1)
+        + "\n[[cluster.group]]\nname = 'burst'\ndata_disk = 'none'\nagents = 1\n"
+        + NO_SNAPSHOTS
 }
 
 impl TestCluster {
@@ -62,10 +64,13 @@ async fn missing_in_backup(cluster: &TestCluster) -> Vec<MissingPart> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_volume_on_a_root_disk_fails_the_strict_check_once_the_cluster_has_snapshots() {
+async fn a_volume_on_a_root_disk_fails_the_strict_check_unless_the_file_accepts_that() {
     let cluster = TestCluster::running(&mixed_file()).await;
     cluster.deploy_resident(definition("/a", 2, &["data"]), &[WITH_DISK, WITHOUT_DISK]).await;
-    assert_eq!(judged(&cluster).await, (vec![Saving::NoSnapshots; 2], Vec::new()));
+    let (states, reasons) = judged(&cluster).await;
+    assert_eq!((states, reasons.len()), (vec![Saving::NoSnapshots, Saving::LeftOut], 1));
+    let accepted = cluster.saved_volumes(&(mixed_file() + "[risks]\nvolumes_on_root_disks = true")).await;
+    assert!(accepted.iter().all(|volume| volume.problem().is_none()), "{accepted:?}");
 
     assert_eq!(missing_in_backup(&cluster).await.len(), 1);
     sleep(Duration::from_secs(2)).await;
@@ -148,13 +153,12 @@ async fn a_snapshot_by_hand_promises_no_snapshot_of_later_volumes() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_lost_volume_fails_the_strict_check_once_the_cluster_has_snapshots() {
+async fn a_lost_volume_fails_the_strict_check() {
     let cluster = TestCluster::running(&mixed_file()).await;
     cluster.deploy_resident(definition("/db", 1, &["data"]), &[WITHOUT_DISK]).await;
     cluster.destroy_machine(WITHOUT_DISK).await;
-    assert_eq!(judged(&cluster).await, (vec![Saving::Lost], Vec::new()));
-    cluster.snapshot_by_hand(WITH_DISK).await;
-    assert_eq!(judged(&cluster).await.1.len(), 1);
+    let (states, reasons) = judged(&cluster).await;
+    assert_eq!((states, reasons.len()), (vec![Saving::Lost], 1));
 }
 
 #[tokio::test(start_paused = true)]

@@ -23,6 +23,12 @@ pub(crate) fn file_with_snapshots(agents: u16) -> String {
     file_with_disks(agents) + "[snapshots]\ndaily = 2\n"
 }
 
+pub(crate) const NO_SNAPSHOTS: &str = "[snapshots]\ndaily = 0\n";
+
+pub(crate) fn file_without_snapshots(agents: u16) -> String {
+    file_with_disks(agents) + NO_SNAPSHOTS
+}
+
 impl TestCluster {
     pub(crate) async fn pass_days(&self, days: u32) {
         for _ in 0..days {
@@ -100,7 +106,7 @@ impl TestCluster {
 #[tokio::test(start_paused = true)]
 async fn policies_are_created_repaired_and_removed_but_those_of_others_stay() {
     let file = file_with_snapshots(2);
-    let cluster = TestCluster::running(&file_with_disks(1)).await;
+    let cluster = TestCluster::running(&file_without_snapshots(1)).await;
     let of_others =
         CreateSnapshotPolicy::new(&cluster.disk_of("mesos-agent-1").await.id, "DAILY", 7_u32, "0:1", "UTC");
     cluster.client().call(&of_others).await.expect("a policy");
@@ -117,7 +123,7 @@ async fn policies_are_created_repaired_and_removed_but_those_of_others_stay() {
         (file.replace("daily = 2", "daily = 3\nweekly = 1"), &[1, 1, 3, 7]),
         (file_with_snapshots(1), &[7]),
         (file, &[2, 7]),
-        (file_with_disks(2), &[7]),
+        (file_without_snapshots(2), &[7]),
     ] {
         cluster.apply(&file).await;
         assert_eq!(cluster.kept_numbers().await, numbers, "{file}");
@@ -147,9 +153,10 @@ async fn snapshots_outlast_the_cluster_until_an_option_deletes_those_of_mesostac
 #[tokio::test(start_paused = true)]
 async fn a_plan_refuses_policies_that_cannot_work() {
     let file = &file_with_snapshots(2);
-    for cluster in
-        [TestCluster::for_operations(stock_settings()).await, TestCluster::running(&file_with_disks(2)).await]
-    {
+    for cluster in [
+        TestCluster::for_operations(stock_settings()).await,
+        TestCluster::running(&file_without_snapshots(2)).await,
+    ] {
         let refusal = async |cluster: &TestCluster, client| {
             let plan = cluster.plan(&client, file).await.0;
             assert_ne!(plan.is_empty(), plan.obstacles().is_empty());
@@ -186,11 +193,11 @@ async fn a_plan_refuses_policies_that_cannot_work() {
 #[tokio::test(start_paused = true)]
 async fn status_names_overdue_snapshots_and_volumes_without_any() {
     let file = &file_with_snapshots(2);
-    let cluster = TestCluster::running(&file_with_disks(2)).await;
-    assert_eq!(cluster.findings(&file_with_disks(2)).await, [""; 0]);
+    let cluster = TestCluster::running(&file_without_snapshots(2)).await;
+    assert_eq!(cluster.findings(&file_without_snapshots(2)).await, [""; 0]);
     cluster.create_volume(DATABASE);
     assert!(
-        cluster.findings(&file_with_disks(2)).await[0]
+        cluster.findings(&file_without_snapshots(2)).await[0]
             .contains("volumes of /shop/db on mesos-agent-2 have no snapshots")
     );
     cluster.apply(file).await;
@@ -208,7 +215,7 @@ async fn status_names_overdue_snapshots_and_volumes_without_any() {
 async fn a_plan_without_changes_needs_one_call_for_all_policies() {
     let cluster = TestCluster::new().await;
     let mut calls = Vec::new();
-    for file in [file_with_disks(3), file_with_snapshots(3)] {
+    for file in [file_without_snapshots(3), file_with_snapshots(3)] {
         cluster.apply(&file).await;
         let client = cluster.client();
         assert!(cluster.plan(&client, &file).await.0.is_empty());
@@ -223,9 +230,8 @@ async fn a_plan_without_changes_needs_one_call_for_all_policies() {
 async fn a_change_of_a_secret_with_an_outdated_file_ends_no_policy() {
     let cluster =
         TestCluster::running(&(file(3, 2) + "agent_data_disk = '10GB'\n[snapshots]\ndaily = 2")).await;
-    let said =
-        put(&cluster, cluster.client(), Some("nobody")).await.expect_err("an outdated file").to_string();
-    assert!(said.contains("- daily snapshot policy"), "{said}");
+    put(&cluster, cluster.client(), Some("nobody")).await.expect("a change");
+    assert_eq!(cluster.kept_numbers().await, [2, 2]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -15,9 +15,8 @@ use mesostack_operations::{
 };
 
 use crate::{
-    data_disks::file_with_disks,
     rewritten_replies::RewrittenReplies,
-    snapshots::file_with_snapshots,
+    snapshots::{file_with_snapshots, file_without_snapshots},
     test_cluster::{TestCluster, file},
 };
 
@@ -60,13 +59,13 @@ async fn the_policies_and_the_agents_are_those_of_the_cloud() {
     let policy = cluster.policies().await.remove(0).id;
     cluster.client().raw("deleteSnapshotPolicies", Effect::Write, &[("id", policy.as_str())]).await.unwrap();
     assert_findings(&cluster, &["has no snapshot policy"]).await;
-    cluster.apply(file_with_disks(2)).await;
+    cluster.apply(file_without_snapshots(2)).await;
     assert_findings(&cluster, &[]).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_policy_of_others_counts() {
-    let cluster = TestCluster::running(&file_with_disks(2)).await;
+    let cluster = TestCluster::running(&file_without_snapshots(2)).await;
     let policy =
         CreateSnapshotPolicy::new(&cluster.disk_of("mesos-agent-2").await.id, "DAILY", 7_u32, "0:1", "UTC");
     cluster.client().call(&policy).await.unwrap();

@@ -17,11 +17,10 @@ use tokio::time::Instant;
 
 use crate::{
     command::TestCommand,
-    data_disks::file_with_disks,
     request::Request,
     runs::{apply_or_replace, change_of, preview},
     scheduler::Application,
-    snapshots::file_with_snapshots,
+    snapshots::{file_with_snapshots, file_without_snapshots},
     test_cluster::{TestCluster, file},
     upgrade::OPTIONS,
 };
@@ -164,7 +163,7 @@ async fn surge_deletes_the_snapshots_that_its_plan_has_shown() {
     cluster.start_application("/web", Application::new(App, 8)).await;
     let before = cluster.origins().await.len();
     let command = TestCommand::of(&cluster);
-    let file = file_with_disks(2) + &rack("b");
+    let file = file_without_snapshots(2) + &rack("b");
     let mut operation = command.operation(&cluster, cluster.client(), &file);
     operation.desired.set_moves(MoveOptions::new(true, false));
     let outcome = Box::pin(change_cluster(

@@ -29,10 +29,10 @@ def _answer(settings: Settings, path: str, client: str) -> tuple[HTTPStatus, str
     page, _, name = path[1:].partition("/")
     if page == "users" and client in settings.masters:
         try:
-            pwd.getpwnam(name)
+            user = pwd.getpwnam(name)
         except (KeyError, ValueError):
             return HTTPStatus.OK, "false"
-        return HTTPStatus.OK, "true"
+        return HTTPStatus.OK, f"[{user.pw_uid},{user.pw_gid}]"
     if page == "once" and client == "127.0.0.1":
         try:
             is_first = ticket_requests.use(name, settings, _TICKET_SECONDS)

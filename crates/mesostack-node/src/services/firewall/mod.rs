@@ -29,8 +29,6 @@ use crate::{
 pub(crate) const RULES_PATH: &str = "/etc/mesostack/firewall.nft";
 /// Unit that applies them when the node boots.
 pub(crate) const UNIT: &str = "mesostack-firewall.service";
-/// Number of addresses after the last master's that count as masters'. A list of addresses has no such ones.
-const NEXT_MASTERS: u16 = 2;
 /// Ports of ZooKeeper's servers for each other.
 const ENSEMBLE_PORTS: [u16; 2] = [2888, 3888];
 
@@ -73,28 +71,10 @@ fn files(Inputs { spec, masters, own, facts, .. }: Inputs<'_>) -> Vec<File> {
     ]
 }
 
-/// Returns the number of masters that the firewalls accept beyond those of the file.
-pub fn further_masters_accepted(spec: &Spec) -> u16 {
-    further_masters(spec, spec.cluster.masters)
-}
-
-/// Returns the number of addresses that count as masters' after this number of masters. No agent has one of them.
-fn further_masters(spec: &Spec, masters: u16) -> u16 {
-    let cluster = &spec.cluster;
-    if !cluster.master_addresses.is_empty() {
-        return 0;
-    }
-    let next_address = cluster.first_master + u32::from(masters);
-    (0..NEXT_MASTERS)
-        .find(|free| next_address + u32::from(*free) == cluster.first_agent)
-        .unwrap_or(NEXT_MASTERS)
-}
-
 fn rules(spec: &Spec, masters: &[Node], role: Role) -> String {
     let network = spec.network.range.to_string();
     let known = masters.last().map_or(0, |last| last.number).max(spec.cluster.masters);
-    let possible =
-        (1..=known + further_masters(spec, known)).filter_map(|number| spec.node(Role::Master, number));
+    let possible = (1..=known).filter_map(|number| spec.node(Role::Master, number));
     let masters = possible.map(|master| master.address.to_string()).collect::<Vec<_>>().join(", ");
     let [quorum, election] = ENSEMBLE_PORTS;
     let from_masters = match role {

@@ -28,6 +28,16 @@ pub(super) fn rule() -> String {
     )
 }
 
+/// Rule of Marathon's frontend that lets the filter hide the values of variables from read-only logins.
+///
+/// It names the pages without definitions, since Marathon accepts many spellings of the other paths.
+pub(super) fn variables_rule() -> String {
+    let read_only = has_login(LoginKind::ReadOnly);
+    format!(
+        "    use_backend group-filter if {read_only} !{{ path /ping /metrics /metrics/prometheus }} !{IS_JUDGED}\n"
+    )
+}
+
 /// Rule of Marathon's frontend that lets the filter complete the definitions of teams, for operators too.
 pub(super) fn teams_rule() -> String {
     format!("    use_backend group-filter if {{ path {TEAMS_PATH} }}\n")
@@ -38,7 +48,9 @@ pub(super) fn backend() -> String {
         "backend group-filter\n\
          \x20   http-request set-header X-Mesostack-Login %[http_auth_user]\n\
          \x20   http-request set-header X-Mesostack-Frontend %[fe_name]\n\
+         \x20   http-request set-header X-Mesostack-Reads-Only %[http_auth(logins-{})]\n\
          \x20   timeout queue 40s\n\
-         \x20   server filter {SOCKET} maxconn {MAX_REQUESTS}\n"
+         \x20   server filter {SOCKET} maxconn {MAX_REQUESTS}\n",
+        LoginKind::ReadOnly
     )
 }

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::{group_filter, guard::PortGuard, leader_backend};
 use crate::{
     data::{
-        gateway::{NODES_VERSION, ROUTES_PATH, SCHEDULES_PATH, TEAMS_PATH, VERSION_PATH},
+        gateway::{ROUTES_PATH, SCHEDULES_PATH, TEAMS_PATH, VERSION_PATH, VersionPage},
         ports::{GATEWAY_MARATHON_PORT, MARATHON_PORT},
     },
     services::scheduler::SCHEDULES_SOCKET,
@@ -26,7 +26,7 @@ const LONGEST_WAIT: u32 = 30;
 /// Number of Marathon's connections from which no request waits. Mesos' port needs the gateway's other connections.
 const MAX_WAITING: u32 = 300;
 
-pub(super) fn frontend(guard: &PortGuard) -> String {
+pub(super) fn frontend(version: &VersionPage, guard: &PortGuard) -> String {
     format!(
         "frontend marathon\n{}\
          \x20   http-request wait-for-body time 15s unless {{ req.hdr(Content-Length) -m found }}\n\
@@ -38,20 +38,21 @@ pub(super) fn frontend(guard: &PortGuard) -> String {
          \x20   use_backend schedules if {{ path_beg {SCHEDULES_PATH} }}\n\
          \x20   default_backend leading-marathon\n",
         guard.bind("marathon", GATEWAY_MARATHON_PORT),
-        own_pages(guard),
-        guard.with_logins(group_filter::rule) + &guard.with_teams(group_filter::teams_rule),
+        own_pages(version, guard),
+        guard.with_logins(|| group_filter::rule() + &group_filter::variables_rule())
+            + &guard.with_teams(group_filter::teams_rule),
         guard.with_secrets(&format!("    use_backend routes if {{ path {ROUTES_PATH} }}\n")),
     )
 }
 
 /// Rules for the pages that the gateway answers itself: its version, and the teams and the routes of a cluster without any.
-fn own_pages(guard: &PortGuard) -> String {
+fn own_pages(version: &VersionPage, guard: &PortGuard) -> String {
     let page = |path: &str, body: Value| {
         format!(
             "    http-request return content-type application/json string '{body}' if {{ path {path} }}\n"
         )
     };
-    let mut rules = page(VERSION_PATH, json!({ "version": NODES_VERSION }));
+    let mut rules = page(VERSION_PATH, json!(version));
     if !guard.filters_teams() {
         rules += &page(TEAMS_PATH, json!({ "teams": [] }));
     }

@@ -24,6 +24,7 @@ use self::guard::PortGuard;
 use crate::{
     data::{
         facts::Facts,
+        gateway::VersionPage,
         paths::CONFIG_DIRECTORY,
         ports::{GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT},
         unit::Unit,
@@ -166,7 +167,7 @@ fn configuration(spec: &Spec, masters: &[Node], facts: &Facts, guard: &PortGuard
         agents::backend(spec, masters, guard),
         metrics::backend(spec, masters),
         marathon_defaults(),
-        marathon::frontend(guard),
+        marathon::frontend(&VersionPage::of(spec, facts.protection), guard),
         marathon::backend(masters, guard),
         marathon::schedules_backend(),
     ];

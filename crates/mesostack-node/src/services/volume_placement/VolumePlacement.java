@@ -18,6 +18,7 @@ public final class VolumePlacement implements SchedulerPlugin {
 
     private final List<String> groupsWithoutDisks =
         Arrays.asList(System.getenv().getOrDefault("MESOSTACK_GROUPS_WITHOUT_DATA_DISKS", "").split(","));
+    private final boolean closesRootDisks = Boolean.parseBoolean(System.getenv("MESOSTACK_CLOSES_ROOT_DISKS"));
 
     @Override
     public boolean isMatch(Offer offer, RunSpec runSpec) {
@@ -30,8 +31,8 @@ public final class VolumePlacement implements SchedulerPlugin {
         }
     }
 
-    private static boolean needsDataDisk(Object runSpec) throws ReflectiveOperationException {
-        return (Boolean) call(runSpec, "isResident") && !isCache(runSpec) && !choosesAgents(runSpec);
+    private boolean needsDataDisk(Object runSpec) throws ReflectiveOperationException {
+        return (Boolean) call(runSpec, "isResident") && !isCache(runSpec) && (closesRootDisks || !choosesAgents(runSpec));
     }
 
     private static boolean isCache(Object runSpec) throws ReflectiveOperationException {

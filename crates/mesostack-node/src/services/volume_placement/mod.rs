@@ -2,7 +2,7 @@
 //!
 //! A plugin works for every client of Marathon and for restored definitions, and changes no definition. A constraint that mesostack
 //! added would restart applications, and would keep an instance from the volume that it already has on a root disk.
-//! Only a cluster with both kinds of agents gets the plugin.
+//! Only a cluster with agents that have no data disk gets the plugin.
 
 use mesostack_config::Spec;
 use sha2::{Digest, Sha256};
@@ -31,6 +31,7 @@ pub(super) fn variables(spec: &Spec) -> Vec<(&'static str, String)> {
         ("MARATHON_PLUGIN_DIR", PLUGIN_FOLDER.to_owned()),
         ("MARATHON_PLUGIN_CONF", format!("{PLUGIN_FOLDER}/plugins.json")),
         ("MESOSTACK_GROUPS_WITHOUT_DATA_DISKS", groups.join(",")),
+        ("MESOSTACK_CLOSES_ROOT_DISKS", spec.closes_root_disks().to_string()),
         // Only a change of the variables gives Marathon a new container, with a new copy of the plugin.
         ("MESOSTACK_PLUGIN_DIGEST", hex::encode(&Sha256::digest(SOURCE)[..8])),
     ]

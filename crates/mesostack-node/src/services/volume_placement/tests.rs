@@ -7,16 +7,19 @@ use crate::data::volume_placement::{CACHE, VOLUMES_LABEL, chooses_agents, has_ca
 
 const DISK: &str = "agent_data_disk = '10GB'";
 const BURST: &str = "[[cluster.group]]\nname = 'burst'\ndata_disk = 'none'\nagents = 1\nmax_agents = 2";
+const ACCEPTED: &str = "[risks]\nvolumes_on_root_disks = true";
 const DB: &str = "[[cluster.group]]\nname = 'db'\ndata_disk = '10GB'\nagents = 1";
 
 #[test]
-fn only_a_cluster_with_both_kinds_of_agents_gets_the_plugin() {
+fn each_group_without_data_disks_is_closed_unless_the_file_accepts_root_disks() {
     let own_plugin = "[marathon]\nplugin_dir = '/plugins'\nplugin_conf = '/plugins.json'";
     for (lines, closed) in [
-        (&["agents = 2", BURST][..], &[][..]),
+        (&["agents = 2", BURST][..], &[None, Some("burst")][..]),
+        (&["agents = 2", BURST, ACCEPTED], &[]),
+        (&["agents = 2", DISK, BURST, ACCEPTED], &[Some("burst")]),
         (&["agents = 2", DISK, DB], &[]),
         (&["agents = 0", DB], &[]),
-        (&["agents = 0", DISK, BURST], &[]),
+        (&["agents = 0", DISK, BURST], &[Some("burst")]),
         (&["agents = 2", DISK, BURST], &[Some("burst")]),
         (&["agents = 2", BURST, DB], &[None, Some("burst")]),
         (&["agents = 2", DISK, BURST, own_plugin], &[]),
@@ -54,7 +57,7 @@ fn the_plugin_compiles_without_warnings_and_a_failure_leaves_a_valid_configurati
 }
 
 /// Returns the plugin's answers to the cases of RuleTest.java.
-fn answers<'a>(cases: impl Iterator<Item = &'a String>) -> Vec<bool> {
+fn answers<'a>(cases: impl Iterator<Item = &'a String>, closes_root_disks: bool) -> Vec<bool> {
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name).display().to_string();
     fs::write(path("VolumePlacement.java"), SOURCE).unwrap();
@@ -67,6 +70,7 @@ fn answers<'a>(cases: impl Iterator<Item = &'a String>) -> Vec<bool> {
     assert!(compiled.unwrap().success());
     let mut java = Command::new("java");
     java.current_dir(path("plugin")).env("MESOSTACK_GROUPS_WITHOUT_DATA_DISKS", "-,burst");
+    java.env("MESOSTACK_CLOSES_ROOT_DISKS", closes_root_disks.to_string());
     let output = java.args(["-cp", "plugin.jar:.", "RuleTest"]).args(cases).output().unwrap();
     let errors = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success() && !errors.contains("does not fit"), "{errors}");
@@ -99,5 +103,15 @@ fn the_plugin_has_the_rule_of_the_forecast() {
             }
         }
     }
-    assert_eq!(BTreeMap::from_iter(expected.keys().cloned().zip(answers(expected.keys()))), expected);
+    assert_eq!(BTreeMap::from_iter(expected.keys().cloned().zip(answers(expected.keys(), false))), expected);
+}
+
+#[test]
+fn only_a_cache_and_an_existing_volume_get_a_closed_root_disk() {
+    let cases = [
+        "true,,hostname,IS,agent-1,burst,",
+        "true,cache,hostname,IS,agent-1,burst,",
+        "true,,hostname,IS,agent-1,burst,db#data#1",
+    ];
+    assert_eq!(answers(cases.map(str::to_owned).iter(), true), [false, true, true]);
 }

@@ -395,8 +395,9 @@ async fn save(
     }
     let source =
         BackupSource { cluster, nodes: &*nodes, masters: &masters, listener: operation.listener.clone() };
+    let part = super::backup::part_with_defaults(&operation.desired, observed);
     let taken = operation
-        .cancellable(OBSERVE_TIMEOUT, async { Ok(source.take_without_quorum(&file, recipients).await) })
+        .cancellable(OBSERVE_TIMEOUT, async { Ok(source.take_without_quorum(&file, part, recipients).await) })
         .await?;
     if taken.is_ok() && recipients.is_empty() {
         warn_of_plain_file(operation, &file);

@@ -11,7 +11,7 @@ use mesostack_backup::{Backup, Filling, Keys, Manifest, Summary, compare, restor
 use mesostack_cluster::{
     ClusterRestore, Desired, DiskSource, Observed, Request, Restore, planner::plan_restored_mark,
 };
-use mesostack_config::NodeName;
+use mesostack_config::{NodeName, SafeDefault};
 use mesostack_messages::UserError;
 use mesostack_node::{
     marathon_role,
@@ -136,7 +136,8 @@ async fn propose(
         );
     }
     operation.read(observed.read_snapshots(&operation.client)).await?;
-    let desired = with_backup(operation.desired.clone(), &observed, manifest, secrets);
+    let desired = with_backup(operation.desired.clone(), manifest, secrets);
+    super::check_default_user(backup, &desired, &observed)?;
     let disks = choice.for_cluster(&desired, &observed, manifest)?;
 
     let has_secrets = secrets.is_some();
@@ -164,20 +165,17 @@ async fn propose(
 }
 
 /// Adds the backup's agents, and the numbers of changes of its secrets, to the file's cluster.
-fn with_backup(
-    mut desired: Desired,
-    observed: &Observed,
-    manifest: &Manifest,
-    secrets: Option<&Secrets>,
-) -> Desired {
+fn with_backup(mut desired: Desired, manifest: &Manifest, secrets: Option<&Secrets>) -> Desired {
     let agents = manifest
         .of_cluster
         .agents
         .iter()
         .map(|saved| (NodeName::agent(saved.number).host_name(desired.cluster()), saved.group.clone()));
     let backup = format!("{} from {:.0}", manifest.cluster, manifest.created);
-    let cluster = Some(ClusterRestore { backup, agents: agents.collect() });
-    let first = Protection::of_new_cluster(desired.with_existing_agents(observed).spec().security.measures);
+    let safe_defaults = manifest.of_cluster.safe_defaults.iter().filter_map(|name| SafeDefault::named(name));
+    let cluster =
+        Some(ClusterRestore { backup, agents: agents.collect(), safe_defaults: safe_defaults.collect() });
+    let first = Protection::of_new_cluster(desired.spec().security.measures);
     desired.changes_mut().protection = secrets.filter(|_| first.has_secrets()).map(|secrets| {
         let ChangeCounts { logins, task_secrets } = secrets.changes();
         Protection { logins, task_secrets, ..first }

@@ -23,8 +23,8 @@ use std::{
 use futures::FutureExt;
 use jiff::Timestamp;
 use mesostack_backup::{
-    self as backup, Backup, BackupFile, ClusterPart, Definitions, Keys, Readiness, Summary, Taken,
-    check_masters, compare, restore::RestoreTarget, take::BackupSource,
+    self as backup, Backup, BackupFile, Definitions, Keys, Readiness, Summary, Taken, check_masters, compare,
+    restore::RestoreTarget, take::BackupSource,
 };
 use mesostack_cluster::{
     Desired, MachineState, Observed, PersistentVolume, VolumeLoss, planner::plan_recovery_end,
@@ -33,7 +33,8 @@ use mesostack_cluster::{
 use mesostack_config::{NodeName, Routine, lengthened};
 use mesostack_messages::{ErrorContext, UserError, events::Listener};
 use mesostack_node::{
-    MARATHON_TIMEOUT, NodeEndpoint, RoleChange, StoredRoles, marathon_role, nodes::move_applications,
+    MARATHON_TIMEOUT, NodeEndpoint, RoleChange, StoredRoles, marathon_role, marathon_user,
+    nodes::move_applications,
 };
 use miette::{IntoDiagnostic, Report, Result};
 use serde::Serialize;
@@ -43,6 +44,7 @@ use self::overview::RestoreOverview;
 use crate::{
     backup_keys::{default_recipients, warn_of_plain_file},
     change::{Confirmed, Planned, Proposal, permit},
+    commands::backup::part_with_defaults,
     node_requests::Services,
     operation::Operation,
 };
@@ -190,6 +192,7 @@ impl<'a> Prepared<'a> {
         present: Option<Definitions>,
     ) -> Result<RestoreOverview<'a>> {
         let backup = self.request.backup;
+        check_default_user(backup, desired, observed)?;
         let role_change = role_change(backup, &self.role, ROLE_HELP)?;
         let search = VolumeSearch::new(desired, observed, Some(&*self.nodes));
         let on_agents = search.on_all_agents().await;
@@ -295,7 +298,8 @@ impl<'a> Prepared<'a> {
         );
         let source = BackupSource { cluster, nodes: &*self.nodes, masters: &self.masters, listener };
         let file = self.request.folder.join(name);
-        match source.write_backup(&file, ClusterPart::default(), &recipients).boxed_local().await {
+        let part = part_with_defaults(&operation.desired, observed);
+        match source.write_backup(&file, part, &recipients).boxed_local().await {
             Ok(Taken { file, .. }) => {
                 command.note(&format!("the present state is saved in {}", file.display()));
                 if recipients.is_empty() {
@@ -343,6 +347,26 @@ pub(crate) async fn end_recovery(confirmed: &Confirmed<'_>, observed: Observed) 
 fn recovery_end(operation: &Operation<'_>, observed: Observed) -> Planned {
     let plan = plan_recovery_end(&operation.desired, &observed);
     Planned::new(&operation.desired, observed, plan)
+}
+
+/// Refuses a backup whose applications would get another default user, unless the file names that user.
+fn check_default_user(backup: &Backup, desired: &Desired, observed: &Observed) -> Result<()> {
+    let desired = desired.clone().with_safe_defaults(observed);
+    let user = marathon_user(desired.spec());
+    // In the releases whose backups lack the user, a file that names none meant root.
+    let earlier = backup.manifest.of_cluster.task_user.as_deref().unwrap_or("root");
+    // The file of a recovery has the cluster's own data.
+    if user == earlier || desired.spec().named_task_user().is_some() || desired.changes().recovers {
+        return Ok(());
+    }
+    Err(UserError::new(
+        format!("the backup cannot be restored: its applications without a `user` would run as {user} instead of {}", earlier.escape_debug()),
+        format!(
+            "write `mesos_user = {user:?}` into [marathon] to accept that. Or write {earlier:?} there, and let `mesostack restore` \
+             create the cluster"
+        ),
+    )
+    .into())
 }
 
 /// Returns the move of the backup's applications to Marathon's role. Fails if some cannot move.

@@ -293,7 +293,7 @@ impl<'a> HealthReader<'a> {
             unchecked.extend(
                 conditions.storage.silent.iter().map(|node| Unchecked::Storage { node: node.clone() }),
             );
-            if conditions.volumes.is_none() && inventory.has_snapshots() {
+            if conditions.volumes.is_none() && inventory.expects_saved_volumes() {
                 unchecked.push(Unchecked::Volumes);
             }
             if last_times.is_none() && !observed.expected_routines(cluster.spec()).is_empty() {
@@ -399,10 +399,12 @@ async fn read_conditions(
     endpoints: &[NodeEndpoint],
     deadline: Instant,
 ) -> KnownConditions {
-    let volumes_timeout = if inventory.has_snapshots() { APPLICATIONS_TIMEOUT } else { REMARK_TIMEOUT };
+    let volumes_timeout =
+        if inventory.expects_saved_volumes() { APPLICATIONS_TIMEOUT } else { REMARK_TIMEOUT };
+    let desired = inventory.desired.clone().with_safe_defaults(inventory.observed);
     let (all, storage, stopped, missed, last_times, volumes) = tokio::join!(
         node::conditions(nodes, endpoints, deadline),
-        node::storage(nodes, inventory.desired.spec(), endpoints, deadline),
+        node::storage(nodes, desired.spec(), endpoints, deadline),
         stopped_services(nodes, endpoints, deadline),
         inventory.outdated_secrets(nodes, deadline),
         Box::pin(inventory.routine_times(nodes, deadline)),

@@ -16,7 +16,8 @@ use crate::cli::{
 /// Time limit for the calls to the cloud.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-const WITHOUT_TASKS: &str = "the file has no [tasks], which gives limits, Docker, an unprivileged user for tasks, and a role for persistent volumes";
+const WITHOUT_TASKS: &str =
+    "the file has no [tasks], which gives limits, Docker, and a role for persistent volumes";
 
 #[derive(Debug, Serialize)]
 struct Valid {

@@ -57,7 +57,8 @@ impl RunningTasks for FakeNodes {
     }
 
     async fn frameworks(&self, _: &[NodeEndpoint]) -> Option<Vec<FrameworkInfo>> {
-        let marathon = serde_json::json!({ "name": "marathon", "user": "root" });
+        let user = self.roles.lock().expect("no panic").user.clone();
+        let marathon = serde_json::json!({ "name": "marathon", "user": user.as_deref().unwrap_or("root") });
         Some(vec![serde_json::from_value(marathon).expect("a framework")])
     }
 }

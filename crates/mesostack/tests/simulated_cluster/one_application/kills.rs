@@ -11,7 +11,7 @@ use super::{
     shop::*,
 };
 use crate::{
-    command::TestCommand, crashes::kill_operation, data_disks::file_with_disks, request::Request,
+    command::TestCommand, crashes::kill_operation, request::Request, snapshots::file_without_snapshots,
     test_cluster::TestCluster,
 };
 
@@ -142,7 +142,7 @@ async fn the_restore_of_a_neighbour_never_leaves_the_application_of_a_killed_res
 #[tokio::test(start_paused = true)]
 async fn destroy_deletes_the_temporary_disk_of_a_killed_restore() {
     kill("restore --app before destroy", &shop().await, &newest(DB), async |cluster| {
-        cluster.run_with_snapshots(file_with_disks(2), true, false).await;
+        cluster.run_with_snapshots(file_without_snapshots(2), true, false).await;
         assert_clean_zone(cluster).await;
     })
     .await;
@@ -163,7 +163,7 @@ async fn a_reinstalled_agent_does_not_boot_with_the_temporary_disk_of_a_killed_r
     let cluster = prepared.fork_with(ZoneConfig { users_may_expunge: false, ..prepared.zone.config() }).await;
     kill_when(&cluster, is_half_copied).await;
     let machine = cluster.disk_of(AGENT).await.virtual_machine_id;
-    cluster.apply(Request::replacing(file_with_disks(2), "agent-2")).await;
+    cluster.apply(Request::replacing(file_without_snapshots(2), "agent-2")).await;
     let mut attached = cluster.data_volumes().await;
     attached.retain(|disk| disk.virtual_machine_id == machine);
     assert_eq!(Vec::from_iter(attached.iter().map(|disk| disk.name.as_str())), ["mesos-agent-2-data"]);

@@ -11,8 +11,8 @@ use mesostack_operations::commands::{
 
 use super::{marathon::definition, shop::*};
 use crate::{
-    absent_masters::cut_off, command::TestCommand, data_disks::file_with_disks, limits::changes,
-    rewritten_replies::RewrittenReplies, test_cluster::TestCluster,
+    absent_masters::cut_off, command::TestCommand, limits::changes, rewritten_replies::RewrittenReplies,
+    snapshots::file_without_snapshots, test_cluster::TestCluster,
 };
 
 async fn assert_refused(cluster: &TestCluster, request: &AppRequest<'_>, words: &str) {
@@ -69,7 +69,7 @@ async fn a_stopped_cluster_is_refused() {
     let cluster = shop().await;
     cluster.scheduler(|scheduler| scheduler.keeps_drained_agents = true);
     let command = TestCommand::of(&cluster);
-    stop(&command.operation(&cluster, cluster.client(), &file_with_disks(2)), false)
+    stop(&command.operation(&cluster, cluster.client(), &file_without_snapshots(2)), false)
         .boxed_local()
         .await
         .expect("a stop");

@@ -10,7 +10,8 @@ use tokio::time::sleep;
 
 use super::marathon::definition;
 use crate::{
-    command::TestCommand, data_disks::file_with_disks, limits::scenario::all_text, test_cluster::TestCluster,
+    command::TestCommand, limits::scenario::all_text, snapshots::file_without_snapshots,
+    test_cluster::TestCluster,
 };
 
 pub(super) const DB: &str = "/shop/db";
@@ -26,7 +27,7 @@ pub(super) async fn shop() -> TestCluster {
 
 /// Returns a cluster whose volumes have the text "saved" in the snapshots, and the text "latest" now.
 pub(super) async fn shop_with(hosts: &[&str], volumes: &[&str]) -> TestCluster {
-    let cluster = TestCluster::running(&file_with_disks(2)).await;
+    let cluster = TestCluster::running(&file_without_snapshots(2)).await;
     for host in [AGENT, OTHER_AGENT] {
         let disk = cluster.disk_of(host).await.id.to_string();
         cluster.nodes.residents().disks.by_id.entry(disk.clone()).or_default();
@@ -83,7 +84,7 @@ pub(super) async fn run_as(
     client: Client,
     request: &AppRequest<'_>,
 ) -> Result<Option<RestoredApp>, String> {
-    let operation = command.operation(cluster, client, &file_with_disks(2));
+    let operation = command.operation(cluster, client, &file_without_snapshots(2));
     restore_app(&operation, request).boxed_local().await.map_err(|error| all_text(error.as_ref()))
 }
 
@@ -147,5 +148,5 @@ pub(super) async fn assert_db_has(cluster: &TestCluster, text: &str) {
     assert_untouched(cluster, NEIGHBOUR);
     assert_no_leftovers(cluster).await;
     assert!(cluster.nodes.drained.lock().expect("no panic").is_empty());
-    cluster.assert_complete(file_with_disks(2)).await;
+    cluster.assert_complete(file_without_snapshots(2)).await;
 }

@@ -9,9 +9,9 @@ use mesostack_cluster::{ONLY_PRIMARY_STORAGE, SnapshotOrigin};
 
 use super::zone::{AGENT, assert_says};
 use crate::{
-    data_disks::{file_with_disks, soon},
+    data_disks::soon,
     request::Request,
-    snapshots::file_with_snapshots,
+    snapshots::{file_with_snapshots, file_without_snapshots},
     test_cluster::{TestCluster, stock_settings},
 };
 
@@ -94,7 +94,7 @@ async fn destroy_deletes_disks_together_with_their_snapshots_on_primary_storage(
 
 #[tokio::test(start_paused = true)]
 async fn the_first_backup_and_status_warn_of_primary_storage_and_only_its_limit_counts() {
-    let file = &file_with_disks(1);
+    let file = &file_without_snapshots(1);
     let cluster = TestCluster::running(file).await;
     cluster.zone.set_storage(only_primary());
     assert_says(&cluster.back_up_disks(file).await.expect("a backup"), ONLY_PRIMARY_STORAGE);

@@ -97,9 +97,7 @@ impl File {
         if self.db_agents > 0 {
             text += &format!("[[cluster.group]]\nname = 'db'\nagents = {}\n", self.db_agents);
         }
-        if self.daily > 0 {
-            text += &format!("[snapshots]\ndaily = {}\n", self.daily);
-        }
+        text += &format!("[snapshots]\ndaily = {}\n", self.daily);
         if self.has_shared_network {
             text += SHARED_NETWORK;
         }

@@ -12,20 +12,32 @@ use crate::cli::{run::Run, terminal::table::table, usage::exit::Exit};
 
 /// Largest number of ended tasks, and of versions, in the text.
 const MAX_EARLIER: usize = 5;
+/// The text that `group_filter/variables.py` puts in place of a value.
+const HIDDEN_VALUE: &str = "(hidden)";
 
 pub(super) async fn show_definition(run: &Run, client: &Client, of: &RunSpec) -> miette::Result<Exit> {
     let definition = run.within(TIMEOUT, client.definition(of)).await?;
     run.print_answer(&definition, || format!("{definition:#}"))?;
+    warn_of_hidden_values(run, &definition);
     Ok(Exit::Done)
 }
 
 pub(super) async fn show_yaml(run: &Run, client: &Client, of: &RunSpec) -> miette::Result<Exit> {
     let (definition, differences) = run.within(TIMEOUT, client.short_definition(of)).await?;
     run.print_answer(&definition, || yaml_text(&definition))?;
+    warn_of_hidden_values(run, &definition);
     for difference in differences {
         run.warn(format!("if this definition is deployed by itself, Marathon changes {difference}"));
     }
     Ok(Exit::Done)
+}
+
+fn warn_of_hidden_values(run: &Run, definition: &serde_json::Value) {
+    if definition.to_string().contains(HIDDEN_VALUE) {
+        run.warn(format!(
+            "a read-only login gets {HIDDEN_VALUE} for the values of variables, so do not deploy this text"
+        ));
+    }
 }
 
 pub(super) async fn show(run: &Run, opened: &Opened, of: &RunSpec) -> miette::Result<Exit> {

@@ -16,7 +16,7 @@ use toml::Value;
 
 use super::{
     access::{allow, choose_key_pair},
-    cloud_document, cluster_name, hazards,
+    cloud_document, cluster_name, data_disks, hazards,
     interview::Interview,
     network::{self, Account},
     own_address::own_address,
@@ -86,6 +86,7 @@ pub(super) async fn complete(interview: &mut Interview<'_>, path: &Path) -> miet
     interview.ask_number("cluster.masters", "Number of masters", 3).await?;
     interview.ask_number("cluster.agents", "Number of agents", 3).await?;
     allow(interview, own).await?;
+    data_disks::choose(interview, client.as_ref().map(|(client, _)| client), path).await?;
     Ok(own)
 }
 

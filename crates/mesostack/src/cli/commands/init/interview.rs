@@ -31,6 +31,8 @@ pub(super) struct Interview<'a> {
     pub(super) is_interactive: bool,
     /// True if the zone only simulates machines.
     pub(super) is_simulated: bool,
+    /// True if the values come from files of Packer or Terraform.
+    pub(super) is_import: bool,
     /// Keys that the command line sets.
     fixed: Vec<String>,
 }
@@ -45,6 +47,7 @@ impl<'a> Interview<'a> {
             warnings: Vec::new(),
             is_interactive: has_terminal && !arguments.yes && !run.options.json,
             is_simulated: false,
+            is_import: arguments.from_packer.is_some() || arguments.from_terraform.is_some(),
             fixed: arguments.set.iter().map(|(key, _)| key.clone()).collect(),
         }
     }

@@ -4,6 +4,7 @@ mod access;
 mod cloud;
 mod cluster_name;
 mod connection;
+mod data_disks;
 mod hazards;
 mod interview;
 mod network;

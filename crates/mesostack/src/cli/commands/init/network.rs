@@ -17,7 +17,6 @@ const EXISTING: &str = "network.existing";
 const VPC: &str = "network.vpc";
 const OFFERING: &str = "network.offering";
 const RANGE: &str = "network.range";
-const ENCRYPTION: &str = "security.encryption";
 
 /// The networks, VPCs and network offerings of the account.
 #[derive(Clone, Copy, Debug)]
@@ -68,10 +67,6 @@ pub(super) async fn choose(interview: &mut Interview<'_>, account: Account<'_>) 
                 }
                 None => set_range(interview, &chosen.details),
             }
-        }
-        if interview.proposal.get(ENCRYPTION).is_none() {
-            interview.chosen.push(format!("{ENCRYPTION} = true: other machines share the network"));
-            interview.proposal.set(ENCRYPTION, true);
         }
         return Ok(());
     }

@@ -1,9 +1,10 @@
-//! Asks for the lines of `[risks]` without which `apply` would refuse the new cluster. No such line is written unasked.
+//! Asks for the lines without which `apply` would refuse the new cluster. No such line is written unasked.
 
 use mesostack_backup::Recipient;
 use mesostack_cluster::{OpenChoice, find_key};
 use mesostack_config::expand_path;
 use mesostack_operations::lacks_tls;
+use miette::IntoDiagnostic;
 use remote::KeyError;
 use url::Url;
 
@@ -27,19 +28,26 @@ pub(super) async fn of_this_computer(interview: &mut Interview<'_>, api: Option<
 
 /// Sets the line that accepts a condition, if the user agrees. Otherwise fails with both ways.
 pub(super) async fn require(interview: &mut Interview<'_>, choice: &OpenChoice) -> miette::Result<()> {
-    let Some(path) = choice.risk().map(|risk| risk.path()) else { return Ok(()) };
-    if interview.proposal.get(&path).is_some_and(|given| given.value.as_bool() == Some(true)) {
+    let [(key, value)] = &choice.settings()[..] else { return Ok(()) };
+    let path = format!("{}.{key}", choice.section());
+    let value = toml::Value::try_from(value).into_diagnostic()?;
+    if interview.proposal.get(&path).is_some_and(|given| given.value == value) {
         return Ok(());
     }
     let message = printable(&choice.message());
     if interview.is_interactive {
-        let answer =
-            interview.ask(&format!("\nRisk: {message}.\nAccept that risk ({path})? [y/N]: ")).await?;
+        let answer = interview
+            .ask(&format!(
+                "
+Risk: {message}.
+Accept that risk ({path})? [y/N]: "
+            ))
+            .await?;
         if ["y", "yes"].contains(&answer.to_lowercase().as_str()) {
-            interview.proposal.set(&path, true);
+            interview.proposal.set(&path, value);
             return Ok(());
         }
     }
-    let help = format!("{}. Or accept that risk with --set {path}=true", choice.safe_way());
+    let help = format!("{}. Or accept that risk with --set {path}={value}", choice.safe_way());
     Err(UserError::new(format!("nothing was written: {message}"), help).into())
 }

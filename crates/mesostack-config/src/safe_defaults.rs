@@ -1,0 +1,59 @@
+//! The safe defaults that an existing cluster gets only on request, since its clients would notice them.
+
+use std::collections::BTreeSet;
+
+use super::{Risk, Spec};
+
+/// The user of tasks for which neither the file nor a definition names one.
+pub const UNPRIVILEGED_USER: &str = "nobody";
+
+/// A default that the record of a cluster has to list.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum SafeDefault {
+    /// Marathon has registered with [`UNPRIVILEGED_USER`], unless the file names a user.
+    UnprivilegedTasks,
+    /// `apps` writes that user into new definitions. Mesos never lets a Marathon that has registered as root change its user.
+    UnprivilegedNewApplications,
+    /// Marathon creates no persistent volume on a root disk, except for a cache.
+    ClosedRootDisks,
+}
+
+impl SafeDefault {
+    const ALL: [Self; 3] =
+        [Self::UnprivilegedTasks, Self::UnprivilegedNewApplications, Self::ClosedRootDisks];
+
+    pub fn of_new_cluster() -> BTreeSet<Self> {
+        [Self::UnprivilegedTasks, Self::ClosedRootDisks].into()
+    }
+
+    /// Returns the name in tags and in backups.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::UnprivilegedTasks => "unprivileged-tasks",
+            Self::UnprivilegedNewApplications => "unprivileged-new-applications",
+            Self::ClosedRootDisks => "closed-root-disks",
+        }
+    }
+
+    pub fn named(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|default| default.name() == name)
+    }
+}
+
+impl Spec {
+    /// Returns the user that the file gives Marathon's tasks, if the file names one or has `[tasks]`.
+    pub fn named_task_user(&self) -> Option<&str> {
+        let of_tasks = self.tasks.as_ref().map(|tasks| tasks.user.as_str());
+        self.program_flags.marathon.text("mesos_user").or(of_tasks)
+    }
+
+    /// Returns true if Marathon's tasks run as root, although the file does not say so.
+    pub fn has_unasked_root(&self) -> bool {
+        self.named_task_user().is_none() && !self.safe_defaults.contains(&SafeDefault::UnprivilegedTasks)
+    }
+
+    /// Returns true if only the volumes of caches may be created on root disks.
+    pub fn closes_root_disks(&self) -> bool {
+        self.safe_defaults.contains(&SafeDefault::ClosedRootDisks) && !self.accepts(Risk::VolumesOnRootDisks)
+    }
+}
