@@ -190,11 +190,11 @@ def a_policy_of_others(cluster: Cluster) -> None:
         cluster.keys, "createSnapshotPolicy", volumeid=disk, intervaltype="WEEKLY", schedule="0:1:1", maxsnaps="4", timezone="UTC"
     )
     before = cluster.policies(disk)["weekly"]
-    for policies in [{"daily": 3, "weekly": 1}, {}, {"daily": 3}]:
+    for policies in [{"daily": 3, "weekly": 1}, {"daily": 0}, {"daily": 3}]:
         cluster.write_file(**policies)
         cluster.apply()
         expect("the policy of others", cluster.policies(disk).get("weekly"), before)
-        cluster.expect_policies(cluster.disk_of(SECOND), **policies)
+        cluster.expect_policies(cluster.disk_of(SECOND), **{interval: keep for interval, keep in policies.items() if keep})
 
 
 def a_restore_and_its_undo(cluster: Cluster) -> None:

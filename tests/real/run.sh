@@ -32,6 +32,17 @@ work=${KEEP:-$(mktemp -d)}
 mkdir -p "$work"
 cd "$work"
 
+# Releases up to 0.1.8 refuse the section [risks], so they get a copy of the file without it.
+if [ -n "${RELEASED:-}" ]; then
+    cat >released <<END
+#!/bin/sh
+sed '/^\[risks\]\$/,/^\[/ { /^\[risks\]\$/d; /^\[/!d; }' mesostack.toml >released.toml
+MESOSTACK_FILE=released.toml exec $(printf %q "$RELEASED") "\$@"
+END
+    chmod +x released
+    RELEASED=$work/released
+fi
+
 finish() {
     local status=$?
     trap - EXIT

@@ -10,7 +10,8 @@ set_mtu() { as_admin cloud updateConfiguration name=vr.private.interface.max.mtu
 
 # write_other_file true|false: writes the file with or without encryption between the nodes.
 write_other_file() {
-    write_file 1 0 'agent_data_disk = "2GB"' 'data_disk_offering = "encrypted"' "${with_kernel[@]}" '[security]' "encryption = $1"
+    write_file 1 0 'agent_data_disk = "2GB"' 'data_disk_offering = "encrypted"' "${with_kernel[@]}" '[snapshots]' 'daily = 0' \
+        '[security]' "encryption = $1"
 }
 
 # downloads NAME URL…: succeeds if a task of this application gets 10 MB from each URL. Prints the sizes that the task got.

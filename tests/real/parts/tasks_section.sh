@@ -4,7 +4,8 @@
 # A file without [tasks]. RELEASED names another program that makes this cluster.
 part_plain() {
     local name
-    write_file 3 3 "${in_containers[@]}"
+    # The later parts need tasks that run as root.
+    write_file 3 3 "${in_containers[@]}" '[marathon]' 'mesos_user = "root"'
     need "image build" build_image "${RELEASED:-$program}"
     need "apply" "${RELEASED:-$program}" apply --yes
     note "programs: $(mesostack image list --json | jq -r '.[0].label.programs | "\(.mesos), \(.marathon)"')"

@@ -140,6 +140,7 @@ part_volumes() {
     write_file 1 1 'agent_data_disk = "4GB"' '[[cluster.group]]' 'name = "burst"' 'data_disk = "none"' 'agents = 1' 'max_agents = 2' \
         'mesos = { resources = { cpus = 4, mem = "2GB" } }' '[mesos.agent]' 'resources = { cpus = 2, mem = "2GB" }' \
         '[tasks]' 'limits = false' 'docker = false' 'users = ["shop", "bank"]' '[snapshots]' 'daily = 1'
+    accept_risk volumes_on_root_disks
     need "image build" build_image "${RELEASED:-$program}"
     [ -z "${RELEASED:-}" ] || keeps_earlier_volumes
     need "apply" mesostack apply --yes

@@ -41,10 +41,20 @@ masters = $1
 agents = $2
 $(printf '%s\n' "${@:3}")
 END
+    # Only the part `defaults` tries a cluster that has no place for volumes.
+    if grep -qxF '[tasks]' mesostack.toml && ! grep -q '^agent_data_disk' mesostack.toml && [ -z "${closes_root_disks:-}" ]; then
+        accept_risk volumes_on_root_disks
+    fi
     [ -n "${SHARED_NETWORK:-}" ] || return 0
     grep -qxF '[network]' mesostack.toml || echo '[network]' >>mesostack.toml
     sed -i 's/^\[network\]$/&\nexisting = true\nname = "shared"/' mesostack.toml
-    printf '%s\n' '[risks]' 'neighbours_can_pose_as_nodes = true' >>mesostack.toml
+    accept_risk neighbours_can_pose_as_nodes
+}
+
+# accept_risk KEY: writes a line of [risks] into mesostack.toml.
+accept_risk() {
+    grep -qxF '[risks]' mesostack.toml || sed -i '1i [risks]' mesostack.toml
+    sed -i "s/^\[risks\]\$/&\n$1 = true/" mesostack.toml
 }
 
 # Creates the cluster of the parts `service_ports` and `unusual_applications`, unless the cluster exists.

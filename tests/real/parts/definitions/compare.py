@@ -30,6 +30,20 @@ OWN_REFUSALS = re.compile("would be removed again|could not list any application
 INNER_GROUP_EXISTS = "/groups(0)/enforceRole"
 
 
+def with_defaults_of_apps(part: Json) -> Json:
+    """Names the values that `apps` would add to an application or a pod, so that Marathon gets the same definition from both."""
+    container = part.get("container") or {}
+    volumes = [*(container.get("volumes") or []), *(part.get("volumes") or [])]
+    if "id" in part and any(one.get("persistent") for one in volumes):
+        for one in part.get("containers") or []:
+            one["lifecycle"] = {"killGracePeriodSeconds": 30} | (one.get("lifecycle") or {})
+        if "containers" not in part and part.get("taskKillGracePeriodSeconds") is None:
+            part["taskKillGracePeriodSeconds"] = 30
+    if part.get("user") and (docker := container.get("docker")):
+        docker["parameters"] = [*(docker.get("parameters") or []), {"key": "user", "value": "0"}]
+    return part
+
+
 class Violation(Exception):
     """A property does not hold."""
 
@@ -60,7 +74,7 @@ class Test:
         return self.marathon.stored(self.top)
 
     def own(self, file: Json) -> Json:
-        return json.loads(json.dumps(file).replace("TOP", self.top))
+        return json.loads(json.dumps(file).replace("TOP", self.top), object_hook=with_defaults_of_apps)
 
     def run(self, *command: str, answer: Callable[[Json], bool] = lambda _: True) -> tuple[Json, Json]:
         """Returns the plan or its refusal, and the result. `answer` gets the plan, and decides whether it is sent."""
