@@ -160,6 +160,12 @@ set_up_python_tools() {
     if [ -f "$venv/installed" ] && ! grep -qvxFf "$venv/installed" "${wanted[@]}"; then
         return
     fi
+    local version
+    version=$(cat .python-version)
+    if ! python3 -c "import sys; sys.exit(sys.version_info < (${version/./, }))"; then
+        say "no linters for Python and no generator for the site: put Python $version or later into PATH as python3"
+        return
+    fi
     say "installing the tools of ${wanted[*]}"
     if python3 -m venv --clear "$venv" &&
         "$venv/bin/pip" install --quiet --disable-pip-version-check "${wanted[@]/#/--requirement=}"; then

@@ -40,6 +40,7 @@ done
 ruff format --quiet --diff || failed=1
 ruff check --quiet --output-format concise || failed=1
 mypy --no-error-summary || failed=1
+mypy --no-error-summary --python-version 3.10 crates/mesostack-node/python/mesostack_node || failed=1
 
 if [ "$failed" = 1 ]; then
     echo "scripts have problems: correct the lines above, or add an exception with its reason" >&2

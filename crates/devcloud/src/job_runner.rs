@@ -65,7 +65,7 @@ impl Core {
                 let mut recorder =
                     EventRecorder::new(model, event_type, caller, instance_kind.as_deref(), instance)?;
                 recorder.accepted(model, now, accepted.created.is_some());
-                Some(recorder).filter(|_| !accepted.without_progress_events)
+                (!accepted.without_progress_events).then_some(recorder)
             });
             if let Some(instance) = instance {
                 model.running_jobs.insert(instance, id);

@@ -136,6 +136,10 @@ impl GatewayLogin {
         if self.has_tls && roots.is_empty() {
             roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
         }
+        #[expect(
+            deprecated,
+            reason = "ring has no post-quantum algorithms, but compiles in a fraction of the time of aws-lc"
+        )]
         let settings =
             ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
         let settings = settings

@@ -33,7 +33,7 @@ impl NodeImage {
     /// Returns the remark on a release whose support has ended, or ends soon.
     pub fn support_problem(&self, now: Timestamp) -> Option<Problem> {
         let EndingSupport { release, last_day } = self.ending_support.clone()?;
-        let has_ended = last_day < now.to_zoned(TimeZone::UTC).date();
+        let has_ended = last_day < now.to_zoned_datetime(TimeZone::UTC).date();
         let cause = Cause::SupportEnds {
             release,
             last_day: last_day.to_string(),

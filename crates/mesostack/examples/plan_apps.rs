@@ -95,7 +95,7 @@ async fn plan(client: &Client, command: &[&str]) -> Result<PlannedCalls> {
         ["restart", id] => client.plan_restart(&client.find(id).await?).await,
         ["rollback", id] => client.plan_rollback(&client.find(id).await?, None).await,
         ["remove", id] => client.plan_removal(&[(*id).to_owned()]).await,
-        _ => bail!("unknown command"),
+        _ => return Err(miette::miette!("unknown command")),
     }?;
     client.check(&planned, true).await.map(|()| planned)
 }

@@ -263,15 +263,14 @@ fn config(host_key: &HostKey, factor: u32) -> client::Config {
     let mut kinds = preferred.key.to_vec();
     kinds.sort_by_key(|kind| !host_key.signs_with(kind));
     preferred.key = Cow::Owned(kinds);
-    client::Config {
-        preferred,
-        keepalive_interval: Some(KEEPALIVE_INTERVAL),
-        keepalive_max: KEEPALIVE_MAX.saturating_mul(factor as usize),
-        // Number of messages that a slow reader may leave unread before the whole connection has to wait.
-        channel_buffer_size: 1024,
-        nodelay: true,
-        ..client::Config::default()
-    }
+    let mut config = client::Config::default();
+    config.preferred = preferred;
+    config.keepalive_interval = Some(KEEPALIVE_INTERVAL);
+    config.keepalive_max = KEEPALIVE_MAX.saturating_mul(factor as usize);
+    // Number of messages that a slow reader may leave unread before the whole connection has to wait.
+    config.channel_buffer_size = 1024;
+    config.nodelay = true;
+    config
 }
 
 /// Accepts only the pinned host key.

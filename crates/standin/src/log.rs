@@ -27,7 +27,7 @@ where
             Level::WARN => 'W',
             _ => 'I',
         };
-        let now = jiff::Zoned::now();
+        let now = jiff::ZonedDateTime::now();
         let module = metadata.target().strip_prefix("standin::").unwrap_or(metadata.target());
         write!(
             out,

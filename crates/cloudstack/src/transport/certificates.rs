@@ -16,6 +16,10 @@ use super::http::BuildError;
 /// the process. Plain HTTP must also work on a host without certificate authorities.
 pub(super) fn tls(ca_file: Option<&[u8]>, accept_any: bool) -> Result<rustls::ClientConfig, BuildError> {
     let failed = |error| BuildError::Tls(Arc::new(error));
+    #[expect(
+        deprecated,
+        reason = "ring has no post-quantum algorithms, but compiles in a fraction of the time of aws-lc"
+    )]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let builder = rustls::ClientConfig::builder_with_provider(Arc::clone(&provider))
         .with_safe_default_protocol_versions()

@@ -23,6 +23,7 @@ const KEY: &[u8] = include_bytes!("tls/server.key");
 
 /// Serves one connection. The thread returns true when a request arrived after the handshake.
 fn serve_once(certificate: &[u8]) -> (SocketAddr, JoinHandle<bool>) {
+    #[expect(deprecated, reason = "the program uses ring too")]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()

@@ -310,7 +310,7 @@ fn parse_value(
 /// for `enddate`.
 fn parse_time(text: &str, name: &str) -> Option<Timestamp> {
     let utc = |civil: jiff::civil::DateTime| {
-        civil.to_zoned(jiff::tz::TimeZone::UTC).ok().map(|zoned| zoned.timestamp())
+        civil.to_zoned_datetime(jiff::tz::TimeZone::UTC).ok().map(|zoned| zoned.timestamp())
     };
     text.parse()
         .ok()

@@ -101,7 +101,7 @@ impl Call<'_> {
             let all = self.model.projects.iter();
             let mine = all
                 .filter(|project| self.caller.root_admin || project.members.contains(&self.caller.account));
-            let own = Some(self.caller.account).filter(|_| arguments.boolean("listall") == Some(true));
+            let own = (arguments.boolean("listall") == Some(true)).then_some(self.caller.account);
             return Ok(Scope::Several(mine.map(|project| project.account).chain(own).collect()));
         }
         if let Some(project) = arguments.id("projectid") {

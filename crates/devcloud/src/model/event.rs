@@ -86,7 +86,7 @@ impl super::Model {
             }
             "Network" => self.networks.get(id).map(|network| ResourceInfo {
                 name: Some(network.name.clone()),
-                owner: Some(network.account).filter(|_| network.sharing_domain().is_none()),
+                owner: network.sharing_domain().is_none().then_some(network.account),
             }),
             "NetworkAcl" => {
                 let list = self.acl_lists.get(id)?;

@@ -76,7 +76,7 @@ impl AdaptiveConcurrency {
     fn change(&self, change: impl Fn(usize) -> usize) {
         let changed = |limit| Some(change(limit));
         // The closure always returns a value, so the update never fails.
-        let _ = self.limit.fetch_update(Ordering::Relaxed, Ordering::Relaxed, changed);
+        let _ = self.limit.try_update(Ordering::Relaxed, Ordering::Relaxed, changed);
     }
 }
 

@@ -1,6 +1,6 @@
 //! Room and forecasts. Whole moves run in `tests/simulated_cluster/moves.rs`.
 
-use std::net::Ipv4Addr;
+use std::{net::Ipv4Addr, ops::RangeInclusive};
 
 use mesos::{
     Address, AgentCapacity, Amounts, Constraint, DefinitionKind, Instance, Needs, RegisteredAgent,
@@ -33,7 +33,7 @@ fn agents(all: &[(&str, f64)]) -> Vec<AgentCapacity> {
         attributes: [("rack".to_owned(), (*rack).to_owned())].into(),
         unused: [("*".to_owned(), Amounts::of("cpus", *cpus))].into(),
         used: Amounts::default(),
-        ports: vec![31000..=32000],
+        ports: vec![RangeInclusive::new(31000, 32000)],
         used_ports: Vec::new(),
         ..AgentCapacity::default()
     });
@@ -128,7 +128,7 @@ fn reserved_resources_and_taken_ports_are_no_room() {
     spec.needs.roles.push("shop".to_owned());
     spec.needs.host_ports = vec![31080];
     assert_eq!(cost(&all, spec.clone()), "");
-    all[1].used_ports = vec![31080..=31080];
+    all[1].used_ports = vec![RangeInclusive::new(31080, 31080)];
     assert_eq!(cost(&all, spec), "1 NoRoom");
 }
 

@@ -1,6 +1,6 @@
 //! Single decisions. Whole runs are in `tests/simulated_cluster/scaling/`.
 
-use std::time::Duration;
+use std::{ops::RangeInclusive, time::Duration};
 
 use jiff::{SignedDuration, Timestamp};
 use mesos::{
@@ -57,7 +57,7 @@ impl Case {
             unused: [("*".to_owned(), cpus(if node.group.is_some() { 16.0 } else { 4.0 }))].into(),
             attributes: node.group.map(|name| ("group".to_owned(), name)).into_iter().collect(),
             used: Amounts::default(),
-            ports: vec![31000..=32000],
+            ports: vec![RangeInclusive::new(31000, 32000)],
             used_ports: Vec::new(),
             ..AgentCapacity::default()
         }));

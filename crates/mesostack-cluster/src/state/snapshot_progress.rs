@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use cloudstack::resource;
-use jiff::{SignedDuration, Timestamp, Zoned, tz::TimeZone};
+use jiff::{SignedDuration, Timestamp, ZonedDateTime, tz::TimeZone};
 
 /// The state of a snapshot from which a volume can be made.
 pub(crate) const FINISHED: &str = "BackedUp";
@@ -63,11 +63,11 @@ pub(crate) fn imminent_time(policy: &resource::SnapshotPolicy, now: Timestamp) -
     let last = (now + TIME_TO_LEAVE).as_second() / 60;
     (first..=last)
         .filter_map(|minute| Timestamp::from_second(minute * 60).ok())
-        .find(|time| is_due(policy, &time.to_zoned(zone.clone())))
+        .find(|time| is_due(policy, &time.to_zoned_datetime(zone.clone())))
 }
 
 /// Compares a minute with a schedule of the form `MINUTE[:HOUR[:DAY]]`.
-fn is_due(policy: &resource::SnapshotPolicy, time: &Zoned) -> bool {
+fn is_due(policy: &resource::SnapshotPolicy, time: &ZonedDateTime) -> bool {
     let fields = match policy.interval_type {
         0 => vec![time.minute()],
         1 => vec![time.minute(), time.hour()],

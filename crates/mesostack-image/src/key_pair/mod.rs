@@ -68,7 +68,7 @@ pub enum Error {
         name: String,
         /// File with the private key.
         path: PathBuf,
-        source: cloudstack::Error,
+        source: Box<cloudstack::Error>,
     },
     /// The key pair does not exist.
     #[error("there is no key pair \"{name}\"{}", meant.as_ref().map(|meant| format!("; did you mean \"{meant}\"?")).unwrap_or_default())]
@@ -145,9 +145,11 @@ async fn create_locally(client: &Client, name: &str, path: &Path) -> Result<KeyP
     match client.call(&command).await {
         Ok(pair) => Ok(pair.into()),
         // The file is kept if the key may have been registered: then it is the only copy.
-        Err(source) if source.is_outcome_unknown() => {
-            Err(Error::RegistrationUnknown { name: name.to_owned(), path: path.to_owned(), source })
-        }
+        Err(source) if source.is_outcome_unknown() => Err(Error::RegistrationUnknown {
+            name: name.to_owned(),
+            path: path.to_owned(),
+            source: Box::new(source),
+        }),
         Err(source) => {
             let _ = fs::remove_file(path).await;
             Err(Error::Cloud { doing: format!("register key pair {name}"), source })

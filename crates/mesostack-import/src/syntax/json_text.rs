@@ -43,7 +43,7 @@ impl JsonReader {
     fn body(&self, object: jsonc_parser::ast::Object<'_>) -> Body {
         let mut body = Body::default();
         for property in object.properties {
-            let place = self.lines.place(property.range.start);
+            let place = self.lines.place(property.start());
             let name = property.name.into_string();
             // Terraform ignores it: it stands for a comment.
             if name == "//" {

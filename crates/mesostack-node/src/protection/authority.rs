@@ -121,7 +121,7 @@ mod tests {
 
     #[test]
     fn the_constrained_certificate_counts_only_for_the_clusters_addresses_and_names() {
-        let today = jiff::Zoned::now().date();
+        let today = jiff::ZonedDateTime::now().date();
         let authority = Authority::new("mesos", today).unwrap();
         let own = Ipv4Addr::new(198, 51, 100, 10);
         let folder = tempfile::tempdir().unwrap();

@@ -7,7 +7,7 @@
 //!
 //! The old authority does not sign the new authority, since clients would go on trusting a key that somebody else has.
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use mesostack_cluster::{
     Desired, Observed, OperatorList, Plan,
     planner::{HostKeyChoice, plan_revocation_end, plan_revocation_start},
@@ -197,7 +197,7 @@ async fn renew_logins_and_authority(confirmed: &Confirmed<'_>) -> Result<()> {
     let planned = protect::plan(confirmed.operation, ALL_PASSWORDS).await?;
     let change = |planned: &Planned, secrets: Secrets| {
         secrets
-            .renewed(planned.desired.cluster(), Zoned::now().date())
+            .renewed(planned.desired.cluster(), ZonedDateTime::now().date())
             .context("could not make a certificate authority")
     };
     logins::carry_out(confirmed, planned, change).await

@@ -1,6 +1,6 @@
 //! The processor time of one decision about the number of agents.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, ops::RangeInclusive, time::Duration};
 
 use jiff::Timestamp;
 use mesos::{
@@ -153,7 +153,7 @@ fn agent(node: &Node, used: f64, unused: f64) -> AgentCapacity {
         attributes: BTreeMap::new(),
         unused: [("*".to_owned(), Amounts::of("cpus", unused))].into(),
         used: Amounts::of("cpus", used),
-        ports: vec![31000..=32000],
+        ports: vec![RangeInclusive::new(31000, 32000)],
         used_ports: (31000..).step_by(10).take(used as usize).map(|port| port..=port).collect(),
         ..AgentCapacity::default()
     }

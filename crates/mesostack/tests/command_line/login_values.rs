@@ -50,6 +50,7 @@ pub(super) const OF_LINES: &[Change] = &[
 pub(super) fn gateway(host: &str) -> (String, mpsc::Receiver<String>) {
     let made = rcgen::generate_simple_self_signed([host.to_owned()]).unwrap();
     let key = PrivateKeyDer::Pkcs8(made.signing_key.serialize_der().into());
+    #[expect(deprecated, reason = "the program uses ring too")]
     let settings = ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
     let settings = settings.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
     let settings = Arc::new(settings.with_single_cert(vec![made.cert.der().clone()], key).unwrap());

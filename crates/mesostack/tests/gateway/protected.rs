@@ -26,7 +26,7 @@ use super::{
 };
 
 pub(crate) fn today() -> Date {
-    jiff::Zoned::now().date()
+    jiff::ZonedDateTime::now().date()
 }
 
 /// A state in which both generations of passwords are known.
@@ -50,6 +50,7 @@ pub(crate) fn login(user: &str, password: &str) -> String {
 fn tls_client(network: Ipv4Addr, secrets: &Secrets) -> ClientConnection {
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_slice(secrets.authority_certificate().as_bytes()).unwrap()).unwrap();
+    #[expect(deprecated, reason = "the program uses ring too")]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()

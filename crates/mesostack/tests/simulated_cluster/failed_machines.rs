@@ -361,7 +361,7 @@ impl Transport for WrongAddress {
     async fn send(&self, request: SignedRequest) -> Result<RawReply, TransportError> {
         let less = |left: usize| left.checked_sub(1);
         if request.command != "deployVirtualMachine"
-            || self.left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, less).is_err()
+            || self.left.try_update(Ordering::Relaxed, Ordering::Relaxed, less).is_err()
         {
             return self.transport.send(request).await;
         }

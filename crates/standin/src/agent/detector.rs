@@ -1,6 +1,5 @@
 //! Finds the leading master: the lowest candidate in ZooKeeper, or the configured address.
 
-use std::convert::Infallible;
 use std::future::pending;
 use std::time::Duration;
 
@@ -45,11 +44,11 @@ impl Detector {
     }
 
     /// Keeps `known` up to date until it is dropped.
-    pub(crate) async fn follow(&self, known: &watch::Sender<Option<Leader>>) -> Infallible {
+    pub(crate) async fn follow(&self, known: &watch::Sender<Option<Leader>>) -> ! {
         let (ensemble, session_timeout) = match self {
             Self::Fixed(leader) => {
                 known.send_replace(Some(leader.clone()));
-                return pending().await;
+                pending::<!>().await
             }
             Self::Election { ensemble, session_timeout } => (ensemble, *session_timeout),
         };
@@ -71,10 +70,10 @@ impl Detector {
 async fn publish_leader(
     mut candidates: watch::Receiver<Vec<Member>>,
     known: &watch::Sender<Option<Leader>>,
-) -> Infallible {
+) -> ! {
     loop {
         if candidates.changed().await.is_err() {
-            return pending().await;
+            pending::<!>().await
         }
         let found = leader(&candidates.borrow_and_update())
             .and_then(|member| MasterInfo::parse(&member.data))

@@ -86,7 +86,8 @@ async fn unhealthy(launch: &Launch, checkpoint: &Checkpoint, status: &RefCell<St
             status.borrow_mut().health[index] = health.clone();
             checkpoint.keep_status(&status.borrow());
         };
-        Some(health::monitor(launch, check, report).await).filter(|_| !check.of_mesos)
+        let ended = health::monitor(launch, check, report).await;
+        (!check.of_mesos).then_some(ended)
     });
     match checks.collect::<FuturesUnordered<_>>().next().await {
         Some(cause) => cause,

@@ -31,7 +31,7 @@ impl RequestLog {
 
     pub(super) fn request(self, from: SocketAddr, request: &str, status: u16) {
         if self.requests {
-            let now = jiff::Zoned::now().strftime("%d/%b/%Y:%H:%M:%S %z").to_string();
+            let now = jiff::ZonedDateTime::now().strftime("%d/%b/%Y:%H:%M:%S %z").to_string();
             tracing::info!(
                 "{} - - [{now}] \"{request} HTTP/1.1\" {status} - \"-\" \"-\" ({REQUESTS})",
                 from.ip()

@@ -192,7 +192,7 @@ fn resize(call: &mut Call<'_>, id: Uuid) -> Result<(), ApiError> {
     let offering = call.arguments.required_id("serviceofferingid")?;
     let machine = find(call, id)?;
     let before = call.model.size_of(machine);
-    let (size, own) = wanted_size(call, offering, Some(before).filter(|_| machine.offering == offering))?;
+    let (size, own) = wanted_size(call, offering, (machine.offering == offering).then_some(before))?;
     if machine.offering == offering && size == before {
         let name = call.model.service_offerings.get(offering).map(|offering| offering.name.clone());
         return Err(ApiError::invalid(format!(

@@ -7,7 +7,7 @@ use futures::{
     future::select_ok,
     stream::{self, FuturesUnordered},
 };
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use mesostack_config::{Node, Role, lengthened};
 use mesostack_messages::events::{Event, Work};
 use mesostack_node::{
@@ -72,7 +72,7 @@ impl RunContext<'_> {
             });
             let secrets = secrets.await?;
             configuration = configuration
-                .with_secrets(secrets, Zoned::now().date())
+                .with_secrets(secrets, ZonedDateTime::now().date())
                 .map_err(|error| StepError::Secrets(error.to_string()))?;
         }
         Ok(configuration)
@@ -91,7 +91,7 @@ impl RunContext<'_> {
         });
         let mut secrets = match newest {
             Some(copy) => copy.secrets.clone(),
-            None => Secrets::new(self.desired.cluster(), Zoned::now().date())
+            None => Secrets::new(self.desired.cluster(), ZonedDateTime::now().date())
                 .map_err(|error| StepError::Secrets(error.to_string()))?
                 .for_new_masters(protection),
         };

@@ -446,6 +446,7 @@ mod tests {
         assert_eq!(chain.len(), 2);
         let mut roots = RootCertStore::empty();
         roots.add(chain[1].clone()).expect("an authority");
+        #[expect(deprecated, reason = "the program uses ring too")]
         let provider = std::sync::Arc::new(rustls::crypto::ring::default_provider());
         let verifier =
             WebPkiServerVerifier::builder_with_provider(roots.into(), provider).build().expect("a verifier");

@@ -5,7 +5,7 @@ mod usage;
 
 use std::time::Duration;
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use mesostack_cluster::scaling;
 use mesostack_messages::wait::{Check, until};
 use mesostack_node::{ApplicationProblem, Usage};
@@ -188,7 +188,7 @@ async fn watch(run: &Run, cluster: &Cluster, mut reader: HealthReader<'_>) -> mi
             if run.options.json {
                 print(&reading.json)?
             } else {
-                print(&format!("{}\n{}", Zoned::now().strftime("%H:%M:%S"), reading.text))?
+                print(&format!("{}\n{}", ZonedDateTime::now().strftime("%H:%M:%S"), reading.text))?
             }
             last = reading.compared;
         }

@@ -6,7 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jiff::{Zoned, civil::Time};
+use jiff::{ZonedDateTime, civil::Time};
 use mesostack_messages::{
     counted,
     events::{Event, Listener, StopReason, Work},
@@ -55,7 +55,7 @@ impl Lines {
 impl Listener for Lines {
     fn on_event(&self, event: Event) {
         let mut state = self.state();
-        if let Some(line) = line(Zoned::now().time(), &event, self.output) {
+        if let Some(line) = line(ZonedDateTime::now().time(), &event, self.output) {
             state.last = Instant::now();
             let _ = writeln!(std::io::stderr(), "{line}");
         }
@@ -73,7 +73,7 @@ fn print_heartbeats(lines: &Weak<Lines>) {
             if silent_for >= HEARTBEAT_INTERVAL {
                 state.last = Instant::now();
                 if let Some(sentence) = state.run.one_line(lines.started.elapsed()) {
-                    let at = Zoned::now().time().strftime("%H:%M:%S");
+                    let at = ZonedDateTime::now().time().strftime("%H:%M:%S");
                     let _ = writeln!(std::io::stderr(), "{at} {sentence}");
                 }
                 Duration::ZERO
