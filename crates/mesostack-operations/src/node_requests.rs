@@ -134,7 +134,6 @@ impl Services for SshNodes {
         access: DataAccess,
         deadline: Instant,
     ) -> Result<(), Error> {
-        let changed = self.zookeeper_data(at, deadline).await?.change_access(access, deadline).await;
-        Ok(changed.map_err(|error| node::Error::zookeeper(at, error))?)
+        Ok(self.set_data_access(at, access, deadline).await?)
     }
 }

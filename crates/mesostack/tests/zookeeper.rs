@@ -353,6 +353,23 @@ async fn the_time_of_a_routine_is_replaced_and_has_the_rights_of_marathons_data(
 }
 
 #[tokio::test]
+async fn a_server_with_the_earlier_password_serves_the_next_owner_and_no_stranger() {
+    let ensemble = Ensemble::standalone(Ipv4Addr::new(127, 91, 41, 0)).await;
+    ensemble.shell(0, "secret", &["create /mesos x".to_owned(), "create /marathon kept".to_owned()]);
+    let data = ensemble.data(0, "secret").with_next_password(&"next".into());
+    let has_access = |password| {
+        let output = ensemble.shell(0, password, &["get /marathon".to_owned(), join("192.0.2.1")]);
+        output.contains("kept")
+    };
+    data.change_access(DataAccess::BothOwners, soon()).await.unwrap();
+    assert_eq!(["next", "guess"].map(has_access), [true, false]);
+    assert_eq!(ensemble.candidates().await, "0");
+    data.change_access(DataAccess::Owner, soon()).await.unwrap();
+    assert!(!has_access("next"));
+    assert_eq!(ensemble.candidates().await, "0");
+}
+
+#[tokio::test]
 async fn access_rights_change_at_every_depth() {
     let ensemble = Ensemble::standalone(Ipv4Addr::new(127, 91, 5, 0)).await;
     let parents = ["/marathon", "/marathon/state", "/marathon/state/a, b"].map(str::to_owned);

@@ -8,17 +8,18 @@ use mesos::{
 };
 use mesostack_config::lengthened;
 use mesostack_messages::wait::{Check, poll_in_task};
+use secrecy::SecretString;
 use serde_json::json;
 use tokio::time::Instant;
 use zeroize::Zeroizing;
 
 use crate::{
     data::{
-        paths::ZOOKEEPER_URL_FILE,
+        paths::{SECRETS_FILE, ZOOKEEPER_URL_FILE},
         ports::ZOOKEEPER_PORT,
-        znodes::{MARATHON_ROOT, MESOS_ROOT, OWN_NODES, ROOT, SERVERS_ROOT, TICKETS_ROOT},
+        znodes::{MARATHON_ROOT, MESOS_ROOT, OWN_NODES, ROOT, SERVERS_ROOT, TICKETS_ROOT, owner_id},
     },
-    protection::DataAccess,
+    protection::{DataAccess, Secrets},
     services::zookeeper::SETTINGS_PATH,
     ssh::{
         commands::read_file_command, connect::ThroughSession, endpoint::NodeEndpoint, error::Error,
@@ -41,8 +42,10 @@ pub struct ZooKeeperData {
     /// Addresses of all servers.
     pub(crate) servers: Vec<String>,
     pub(crate) login: Option<BasicCredentials>,
-    /// The user of Mesos and Marathon with the digest of the newest password, if they log in.
+    /// The user of Mesos and Marathon with the digest of this master's password, if they log in.
     owner: Option<String>,
+    /// The same user with the digest of the newest password, if the master's secrets have been read.
+    next_owner: Option<String>,
 }
 
 impl fmt::Debug for ZooKeeperData {
@@ -59,6 +62,9 @@ pub enum AccessError {
     /// The master's settings lack the data's owner.
     #[error("{SETTINGS_PATH} names no owner of the data")]
     NoOwner,
+    /// The master's secrets lack the next password.
+    #[error("{SECRETS_FILE} has no password for the data's next owner")]
+    NoNextOwner,
 }
 
 impl ZooKeeperData {
@@ -80,7 +86,14 @@ impl ZooKeeperData {
                 password: password.into(),
             }),
             owner: value("DigestAuthenticationProvider.superDigest"),
+            next_owner: None,
         })
+    }
+
+    /// Adds the password that Mesos and Marathon will use next.
+    #[must_use]
+    pub fn with_next_password(self, password: &SecretString) -> Self {
+        Self { next_owner: Some(owner_id(password)), ..self }
     }
 
     /// Reads the files of the session's master.
@@ -107,14 +120,17 @@ impl ZooKeeperData {
     /// # Errors
     /// The server refuses, or does not serve.
     pub async fn change_access(&self, access: DataAccess, deadline: Instant) -> Result<(), AccessError> {
-        let mesos = match access {
-            DataAccess::Owner => vec![Acl::anyone(Acl::READ), self.owner()?],
+        let marathon = match access {
+            DataAccess::Owner => vec![self.owner()?],
+            DataAccess::BothOwners => {
+                vec![self.owner()?, all_rights(self.next_owner.clone().ok_or(AccessError::NoNextOwner)?)]
+            }
             DataAccess::Everyone => vec![Acl::anyone(Acl::ALL)],
         };
-        let marathon = match access {
-            DataAccess::Owner => [self.owner()?],
-            DataAccess::Everyone => [Acl::anyone(Acl::ALL)],
-        };
+        let mut mesos = marathon.clone();
+        if access != DataAccess::Everyone {
+            mesos.insert(0, Acl::anyone(Acl::READ));
+        }
         self.set_acl(MESOS_ROOT, &mesos, Depth::Tree, deadline).await?;
         self.set_acl(MARATHON_ROOT, &marathon, Depth::Tree, deadline).await
     }
@@ -161,8 +177,7 @@ impl ZooKeeperData {
     }
 
     fn owner(&self) -> Result<Acl, AccessError> {
-        let id = self.owner.clone().ok_or(AccessError::NoOwner)?;
-        Ok(Acl { permissions: Acl::ALL, scheme: "digest".to_owned(), id })
+        self.owner.clone().map(all_rights).ok_or(AccessError::NoOwner)
     }
 
     async fn set_acl(
@@ -212,6 +227,10 @@ impl ZooKeeperData {
         session.close().await;
         facts
     }
+}
+
+fn all_rights(owner_id: String) -> Acl {
+    Acl { permissions: Acl::ALL, scheme: "digest".to_owned(), id: owner_id }
 }
 
 /// Tries to write to the root and to each of its children, with requests that change nothing. Returns the nodes that would allow it.
@@ -271,5 +290,25 @@ impl SshNodes {
     pub async fn zookeeper_data(&self, at: &NodeEndpoint, deadline: Instant) -> Result<ZooKeeperData, Error> {
         let read = ZooKeeperData::read(&self.reach(at, deadline).await?, deadline).await;
         read.map_err(at.error())?.ok_or_else(|| Error::zookeeper(at, format!("{SETTINGS_PATH} is missing")))
+    }
+
+    /// Changes the access rights of the data of Mesos and Marathon, through a master's server.
+    ///
+    /// # Errors
+    /// The master is not reached by `deadline`, or ZooKeeper refuses.
+    pub async fn set_data_access(
+        &self,
+        at: &NodeEndpoint,
+        access: DataAccess,
+        deadline: Instant,
+    ) -> Result<(), Error> {
+        let text = self.read_secrets_file(at, deadline).await?;
+        let secrets = text.as_ref().map(Secrets::parse).transpose();
+        let secrets = secrets.map_err(|error| Error::zookeeper(at, error))?;
+        let mut data = self.zookeeper_data(at, deadline).await?;
+        if let Some((_, newest)) = secrets.as_ref().and_then(Secrets::newest) {
+            data = data.with_next_password(&newest.zookeeper);
+        }
+        data.change_access(access, deadline).await.map_err(|error| Error::zookeeper(at, error))
     }
 }

@@ -19,11 +19,6 @@ impl MastersPasswords {
     pub(crate) fn used(protection: Protection) -> Self {
         Self { generation: protection.generation, made_in: protection.masters_generation }
     }
-
-    /// Returns the ones that clients use or will use next.
-    pub(crate) fn newest(protection: Protection) -> Self {
-        Self { generation: protection.newest_generation(), made_in: protection.masters_generation }
-    }
 }
 
 impl fmt::Display for MastersPasswords {

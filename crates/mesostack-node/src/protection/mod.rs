@@ -66,6 +66,9 @@ pub struct Goal {
 pub enum DataAccess {
     /// Mesos and Marathon own the data. Everyone can read who leads Mesos.
     Owner,
+    /// Like [`Self::Owner`], but with the earlier password and with the next one. Mesos' masters use the servers of other masters,
+    /// which can know either password.
+    BothOwners,
     /// Everyone has all rights.
     Everyone,
 }
@@ -183,18 +186,21 @@ impl Protection {
         self.key_generation.saturating_sub(u32::from(is_earlier))
     }
 
-    /// Returns true if ZooKeeper serves clients without a password, or with different ones, so that access rights can't count.
+    /// Returns true if ZooKeeper serves Mesos and Marathon without a password, so that access rights can't count.
     pub fn ignores_access_rights(self) -> bool {
-        !self.required.authentication || self.changes_owner()
+        !self.required.authentication
     }
 
-    /// Returns true if the data in ZooKeeper has to be given to its present owner before the next state begins.
-    pub fn gives_data_to_owner_before(self, next: Self) -> bool {
-        match (self.ignores_access_rights(), next.ignores_access_rights()) {
-            (true, false) => true,
-            // A restored backup's data has another owner. Only servers that know the present password give access to it.
-            (false, true) => next.changes_owner(),
-            _ => false,
+    /// Returns the rights that the data in ZooKeeper needs before the next state begins, if they are other rights than before.
+    pub fn data_access_before(self, next: Self) -> Option<DataAccess> {
+        if next.ignores_access_rights() {
+            None
+        } else if next.changes_owner() && next.generation != self.generation {
+            Some(DataAccess::BothOwners)
+        } else if self.ignores_access_rights() || self.changes_owner() && !next.changes_owner() {
+            Some(DataAccess::Owner)
+        } else {
+            None
         }
     }
 
@@ -334,18 +340,25 @@ mod tests {
     }
 
     #[test]
-    fn data_in_zookeeper_gets_its_owner_while_access_rights_are_ignored() {
-        let gives = |from, to: Goal| {
+    fn data_in_zookeeper_gets_each_owner_before_a_client_needs_it() {
+        let rights = |from, to: Goal| {
             let states = states(from, to);
-            states.windows(2).map(|pair| pair[0].gives_data_to_owner_before(pair[1])).collect::<Vec<_>>()
+            states.array_windows().map(|[state, next]| state.data_access_before(*next)).collect::<Vec<_>>()
         };
         let goal =
             |measures, generation, masters_generation| Goal { measures, generation, masters_generation };
         let open = Measures::default();
-        assert_eq!(gives(open, goal(Measures::ALL, 1, 1)), [false, false, true]);
-        assert_eq!(gives(Measures::ALL, goal(open, 1, 1)), [false, false, false]);
-        assert_eq!(gives(Measures::ALL, goal(Measures::ALL, 2, 2)), [true, false, true]);
-        assert_eq!(gives(Measures::ALL, goal(Measures::ALL, 2, 1)), [false, false, false]);
+        let [one, both] = [DataAccess::Owner, DataAccess::BothOwners].map(Some);
+        assert_eq!(rights(open, goal(Measures::ALL, 1, 1)), [None, None, one]);
+        assert_eq!(rights(Measures::ALL, goal(open, 1, 1)), [None; 3]);
+        assert_eq!(rights(Measures::ALL, goal(Measures::ALL, 2, 2)), [None, both, one]);
+        assert_eq!(rights(Measures::ALL, goal(Measures::ALL, 2, 1)), [None; 3]);
+    }
+
+    #[test]
+    fn access_rights_count_in_each_state_of_a_change_of_all_passwords() {
+        let goal = Goal { measures: Measures::ALL, generation: 2, masters_generation: 2 };
+        assert!(!states(Measures::ALL, goal).into_iter().any(Protection::ignores_access_rights));
     }
 
     proptest! {
@@ -372,7 +385,8 @@ mod tests {
                         |state: Protection| state.used.authentication.then_some(state.generation >= made_in);
                     prop_assert!(
                         owner(server) == owner(client)
-                            || server.ignores_access_rights() && client.ignores_access_rights(),
+                            || server.ignores_access_rights() && client.ignores_access_rights()
+                            || pair[0].data_access_before(pair[1]) == Some(DataAccess::BothOwners),
                         "{server} and {client} have different rights to the data in ZooKeeper"
                     );
                 }

@@ -5,10 +5,9 @@ use jiff::civil::Date;
 use mesostack_config::Role;
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::json;
-use sha1::{Digest, Sha1};
 
 use crate::{
-    data::gateway::GATEWAY_USER,
+    data::{gateway::GATEWAY_USER, znodes},
     files::{
         configuration::Configuration,
         secret_part::{MastersPasswords, SecretPart},
@@ -31,9 +30,6 @@ impl Configuration {
         Ok(self)
     }
 }
-
-/// Owner of the masters' and Marathon's data in ZooKeeper.
-const ZOOKEEPER_USER: &str = "mesostack";
 
 /// Error of issuing a certificate.
 #[derive(Debug, thiserror::Error)]
@@ -86,9 +82,7 @@ impl SecretPart {
             }
             Self::ZooKeeperOwner(passwords) => {
                 let password = among_masters(passwords, |passwords| &passwords.zookeeper);
-                let pair = format!("{ZOOKEEPER_USER}:{}", password.expose_secret());
-                let digest = BASE64_STANDARD.encode(Sha1::digest(pair));
-                format!("DigestAuthenticationProvider.superDigest={ZOOKEEPER_USER}:{digest}\n")
+                format!("DigestAuthenticationProvider.superDigest={}\n", znodes::owner_id(&password))
             }
             Self::Marathon { servers, authenticates, passwords } => {
                 let password = among_masters(passwords, |passwords| &passwords.zookeeper);
@@ -151,7 +145,7 @@ fn credentials(principals: impl Iterator<Item = (String, SecretString)>) -> Stri
 }
 
 fn zookeeper_url(password: &SecretString, servers: &str, path: &str) -> String {
-    format!("zk://{ZOOKEEPER_USER}:{}@{servers}/{path}", password.expose_secret())
+    format!("zk://{}:{}@{servers}/{path}", znodes::OWNER, password.expose_secret())
 }
 
 /// Start of the gateway's configuration: the headers for the daemons behind it, and a list of users for each generation.

@@ -289,14 +289,13 @@ pub(crate) async fn change_state(
         let message = "the change of the protection has no steps";
         return Err(UserError::new(message, "`mesostack plan` shows the state of the cluster").into());
     }
-    if current.gives_data_to_owner_before(next)
-        && let Err(reason) = change_data_access(confirmed, &planned.observed, DataAccess::Owner).await?
+    if let Some(access) = current.data_access_before(next)
+        && let Err(reason) = change_data_access(confirmed, &planned.observed, access).await?
     {
-        // Mesos and Marathon have access to it all the same.
-        operation.command.note(&format!(
-            "data that ZooKeeper had before keeps its access rights: {reason}. Only the cluster's own nodes reach \
-             ZooKeeper; `mesostack rotate --all` tries again"
-        ));
+        let message = format!("the data in ZooKeeper still has its earlier access rights: {reason}");
+        return Err(
+            UserError::new(message, "check `mesostack status`, and run the same command again").into()
+        );
     }
     confirmed.apply(planned).await.map(drop)
 }

@@ -180,8 +180,8 @@ impl RunContext<'_> {
         machine: &WantedMachine,
         at: &NodeEndpoint,
     ) -> Result<(), StepError> {
-        let has_rights = !self.protection.ignores_access_rights();
-        if has_rights && machine.is_master() && !self.still_serves(&machine.host_name) {
+        let has_one_owner = !self.protection.ignores_access_rights() && !self.protection.changes_owner();
+        if has_one_owner && machine.is_master() && !self.still_serves(&machine.host_name) {
             let deadline = Instant::now() + self.engine.limits.set_up;
             self.nodes()?.protect_election(at, deadline).await?;
             if self.record.read(|record| record.requires_zookeeper_logins) {

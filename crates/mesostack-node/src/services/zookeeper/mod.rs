@@ -68,7 +68,8 @@ pub fn listed_servers(masters: u16, wanted: u16) -> u16 {
 /// Creates the files of a server.
 ///
 /// If Mesos and Marathon log in, their user has access to all data, also to that of a restored backup, whose owner had another
-/// password. While not all log in with the same password, access rights don't count: data can have an earlier owner.
+/// password. The server changes that password together with the clients on its own master, which ask this server first. So while the
+/// masters change one at a time, each one can use what the others have created.
 fn files(spec: &Spec, masters: u16, own: &Node, protection: Protection) -> Vec<File> {
     let servers = (1..=listed_servers(masters, spec.cluster.masters))
         .filter_map(|number| spec.node(Role::Master, number));
@@ -82,7 +83,7 @@ fn files(spec: &Spec, masters: u16, own: &Node, protection: Protection) -> Vec<F
     if protection.accepted.authentication {
         settings.mode = 0o640;
         settings.owner = "root:zookeeper".to_owned();
-        settings.secret = Some(SecretPart::ZooKeeperOwner(MastersPasswords::newest(protection)));
+        settings.secret = Some(SecretPart::ZooKeeperOwner(MastersPasswords::used(protection)));
         options = format!("{options} {QUIET_OWNER}");
     }
     let variables =
