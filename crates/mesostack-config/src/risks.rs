@@ -13,16 +13,18 @@ pub enum Risk {
     ReadableHostKeys,
     WritableZooKeeper,
     VolumesOnRootDisks,
+    TaskUsersWithSystemRights,
 }
 
 impl Risk {
-    const ALL: [Self; 6] = [
+    const ALL: [Self; 7] = [
         Self::ApiWithoutTls,
         Self::NeighboursCanPoseAsNodes,
         Self::UnencryptedBackups,
         Self::ReadableHostKeys,
         Self::WritableZooKeeper,
         Self::VolumesOnRootDisks,
+        Self::TaskUsersWithSystemRights,
     ];
 
     /// Returns the key in the section.
@@ -34,6 +36,7 @@ impl Risk {
             Self::ReadableHostKeys => "readable_host_keys",
             Self::WritableZooKeeper => "writable_zookeeper",
             Self::VolumesOnRootDisks => "volumes_on_root_disks",
+            Self::TaskUsersWithSystemRights => "task_users_with_system_rights",
         }
     }
 

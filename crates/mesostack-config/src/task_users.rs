@@ -1,6 +1,9 @@
 //! The key `tasks.users`: users that have the same id on every agent.
 
-use std::{collections::BTreeMap, ops::Range};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
 
 use sha2::{Digest, Sha256};
 
@@ -67,32 +70,36 @@ pub(super) fn read(keys: &mut Section<'_, '_>) -> BTreeMap<String, u32> {
 
 /// Returns true for a name that nodes have already, as a login, a user or a group.
 pub(super) fn is_name_on_nodes(spec: &Spec, name: &str) -> bool {
-    let mut known = [SYSTEM_USERS, SYSTEM_GROUPS, BASE_LOGINS, "root nobody"]
-        .into_iter()
-        .flat_map(|names| names.split(' '));
-    name == spec.access.user || known.any(|known| known == name)
+    let known = [SYSTEM_USERS, SYSTEM_GROUPS, BASE_LOGINS, "root nobody"];
+    name == spec.access.user || known.into_iter().any(|names| is_among(names, name))
 }
 
-/// Warns of names that the agents have already, as a login, a user or a group.
+fn is_among(names: &str, name: &str) -> bool {
+    names.split(' ').any(|known| known == name)
+}
+
+impl Spec {
+    /// Lists the users of tasks that have the name of a login, and so can use sudo, or the name and the rights of a system's group.
+    pub fn task_users_with_system_rights(&self) -> Vec<String> {
+        let Some(tasks) = &self.tasks else { return Vec::new() };
+        let names =
+            tasks.users.keys().map(String::as_str).chain(tasks.user_to_create()).collect::<BTreeSet<_>>();
+        let has_rights = |name: &&str| {
+            *name == self.access.user || is_among(BASE_LOGINS, name) || is_among(SYSTEM_GROUPS, name)
+        };
+        names.into_iter().filter(has_rights).map(str::to_owned).collect()
+    }
+}
+
+/// Warns of users that the agents have already.
 pub(super) fn check(spec: &Spec, found: &mut Findings) {
     let Some(tasks) = &spec.tasks else { return };
-    let listed = tasks.users.iter().map(|(name, id)| ("tasks.users", name.as_str(), Some(id)));
-    for (path, name, id) in listed.chain(tasks.user_to_create().map(|name| ("tasks.user", name, None))) {
-        let is_in = |names: &str| names.split(' ').any(|known| known == name);
-        let effect = if name == spec.access.user || is_in(BASE_LOGINS) {
-            "a login of the nodes or of their base: that user keeps its id, and its tasks can become root with sudo".to_owned()
-        } else if is_in(SYSTEM_GROUPS) {
-            format!("a group of the system: the user's tasks get the rights of the group `{name}`")
-        } else if let Some(id) = id
-            && is_in(SYSTEM_USERS)
-        {
-            format!(
-                "a user of the system: that user keeps its id, so a container with the id {id} cannot read the user's secrets"
-            )
-        } else {
-            continue;
-        };
-        found.warn(path, format!("`{name}` in `{path}` is also the name of {effect}. Choose another name"));
+    for (name, id) in tasks.users.iter().filter(|(name, _)| is_among(SYSTEM_USERS, name)) {
+        let message = format!(
+            "`{name}` in `tasks.users` is also the name of a user of the system: that user keeps its id, so a container with the \
+             id {id} cannot read the user's secrets. Choose another name"
+        );
+        found.warn("tasks.users", message);
     }
 }
 

@@ -32,6 +32,9 @@ pub enum OpenChoice {
     TasksRunAsRoot {
         has_adopted_nodes: bool,
     },
+    TaskUsersWithSystemRights {
+        names: Vec<String>,
+    },
     /// Marathon can create volumes on the agents of a group without data disks.
     OpenRootDisks {
         has_own_plugins: bool,
@@ -56,6 +59,7 @@ impl OpenChoice {
             | Self::TasksRunAsRoot { .. }
             | Self::NoSnapshots(_) => None,
             Self::OpenRootDisks { .. } | Self::MissingDataDisks { .. } => Some(Risk::VolumesOnRootDisks),
+            Self::TaskUsersWithSystemRights { .. } => Some(Risk::TaskUsersWithSystemRights),
             Self::WritableZooKeeper => Some(Risk::WritableZooKeeper),
             Self::ReadableHostKeys { .. } => Some(Risk::ReadableHostKeys),
         }
@@ -89,6 +93,10 @@ impl OpenChoice {
                 join_first_few(host_names)
             ),
             Self::TasksRunAsRoot { .. } => "each task that names no user runs as root, and can read all secrets".to_owned(),
+            Self::TaskUsersWithSystemRights { names } => format!(
+                "the agents have a login or a group with the name of {} in [tasks], whose rights can let that user's tasks become root",
+                join_first_few(names)
+            ),
             Self::OpenRootDisks { .. } => {
                 "a new persistent volume can land on a root disk, which is lost with its machine".to_owned()
             }
@@ -121,6 +129,7 @@ impl OpenChoice {
             Self::TasksRunAsRoot { .. } => {
                 "run `mesostack apply --secure`, after which `mesostack apps` gives new applications the user nobody".to_owned()
             }
+            Self::TaskUsersWithSystemRights { .. } => "give these tasks a user of another name".to_owned(),
             Self::OpenRootDisks { has_own_plugins: true } => {
                 "give all agents data disks, since your `plugin_dir` replaces the plugin that chooses among them".to_owned()
             }
@@ -177,7 +186,7 @@ impl OpenChoice {
             Self::ApiWithoutTls => "cloud",
             Self::ForgingNeighbours { .. } => "network.name",
             Self::NoKeyForBackups => "access",
-            Self::TasksRunAsRoot { .. } => "tasks",
+            Self::TasksRunAsRoot { .. } | Self::TaskUsersWithSystemRights { .. } => "tasks",
             Self::OpenRootDisks { .. } | Self::MissingDataDisks { .. } | Self::NoSnapshots(_) => "cluster",
             Self::OtherProtection { .. }
             | Self::UnfinishedProtection

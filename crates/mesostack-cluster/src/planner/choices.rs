@@ -49,6 +49,10 @@ pub fn open_choices(desired: &Desired, observed: &Observed, local: LocalConditio
     if starts_new_applications_as_root(desired) {
         choices.push(OpenChoice::TasksRunAsRoot { has_adopted_nodes: has_adopted_nodes(observed) });
     }
+    let names = desired.spec.task_users_with_system_rights();
+    if !names.is_empty() {
+        choices.push(OpenChoice::TaskUsersWithSystemRights { names });
+    }
     choices.extend(of_root_disks(desired, observed));
     choices.extend(snapshot_policies::obstacle_to_default(desired, observed).map(OpenChoice::NoSnapshots));
     choices.retain(|choice| !choice.risk().is_some_and(|risk| desired.spec.accepts(risk)));

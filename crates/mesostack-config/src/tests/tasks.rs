@@ -151,17 +151,25 @@ fn a_name_that_the_agents_have_already_gets_a_warning_with_its_effect() {
         ("users = ['backup:2001']", "keeps its id"),
         ("users = ['shop', 'prometheus']", "keeps its id"),
         ("users = ['zookeeper']", "keeps its id"),
-        ("users = ['debian']", "sudo"),
-        ("users = ['ubuntu:2001']", "sudo"),
-        ("users = ['docker']", "the rights of the group `docker`"),
-        ("users = ['disk']", "the rights of the group `disk`"),
-        ("user = 'docker'", "the rights of the group `docker`"),
-        ("user = 'debian'", "sudo"),
     ] {
         let warnings = warnings_about_users(line);
         assert!(matches!(&*warnings, [only] if only.contains(effect)), "{line}: {warnings:?}");
     }
     assert!(warnings_about_users("user = 'www-data'").is_empty());
+}
+
+#[test]
+fn the_names_of_logins_and_of_system_groups_give_rights() {
+    for (line, names) in [
+        ("users = ['debian', 'shop', 'ubuntu:2001']", "debian ubuntu"),
+        ("users = ['docker', 'disk']", "disk docker"),
+        ("user = 'docker'", "docker"),
+        ("user = 'debian'", "debian"),
+        ("user = 'www-data'", ""),
+    ] {
+        let spec = accepted(&file(&format!("[tasks]\n{line}\n"))).spec;
+        assert_eq!(spec.task_users_with_system_rights().join(" "), names);
+    }
 }
 
 #[test]

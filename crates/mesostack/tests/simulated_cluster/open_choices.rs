@@ -82,6 +82,16 @@ async fn a_shared_network_without_a_config_drive_needs_its_line_also_with_securi
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_user_of_tasks_with_the_rights_of_a_system_group_needs_its_line() {
+    let cluster = TestCluster::for_operations(stock_settings()).await;
+    let file = |masters, agents| {
+        format!("risks.volumes_on_root_disks = true\n{}[tasks]\nusers = ['docker']\n", file(masters, agents))
+    };
+    let choice = OpenChoice::TaskUsersWithSystemRights { names: vec!["docker".to_owned()] };
+    cluster.assert_needs_line(file, "task_users_with_system_rights", choice).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_key_that_is_only_in_the_agent_needs_the_line_for_backups() {
     let mut cluster = TestCluster::for_operations(stock_settings()).await;
     cluster.key.is_only_in_agent = true;
