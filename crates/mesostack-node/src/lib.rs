@@ -28,7 +28,7 @@ mod status;
 
 pub use self::{
     actions::{
-        change_log::LoggedChange,
+        change_log::{LoggedChange, LoggedSecrets},
         drain::{DrainOutcome, DrainedAgent, MAX_CONCURRENT_DRAINS, ReportWait},
         election::EndingCandidates,
         gateway_pages::{PageError, are_nodes_outdated, read_page, read_version_page},

@@ -19,7 +19,7 @@ write_file_of_init() {
 }
 
 saves_database_of_init() {
-    local agent text slow='trap "sleep 8; touch data/closed; exit" TERM; '
+    local agent text rows='' slow='trap "sleep 8; touch data/closed; exit" TERM; '
     need "init" write_file_of_init
     need "image build" build_image "$program"
     need "apply" ends_with 0 "daily snapshot policy of mesos-agent-2: keep 3" mesostack apply --yes
@@ -30,6 +30,7 @@ saves_database_of_init() {
     need "the database restarts" mesostack apps restart /v/db
     check "it has had the time to close" mesostack apps exec /v/db -- test -e data/closed
     text=$(mesostack apps exec /v/db -- cat data/text) agent=$(keepers_agent db)
+    change=".constraints = [[\"hostname\", \"CLUSTER\", \"mesos-$agent\"]]" need "SQLite on the same agent" and_has_rows start database
 
     need "a read-only login" mesostack credentials add viewer --kind read-only --login-file viewer.login --curl viewer.curl --yes
     check "it lists the applications" ends_with 0 /v/db mesostack apps --login-file viewer.login
@@ -42,7 +43,7 @@ saves_database_of_init() {
     need "a day passes" mesostack zone clock --name "$zone" --forward 1d
     need "the volume is saved" within 300 has_daily_snapshot
     need "the machine and its disk are deleted" loses_disk
-    need "restore --disk" mesostack restore --disk "$agent" --yes
+    keeps_rows "restore --disk" mesostack restore --disk "$agent" --yes
     check "the database has its text" within 120 prints "$text" mesostack apps exec /v/db -- cat data/text
     check "destroy" destroy_with_data
 }
@@ -61,12 +62,48 @@ refuses_volumes_on_root_disks() {
     check "destroy" destroy_with_data
 }
 
+# keeps_strangers_out COMMAND…: no server of ZooKeeper lists Marathon's data for an agent without a login during the command.
+keeps_strangers_out() {
+    local zookeeper_address trying answered refused status=0
+    send_steps agent-1 || return
+    # shellcheck disable=SC2046 # one argument for each master
+    step_on agent-1 try-without-login /var/tmp/steps/stop $(mesostack output --json | jq -r '.masters[].address') >tried.txt &
+    trying=$!
+    "$@" || status=1
+    in_machine agent-1 touch /var/tmp/steps/stop && wait "$trying" && in_machine agent-1 rm /var/tmp/steps/stop || return
+    read -r answered refused <tried.txt
+    note "ZooKeeper has answered $answered and refused $refused requests without a login"
+    [ "$status" = 0 ] && [ "$answered" = 0 ] && [ "$refused" -gt 0 ]
+}
+
+# task_answers_during COMMAND…: no request to the task of `web` fails during the command. These clusters have no ingress.
+task_answers_during() {
+    local load failures summary status=0
+    mesostack ssh agent-1 -- 'cat >/var/tmp/load.py' <"$here/shared/load.py" || return
+    in_machine agent-1 sh -c 'echo $$ >/var/tmp/load.pid && exec python3 /var/tmp/load.py "$0" web' "$(addresses web)" >load.txt &
+    load=$!
+    "$@" || status=1
+    in_machine agent-1 sh -c 'kill "$(cat /var/tmp/load.pid)"' && wait "$load" || return
+    read -r failures summary <load.txt
+    note "$failures $summary"
+    [ "$status" = 0 ] && [ "$failures" = 0 ]
+}
+
+on_masters_and_agent() {
+    local node
+    for node in master-{1,2,3} agent-1; do mesostack ssh "$node" -- "$@" </dev/null || return; done
+}
+runs_cron_entry() { copy_to_cron && cron_entry "$1"; }
+
 runs_no_task_as_root() {
-    write_file 1 1 "${in_containers[@]}"
+    write_file 3 1 "${in_containers[@]}"
     need "apply of the smallest file" mesostack apply --yes
     log_in
     need "an application" deploy_small plain
     check "it runs as nobody" task_user_is plain nobody
+    check "rotate --all keeps ZooKeeper's access rights" keeps_strangers_out mesostack rotate --all --yes
+    log_in
+    check "Marathon still deploys" deploy_small plain '.env.NEWER = "1"'
     check "verify" mesostack verify
     check "audit" mesostack audit
     check "destroy" destroy_with_data
@@ -74,15 +111,24 @@ runs_no_task_as_root() {
 
 keeps_root_of_released_cluster() {
     local tasks
-    write_file 1 1 "${in_containers[@]}"
+    write_file 3 1 "${in_containers[@]}"
+    need "image build" build_image "$RELEASED"
     need "apply of the smallest file by the released program" "$RELEASED" apply --yes
     log_in
     write_small early 'exec sleep infinity' '{id: "/early"}'
     need "an application by the released program" "$RELEASED" apps deploy early.json
+    need "a web server" runs web
     tasks=$(all_task_ids)
-    check "apply names the open choice" ends_with 1 'mesos_user = "root"' mesostack apply --yes
+    check "apply names the open choice" task_answers_during ends_with 1 'mesos_user = "root"' mesostack apply --yes
     check "audit fails" ends_with 3 "runs as root" mesostack audit
-    need "apply --secure" mesostack apply --secure --yes
+    check "no task has restarted" prints "$tasks" all_task_ids
+    check "cron's backup works beside the open choice" runs_cron_entry backup
+    add_to_image 'install = ["jq"]'
+    check "cron's upgrade works beside the open choice" runs_cron_entry upgrade
+    check "all nodes have the new image" on_masters_and_agent command -v jq
+    need "the web server runs on its new machine" starts_working web
+    tasks=$(all_task_ids)
+    need "apply --secure" task_answers_during mesostack apply --secure --yes
     check "no task has restarted" prints "$tasks" all_task_ids
     check "the plan has no changes" mesostack plan
     check "the next version of that application" deploy_small early '.env.NEWER = "1"'
@@ -95,16 +141,18 @@ keeps_root_of_released_cluster() {
 
 keeps_volumes_of_released_cluster() {
     local tasks text
-    closes_root_disks=yes write_file 1 1 "${in_containers[@]}" '[tasks]' 'limits = false' 'docker = false'
+    closes_root_disks=yes write_file 3 3 "${in_containers[@]}" '[tasks]' 'limits = false' 'docker = false'
+    need "image build" build_image "$RELEASED"
     need "apply with [tasks] by the released program" "$RELEASED" apply --yes
     log_in
     write_keeper early "$as_nobody"
     need "a volume on a root disk" "$RELEASED" apps deploy early.json
+    need "a web server" runs web
     tasks=$(all_task_ids) text=$(mesostack apps exec /v/early -- cat data/text)
-    check "apply names the open choice" ends_with 1 "volumes_on_root_disks = true" mesostack apply --yes
+    check "apply names the open choice" task_answers_during ends_with 1 "volumes_on_root_disks = true" mesostack apply --yes
     check "status --strict fails" ends_with 3 "is not saved" mesostack status --strict
     check "the same definition is no change" ends_with 0 "no changes" mesostack apps deploy early.json
-    need "apply --secure" mesostack apply --secure --yes
+    need "apply --secure" task_answers_during mesostack apply --secure --yes
     check "no task has restarted" prints "$tasks" all_task_ids
     check "the plan has no changes" mesostack plan
     check "a new volume is refused" ends_with 1 "no agent has a data disk" deploy_keeper new "$as_nobody"

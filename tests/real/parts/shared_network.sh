@@ -206,9 +206,27 @@ follow_cluster_of_same_name() {
     check "its agents have new ids, and it knows only its own Marathon" knows_only_its_marathon
 }
 
+# The operator's computer gets a second address, and uses that one towards the machines.
+change_own_address() {
+    local old=198.18.$number.1 new=198.18.$number.9 device route
+    device=$(ip -json address show to "$old" | jq -er 'first(.[].ifname // empty)')
+    read -ra route < <(ip route show "198.19.$number.0/24" | sed -E 's/ src [0-9.]+//')
+    need "this computer gets another address" ip address add "$new/32" dev "$device"
+    ip route replace "${route[@]}" src "$new"
+    check "the nodes drop the new address" ends_with 124 '' timeout 3 bash -c ": </dev/tcp/$(machine_address_of master-1)/22"
+    echo 'not the token of the machine' >"/dev/udp/$(machine_address_of master-1)/22"
+    check "a wrong token admits nobody" ends_with 124 '' timeout 3 bash -c ": </dev/tcp/$(machine_address_of master-1)/22"
+    sed -i "0,/^allow = .*/s//allow = [\"$old\", \"$new\"]/" mesostack.toml
+    check "apply gets in with the API keys" ends_with 0 'admitted by 5 of 5 nodes' mesostack apply --yes
+    check "audit" mesostack audit
+    ip route replace "${route[@]}" src "$old"
+    ip address delete "$new/32" dev "$device"
+}
+
 live_in_shared_network() {
     local rows='' failures stranger_id
     create_in_shared_network "$1"
+    change_own_address
     upgrade_in_shared_network
     lose_master_to_stranger
     check "a master and an agent return after a reboot" eval 'reboots master-2 && reboots agent-1'

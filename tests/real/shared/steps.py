@@ -1,4 +1,4 @@
-"""The steps of `old_versions` and `many_runs` that run on a node: steps.py ZOOKEEPER_ADDRESS STEP [ARGUMENT…]"""
+"""The steps of the parts that run on a node: steps.py ZOOKEEPER_ADDRESS STEP [ARGUMENT…]"""
 
 import json
 import os
@@ -9,7 +9,9 @@ import subprocess
 import sys
 import time
 from base64 import b64encode
+from collections import Counter
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from itertools import islice
 from pathlib import Path
 
@@ -20,6 +22,7 @@ from mesostack_node.zookeeper import Session, buffer
 
 STATE = "/marathon/state"
 GET_ACL = 6
+NO_RIGHT = -102
 STARTED = time.time()
 
 
@@ -107,6 +110,17 @@ def shorten_certificates(days: int) -> None:
     subprocess.run(["systemctl", "reload", settings["gateway"]["unit"]], check=True)
 
 
+def try_without_login(servers: list[str], stop_file: Path) -> None:
+    """Lists Marathon's data at each server until the file exists. Prints the numbers of answered and of refused requests."""
+    errors: Counter[int] = Counter()
+    while not stop_file.exists():
+        for server in servers:
+            with suppress(*zookeeper.ERRORS), znodes.session([server], 2181, b"", 10) as session:
+                errors[session.ask(zookeeper.GET_CHILDREN, buffer(STATE.encode()) + b"\0").error] += 1
+        time.sleep(0.2)
+    print(errors[0], errors[NO_RIGHT])
+
+
 def in_zookeeper(session: Session, step: list[str]) -> None:
     match step:
         case ["count"]:
@@ -129,6 +143,8 @@ def main() -> None:
             add_sandboxes(int(count))
         case ["shorten-certificates", days]:
             shorten_certificates(int(days))
+        case ["try-without-login", stop_file, *servers]:
+            try_without_login(servers, Path(stop_file))
         case step:
             # Only root on a master can read the file.
             login = os.environ.get("LOGIN", "").encode() or zookeeper.read_login("/etc/mesostack/mesos-zookeeper")

@@ -1,13 +1,15 @@
-//! The steps that record the sources which the nodes' own firewalls admit.
+//! The steps that record the sources which the nodes' own firewalls admit, and that lead to nodes with an earlier list.
 
 use mesostack_config::AdmittedSources;
+use mesostack_node::SSH_PORT;
 
 use super::Prerequisites;
 use crate::{
     desired::Desired,
     plan::Plan,
+    record::SetUpMark,
     state::{Observed, OpenPortRange},
-    steps::{AdmitSources, RefuseSources},
+    steps::{AdmitSources, ReachNodes, RefuseSources},
 };
 
 /// Adds a step for each port whose recorded sources differ from the wanted ones. No node may be set up before the returned steps.
@@ -31,6 +33,28 @@ pub(super) fn steps(
         steps.push(plan.add(RefuseSources { opening }, admitted.clone(), []));
     }
     steps
+}
+
+/// Adds the step that leads to nodes whose firewalls can lack a source for SSH: the file has a new one, or a set-up was interrupted.
+pub(super) fn reach_nodes(
+    desired: &Desired,
+    observed: &Observed,
+    opened: &[usize],
+    plan: &mut Plan,
+) -> Option<usize> {
+    let shared = desired.spec.shared_network.as_ref()?;
+    let record = observed.record();
+    let has_new_source =
+        without(&shared.admitted, &record.admitted_sources).iter().any(|opening| opening.first == SSH_PORT);
+    let can_lack_source = |name: &str| {
+        has_new_source
+            || record.is_reconfiguring_masters
+            || record.node(name).set_up_mark.as_ref().is_some_and(SetUpMark::is_reconfiguring)
+    };
+    let mut names = desired.machines.iter().map(|wanted| wanted.host_name.as_str());
+    let is_needed = desired.changes.only.is_none()
+        && names.any(|name| observed.is_in_service(name) && can_lack_source(name));
+    is_needed.then(|| plan.add(ReachNodes {}, opened.iter().copied(), []))
 }
 
 /// Lists the sources of each port that `others` lacks.

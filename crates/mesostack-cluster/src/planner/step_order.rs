@@ -32,6 +32,8 @@ pub(super) fn add_steps(
     let pruned = unmanaged.remove_rules(desired, &before, plan);
     let ports = firewall::steps(desired, observed, leftovers, &before, &pruned, plan);
     let admitted = admitted_sources::steps(desired, observed, &before, plan);
+    let mut open_ports = [&ports.opened[..], &admitted].concat();
+    open_ports.extend(admitted_sources::reach_nodes(desired, observed, &open_ports, plan));
     let (changing, staying) = client_addresses::split_rules(desired, observed, &machines.blocked);
     let balancers = rules::load_balancer_steps(desired, observed, &staying, &before, plan);
     let deployed = machines::deploy(desired, observed, machines, &before, plan);
@@ -52,7 +54,7 @@ pub(super) fn add_steps(
     let mut access_steps = AccessSteps {
         start_machine: started,
         port_forwarding: forwards,
-        open_ports: [ports.opened, admitted].concat(),
+        open_ports,
         create_masters,
         update_marks: before.tags,
         discard_masters: removal::discarded_masters(desired, &before.discarded),

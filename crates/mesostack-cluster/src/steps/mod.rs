@@ -94,6 +94,7 @@ mod masters {
 
 /// Steps for all nodes: their configuration and their health.
 mod nodes {
+    pub(super) mod admission;
     pub(super) mod health;
     pub(super) mod host_keys;
     pub(super) mod hosts;
@@ -273,6 +274,7 @@ steps! {
     cloud::security_groups => DeleteSecurityGroups,
     rules::admitted_sources => AdmitSources,
     rules::admitted_sources => RefuseSources,
+    nodes::admission => ReachNodes,
     cloud::acl_list => ProvideAclList,
     cloud::acl_list => DeleteAclList,
     cloud::adopt_network => AdoptNetwork,

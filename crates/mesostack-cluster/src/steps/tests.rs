@@ -233,7 +233,7 @@ fn of_data_disks() -> Vec<Action> {
     ]
 }
 
-fn of_shared_networks() -> [Action; 5] {
+fn of_shared_networks() -> [Action; 6] {
     let opening = desired(1, 0).open_ports[0].clone();
     [
         JoinSharedNetwork { network: named("shared"), range: desired(1, 0).range() }.into(),
@@ -241,6 +241,7 @@ fn of_shared_networks() -> [Action; 5] {
         DeleteSecurityGroups { names: vec!["mesostack-mesos-1-record".to_owned()] }.into(),
         AdmitSources { opening: opening.clone() }.into(),
         RefuseSources { opening }.into(),
+        ReachNodes {}.into(),
     ]
 }
 

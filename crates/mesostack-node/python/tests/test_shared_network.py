@@ -1,9 +1,11 @@
 """The machines of the nodes in a shared network."""
 
+import tempfile
 import unittest
+from pathlib import Path
 
 from mesostack_node.encryption.peers import PeerList
-from mesostack_node.shared_network import machines
+from mesostack_node.shared_network import admission, machines
 
 KEY = "a" * 43 + "="
 
@@ -28,3 +30,12 @@ class Machines(unittest.TestCase):
 
     def test_a_list_without_machines_adds_nothing(self) -> None:
         self.assertEqual(machines.elements("inet t", machines.of_nodes(listed())), "")
+
+
+class Admission(unittest.TestCase):
+    def test_only_user_data_with_a_private_key_make_a_token(self) -> None:
+        with tempfile.TemporaryDirectory() as folder:
+            for name, text, is_taken in (("a", b"#cloud-config\n", False), ("b", b'{"ed25519_private":"x"}', True)):
+                Path(folder, name).mkdir()
+                Path(folder, name, "user-data.txt").write_bytes(text)
+                self.assertEqual(admission.user_data(Path(folder)), text if is_taken else None)

@@ -1,19 +1,32 @@
-//! The reader of the gateway's log of the requests that change something.
+//! The log of changes: the gateways' requests that change something, and the changes of secrets.
+//!
+//! Each master has its own lines in its journal, and `upkeep/changes.py` copies them to ZooKeeper.
 
 use jiff::Timestamp;
+use mesos::zookeeper::SessionError;
 use serde::Serialize;
 use tokio::time::Instant;
 
+use super::zookeeper_data::ZooKeeperData;
 use crate::{
-    data::{gateway::TEAMS_PATH, one_line::one_line, shell::Script, unit::Unit},
+    data::{
+        gateway::TEAMS_PATH,
+        one_line::one_line,
+        shell::{Script, quote},
+        znodes::CHANGES_ROOT,
+    },
+    services::{
+        gateway::change_log::{OWN_IDENTIFIER, journal_matches},
+        upkeep::copy_changes_script,
+    },
     ssh::{endpoint::NodeEndpoint, error::Error, reach::SshNodes},
 };
 
 /// Largest number of lines that are read from a master.
 const MAX_LINES: u32 = 100_000;
 
-/// A request that was meant to change something in Marathon or Mesos.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+/// A request that was meant to change something in Marathon, in Mesos or among the secrets.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct LoggedChange {
     pub time: Timestamp,
     /// Name of the login. A cluster without passwords has none.
@@ -22,7 +35,7 @@ pub struct LoggedChange {
     pub operator: Option<String>,
     /// Address of the client, as the master sees it.
     pub client: String,
-    /// `marathon` or `mesos`.
+    /// `marathon`, `mesos` or `secrets`.
     pub service: String,
     pub method: String,
     pub path: String,
@@ -55,6 +68,58 @@ impl LoggedChange {
             status: status.parse().ok(),
         })
     }
+
+    /// Sorts changes by their time, and keeps each change once. The end of a change replaces the line of its beginning.
+    pub fn merge(mut changes: Vec<Self>) -> Vec<Self> {
+        changes.sort_unstable();
+        changes.dedup_by(|later, earlier| {
+            let is_same = *later == Self { status: earlier.status.or(later.status), ..earlier.clone() };
+            if is_same {
+                earlier.status = later.status;
+            }
+            is_same
+        });
+        changes
+    }
+}
+
+/// A change of secrets, as the log names it. It is logged before it begins and after it has ended, so a killed run leaves a line too.
+#[derive(Clone, Debug)]
+pub struct LoggedSecrets {
+    pub time: Timestamp,
+    /// `SET` or `REMOVE`.
+    pub method: &'static str,
+    /// The user and the name of each secret, as in `shop/password`.
+    pub paths: Vec<String>,
+    pub is_done: bool,
+}
+
+impl LoggedSecrets {
+    fn lines(&self, operator: Option<&str>) -> String {
+        let Self { time, method, paths, is_done } = self;
+        let time = format!("{}.{:03}", time.as_second(), time.subsec_millisecond());
+        let status = if *is_done { "200" } else { "-" };
+        let operator = operator.unwrap_or("-");
+        paths
+            .iter()
+            .map(|path| format!("change {time} {status} - - {operator} secrets - {method} {path}\n"))
+            .collect()
+    }
+}
+
+impl ZooKeeperData {
+    /// Reads the changes that the masters have copied to ZooKeeper.
+    ///
+    /// # Errors
+    /// The server refuses, or does not serve.
+    pub async fn copied_changes(&self, deadline: Instant) -> Result<Vec<LoggedChange>, SessionError> {
+        let mut session = self.server(&self.address).open(self.login.as_ref(), deadline).await?;
+        let paths = session.children(&[CHANGES_ROOT.to_owned()]).await?;
+        let nodes = session.data(&paths).await?;
+        session.close().await;
+        let text = nodes.iter().map(|(_, data)| String::from_utf8_lossy(data)).collect::<String>();
+        Ok(text.lines().filter_map(LoggedChange::parse).collect())
+    }
 }
 
 impl SshNodes {
@@ -67,11 +132,44 @@ impl SshNodes {
         at: &NodeEndpoint,
         deadline: Instant,
     ) -> Result<Vec<LoggedChange>, Error> {
-        let script =
-            Script::default().variable("UNIT", Unit::Gateway.name()).variable("MAX_LINES", MAX_LINES);
+        let script = Script::default().array("MATCHES", journal_matches()).variable("MAX_LINES", MAX_LINES);
         let script = script.text(include_str!("scripts/read-changes.sh")).into_text();
         let output = self.output_as_root(at, "reading the gateway's log", &script, deadline).await?;
         Ok(output.lines().filter_map(LoggedChange::parse).collect())
+    }
+
+    /// Reads the changes that ZooKeeper has, through a master.
+    ///
+    /// # Errors
+    /// Fails if the master or its ZooKeeper does not answer by `deadline`.
+    pub async fn copied_changes(
+        &self,
+        at: &NodeEndpoint,
+        deadline: Instant,
+    ) -> Result<Vec<LoggedChange>, Error> {
+        let copied = self.zookeeper_data(at, deadline).await?.copied_changes(deadline).await;
+        copied.map_err(|error| Error::zookeeper(at, error))
+    }
+
+    /// Adds a change of secrets to a master's log.
+    ///
+    /// # Errors
+    /// Fails if the master does not answer by `deadline`.
+    pub async fn add_to_change_log(
+        &self,
+        at: &NodeEndpoint,
+        change: &LoggedSecrets,
+        deadline: Instant,
+    ) -> Result<(), Error> {
+        let lines = quote(&change.lines(self.operator.as_deref())).to_string();
+        let script =
+            format!("printf %s {lines} | systemd-cat --identifier {OWN_IDENTIFIER} --priority notice");
+        self.run_as_root(at, "logging the change", script, deadline).await
+    }
+
+    /// Copies a master's newest changes to ZooKeeper, which otherwise happens once a minute.
+    pub(crate) async fn copy_changes(&self, at: &NodeEndpoint, deadline: Instant) -> Result<(), Error> {
+        self.run_as_root(at, "copying the log of changes", copy_changes_script(), deadline).await
     }
 }
 
@@ -89,6 +187,21 @@ mod tests {
                 "service": "marathon", "method": "POST", "path": "/v2/apps", "created": "/shop/web", "status": 201,
             })
         );
+    }
+
+    #[test]
+    fn a_change_of_secrets_is_listed_once_with_its_last_known_result() {
+        let time = "2026-12-29T20:00:00.007Z".parse().unwrap();
+        let results = |ends: &[bool]| {
+            let change =
+                |is_done| LoggedSecrets { time, method: "SET", paths: vec!["shop/key".to_owned()], is_done };
+            let text = ends.iter().map(|is_done| change(*is_done).lines(Some("ada"))).collect::<String>();
+            let merged = LoggedChange::merge(text.lines().filter_map(LoggedChange::parse).collect());
+            assert!(merged.iter().all(|one| one.time == time && one.path == "shop/key"), "{merged:?}");
+            merged.into_iter().map(|one| one.status).collect::<Vec<_>>()
+        };
+        assert_eq!(results(&[false, false]), [None]);
+        assert_eq!(results(&[true, false, true, false]), [Some(200)]);
     }
 
     #[test]

@@ -29,3 +29,6 @@ pub(crate) fn node_digest_file() -> String {
 
 /// File with the address of the masters' data in ZooKeeper, and the password for it.
 pub(crate) const ZOOKEEPER_URL_FILE: &str = "/etc/mesostack/mesos-zookeeper";
+
+/// Folder with cloud-init's folder for the machine, which has a copy of the user-data.
+pub(crate) const CLOUD_INIT_INSTANCES: &str = "/var/lib/cloud/instances";

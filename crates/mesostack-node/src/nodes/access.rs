@@ -6,9 +6,12 @@ use async_trait::async_trait;
 use remote::HostKeyPair;
 use tokio::time::Instant;
 
-use crate::ssh::{
-    changed_host_keys::HostKeyChange, endpoint::NodeEndpoint, error::Error, reach::SshNodes,
-    refused_logins::RefusedLogin,
+use crate::{
+    services::shared_network::admission,
+    ssh::{
+        changed_host_keys::HostKeyChange, endpoint::NodeEndpoint, error::Error, reach::SshNodes,
+        refused_logins::RefusedLogin,
+    },
 };
 
 /// The keys with which operators and nodes prove who they are over SSH.
@@ -45,6 +48,14 @@ pub trait NodeAccess: Send + Sync + Debug {
     async fn use_host_key(&self, _: &NodeEndpoint, _: &HostKeyChange, _: Instant) -> Result<(), Error> {
         Err(Error::NotImplemented("use_host_key"))
     }
+
+    /// Returns true if a node in a shared network drops this computer's connections to SSH.
+    async fn drops_ssh(&self, _: &NodeEndpoint) -> bool {
+        false
+    }
+
+    /// Asks a node in a shared network to admit this computer for a while. `user_data` is that of the node's machine.
+    async fn ask_for_admission(&self, _: &NodeEndpoint, _user_data: &str) {}
 
     /// Returns the reason why no master lets mesostack in, if a login was refused.
     fn refused_login(&self) -> Option<RefusedLogin> {
@@ -88,6 +99,16 @@ impl NodeAccess for SshNodes {
         deadline: Instant,
     ) -> Result<(), Error> {
         self.use_next_key(at, change, deadline).await
+    }
+
+    async fn drops_ssh(&self, at: &NodeEndpoint) -> bool {
+        admission::drops_ssh(at.public_address).await
+    }
+
+    async fn ask_for_admission(&self, at: &NodeEndpoint, user_data: &str) {
+        if let Err(error) = admission::send_token(at.public_address, user_data).await {
+            tracing::warn!("could not ask {} to admit this computer: {error}", at.node.name());
+        }
     }
 
     fn refused_login(&self) -> Option<RefusedLogin> {

@@ -7,9 +7,12 @@ use mesostack_config::CertificateCopies;
 use secrecy::SecretString;
 use tokio::time::Instant;
 
-use crate::ssh::{endpoint::NodeEndpoint, error::Error, reach::SshNodes};
+use crate::{
+    actions::change_log::LoggedSecrets,
+    ssh::{endpoint::NodeEndpoint, error::Error, reach::SshNodes},
+};
 
-/// The secrets and certificates on nodes, and the logins that ZooKeeper requires.
+/// The secrets and certificates on nodes, the logins that ZooKeeper requires, and the log of changes.
 #[async_trait]
 pub trait NodeSecrets: Send + Sync + Debug {
     /// Returns the file with the cluster's secrets from a master, or the file with the secrets of applications from an agent.
@@ -53,6 +56,17 @@ pub trait NodeSecrets: Send + Sync + Debug {
     async fn require_zookeeper_logins(&self, _: &NodeEndpoint, _: Instant) -> Result<(), Error> {
         Err(Error::NotImplemented("require_zookeeper_logins"))
     }
+
+    /// Adds a change of secrets to a master's log of changes.
+    ///
+    /// # Errors
+    /// Fails if the node is not reached by the deadline.
+    async fn log_secrets(&self, _: &NodeEndpoint, _: &LoggedSecrets, _: Instant) -> Result<(), Error> {
+        Err(Error::NotImplemented("log_secrets"))
+    }
+
+    /// Copies the newest lines of a master's log of changes to ZooKeeper. Callers go on whether or not that worked.
+    async fn keep_changes(&self, _: &NodeEndpoint, _: Instant) {}
 }
 
 #[async_trait]
@@ -91,5 +105,20 @@ impl NodeSecrets for SshNodes {
     async fn require_zookeeper_logins(&self, at: &NodeEndpoint, deadline: Instant) -> Result<(), Error> {
         let data = self.zookeeper_data(at, deadline).await?;
         data.require_logins(deadline).await.map_err(|error| Error::zookeeper(at, error))
+    }
+
+    async fn log_secrets(
+        &self,
+        at: &NodeEndpoint,
+        change: &LoggedSecrets,
+        deadline: Instant,
+    ) -> Result<(), Error> {
+        self.add_to_change_log(at, change, deadline).await
+    }
+
+    async fn keep_changes(&self, at: &NodeEndpoint, deadline: Instant) {
+        if let Err(error) = self.copy_changes(at, deadline).await {
+            tracing::warn!("the log of changes can lack this master's last minute: {error}");
+        }
     }
 }

@@ -13,7 +13,7 @@ use crate::{Interrupted, operation::Operation};
 
 /// The advice for nodes in a shared network that do not answer.
 const EARLIER_LIST_HINT: &str = "in a shared network, a machine admits only the list with which it was created or last set up. Apply \
-    a list with both the old and the new networks, from a computer in an old one. If the cluster has never run, `mesostack destroy` and `mesostack apply` work too";
+    a list with both the old and the new networks. If the cluster has never run, `mesostack destroy` and `mesostack apply` work too";
 
 /// An operation that the user has confirmed. Nothing else applies plans.
 pub(crate) struct Confirmed<'a> {

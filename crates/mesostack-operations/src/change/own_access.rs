@@ -32,7 +32,7 @@ impl Operation<'_> {
         Ok(needs_address && self.own_address(planned).await?.is_none())
     }
 
-    /// Refuses a plan that makes the nodes' own firewalls drop this computer, since only a run with access could undo that.
+    /// Refuses a plan that makes the nodes' own firewalls drop this computer, since the run could not finish.
     pub(crate) async fn check_own_access(&self, planned: &Planned) -> Result<()> {
         if !planned.plan.narrows_firewalls_of_nodes() {
             return Ok(());
@@ -46,7 +46,7 @@ impl Operation<'_> {
             None => Warning::ACCESS_UNKNOWN.to_owned(),
         };
         let help = "if the file is outdated, get the present one. Otherwise first apply a list with both the old and the new \
-                    networks, from a computer in an old one. Then remove the old ones, from a computer in a new one";
+                    networks. Then remove the old ones, from a computer in a new one";
         Err(UserError::new(message, help).into())
     }
 }

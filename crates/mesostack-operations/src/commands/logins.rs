@@ -279,7 +279,7 @@ async fn without_absent_masters(operation: &Operation<'_>, observed: &Observed) 
 }
 
 /// Returns the masters that the command changes, without those whose logins are outdated.
-fn masters(
+pub(super) fn masters(
     operation: &Operation<'_>,
     Planned { desired, observed, .. }: &Planned,
 ) -> Result<Vec<NodeEndpoint>> {

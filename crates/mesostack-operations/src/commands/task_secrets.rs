@@ -2,17 +2,19 @@
 
 use std::collections::BTreeSet;
 
+use futures::future::try_join_all;
+use jiff::Timestamp;
 use mesostack_config::Spec;
-use mesostack_messages::UserError;
+use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::{
-    Cause, SecretsCommand,
+    Cause, LoggedSecrets, NodeEndpoint, SecretsCommand,
     protection::{SecretName, Secrets, TaskSecret, TaskSecrets},
 };
 use miette::Result;
 use serde_json::json;
 
 use super::{
-    logins::{carry_out, plan, read_secrets},
+    logins::{carry_out, masters, plan, read_secrets},
     protect::{APPLY_FIRST, after_plan},
 };
 use crate::{
@@ -27,6 +29,18 @@ pub enum SecretChange {
     Set(TaskSecret),
     /// The removal of these users' secrets.
     Remove(BTreeSet<String>),
+}
+
+impl SecretChange {
+    /// Returns the log's entry for the beginning of this change.
+    fn for_log(&self, name: &SecretName) -> LoggedSecrets {
+        let (method, users) = match self {
+            Self::Set(secret) => ("SET", &secret.users),
+            Self::Remove(users) => ("REMOVE", users),
+        };
+        let paths = users.iter().map(|user| format!("{user}/{name}")).collect();
+        LoggedSecrets { time: Timestamp::now(), method, paths, is_done: false }
+    }
 }
 
 /// Sets or removes a secret. Returns false if nothing had to change, and `None` if the user declines.
@@ -101,14 +115,38 @@ pub async fn change_secret(
             return Ok(Proposal::Done(false));
         }
         Ok(Proposal::ask(format!("{effects}\nContinue?"), planned, async move |confirmed, planned| {
+            let operation = confirmed.operation;
+            let masters = masters(operation, &planned)?;
+            let logged = requested.for_log(name);
+            if changes {
+                log(operation, &masters, &logged).await?;
+            }
             carry_out(confirmed, planned, change).await?;
+            if changes {
+                log(operation, &masters, &LoggedSecrets { is_done: true, ..logged }).await?;
+            }
             if leaves_out_nodes {
-                check_agents(confirmed.operation).await?;
+                check_agents(operation).await?;
             }
             Ok(true)
         }))
     });
     changing.await
+}
+
+/// Adds a change to the log of each master, so that the loss of one master loses no line.
+async fn log(operation: &Operation<'_>, masters: &[NodeEndpoint], change: &LoggedSecrets) -> Result<()> {
+    let nodes = operation.nodes()?;
+    let deadline = operation.time_budget.step_deadline(OBSERVE_TIMEOUT);
+    let logging = async {
+        let logged =
+            try_join_all(masters.iter().map(|master| nodes.log_secrets(master, change, deadline))).await;
+        logged.map(drop).context(match change.is_done {
+            true => "the secret has changed, but a master's log of changes lacks that result",
+            false => "the secret has not changed, since a master could not log the change",
+        })
+    };
+    operation.cancellable(2 * OBSERVE_TIMEOUT, logging).await
 }
 
 /// Returns a text such as "token of db and shop".

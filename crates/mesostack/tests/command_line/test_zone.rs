@@ -94,6 +94,15 @@ impl NodeSecrets for SuccessfulNodes {
         Ok(None)
     }
 
+    async fn log_secrets(
+        &self,
+        _: &NodeEndpoint,
+        _: &node::LoggedSecrets,
+        _: Instant,
+    ) -> Result<(), node::Error> {
+        Ok(())
+    }
+
     async fn save_secrets(&self, _: &NodeEndpoint, _: &SecretString, _: Instant) -> Result<(), node::Error> {
         Ok(())
     }

@@ -122,9 +122,18 @@ impl Cluster {
             .as_table_mut()
             .unwrap()
             .insert("base".into(), before.first().unwrap().as_str().into());
+        first_cluster::run(&self.rehearsal, "printf value | mesostack secrets set token --user nobody --yes");
+        let logged = self.rehearsal.ask(&["changes"]);
+        assert!(
+            logged.to_string().contains("/v2/apps/later") && logged.to_string().contains("nobody/token"),
+            "{logged}"
+        );
         self.rehearsal.write_file(&second.to_string());
         self.run_cron_entry("upgrade");
         self.rehearsal.write_file(&file);
+        let kept = self.rehearsal.ask(&["changes", "--lines", "1000"]);
+        let is_kept = |change| kept.as_array().unwrap().contains(change);
+        assert!(logged.as_array().unwrap().iter().all(is_kept), "{logged}, then {kept}");
         let after = self.templates();
         assert!(after.len() == 1 && after.is_disjoint(&before), "{before:?}, then {after:?}");
         self.assert_whole();

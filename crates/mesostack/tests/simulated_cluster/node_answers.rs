@@ -46,6 +46,11 @@ pub(crate) struct Machines {
     pub(crate) data_access: Option<DataAccess>,
     /// True if ZooKeeper refuses the writes of clients without a login.
     pub(crate) zookeeper_requires_logins: bool,
+    /// The changes of secrets in the masters' logs, and the masters that have copied their logs to ZooKeeper.
+    pub(crate) logged_secrets: Vec<String>,
+    pub(crate) copied_logs: BTreeSet<String>,
+    /// The nodes in a shared network that do not admit this computer.
+    pub(crate) closed: BTreeSet<String>,
     /// The time that agents need to register with a master that was set up.
     pub(crate) registration_delay: Duration,
     /// The moment from which the masters list the agents.

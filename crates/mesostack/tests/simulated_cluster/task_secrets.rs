@@ -61,6 +61,21 @@ async fn no_command_removes_the_secret_of_a_user_that_it_does_not_name() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn each_master_logs_a_change_of_a_secret_and_copies_its_log_before_it_is_replaced() {
+    let cluster = TestCluster::running(&file(3, 2)).await;
+    for _ in 0..2 {
+        put(&cluster, cluster.client(), Some("nobody")).await.unwrap();
+    }
+    for node in ["master-2", "agent-1"] {
+        cluster.apply(Request::replacing(file(3, 2), node)).await;
+    }
+    let machines = cluster.nodes.machines.lock().unwrap();
+    let lines = |is_done| (1..=3).map(move |number| format!("master-{number}: SET nobody/token {is_done}"));
+    assert_eq!(machines.logged_secrets, Vec::from_iter(lines(false).chain(lines(true))));
+    assert_eq!(Vec::from_iter(&machines.copied_logs), ["master-2"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_secret_configures_only_the_agents_and_reaches_new_machines_until_it_is_removed() {
     let cluster = TestCluster::running(&file(3, 2)).await;
     let before = cluster.nodes.change_counts();

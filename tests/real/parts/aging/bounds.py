@@ -19,6 +19,7 @@ JOURNAL_BYTES = 4 << 20
 EXPIRED_TICKET = "e" * 32
 # The values that no setting changes.
 CLIENT_JOURNALS = 20
+CHANGE_NODES = 128
 _SANDBOXES = 12
 _SNAPSHOTS = 5
 
@@ -71,6 +72,14 @@ BOUNDS = (
         is_lowered_last=True,
         days=2,
         limited=rf"/mesostack-jobs/\d+-{EXPIRED_TICKET}",
+    ),
+    Bound(
+        "the log of changes (upkeep)",
+        Tree.ZNODES,
+        r"/marathon/mesostack-changes/\d+",
+        CHANGE_NODES,
+        limits_appending=True,
+        is_lowered_last=True,
     ),
     Bound("sandboxes of runs and jobs (upkeep)", Tree.FILES, rf"{_EXECUTORS}/([^/]+){_JOB}\.[^/]+", _SANDBOXES),
     Bound("other sandboxes (gc_delay)", Tree.FILES, rf"{_EXECUTORS}/[^/]+", _RUNNING_TASKS, is_lowered_last=True, days=7),

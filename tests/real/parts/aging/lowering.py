@@ -5,7 +5,7 @@ import time
 
 from cluster import Cluster, Failure
 
-from .bounds import CLIENT_JOURNALS, EXPIRED_TICKET, JOURNAL_BYTES
+from .bounds import CHANGE_NODES, CLIENT_JOURNALS, EXPIRED_TICKET, JOURNAL_BYTES
 from .survey import journals_folder, probe_znodes, run_upkeep
 
 _DAY = 86_400
@@ -49,9 +49,10 @@ def let_heap_limit_act(cluster: Cluster) -> None:
 
 
 def add_old_entries(cluster: Cluster) -> None:
-    """Adds tickets that have expired over a day ago, and more journals of runs than the client keeps."""
+    """Adds tickets that have expired over a day ago, and more nodes of changes and journals of runs than are kept."""
     ended = int(time.time()) - _DAY - 60
     probe_znodes(cluster, *(f"/mesostack-jobs/{ended - earlier}-{EXPIRED_TICKET}" for earlier in range(20)))
+    probe_znodes(cluster, *(f"/marathon/mesostack-changes/{1000 + number}" for number in range(CHANGE_NODES)))
     newest = max(journals_folder().rglob("*.jsonl"), key=lambda path: int(path.stem))
     for later in range(1, CLIENT_JOURNALS + 1):
         shutil.copy(newest, newest.with_stem(f"{int(newest.stem) + later:0{len(newest.stem)}}"))
@@ -60,6 +61,9 @@ def add_old_entries(cluster: Cluster) -> None:
 def let_bounds_act(cluster: Cluster) -> None:
     """Lets gc_delay pass, lowers the size of systemd's journals, and restarts ZooKeeper, whose daily purge runs at its start."""
     time.sleep(_GC_DELAY_SECONDS)
+    # The copy of a new line deletes the oldest nodes of changes.
+    cluster.on_machine("exec", cluster.masters[0], "--", "systemd-cat", "-t", "mesostack-change", "echo", "change of the test")
+    run_upkeep(cluster)
     for master in cluster.masters:
         cluster.on_machine("exec", master, "--", "systemctl", "restart", "zookeeper")
         cluster.run("status", "--wait-healthy", "8m", seconds=600)

@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use cloudstack::{Id, JobLength, resource::*};
+use mesostack_config::lengthened;
 use mesostack_messages::events::Work;
 use serde::Serialize;
+use tokio::time::Instant;
 
 use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 #[cfg(test)]
@@ -14,6 +16,9 @@ use crate::{
     state,
     state::MachineState,
 };
+
+/// Time limit for a master's last copy of its log of changes. A master that is removed for a fault may never answer.
+const KEEP_CHANGES_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Removes a machine from a cluster that continues to exist. Where users may not expunge, a machine that is replaced is
 /// only retired, and then reinstalled.
@@ -50,6 +55,7 @@ impl StepKind for Discard {
         run.check_volumes(vec![&self.host_name]).await?;
         run.change_leaders(work, &self.host_name).await?;
         run.drain_ingress(work, &self.host_name).await?;
+        run.keep_changes(&self.host_name).await;
         // The step may have waited for a slot, and waits between attempts: the quorum is checked right before each one.
         let check = async || run.check_removable(&self.host_name).await;
         let fallback = run.fallback_for_replacement(&self.host_name);
@@ -133,6 +139,16 @@ enum Expunge {
 }
 
 impl RunContext<'_> {
+    /// Lets a running master copy its newest changes to ZooKeeper. Does nothing for other machines.
+    async fn keep_changes(&self, host_name: &str) {
+        if self.protection.has_secrets()
+            && let Some(at) = self.master_endpoint(host_name)
+            && let Ok(nodes) = self.nodes()
+        {
+            nodes.keep_changes(&at, Instant::now() + lengthened(KEEP_CHANGES_TIMEOUT)).await;
+        }
+    }
+
     /// Returns whether the account may expunge machines. Makes no call after the cloud has refused that.
     pub(crate) async fn may_expunge(&self) -> Result<bool, StepError> {
         if self.known().cannot_expunge {

@@ -13,6 +13,13 @@ use super::{Check, Deadline, RunContext, configure_masters::STATUS_INTERVAL};
 use crate::engine::StepError;
 
 impl RunContext<'_> {
+    /// Returns the way to an observed machine, if it is a master that can be reached.
+    pub(crate) fn master_endpoint(&self, host_name: &str) -> Option<NodeEndpoint> {
+        let machine = self.observed.machine(host_name);
+        let master = machine.filter(|machine| self.desired.role_of(machine) == Some(Role::Master))?;
+        self.desired.endpoint(self.observed, master, &Arc::default())
+    }
+
     /// Lets the ingress of a running master finish its requests. Does nothing for other machines, or without `[ingress]`.
     ///
     /// Fails if the master is to be replaced, and the quorum or the routes need it.
@@ -20,10 +27,7 @@ impl RunContext<'_> {
         if self.desired.spec.ingress.is_none() {
             return Ok(());
         }
-        let machine = self.observed.machine(host_name);
-        let master = machine.filter(|machine| self.desired.role_of(machine) == Some(Role::Master));
-        let at = master.and_then(|master| self.desired.endpoint(self.observed, master, &Arc::default()));
-        if let (Some(at), Ok(nodes)) = (at, self.nodes()) {
+        if let (Some(at), Ok(nodes)) = (self.master_endpoint(host_name), self.nodes()) {
             if self.replaced_master(host_name).is_some() {
                 self.check_removable(host_name).await?;
                 self.wait_for_another_ingress(work, &at).await?;

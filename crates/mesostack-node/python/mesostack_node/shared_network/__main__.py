@@ -9,7 +9,7 @@ from pathlib import Path
 
 from .. import files, systemd, typed_json
 from ..encryption.peers import Store
-from . import machines
+from . import admission, machines
 from .settings import Settings
 
 # The device with the node's address. It is a bridge without ports, since every node's kernel has that type.
@@ -41,6 +41,15 @@ def provide_address(address: str) -> None:
     run("ip -batch -", f"{creation}address replace {address}/32 dev {DEVICE}\nlink set {DEVICE} up mtu {mtu}\n")
 
 
+def provide_admission(settings: Settings) -> None:
+    """Loads the rules for an operator whose address has changed. The node works without them."""
+    try:
+        if text := admission.user_data(Path(settings.instances_folder)):
+            run("nft -f /dev/stdin", admission.rules(text, settings.admission_mark))
+    except OSError as error:
+        logging.warning("the API keys are no way back to this node: %s", str(error).partition("\n")[0])
+
+
 def serve(settings: Settings) -> None:
     """Loads the rules with the machines of each new list, and again if others have changed the table."""
     store = Store(Path(settings.peers_folder))
@@ -52,6 +61,7 @@ def serve(settings: Settings) -> None:
         if newest is not applied or (is_due and run(listing, check=False) != loaded):
             found = machines.of_nodes(newest)
             run("nft -f /dev/stdin", Path(settings.rules_file).read_text() + machines.elements(settings.table, found))
+            provide_admission(settings)
             applied, loaded = newest, run(listing)
             files.write(Path(settings.loaded_file), loaded)
             logging.info("the rules are loaded, with %d machines from the list of peers %d", len(found), newest.serial)

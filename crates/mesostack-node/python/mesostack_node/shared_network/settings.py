@@ -14,3 +14,7 @@ class Settings:
     loaded_file: str
     # Folder with the lists of peers.
     peers_folder: str
+    # Folder below which cloud-init keeps the machine's user-data.
+    instances_folder: str
+    # The table accepts SSH if a packet has this mark.
+    admission_mark: int

@@ -1,4 +1,4 @@
-"""The command line: python3 -m upkeep SETTINGS [restored]"""
+"""The command line: python3 -m upkeep SETTINGS [restored | changes]"""
 
 import json
 import subprocess
@@ -8,7 +8,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from .. import http_client, tickets, typed_json, znodes, zookeeper
-from . import large_deletions, marathon_heap, old_versions, own_marathon, renewal, size
+from . import changes, large_deletions, marathon_heap, old_versions, own_marathon, renewal, size
 from .settings import Settings
 
 _ERRORS = (*zookeeper.ERRORS, *typed_json.ERRORS, *http_client.ERRORS, subprocess.SubprocessError)
@@ -58,6 +58,10 @@ def delete_tickets() -> None:
     in_session(lambda session, _: tickets.delete_expired(session, time.time()))
 
 
+def copy_changes() -> None:
+    in_session(lambda session, access: changes.copy_new(session, access, settings.changes))
+
+
 def write_metrics() -> None:
     in_session(lambda session, _: size.write_metrics(session, settings))
 
@@ -79,6 +83,10 @@ results = []
 # A restore counts the nodes that it has brought back, and then starts this program itself.
 is_for_restore = sys.argv[2:] == ["restored"]
 is_restoring = Path(settings.restoring_file).exists()
+if not is_for_restore and not is_restoring:
+    results.append(attempt("the copy of the log of changes", copy_changes))
+if sys.argv[2:] == ["changes"]:
+    sys.exit(not all(results))
 if not is_for_restore:
     results.append(attempt("the renewal of the certificates", lambda: renewal.renew(settings.renewal, time.time())))
 if is_for_restore or not is_restoring:

@@ -31,6 +31,14 @@ class MarathonHeap:
 
 
 @dataclass(frozen=True)
+class Changes:
+    # The arguments with which journalctl selects the log of changes.
+    matches: list[str]
+    # A file with the journal's last entry that ZooKeeper has.
+    cursor_file: str
+
+
+@dataclass(frozen=True)
 class Settings:
     # The addresses of the masters. This master is the first.
     masters: list[str]
@@ -48,3 +56,4 @@ class Settings:
     large_deletion_file: str
     renewal: Renewal
     marathon_heap: MarathonHeap
+    changes: Changes

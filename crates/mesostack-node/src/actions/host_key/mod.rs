@@ -11,6 +11,7 @@ use secrecy::ExposeSecret;
 use tokio::time::Instant;
 
 use crate::{
+    data::paths::CLOUD_INIT_INSTANCES,
     data::shell::Script,
     ssh::{changed_host_keys::HostKeyChange, endpoint::NodeEndpoint, error::Error, reach::SshNodes},
 };
@@ -34,7 +35,7 @@ fn functions() -> Script {
         ("SETTINGS", "/etc/ssh/sshd_config.d/00-mesostack-host-key.conf"),
         ("OWN_KEY", OWN_KEY),
         ("FIRST_KEY", "/etc/ssh/ssh_host_ed25519_key"),
-        ("INSTANCES", "/var/lib/cloud/instances"),
+        ("INSTANCES", CLOUD_INIT_INSTANCES),
         ("LOCK", "/run/mesostack-host-key.lock"),
     ];
     Script::default().deadline_factor().variables(&variables).text(include_str!("host-keys.sh"))

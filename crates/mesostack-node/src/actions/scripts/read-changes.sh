@@ -1,4 +1,4 @@
 # shellcheck shell=bash
-# Prints the last MAX_LINES lines about changes that the gateway, whose unit is UNIT, has logged.
+# Prints the last MAX_LINES lines about changes, from the entries of the journal that MATCHES selects.
 set -euo pipefail
-journalctl --quiet --output cat "_SYSTEMD_UNIT=$UNIT" | sed -n '/^change /p' | tail -n "$MAX_LINES"
+journalctl --quiet --output cat "${MATCHES[@]}" | sed -n '/^change /p' | tail -n "$MAX_LINES"

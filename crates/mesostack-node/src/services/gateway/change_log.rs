@@ -1,5 +1,20 @@
 //! The rules that write the gateway's log of the requests that change something. `actions/change_log.rs` reads that log.
 
+use crate::data::unit::Unit;
+
+/// Name in the journal of the lines that mesostack itself adds to the log.
+pub(crate) const OWN_IDENTIFIER: &str = "mesostack-change";
+
+/// Returns the arguments with which `journalctl` selects the gateway's lines, and the lines that root has added.
+pub(crate) fn journal_matches() -> [String; 4] {
+    [
+        format!("_SYSTEMD_UNIT={}", Unit::Gateway.name()),
+        "+".to_owned(),
+        "_UID=0".to_owned(),
+        format!("SYSLOG_IDENTIFIER={OWN_IDENTIFIER}"),
+    ]
+}
+
 /// Returns the rules of a frontend. They follow the check of the password, so that strangers cannot write into the log.
 ///
 /// The calls of schedulers are left out, since a scheduler sends several each second. `not_judged` leaves out the second pass of a

@@ -6,7 +6,7 @@
 //! with 503, for Marathon after a wait. Masters advertise their guest addresses, so a redirect gets the public address.
 
 mod agents;
-mod change_log;
+pub(crate) mod change_log;
 mod group_filter;
 mod guard;
 mod ingress;

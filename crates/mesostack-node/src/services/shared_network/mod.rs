@@ -6,6 +6,7 @@
 //!
 //! The program is `shared_network` in the Python package.
 
+pub(crate) mod admission;
 pub(crate) mod rules;
 
 use std::net::Ipv4Addr;
@@ -15,7 +16,7 @@ use serde::Serialize;
 
 use super::{encryption, ingress::units::RESOLVER};
 use crate::{
-    data::shell::quote,
+    data::{paths::CLOUD_INIT_INSTANCES, shell::quote},
     files::{
         file::File,
         programs::Program,
@@ -63,6 +64,8 @@ struct SharedNetworkSettings {
     rules_file: &'static str,
     loaded_file: &'static str,
     peers_folder: String,
+    instances_folder: &'static str,
+    admission_mark: u32,
 }
 
 fn files(Inputs { spec, own, .. }: Inputs<'_>) -> Vec<File> {
@@ -73,6 +76,8 @@ fn files(Inputs { spec, own, .. }: Inputs<'_>) -> Vec<File> {
         rules_file: RULES_PATH,
         loaded_file: LOADED_PATH,
         peers_folder: format!("{}/peers", encryption::FOLDER),
+        instances_folder: CLOUD_INIT_INSTANCES,
+        admission_mark: admission::MARK,
     });
     let section = format!(
         "Wants=network-online.target\nAfter=network-online.target {RULES_UNIT}\nBefore={} {RESOLVER}\n\n\

@@ -1,4 +1,4 @@
-//! The service that keeps a node's data from growing, and a master's certificates from expiring.
+//! The service that keeps a node's data from growing and a master's certificates from expiring, and copies the log of changes.
 //!
 //! Its programs are `upkeep` on masters and `old_sandboxes` on agents, in the Python package.
 
@@ -7,7 +7,11 @@ use std::net::Ipv4Addr;
 use mesostack_config::Role;
 use serde::Serialize;
 
-use super::{gateway::CERTIFICATE_PATH, ingress::CERTIFICATES_FOLDER, zookeeper};
+use super::{
+    gateway::{CERTIFICATE_PATH, change_log},
+    ingress::CERTIFICATES_FOLDER,
+    zookeeper,
+};
 use crate::{
     data::{
         paths::{SECRETS_FILE, ZOOKEEPER_URL_FILE, agent_work_directory},
@@ -32,6 +36,8 @@ pub(crate) const FOLDER: &str = "/etc/mesostack/upkeep";
 pub(crate) const METRICS_FILE: &str = "/var/lib/prometheus/node-exporter/mesostack-upkeep.prom";
 /// File that a master touches after a large deletion of Marathon's versions.
 pub(crate) const LARGE_DELETION_FILE: &str = "/var/lib/mesostack-versions-deleted";
+/// File with the last entry of a master's journal that the log of changes in ZooKeeper has.
+const CHANGES_CURSOR_FILE: &str = "/var/lib/mesostack-changes-copied";
 /// Marathon's default for its flag `zk_max_versions`.
 const DEFAULT_KEPT_VERSIONS: u32 = 50;
 /// Mesos' default for the agent's flag `gc_delay`.
@@ -71,6 +77,13 @@ struct MasterSettings {
     large_deletion_file: &'static str,
     renewal: Renewal,
     marathon_heap: MarathonHeap,
+    changes: Changes,
+}
+
+#[derive(Serialize)]
+struct Changes {
+    matches: [String; 4],
+    cursor_file: &'static str,
 }
 
 #[derive(Serialize)]
@@ -149,7 +162,13 @@ fn master_settings(node: Inputs<'_>) -> MasterSettings {
             percent: 75,
             deployments: 1000,
         },
+        changes: Changes { matches: change_log::journal_matches(), cursor_file: CHANGES_CURSOR_FILE },
     }
+}
+
+/// Returns the script that copies a master's newest changes to ZooKeeper at once.
+pub(crate) fn copy_changes_script() -> String {
+    format!("cd {FOLDER} && {}", ON_MASTERS.command("settings.json changes"))
 }
 
 /// Part of the set-up script that starts the timer. A master's user-data lacks the service.

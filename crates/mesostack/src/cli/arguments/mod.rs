@@ -187,10 +187,9 @@ pub(crate) enum Command {
     /// Without an option, replaces the certificates and the passwords of the login mesos and of the agents. Applications keep
     /// answering. If the command is interrupted, run it again.
     Rotate(Rotate),
-    /// Show who has changed what in Marathon and Mesos
+    /// Show who has changed what in Marathon, in Mesos and among the secrets
     ///
-    /// Reads the logs of the gateways on all masters. A master that gets a new machine loses its log. Exits with 3 if a master's
-    /// log is missing.
+    /// Reads the logs of all masters, and the copy in ZooKeeper, which outlasts their machines. Exits with 3 if a part is missing.
     Changes(Changes),
     /// Check that a running cluster is protected as the file says
     ///

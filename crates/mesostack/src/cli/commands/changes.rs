@@ -1,8 +1,11 @@
-//! `mesostack changes`: who has changed what in Marathon and Mesos, from the logs of the gateways.
+//! `mesostack changes`: who has changed what in Marathon, in Mesos and among the secrets.
 
 use std::time::Duration;
 
-use futures::future::join_all;
+use futures::{
+    TryFutureExt,
+    future::{join, join_all, select_ok},
+};
 use mesostack_node::LoggedChange;
 
 use crate::cli::{
@@ -25,8 +28,10 @@ pub(super) async fn changes(run: &Run, arguments: Changes) -> miette::Result<Exi
     let masters = cluster.inventory(&observed).masters()?;
     let nodes = cluster.nodes()?;
     let deadline = run.deadline(TIMEOUT);
-    let answers =
-        run.until_interrupted(join_all(masters.iter().map(|at| nodes.logged_changes(at, deadline)))).await?;
+    let of_journals = join_all(masters.iter().map(|at| nodes.logged_changes(at, deadline)));
+    let of_zookeeper = select_ok(masters.iter().map(|at| Box::pin(nodes.copied_changes(at, deadline))));
+    let of_zookeeper = of_zookeeper.map_ok(|(changes, _)| changes);
+    let (answers, copied) = run.until_interrupted(join(of_journals, of_zookeeper)).await?;
     let mut all = Vec::new();
     let mut errors = Vec::new();
     for answer in answers {
@@ -38,20 +43,29 @@ pub(super) async fn changes(run: &Run, arguments: Changes) -> miette::Result<Exi
     if errors.len() == masters.len() {
         return Err(cluster.unreachable("no master has sent its log", errors.remove(0)).into());
     }
+    let mut gaps = Vec::from_iter(
+        errors.iter().map(|error| format!("the newest changes through one master can be missing: {error}")),
+    );
+    match copied {
+        Ok(changes) => all.extend(changes),
+        Err(error) => {
+            gaps.push(format!("the changes through earlier machines of the masters are missing: {error}"))
+        }
+    }
     all.retain(|one| arguments.by.as_deref().is_none_or(|name| who(one) == name));
-    all.sort_by_key(|one| one.time);
+    let mut all = LoggedChange::merge(all);
     all.drain(..all.len().saturating_sub(arguments.lines));
     run.print_answer(&all, || {
         if all.is_empty() {
-            "the gateways have logged no such change".to_owned()
+            "the masters have logged no such change".to_owned()
         } else {
             table(["TIME", "WHO", "RESULT", "REQUEST"], &all.iter().map(row).collect::<Vec<_>>())
         }
     })?;
-    for error in &errors {
-        run.print_note(&format!("the changes through one master are missing: {error}"));
+    for gap in &gaps {
+        run.print_note(gap);
     }
-    Ok(if errors.is_empty() { Exit::Done } else { Exit::Unhealthy })
+    Ok(if gaps.is_empty() { Exit::Done } else { Exit::Unhealthy })
 }
 
 fn who(change: &LoggedChange) -> &str {

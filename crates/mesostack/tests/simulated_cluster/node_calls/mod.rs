@@ -358,6 +358,23 @@ impl NodeSecrets for FakeNodes {
         self.machines.lock().expect("no panic").zookeeper_requires_logins = true;
         Ok(())
     }
+
+    async fn log_secrets(
+        &self,
+        at: &NodeEndpoint,
+        change: &node::LoggedSecrets,
+        deadline: Instant,
+    ) -> Result<(), node::Error> {
+        self.wait_until_reachable(at, deadline).await?;
+        let line =
+            format!("{}: {} {} {}", at.node.name(), change.method, change.paths.concat(), change.is_done);
+        self.machines.lock().expect("no panic").logged_secrets.push(line);
+        Ok(())
+    }
+
+    async fn keep_changes(&self, at: &NodeEndpoint, _: Instant) {
+        self.machines.lock().expect("no panic").copied_logs.insert(at.node.name());
+    }
 }
 
 #[async_trait]
@@ -407,6 +424,19 @@ impl NodeAccess for FakeNodes {
         // A run can be killed before the answer.
         sleep(Duration::from_millis(100)).await;
         Ok(())
+    }
+
+    async fn drops_ssh(&self, at: &NodeEndpoint) -> bool {
+        let drops = self.machines.lock().expect("no panic").closed.contains(&at.node.name());
+        if drops {
+            sleep(Duration::from_secs(2)).await;
+        }
+        drops
+    }
+
+    async fn ask_for_admission(&self, at: &NodeEndpoint, user_data: &str) {
+        assert!(user_data.contains(&format!("-{}\"", at.node.name())), "the user-data of another node");
+        self.machines.lock().expect("no panic").closed.remove(&at.node.name());
     }
 
     fn refused_login(&self) -> Option<node::RefusedLogin> {

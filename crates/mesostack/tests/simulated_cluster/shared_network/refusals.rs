@@ -66,6 +66,20 @@ async fn a_list_without_the_own_computer_is_refused_before_any_change() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_api_keys_lead_back_to_nodes_that_admit_only_an_earlier_address() {
+    for filtering in Filtering::BOTH {
+        let cluster = TestCluster::shared(filtering, false).await;
+        cluster.apply(shared_file(1, 1)).await;
+        cluster.nodes.machines.lock().unwrap().closed = ["master-1", "agent-1"].map(str::to_owned).into();
+        let wider = &shared_file(1, 1).replace("10.0.0.0/8", "10.0.0.0/7");
+        cluster.apply(wider.as_str()).await;
+        assert_eq!(cluster.nodes.machines.lock().unwrap().closed, [].into());
+        // The rule for the datagrams is gone.
+        cluster.assert_unchanged(&cluster.client(), wider).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_narrower_list_is_shown_without_a_master_and_applied_after_one_answer() {
     let cluster = TestCluster::shared(Filtering::SecurityGroups, false).await;
     cluster.apply(shared_file(1, 1)).await;

@@ -60,7 +60,7 @@ impl AskOperator for Progress {
 
 /// cloud-init recognizes CloudStack only under KVM, and turns itself off elsewhere.
 const DATASOURCE_HINT: &str = "On XenServer, XCP-ng and VMware, the base template gets its keys only if a file in \
-    /etc/cloud/cloud.cfg.d says `datasource_list: [CloudStack]`";
+    /etc/cloud/cloud.cfg.d says `datasource_list: [ConfigDrive, CloudStack]`";
 
 pub(in crate::cli) async fn build(
     run: &Run,
