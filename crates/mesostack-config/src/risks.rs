@@ -14,10 +14,12 @@ pub enum Risk {
     WritableZooKeeper,
     VolumesOnRootDisks,
     TaskUsersWithSystemRights,
+    RemovedOperatorsKnowPasswords,
+    DeployLoginsCanBecomeRoot,
 }
 
 impl Risk {
-    const ALL: [Self; 7] = [
+    const ALL: [Self; 9] = [
         Self::ApiWithoutTls,
         Self::NeighboursCanPoseAsNodes,
         Self::UnencryptedBackups,
@@ -25,6 +27,8 @@ impl Risk {
         Self::WritableZooKeeper,
         Self::VolumesOnRootDisks,
         Self::TaskUsersWithSystemRights,
+        Self::RemovedOperatorsKnowPasswords,
+        Self::DeployLoginsCanBecomeRoot,
     ];
 
     /// Returns the key in the section.
@@ -37,6 +41,8 @@ impl Risk {
             Self::WritableZooKeeper => "writable_zookeeper",
             Self::VolumesOnRootDisks => "volumes_on_root_disks",
             Self::TaskUsersWithSystemRights => "task_users_with_system_rights",
+            Self::RemovedOperatorsKnowPasswords => "removed_operators_know_passwords",
+            Self::DeployLoginsCanBecomeRoot => "deploy_logins_can_become_root",
         }
     }
 

@@ -81,9 +81,9 @@ fn is_among(names: &str, name: &str) -> bool {
 impl Spec {
     /// Lists the users of tasks that have the name of a login, and so can use sudo, or the name and the rights of a system's group.
     pub fn task_users_with_system_rights(&self) -> Vec<String> {
-        let Some(tasks) = &self.tasks else { return Vec::new() };
+        let listed = self.tasks.iter().flat_map(|tasks| tasks.users.keys()).map(String::as_str);
         let names =
-            tasks.users.keys().map(String::as_str).chain(tasks.user_to_create()).collect::<BTreeSet<_>>();
+            listed.chain(self.named_task_user().filter(|user| *user != "root")).collect::<BTreeSet<_>>();
         let has_rights = |name: &&str| {
             *name == self.access.user || is_among(BASE_LOGINS, name) || is_among(SYSTEM_GROUPS, name)
         };

@@ -44,7 +44,9 @@ async fn main() {
 }
 
 async fn run(arguments: &[&str]) -> Result<Value> {
-    let [port, command @ ..] = arguments else { bail!("usage: plan_apps PORT COMMAND ARGUMENT…") };
+    let [port, command @ ..] = arguments else {
+        bail!("usage: plan_apps PORT COMMAND ARGUMENT…");
+    };
     let connect = Arc::new(Loopback(port.parse().into_diagnostic()?));
     let marathon = Marathon::new(connect.clone(), Address::new("127.0.0.1", connect.0));
     let client =

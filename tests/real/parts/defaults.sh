@@ -35,7 +35,12 @@ saves_database_of_init() {
     need "a read-only login" mesostack credentials add viewer --kind read-only --login-file viewer.login --curl viewer.curl --yes
     check "it lists the applications" ends_with 0 /v/db mesostack apps --login-file viewer.login
     check "it gets no value of a variable" ends_with 0 '"PASSWORD": "(hidden)"' mesostack apps --login-file viewer.login show /v/db --definition
-    for path in /v2/apps //v2/apps /v2/groups /v2/queue /v2/events /v%32/apps /v2/apps/v/db/versions; do
+    for path in /v2/apps /v2/groups; do
+        check "curl gets none at $path" ends_with 0 '"PASSWORD": "(hidden)"' curl -fsS --max-time 10 --config viewer.curl "$marathon_url$path"
+    done
+    check "it gets Mesos' state" ends_with 0 '"v_db' curl -fsS --max-time 10 --config viewer.curl "${marathon_url%:*}:5050/state"
+    check "it gets that state as a script" ends_with 0 'a.b({' curl -fsS --max-time 10 --config viewer.curl "${marathon_url%:*}:5050/state?jsonp=a.b"
+    for path in //v2/apps /v2/queue /v2/events /v%32/apps /v2/apps/v/db/versions; do
         check "neither at $path" says_not hunter2 curl -si --path-as-is --max-time 10 --config viewer.curl "$marathon_url$path"
     done
 

@@ -1,6 +1,8 @@
 # Puts the new data in place. The data from before this restore is kept, also if the restore is repeated.
 [ -d "$new" ] || { echo "there is no $new" >&2; exit 1; }
 touch -- "$RESTORED_FILE"
+# The restored log of changes lacks the newer lines, so upkeep has to copy the whole journal again.
+rm -f -- "$CHANGES_CURSOR_FILE"
 sync -f "$RESTORED_FILE"
 if [ -d "$live" ]; then
     if cmp -s -- "$mark" "$old/restore"; then

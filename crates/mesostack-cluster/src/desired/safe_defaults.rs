@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use cloudstack::resource::LimitOwner;
 use mesostack_config::{DEFAULT_DAILY_SNAPSHOTS, SafeDefault, SnapshotInterval};
 
-use super::Desired;
+use super::{Desired, WantedMachine};
 use crate::state::{Observed, SnapshotOrigin, identity};
 
 /// The least number of each disk's snapshots that are left to backups, as for `backup --keep 2`.
@@ -24,7 +24,26 @@ impl Desired {
         };
         defaults.extend(&self.changes.safe_defaults);
         self.spec.safe_defaults = defaults;
+        self.find_groups_awaiting_disks(observed);
         self
+    }
+
+    pub(super) fn find_groups_awaiting_disks(&mut self, observed: &Observed) {
+        let awaiting = self.agents_without_their_disks(observed).map(|wanted| wanted.node.group.clone());
+        self.spec.groups_awaiting_disks = awaiting.collect();
+    }
+
+    /// Lists the agents whose machines are older than the data disks of their group.
+    pub(crate) fn agents_without_their_disks(
+        &self,
+        observed: &Observed,
+    ) -> impl Iterator<Item = &WantedMachine> {
+        self.machines.iter().filter(move |wanted| {
+            let name = &wanted.host_name;
+            self.data_disk_gib(&wanted.node).is_some()
+                && observed.was_set_up(name)
+                && observed.record().node(name).data_disk.is_none()
+        })
     }
 
     /// Returns true if the command fits the default number of snapshots to the account's limits. Other commands keep an applied number.

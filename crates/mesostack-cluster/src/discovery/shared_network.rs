@@ -12,9 +12,7 @@ use super::{Error, find_affinity_group, list_all, resource_ref};
 use crate::{
     convert,
     desired::Desired,
-    networks::shared::{
-        has_security_groups, is_rule_for_members, lets_neighbours_pose_as_nodes, warnings_of_first_boot,
-    },
+    networks::shared::{has_security_groups, is_rule_for_members, lets_neighbours_pose_as_nodes},
     record::{self, Record},
     state::{GroupUse, Observed, RecordCopy, SharedNetwork, UnresolvedChange},
 };
@@ -123,7 +121,6 @@ impl Observed {
             lets_neighbours_pose_as_nodes: lets_neighbours_pose_as_nodes(listed),
             range,
             has_security_groups: has_security_groups(listed),
-            warnings_of_first_boot: warnings_of_first_boot(listed),
             groups: GroupUse::ALL.into_iter().filter_map(|of| Some((of, group(of)?.id.clone()))).collect(),
             admits_members,
             machine_addresses: BTreeMap::new(),

@@ -14,6 +14,11 @@ pub enum StepError {
     /// A call to the cloud failed.
     #[error(transparent)]
     Cloud(#[from] cloudstack::Error),
+    /// The cloud refuses the snapshot policy of a file without `[snapshots]`.
+    #[error(
+        "{0}. Ask the cloud's administrator to allow daily snapshot policies. Or keep no snapshots, and write `daily = 0` into [snapshots]"
+    )]
+    DefaultPolicyRefused(cloudstack::Error),
     /// An operation on a node failed.
     #[error(transparent)]
     Node(#[from] node::Error),

@@ -140,7 +140,7 @@ async fn in_existing(client: &Client, spec: &Spec, network: &Network) -> Chosen 
     // With `image.network` and another access, the user arranges who reaches the machines, and `access.allow` does not apply.
     let is_guarded = spec.image.network.is_none() || spec.image.access == BuildAccess::PortForwarding;
     let is_shared = shared::is_shared(network);
-    let warnings = if is_shared { shared::warnings_of_first_boot(network) } else { Vec::new() };
+    let warnings = if is_shared { shared::warnings_of_build(spec, network) } else { Vec::new() };
     if is_shared && is_guarded {
         let neighbours = Some(Neighbours { has_security_groups: shared::has_security_groups(network) });
         let origin = Origin::Existing { id: network.id.clone(), spare_addresses: Vec::new() };

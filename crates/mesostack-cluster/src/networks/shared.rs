@@ -15,7 +15,7 @@ use cloudstack::{
     },
 };
 use ipnet::Ipv4Net;
-use mesostack_config::{NodeName, Role, Spec, unreachable_servers};
+use mesostack_config::{NodeName, Risk, Role, Spec, unreachable_servers};
 use mesostack_node::TUNNEL_PORTS;
 
 use super::{Firewall, ListedRule, NetworkKind};
@@ -232,23 +232,26 @@ pub fn is_admitted(observed: &Observed, opening: &OpenPortRange) -> bool {
     opening.sources.iter().all(|source| admitted.iter().any(|wider| wider.contains(source)))
 }
 
-/// Lists the ways in which the neighbours in a shared network can attack the first boot of a node or of a build machine.
-pub(crate) fn warnings_of_first_boot(network: &Network) -> Vec<String> {
+/// Warns of a shared network in which neighbours can forge addresses.
+fn warning_of_forged_addresses(network: &str, has_security_groups: bool) -> Option<String> {
+    (!has_security_groups).then(|| {
+        format!(
+            "the shared network {network} has no security groups, so another machine in it can forge addresses, and pass the \
+             firewalls of nodes and build machines. If you do not trust all accounts in the network, ask the cloud's \
+             administrator for a network with security groups"
+        )
+    })
+}
+
+/// Lists the ways in which the neighbours in a shared network can attack a build, except those that the file accepts.
+pub(super) fn warnings_of_build(spec: &Spec, network: &Network) -> Vec<String> {
     let name = &network.name;
-    let mut warnings = Vec::new();
-    if !has_security_groups(network) {
+    let mut warnings = Vec::from_iter(warning_of_forged_addresses(name, has_security_groups(network)));
+    if !has_config_drive(network) && !spec.accepts(Risk::NeighboursCanPoseAsNodes) {
         warnings.push(format!(
-            "the shared network {name} has no security groups, so another machine in it can forge addresses. Such a machine can \
-             pass the firewalls of nodes and build machines, and can read a new machine's user-data and pose as that machine \
-             until its set-up. If you do not trust all accounts in the network, ask the cloud's administrator for a network \
-             with security groups"
-        ));
-    }
-    if !has_config_drive(network) {
-        warnings.push(format!(
-            "in the shared network {name}, another account can give a machine the name `data-server`. A new node or a build \
-             machine may then run that machine's user-data as root. If you do not trust all accounts in the network, ask the \
-             cloud's administrator for a network whose user-data come on a config drive"
+            "in the shared network {name}, another account can give a machine the name `data-server`. A build machine may \
+             then run that machine's user-data as root. If you do not trust all accounts in the network, ask the cloud's \
+             administrator for a network whose user-data come on a config drive"
         ));
     }
     warnings
@@ -260,13 +263,7 @@ pub fn warnings_of_neighbours(spec: &Spec, observed: &Observed) -> Vec<String> {
         return Vec::new();
     };
     let network = &network.reference.name;
-    let mut warnings = shared.warnings_of_first_boot.clone();
-    if spec.ingress.is_none() && spec.tasks.as_ref().is_some_and(|tasks| tasks.docker) {
-        warnings.push(format!(
-            "tasks in bridge networks ask the router of the shared network {network} for the nodes' host names, and another account \
-             can give these names to its machines. If such tasks connect to each other, add [ingress], whose resolver knows the nodes"
-        ));
-    }
+    let mut warnings = Vec::from_iter(warning_of_forged_addresses(network, shared.has_security_groups));
     let is_wide =
         |source: &&Ipv4Net| overlap(**source, shared.range) && source.prefix_len() < source.max_prefix_len();
     warnings.extend(spec.access.allow.iter().filter(is_wide).map(|source| {
@@ -447,15 +444,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_config_drive_for_user_data_ends_the_warning_of_data_server() {
+    fn only_the_provider_of_user_data_counts_as_a_config_drive() {
         for (of_dhcp, of_user_data, expected) in
             [("VirtualRouter", "ConfigDrive", false), ("ConfigDrive", "VirtualRouter", true)]
         {
             let services = [("Dhcp", of_dhcp), ("UserData", of_user_data)]
                 .map(|(name, provider)| json!({ "name": name, "provider": [{ "name": provider }] }));
             let network = serde_json::from_value(json!({ "id": "n", "service": services })).unwrap();
-            let warns = warnings_of_first_boot(&network).concat().contains("`data-server`");
-            assert_eq!(warns, expected);
+            assert_eq!(!has_config_drive(&network), expected);
         }
     }
 }

@@ -17,7 +17,15 @@ pub enum OpenChoice {
     ForgingNeighbours {
         network: String,
     },
+    /// A shared network whose router's DNS serves the tasks in bridge networks.
+    NamesFromRouter,
     NoKeyForBackups,
+    /// `rotate --revoke` has not followed the removal of an operator.
+    RemovedOperator,
+    /// Logins for deployments from before `--may-become-root`, in groups without limits.
+    UnconfinedLogins {
+        names: Vec<String>,
+    },
     OtherProtection {
         missing: Measures,
         surplus: Measures,
@@ -52,7 +60,9 @@ impl OpenChoice {
     pub fn risk(&self) -> Option<Risk> {
         match self {
             Self::ApiWithoutTls => Some(Risk::ApiWithoutTls),
-            Self::ForgingNeighbours { .. } => Some(Risk::NeighboursCanPoseAsNodes),
+            Self::ForgingNeighbours { .. } | Self::NamesFromRouter => Some(Risk::NeighboursCanPoseAsNodes),
+            Self::RemovedOperator => Some(Risk::RemovedOperatorsKnowPasswords),
+            Self::UnconfinedLogins { .. } => Some(Risk::DeployLoginsCanBecomeRoot),
             Self::NoKeyForBackups => Some(Risk::UnencryptedBackups),
             Self::OtherProtection { .. }
             | Self::UnfinishedProtection
@@ -78,6 +88,13 @@ impl OpenChoice {
                  server of its user-data, and get the cluster's secrets",
                 network.escape_debug()
             ),
+            Self::NamesFromRouter => "tasks in bridge networks ask the shared network's router for the nodes' host names, and another \
+                account can give these names to its machines".to_owned(),
+            Self::RemovedOperator => "a removed operator can still have the cluster's passwords and the key of its authority".to_owned(),
+            Self::UnconfinedLogins { names } => format!(
+                "these logins for deployments can become root, and read all secrets: {}",
+                join_first_few(names)
+            ),
             Self::NoKeyForBackups => "your SSH key cannot decrypt, so the backups that this computer writes have the passwords of definitions in plain text".to_owned(),
             Self::OtherProtection { missing, surplus, .. } => {
                 let lists =
@@ -94,7 +111,7 @@ impl OpenChoice {
             ),
             Self::TasksRunAsRoot { .. } => "each task that names no user runs as root, and can read all secrets".to_owned(),
             Self::TaskUsersWithSystemRights { names } => format!(
-                "the agents have a login or a group with the name of {} in [tasks], whose rights can let that user's tasks become root",
+                "the agents have a login or a group with the name of the tasks' user {}, whose rights can let that user's tasks become root",
                 join_first_few(names)
             ),
             Self::OpenRootDisks { .. } => {
@@ -115,6 +132,9 @@ impl OpenChoice {
             Self::ForgingNeighbours { .. } => {
                 "ask the cloud's administrator for an isolated network, or for a network whose user-data come on a config drive".to_owned()
             }
+            Self::NamesFromRouter => "add [ingress], whose resolver knows the nodes, or write `docker = false` into [tasks]".to_owned(),
+            Self::RemovedOperator => "run `mesostack rotate --revoke`, after which all clients need new logins".to_owned(),
+            Self::UnconfinedLogins { .. } => "give their groups limits with [teams.NAME], or remove these logins".to_owned(),
             Self::NoKeyForBackups => "use an Ed25519 or RSA key that is in a file, and not only in ssh-agent".to_owned(),
             Self::OtherProtection { has_adopted_nodes: true, .. } | Self::TasksRunAsRoot { has_adopted_nodes: true } => {
                 "replace the adopted nodes with `mesostack upgrade`, and then run `mesostack apply --secure`".to_owned()
@@ -184,8 +204,8 @@ impl OpenChoice {
     pub fn obstacle(&self) -> Obstacle {
         let path = match self {
             Self::ApiWithoutTls => "cloud",
-            Self::ForgingNeighbours { .. } => "network.name",
-            Self::NoKeyForBackups => "access",
+            Self::ForgingNeighbours { .. } | Self::NamesFromRouter => "network.name",
+            Self::NoKeyForBackups | Self::RemovedOperator | Self::UnconfinedLogins { .. } => "access",
             Self::TasksRunAsRoot { .. } | Self::TaskUsersWithSystemRights { .. } => "tasks",
             Self::OpenRootDisks { .. } | Self::MissingDataDisks { .. } | Self::NoSnapshots(_) => "cluster",
             Self::OtherProtection { .. }

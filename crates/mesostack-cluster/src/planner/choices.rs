@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use mesostack_config::{Risk, SafeDefault};
+use mesostack_config::{Risk, SafeDefault, Spec};
 use mesostack_node::{
     DEFAULT_ROLE, marathon_role,
     volume_placement::{has_open_root_disks, has_own_plugins},
@@ -38,6 +38,8 @@ pub fn open_choices(desired: &Desired, observed: &Observed, local: LocalConditio
         observed.shared_network.as_ref().filter(|shared| shared.lets_neighbours_pose_as_nodes)
     {
         choices.push(OpenChoice::ForgingNeighbours { network: shared.name.clone() });
+    } else if observed.shared_network.is_some() && asks_router_for_nodes(&desired.spec) {
+        choices.push(OpenChoice::NamesFromRouter);
     }
     if local.lacks_key_for_backups {
         choices.push(OpenChoice::NoKeyForBackups);
@@ -57,6 +59,13 @@ pub fn open_choices(desired: &Desired, observed: &Observed, local: LocalConditio
     choices.extend(snapshot_policies::obstacle_to_default(desired, observed).map(OpenChoice::NoSnapshots));
     choices.retain(|choice| !choice.risk().is_some_and(|risk| desired.spec.accepts(risk)));
     choices
+}
+
+/// Returns the choice that the removal of an operator has left. Only `audit` fails for it, so that a script goes on to the revocation.
+pub fn choice_after_removal(desired: &Desired, observed: &Observed) -> Option<OpenChoice> {
+    let is_open =
+        observed.record().has_removed_operator && !desired.spec.accepts(Risk::RemovedOperatorsKnowPasswords);
+    is_open.then_some(OpenChoice::RemovedOperator)
 }
 
 /// Lists the safe defaults that would decide open choices. `apply --secure` adds them.
@@ -101,6 +110,11 @@ pub(crate) fn add_to(plan: &mut Plan, desired: &Desired, observed: &Observed, lo
     }
 }
 
+/// Returns true if tasks in bridge networks can run, and have no resolver that knows the nodes.
+fn asks_router_for_nodes(spec: &Spec) -> bool {
+    spec.ingress.is_none() && spec.tasks.as_ref().is_some_and(|tasks| tasks.docker)
+}
+
 fn has_record(observed: &Observed) -> bool {
     observed.record().own_keys().next().is_some()
 }
@@ -118,12 +132,10 @@ fn of_root_disks(desired: &Desired, observed: &Observed) -> Option<OpenChoice> {
     if has_open_root_disks(&desired.spec) {
         return Some(OpenChoice::OpenRootDisks { has_own_plugins: has_own_plugins(&desired.spec) });
     }
-    // Marathon's plugin closes only whole groups.
-    let with_disks = desired.machines.iter().filter(|wanted| desired.data_disk_gib(&wanted.node).is_some());
-    let lacks_disk =
-        |name: &String| observed.is_in_service(name) && observed.record().node(name).data_disk.is_none();
-    let host_names = Vec::from_iter(with_disks.map(|wanted| wanted.host_name.clone()).filter(lacks_disk));
-    let is_open = !host_names.is_empty() && marathon_role(&desired.spec) != DEFAULT_ROLE;
+    let lacking = desired.agents_without_their_disks(observed);
+    let host_names = Vec::from_iter(lacking.map(|wanted| wanted.host_name.clone()));
+    let is_closed = desired.spec.closes_root_disks() && !has_own_plugins(&desired.spec);
+    let is_open = !host_names.is_empty() && !is_closed && marathon_role(&desired.spec) != DEFAULT_ROLE;
     is_open.then_some(OpenChoice::MissingDataDisks { host_names })
 }
 

@@ -103,7 +103,9 @@ pub use self::{
         plan_temporary_disk_attachment, plan_temporary_disks_release, temporary_disk_obstacles,
     },
     backups::{BackupPlans, plan_backup_snapshots},
-    choices::{LocalConditions, missing_safe_defaults, new_cluster_obstacles, open_choices},
+    choices::{
+        LocalConditions, choice_after_removal, missing_safe_defaults, new_cluster_obstacles, open_choices,
+    },
     destruction::plan_destruction,
     encryption::encryption_obstacle,
     host_keys::{HostKeyChoice, plan_host_keys},
@@ -185,6 +187,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
         firewall::add_remark_on_reopened_ports(observed, &announced, &mut plan);
         acl_denials::check(desired, observed, &mut plan);
         delete_protection::refuse(observed, &mut plan);
+        task_features::add_drift(&mut plan);
     }
     plan
 }

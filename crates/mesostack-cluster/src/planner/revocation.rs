@@ -16,9 +16,11 @@ pub fn plan_revocation_start(desired: &Desired, observed: &Observed) -> Plan {
     plan
 }
 
-/// Plans the removal of that record.
+/// Plans the removal of that record, and of the record of a removed operator.
 pub fn plan_revocation_end(desired: &Desired, observed: &Observed) -> Plan {
     let mut plan = empty_plan(desired, observed);
-    plan.add(WriteTags::removing(vec![TagKind::Revoking.key()]), [], []);
+    let mut keys = vec![TagKind::Revoking.key()];
+    keys.extend(observed.record().has_removed_operator.then(|| TagKind::RemovedOperator.key()));
+    plan.add(WriteTags::removing(keys), [], []);
     plan
 }

@@ -9,7 +9,7 @@ use super::{
     snapshots::{self, SnapshotObstacle},
 };
 use crate::{
-    desired::{Desired, WantedMachine},
+    desired::{Desired, Restore, WantedMachine},
     plan::{Plan, Remark},
     record::{Entry, RecordedPolicies},
     state::{DataDisk, Observed, Obstacle, Reading, Snapshot, SnapshotPolicy},
@@ -35,6 +35,14 @@ pub(super) fn obstacle_to_default(desired: &Desired, observed: &Observed) -> Opt
     }
 }
 
+/// Returns true if the command leaves the default policies of existing disks to `apply`. So a cloud that refuses them blocks no other
+/// work, and no repair records a default that the limits have no room for.
+fn leaves_default_to_apply(desired: &Desired) -> bool {
+    desired.spec.has_default_snapshots
+        && (desired.is_repair() || !desired.refits_snapshots())
+        && *desired.restore() == Restore::default()
+}
+
 /// Returns the record of the file's policies, if the plan is to keep that record current. A repair changes no record.
 pub(super) fn entry<'a>(
     desired: &'a Desired,
@@ -42,7 +50,9 @@ pub(super) fn entry<'a>(
     to_create: &[&WantedMachine],
 ) -> Option<Entry<'a>> {
     let is_written = match observed.record().policies {
-        RecordedPolicies::NeverApplied => !desired.spec.snapshots.is_empty(),
+        RecordedPolicies::NeverApplied => {
+            !desired.spec.snapshots.is_empty() && !leaves_default_to_apply(desired)
+        }
         // The tag gets its numbers with the next machine, so that an unchanged cluster has an empty plan.
         RecordedPolicies::WithoutNumbers => !desired.is_repair() && !to_create.is_empty(),
         RecordedPolicies::Known(_) => !desired.is_repair(),
@@ -87,6 +97,11 @@ fn add_lacking(desired: &Desired, observed: &Observed, plan: &mut Plan) {
         );
         if steps.is_none_or(|steps| steps.creation.is_none())
             && mounted.is_none_or(|disk| disk.is_new && after.is_empty())
+        {
+            continue;
+        }
+        if leaves_default_to_apply(desired)
+            && (after.is_empty() || matches!(observed.record().policies, RecordedPolicies::NeverApplied))
         {
             continue;
         }

@@ -8,7 +8,7 @@ use super::machines::MachineChanges;
 use crate::{
     desired::Desired,
     plan::{Plan, Remark, UpgradeAdvice, features_text},
-    state::Observed,
+    state::{Observed, join_first_few},
 };
 
 /// Describes the agents whose image has other features than the file, now or after this plan.
@@ -46,5 +46,19 @@ pub(super) fn add_remarks(
     }
     if desired.spec.tasks.is_some() && !has_principal(&desired.spec, desired.protection(observed)) {
         plan.add_remark(Remark::MarathonWithoutPrincipal);
+    }
+}
+
+/// Keeps a plan without steps from saying "no changes" while agents lack a feature. The run that adds `[tasks]` has steps, and
+/// succeeds, since the new image and the upgrade follow that run.
+pub(super) fn add_drift(plan: &mut Plan) {
+    let lacking = plan.remarks.iter().filter_map(|remark| match remark {
+        Remark::OtherTaskFeatures { wanted, present, agents, .. }
+            if wanted.limits && !present.limits || wanted.docker && !present.docker => Some(agents),
+        _ => None,
+    });
+    let lacking = Vec::from_iter(lacking.flatten().cloned());
+    if plan.steps.is_empty() && !lacking.is_empty() {
+        plan.add_unresolved(format!("the image of {}", join_first_few(&lacking)), "it lacks a part of [tasks]");
     }
 }

@@ -102,6 +102,8 @@ pub(crate) enum Entry<'a> {
     ExpectedRoutine(Routine, RoutineInterval),
     /// `mesostack rotate --revoke` has not finished. It is written before the first secret changes.
     Revoking,
+    /// An operator was removed after the last `mesostack rotate --revoke`.
+    RemovedOperator,
     /// `network.range` of a cluster in a shared network, whose own range is another one. It is written with the cluster's name.
     NodesRange(Ipv4Net),
     /// The nodes in a shared network admit this source at this TCP port. It is written before the first node does.
@@ -162,6 +164,7 @@ impl Entry<'_> {
             }
             Self::SafeDefault(default) => (TagKind::SafeDefault.key_for(default.name()), flag()),
             Self::Revoking => (TagKind::Revoking.key(), flag()),
+            Self::RemovedOperator => (TagKind::RemovedOperator.key(), flag()),
             Self::PreventsDestroy => (TagKind::PreventsDestroy.key(), flag()),
             Self::Restoring(backup) => (TagKind::Restoring.key(), backup.to_owned()),
             Self::Stopped(time) => (TagKind::Stopped.key(), time.strftime("%F %R UTC").to_string()),

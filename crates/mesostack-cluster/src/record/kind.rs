@@ -59,6 +59,7 @@ pub(crate) enum TagKind {
     Teams,
     ExpectedRoutine,
     Revoking,
+    RemovedOperator,
     NodesRange,
     AdmittedSource,
     MachineAddress,
@@ -68,7 +69,7 @@ pub(crate) enum TagKind {
 
 /// The key of each kind after [`PREFIX`], in the order of the variants. A key that ends with a dot continues with the tag's
 /// subject, such as a host name or a number.
-const KEYS: [(TagKind, &str); 54] = [
+const KEYS: [(TagKind, &str); 55] = [
     (TagKind::Cluster, "cluster"),
     (TagKind::AdoptedCluster, "adopted"),
     (TagKind::AdoptedAddress, "adopted.address"),
@@ -118,6 +119,7 @@ const KEYS: [(TagKind, &str); 54] = [
     (TagKind::Teams, "teams"),
     (TagKind::ExpectedRoutine, "expects."),
     (TagKind::Revoking, "revoking"),
+    (TagKind::RemovedOperator, "removed-operator"),
     (TagKind::NodesRange, "nodes-range"),
     (TagKind::AdmittedSource, "allow."),
     (TagKind::MachineAddress, "machine-address."),

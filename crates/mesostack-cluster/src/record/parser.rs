@@ -73,6 +73,7 @@ impl Record {
             TagKind::Protection => self.protections.push(read_protection(subject, value)?),
             TagKind::ZooKeeperLogins => self.requires_zookeeper_logins = true,
             TagKind::Revoking => self.is_revoking = true,
+            TagKind::RemovedOperator => self.has_removed_operator = true,
             TagKind::Operator => {
                 self.operators.0.insert(subject.to_owned(), value.to_owned());
             }

@@ -61,6 +61,8 @@ pub struct Record {
     pub requires_zookeeper_logins: bool,
     /// True if `mesostack rotate --revoke` has begun, and has not finished.
     pub is_revoking: bool,
+    /// True if an operator was removed after the last revocation.
+    pub has_removed_operator: bool,
     pub operators: OperatorList,
     pub(crate) published_peers: Option<Published>,
 

@@ -16,8 +16,6 @@ pub(crate) struct SharedNetwork {
     pub(crate) has_security_groups: bool,
     /// True if a neighbour can read the user-data of a new machine, which has its first host key.
     pub(crate) lets_neighbours_pose_as_nodes: bool,
-    /// The ways in which neighbours can attack the first boot of a machine.
-    pub(crate) warnings_of_first_boot: Vec<String>,
     /// The cluster's security groups that exist.
     pub(crate) groups: BTreeMap<GroupUse, Id>,
     /// True if the group of the nodes has the rule for WireGuard between its members.

@@ -166,6 +166,7 @@ fn the_names_of_logins_and_of_system_groups_give_rights() {
         ("user = 'docker'", "docker"),
         ("user = 'debian'", "debian"),
         ("user = 'www-data'", ""),
+        ("[marathon]\nmesos_user = 'debian'", "debian"),
     ] {
         let spec = accepted(&file(&format!("[tasks]\n{line}\n"))).spec;
         assert_eq!(spec.task_users_with_system_rights().join(" "), names);

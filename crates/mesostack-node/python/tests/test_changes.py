@@ -15,6 +15,13 @@ def line(master: int, number: int) -> bytes:
     return f"change {number}.000 200 192.0.2.{master} ci - marathon - PUT /v2/apps/{'a' * 40}\n".encode()
 
 
+class Selection(unittest.TestCase):
+    def test_refused_requests_and_dry_runs_are_not_kept(self) -> None:
+        for status, path, is_kept in (("200", "/a", True), ("-1", "/a", True), ("403", "/a", False), ("200", "/dry", False)):
+            text = f"change 1.000 {status} 192.0.2.1 ci - marathon - PUT {path}"
+            self.assertEqual(changes.is_kept(text, ["/dry"]), is_kept, text)
+
+
 class Copy(unittest.TestCase):
     def setUp(self) -> None:
         stack = ExitStack()

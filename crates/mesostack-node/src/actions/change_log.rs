@@ -16,7 +16,7 @@ use crate::{
         znodes::CHANGES_ROOT,
     },
     services::{
-        gateway::change_log::{OWN_IDENTIFIER, journal_matches},
+        gateway::change_log::{GROUPS_DRY_RUN, OWN_IDENTIFIER, journal_matches},
         upkeep::copy_changes_script,
     },
     ssh::{endpoint::NodeEndpoint, error::Error, reach::SshNodes},
@@ -54,8 +54,7 @@ impl LoggedChange {
             return None;
         };
         let text = |word: &str| (word != "-").then(|| one_line(word));
-        let is_dry_run = path == TEAMS_PATH
-            || path.strip_prefix("/v2/groups").is_some_and(|rest| rest == "?dryRun=true") && method == "PUT";
+        let is_dry_run = path == TEAMS_PATH || path == GROUPS_DRY_RUN && method == "PUT";
         (!is_dry_run && !matches!(status, "400" | "422")).then_some(Self {
             time: Timestamp::from_millisecond(time.replace('.', "").parse().ok()?).ok()?,
             login: text(login),

@@ -72,8 +72,12 @@ impl<'a> Groups<'a> {
         };
         let named = spec.cluster.groups.iter().map(|group| Some(group.name.as_str()));
         let groups = named.chain([None]).filter(has_agents);
-        let (with_disks, mut without_disks): (Vec<_>, Vec<_>) =
-            groups.partition(|group| spec.cluster.agent_data_disk_of(*group).1.is_some());
+        // The plugin closes only whole groups, so a group opens when its last agent has a disk.
+        let awaits_disks = |group: Option<&str>| {
+            spec.closes_root_disks() && spec.groups_awaiting_disks.contains(&group.map(str::to_owned))
+        };
+        let (with_disks, mut without_disks): (Vec<_>, Vec<_>) = groups
+            .partition(|group| spec.cluster.agent_data_disk_of(*group).1.is_some() && !awaits_disks(*group));
         without_disks.sort_unstable();
         Self { with_disks, without_disks }
     }

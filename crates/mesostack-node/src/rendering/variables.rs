@@ -15,6 +15,7 @@ pub fn restore_variables() -> Script {
         ("SCHEDULER_FOLDER", scheduler::PROGRAM.folder),
         ("EARLIER_SCHEDULER_FOLDER", EARLIER_FOLDER),
         ("UPKEEP_FOLDER", upkeep::FOLDER),
+        ("CHANGES_CURSOR_FILE", upkeep::CHANGES_CURSOR_FILE),
     ])
 }
 

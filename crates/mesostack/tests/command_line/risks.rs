@@ -58,6 +58,22 @@ fn a_shared_network_without_security_groups_needs_its_line_from_init_on() {
 }
 
 #[test]
+fn a_build_in_a_shared_network_needs_the_line_also_for_a_cluster_in_its_own_network() {
+    let network = SharedNetwork::new(SharedNetwork::DEFAULT_RANGE, true);
+    let zone = TestZone::with_shared_network(Networking::Advanced, network);
+    assert_eq!(init(&zone, &["network.existing=false", "image.network=shared"]).0, 0);
+    let (code, text) = say(&zone, &["image", "build", "--file", "new.toml"]);
+    assert!(code == 1 && text.contains("write `neighbours_can_pose_as_nodes = true`"), "{text}");
+}
+
+#[test]
+fn init_proposes_no_data_disks_for_agents_that_are_scaled() {
+    let zone = TestZone::with(Limits::CLOUDSTACK);
+    let (code, text) = init(&zone, &["cluster.max_agents=5"]);
+    assert_eq!(code, 0, "{text}");
+}
+
+#[test]
 fn init_names_the_line_for_a_key_that_cannot_decrypt() {
     let zone = TestZone::with(Limits::CLOUDSTACK);
     let mut keygen = Command::new("ssh-keygen");

@@ -50,6 +50,8 @@ fn init_offers_a_shared_network_and_takes_it_where_there_is_no_other_kind() {
 fn image_validate_warns_of_neighbours_also_with_quiet_and_in_json() {
     let zone = zone(Networking::SecurityGroups, "198.19.0.0/24");
     init(&zone, &[]);
+    assert!(!said(&zone, &["image", "validate"]).1.contains("`data-server`"), "the file accepts that risk");
+    edit_file(&zone, "pose_as_nodes = true", "pose_as_nodes = false");
     let (code, text) = said(&zone, &["image", "validate", "--quiet"]);
     assert!(code == 0 && text.contains("`data-server`"), "{text}");
     let answer: Value = serde_json::from_str(&zone.run(&["image", "validate", "--json"]).1).unwrap();

@@ -68,6 +68,18 @@ async fn listed_masters_are_accepted_by_their_addresses_while_they_join_and_leav
 }
 
 #[tokio::test(start_paused = true)]
+async fn no_node_admits_the_address_of_a_removed_master() {
+    let cluster = TestCluster::new().await;
+    for masters in [4, 3] {
+        cluster.apply(&with_listed_masters(masters)).await;
+    }
+    let rules = &cluster.nodes.firewalls.lock().expect("no panic").rules;
+    for node in ["master-1", "master-2", "master-3", "agent-1"] {
+        assert!(!rules[node].contains(ADDRESSES[3]), "{node}: {}", rules[node]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_agent_that_does_not_answer_does_not_keep_masters_from_joining() {
     let cluster = TestCluster::new().await;
     cluster.apply(&file(1, 1)).await;

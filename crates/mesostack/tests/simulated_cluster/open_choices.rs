@@ -5,15 +5,19 @@ use cloudstack::{
     resource::{DeleteTags, ListSnapshotPolicies},
 };
 use devcloud::{Limits, ZoneConfig};
-use mesostack_cluster::{OpenChoice, Plan};
+use mesostack_cluster::{OpenChoice, Plan, planner::choice_after_removal};
 use mesostack_config::{SafeDefault, Spec};
 use mesostack_node::{marathon_user, volume_placement::groups_closed_to_volumes};
-use mesostack_operations::{backup_keys::default_recipients, commands::protect::Change};
+use mesostack_operations::{
+    backup_keys::default_recipients,
+    commands::{protect::Change, revoke::revoke},
+};
 
 use crate::{
     command::TestCommand,
     data_disks::file_with_disks,
-    operators::new_key,
+    operators::{file_with, new_key},
+    request::Request,
     runs::{apply_or_replace, preview},
     shared_network::Filtering,
     test_cluster::{TestCluster, file, stock_settings},
@@ -200,6 +204,49 @@ async fn root_disks_of_an_older_cluster_stay_open_to_volumes_until_the_user_choo
     cluster.protect(&TestCommand::of(&cluster), cluster.client(), &file, Change::ToFile).await;
     assert!(cluster.plan_of_apply(&file).await.to_string().ends_with("no changes"));
     assert_eq!(groups_closed_to_volumes(&cluster.settings_of_nodes(&file).await), [None]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_group_stays_closed_to_volumes_until_its_agents_have_their_new_disks() {
+    let cluster = TestCluster::running(&(file(1, 1) + "[tasks]\n")).await;
+    let with_disks = file_with_disks(1) + "[tasks]\n";
+    assert_eq!(groups_closed_to_volumes(&cluster.settings_of_nodes(&with_disks).await), [None]);
+    cluster.apply(Request::replacing(with_disks.clone(), "agent-1")).await;
+    assert_eq!(groups_closed_to_volumes(&cluster.settings_of_nodes(&with_disks).await), []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_apply_gives_existing_disks_the_default_snapshots() {
+    let cluster = TestCluster::running(&(file_with_disks(1) + "[snapshots]\ndaily = 0\n")).await;
+    cluster
+        .protect(
+            &TestCommand::of(&cluster),
+            cluster.client(),
+            &file_with_disks(1),
+            Change::NewPasswords { all: false },
+        )
+        .await;
+    assert!(cluster.kept_snapshots().await.is_empty());
+    assert_eq!(cluster.open_after_apply(&file_with_disks(1)).await.unwrap(), []);
+    assert_eq!(cluster.kept_snapshots().await, [3]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_removal_of_an_operator_is_an_open_choice_until_the_revocation() {
+    let cluster = TestCluster::for_operations(stock_settings()).await;
+    let alone = file_with(1, &[("ada", &cluster.key)]);
+    let choice = async |file: &str| {
+        let (_, desired, observed) = cluster.plan(&cluster.client(), file).await;
+        choice_after_removal(&desired, &observed)
+    };
+    cluster.apply(file_with(1, &[("ada", &cluster.key), ("bob", &new_key())])).await;
+    assert_eq!(choice(&alone).await, None);
+    assert_eq!(cluster.open_after_apply(&alone).await.unwrap(), []);
+    assert_eq!(choice(&alone).await, Some(OpenChoice::RemovedOperator));
+    assert_eq!(choice(&accepting(&alone, "removed_operators_know_passwords")).await, None);
+    let command = TestCommand::of(&cluster);
+    Box::pin(revoke(&command.operation(&cluster, cluster.client(), &alone))).await.unwrap();
+    assert_eq!(choice(&alone).await, None);
 }
 
 #[tokio::test(start_paused = true)]

@@ -147,7 +147,6 @@ fn a_machine_in_a_further_range_of_a_shared_network_may_not_have_an_address_of_t
         name: "shared".to_owned(),
         has_security_groups: false,
         lets_neighbours_pose_as_nodes: true,
-        warnings_of_first_boot: Vec::new(),
         groups: Default::default(),
         admits_members: false,
         machine_addresses: [(machine, [172, 16, 0, 7].into())].into(),

@@ -61,7 +61,14 @@ impl StepKind for SetSnapshotPolicy {
         // A repeated call overwrites the policy, so nothing has to be looked up.
         let call = async || client.call(&command).await.map(|_| None);
         let set = async || run.engine.create_once(work, async || Ok(None), &call).await;
-        run.change_between_copies(work, &disk, set).await
+        run.change_between_copies(work, &disk, set).await.map_err(|error| match error {
+            StepError::Cloud(refusal)
+                if run.desired.spec.has_default_snapshots && refusal.code().is_some() =>
+            {
+                StepError::DefaultPolicyRefused(refusal)
+            }
+            other => other,
+        })
     }
 }
 

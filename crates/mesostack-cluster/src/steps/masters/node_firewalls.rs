@@ -1,9 +1,9 @@
-//! The nodes' own firewalls, before masters are added.
+//! The nodes' own firewalls, before masters are added and after masters are removed.
 
 use std::time::Duration;
 
-use futures::{StreamExt, TryStreamExt, stream};
-use mesostack_config::lengthened;
+use futures::{StreamExt, TryStreamExt, future::try_join_all, stream};
+use mesostack_config::{NodeName, lengthened};
 use mesostack_messages::events::Work;
 use mesostack_node as node;
 use tokio::time::Instant;
@@ -27,15 +27,32 @@ impl RunContext<'_> {
             return Ok(());
         }
         self.engine.emit_waiting(work, "the nodes' firewalls to accept the new masters".to_owned());
-        let running = self.desired.machines.iter().filter(|wanted| {
-            self.state_before(&wanted.host_name) == Some(&MachineState::Running)
-                && adopted::machine(&self.desired, self.observed, &wanted.node).is_none()
-        });
-        let changes = running.map(|wanted| self.open_firewall(wanted)).collect::<Vec<_>>();
+        let running = self.desired.machines.iter().filter(|wanted| self.has_own_firewall(wanted));
+        let changes = running.map(|wanted| self.set_firewall(wanted)).collect::<Vec<_>>();
         stream::iter(changes).buffer_unordered(self.engine.limits.nodes.max(1)).try_collect().await
     }
 
-    async fn open_firewall(&self, wanted: &WantedMachine) -> Result<(), StepError> {
+    /// Closes the remaining masters to the address of a removed master, whose gateway needed them until its machine was gone.
+    pub(crate) async fn close_firewalls_to_removed_masters(
+        &self,
+        host_names: &[String],
+    ) -> Result<(), StepError> {
+        let spec = &self.desired.spec;
+        let last_removed = node::host_name_of(spec, NodeName::master(spec.cluster.masters + 1));
+        if !self.protection.required.firewall || !host_names.contains(&last_removed) {
+            return Ok(());
+        }
+        let masters = self.desired.masters().filter(|wanted| self.has_own_firewall(wanted));
+        try_join_all(masters.map(|wanted| self.set_firewall(wanted)).collect::<Vec<_>>()).await.map(drop)
+    }
+
+    fn has_own_firewall(&self, wanted: &WantedMachine) -> bool {
+        self.state_before(&wanted.host_name) == Some(&MachineState::Running)
+            && adopted::machine(&self.desired, self.observed, &wanted.node).is_none()
+    }
+
+    /// Gives a node the rules for the file's number of masters.
+    async fn set_firewall(&self, wanted: &WantedMachine) -> Result<(), StepError> {
         let change = async {
             let at = self.endpoint(&wanted.node)?;
             let configuration = node::render(

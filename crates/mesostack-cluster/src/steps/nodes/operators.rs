@@ -13,7 +13,7 @@ use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 use crate::{
     desired::WantedMachine,
     engine::StepError,
-    record::{OperatorList, TagKind},
+    record::{Entry, OperatorList, TagKind},
 };
 
 /// Time limit for one node.
@@ -65,7 +65,10 @@ impl StepKind for AdmitOperators {
         // The operators are recorded first, so that `status` names each node that an interrupted run has not reached.
         // The nodes' tags go too: they would be valid again if the file's change were undone after an interruption.
         let of_nodes = self.host_names.iter().map(|name| TagKind::AdmittedOperators.key_for(name));
-        let tags = list.tags();
+        let mut tags = list.tags();
+        if !self.removed.is_empty() && run.protection.has_secrets() {
+            tags.push(Entry::RemovedOperator.tag());
+        }
         run.update_tags(work, &tags, &of_nodes.collect::<Vec<_>>()).await?;
         run.update_tags(work, &tags, &run.record.keys(TagKind::Operator)).await?;
         // Agents are first, since the way to an agent can lead through a master that is about to refuse the key in use.

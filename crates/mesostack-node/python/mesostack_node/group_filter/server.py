@@ -2,11 +2,12 @@
 
 import http.client
 import json
+import re
 import select
 import socket
 import socketserver
 from contextlib import closing
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qsl, urlencode
@@ -87,8 +88,9 @@ class _Handler(http_server.SilentHandler):
         # HAProxy sets these headers.
         login, frontend = self.headers["X-Mesostack-Login"], self.headers["X-Mesostack-Frontend"]
         is_about_teams = frontend == "marathon" and request.path == settings.teams_path
-        if frontend == "marathon" and self.headers["X-Mesostack-Reads-Only"] == "1" and not is_about_teams:
-            return _without_variables(self._send(frontend, request))
+        is_about_agent = frontend == "mesos" and request.path.startswith("/agent/")
+        if self.headers["X-Mesostack-Reads-Only"] == "1" and not is_about_teams and not is_about_agent:
+            return self._read_without_variables(frontend, request)
         # For that path, HAProxy also passes the requests of logins that have no group.
         default = "/" if is_about_teams else None
         group = Group(resolve(json.loads(Path(settings.groups_file).read_text()).get(login, default)))
@@ -107,6 +109,17 @@ class _Handler(http_server.SilentHandler):
         if keep is None or reply.status != http.client.OK:
             return reply
         return _Reply(reply.status, reply.headers, json.dumps(keep(json.loads(reply.body.decode(errors="replace")))).encode())
+
+    def _read_without_variables(self, frontend: str, request: Request) -> _Reply:
+        """Asks for JSON also if the client wants a script, as the web interface of Mesos does."""
+        function = dict(request.query).get("jsonp") if frontend == "mesos" else None
+        if function is not None and not re.fullmatch(r"[\w.]+", function, re.ASCII):
+            raise RefusedError("The parameter jsonp has to be the name of a function.")
+        query = [(name, value) for name, value in request.query if name != "jsonp"]
+        reply = _without_variables(self._send(frontend, replace(request, query=query)))
+        if function is None or reply.status != http.client.OK:
+            return reply
+        return _Reply(reply.status, {"Content-Type": "text/javascript"}, b"%s(%s);" % (function.encode(), reply.body))
 
     def _about_teams(self, group: Group, own: Limits | None, request: Request) -> _Reply:
         """Lists the teams that the login can deploy to, or completes definitions."""

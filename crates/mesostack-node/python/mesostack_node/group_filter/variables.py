@@ -1,4 +1,4 @@
-"""The removal of the variables' values from Marathon's replies to a read-only login. Such values are often passwords."""
+"""The removal of the variables' values from the replies to a read-only login. Such values are often passwords."""
 
 from typing import Any
 

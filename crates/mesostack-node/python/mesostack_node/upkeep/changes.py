@@ -3,13 +3,13 @@
 The log is a row of numbered nodes with whole lines. A killed run can store lines twice, so the reader removes repetitions.
 """
 
-import shutil
+import json
 import subprocess
 from collections import deque
 from collections.abc import Iterable
 from pathlib import Path
 
-from .. import znodes
+from .. import files, znodes
 from ..zookeeper import Session
 from .settings import Changes
 
@@ -19,24 +19,36 @@ NODE_SIZE = 16_000
 KEPT_NODES = 128
 # More lines than these nodes can take.
 _MAX_LINES = 50_000
+_WORDS = 10
+# The characters of a line that are kept. Its last word is the path.
+_MAX_LINE = 400
 
 
 def copy_new(session: Session, access: tuple[bytes, bytes], settings: Changes) -> None:
     """Stores the lines that the journal has got since the last copy."""
-    cursor = Path(settings.cursor_file)
-    next_cursor = cursor.with_suffix(".next")
-    next_cursor.unlink(missing_ok=True)
-    if cursor.exists():
-        shutil.copyfile(cursor, next_cursor)
-    command = ["timeout", "60", "journalctl", "--quiet", "--output=cat", f"--cursor-file={next_cursor}", *settings.matches]
+    cursor_file = Path(settings.cursor_file)
+    copied = cursor = cursor_file.read_text() if cursor_file.exists() else ""
+    # With --after-cursor, older versions skip a new entry if the journal has lost the entry of the cursor.
+    start = [f"--cursor={copied}"] if copied else []
+    command = ["timeout", "60", "journalctl", "--quiet", "--output=json", "--output-fields=MESSAGE", *start, *settings.matches]
+    lines: deque[bytes] = deque(maxlen=_MAX_LINES)
     with subprocess.Popen(command, stdout=subprocess.PIPE) as journal:
-        lines = deque((line for line in journal.stdout or () if line.startswith(b"change ")), _MAX_LINES)
+        for entry in map(json.loads, journal.stdout or ()):
+            cursor, message = entry["__CURSOR"], entry.get("MESSAGE")
+            if cursor != copied and isinstance(message, str) and is_kept(message, settings.dry_runs):
+                lines.append(f"{message[:_MAX_LINE]}
+".encode())
     if journal.returncode:
         raise subprocess.CalledProcessError(journal.returncode, command)
     if lines:
         append(session, access, lines)
-    if next_cursor.exists():
-        next_cursor.replace(cursor)
+    files.write(cursor_file, cursor)
+
+
+def is_kept(line: str, dry_runs: list[str]) -> bool:
+    """Returns false for a request that has changed nothing, so that no login can displace the log by refused requests."""
+    words = line.split(" ")
+    return len(words) == _WORDS and words[0] == "change" and not words[2].startswith("4") and words[-1] not in dry_runs
 
 
 def append(session: Session, access: tuple[bytes, bytes], lines: Iterable[bytes]) -> None:

@@ -34,6 +34,8 @@ class MarathonHeap:
 class Changes:
     # The arguments with which journalctl selects the log of changes.
     matches: list[str]
+    # The paths of the requests that only check a definition.
+    dry_runs: list[str]
     # A file with the journal's last entry that ZooKeeper has.
     cursor_file: str
 

@@ -1,6 +1,10 @@
 //! The rules that write the gateway's log of the requests that change something. `actions/change_log.rs` reads that log.
 
-use crate::data::unit::Unit;
+use crate::data::{gateway::TEAMS_PATH, unit::Unit};
+
+/// Paths of the requests that only check a definition.
+pub(crate) const DRY_RUNS: [&str; 2] = [TEAMS_PATH, GROUPS_DRY_RUN];
+pub(crate) const GROUPS_DRY_RUN: &str = "/v2/groups?dryRun=true";
 
 /// Name in the journal of the lines that mesostack itself adds to the log.
 pub(crate) const OWN_IDENTIFIER: &str = "mesostack-change";

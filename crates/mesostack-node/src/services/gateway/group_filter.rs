@@ -38,6 +38,14 @@ pub(super) fn variables_rule() -> String {
     )
 }
 
+/// Rule of Mesos' frontend for the same purpose. These pages have the variables of custom executors, and Docker's parameters.
+pub(super) fn mesos_variables_rule() -> String {
+    let read_only = has_login(LoginKind::ReadOnly);
+    format!(
+        "    use_backend group-filter if {read_only} {{ path -m reg '^/(master/)?(state|frameworks|tasks)$' }} !{IS_JUDGED}\n"
+    )
+}
+
 /// Rule of Marathon's frontend that lets the filter complete the definitions of teams, for operators too.
 pub(super) fn teams_rule() -> String {
     format!("    use_backend group-filter if {{ path {TEAMS_PATH} }}\n")

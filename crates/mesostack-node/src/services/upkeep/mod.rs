@@ -37,7 +37,7 @@ pub(crate) const METRICS_FILE: &str = "/var/lib/prometheus/node-exporter/mesosta
 /// File that a master touches after a large deletion of Marathon's versions.
 pub(crate) const LARGE_DELETION_FILE: &str = "/var/lib/mesostack-versions-deleted";
 /// File with the last entry of a master's journal that the log of changes in ZooKeeper has.
-const CHANGES_CURSOR_FILE: &str = "/var/lib/mesostack-changes-copied";
+pub(crate) const CHANGES_CURSOR_FILE: &str = "/var/lib/mesostack-changes-copied";
 /// Marathon's default for its flag `zk_max_versions`.
 const DEFAULT_KEPT_VERSIONS: u32 = 50;
 /// Mesos' default for the agent's flag `gc_delay`.
@@ -83,6 +83,7 @@ struct MasterSettings {
 #[derive(Serialize)]
 struct Changes {
     matches: [String; 4],
+    dry_runs: [&'static str; 2],
     cursor_file: &'static str,
 }
 
@@ -162,13 +163,19 @@ fn master_settings(node: Inputs<'_>) -> MasterSettings {
             percent: 75,
             deployments: 1000,
         },
-        changes: Changes { matches: change_log::journal_matches(), cursor_file: CHANGES_CURSOR_FILE },
+        changes: Changes {
+            matches: change_log::journal_matches(),
+            dry_runs: change_log::DRY_RUNS,
+            cursor_file: CHANGES_CURSOR_FILE,
+        },
     }
 }
 
 /// Returns the script that copies a master's newest changes to ZooKeeper at once.
 pub(crate) fn copy_changes_script() -> String {
-    format!("cd {FOLDER} && {}", ON_MASTERS.command("settings.json changes"))
+    let missing = "the master has the programs of an earlier release, which keep no copy";
+    let check = format!("[ -e mesostack_node/upkeep/changes.py ] || {{ echo '{missing}' >&2; exit 1; }}");
+    format!("cd {FOLDER} || exit\n{check}\n{}", ON_MASTERS.command("settings.json changes"))
 }
 
 /// Part of the set-up script that starts the timer. A master's user-data lacks the service.

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use mesostack_cluster::{
-    Applied, ClusterChange, ExistingSnapshots, Observed, PlanOptions, Volumes, output::url_for_clients,
+    Applied, ClusterChange, ExistingSnapshots, Observed, OpenChoice, PlanOptions, Volumes,
+    output::url_for_clients,
 };
 use mesostack_config::{MARATHON_PORT, MESOS_PORT, lengthened};
 use mesostack_messages::counted;
@@ -146,19 +147,15 @@ pub(super) async fn print_outcome(
             run.print_note(&health_text(problems));
         }
     }
-    if !open_choices.is_empty() {
-        let lines = open_choices
-            .iter()
-            .map(|choice| {
-                format!(
-                    "
-{choice}"
-                )
-            })
-            .collect::<String>();
+    print_open_choices(run, open_choices);
+    Ok(if differs { Exit::Failed } else { Exit::Done })
+}
+
+pub(super) fn print_open_choices(run: &Run, choices: &[OpenChoice]) {
+    if !choices.is_empty() {
+        let lines = choices.iter().map(|choice| format!("\n{choice}")).collect::<String>();
         run.print_failure(&format!("all other work is done, and these choices are open:{lines}"));
     }
-    Ok(if differs { Exit::Failed } else { Exit::Done })
 }
 
 /// Returns the health problems of a cluster that matches the file. Returns `None` if the nodes cannot be asked.

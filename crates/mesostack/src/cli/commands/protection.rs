@@ -7,8 +7,13 @@ use mesostack_operations::commands::{
 };
 use serde_json::json;
 
+use mesostack_cluster::{discover, planner::open_choices};
+use mesostack_operations::{OBSERVE_TIMEOUT, local_conditions};
+
+use super::apply::print_open_choices;
 use crate::cli::{
     arguments::{OperationOptions, Rotate},
+    cluster::Cluster,
     run::Run,
     terminal::Terminal,
     usage::exit::Exit,
@@ -54,7 +59,15 @@ pub(super) async fn change(terminal: &Terminal<'_>, change: Change) -> miette::R
             run.print_result(&result, || done_text(change, goal))?;
         }
     }
-    Ok(Exit::Done)
+    if change != Change::ToFile || run.is_dry_run {
+        return Ok(Exit::Done);
+    }
+    let Cluster { client, desired, .. } = &terminal.cluster;
+    let reading = async { Ok(Box::pin(discover(client, desired)).await?) };
+    let observed = run.within(OBSERVE_TIMEOUT, reading).await?;
+    let choices = open_choices(desired, &observed, local_conditions(client, desired));
+    print_open_choices(run, &choices);
+    Ok(if choices.is_empty() { Exit::Done } else { Exit::Failed })
 }
 
 fn done_text(change: Change, goal: Goal) -> String {

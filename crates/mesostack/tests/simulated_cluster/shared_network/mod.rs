@@ -74,7 +74,6 @@ async fn a_cluster_is_encrypted_without_a_key_for_that_and_leaves_nothing() {
                 filtering == Filtering::None,
                 "{plan}"
             );
-            assert!(plan.to_string().contains("`data-server`"), "{plan}");
             cluster.apply(file).await;
             cluster.assert_encrypted(file).await;
             let tunnels = cluster.tunnels();

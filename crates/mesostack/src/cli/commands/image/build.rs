@@ -3,12 +3,13 @@
 use std::{fmt::Write, sync::Arc};
 
 use async_trait::async_trait;
-use cloudstack::Client;
+use cloudstack::{Client, resource::ListNetworks};
 use mesostack_cluster::{
-    Desired,
+    Desired, Obstacle, OpenChoice,
+    networks::shared::lets_neighbours_pose_as_nodes,
     planner::{LocalConditions, new_cluster_obstacles},
 };
-use mesostack_config::{BuildAccess, Document, Source, Spec, lengthened};
+use mesostack_config::{BuildAccess, Document, Risk, Source, Spec, lengthened};
 use mesostack_image::{
     Builder, Built, Error,
     build::{AskOperator, OnError, Options, Ssh},
@@ -186,12 +187,37 @@ fn text(built: &Built) -> String {
 }
 
 /// Refuses a build whose machine others could pose as, unless the file accepts that. An existing cluster keeps getting its updates.
-async fn check_first_machine(run: &Run, document: &Document, client: &Client) -> miette::Result<()> {
+pub(super) async fn check_first_machine(
+    run: &Run,
+    document: &Document,
+    client: &Client,
+) -> miette::Result<()> {
     let desired = Desired::of(&document.spec, None);
     let local = LocalConditions { api_lacks_tls: lacks_tls(client.endpoint()), lacks_key_for_backups: false };
-    if !local.api_lacks_tls && !document.spec.network.existing {
+    let of_build = run.within(OBSERVE_TIMEOUT, choice_of_own_network(client, &document.spec)).await?;
+    if !local.api_lacks_tls && !document.spec.network.existing && of_build.is_none() {
         return Ok(());
     }
     let observed = run.within(OBSERVE_TIMEOUT, observe_existing(client, &desired, &document.source)).await?;
-    check_obstacles(&new_cluster_obstacles(&desired, &observed, local), &document.source)
+    let mut obstacles = new_cluster_obstacles(&desired, &observed, local);
+    if obstacles.is_empty() && observed.is_new_cluster() {
+        obstacles.extend(
+            of_build.map(|choice| Obstacle::new("image.network", choice.message()).with_help(choice.help())),
+        );
+    }
+    check_obstacles(&obstacles, &document.source)
+}
+
+/// Returns the choice that `image.network` leaves open, if it names a network in which neighbours can serve the user-data.
+async fn choice_of_own_network(client: &Client, spec: &Spec) -> miette::Result<Option<OpenChoice>> {
+    let Some(name) = spec.image.network.as_ref().filter(|_| !spec.accepts(Risk::NeighboursCanPoseAsNodes))
+    else {
+        return Ok(None);
+    };
+    let networks = client.list(&ListNetworks::new()).await.context("could not list the networks")?;
+    let mut named =
+        networks.into_iter().filter(|network| network.name == *name || network.id.as_str() == name);
+    Ok(named
+        .find(lets_neighbours_pose_as_nodes)
+        .map(|network| OpenChoice::ForgingNeighbours { network: network.name }))
 }

@@ -60,6 +60,9 @@ async fn export(run: &Run, document: &Document, target: &Path) -> miette::Result
     let recipe = Recipe::of_spec(spec, None).await.context(FAILURE)?;
     let note_download = || run.print_note("with --download, this command needs no cloud");
     let client = connect(run, document).await.inspect_err(|_| note_download())?;
+    Box::pin(super::build::check_first_machine(run, document, &client))
+        .await
+        .inspect_err(|_| note_download())?;
     let journal = start_journal(run, "image packages", spec, &client);
     let builder =
         Builder { client, access: Arc::new(Ssh), listener: journal.listener(), stop: run.stop.clone() };

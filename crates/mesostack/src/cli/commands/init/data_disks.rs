@@ -23,7 +23,9 @@ pub(super) async fn choose(
     client: Option<&Client>,
     path: &Path,
 ) -> miette::Result<()> {
-    let is_proposed = !interview.is_import && interview.proposal.get(KEY).is_none();
+    // Agents with a range cannot have data disks.
+    let is_decided = [KEY, "cluster.max_agents"].iter().any(|key| interview.proposal.get(key).is_some());
+    let is_proposed = !interview.is_import && !is_decided;
     if is_proposed {
         interview.proposal.set(KEY, SIZE);
     }

@@ -63,6 +63,11 @@ pub(super) async fn choose(interview: &mut Interview<'_>, account: Account<'_>) 
                     if shared::lets_neighbours_pose_as_nodes(network) {
                         let choice = OpenChoice::ForgingNeighbours { network: network.name.clone() };
                         risks::require(interview, &choice).await?;
+                    } else if ["ingress.allow", "tasks.docker"]
+                        .iter()
+                        .all(|key| interview.proposal.get(key).is_none())
+                    {
+                        risks::require(interview, &OpenChoice::NamesFromRouter).await?;
                     }
                 }
                 None => set_range(interview, &chosen.details),
