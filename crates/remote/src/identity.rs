@@ -9,10 +9,7 @@ use std::{
     sync::Arc,
 };
 
-use russh::keys::{
-    HashAlg, PrivateKey, PublicKey, decode_secret_key,
-    ssh_key::{self, LineEnding},
-};
+use russh::keys::{HashAlg, PrivateKey, PublicKey, decode_secret_key, ssh_key::LineEnding};
 use secrecy::{ExposeSecret, SecretString};
 use zeroize::Zeroizing;
 
@@ -109,12 +106,6 @@ impl Identity {
             Ok(key) => Ok(Self { signer: Signer::Here(Arc::new(key)) }),
             Err(other) if other.to_string().contains(DSA_ALGORITHM) => Err(KeyError::Dsa { what }),
             Err(Keys::KeyIsEncrypted) => Err(KeyError::Encrypted { what }),
-            // The library refuses one in 512 keys for P-256: those whose number has less than 32 bytes.
-            Err(Keys::SshKey(ssh_key::Error::Encoding(ssh_key::encoding::Error::Length))) => {
-                let reason = "a part of it has an unusual length. If ssh can use the key, `ssh-keygen -p -m PEM -f FILE` \
-                              converts it to a format that works here too";
-                Err(KeyError::Unknown { what, reason: reason.to_owned() })
-            }
             Err(_) if passphrase.is_some() => Err(KeyError::WrongPassphrase { what }),
             Err(other) => Err(KeyError::Unknown { what, reason: other.to_string() }),
         }

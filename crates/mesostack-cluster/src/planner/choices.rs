@@ -34,13 +34,7 @@ pub fn open_choices(desired: &Desired, observed: &Observed, local: LocalConditio
     if local.api_lacks_tls {
         choices.push(OpenChoice::ApiWithoutTls);
     }
-    if let Some(shared) =
-        observed.shared_network.as_ref().filter(|shared| shared.lets_neighbours_pose_as_nodes)
-    {
-        choices.push(OpenChoice::ForgingNeighbours { network: shared.name.clone() });
-    } else if observed.shared_network.is_some() && asks_router_for_nodes(&desired.spec) {
-        choices.push(OpenChoice::NamesFromRouter);
-    }
+    choices.extend(of_neighbours(&desired.spec, observed));
     if local.lacks_key_for_backups {
         choices.push(OpenChoice::NoKeyForBackups);
     }
@@ -110,9 +104,15 @@ pub(crate) fn add_to(plan: &mut Plan, desired: &Desired, observed: &Observed, lo
     }
 }
 
-/// Returns true if tasks in bridge networks can run, and have no resolver that knows the nodes.
-fn asks_router_for_nodes(spec: &Spec) -> bool {
-    spec.ingress.is_none() && spec.tasks.as_ref().is_some_and(|tasks| tasks.docker)
+/// Returns the way in which a neighbour can pose as a node. There is none in other networks.
+fn of_neighbours(spec: &Spec, observed: &Observed) -> Option<OpenChoice> {
+    let shared = observed.shared_network.as_ref()?;
+    if shared.lets_neighbours_pose_as_nodes {
+        return Some(OpenChoice::ForgingNeighbours { network: shared.name.clone() });
+    }
+    // Only the ingress gives tasks in bridge networks a resolver that knows the nodes.
+    let has_bridges = spec.tasks.as_ref().is_some_and(|tasks| tasks.docker);
+    (has_bridges && spec.ingress.is_none()).then_some(OpenChoice::NamesFromRouter)
 }
 
 fn has_record(observed: &Observed) -> bool {

@@ -37,8 +37,9 @@ pub(super) fn obstacle_to_default(desired: &Desired, observed: &Observed) -> Opt
 
 /// Returns true if the command leaves the default policies of existing disks to `apply`. So a cloud that refuses them blocks no other
 /// work, and no repair records a default that the limits have no room for.
-fn leaves_default_to_apply(desired: &Desired) -> bool {
+fn leaves_default_to_apply(desired: &Desired, observed: &Observed) -> bool {
     desired.spec.has_default_snapshots
+        && !observed.is_new_cluster()
         && (desired.is_repair() || !desired.refits_snapshots())
         && *desired.restore() == Restore::default()
 }
@@ -51,7 +52,7 @@ pub(super) fn entry<'a>(
 ) -> Option<Entry<'a>> {
     let is_written = match observed.record().policies {
         RecordedPolicies::NeverApplied => {
-            !desired.spec.snapshots.is_empty() && !leaves_default_to_apply(desired)
+            !desired.spec.snapshots.is_empty() && !leaves_default_to_apply(desired, observed)
         }
         // The tag gets its numbers with the next machine, so that an unchanged cluster has an empty plan.
         RecordedPolicies::WithoutNumbers => !desired.is_repair() && !to_create.is_empty(),
@@ -100,7 +101,7 @@ fn add_lacking(desired: &Desired, observed: &Observed, plan: &mut Plan) {
         {
             continue;
         }
-        if leaves_default_to_apply(desired)
+        if leaves_default_to_apply(desired, observed)
             && (after.is_empty() || matches!(observed.record().policies, RecordedPolicies::NeverApplied))
         {
             continue;

@@ -54,11 +54,17 @@ pub(super) fn add_remarks(
 pub(super) fn add_drift(plan: &mut Plan) {
     let lacking = plan.remarks.iter().filter_map(|remark| match remark {
         Remark::OtherTaskFeatures { wanted, present, agents, .. }
-            if wanted.limits && !present.limits || wanted.docker && !present.docker => Some(agents),
+            if wanted.limits && !present.limits || wanted.docker && !present.docker =>
+        {
+            Some(agents)
+        }
         _ => None,
     });
     let lacking = Vec::from_iter(lacking.flatten().cloned());
     if plan.steps.is_empty() && !lacking.is_empty() {
-        plan.add_unresolved(format!("the image of {}", join_first_few(&lacking)), "it lacks a part of [tasks]");
+        plan.add_unresolved(
+            format!("the image of {}", join_first_few(&lacking)),
+            "it lacks a part of [tasks]",
+        );
     }
 }

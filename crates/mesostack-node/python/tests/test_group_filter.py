@@ -163,6 +163,8 @@ class Replies(unittest.TestCase):
             return {"groups": [{"apps": [app], "pods": [pod]}]}
 
         self.assertEqual(variables.hidden(reply("pass=word")), reply("(hidden)"))
+        of_mesos = {"executors": [{"command": {"environment": {"variables": [{"name": "A", "value": "password"}]}}}]}
+        self.assertNotIn("password", str(variables.hidden(of_mesos)))
 
     def test_lists_have_only_the_group(self) -> None:
         both = [{"id": "/shop/web"}, {"id": "/bank/web"}, {"id": "/shop"}]

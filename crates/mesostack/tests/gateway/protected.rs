@@ -138,13 +138,15 @@ async fn each_kind_of_login_has_its_requests_and_a_framework_keeps_its_own_name(
     cluster.wait_for_answer_to((MARATHON, &head), "marathon 0 0 bytes", "-").await;
     for (port, request, wanted) in [
         (MESOS, "GET /metrics/snapshot", "200 200 403"),
-        (MESOS, "GET /master/state", "200 200 403"),
+        (MESOS, "GET /master/state-summary", "200 200 403"),
         (MESOS, "GET /logging/toggle?level=3", "200 403 403"),
         (MESOS, "GET /files/read?path=/master/log", "200 403 403"),
         (MESOS, "POST /api/v1", "200 403 403"),
         (MESOS, "POST /api/v1/scheduler", "200 403 200"),
         (MARATHON, "GET /metrics", "200 200 403"),
         // These requests of a read-only login go to the group filter, which this test does not start.
+        (MESOS, "GET /master/state", "200 503 403"),
+        (MESOS, "GET /frameworks", "200 503 403"),
         (MARATHON, "GET /v2/apps", "200 503 403"),
         (MARATHON, "GET /metrics/../v2/apps", "200 503 403"),
         (MARATHON, "DELETE /v2/leader", "200 403 403"),

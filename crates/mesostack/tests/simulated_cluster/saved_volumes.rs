@@ -186,6 +186,8 @@ async fn status_names_an_agent_that_still_lacks_the_data_disk_of_its_group() {
         Inventory { desired, observed }.note_on_volume_placement()
     };
     assert_eq!(note(&mixed_file()).await, None);
-    let note = note(&mixed_file().replace("data_disk = 'none'\n", "")).await.expect("a note");
+    let with_disks = mixed_file().replace("data_disk = 'none'\n", "");
+    assert_eq!(note(&with_disks).await, None, "the group stays closed to volumes");
+    let note = note(&format!("risks.volumes_on_root_disks = true\n{with_disks}")).await.expect("a note");
     assert!(note.contains("root disk of agent-2."), "{note}");
 }

@@ -87,12 +87,9 @@ async fn keys_are_accepted_in_every_file_format() {
 }
 
 #[test]
-fn an_ecdsa_key_with_a_short_number_works_after_the_advised_conversion() {
+fn an_ecdsa_key_whose_number_has_less_than_32_bytes_is_read() {
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(&file, include_str!("short-ecdsa.key")).unwrap();
-    let error = Identity::load(file.path()).unwrap_err().to_string();
-    assert!(error.contains("ssh-keygen -p -m PEM"), "{error}");
-    keygen(file.path(), &["-p", "-m", "PEM", "-N", ""]);
     assert!(Identity::load(file.path()).unwrap().public_openssh().starts_with("ecdsa-sha2-nistp256 "));
 }
 

@@ -165,3 +165,30 @@ fn a_machine_in_a_further_range_of_a_shared_network_may_not_have_an_address_of_t
         assert!(plan.obstacles().iter().all(|obstacle| !obstacle.message.contains("172.16.0.7")), "{plan}");
     }
 }
+
+#[test]
+fn bridge_networks_in_a_shared_network_need_the_resolver_of_the_ingress_or_a_line() {
+    let mut observed = empty_zone(&desired(1, 1));
+    observed.shared_network = Some(SharedNetwork {
+        id: Id::from("shared"),
+        range: "198.19.0.0/24".parse().expect("a range"),
+        name: "shared".to_owned(),
+        has_security_groups: true,
+        lets_neighbours_pose_as_nodes: false,
+        groups: Default::default(),
+        admits_members: false,
+        machine_addresses: Default::default(),
+        machines_in_other_groups: Vec::new(),
+    });
+    for (sections, is_open) in [
+        ("", false),
+        ("[tasks]", true),
+        ("[tasks]\ndocker = false", false),
+        ("[tasks]\n[ingress]\nallow = ['192.0.2.1']", false),
+        ("[tasks]\n[risks]\nneighbours_can_pose_as_nodes = true", false),
+    ] {
+        let desired = crate::test_model::desired_from_toml(sections, "'192.0.2.1'");
+        let choices = open_choices(&desired, &observed, LocalConditions::default());
+        assert_eq!(choices.contains(&crate::OpenChoice::NamesFromRouter), is_open, "{sections}");
+    }
+}

@@ -36,8 +36,7 @@ def copy_new(session: Session, access: tuple[bytes, bytes], settings: Changes) -
         for entry in map(json.loads, journal.stdout or ()):
             cursor, message = entry["__CURSOR"], entry.get("MESSAGE")
             if cursor != copied and isinstance(message, str) and is_kept(message, settings.dry_runs):
-                lines.append(f"{message[:_MAX_LINE]}
-".encode())
+                lines.append(f"{message[:_MAX_LINE]}\n".encode())
     if journal.returncode:
         raise subprocess.CalledProcessError(journal.returncode, command)
     if lines:

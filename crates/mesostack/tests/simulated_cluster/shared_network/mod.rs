@@ -106,17 +106,6 @@ async fn a_plan_warns_of_a_source_that_has_the_neighbours() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_plan_warns_of_bridge_networks_without_a_resolver() {
-    let cluster = TestCluster::shared(Filtering::SecurityGroups, false).await;
-    for (sections, warns) in
-        [("", false), ("[tasks]\n", true), ("[tasks]\n[ingress]\nallow = ['192.0.2.1']\n", false)]
-    {
-        let (plan, ..) = cluster.plan(&cluster.client(), shared_file(1, 1) + sections).await;
-        assert_eq!(plan.to_string().contains("can give these names to its machines"), warns, "{plan}");
-    }
-}
-
-#[tokio::test(start_paused = true)]
 async fn a_new_machine_admits_only_the_operators_from_its_first_boot() {
     let cluster = TestCluster::shared(Filtering::None, false).await;
     cluster.apply(shared_file(1, 1)).await;
