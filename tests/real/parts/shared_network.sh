@@ -217,8 +217,12 @@ change_own_address() {
     echo 'not the token of the machine' >"/dev/udp/$(machine_address_of master-1)/22"
     check "a wrong token admits nobody" ends_with 124 '' timeout 3 bash -c ": </dev/tcp/$(machine_address_of master-1)/22"
     sed -i "0,/^allow = .*/s//allow = [\"$old\", \"$new\"]/" mesostack.toml
-    check "apply gets in with the API keys" ends_with 0 'admitted by 5 of 5 nodes' mesostack apply --yes
+    check "apply gets in with the API keys" ends_with 0 'admitted by 2 of 2 nodes' mesostack apply --yes
     check "audit" mesostack audit
+    sed -i "0,/^allow = .*/s//allow = [\"$new\"]/" mesostack.toml
+    check "a second apply removes the earlier address" mesostack apply --yes
+    check "an application answers" mesostack verify
+    check "destroy" mesostack destroy --yes
     ip route replace "${route[@]}" src "$old"
     ip address delete "$new/32" dev "$device"
 }
@@ -226,7 +230,6 @@ change_own_address() {
 live_in_shared_network() {
     local rows='' failures stranger_id
     create_in_shared_network "$1"
-    change_own_address
     upgrade_in_shared_network
     lose_master_to_stranger
     check "a master and an agent return after a reboot" eval 'reboots master-2 && reboots agent-1'
@@ -243,3 +246,14 @@ live_in_shared_network() {
 
 part_shared_network() { live_in_shared_network --shared-network; }
 part_security_groups() { live_in_shared_network --security-groups; }
+
+part_changed_address() {
+    local kind
+    for kind in --shared-network --security-groups; do
+        start_shared_zone "$kind"
+        SHARED_NETWORK=yes write_file 1 1 "${in_containers[@]}"
+        need "image build" build_image "$program"
+        need "apply" mesostack apply --yes
+        change_own_address
+    done
+}

@@ -1,6 +1,7 @@
 //! Problems that prevent a plan.
 
 use super::*;
+use crate::planner::{LocalConditions, open_choices};
 
 #[test]
 fn obstacles_are_reported_and_no_step_is_planned() {
@@ -187,7 +188,7 @@ fn bridge_networks_in_a_shared_network_need_the_resolver_of_the_ingress_or_a_lin
         ("[tasks]\n[ingress]\nallow = ['192.0.2.1']", false),
         ("[tasks]\n[risks]\nneighbours_can_pose_as_nodes = true", false),
     ] {
-        let desired = crate::test_model::desired_from_toml(sections, "'192.0.2.1'");
+        let desired = desired_from_toml(sections, "'192.0.2.1'");
         let choices = open_choices(&desired, &observed, LocalConditions::default());
         assert_eq!(choices.contains(&crate::OpenChoice::NamesFromRouter), is_open, "{sections}");
     }
