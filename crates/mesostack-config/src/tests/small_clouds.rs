@@ -18,6 +18,16 @@ fn a_group_inherits_a_custom_size_only_with_the_offering() {
 }
 
 #[test]
+fn nodes_encrypt_their_traffic_wherever_other_machines_can_be() {
+    for (network, is_encrypted) in
+        [("", false), ("existing = true", true), ("existing = true\nvpc = 'v'", true)]
+    {
+        let spec = accepted(&format!("{MINIMAL}[network]\nname = 'n'\n{network}\n")).spec;
+        assert_eq!(spec.security.measures.encryption, is_encrypted, "{network}");
+    }
+}
+
+#[test]
 fn wrong_values_are_refused_at_their_lines() {
     for (section, key, value, what) in [
         ("cluster", "master_processors", "0", "whole number from 1"),

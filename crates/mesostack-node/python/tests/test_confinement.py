@@ -3,7 +3,6 @@
 import json
 import os
 import subprocess
-import sys
 import tempfile
 import unittest
 from dataclasses import asdict
@@ -17,6 +16,8 @@ from mesostack_node.confinement.settings import Settings
 from mesostack_node.teams import Team, User
 
 PACKAGE = Path(__file__).resolve().parents[1]
+# The Python of nodes. The program imports modules as the task's user, who cannot read a Python in root's home.
+PYTHON = "/usr/bin/python3"
 SHOP = 2001
 RUN = "frameworks/F/executors/shop_web.1/runs/R"
 
@@ -48,7 +49,7 @@ class Processes(Agent):
         (self.root / "settings.json").write_text(json.dumps(asdict(self.settings)))
 
     def run_program(self, arguments: list[str], variables: dict[str, str]) -> subprocess.CompletedProcess[str]:
-        command = [sys.executable, "-B", "-m", "mesostack_node.confinement", str(self.root / "settings.json"), *arguments]
+        command = [PYTHON, "-B", "-m", "mesostack_node.confinement", str(self.root / "settings.json"), *arguments]
         return subprocess.run(command, cwd=PACKAGE, env=variables, capture_output=True, text=True, timeout=60)
 
     def task_prints(self, script: str, **variables: str) -> str:

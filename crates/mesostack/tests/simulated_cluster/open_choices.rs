@@ -250,6 +250,23 @@ async fn the_removal_of_an_operator_is_an_open_choice_until_the_revocation() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_cloud_without_snapshots_of_running_machines_needs_the_line_for_none() {
+    let cluster = TestCluster::for_operations(stock_settings()).await;
+    let setting = [("name", "kvm.snapshot.enabled"), ("value", "false")];
+    let admin = cluster.client_for_account("admin");
+    admin.raw("updateConfiguration", cloudstack::Effect::Write, &setting).await.expect("a setting");
+    let refused = cluster.plan_of_apply(&file_with_disks(1)).await.obstacles()[0].with_its_help();
+    assert!(
+        refused.contains("kvm.snapshot.enabled") && refused.ends_with("`daily = 0` into [snapshots]"),
+        "{refused}"
+    );
+    assert_eq!(
+        cluster.open_after_apply(&(file_with_disks(1) + "[snapshots]\ndaily = 0\n")).await.unwrap(),
+        []
+    );
+}
+
+#[tokio::test(start_paused = true)]
 async fn daily_snapshots_leave_room_for_backups_within_the_stock_limit() {
     let limits = Limits { snapshots: 20, ..stock_settings().limits };
     let cluster = TestCluster::for_operations(ZoneConfig { limits, ..stock_settings() }).await;
