@@ -98,7 +98,7 @@ on_masters_and_agent() {
     local node
     for node in master-{1,2,3} agent-1; do mesostack ssh "$node" -- "$@" </dev/null || return; done
 }
-runs_cron_entry() { copy_to_cron && cron_entry "$1"; }
+runs_cron_entry() { mkdir -p cron && cp -r mesostack.toml key certificates cron/ && cron_entry "$1"; }
 
 runs_no_task_as_root() {
     write_file 3 1 "${in_containers[@]}"
