@@ -12,6 +12,8 @@ block() { awk -v start="\`\`\`$1" '/^```/ { inside = $0 == start; next } inside'
 fail() { echo "$1" >&2 && exit 99; }
 
 entry=$(block cron | grep "mesostack $2 " | cut -d' ' -f6-)
+# The guide says so for a cluster without data disks.
+grep -q data_disk mesostack.toml || entry=${entry/ --snapshots --keep 2/}
 [[ $entry != *%* ]] || fail "cron would end the entry at its percent sign"
 mkdir -p .cargo/bin
 ln -sfn "$program" .cargo/bin/mesostack
