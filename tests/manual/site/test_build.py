@@ -98,7 +98,7 @@ class Build(unittest.TestCase):
             self.assertIn('href="../files/examples/small.toml.html"', page)
             self.assertIn(">agents<", self.read("files/examples/small.toml.html"))
         with self.subTest("the search leads to the row of a key"):
-            self.assertIn('"row-cluster-max_agents", "[cluster]: max_agents"', self.read("searchindex.js"))
+            self.assertIn('"row-cluster-max_agents","[cluster]: max_agents"', self.read("searchindex.js"))
             self.assertIn('id="row-cluster-max_agents"', self.read("docs/keys.html"))
 
     def test_each_broken_link_is_named_with_its_line(self) -> None:
