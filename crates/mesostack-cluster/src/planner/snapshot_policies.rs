@@ -51,15 +51,15 @@ pub(super) fn entry<'a>(
     to_create: &[&WantedMachine],
 ) -> Option<Entry<'a>> {
     let is_written = match observed.record().policies {
-        RecordedPolicies::NeverApplied => {
-            !desired.spec.snapshots.is_empty() && !leaves_default_to_apply(desired, observed)
-        }
+        RecordedPolicies::NeverApplied => !desired.spec.snapshots.is_empty(),
         // The tag gets its numbers with the next machine, so that an unchanged cluster has an empty plan.
         RecordedPolicies::WithoutNumbers => !desired.is_repair() && !to_create.is_empty(),
         RecordedPolicies::Known(_) => !desired.is_repair(),
     };
-    (is_written && obstacle_to_default(desired, observed).is_none())
-        .then_some(Entry::SnapshotPolicies(&desired.spec.snapshots))
+    (is_written
+        && !leaves_default_to_apply(desired, observed)
+        && obstacle_to_default(desired, observed).is_none())
+    .then_some(Entry::SnapshotPolicies(&desired.spec.snapshots))
 }
 
 /// Adds the steps for policies to a plan that has the steps for disks, or the obstacles to these policies.
@@ -68,6 +68,8 @@ pub(super) fn add_steps(desired: &Desired, observed: &Observed, plan: &mut Plan)
     if !desired.spec.snapshots.is_empty() && !is_open_choice {
         add_lacking(desired, observed, plan);
     }
+    // A disk keeps its earlier policies until it gets the default one.
+    let keeps_policies = is_open_choice || leaves_default_to_apply(desired, observed);
     if plan.obstacles.is_empty() && !desired.is_repair() {
         insert_deletions(observed, plan, |agent, disk, policy| {
             // A restore deletes all policies of the disk that it replaces.
@@ -76,7 +78,7 @@ pub(super) fn add_steps(desired: &Desired, observed: &Observed, plan: &mut Plan)
             }
             let is_used =
                 desired.machine(agent).is_some() && observed.data_disks.by_agent.get(agent) == Some(disk);
-            !is_used || !is_open_choice && !desired.spec.snapshots.contains_key(&policy.interval)
+            !is_used || !keeps_policies && !desired.spec.snapshots.contains_key(&policy.interval)
         });
     }
 }

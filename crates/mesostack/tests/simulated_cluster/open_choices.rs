@@ -217,7 +217,7 @@ async fn a_group_stays_closed_to_volumes_until_its_agents_have_their_new_disks()
 
 #[tokio::test(start_paused = true)]
 async fn only_apply_gives_existing_disks_the_default_snapshots() {
-    let cluster = TestCluster::running(&(file_with_disks(1) + "[snapshots]\ndaily = 0\n")).await;
+    let cluster = TestCluster::running(&(file_with_disks(1) + "[snapshots]\nweekly = 4\n")).await;
     cluster
         .protect(
             &TestCommand::of(&cluster),
@@ -226,7 +226,7 @@ async fn only_apply_gives_existing_disks_the_default_snapshots() {
             Change::NewPasswords { all: false },
         )
         .await;
-    assert!(cluster.kept_snapshots().await.is_empty());
+    assert_eq!(cluster.kept_snapshots().await, [4]);
     assert_eq!(cluster.open_after_apply(&file_with_disks(1)).await.unwrap(), []);
     assert_eq!(cluster.kept_snapshots().await, [3]);
 }

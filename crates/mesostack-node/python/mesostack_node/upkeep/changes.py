@@ -47,7 +47,10 @@ def copy_new(session: Session, access: tuple[bytes, bytes], settings: Changes) -
 def is_kept(line: str, dry_runs: list[str]) -> bool:
     """Returns false for a request that has changed nothing, so that no login can displace the log by refused requests."""
     words = line.split(" ")
-    return len(words) == _WORDS and words[0] == "change" and not words[2].startswith("4") and words[-1] not in dry_runs
+    if len(words) != _WORDS or words[0] != "change":
+        return False
+    is_dry_run = words[-1] in dry_runs and words[-2] != "DELETE"
+    return not words[2].startswith("4") and not is_dry_run
 
 
 def append(session: Session, access: tuple[bytes, bytes], lines: Iterable[bytes]) -> None:
