@@ -46,8 +46,9 @@ impl Transport for BusyMachine {
     }
 }
 
+/// Returns a file without the default policy, which would add snapshots at some times of the day.
 fn large_file() -> String {
-    file_with_disks(4).replace("10GB", "100GB")
+    file_with_disks(4).replace("10GB", "100GB") + "[snapshots]\ndaily = 0\n"
 }
 
 /// Returns a cluster with CloudStack's default limits, except for the primary storage that the disks themselves need.
@@ -85,7 +86,7 @@ async fn a_backup_fails_and_names_the_limit_if_the_data_does_not_fit() {
 async fn a_backup_that_waits_for_room_lets_the_snapshots_of_policies_pass() {
     for snapshot_method in [SnapshotMethod::Direct, SnapshotMethod::Staged] {
         let cluster = with_large_disks(5).await;
-        let file = &(large_file() + "[snapshots]\nhourly = 1\n");
+        let file = &(large_file() + "hourly = 1\n");
         cluster.zone.set_storage(Storage { snapshot_method, ..cluster.zone.storage() });
         cluster.apply(file).await;
         cluster.wait_for_minute(11).await;
