@@ -29,9 +29,10 @@ test | test-long)
     ;;
 # For tests with real Mesos: registries, images, an archive of packages and an ACME authority. QEMU gives an agent its own kernel.
 # dosfstools, fdisk and qemu-utils make a disk image. age reads an encrypted backup. tinyproxy is for `network.proxy`.
+# libnss3-tools gives the browser a certificate.
 real)
-    packages+=(age apt-utils docker-registry dosfstools fdisk gnupg jq openssl pebble perl prometheus python3 qemu-system-x86 qemu-utils
-        skopeo python3-tomlkit tcpdump time tinyproxy-bin umoci wrk xz-utils)
+    packages+=(age apt-utils docker-registry dosfstools fdisk gnupg jq libnss3-tools openssl pebble perl prometheus python3 qemu-system-x86
+        qemu-utils skopeo python3-tomlkit tcpdump time tinyproxy-bin umoci wrk xz-utils)
     ;;
 *) echo "usage: $0 demo|test|test-long|real|site|zone-packages" >&2 && exit 64 ;;
 esac
@@ -96,12 +97,12 @@ set_up_packages() {
     fi
 }
 
-# A browser for the test of the zone's page, which is skipped without one. On Ubuntu it is a snap, which needs a running
-# snapd, so the test is skipped there too.
+# A browser for the tests of the zone's page and of the cluster's certificate, which are skipped without one. On Ubuntu it is a snap,
+# which needs a running snapd, so these tests are skipped there too.
 set_up_browser() {
-    [ "$purpose" = test-long ] && grep -qx 'ID=debian' /etc/os-release 2>/dev/null || return 0
+    [[ $purpose == test-long || $purpose == real ]] && grep -qx 'ID=debian' /etc/os-release 2>/dev/null || return 0
     [ ! -x /usr/bin/chromium ] && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null || return 0
-    install_packages chromium || say "no chromium: the test of the zone's page is left out"
+    install_packages chromium || say "no chromium: the tests with a browser are left out"
 }
 
 wanted_rust() { sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml; }

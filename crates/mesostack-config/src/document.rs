@@ -311,7 +311,7 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
         security,
         accepted_risks,
         safe_defaults: super::SafeDefault::of_new_cluster(),
-        groups_awaiting_disks: Default::default(),
+        awaited_disks: Default::default(),
         tasks,
         daemons,
         ingress,

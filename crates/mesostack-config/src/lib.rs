@@ -116,7 +116,7 @@ pub use self::{
     proxy::Proxy,
     public_keys::{parse as parse_public_keys, public_key_format_problem},
     risks::Risk,
-    safe_defaults::{SafeDefault, UNPRIVILEGED_USER},
+    safe_defaults::{AwaitedDisks, SafeDefault, UNPRIVILEGED_USER},
     security::{Measures, Security},
     settings::{Setting, without_passwords},
     shared_network::{AdmittedSources, SharedNetwork},
@@ -164,8 +164,8 @@ pub struct Spec {
     pub accepted_risks: BTreeSet<Risk>,
     /// The safe defaults of a new cluster, until the cloud has been read. An existing cluster has those of its record.
     pub safe_defaults: BTreeSet<SafeDefault>,
-    /// The groups in which an agent is older than the file's data disks, once the cloud has been read. `None` is the agents without a group.
-    pub groups_awaiting_disks: BTreeSet<Option<String>>,
+    /// Empty until the cloud has been read.
+    pub awaited_disks: AwaitedDisks,
     /// `[tasks]`: limits, Docker, the tasks' user and Marathon's role. `None` if the file has no such section.
     pub tasks: Option<Tasks>,
     /// `[heap]` and `[environment]`: settings of the daemons' processes.

@@ -16,10 +16,11 @@ pub enum Risk {
     TaskUsersWithSystemRights,
     RemovedOperatorsKnowPasswords,
     DeployLoginsCanBecomeRoot,
+    ReadOnlyLoginsSeeVariables,
 }
 
 impl Risk {
-    const ALL: [Self; 9] = [
+    const ALL: [Self; 10] = [
         Self::ApiWithoutTls,
         Self::NeighboursCanPoseAsNodes,
         Self::UnencryptedBackups,
@@ -29,6 +30,7 @@ impl Risk {
         Self::TaskUsersWithSystemRights,
         Self::RemovedOperatorsKnowPasswords,
         Self::DeployLoginsCanBecomeRoot,
+        Self::ReadOnlyLoginsSeeVariables,
     ];
 
     /// Returns the key in the section.
@@ -43,6 +45,7 @@ impl Risk {
             Self::TaskUsersWithSystemRights => "task_users_with_system_rights",
             Self::RemovedOperatorsKnowPasswords => "removed_operators_know_passwords",
             Self::DeployLoginsCanBecomeRoot => "deploy_logins_can_become_root",
+            Self::ReadOnlyLoginsSeeVariables => "read_only_logins_see_variables",
         }
     }
 

@@ -16,14 +16,26 @@ pub enum SafeDefault {
     UnprivilegedNewApplications,
     /// Marathon creates no persistent volume on a root disk, except for a cache.
     ClosedRootDisks,
+    /// Read-only logins do not get the values of variables.
+    HiddenVariables,
+    /// Each login for deployments has a team's limits, or was added with `--may-become-root`.
+    ConfinedLogins,
 }
 
 impl SafeDefault {
-    const ALL: [Self; 3] =
-        [Self::UnprivilegedTasks, Self::UnprivilegedNewApplications, Self::ClosedRootDisks];
+    const ALL: [Self; 5] = [
+        Self::UnprivilegedTasks,
+        Self::UnprivilegedNewApplications,
+        Self::ClosedRootDisks,
+        Self::HiddenVariables,
+        Self::ConfinedLogins,
+    ];
+
+    /// The defaults that only named logins notice.
+    pub const OF_LOGINS: [Self; 2] = [Self::HiddenVariables, Self::ConfinedLogins];
 
     pub fn of_new_cluster() -> BTreeSet<Self> {
-        [Self::UnprivilegedTasks, Self::ClosedRootDisks].into()
+        [Self::UnprivilegedTasks, Self::ClosedRootDisks].into_iter().chain(Self::OF_LOGINS).collect()
     }
 
     /// Returns the name in tags and in backups.
@@ -32,12 +44,22 @@ impl SafeDefault {
             Self::UnprivilegedTasks => "unprivileged-tasks",
             Self::UnprivilegedNewApplications => "unprivileged-new-applications",
             Self::ClosedRootDisks => "closed-root-disks",
+            Self::HiddenVariables => "hidden-variables",
+            Self::ConfinedLogins => "confined-logins",
         }
     }
 
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|default| default.name() == name)
     }
+}
+
+/// The agents whose machines are older than the data disks of their group.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct AwaitedDisks {
+    pub host_names: Vec<String>,
+    /// True if there are such agents, and no other agent gets a data disk.
+    pub are_all_disks: bool,
 }
 
 impl Spec {
@@ -50,6 +72,12 @@ impl Spec {
     /// Returns true if Marathon's tasks run as root, although the file does not say so.
     pub fn has_unasked_root(&self) -> bool {
         self.named_task_user().is_none() && !self.safe_defaults.contains(&SafeDefault::UnprivilegedTasks)
+    }
+
+    /// Returns true if read-only logins do not get the values of variables.
+    pub fn hides_variables(&self) -> bool {
+        self.safe_defaults.contains(&SafeDefault::HiddenVariables)
+            && !self.accepts(Risk::ReadOnlyLoginsSeeVariables)
     }
 
     /// Returns true if only the volumes of caches may be created on root disks.

@@ -10,6 +10,7 @@ pub mod backup_keys;
 mod certificates;
 pub mod change;
 pub mod commands;
+mod earlier_logins;
 mod error;
 mod health;
 pub mod inventory;

@@ -11,7 +11,7 @@ use mesostack_config::{Risk, lengthened};
 use mesostack_messages::first_few;
 use mesostack_node::{
     DEFAULT_ROLE, MARATHON_TIMEOUT, host_name, marathon_role,
-    volume_placement::{groups_closed_to_volumes, has_cache_volumes},
+    volume_placement::{ClosedAgents, has_cache_volumes},
 };
 use tokio::time::{Instant, sleep};
 
@@ -44,13 +44,13 @@ impl Inventory<'_> {
     pub fn note_on_volume_placement(self) -> Option<String> {
         let Self { desired, observed } = self;
         let desired = &desired.clone().with_safe_defaults(observed);
-        let closed = groups_closed_to_volumes(desired.spec());
+        let closed = ClosedAgents::of(desired.spec());
         let agents = desired.agents(observed);
         let (with_disk, mut without): (Vec<_>, Vec<_>) = agents
             .iter()
             .filter(|agent| observed.is_in_service(&host_name(desired.spec(), agent)))
             .partition(|agent| observed.record().node(&host_name(desired.spec(), agent)).data_disk.is_some());
-        without.retain(|agent| !closed.contains(&agent.group.as_deref()));
+        without.retain(|agent| !closed.contains(&host_name(desired.spec(), agent), agent.group.as_deref()));
         let names = Vec::from_iter(without.iter().map(|agent| agent.name()));
         let is_due_disk = without
             .iter()

@@ -7,6 +7,7 @@ write_cron_file() {
     for name in $1; do list+="${list:+, }$name = \"$(cat "$name.pub")\""; done
     write_file 3 1 'agent_data_disk = "2GB"' "${@:2}" '[mesos.agent]' 'resources = { mem = "1GB" }' '[tasks]' 'limits = false' 'docker = false'
     sed -i "/^\[access\]\$/a operators = { $list }" mesostack.toml
+    accept_risk removed_operators_know_passwords
 }
 
 copy_to_cron() { mkdir -p cron && cp -r mesostack.toml key key.pub certificates cron/; }

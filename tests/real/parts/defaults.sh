@@ -3,10 +3,11 @@
 
 as_nobody='del(.user)'
 task_user_is() { prints "$2" mesostack apps exec "$1" -- whoami; }
-deploy_small() { write_small "$1" 'exec sleep infinity' "{id: \"/\(\$id)\"} | ${2:-.}" && mesostack apps deploy "$1.json"; }
+deploy_small_by() { write_small "$2" 'exec sleep infinity' "{id: \"/\(\$id)\"} | ${3:-.}" && "$1" apps deploy "$2.json"; }
+deploy_small() { deploy_small_by mesostack "$@"; }
 keepers_agent() { mesostack apps show "/v/$1" --json | jq -er '.volumes[0].agent | ltrimstr("mesos-")'; }
 has_daily_snapshot() { mesostack apps show /v/db --json | jq -e '.volumes[0].state == "saved"'; }
-has_no_volumes() { marathon /v2/tasks | jq -e '[.tasks[].localVolumes // [] | .[]] == []'; }
+apps_with_volumes() { marathon /v2/tasks | jq -c '[.tasks[] | select(.localVolumes | length > 0).appId]'; }
 destroy_with_data() { mesostack destroy --yes --destroy-volumes --delete-data-disks --delete-snapshots; }
 
 # Writes the file of `init`, with the connection and the packages of the test's own file.
@@ -16,6 +17,30 @@ write_file_of_init() {
     mapfile -t settings < <(sed -nE 's/^(api_url|command|zone) = /--set=cloud.\1=/p; s/^(allow|private_key) = /--set=access.\1=/p
         s/^(packages|files) = /--set=image.\1=/p; s/^(masters|agents) = /--set=cluster.\1=/p' mesostack.toml)
     mesostack init --yes --force "${settings[@]}"
+}
+
+# browse AUTHORITY URL: prints the page that Chromium shows if it trusts this certificate. Only bank.example has an address.
+browse() {
+    local home=$PWD/browser own=${marathon_url#*//}
+    rm -rf "$home" && mkdir -p "$home/.pki/nssdb" && certutil -d "sql:$home/.pki/nssdb" -A -t C,, -n cluster -i "$1" || return
+    HOME=$home timeout 60 chromium --headless --no-sandbox --no-proxy-server --disable-background-networking --dump-dom \
+        --host-resolver-rules="MAP bank.example 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE ${own%:*}" "$2" 2>&1
+}
+
+trusts_only_own_names() {
+    local server foreign=https://bank.example:$((9800 + number))/ password
+    command -v chromium >/dev/null || { note "no chromium: the certificate is not tried in a browser" && return; }
+    in_machine master-1 cat /etc/mesostack/secrets.json | jq -r '.authority | .certificate, .private_key' >signer.pem
+    openssl x509 -in signer.pem -out unconstrained.pem
+    openssl req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=bank.example -addext subjectAltName=DNS:bank.example \
+        -addext basicConstraints=CA:FALSE -CA signer.pem -CAkey signer.pem -keyout bank.key -out bank.pem 2>/dev/null
+    timeout 200 openssl s_server -quiet -www -accept "127.0.0.1:$((9800 + number))" -cert bank.pem -key bank.key &
+    server=$!
+    check "the certificate of 0.1.8 lets the cluster's key pose as a foreign site" ends_with 0 s_server browse unconstrained.pem "$foreign"
+    check "Chromium refuses that site with today's certificate" ends_with 0 ERR_CERT browse cluster.pem "$foreign"
+    kill "$server"
+    password=$(cat viewer.password)
+    check "Chromium accepts the cluster" ends_with 0 pong browse cluster.pem "https://viewer:$password@${marathon_url#*//}/ping"
 }
 
 saves_database_of_init() {
@@ -33,6 +58,11 @@ saves_database_of_init() {
     change=".constraints = [[\"hostname\", \"CLUSTER\", \"mesos-$agent\"]]" need "SQLite on the same agent" and_has_rows start database
 
     need "a read-only login" mesostack credentials add viewer --kind read-only --login-file viewer.login --curl viewer.curl --yes
+    mesostack credentials --login viewer --password viewer.password >printed.txt 2>&1
+    check "a password that goes to a file is not printed" says_not "$(cat viewer.password)" cat printed.txt
+    trusts_only_own_names
+    check "a login that could become root needs its option" ends_with 1 --may-become-root \
+        mesostack credentials add ci --kind deploy --group /v --yes
     check "it lists the applications" ends_with 0 /v/db mesostack apps --login-file viewer.login
     check "it gets no value of a variable" ends_with 0 '"PASSWORD": "(hidden)"' mesostack apps --login-file viewer.login show /v/db --definition
     for path in /v2/apps /v2/groups; do
@@ -61,10 +91,21 @@ refuses_volumes_on_root_disks() {
     check "apps deploy refuses a volume" ends_with 1 "no agent has a data disk" deploy_keeper root "$as_nobody | $on_first"
     need "Marathon gets that definition" marathon /v2/apps -d @root.json
     check "a task without a volume runs" deploy_small later
-    check "Marathon has created no volume" has_no_volumes
+    check "Marathon has created no volume" prints '[]' apps_with_volumes
     check "a cache runs" deploy_keeper cache "$as_nobody"' | .labels.MESOSTACK_VOLUMES = "cache"'
     check "verify" mesostack verify
+    opens_only_agents_with_disks
     check "destroy" destroy_with_data
+}
+
+# The definition /v/root still waits for its volume on agent-1.
+opens_only_agents_with_disks() {
+    need "the cache is removed" remove_keeper cache
+    write_file 1 2 'agent_data_disk = "2GB"' "${in_containers[@]}" '[tasks]' 'limits = false' 'docker = false'
+    check "apply names the agent without its disk" ends_with 1 "can land on mesos-agent-1" mesostack apply --yes
+    check "a new volume" deploy_keeper later "$as_nobody"
+    check "it is on the new agent" prints agent-2 keepers_agent later
+    check "the older agent has no volume" prints '["/v/later"]' apps_with_volumes
 }
 
 # keeps_strangers_out COMMAND…: no server of ZooKeeper lists Marathon's data for an agent without a login during the command.
@@ -120,8 +161,7 @@ keeps_root_of_released_cluster() {
     need "image build" build_image "$RELEASED"
     need "apply of the smallest file by the released program" "$RELEASED" apply --yes
     log_in
-    write_small early 'exec sleep infinity' '{id: "/early"}'
-    need "an application by the released program" "$RELEASED" apps deploy early.json
+    need "an application by the released program" deploy_small_by "$RELEASED" early
     need "a web server" runs web
     tasks=$(all_task_ids)
     check "apply names the open choice" task_answers_during ends_with 1 'mesos_user = "root"' mesostack apply --yes
@@ -153,13 +193,18 @@ keeps_volumes_of_released_cluster() {
     write_keeper early "$as_nobody"
     need "a volume on a root disk" "$RELEASED" apps deploy early.json
     need "a web server" runs web
+    need "an application with a password" deploy_small_by "$RELEASED" hidden '.env.PASSWORD = "hunter2"'
+    need "a read-only login by the released program" "$RELEASED" credentials add viewer --kind read-only --curl viewer.curl --yes
     tasks=$(all_task_ids) text=$(mesostack apps exec /v/early -- cat data/text)
     check "apply names the open choice" task_answers_during ends_with 1 "volumes_on_root_disks = true" mesostack apply --yes
     check "status --strict fails" ends_with 3 "is not saved" mesostack status --strict
+    check "audit names the earlier login" ends_with 3 read_only_logins_see_variables mesostack audit
+    check "that login keeps its rights" ends_with 0 hunter2 curl -fsS --max-time 10 --config viewer.curl "$marathon_url/v2/apps"
     check "the same definition is no change" ends_with 0 "no changes" mesostack apps deploy early.json
     need "apply --secure" task_answers_during mesostack apply --secure --yes
     check "no task has restarted" prints "$tasks" all_task_ids
     check "the plan has no changes" mesostack plan
+    check "that login gets no variables" ends_with 0 '(hidden)' curl -fsS --max-time 10 --config viewer.curl "$marathon_url/v2/apps"
     check "a new volume is refused" ends_with 1 "no agent has a data disk" deploy_keeper new "$as_nobody"
     check "the next version gets 30 s" ends_with 0 taskKillGracePeriodSeconds deploy_keeper early "$as_nobody"' | .env.NEWER = "1"'
     check "it has its text" prints "$text" mesostack apps exec /v/early -- cat data/text

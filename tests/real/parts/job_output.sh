@@ -64,6 +64,7 @@ part_job_output() {
         prints_all_lines "$RELEASED" || true
         delivers 200000000 true "$RELEASED" || true
         check "a login gets 200 MB before this program's apply" delivers 200000000 true "$program" --login-file ci.login
+        accept_risk deploy_logins_can_become_root
         need "apply of this program" mesostack apply --yes
     fi
     jq -n '{id: "/shop/web", cmd: "serve", cpus: 0.1, mem: 64, disk: 50}' >dump.json

@@ -228,7 +228,6 @@ impl Desired {
         desired.adapt_to_shared_network(observed);
         let agents = desired.agents(observed);
         let mut desired = desired.with_agents(agents);
-        desired.find_groups_awaiting_disks(observed);
         desired.open_ports_of_ranges(observed);
         desired.add_leaving_masters(observed);
         desired.choose_client_addresses(observed);

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::resource::LimitOwner;
-use mesostack_config::{DEFAULT_DAILY_SNAPSHOTS, SafeDefault, SnapshotInterval};
+use mesostack_config::{AwaitedDisks, DEFAULT_DAILY_SNAPSHOTS, SafeDefault, SnapshotInterval};
+use mesostack_node::host_name;
 
-use super::{Desired, WantedMachine};
+use super::Desired;
 use crate::state::{Observed, SnapshotOrigin, identity};
 
 /// The least number of each disk's snapshots that are left to backups, as for `backup --keep 2`.
@@ -23,27 +24,23 @@ impl Desired {
             None => observed.record().safe_defaults.clone(),
         };
         defaults.extend(&self.changes.safe_defaults);
+        let gets_first_login = observed.protection().logins.all == 0
+            && self.changes.protection.is_some_and(|next| next.logins.all > 0);
+        if gets_first_login {
+            defaults.extend(SafeDefault::OF_LOGINS);
+        }
         self.spec.safe_defaults = defaults;
-        self.find_groups_awaiting_disks(observed);
+        self.spec.awaited_disks = self.awaited_disks(observed);
         self
     }
 
-    pub(super) fn find_groups_awaiting_disks(&mut self, observed: &Observed) {
-        let awaiting = self.agents_without_their_disks(observed).map(|wanted| wanted.node.group.clone());
-        self.spec.groups_awaiting_disks = awaiting.collect();
-    }
-
-    /// Lists the agents whose machines are older than the data disks of their group.
-    pub(crate) fn agents_without_their_disks(
-        &self,
-        observed: &Observed,
-    ) -> impl Iterator<Item = &WantedMachine> {
-        self.machines.iter().filter(move |wanted| {
-            let name = &wanted.host_name;
-            self.data_disk_gib(&wanted.node).is_some()
-                && observed.was_set_up(name)
-                && observed.record().node(name).data_disk.is_none()
-        })
+    fn awaited_disks(&self, observed: &Observed) -> AwaitedDisks {
+        let agents = self.agents(observed);
+        let due_disks = agents.iter().filter(|agent| self.data_disk_gib(agent).is_some());
+        let (host_names, others): (Vec<_>, Vec<_>) = due_disks
+            .map(|agent| host_name(&self.spec, agent))
+            .partition(|name| observed.was_set_up(name) && observed.record().node(name).data_disk.is_none());
+        AwaitedDisks { are_all_disks: !host_names.is_empty() && others.is_empty(), host_names }
     }
 
     /// Returns true if the command fits the default number of snapshots to the account's limits. Other commands keep an applied number.

@@ -42,6 +42,8 @@ pub struct BuildNetwork {
     pub neighbours: Option<Neighbours>,
     /// The ways in which the neighbours in a shared network can attack the first boot of a machine.
     pub warnings: Vec<String>,
+    /// The name of the network, if its other machines can pose as the server of the user-data.
+    pub forgeable: Option<String>,
 }
 
 /// A shared network. No router stands before the machines of a build there, so they are reached at their own addresses.
@@ -141,10 +143,11 @@ async fn in_existing(client: &Client, spec: &Spec, network: &Network) -> Chosen 
     let is_guarded = spec.image.network.is_none() || spec.image.access == BuildAccess::PortForwarding;
     let is_shared = shared::is_shared(network);
     let warnings = if is_shared { shared::warnings_of_build(spec, network) } else { Vec::new() };
+    let forgeable = shared::lets_neighbours_pose_as_nodes(network).then(|| network.name.clone());
     if is_shared && is_guarded {
         let neighbours = Some(Neighbours { has_security_groups: shared::has_security_groups(network) });
         let origin = Origin::Existing { id: network.id.clone(), spare_addresses: Vec::new() };
-        return Ok(Ok(BuildNetwork { origin, vpc: None, acl_list: None, neighbours, warnings }));
+        return Ok(Ok(BuildNetwork { origin, vpc: None, acl_list: None, neighbours, warnings, forgeable }));
     }
     if network.vpc_id.is_some() && spec.image.access == BuildAccess::PortForwarding {
         let rules = acl::acl_rules(client, network.acl_id.as_ref()).await?;
@@ -165,7 +168,14 @@ async fn in_existing(client: &Client, spec: &Spec, network: &Network) -> Chosen 
         spare_addresses.retain(|address| taken.insert(*address));
     }
     let origin = Origin::Existing { id: network.id.clone(), spare_addresses };
-    Ok(Ok(BuildNetwork { origin, vpc: network.vpc_id.clone(), acl_list: None, neighbours: None, warnings }))
+    Ok(Ok(BuildNetwork {
+        origin,
+        vpc: network.vpc_id.clone(),
+        acl_list: None,
+        neighbours: None,
+        warnings,
+        forgeable,
+    }))
 }
 
 /// Returns an obstacle if the server cannot limit the build's port forwarding rules in a tier to `access.allow`.
@@ -203,6 +213,7 @@ async fn temporary_isolated(client: &Client, spec: &Spec) -> Chosen {
         acl_list: None,
         neighbours: None,
         warnings: Vec::new(),
+        forgeable: None,
     }))
 }
 
@@ -235,6 +246,7 @@ async fn temporary_tier(client: &Client, spec: &Spec, vpc: &Vpc, networks: &[Net
         acl_list: Some(list.id),
         neighbours: None,
         warnings: Vec::new(),
+        forgeable: None,
     }))
 }
 

@@ -22,10 +22,10 @@ pub enum OpenChoice {
     NoKeyForBackups,
     /// `rotate --revoke` has not followed the removal of an operator.
     RemovedOperator,
-    /// Logins for deployments from before `--may-become-root`, in groups without limits.
-    UnconfinedLogins {
-        names: Vec<String>,
-    },
+    /// Logins for deployments from before `--may-become-root`.
+    UnconfinedLogins,
+    /// Read-only logins from before the gateways hid variables.
+    VisibleVariables,
     OtherProtection {
         missing: Measures,
         surplus: Measures,
@@ -50,6 +50,8 @@ pub enum OpenChoice {
     /// Agents whose machines are older than the data disks of their group.
     MissingDataDisks {
         host_names: Vec<String>,
+        /// True if Marathon creates no volumes on these agents.
+        are_closed: bool,
     },
     /// The cloud cannot take the snapshots of a file without `[snapshots]`.
     NoSnapshots(Obstacle),
@@ -62,11 +64,13 @@ impl OpenChoice {
             Self::ApiWithoutTls => Some(Risk::ApiWithoutTls),
             Self::ForgingNeighbours { .. } | Self::NamesFromRouter => Some(Risk::NeighboursCanPoseAsNodes),
             Self::RemovedOperator => Some(Risk::RemovedOperatorsKnowPasswords),
-            Self::UnconfinedLogins { .. } => Some(Risk::DeployLoginsCanBecomeRoot),
+            Self::UnconfinedLogins => Some(Risk::DeployLoginsCanBecomeRoot),
+            Self::VisibleVariables => Some(Risk::ReadOnlyLoginsSeeVariables),
             Self::NoKeyForBackups => Some(Risk::UnencryptedBackups),
             Self::OtherProtection { .. }
             | Self::UnfinishedProtection
             | Self::TasksRunAsRoot { .. }
+            | Self::MissingDataDisks { are_closed: true, .. }
             | Self::NoSnapshots(_) => None,
             Self::OpenRootDisks { .. } | Self::MissingDataDisks { .. } => Some(Risk::VolumesOnRootDisks),
             Self::TaskUsersWithSystemRights { .. } => Some(Risk::TaskUsersWithSystemRights),
@@ -91,10 +95,10 @@ impl OpenChoice {
             Self::NamesFromRouter => "tasks in bridge networks ask the shared network's router for the nodes' host names, and another \
                 account can give these names to its machines".to_owned(),
             Self::RemovedOperator => "a removed operator can still have the cluster's passwords and the key of its authority".to_owned(),
-            Self::UnconfinedLogins { names } => format!(
-                "these logins for deployments can become root, and read all secrets: {}",
-                join_first_few(names)
-            ),
+            Self::UnconfinedLogins => {
+                "earlier logins for deployments can become root and read all secrets, unless their groups have limits".to_owned()
+            }
+            Self::VisibleVariables => "earlier read-only logins see the values of all applications' variables".to_owned(),
             Self::NoKeyForBackups => "your SSH key cannot decrypt, so the backups that this computer writes have the passwords of definitions in plain text".to_owned(),
             Self::OtherProtection { missing, surplus, .. } => {
                 let lists =
@@ -117,7 +121,11 @@ impl OpenChoice {
             Self::OpenRootDisks { .. } => {
                 "a new persistent volume can land on a root disk, which is lost with its machine".to_owned()
             }
-            Self::MissingDataDisks { host_names } => format!(
+            Self::MissingDataDisks { host_names, are_closed: true } => format!(
+                "no persistent volume can land on {}, which is older than the file's data disks",
+                join_first_few(host_names)
+            ),
+            Self::MissingDataDisks { host_names, are_closed: false } => format!(
                 "a new persistent volume can land on the root disk of {}, which is lost with its machine",
                 join_first_few(host_names)
             ),
@@ -134,7 +142,13 @@ impl OpenChoice {
             }
             Self::NamesFromRouter => "add [ingress], whose resolver knows the nodes, or write `docker = false` into [tasks]".to_owned(),
             Self::RemovedOperator => "run `mesostack rotate --revoke`, after which all clients need new logins".to_owned(),
-            Self::UnconfinedLogins { .. } => "give their groups limits with [teams.NAME], or remove these logins".to_owned(),
+            Self::UnconfinedLogins => {
+                "give the groups in `mesostack credentials list` limits with [teams.NAME], or remove their logins, and run \
+                 `mesostack apply`".to_owned()
+            }
+            Self::VisibleVariables => {
+                "run `mesostack apply --secure`, after which these logins get neither those values nor Marathon's events".to_owned()
+            }
             Self::NoKeyForBackups => "use an Ed25519 or RSA key that is in a file, and not only in ssh-agent".to_owned(),
             Self::OtherProtection { has_adopted_nodes: true, .. } | Self::TasksRunAsRoot { has_adopted_nodes: true } => {
                 "replace the adopted nodes with `mesostack upgrade`, and then run `mesostack apply --secure`".to_owned()
@@ -156,7 +170,9 @@ impl OpenChoice {
             Self::OpenRootDisks { has_own_plugins: false } => {
                 "run `mesostack apply --secure`, after which new volumes need a data disk. Existing volumes stay".to_owned()
             }
-            Self::MissingDataDisks { .. } => "give each of these agents its data disk with `mesostack replace`".to_owned(),
+            Self::MissingDataDisks { .. } => {
+                "give each of these agents its data disk with `mesostack replace`, and then run `mesostack apply`".to_owned()
+            }
             Self::NoSnapshots(obstacle) => obstacle.help.clone().unwrap_or_default(),
         }
     }
@@ -167,6 +183,7 @@ impl OpenChoice {
             Self::OtherProtection { .. } | Self::UnfinishedProtection => "security",
             Self::TasksRunAsRoot { .. } => "marathon",
             Self::NoSnapshots(_) => "snapshots",
+            Self::MissingDataDisks { are_closed: true, .. } => "cluster",
             _ => "risks",
         }
     }
@@ -192,6 +209,10 @@ impl OpenChoice {
         if *self == Self::UnfinishedProtection {
             return "write the earlier measures into [security], and run the same command".to_owned();
         }
+        if let Self::MissingDataDisks { are_closed: true, .. } = self {
+            return "keep that state, and remove the key for these agents' data disks from the file"
+                .to_owned();
+        }
         format!("keep that state, and write `{}` into [{}]", self.lines().join("`, `"), self.section())
     }
 
@@ -205,7 +226,10 @@ impl OpenChoice {
         let path = match self {
             Self::ApiWithoutTls => "cloud",
             Self::ForgingNeighbours { .. } | Self::NamesFromRouter => "network.name",
-            Self::NoKeyForBackups | Self::RemovedOperator | Self::UnconfinedLogins { .. } => "access",
+            Self::NoKeyForBackups
+            | Self::RemovedOperator
+            | Self::UnconfinedLogins
+            | Self::VisibleVariables => "access",
             Self::TasksRunAsRoot { .. } | Self::TaskUsersWithSystemRights { .. } => "tasks",
             Self::OpenRootDisks { .. } | Self::MissingDataDisks { .. } | Self::NoSnapshots(_) => "cluster",
             Self::OtherProtection { .. }

@@ -48,6 +48,10 @@ pub fn plan_agent_replacements(
         }
     }
     super::data_disks::insert_steps(&desired, observed, &mut plan);
+    // The other agents keep their disks, and so their policies.
+    if !desired.spec.awaited_disks.host_names.is_empty() {
+        super::snapshot_policies::add_steps(&desired, observed, &mut plan);
+    }
     super::hosts::add_step(&desired, observed, &mut plan);
     super::encryption::add_step(&desired, observed, &mut plan);
     plan

@@ -42,6 +42,10 @@ pub fn open_choices(desired: &Desired, observed: &Observed, local: LocalConditio
         choices.extend(of_services(desired, observed));
         choices.extend(of_host_keys(desired, observed));
     }
+    choices.extend(of_logins(&desired.spec, observed).into_iter().map(|(choice, _)| choice));
+    if has_finished_removal_of_operator(observed) {
+        choices.push(OpenChoice::RemovedOperator);
+    }
     if starts_new_applications_as_root(desired) {
         choices.push(OpenChoice::TasksRunAsRoot { has_adopted_nodes: has_adopted_nodes(observed) });
     }
@@ -49,17 +53,10 @@ pub fn open_choices(desired: &Desired, observed: &Observed, local: LocalConditio
     if !names.is_empty() {
         choices.push(OpenChoice::TaskUsersWithSystemRights { names });
     }
-    choices.extend(of_root_disks(desired, observed));
+    choices.extend(of_root_disks(&desired.spec));
     choices.extend(snapshot_policies::obstacle_to_default(desired, observed).map(OpenChoice::NoSnapshots));
-    choices.retain(|choice| !choice.risk().is_some_and(|risk| desired.spec.accepts(risk)));
+    choices.retain(|choice| !is_accepted(choice, &desired.spec));
     choices
-}
-
-/// Returns the choice that the removal of an operator has left. Only `audit` fails for it, so that a script goes on to the revocation.
-pub fn choice_after_removal(desired: &Desired, observed: &Observed) -> Option<OpenChoice> {
-    let is_open =
-        observed.record().has_removed_operator && !desired.spec.accepts(Risk::RemovedOperatorsKnowPasswords);
-    is_open.then_some(OpenChoice::RemovedOperator)
 }
 
 /// Lists the safe defaults that would decide open choices. `apply --secure` adds them.
@@ -77,7 +74,17 @@ pub fn missing_safe_defaults(desired: &Desired, observed: &Observed) -> BTreeSet
     if has_open_root_disks(spec) && !has_own_plugins(spec) && !spec.accepts(Risk::VolumesOnRootDisks) {
         missing.insert(SafeDefault::ClosedRootDisks);
     }
+    let hidden = SafeDefault::HiddenVariables;
+    if missing_defaults_of_logins(spec, observed).contains(&hidden) {
+        missing.insert(hidden);
+    }
     missing
+}
+
+/// Lists the defaults that a cluster with earlier logins lacks, and whose risks the file does not accept.
+pub fn missing_defaults_of_logins(spec: &Spec, observed: &Observed) -> BTreeSet<SafeDefault> {
+    let open = of_logins(spec, observed).into_iter().filter(|(choice, _)| !is_accepted(choice, spec));
+    open.map(|(_, default)| default).collect()
 }
 
 /// Lists the reasons why no machine may be created for a cluster that does not exist yet.
@@ -115,6 +122,30 @@ fn of_neighbours(spec: &Spec, observed: &Observed) -> Option<OpenChoice> {
     (has_bridges && spec.ingress.is_none()).then_some(OpenChoice::NamesFromRouter)
 }
 
+/// Lists the choices about earlier logins, each with the default that ends the choice.
+fn of_logins(spec: &Spec, observed: &Observed) -> Vec<(OpenChoice, SafeDefault)> {
+    let mut choices = vec![
+        (OpenChoice::UnconfinedLogins, SafeDefault::ConfinedLogins),
+        (OpenChoice::VisibleVariables, SafeDefault::HiddenVariables),
+    ];
+    let protection = observed.protection();
+    let has_logins = protection.logins.all > 0 && protection.required.password;
+    choices.retain(|(_, default)| has_logins && !spec.safe_defaults.contains(default));
+    choices
+}
+
+/// Returns true if the running nodes refuse a removed operator. The runs up to then succeed, so a script goes on to the revocation.
+fn has_finished_removal_of_operator(observed: &Observed) -> bool {
+    let record = observed.record();
+    let names = observed.machines.iter().map(|machine| machine.reference.name.as_str());
+    let mut running = names.filter(|name| observed.runs(name));
+    record.has_removed_operator && running.all(|name| observed.admits_only(name, &record.operators))
+}
+
+fn is_accepted(choice: &OpenChoice, spec: &Spec) -> bool {
+    choice.risk().is_some_and(|risk| spec.accepts(risk))
+}
+
 fn has_record(observed: &Observed) -> bool {
     observed.record().own_keys().next().is_some()
 }
@@ -128,15 +159,14 @@ fn starts_new_applications_as_root(desired: &Desired) -> bool {
     spec.has_unasked_root() && !spec.safe_defaults.contains(&SafeDefault::UnprivilegedNewApplications)
 }
 
-fn of_root_disks(desired: &Desired, observed: &Observed) -> Option<OpenChoice> {
-    if has_open_root_disks(&desired.spec) {
-        return Some(OpenChoice::OpenRootDisks { has_own_plugins: has_own_plugins(&desired.spec) });
+fn of_root_disks(spec: &Spec) -> Option<OpenChoice> {
+    if has_open_root_disks(spec) {
+        return Some(OpenChoice::OpenRootDisks { has_own_plugins: has_own_plugins(spec) });
     }
-    let lacking = desired.agents_without_their_disks(observed);
-    let host_names = Vec::from_iter(lacking.map(|wanted| wanted.host_name.clone()));
-    let is_closed = desired.spec.closes_root_disks() && !has_own_plugins(&desired.spec);
-    let is_open = !host_names.is_empty() && !is_closed && marathon_role(&desired.spec) != DEFAULT_ROLE;
-    is_open.then_some(OpenChoice::MissingDataDisks { host_names })
+    let host_names = spec.awaited_disks.host_names.clone();
+    let are_closed = spec.closes_root_disks() && !has_own_plugins(spec);
+    let is_open = !host_names.is_empty() && marathon_role(spec) != DEFAULT_ROLE;
+    is_open.then_some(OpenChoice::MissingDataDisks { host_names, are_closed })
 }
 
 fn of_services(desired: &Desired, observed: &Observed) -> Option<OpenChoice> {

@@ -5,13 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use mesostack_config::{NodeName, Role};
 use mesostack_node as node;
 
-use super::{Prerequisites, agent_groups, machines::MachineChanges, reasons};
+use super::{
+    Comparison, Prerequisites, agent_groups, machines::MachineChanges, reasons, set_up::AccessSteps,
+};
 use crate::{
-    desired::Desired,
+    desired::{Desired, adopted},
     plan::Plan,
     record::{PendingRemoval, TagKind},
     state::{MachineState, Observed, VirtualMachine},
-    steps::{Action, CheckQuorum, Discard, Drain, MarkPendingRemoval, RemoveNodeTags},
+    steps::{Action, CheckQuorum, CloseFirewalls, Discard, Drain, MarkPendingRemoval, RemoveNodeTags},
 };
 
 /// Adds steps that remove surplus and replaced machines; returns them by machine name.
@@ -136,12 +138,12 @@ pub(super) fn discarded_masters(desired: &Desired, discarded: &BTreeMap<String, 
 /// Adds a step that deletes the tags of removed nodes. It is last, because an interrupted run is continued
 /// with these tags.
 pub(super) fn forget_step(
-    desired: &Desired,
-    observed: &Observed,
-    machines: &MachineChanges<'_>,
-    over: Vec<usize>,
+    comparison: Comparison<'_>,
+    access_steps: &AccessSteps,
+    mut over: Vec<usize>,
     plan: &mut Plan,
 ) {
+    let Comparison { desired, observed, machines, .. } = comparison;
     let host_name = |node| node::host_name_of(&desired.spec, node);
     let unwanted =
         observed.record().keys_of_nodes(desired.cluster()).map(|(node, key)| (host_name(node), key));
@@ -158,6 +160,9 @@ pub(super) fn forget_step(
     let marks = machines.leaving_masters.iter().map(|machine| key(TagKind::SetUp, machine));
     let (host_names, tags): (BTreeSet<_>, BTreeSet<_>) =
         unwanted.chain(leaving).chain(marks).filter(|(name, _)| desired.may_remove(name)).unzip();
+    if host_names.contains(&host_name(NodeName::master(desired.spec.cluster.masters + 1))) {
+        over.extend(close_firewalls(comparison, access_steps, &over, plan));
+    }
     if !tags.is_empty() {
         plan.add(
             RemoveNodeTags { host_names: Vec::from_iter(host_names), tags: Vec::from_iter(tags) },
@@ -165,4 +170,26 @@ pub(super) fn forget_step(
             [],
         );
     }
+}
+
+/// Adds the step that closes the remaining masters to removed masters. A master that is set up later gets the same rules.
+fn close_firewalls(
+    comparison: Comparison<'_>,
+    access_steps: &AccessSteps,
+    removals: &[usize],
+    plan: &mut Plan,
+) -> Option<usize> {
+    let Comparison { desired, observed, machines, .. } = comparison;
+    let remaining = desired.masters().filter(|master| {
+        observed.runs(&master.host_name)
+            && !observed.lacks_set_up(Role::Master, &master.host_name)
+            && !machines.destroys(&master.host_name)
+            && adopted::machine(desired, observed, &master.node).is_none()
+    });
+    let host_names = Vec::from_iter(remaining.map(|master| master.host_name.clone()));
+    if host_names.is_empty() || !desired.protection(observed).required.firewall {
+        return None;
+    }
+    let needed = [removals, &access_steps.before_masters(desired)].concat();
+    Some(plan.add(CloseFirewalls { host_names }, needed, 0..plan.steps.len()))
 }

@@ -40,7 +40,7 @@ pub(super) fn obstacle_to_default(desired: &Desired, observed: &Observed) -> Opt
 fn leaves_default_to_apply(desired: &Desired, observed: &Observed) -> bool {
     desired.spec.has_default_snapshots
         && !observed.is_new_cluster()
-        && (desired.is_repair() || !desired.refits_snapshots())
+        && (desired.is_repair() || !desired.refits_snapshots() && !observed.data_disks.by_agent.is_empty())
         && *desired.restore() == Restore::default()
 }
 

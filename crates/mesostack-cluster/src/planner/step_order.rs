@@ -67,7 +67,7 @@ pub(super) fn add_steps(
         .add(removed.left, plan);
 
     let removals = [ports.closed, unforwarded, gone, removed.discarded, master_ports.closed].concat();
-    removal::forget_step(desired, observed, machines, removals, plan);
+    removal::forget_step(comparison, &access_steps, removals, plan);
     client_addresses::replace_rules(comparison, &changing, &deployed, plan);
     moves::restore_instances(desired, observed, plan);
     ports.announced

@@ -45,6 +45,15 @@ impl OperatorList {
         names.collect()
     }
 
+    /// Returns true if the other list has neither the name nor a key of one of these operators.
+    pub(crate) fn has_person_missing_from(&self, other: &Self) -> bool {
+        let stays = |name: &String| {
+            other.0.values().any(|other_name| other_name == name)
+                || self.0.iter().any(|(key, owner)| owner == name && other.0.contains_key(key))
+        };
+        !self.0.values().all(stays)
+    }
+
     /// Returns the tag of each operator.
     pub(crate) fn tags(&self) -> Vec<Tag> {
         self.0.iter().map(|(key, name)| (TagKind::Operator.key_for(key), name.clone())).collect()

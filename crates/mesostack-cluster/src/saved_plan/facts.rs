@@ -196,7 +196,7 @@ fn digest(spec: &Spec) -> String {
         written_encryption,
         // These are facts of the cloud.
         safe_defaults: _,
-        groups_awaiting_disks: _,
+        awaited_disks: _,
         shared_network: _,
         teams,
     } = spec;

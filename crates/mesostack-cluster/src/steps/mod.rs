@@ -84,7 +84,7 @@ mod masters {
     mod ingress_drain;
     mod leader_change;
     pub(super) mod marathon;
-    mod node_firewalls;
+    pub(super) mod node_firewalls;
     pub(super) mod outdated_logins;
     pub(super) mod registry;
     pub(super) mod remove_master;
@@ -311,6 +311,7 @@ steps! {
     agents::drain => Drain,
     masters::check_quorum => CheckQuorum,
     masters::remove_master => RemoveMaster,
+    masters::node_firewalls => CloseFirewalls,
     machines::remove_machine => Discard,
     machines::remove_machine => Destroy,
     machines::create_machine => Deploy,

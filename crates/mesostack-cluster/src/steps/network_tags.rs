@@ -111,8 +111,6 @@ impl StepKind for RemoveNodeTags {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        // The tags stay until that has worked, so that the next plan has this step again.
-        run.close_firewalls_to_removed_masters(&self.host_names).await?;
         run.update_tags(work, &[], &self.tags).await?;
         Ok(None)
     }

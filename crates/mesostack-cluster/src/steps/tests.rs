@@ -160,6 +160,7 @@ fn one_of_each() -> Vec<Action> {
             host_names: names(&["mesos-agent-1"]),
             tags: names(&["old"]),
         }),
+        Action::CloseFirewalls(CloseFirewalls { host_names: names(&["mesos-master-1"]) }),
         Action::RemoveMasterTags(RemoveMasterTags { tags: names(&["old"]) }),
         Action::Destroy(Destroy { host_name: text("mesos-agent-1"), machine: id("1") }),
         Action::DeleteAffinityGroup(DeleteAffinityGroup {

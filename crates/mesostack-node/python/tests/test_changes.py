@@ -19,8 +19,8 @@ class Selection(unittest.TestCase):
     def test_refused_requests_and_dry_runs_are_not_kept(self) -> None:
         for status, path, is_kept in (("200", "/a", True), ("-1", "/a", True), ("403", "/a", False), ("200", "/dry", False)):
             text = f"change 1.000 {status} 192.0.2.1 ci - marathon - PUT {path}"
-            self.assertEqual(changes.is_kept(text, ["/dry"]), is_kept, text)
-        self.assertTrue(changes.is_kept("change 1.000 200 192.0.2.1 ci - marathon - DELETE /dry", ["/dry"]))
+            self.assertEqual(changes.is_kept(text, [["PUT", "/dry"]]), is_kept, text)
+        self.assertTrue(changes.is_kept("change 1.000 200 192.0.2.1 ci - marathon - POST /dry", [["PUT", "/dry"]]))
 
 
 class Copy(unittest.TestCase):

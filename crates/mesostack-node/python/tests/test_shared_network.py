@@ -39,3 +39,9 @@ class Admission(unittest.TestCase):
                 Path(folder, name).mkdir()
                 Path(folder, name, "user-data.txt").write_bytes(text)
                 self.assertEqual(admission.user_data(Path(folder)), text if is_taken else None)
+
+    def test_a_token_is_accepted_only_around_its_period(self) -> None:
+        accepted = [
+            period for period in range(1, 6) if "0x385cd2c94644f4725982c2bb6a1119c5" in admission.rules(b"text\n", period, 1)
+        ]
+        self.assertEqual(accepted, [1, 2, 3])

@@ -10,13 +10,12 @@ use tokio::time::Instant;
 use super::zookeeper_data::ZooKeeperData;
 use crate::{
     data::{
-        gateway::TEAMS_PATH,
         one_line::one_line,
         shell::{Script, quote},
         znodes::CHANGES_ROOT,
     },
     services::{
-        gateway::change_log::{GROUPS_DRY_RUN, OWN_IDENTIFIER, journal_matches},
+        gateway::change_log::{DRY_RUNS, MAX_LINE, OWN_IDENTIFIER, journal_matches},
         upkeep::copy_changes_script,
     },
     ssh::{endpoint::NodeEndpoint, error::Error, reach::SshNodes},
@@ -48,13 +47,15 @@ pub struct LoggedChange {
 impl LoggedChange {
     /// Parses a line of the log. Returns `None` for a dry run and for an invalid definition, which change nothing.
     fn parse(line: &str) -> Option<Self> {
+        // The copy in ZooKeeper has no more, and has to equal the journal's line.
+        let line = line.chars().take(MAX_LINE).collect::<String>();
         let ["change", time, status, client, login, operator, service, created, method, path] =
             line.split(' ').collect::<Vec<_>>()[..]
         else {
             return None;
         };
         let text = |word: &str| (word != "-").then(|| one_line(word));
-        let is_dry_run = path == TEAMS_PATH || path == GROUPS_DRY_RUN && method == "PUT";
+        let is_dry_run = DRY_RUNS.contains(&[method, path]);
         (!is_dry_run && !matches!(status, "400" | "422")).then_some(Self {
             time: Timestamp::from_millisecond(time.replace('.', "").parse().ok()?).ok()?,
             login: text(login),
@@ -201,6 +202,13 @@ mod tests {
         };
         assert_eq!(results(&[false, false]), [None]);
         assert_eq!(results(&[true, false, true, false]), [Some(200)]);
+    }
+
+    #[test]
+    fn a_long_line_equals_its_copy() {
+        let line = format!("change 1.000 200 a ci - marathon - PUT /v2/apps/{}", "a".repeat(MAX_LINE));
+        let both = [line.as_str(), &line[..MAX_LINE]].map(|line| LoggedChange::parse(line).unwrap());
+        assert_eq!(LoggedChange::merge(both.into()).len(), 1);
     }
 
     #[test]

@@ -2,6 +2,7 @@
 //!
 //! Most are methods of [`SshNodes`](crate::ssh::reach::SshNodes). `status` judges what they have read.
 
+pub(crate) mod admission;
 pub(crate) mod change_log;
 pub(crate) mod drain;
 pub(crate) mod election;

@@ -302,12 +302,14 @@ impl SshNodes {
         access: DataAccess,
         deadline: Instant,
     ) -> Result<(), Error> {
-        let text = self.read_secrets_file(at, deadline).await?;
-        let secrets = text.as_ref().map(Secrets::parse).transpose();
-        let secrets = secrets.map_err(|error| Error::zookeeper(at, error))?;
         let mut data = self.zookeeper_data(at, deadline).await?;
-        if let Some((_, newest)) = secrets.as_ref().and_then(Secrets::newest) {
-            data = data.with_next_password(&newest.zookeeper);
+        if access == DataAccess::BothOwners {
+            let text = self.read_secrets_file(at, deadline).await?;
+            let secrets = text.as_ref().map(Secrets::parse).transpose();
+            let secrets = secrets.map_err(|error| Error::zookeeper(at, error))?;
+            if let Some((_, newest)) = secrets.as_ref().and_then(Secrets::newest) {
+                data = data.with_next_password(&newest.zookeeper);
+            }
         }
         data.change_access(access, deadline).await.map_err(|error| Error::zookeeper(at, error))
     }

@@ -31,13 +31,34 @@ pub(crate) fn chooses_agents(Constraint { field, operator, value }: &Constraint)
         && ["IS", "LIKE", "CLUSTER"].contains(&operator.as_str())
 }
 
-/// Lists the groups on whose agents Marathon creates no volume that [`needs_data_disk`]. `None` is the agents without a group.
+/// The agents on which Marathon creates no volume that [`needs_data_disk`].
 ///
-/// The list does not depend on the present size of a range, so scaling restarts no Marathon.
-pub fn groups_closed_to_volumes(spec: &Spec) -> Vec<Option<&str>> {
-    let Groups { with_disks, without_disks } = Groups::of(spec);
-    let closes_all = spec.closes_root_disks() && marathon_role(spec) != DEFAULT_ROLE;
-    if has_own_plugins(spec) || with_disks.is_empty() && !closes_all { Vec::new() } else { without_disks }
+/// The lists do not depend on the present size of a range, so scaling restarts no Marathon.
+#[derive(Clone, Debug, Default)]
+pub struct ClosedAgents<'a> {
+    /// `None` is the agents without a group.
+    pub groups: Vec<Option<&'a str>>,
+    pub host_names: &'a [String],
+}
+
+impl<'a> ClosedAgents<'a> {
+    pub fn of(spec: &'a Spec) -> Self {
+        let Groups { with_disks, without_disks } = Groups::of(spec);
+        let closes_all = spec.closes_root_disks() && marathon_role(spec) != DEFAULT_ROLE;
+        if has_own_plugins(spec) || with_disks.is_empty() && !closes_all {
+            return Self::default();
+        }
+        let host_names = if spec.closes_root_disks() { spec.awaited_disks.host_names.as_slice() } else { &[] };
+        Self { groups: without_disks, host_names }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.groups.is_empty() && self.host_names.is_empty()
+    }
+
+    pub fn contains(&self, host_name: &str, group: Option<&str>) -> bool {
+        self.groups.contains(&group) || self.host_names.iter().any(|closed| closed == host_name)
+    }
 }
 
 /// Returns true if Marathon has the role that volumes need, and can create any volume on a root disk of one of the file's groups.
@@ -48,7 +69,7 @@ pub fn has_open_root_disks(spec: &Spec) -> bool {
 
 /// Returns true if no agent may get a volume that is no cache.
 pub(crate) fn has_no_place_for_volumes(spec: &Spec) -> bool {
-    spec.closes_root_disks() && Groups::of(spec).with_disks.is_empty()
+    spec.closes_root_disks() && (Groups::of(spec).with_disks.is_empty() || spec.awaited_disks.are_all_disks)
 }
 
 /// Returns true if the file leaves no place for mesostack's plugin. Marathon takes only one folder of plugins.
@@ -72,12 +93,8 @@ impl<'a> Groups<'a> {
         };
         let named = spec.cluster.groups.iter().map(|group| Some(group.name.as_str()));
         let groups = named.chain([None]).filter(has_agents);
-        // The plugin closes only whole groups, so a group opens when its last agent has a disk.
-        let awaits_disks = |group: Option<&str>| {
-            spec.closes_root_disks() && spec.groups_awaiting_disks.contains(&group.map(str::to_owned))
-        };
-        let (with_disks, mut without_disks): (Vec<_>, Vec<_>) = groups
-            .partition(|group| spec.cluster.agent_data_disk_of(*group).1.is_some() && !awaits_disks(*group));
+        let (with_disks, mut without_disks): (Vec<_>, Vec<_>) =
+            groups.partition(|group| spec.cluster.agent_data_disk_of(*group).1.is_some());
         without_disks.sort_unstable();
         Self { with_disks, without_disks }
     }

@@ -7,7 +7,7 @@ use remote::HostKeyPair;
 use tokio::time::Instant;
 
 use crate::{
-    services::shared_network::admission,
+    actions::admission,
     ssh::{
         changed_host_keys::HostKeyChange, endpoint::NodeEndpoint, error::Error, reach::SshNodes,
         refused_logins::RefusedLogin,

@@ -63,7 +63,7 @@ impl<'a> Offer<'a> {
             && (request.accepts_unreserved || missing == Amounts::default())
             && self.gpus_allow(request, allowance)
             && request.checks.iter().all(|check| check.allows(self.field(check.field)))
-            && request.closed_groups.iter().all(|group| *group != self.field("group"))
+            && !request.closed_agents.contains(&self.agent.agent.hostname, self.field("group"))
             && self.ports.cover(request)
             && self.disks_after(request).is_some_and(|left| {
                 allowance.covers(missing + unreserved_space(&self.disks) - unreserved_space(&left))

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use mesos::{Amounts, DiskKind, FurtherDisk, Instance, RunSpec, VolumeNeeds};
 
 use super::{Offer, Rules, UNRESERVED, constraints::Check, role_of};
-use crate::data::volume_placement::needs_data_disk;
+use crate::data::volume_placement::{ClosedAgents, needs_data_disk};
 
 /// The label that replaces Marathon's flag `gpu_scheduling_behavior`.
 const GPU_LABEL: &str = "GPU_SCHEDULING_BEHAVIOR";
@@ -22,8 +22,8 @@ pub struct Request<'a> {
     pub(super) accepts_unreserved: bool,
     pub(super) accepts_reserved: bool,
     pub(super) gpu_agents: GpuAgents,
-    /// The values of the attribute `group` for which Marathon's plugin declines the instance.
-    pub(super) closed_groups: Vec<Option<&'a str>>,
+    /// The agents on which Marathon's plugin declines the instance.
+    pub(super) closed_agents: ClosedAgents<'a>,
     pub(super) checks: Vec<Check<'a>>,
 }
 
@@ -77,10 +77,10 @@ impl<'a> Request<'a> {
                 || accepts_own && role == UNRESERVED,
             accepts_reserved: !spec.needs.is_resident && accepts_own,
             gpu_agents: GpuAgents::of(spec, rules),
-            closed_groups: if needs_data_disk(spec, rules.closes_root_disks) {
-                rules.groups_closed_to_volumes.clone()
+            closed_agents: if needs_data_disk(spec, rules.closes_root_disks) {
+                rules.closed_to_volumes.clone()
             } else {
-                Vec::new()
+                ClosedAgents::default()
             },
             checks: spec.needs.constraints.iter().map(|one| Check::new(one, instances)).collect(),
         }
@@ -88,7 +88,7 @@ impl<'a> Request<'a> {
 
     /// Returns true if Marathon's plugin keeps the instance from the agents without data disks.
     pub fn needs_data_disk(&self) -> bool {
-        !self.closed_groups.is_empty()
+        !self.closed_agents.is_empty()
     }
 
     pub(super) fn accepts(&self, role: &str) -> bool {

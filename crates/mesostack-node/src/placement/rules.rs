@@ -4,7 +4,7 @@ use mesos::{AgentCapacity, Instance, RoleQuotas, RunSpec};
 use mesostack_config::{ProgramFlags, Spec, Team};
 
 use super::{UNRESERVED, quotas::top_level};
-use crate::data::volume_placement::groups_closed_to_volumes;
+use crate::data::volume_placement::ClosedAgents;
 
 /// The quotas together with the settings of Mesos and Marathon. Marathon's API does not show these settings.
 #[derive(Clone, Debug)]
@@ -16,8 +16,7 @@ pub struct Rules<'a> {
     pub(super) restricts_gpu_agents: bool,
     pub(super) accepts_unreserved_by_default: bool,
     pub(super) accepts_reserved_by_default: bool,
-    /// See [`groups_closed_to_volumes`].
-    pub(super) groups_closed_to_volumes: Vec<Option<&'a str>>,
+    pub(super) closed_to_volumes: ClosedAgents<'a>,
     pub(super) closes_root_disks: bool,
     teams: &'a [Team],
     /// The teams whose quotas have no limits.
@@ -28,7 +27,7 @@ impl<'a> Rules<'a> {
     /// Returns the rules with the settings of mesostack.toml.
     pub fn new(quotas: &'a RoleQuotas, file: &'a Spec) -> Self {
         Self {
-            groups_closed_to_volumes: groups_closed_to_volumes(file),
+            closed_to_volumes: ClosedAgents::of(file),
             closes_root_disks: file.closes_root_disks(),
             teams: &file.teams,
             ..Self::with_flags(quotas, &file.program_flags)
@@ -56,7 +55,7 @@ impl<'a> Rules<'a> {
             restricts_gpu_agents: flags.marathon.text("gpu_scheduling_behavior") != Some("unrestricted"),
             accepts_unreserved_by_default: default_roles != Some("reserved"),
             accepts_reserved_by_default: default_roles != Some("unreserved"),
-            groups_closed_to_volumes: Vec::new(),
+            closed_to_volumes: ClosedAgents::default(),
             closes_root_disks: false,
             teams: &[],
             lifted: &[],

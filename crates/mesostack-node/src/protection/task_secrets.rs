@@ -95,6 +95,10 @@ impl TaskSecret {
         Self { users, base64: BASE64_STANDARD.encode(value).into() }
     }
 
+    fn has_value_of(&self, other: &Self) -> bool {
+        self.base64.expose_secret() == other.base64.expose_secret()
+    }
+
     /// Returns the number of bytes of the value.
     pub fn size(&self) -> usize {
         self.base64.expose_secret().trim_end_matches('=').len() * 3 / 4
@@ -121,11 +125,21 @@ impl TaskSecrets {
         self.values_of(name)?.iter().find(|value| value.users.contains(user))
     }
 
+    /// Lists the secrets that `earlier` lacks or has with another value, as in `shop/password`.
+    pub fn set_since(&self, earlier: &Self) -> Vec<String> {
+        let all =
+            self.iter().flat_map(|(name, secret)| secret.users.iter().map(move |user| (name, secret, user)));
+        let set = all.filter(|(name, secret, user)| {
+            !earlier.of_user(name, user).is_some_and(|old| old.has_value_of(secret))
+        });
+        set.map(|(name, _, user)| format!("{user}/{name}")).collect()
+    }
+
     /// Gives the secret's users its value. Other users keep their values of that name.
     ///
     /// A change gets a number above `recorded`, since new masters begin with 0 after the loss of all masters.
     pub fn put(&mut self, name: &SecretName, secret: &TaskSecret, recorded: u32) {
-        let is_same = |old: &TaskSecret| old.base64.expose_secret() == secret.base64.expose_secret();
+        let is_same = |old: &TaskSecret| old.has_value_of(secret);
         if secret.users.iter().all(|user| self.of_user(name, user).is_some_and(is_same)) {
             return;
         }

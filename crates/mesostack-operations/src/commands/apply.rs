@@ -1,7 +1,9 @@
 //! The commands that show one plan and apply it: `apply`, `replace`, `destroy` and `adopt`.
 
 use futures::FutureExt;
-use mesostack_cluster::{Applied, ClusterChange, PlanOptions, Request, SavedPlan, Volumes, lease};
+use mesostack_cluster::{
+    Applied, ClusterChange, PlanOptions, Request, RequestedChanges, SavedPlan, Volumes, lease,
+};
 use mesostack_messages::events::Event;
 use miette::Result;
 
@@ -12,6 +14,7 @@ use crate::{
         permit::{self, Permit},
     },
     check_obstacles,
+    earlier_logins::unnoticed_defaults,
     operation::Operation,
 };
 
@@ -33,8 +36,16 @@ pub async fn plan_change(
     change: ClusterChange,
     options: PlanOptions<'_>,
 ) -> Result<Planned> {
-    let desired = operation.desired.clone().with_request(Request::Change(change));
+    let mut desired = operation.desired.clone().with_request(Request::Change(change));
     let mut planned = operation.plan(&desired, None).boxed_local().await?;
+    if change == ClusterChange::Apply {
+        let safe_defaults = unnoticed_defaults(operation, &planned).boxed_local().await;
+        if !safe_defaults.is_empty() {
+            let changes = RequestedChanges { safe_defaults, ..desired.changes().clone() };
+            desired = desired.with_changes(changes);
+            planned = Planned::with_image(&desired, planned.observed, None);
+        }
+    }
     planned.draft().complete(operation, options).boxed_local().await?;
     // A caller can use this value for another operation, which must not plan a destruction.
     planned.desired = desired.for_later_plans();

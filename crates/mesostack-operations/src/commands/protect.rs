@@ -28,6 +28,7 @@ use crate::{
         permit::{self, Permit},
     },
     check_machines_are_real, check_obstacles,
+    earlier_logins::unnoticed_defaults,
     node_requests::Services,
     operation::Operation,
     tunnels, zookeeper_logins,
@@ -142,7 +143,10 @@ pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option
         let new_keys =
             host_keys.map_or(0, |choice| choice.host_names(&planned.desired, &planned.observed).len());
         let safe_defaults = match change {
-            Change::ToFile => missing_safe_defaults(&planned.desired, &planned.observed),
+            Change::ToFile => {
+                let unnoticed = unnoticed_defaults(operation, &planned).boxed_local().await;
+                &missing_safe_defaults(&planned.desired, &planned.observed) | &unnoticed
+            }
             Change::NewPasswords { .. } => BTreeSet::new(),
         };
         let overview = overview(current, goal, closes_zookeeper, new_keys, &safe_defaults);
@@ -232,7 +236,11 @@ pub(crate) async fn replace_host_keys(
 
 /// Returns the plan that `apply` would make, if the cluster can have this change.
 pub(crate) async fn plan(operation: &Operation<'_>, change: Change) -> Result<Planned> {
-    checked(operation, operation.plan(&operation.desired, None).await?, change).await
+    let desired = match change {
+        Change::ToFile => operation.desired.with_ranges_of_file(),
+        Change::NewPasswords { .. } => operation.desired.clone(),
+    };
+    checked(operation, operation.plan(&desired, None).await?, change).await
 }
 
 /// Returns a plan if it has no obstacles, and the cluster can have this change.
@@ -364,6 +372,10 @@ fn effect_of(default: SafeDefault) -> &'static str {
             "Marathon restarts on one master at a time, and will then create volumes on root disks only for caches. Existing \
              volumes stay."
         }
+        SafeDefault::HiddenVariables => {
+            "The gateways restart, and will then give read-only logins neither the values of variables nor Marathon's events."
+        }
+        SafeDefault::ConfinedLogins => "All logins for deployments have the limits of a team already.",
     }
 }
 

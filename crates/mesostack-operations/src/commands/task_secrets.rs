@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     OBSERVE_TIMEOUT,
-    change::{Planned, Proposal, permit},
+    change::{Confirmed, Planned, Proposal, permit},
     operation::Operation,
 };
 
@@ -116,15 +116,8 @@ pub async fn change_secret(
         }
         Ok(Proposal::ask(format!("{effects}\nContinue?"), planned, async move |confirmed, planned| {
             let operation = confirmed.operation;
-            let masters = masters(operation, &planned)?;
-            let logged = requested.for_log(name);
-            if changes {
-                log(operation, &masters, &logged).await?;
-            }
-            carry_out(confirmed, planned, change).await?;
-            if changes {
-                log(operation, &masters, &LoggedSecrets { is_done: true, ..logged }).await?;
-            }
+            let logged = changes.then(|| requested.for_log(name));
+            carry_out_logged(confirmed, planned, logged, change).await?;
             if leaves_out_nodes {
                 check_agents(operation).await?;
             }
@@ -132,6 +125,25 @@ pub async fn change_secret(
         }))
     });
     changing.await
+}
+
+/// Works like [`carry_out`], and logs the change before its beginning and after its end.
+pub(crate) async fn carry_out_logged(
+    confirmed: &Confirmed<'_>,
+    planned: Planned,
+    logged: Option<LoggedSecrets>,
+    change: impl FnOnce(&Planned, Secrets) -> Result<Secrets>,
+) -> Result<()> {
+    let operation = confirmed.operation;
+    let masters = masters(operation, &planned)?;
+    if let Some(logged) = &logged {
+        log(operation, &masters, logged).await?;
+    }
+    carry_out(confirmed, planned, change).await?;
+    if let Some(logged) = logged {
+        log(operation, &masters, &LoggedSecrets { is_done: true, ..logged }).await?;
+    }
+    Ok(())
 }
 
 /// Adds a change to the log of each master, so that the loss of one master loses no line.

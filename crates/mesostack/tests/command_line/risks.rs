@@ -12,7 +12,8 @@ use super::{
 fn init(zone: &TestZone, values: &[&str]) -> (i32, String) {
     let url = format!("cloud.api_url={}", zone.url);
     let always = [url.as_str(), "access.allow=192.0.2.1", "access.private_key=key"];
-    let values = always.iter().chain(values).flat_map(|value| ["--set", value]);
+    let has_url = values.iter().any(|value| value.starts_with("cloud.api_url="));
+    let values = always.iter().skip(has_url.into()).chain(values).flat_map(|value| ["--set", value]);
     say(zone, &["init", "--yes", "--out", "new.toml"].into_iter().chain(values).collect::<Vec<_>>())
 }
 
@@ -81,4 +82,12 @@ fn init_names_the_line_for_a_key_that_cannot_decrypt() {
         keygen.args(["-q", "-t", "ecdsa", "-N", "", "-f"]).arg(zone.path("key")).status().unwrap().success()
     );
     assert_needs_option(&zone, &[], "unencrypted_backups");
+}
+
+#[test]
+fn init_names_the_line_for_an_api_without_tls() {
+    let zone = TestZone::with(Limits::CLOUDSTACK);
+    // This address is none of loopback, and Linux connects it to this computer.
+    let url = format!("cloud.api_url={}", zone.url.replace("127.0.0.1", "0.0.0.0"));
+    assert_needs_option(&zone, &[&url], "api_without_tls");
 }

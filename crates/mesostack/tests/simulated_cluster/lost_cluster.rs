@@ -13,6 +13,7 @@ use mesostack_operations::commands::{
     restore::{
         DiskChoice, RestoreRequest, needs_creation, restore_cluster, restore_secrets, restore_zookeeper,
     },
+    task_secrets::{SecretChange, change_secret},
 };
 use remote::Identity;
 use serde_json::json;
@@ -247,6 +248,26 @@ async fn a_wrong_key_a_low_limit_a_smaller_file_and_a_missing_snapshot_change_no
         .await
         .expect("a restore");
     assert_eq!(cluster.disk_of("mesos-agent-2").await.name, "mesos-agent-2-data");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_log_of_changes_names_a_restored_secret() {
+    let (cluster, saved) = saved_cluster().await;
+    let command = TestCommand::of(&cluster);
+    let operation = command.operation(&cluster, cluster.client(), &file_with_snapshots(1));
+    let removal = SecretChange::Remove(["nobody".to_owned()].into());
+    Box::pin(change_secret(&operation, &"token".parse().expect("a name"), &removal))
+        .await
+        .expect("a removal");
+    cluster.nodes.machines.lock().expect("no panic").logged_secrets.clear();
+
+    let part = saved.backup.manifest.of_cluster.secrets.as_ref().expect("secrets");
+    let secrets = part.open(&saved.keys, &saved.file).expect("a key").secrets;
+    Box::pin(restore_secrets(&operation, &secrets, false)).await.expect("a restore");
+    assert_eq!(
+        cluster.nodes.machines.lock().expect("no panic").logged_secrets,
+        ["master-1: SET nobody/token false", "master-1: SET nobody/token true"]
+    );
 }
 
 #[tokio::test(start_paused = true)]

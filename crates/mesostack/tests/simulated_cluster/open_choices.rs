@@ -5,22 +5,24 @@ use cloudstack::{
     resource::{DeleteTags, ListSnapshotPolicies},
 };
 use devcloud::{Limits, ZoneConfig};
-use mesostack_cluster::{OpenChoice, Plan, planner::choice_after_removal};
+use mesostack_cluster::{OpenChoice, Plan};
 use mesostack_config::{SafeDefault, Spec};
-use mesostack_node::{marathon_user, volume_placement::groups_closed_to_volumes};
+use mesostack_node::{marathon_user, protection::LoginKind, volume_placement::ClosedAgents};
 use mesostack_operations::{
     backup_keys::default_recipients,
-    commands::{protect::Change, revoke::revoke},
+    commands::{logins::LoginChange, protect::Change, revoke::revoke},
 };
 
 use crate::{
     command::TestCommand,
     data_disks::file_with_disks,
+    logins,
     operators::{file_with, new_key},
     request::Request,
     runs::{apply_or_replace, preview},
     shared_network::Filtering,
     test_cluster::{TestCluster, file, stock_settings},
+    upgrade::OPTIONS,
 };
 
 const HTTP: &str = "http://zone.invalid/client/api";
@@ -141,8 +143,11 @@ async fn other_protection_than_the_files_stays_open_until_one_of_both_ways_is_ta
 impl TestCluster {
     /// Removes the tags that the clusters of 0.1.8 lack, also from the record's copy.
     async fn forget_safe_defaults(&self) {
-        let keys =
-            SafeDefault::of_new_cluster().into_iter().map(|one| format!("mesostack.default.{}", one.name()));
+        self.forget_defaults(SafeDefault::of_new_cluster()).await;
+    }
+
+    async fn forget_defaults(&self, defaults: impl IntoIterator<Item = SafeDefault>) {
+        let keys = defaults.into_iter().map(|one| format!("mesostack.default.{}", one.name()));
         let tags = TagList::keys(Vec::from_iter(keys));
         let network = self.network().await.expect("a network").id;
         self.delete_tags(DeleteTags::new(vec![network], "Network").tags(tags)).await;
@@ -188,31 +193,114 @@ async fn an_older_cluster_keeps_root_and_only_its_new_applications_can_get_anoth
 async fn root_disks_of_an_older_cluster_stay_open_to_volumes_until_the_user_chooses() {
     let file = file(1, 1) + "[tasks]\n";
     let cluster = TestCluster::running(&file).await;
-    assert_eq!(groups_closed_to_volumes(&cluster.settings_of_nodes(&file).await), [None]);
+    assert_eq!(ClosedAgents::of(&cluster.settings_of_nodes(&file).await).groups, [None]);
 
     cluster.forget_safe_defaults().await;
     let open = OpenChoice::OpenRootDisks { has_own_plugins: false };
     assert_eq!(cluster.open_after_apply(&file).await.unwrap(), [open]);
-    assert_eq!(groups_closed_to_volumes(&cluster.settings_of_nodes(&file).await), []);
+    assert_eq!(ClosedAgents::of(&cluster.settings_of_nodes(&file).await).groups, []);
     assert_eq!(cluster.plan_of_apply(&accepting(&file, "volumes_on_root_disks")).await.open_choices(), []);
     let with_disks = cluster.plan_of_apply(&(file_with_disks(1) + "[tasks]\n")).await;
     assert_eq!(
         with_disks.open_choices(),
-        [OpenChoice::MissingDataDisks { host_names: vec!["mesos-agent-1".into()] }]
+        [OpenChoice::MissingDataDisks { host_names: vec!["mesos-agent-1".into()], are_closed: false }]
     );
 
     cluster.protect(&TestCommand::of(&cluster), cluster.client(), &file, Change::ToFile).await;
     assert!(cluster.plan_of_apply(&file).await.to_string().ends_with("no changes"));
-    assert_eq!(groups_closed_to_volumes(&cluster.settings_of_nodes(&file).await), [None]);
+    assert_eq!(ClosedAgents::of(&cluster.settings_of_nodes(&file).await).groups, [None]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_group_stays_closed_to_volumes_until_its_agents_have_their_new_disks() {
-    let cluster = TestCluster::running(&(file(1, 1) + "[tasks]\n")).await;
-    let with_disks = file_with_disks(1) + "[tasks]\n";
-    assert_eq!(groups_closed_to_volumes(&cluster.settings_of_nodes(&with_disks).await), [None]);
-    cluster.apply(Request::replacing(with_disks.clone(), "agent-1")).await;
-    assert_eq!(groups_closed_to_volumes(&cluster.settings_of_nodes(&with_disks).await), []);
+async fn an_agent_stays_closed_to_volumes_until_it_has_its_new_disk() {
+    let cluster = TestCluster::running(&(file(1, 2) + "[tasks]\n")).await;
+    let with_disks = file_with_disks(2) + "[tasks]\n";
+    for (replaced, closed) in
+        [("agent-1", &["mesos-agent-1", "mesos-agent-2"][..]), ("agent-2", &["mesos-agent-2"])]
+    {
+        let host_names = Vec::from_iter(closed.iter().map(|name| (*name).to_owned()));
+        let open = OpenChoice::MissingDataDisks { host_names, are_closed: true };
+        assert_eq!(cluster.open_after_apply(&with_disks).await.unwrap(), [open]);
+        let spec = cluster.settings_of_nodes(&with_disks).await;
+        assert_eq!(ClosedAgents::of(&spec).host_names, closed);
+        assert_eq!(ClosedAgents::of(&spec).groups, []);
+        assert_eq!(spec.awaited_disks.are_all_disks, closed.len() == 2);
+        cluster.apply(Request::replacing(with_disks.clone(), replaced)).await;
+    }
+    assert_eq!(cluster.open_after_apply(&with_disks).await.unwrap(), []);
+    assert!(ClosedAgents::of(&cluster.settings_of_nodes(&with_disks).await).is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_upgrade_gives_closed_agents_their_disks_with_snapshots_and_opens_them() {
+    let tasks = "[tasks]\nlimits = false\ndocker = false\n";
+    let cluster = TestCluster::with_upgrade_model(&(file(3, 2) + tasks)).await;
+    let with_disks = file(3, 2) + "agent_data_disk = '10GB'\n" + tasks;
+    cluster.build_newer_image("mesos-agent-1", "1.11.24").await;
+    cluster.try_upgrade(cluster.client(), &with_disks, &OPTIONS).await.expect("an upgrade");
+    assert_eq!(cluster.data_disks().await.len(), 2);
+    let plan = cluster.plan_of_apply(&with_disks).await.to_string();
+    assert!(plan.ends_with("no changes"), "{plan}");
+}
+
+/// Returns an older cluster with these logins.
+async fn with_earlier_logins(logins: &[(&str, LoginKind)]) -> TestCluster {
+    let cluster = TestCluster::running(&file(3, 1)).await;
+    for (name, kind) in logins {
+        logins::change(&cluster, &LoginChange::Add(name.parse().unwrap(), *kind)).await.expect("a login");
+    }
+    cluster.forget_defaults(SafeDefault::OF_LOGINS).await;
+    cluster
+}
+
+#[tokio::test(start_paused = true)]
+async fn earlier_logins_keep_their_rights_until_the_user_chooses() {
+    let cluster = with_earlier_logins(&[("ci", LoginKind::Deploy), ("monitor", LoginKind::ReadOnly)]).await;
+    let file = file(3, 1);
+    let open = [OpenChoice::UnconfinedLogins, OpenChoice::VisibleVariables];
+    assert_eq!(cluster.open_after_apply(&file).await.unwrap(), open);
+    assert!(!cluster.settings_of_nodes(&file).await.hides_variables());
+    let accepted =
+        accepting(&accepting(&file, "deploy_logins_can_become_root"), "read_only_logins_see_variables");
+    assert!(cluster.plan_of_apply(&accepted).await.to_string().ends_with("no changes"));
+
+    cluster.protect(&TestCommand::of(&cluster), cluster.client(), &file, Change::ToFile).await;
+    assert!(cluster.settings_of_nodes(&file).await.hides_variables());
+    assert_eq!(cluster.open_after_apply(&file).await.unwrap(), [OpenChoice::UnconfinedLogins]);
+    logins::change(&cluster, &LoginChange::Remove("ci".parse().unwrap())).await.unwrap();
+    assert_eq!(cluster.open_after_apply(&file).await.unwrap(), []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn apply_adds_the_defaults_that_no_earlier_login_notices() {
+    let cluster = with_earlier_logins(&[("ann", LoginKind::Full)]).await;
+    assert_eq!(cluster.open_after_apply(&file(3, 1)).await.unwrap(), []);
+    assert_eq!(cluster.settings_of_nodes(&file(3, 1)).await.safe_defaults, SafeDefault::of_new_cluster());
+    assert!(cluster.plan_of_apply(&file(3, 1)).await.to_string().ends_with("no changes"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_first_login_of_an_older_cluster_gets_no_variables() {
+    let cluster = with_earlier_logins(&[]).await;
+    logins::change(&cluster, &LoginChange::Add("monitor".parse().unwrap(), LoginKind::ReadOnly))
+        .await
+        .unwrap();
+    assert!(cluster.settings_of_nodes(&file(3, 1)).await.hides_variables());
+    assert!(cluster.plan_of_apply(&file(3, 1)).await.to_string().ends_with("no changes"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn apply_secure_gives_existing_disks_the_default_snapshots() {
+    let cluster = TestCluster::running(&(file_with_disks(1) + "[snapshots]\ndaily = 0\n")).await;
+    cluster.protect(&TestCommand::of(&cluster), cluster.client(), &file_with_disks(1), Change::ToFile).await;
+    assert_eq!(cluster.kept_snapshots().await, [3]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_first_disk_of_a_cluster_gets_the_default_snapshots_from_any_command() {
+    let cluster = TestCluster::running(&file(1, 1)).await;
+    cluster.apply(Request::replacing(file_with_disks(1), "agent-1")).await;
+    assert_eq!(cluster.kept_snapshots().await, [3]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -235,18 +323,34 @@ async fn only_apply_gives_existing_disks_the_default_snapshots() {
 async fn the_removal_of_an_operator_is_an_open_choice_until_the_revocation() {
     let cluster = TestCluster::for_operations(stock_settings()).await;
     let alone = file_with(1, &[("ada", &cluster.key)]);
-    let choice = async |file: &str| {
-        let (_, desired, observed) = cluster.plan(&cluster.client(), file).await;
-        choice_after_removal(&desired, &observed)
-    };
-    cluster.apply(file_with(1, &[("ada", &cluster.key), ("bob", &new_key())])).await;
-    assert_eq!(choice(&alone).await, None);
+    let team = file_with(1, &[("ada", &cluster.key), ("bob", &new_key())]);
+    cluster.apply(&team).await;
+    // Nobody leaves if an operator gets another key or another name.
+    let bob = new_key();
+    for name in ["bob", "robert"] {
+        let changed = file_with(1, &[("ada", &cluster.key), (name, &bob)]);
+        cluster.apply(&changed).await;
+        assert_eq!(cluster.plan_of_apply(&changed).await.open_choices(), []);
+    }
+    cluster.nodes.unreachable.lock().unwrap().insert("agent-1".to_owned());
+    cluster.open_after_apply(&alone).await.expect_err("the agent keeps the key");
+    cluster.nodes.unreachable.lock().unwrap().clear();
     assert_eq!(cluster.open_after_apply(&alone).await.unwrap(), []);
-    assert_eq!(choice(&alone).await, Some(OpenChoice::RemovedOperator));
-    assert_eq!(choice(&accepting(&alone, "removed_operators_know_passwords")).await, None);
+    assert_eq!(cluster.plan_of_apply(&alone).await.open_choices(), [OpenChoice::RemovedOperator]);
+    let accepted = accepting(&alone, "removed_operators_know_passwords");
+    assert_eq!(cluster.plan_of_apply(&accepted).await.open_choices(), []);
     let command = TestCommand::of(&cluster);
     Box::pin(revoke(&command.operation(&cluster, cluster.client(), &alone))).await.unwrap();
-    assert_eq!(choice(&alone).await, None);
+    assert_eq!(cluster.plan_of_apply(&alone).await.open_choices(), []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_first_list_of_operators_without_the_creator_removes_an_operator() {
+    let cluster = TestCluster::running(&file(3, 1)).await;
+    let handed_over = file_with(1, &[("bob", &new_key())]);
+    cluster.apply(&handed_over).await;
+    let (_, _, observed) = cluster.plan(&cluster.client(), &handed_over).await;
+    assert!(observed.record().has_removed_operator);
 }
 
 #[tokio::test(start_paused = true)]

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mesostack_cluster::{JudgedVolume, Loss, PersistentVolume, Saving};
-use mesostack_node::{Status, volume_placement::groups_closed_to_volumes};
+use mesostack_node::{Status, volume_placement::ClosedAgents};
 use mesostack_operations::{
     commands::{
         backup::{BackupRequest, DiskSnapshots, MissingPart, take_backup},
@@ -165,7 +165,7 @@ async fn a_lost_volume_fails_the_strict_check() {
 async fn a_repair_with_a_file_that_lacks_a_group_keeps_volumes_away_from_that_group() {
     let cluster = TestCluster::running(&mixed_file()).await;
     let (_, desired, observed) = cluster.plan(&cluster.client(), &file_with_disks(1)).await;
-    assert_eq!(groups_closed_to_volumes(desired.existing(&observed).spec()), [Some("burst")]);
+    assert_eq!(ClosedAgents::of(desired.existing(&observed).spec()).groups, [Some("burst")]);
 
     let with_disks = file_with_disks(1);
     let plain =
@@ -175,7 +175,7 @@ async fn a_repair_with_a_file_that_lacks_a_group_keeps_volumes_away_from_that_gr
     ))
     .await;
     let (_, desired, observed) = cluster.plan(&cluster.client(), &plain).await;
-    assert_eq!(groups_closed_to_volumes(desired.existing(&observed).spec()), [None]);
+    assert_eq!(ClosedAgents::of(desired.existing(&observed).spec()).groups, [None]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -187,7 +187,7 @@ async fn status_names_an_agent_that_still_lacks_the_data_disk_of_its_group() {
     };
     assert_eq!(note(&mixed_file()).await, None);
     let with_disks = mixed_file().replace("data_disk = 'none'\n", "");
-    assert_eq!(note(&with_disks).await, None, "the group stays closed to volumes");
+    assert_eq!(note(&with_disks).await, None, "the agent stays closed to volumes");
     let note = note(&format!("risks.volumes_on_root_disks = true\n{with_disks}")).await.expect("a note");
     assert!(note.contains("root disk of agent-2."), "{note}");
 }

@@ -137,21 +137,28 @@ fn a_range_gets_remarks_on_the_addresses_and_ports_that_others_have() {
     }
 }
 
+fn shared_network() -> SharedNetwork {
+    SharedNetwork {
+        id: Id::from("shared"),
+        range: "198.19.0.0/24".parse().expect("a range"),
+        name: "shared".to_owned(),
+        has_security_groups: false,
+        lets_neighbours_pose_as_nodes: false,
+        groups: Default::default(),
+        admits_members: false,
+        machine_addresses: Default::default(),
+        machines_in_other_groups: Vec::new(),
+    }
+}
+
 #[test]
 fn a_machine_in_a_further_range_of_a_shared_network_may_not_have_an_address_of_the_nodes() {
     let desired = desired(1, 1);
     let mut observed = complete_cluster(&desired);
     let machine = observed.machine("mesos-agent-1").expect("a machine").reference.id.clone();
     observed.shared_network = Some(SharedNetwork {
-        id: Id::from("shared"),
-        range: "198.19.0.0/24".parse().expect("a range"),
-        name: "shared".to_owned(),
-        has_security_groups: false,
-        lets_neighbours_pose_as_nodes: true,
-        groups: Default::default(),
-        admits_members: false,
         machine_addresses: [(machine, [172, 16, 0, 7].into())].into(),
-        machines_in_other_groups: Vec::new(),
+        ..shared_network()
     });
     let whole = plan(&desired, &observed);
     blocked(&whole, "mesos-agent-1 the address 172.16.0.7, which is in `network.range`");
@@ -170,17 +177,7 @@ fn a_machine_in_a_further_range_of_a_shared_network_may_not_have_an_address_of_t
 #[test]
 fn bridge_networks_in_a_shared_network_need_the_resolver_of_the_ingress_or_a_line() {
     let mut observed = empty_zone(&desired(1, 1));
-    observed.shared_network = Some(SharedNetwork {
-        id: Id::from("shared"),
-        range: "198.19.0.0/24".parse().expect("a range"),
-        name: "shared".to_owned(),
-        has_security_groups: true,
-        lets_neighbours_pose_as_nodes: false,
-        groups: Default::default(),
-        admits_members: false,
-        machine_addresses: Default::default(),
-        machines_in_other_groups: Vec::new(),
-    });
+    observed.shared_network = Some(shared_network());
     for (sections, is_open) in [
         ("", false),
         ("[tasks]", true),

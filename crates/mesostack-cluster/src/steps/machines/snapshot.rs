@@ -62,14 +62,18 @@ impl StepKind for SetSnapshotPolicy {
         let call = async || client.call(&command).await.map(|_| None);
         let set = async || run.engine.create_once(work, async || Ok(None), &call).await;
         run.change_between_copies(work, &disk, set).await.map_err(|error| match error {
-            StepError::Cloud(refusal)
-                if run.desired.spec.has_default_snapshots && refusal.code().is_some() =>
-            {
+            StepError::Cloud(refusal) if run.desired.spec.has_default_snapshots && is_lasting(&refusal) => {
                 StepError::DefaultPolicyRefused(refusal)
             }
             other => other,
         })
     }
+}
+
+/// Returns true if the cloud would refuse the same policy again.
+fn is_lasting(error: &cloudstack::Error) -> bool {
+    let can_pass = error.is_transient() || error.is_unauthorized() || error.is_volume_busy();
+    error.is_forbidden() || error.is_command_denied() || error.code().is_some() && !can_pass
 }
 
 /// Deletes a snapshot policy. Its snapshots stay.

@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use futures::{StreamExt, TryStreamExt, future::try_join_all, stream};
-use mesostack_config::{NodeName, lengthened};
+use mesostack_config::lengthened;
 use mesostack_messages::events::Work;
 use mesostack_node as node;
+use serde::Serialize;
 use tokio::time::Instant;
 
-use super::RunContext;
+use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 use crate::{
     desired::{WantedMachine, adopted},
     engine::StepError,
@@ -17,6 +18,33 @@ use crate::{
 
 /// Time limit for the firewall of one node.
 const FIREWALL_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Closes the remaining masters to the addresses of removed masters, whose gateways needed them until their machines were gone.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct CloseFirewalls {
+    pub host_names: Vec<String>,
+}
+
+impl StepKind for CloseFirewalls {
+    const KIND: &'static str = "close_firewalls";
+    const EFFECT: Effect = Effect::ConfiguresNodes;
+    const PHASE: Phase = Phase::Nodes;
+    const NEEDS_KEY: bool = true;
+
+    fn name(&self) -> String {
+        "close the masters' firewalls".to_owned()
+    }
+
+    fn line(&self) -> Option<Line> {
+        Some(Line::change("firewalls of the masters: closed to removed masters".to_owned()))
+    }
+
+    async fn run(&self, run: &RunContext<'_>, _work: &Work) -> StepResult {
+        let masters = self.host_names.iter().filter_map(|name| run.desired.machine(name));
+        try_join_all(masters.map(|wanted| run.set_firewall(wanted)).collect::<Vec<_>>()).await?;
+        Ok(None)
+    }
+}
 
 impl RunContext<'_> {
     /// Lets all masters of the file through the firewalls of running nodes.
@@ -30,20 +58,6 @@ impl RunContext<'_> {
         let running = self.desired.machines.iter().filter(|wanted| self.has_own_firewall(wanted));
         let changes = running.map(|wanted| self.set_firewall(wanted)).collect::<Vec<_>>();
         stream::iter(changes).buffer_unordered(self.engine.limits.nodes.max(1)).try_collect().await
-    }
-
-    /// Closes the remaining masters to the address of a removed master, whose gateway needed them until its machine was gone.
-    pub(crate) async fn close_firewalls_to_removed_masters(
-        &self,
-        host_names: &[String],
-    ) -> Result<(), StepError> {
-        let spec = &self.desired.spec;
-        let last_removed = node::host_name_of(spec, NodeName::master(spec.cluster.masters + 1));
-        if !self.protection.required.firewall || !host_names.contains(&last_removed) {
-            return Ok(());
-        }
-        let masters = self.desired.masters().filter(|wanted| self.has_own_firewall(wanted));
-        try_join_all(masters.map(|wanted| self.set_firewall(wanted)).collect::<Vec<_>>()).await.map(drop)
     }
 
     fn has_own_firewall(&self, wanted: &WantedMachine) -> bool {

@@ -66,7 +66,9 @@ impl StepKind for AdmitOperators {
         // The nodes' tags go too: they would be valid again if the file's change were undone after an interruption.
         let of_nodes = self.host_names.iter().map(|name| TagKind::AdmittedOperators.key_for(name));
         let mut tags = list.tags();
-        if !self.removed.is_empty() && run.protection.has_secrets() {
+        let recorded = &run.observed.record().operators;
+        let removes_creator = recorded.is_empty() && run.desired.lacks_key_in_use(run.observed);
+        if (removes_creator || recorded.has_person_missing_from(&list)) && run.protection.has_secrets() {
             tags.push(Entry::RemovedOperator.tag());
         }
         run.update_tags(work, &tags, &of_nodes.collect::<Vec<_>>()).await?;

@@ -41,11 +41,11 @@ def provide_address(address: str) -> None:
     run("ip -batch -", f"{creation}address replace {address}/32 dev {DEVICE}\nlink set {DEVICE} up mtu {mtu}\n")
 
 
-def provide_admission(settings: Settings) -> None:
+def provide_admission(settings: Settings, period: int) -> None:
     """Loads the rules for an operator whose address has changed. The node works without them."""
     try:
         if text := admission.user_data(Path(settings.instances_folder)):
-            run("nft -f /dev/stdin", admission.rules(text, settings.admission_mark))
+            run("nft -f /dev/stdin", admission.rules(text, period, settings.admission_mark))
     except OSError as error:
         logging.warning("the API keys are no way back to this node: %s", str(error).partition("\n")[0])
 
@@ -55,16 +55,22 @@ def serve(settings: Settings) -> None:
     store = Store(Path(settings.peers_folder))
     listing = f"nft list table {settings.table}"
     applied, loaded, next_check = None, "", 0.0
+    admitted_period = None
     while True:
         newest = store.refresh()
         is_due = time.monotonic() > next_check
         if newest is not applied or (is_due and run(listing, check=False) != loaded):
             found = machines.of_nodes(newest)
             run("nft -f /dev/stdin", Path(settings.rules_file).read_text() + machines.elements(settings.table, found))
-            provide_admission(settings)
+            # Whoever has removed that table can have removed the other one too.
+            admitted_period = None
             applied, loaded = newest, run(listing)
             files.write(Path(settings.loaded_file), loaded)
             logging.info("the rules are loaded, with %d machines from the list of peers %d", len(found), newest.serial)
+        period = int(time.time()) // settings.token_seconds
+        if period != admitted_period:
+            provide_admission(settings, period)
+            admitted_period = period
         if is_due:
             provide_address(settings.address)
             systemd.notify()

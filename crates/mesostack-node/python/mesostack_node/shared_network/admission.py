@@ -13,14 +13,16 @@ def user_data(instances_folder: Path) -> bytes | None:
     return next((text for text in texts if b'"ed25519_private":' in text), None)
 
 
-def rules(text: bytes, mark: int) -> str:
+def rules(text: bytes, period: int, mark: int) -> str:
     """Returns the input of `nft`. Senders stay admitted when the rules are loaded again, as in the set-up that they run."""
-    token = hashlib.sha256(text.strip()).hexdigest()[:32]
+    tokens = (hashlib.sha256(b"%b\n%d" % (text.strip(), one)).hexdigest()[:32] for one in (period - 1, period, period + 1))
+    admissions = (
+        f"add rule {_TABLE} incoming udp dport 22 @th,64,128 0x{one} update @senders {{ ip saddr }} drop\n" for one in tokens
+    )
     return f"""table {_TABLE} {{
     set senders {{ type ipv4_addr; flags dynamic,timeout; timeout 30m; size 64; }}
     chain incoming {{ type filter hook prerouting priority mangle - 1; policy accept; }}
 }}
 flush chain {_TABLE} incoming
-add rule {_TABLE} incoming udp dport 22 @th,64,128 0x{token} update @senders {{ ip saddr }} drop
-add rule {_TABLE} incoming ip saddr @senders tcp dport 22 meta mark set {mark}
+{"".join(admissions)}add rule {_TABLE} incoming ip saddr @senders tcp dport 22 meta mark set {mark}
 """

@@ -18,3 +18,5 @@ class Settings:
     instances_folder: str
     # The table accepts SSH if a packet has this mark.
     admission_mark: int
+    # The length of the period in which a token for SSH stays the same.
+    token_seconds: int

@@ -20,8 +20,6 @@ KEPT_NODES = 128
 # More lines than these nodes can take.
 _MAX_LINES = 50_000
 _WORDS = 10
-# The characters of a line that are kept. Its last word is the path.
-_MAX_LINE = 400
 
 
 def copy_new(session: Session, access: tuple[bytes, bytes], settings: Changes) -> None:
@@ -36,7 +34,7 @@ def copy_new(session: Session, access: tuple[bytes, bytes], settings: Changes) -
         for entry in map(json.loads, journal.stdout or ()):
             cursor, message = entry["__CURSOR"], entry.get("MESSAGE")
             if cursor != copied and isinstance(message, str) and is_kept(message, settings.dry_runs):
-                lines.append(f"{message[:_MAX_LINE]}\n".encode())
+                lines.append(f"{message[: settings.max_line]}\n".encode())
     if journal.returncode:
         raise subprocess.CalledProcessError(journal.returncode, command)
     if lines:
@@ -44,13 +42,12 @@ def copy_new(session: Session, access: tuple[bytes, bytes], settings: Changes) -
     files.write(cursor_file, cursor)
 
 
-def is_kept(line: str, dry_runs: list[str]) -> bool:
+def is_kept(line: str, dry_runs: list[list[str]]) -> bool:
     """Returns false for a request that has changed nothing, so that no login can displace the log by refused requests."""
     words = line.split(" ")
     if len(words) != _WORDS or words[0] != "change":
         return False
-    is_dry_run = words[-1] in dry_runs and words[-2] != "DELETE"
-    return not words[2].startswith("4") and not is_dry_run
+    return not words[2].startswith("4") and words[-2:] not in dry_runs
 
 
 def append(session: Session, access: tuple[bytes, bytes], lines: Iterable[bytes]) -> None:

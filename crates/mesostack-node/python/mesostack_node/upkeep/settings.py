@@ -34,8 +34,10 @@ class MarathonHeap:
 class Changes:
     # The arguments with which journalctl selects the log of changes.
     matches: list[str]
-    # The paths of the requests that only check a definition.
-    dry_runs: list[str]
+    # The methods and paths of the requests that only check a definition.
+    dry_runs: list[list[str]]
+    # The characters of a line that are kept.
+    max_line: int
     # A file with the journal's last entry that ZooKeeper has.
     cursor_file: str
 

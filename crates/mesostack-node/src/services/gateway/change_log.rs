@@ -2,9 +2,11 @@
 
 use crate::data::{gateway::TEAMS_PATH, unit::Unit};
 
-/// Paths of the requests that only check a definition.
-pub(crate) const DRY_RUNS: [&str; 2] = [TEAMS_PATH, GROUPS_DRY_RUN];
-pub(crate) const GROUPS_DRY_RUN: &str = "/v2/groups?dryRun=true";
+/// Methods and paths of the requests that only check a definition.
+pub(crate) const DRY_RUNS: [[&str; 2]; 2] = [["POST", TEAMS_PATH], ["PUT", "/v2/groups?dryRun=true"]];
+
+/// Number of the characters of a line that count. The last word of a line is the path.
+pub(crate) const MAX_LINE: usize = 400;
 
 /// Name in the journal of the lines that mesostack itself adds to the log.
 pub(crate) const OWN_IDENTIFIER: &str = "mesostack-change";

@@ -19,6 +19,7 @@ pub(super) struct PortGuard {
     /// Access control list with the addresses of the masters, which ask each other's gateways.
     masters: String,
     has_teams: bool,
+    hides_variables: bool,
 }
 
 /// Settings for the connections that are sorted by their first byte.
@@ -42,7 +43,12 @@ pub(super) fn master_addresses(masters: &[Node]) -> String {
 
 impl PortGuard {
     pub(super) fn of(protection: Protection, masters: &[Node], spec: &Spec) -> Self {
-        Self { protection, masters: master_addresses(masters), has_teams: !spec.teams.is_empty() }
+        Self {
+            protection,
+            masters: master_addresses(masters),
+            has_teams: !spec.teams.is_empty(),
+            hides_variables: spec.hides_variables(),
+        }
     }
 
     /// Returns true if the gateway has the lists of named logins, and the group filter. Teams need the filter without any login.
@@ -105,6 +111,11 @@ impl PortGuard {
     /// Returns the text if the gateway asks for named logins, and else nothing.
     pub(super) fn with_logins(&self, text: impl FnOnce() -> String) -> String {
         if self.has_logins() && self.protection.required.password { text() } else { String::new() }
+    }
+
+    /// Returns the text if the gateway hides the values of variables from read-only logins, and else nothing.
+    pub(super) fn with_hidden_variables(&self, text: impl FnOnce() -> String) -> String {
+        if self.hides_variables { self.with_logins(text) } else { String::new() }
     }
 
     /// Returns true if the cluster has teams, and the gateway passes their definitions to the group filter.

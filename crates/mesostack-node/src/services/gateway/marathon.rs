@@ -39,7 +39,8 @@ pub(super) fn frontend(version: &VersionPage, guard: &PortGuard) -> String {
          \x20   default_backend leading-marathon\n",
         guard.bind("marathon", GATEWAY_MARATHON_PORT),
         own_pages(version, guard),
-        guard.with_logins(|| group_filter::rule() + &group_filter::variables_rule())
+        guard.with_logins(group_filter::rule)
+            + &guard.with_hidden_variables(group_filter::variables_rule)
             + &guard.with_teams(group_filter::teams_rule),
         guard.with_secrets(&format!("    use_backend routes if {{ path {ROUTES_PATH} }}\n")),
     )

@@ -6,7 +6,6 @@
 //!
 //! The program is `shared_network` in the Python package.
 
-pub(crate) mod admission;
 pub(crate) mod rules;
 
 use std::net::Ipv4Addr;
@@ -32,6 +31,11 @@ const RULES_UNIT: &str = "mesostack-shared-network-rules.service";
 pub(crate) const RULES_PATH: &str = "/etc/mesostack/shared-network/rules.nft";
 /// File with the table as `nft` has listed it after the program's last change.
 pub(crate) const LOADED_PATH: &str = "/run/mesostack-shared-network/loaded";
+
+/// Mark that the packets of a sender with a token get, and that the node's firewall accepts. `actions/admission.rs` explains the tokens.
+const ADMISSION_MARK: u32 = 0x6d73_0016;
+/// Length of a token's period. A node also accepts the tokens of the previous and the next period, since clocks differ.
+pub(crate) const TOKEN_SECONDS: i64 = 600;
 
 const PROGRAM: Program = Program {
     name: "shared_network",
@@ -66,6 +70,7 @@ struct SharedNetworkSettings {
     peers_folder: String,
     instances_folder: &'static str,
     admission_mark: u32,
+    token_seconds: i64,
 }
 
 fn files(Inputs { spec, own, .. }: Inputs<'_>) -> Vec<File> {
@@ -77,7 +82,8 @@ fn files(Inputs { spec, own, .. }: Inputs<'_>) -> Vec<File> {
         loaded_file: LOADED_PATH,
         peers_folder: format!("{}/peers", encryption::FOLDER),
         instances_folder: CLOUD_INIT_INSTANCES,
-        admission_mark: admission::MARK,
+        admission_mark: ADMISSION_MARK,
+        token_seconds: TOKEN_SECONDS,
     });
     let section = format!(
         "Wants=network-online.target\nAfter=network-online.target {RULES_UNIT}\nBefore={} {RESOLVER}\n\n\

@@ -3,7 +3,7 @@
 use ipnet::Ipv4Net;
 use mesostack_config::{AdmittedSources, MARATHON_PORT, MESOS_PORT, Role};
 
-use super::admission::MARK;
+use super::ADMISSION_MARK;
 use crate::{
     data::ports::{GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, SSH_PORT},
     services::encryption::{DEVICES, TUNNEL_PORTS},
@@ -45,7 +45,7 @@ pub(crate) fn of_node(range: Ipv4Net, admitted: &AdmittedSources, role: Role) ->
         ip saddr {range} drop
         ip daddr {range} drop
 {REPLIES}        ip saddr @machine_addresses udp dport {tunnel_ports} accept
-        meta mark {MARK} tcp dport {SSH_PORT} accept
+        meta mark {ADMISSION_MARK} tcp dport {SSH_PORT} accept
 {admissions}    }}
     chain forwarded {{
         type filter hook forward priority mangle; policy drop;

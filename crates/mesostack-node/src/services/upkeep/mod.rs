@@ -83,7 +83,8 @@ struct MasterSettings {
 #[derive(Serialize)]
 struct Changes {
     matches: [String; 4],
-    dry_runs: [&'static str; 2],
+    dry_runs: [[&'static str; 2]; 2],
+    max_line: usize,
     cursor_file: &'static str,
 }
 
@@ -166,6 +167,7 @@ fn master_settings(node: Inputs<'_>) -> MasterSettings {
         changes: Changes {
             matches: change_log::journal_matches(),
             dry_runs: change_log::DRY_RUNS,
+            max_line: change_log::MAX_LINE,
             cursor_file: CHANGES_CURSOR_FILE,
         },
     }

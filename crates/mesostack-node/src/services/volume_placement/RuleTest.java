@@ -30,6 +30,7 @@ public final class RuleTest {
         public boolean isResident() { return isResident; }
         public Value labels() { return new Value(label); }
         public Constraint constraints() { return constraint; }
+        public String getHostname() { return group + "-agent"; }
         public Value id() { return new Value("db"); }
         public List<Value> getAttributesList() { return group.isEmpty() ? List.of() : List.of(new Value(group)); }
         public List<Value> getResourcesList() { return List.of(new Value(offeredVolume)); }

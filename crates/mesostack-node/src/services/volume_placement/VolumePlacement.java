@@ -5,7 +5,7 @@ import mesosphere.marathon.plugin.scheduler.SchedulerPlugin;
 import org.apache.mesos.Protos.Offer;
 
 /**
- * A plugin of Marathon that keeps new persistent volumes away from the groups of agents without data disks.
+ * A plugin of Marathon that keeps new persistent volumes away from the agents without data disks.
  *
  * <p>It calls Marathon's methods by their names, since Marathon's classes can be in a container image, where the compiler does not
  * find them. volume_placement.rs has the same rule.
@@ -16,19 +16,27 @@ public final class VolumePlacement implements SchedulerPlugin {
     /** The name that stands for the agents without a group. */
     private static final String NO_GROUP = "-";
 
-    private final List<String> groupsWithoutDisks =
-        Arrays.asList(System.getenv().getOrDefault("MESOSTACK_GROUPS_WITHOUT_DATA_DISKS", "").split(","));
+    private final List<String> groupsWithoutDisks = listOf("MESOSTACK_GROUPS_WITHOUT_DATA_DISKS");
+    private final List<String> agentsWithoutDisks = listOf("MESOSTACK_AGENTS_WITHOUT_DATA_DISKS");
     private final boolean closesRootDisks = Boolean.parseBoolean(System.getenv("MESOSTACK_CLOSES_ROOT_DISKS"));
 
     @Override
     public boolean isMatch(Offer offer, RunSpec runSpec) {
         try {
-            return !needsDataDisk(runSpec) || !groupsWithoutDisks.contains(group(offer)) || hasVolumeOf(offer, runSpec);
+            return !needsDataDisk(runSpec) || hasDataDisk(offer) || hasVolumeOf(offer, runSpec);
         } catch (ReflectiveOperationException | RuntimeException error) {
             // An exception would keep Marathon from launching anything. `mesostack status` names a volume on a root disk.
             System.err.println("mesostack's placement of volumes does not fit this Marathon, and accepts each agent: " + error);
             return true;
         }
+    }
+
+    private static List<String> listOf(String variable) {
+        return Arrays.asList(System.getenv().getOrDefault(variable, "").split(","));
+    }
+
+    private boolean hasDataDisk(Object offer) throws ReflectiveOperationException {
+        return !groupsWithoutDisks.contains(group(offer)) && !agentsWithoutDisks.contains(call(offer, "getHostname"));
     }
 
     private boolean needsDataDisk(Object runSpec) throws ReflectiveOperationException {

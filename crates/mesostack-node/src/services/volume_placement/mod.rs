@@ -8,7 +8,7 @@ use mesostack_config::Spec;
 use sha2::{Digest, Sha256};
 
 use crate::{
-    data::{shell::Script, unit::Unit, volume_placement::groups_closed_to_volumes},
+    data::{shell::Script, unit::Unit, volume_placement::ClosedAgents},
     files::file::File,
 };
 
@@ -22,15 +22,16 @@ const NO_GROUP: &str = "-";
 
 /// Returns Marathon's variables for the plugin.
 pub(super) fn variables(spec: &Spec) -> Vec<(&'static str, String)> {
-    let groups =
-        Vec::from_iter(groups_closed_to_volumes(spec).into_iter().map(|group| group.unwrap_or(NO_GROUP)));
-    if groups.is_empty() {
+    let closed = ClosedAgents::of(spec);
+    if closed.is_empty() {
         return Vec::new();
     }
+    let groups = Vec::from_iter(closed.groups.iter().map(|group| group.unwrap_or(NO_GROUP)));
     vec![
         ("MARATHON_PLUGIN_DIR", PLUGIN_FOLDER.to_owned()),
         ("MARATHON_PLUGIN_CONF", format!("{PLUGIN_FOLDER}/plugins.json")),
         ("MESOSTACK_GROUPS_WITHOUT_DATA_DISKS", groups.join(",")),
+        ("MESOSTACK_AGENTS_WITHOUT_DATA_DISKS", closed.host_names.join(",")),
         ("MESOSTACK_CLOSES_ROOT_DISKS", spec.closes_root_disks().to_string()),
         // Only a change of the variables gives Marathon a new container, with a new copy of the plugin.
         ("MESOSTACK_PLUGIN_DIGEST", hex::encode(&Sha256::digest(SOURCE)[..8])),
@@ -39,7 +40,7 @@ pub(super) fn variables(spec: &Spec) -> Vec<(&'static str, String)> {
 
 /// Creates a master's files for the plugin.
 pub(super) fn files(spec: &Spec) -> Vec<File> {
-    if groups_closed_to_volumes(spec).is_empty() {
+    if ClosedAgents::of(spec).is_empty() {
         return Vec::new();
     }
     let read_by = &[Unit::Marathon];
@@ -56,7 +57,7 @@ pub(super) fn files(spec: &Spec) -> Vec<File> {
 
 /// Returns the variables with which a script checks that a master has compiled the plugin. `PLUGIN_DROP_IN` is empty without a plugin.
 pub(crate) fn check_variables(spec: &Spec) -> Script {
-    let drop_in = if groups_closed_to_volumes(spec).is_empty() { String::new() } else { drop_in_path() };
+    let drop_in = if ClosedAgents::of(spec).is_empty() { String::new() } else { drop_in_path() };
     Script::default().variables(&[
         ("PLUGIN_DROP_IN", &drop_in),
         ("PLUGIN_SOURCE", SOURCE_PATH),

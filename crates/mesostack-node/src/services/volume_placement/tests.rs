@@ -29,7 +29,7 @@ fn each_group_without_data_disks_is_closed_unless_the_file_accepts_root_disks() 
             lines.join("\n")
         );
         let (spec, _) = Spec::parse(&text, "mesostack.toml", Path::new("/")).unwrap();
-        assert_eq!(groups_closed_to_volumes(&spec), closed, "{text}");
+        assert_eq!(ClosedAgents::of(&spec).groups, closed, "{text}");
         assert_eq!(files(&spec).is_empty(), closed.is_empty());
         assert_eq!(variables(&spec).is_empty(), closed.is_empty());
     }
@@ -70,6 +70,7 @@ fn answers<'a>(cases: impl Iterator<Item = &'a String>, closes_root_disks: bool)
     assert!(compiled.unwrap().success());
     let mut java = Command::new("java");
     java.current_dir(path("plugin")).env("MESOSTACK_GROUPS_WITHOUT_DATA_DISKS", "-,burst");
+    java.env("MESOSTACK_AGENTS_WITHOUT_DATA_DISKS", "first-agent,older-agent");
     java.env("MESOSTACK_CLOSES_ROOT_DISKS", closes_root_disks.to_string());
     let output = java.args(["-cp", "plugin.jar:.", "RuleTest"]).args(cases).output().unwrap();
     let errors = String::from_utf8_lossy(&output.stderr);
@@ -84,6 +85,7 @@ fn the_plugin_has_the_rule_of_the_forecast() {
             ("false,,a,UNIQUE,,burst,", true),
             ("true,,a,UNIQUE,,,", false),
             ("true,,a,UNIQUE,,db,", true),
+            ("true,,a,UNIQUE,,older,", false),
             ("true,,a,UNIQUE,,burst,db#data#1", true),
             ("true,,a,UNIQUE,,burst,db2#data#1", false),
         ]

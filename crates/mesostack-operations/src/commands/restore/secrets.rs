@@ -1,14 +1,19 @@
 //! Gives a running cluster the secrets and the named logins of a backup, in the same steps as any change of the logins.
 
-use mesostack_node::protection::{ChangeCounts, DifferingSecrets, Secrets};
+use jiff::Timestamp;
+use mesostack_node::{
+    LoggedSecrets,
+    protection::{ChangeCounts, DifferingSecrets, Secrets},
+};
 use miette::Result;
 use serde_json::json;
 
 use crate::{
     change::{Proposal, permit},
     commands::{
-        logins::{carry_out, plan, read_secrets},
+        logins::{plan, read_secrets},
         protect::{APPLY_FIRST, after_plan},
+        task_secrets::carry_out_logged,
     },
     operation::Operation,
 };
@@ -30,7 +35,15 @@ pub async fn restore_secrets(
         operation.check(&mut planned, APPLY_FIRST).await?;
         let mut secrets = read_secrets(operation, &planned).await?;
         let recorded = planned.observed.protection();
+        let before = secrets.of_tasks.clone();
         let restored = secrets.restore(saved, differing, recorded);
+        let paths = secrets.of_tasks.set_since(&before);
+        let logged = (!paths.is_empty()).then(|| LoggedSecrets {
+            time: Timestamp::now(),
+            method: "SET",
+            paths,
+            is_done: false,
+        });
         // A trial on a copy finds the values that only --replace would change.
         let kept = secrets.clone().restore(saved, DifferingSecrets::Replace, recorded);
         let mut lines = String::new();
@@ -52,7 +65,7 @@ pub async fn restore_secrets(
         }
         let question = "Whoever has known these values can use them again. Restore them?";
         Ok(Proposal::ask(question, planned, async move |confirmed, planned| {
-            let changing = carry_out(confirmed, planned, |planned, mut secrets| {
+            let changing = carry_out_logged(confirmed, planned, logged, |planned, mut secrets| {
                 secrets.restore(saved, differing, planned.observed.protection());
                 Ok(secrets)
             });

@@ -196,7 +196,7 @@ pub(crate) enum Command {
     /// Sends harmless requests without a password, from here and from a master, and looks at files and processes of each node.
     /// Exits with 3 if a protection is missing.
     Audit,
-    /// Copy ZooKeeper's data, the applications and the encrypted secrets to one file
+    /// Copy ZooKeeper's data, the applications and the secrets to one encrypted file
     ///
     /// The cluster keeps running. The file gets its name only when the backup is complete and has been checked. Exits with
     /// 3 if the backup lacks a part: the list of applications, the secrets, your certificates, or the snapshot of a disk.

@@ -24,10 +24,6 @@ use tokio::{
     time::{Instant, timeout},
 };
 
-use mesostack_cluster::{OpenChoice, planner::choice_after_removal};
-use mesostack_config::SafeDefault;
-
-use super::credentials;
 use crate::cli::{cluster::Cluster, run::Run, terminal::report::UserError, usage::exit::Exit};
 
 /// Time limit for all nodes together.
@@ -122,15 +118,8 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
         place: problem.node.unwrap_or_else(|| "cluster".to_owned()),
     });
     let mut problems = outdated.collect::<Vec<_>>();
-    let mut choices =
+    let choices =
         open_choices(&cluster.desired, &observed, local_conditions(&cluster.client, &cluster.desired));
-    choices.extend(choice_after_removal(&cluster.desired, &observed));
-    // In a cluster with this default, each such login was added with `--may-become-root`.
-    let is_older = !spec.safe_defaults.contains(&SafeDefault::UnprivilegedTasks);
-    if is_older && protection.logins.all > 0 && !spec.accepts(Risk::DeployLoginsCanBecomeRoot) {
-        let names = Box::pin(credentials::unconfined_logins(run)).await?;
-        choices.extend((!names.is_empty()).then_some(OpenChoice::UnconfinedLogins { names }));
-    }
     problems.extend(choices.iter().map(|choice| Weakness {
         place: "cluster".to_owned(),
         message: choice.message(),

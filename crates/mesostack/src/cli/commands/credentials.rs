@@ -329,17 +329,6 @@ pub(super) async fn read_for_list(run: &Run) -> miette::Result<Secrets> {
     Ok(read_with_warnings(run).await?.secrets)
 }
 
-/// Lists the logins for deployments whose groups have no limits.
-pub(super) async fn unconfined_logins(run: &Run) -> miette::Result<Vec<String>> {
-    let read = read(run).await?;
-    let mut ways = read.root_logins(run).await?.ways;
-    ways.retain(|name, way| {
-        read.secrets.logins.groups().contains_key(name)
-            && matches!(way, RootAccess::ByKind | RootAccess::NoLimits(_))
-    });
-    Ok(ways.keys().map(ToString::to_string).collect())
-}
-
 async fn read_with_warnings(run: &Run) -> miette::Result<ProtectedCluster> {
     let reading = async {
         let (cluster, observed) = Cluster::open_existing(run).await?;

@@ -53,6 +53,7 @@ fn masters_leave_one_at_a_time_before_their_machines_and_rules_go() {
             "- firewall rule tcp 1222-1226 from 10.0.0.0/8 (no master uses it any more)",
             "+ firewall rule tcp 1222-1224 from 10.0.0.0/8",
             "~ node mesos-agent-1: set up, since its configuration changed; mesos-agent can restart, and keeps its tasks",
+            "~ firewalls of the masters: closed to removed masters",
             "- tags of mesos-master-4, mesos-master-5",
         ]
     );

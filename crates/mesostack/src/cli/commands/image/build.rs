@@ -3,10 +3,10 @@
 use std::{fmt::Write, sync::Arc};
 
 use async_trait::async_trait;
-use cloudstack::{Client, resource::ListNetworks};
+use cloudstack::Client;
 use mesostack_cluster::{
     Desired, Obstacle, OpenChoice,
-    networks::shared::lets_neighbours_pose_as_nodes,
+    networks::image_build,
     planner::{LocalConditions, new_cluster_obstacles},
 };
 use mesostack_config::{BuildAccess, Document, Risk, Source, Spec, lengthened};
@@ -210,14 +210,13 @@ pub(super) async fn check_first_machine(
 
 /// Returns the choice that `image.network` leaves open, if it names a network in which neighbours can serve the user-data.
 async fn choice_of_own_network(client: &Client, spec: &Spec) -> miette::Result<Option<OpenChoice>> {
-    let Some(name) = spec.image.network.as_ref().filter(|_| !spec.accepts(Risk::NeighboursCanPoseAsNodes))
-    else {
+    if spec.image.network.is_none() || spec.accepts(Risk::NeighboursCanPoseAsNodes) {
         return Ok(None);
-    };
-    let networks = client.list(&ListNetworks::new()).await.context("could not list the networks")?;
-    let mut named =
-        networks.into_iter().filter(|network| network.name == *name || network.id.as_str() == name);
-    Ok(named
-        .find(lets_neighbours_pose_as_nodes)
-        .map(|network| OpenChoice::ForgingNeighbours { network: network.name }))
+    }
+    // The build reports a network that it cannot use.
+    let chosen = image_build::choose(client, spec).await.context("could not read the build's network")?;
+    Ok(chosen
+        .ok()
+        .and_then(|chosen| chosen.forgeable)
+        .map(|network| OpenChoice::ForgingNeighbours { network }))
 }

@@ -63,9 +63,11 @@ pub(super) async fn choose(interview: &mut Interview<'_>, account: Account<'_>) 
                     if shared::lets_neighbours_pose_as_nodes(network) {
                         let choice = OpenChoice::ForgingNeighbours { network: network.name.clone() };
                         risks::require(interview, &choice).await?;
-                    } else if ["ingress.allow", "tasks.docker"]
-                        .iter()
-                        .all(|key| interview.proposal.get(key).is_none())
+                    } else if interview.proposal.get("ingress.allow").is_none()
+                        && interview
+                            .proposal
+                            .get("tasks.docker")
+                            .is_none_or(|docker| docker.value.as_bool() != Some(false))
                     {
                         risks::require(interview, &OpenChoice::NamesFromRouter).await?;
                     }
