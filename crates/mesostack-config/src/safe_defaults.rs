@@ -18,7 +18,7 @@ pub enum SafeDefault {
     ClosedRootDisks,
     /// Read-only logins do not get the values of variables.
     HiddenVariables,
-    /// Each login for deployments has a team's limits, or was added with `--may-become-root`.
+    /// No login for deployments from before `--may-become-root` has lacked a team's limits when this default was added.
     ConfinedLogins,
 }
 

@@ -70,7 +70,6 @@ impl OpenChoice {
             Self::OtherProtection { .. }
             | Self::UnfinishedProtection
             | Self::TasksRunAsRoot { .. }
-            | Self::MissingDataDisks { are_closed: true, .. }
             | Self::NoSnapshots(_) => None,
             Self::OpenRootDisks { .. } | Self::MissingDataDisks { .. } => Some(Risk::VolumesOnRootDisks),
             Self::TaskUsersWithSystemRights { .. } => Some(Risk::TaskUsersWithSystemRights),
@@ -98,7 +97,7 @@ impl OpenChoice {
             Self::UnconfinedLogins => {
                 "earlier logins for deployments can become root and read all secrets, unless their groups have limits".to_owned()
             }
-            Self::VisibleVariables => "earlier read-only logins see the values of all applications' variables".to_owned(),
+            Self::VisibleVariables => "read-only logins see the values of all applications' variables".to_owned(),
             Self::NoKeyForBackups => "your SSH key cannot decrypt, so the backups that this computer writes have the passwords of definitions in plain text".to_owned(),
             Self::OtherProtection { missing, surplus, .. } => {
                 let lists =
@@ -183,7 +182,6 @@ impl OpenChoice {
             Self::OtherProtection { .. } | Self::UnfinishedProtection => "security",
             Self::TasksRunAsRoot { .. } => "marathon",
             Self::NoSnapshots(_) => "snapshots",
-            Self::MissingDataDisks { are_closed: true, .. } => "cluster",
             _ => "risks",
         }
     }
@@ -209,11 +207,11 @@ impl OpenChoice {
         if *self == Self::UnfinishedProtection {
             return "write the earlier measures into [security], and run the same command".to_owned();
         }
-        if let Self::MissingDataDisks { are_closed: true, .. } = self {
-            return "keep that state, and remove the key for these agents' data disks from the file"
-                .to_owned();
-        }
-        format!("keep that state, and write `{}` into [{}]", self.lines().join("`, `"), self.section())
+        let way = match self {
+            Self::MissingDataDisks { are_closed: true, .. } => "allow volumes on root disks",
+            _ => "keep that state",
+        };
+        format!("{way}, and write `{}` into [{}]", self.lines().join("`, `"), self.section())
     }
 
     /// Describes both ways in one text.

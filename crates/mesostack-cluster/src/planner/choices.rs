@@ -43,7 +43,7 @@ pub fn open_choices(desired: &Desired, observed: &Observed, local: LocalConditio
         choices.extend(of_host_keys(desired, observed));
     }
     choices.extend(of_logins(&desired.spec, observed).into_iter().map(|(choice, _)| choice));
-    if has_finished_removal_of_operator(observed) {
+    if has_finished_removal_of_operator(desired, observed) {
         choices.push(OpenChoice::RemovedOperator);
     }
     if starts_new_applications_as_root(desired) {
@@ -135,9 +135,9 @@ fn of_logins(spec: &Spec, observed: &Observed) -> Vec<(OpenChoice, SafeDefault)>
 }
 
 /// Returns true if the running nodes refuse a removed operator. The runs up to then succeed, so a script goes on to the revocation.
-fn has_finished_removal_of_operator(observed: &Observed) -> bool {
+fn has_finished_removal_of_operator(desired: &Desired, observed: &Observed) -> bool {
     let record = observed.record();
-    let names = observed.machines.iter().map(|machine| machine.reference.name.as_str());
+    let names = desired.machines.iter().map(|wanted| wanted.host_name.as_str());
     let mut running = names.filter(|name| observed.runs(name));
     record.has_removed_operator && running.all(|name| observed.admits_only(name, &record.operators))
 }

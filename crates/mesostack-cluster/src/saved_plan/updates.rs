@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::SavedPlan;
 use crate::steps::{
-    AdmitOperators, CreateLoadBalancerRule, PublishPeers, RepairRecord, RollOut, SetUp, SpreadInstances,
+    AdmitOperators, CloseFirewalls, CreateLoadBalancerRule, PublishPeers, RepairRecord, RollOut, SetUp, SpreadInstances,
     StepKind, WriteHosts,
 };
 
@@ -46,7 +46,7 @@ impl<'a> Updates<'a> {
             AdmitOperators::KIND => has_saved_lists(["added", "removed"]),
             CreateLoadBalancerRule::KIND => saved.and_then(with_client_addresses).as_ref() == Some(action),
             // These steps follow the set-up or the removal of a node.
-            PublishPeers::KIND | WriteHosts::KIND | SpreadInstances::KIND => true,
+            CloseFirewalls::KIND | PublishPeers::KIND | WriteHosts::KIND | SpreadInstances::KIND => true,
             _ => is_bookkeeping(step),
         }
     }

@@ -33,7 +33,8 @@ pub(crate) fn chooses_agents(Constraint { field, operator, value }: &Constraint)
 
 /// The agents on which Marathon creates no volume that [`needs_data_disk`].
 ///
-/// The lists do not depend on the present size of a range, so scaling restarts no Marathon.
+/// The groups do not depend on the present size of a range, so scaling restarts no Marathon. An agent that has got its first data
+/// disk stays closed until the next plan for the masters.
 #[derive(Clone, Debug, Default)]
 pub struct ClosedAgents<'a> {
     /// `None` is the agents without a group.

@@ -41,9 +41,11 @@ pub async fn plan_change(
     if change == ClusterChange::Apply {
         let safe_defaults = unnoticed_defaults(operation, &planned).boxed_local().await;
         if !safe_defaults.is_empty() {
+            let names = Vec::from_iter(safe_defaults.iter().map(|default| default.name())).join(", ");
             let changes = RequestedChanges { safe_defaults, ..desired.changes().clone() };
             desired = desired.with_changes(changes);
             planned = Planned::with_image(&desired, planned.observed, None);
+            planned.draft().add_warning(&format!("no login notices the new safe defaults: {names}"));
         }
     }
     planned.draft().complete(operation, options).boxed_local().await?;

@@ -21,6 +21,7 @@ use super::protect::{self, APPLY_FIRST, Change, after_plan, change_state};
 use crate::{
     HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Repairs,
     change::{Confirmed, Planned, Proposal, permit},
+    earlier_logins::unnoticed_by,
     operation::Operation,
 };
 
@@ -207,7 +208,9 @@ pub(crate) async fn carry_out(
     let operation = confirmed.operation;
     let mut planned = repair(confirmed, planned).await?;
     // The repairs can have added passwords.
-    let secrets = change(&planned, read_secrets(operation, &planned).await?)?;
+    let earlier = read_secrets(operation, &planned).await?;
+    let safe_defaults = unnoticed_by(&earlier.logins, &planned);
+    let secrets = change(&planned, earlier)?;
     let current = planned.observed.protection();
     let logins = secrets.logins.changes();
     let task_secrets = secrets.of_tasks.changes.max(current.task_secrets);
@@ -216,6 +219,11 @@ pub(crate) async fn carry_out(
     }
     let next = Protection { revision: current.revision + 1, logins, task_secrets, ..current };
     let masters = masters(operation, &planned)?;
+    // A new login is no earlier login. The gateways restart for it anyway.
+    if logins != current.logins {
+        let changes = RequestedChanges { safe_defaults, ..planned.desired.changes().clone() };
+        planned.desired = planned.desired.with_changes(changes);
+    }
     planned = protect::plan_state(planned, next);
     if logins != current.logins && current.required.password {
         check_reaches_masters(&planned)?;

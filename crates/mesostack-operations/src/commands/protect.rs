@@ -236,11 +236,7 @@ pub(crate) async fn replace_host_keys(
 
 /// Returns the plan that `apply` would make, if the cluster can have this change.
 pub(crate) async fn plan(operation: &Operation<'_>, change: Change) -> Result<Planned> {
-    let desired = match change {
-        Change::ToFile => operation.desired.with_ranges_of_file(),
-        Change::NewPasswords { .. } => operation.desired.clone(),
-    };
-    checked(operation, operation.plan(&desired, None).await?, change).await
+    checked(operation, operation.plan(&operation.desired, None).await?, change).await
 }
 
 /// Returns a plan if it has no obstacles, and the cluster can have this change.
@@ -278,9 +274,9 @@ pub(crate) async fn checked(
 
 /// Returns the plan that brings a cluster into the next state. `unchanged` is its plan, which has no steps.
 pub(crate) fn plan_state(unchanged: Planned, next: Protection) -> Planned {
-    let RequestedChanges { only, absent_masters, .. } = unchanged.desired.changes().clone();
+    let RequestedChanges { only, absent_masters, safe_defaults, .. } = unchanged.desired.changes().clone();
     let changes =
-        RequestedChanges { protection: Some(next), only, absent_masters, ..RequestedChanges::default() };
+        RequestedChanges { protection: Some(next), only, absent_masters, safe_defaults, ..RequestedChanges::default() };
     Planned::with_image(&unchanged.desired.with_changes(changes), unchanged.observed, None)
 }
 

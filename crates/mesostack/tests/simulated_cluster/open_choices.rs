@@ -274,26 +274,22 @@ async fn earlier_logins_keep_their_rights_until_the_user_chooses() {
 #[tokio::test(start_paused = true)]
 async fn apply_adds_the_defaults_that_no_earlier_login_notices() {
     let cluster = with_earlier_logins(&[("ann", LoginKind::Full)]).await;
+    let plan = cluster.plan_of_apply(&file(3, 1)).await.to_string();
+    assert!(plan.contains("safe defaults: hidden-variables, confined-logins"), "{plan}");
     assert_eq!(cluster.open_after_apply(&file(3, 1)).await.unwrap(), []);
     assert_eq!(cluster.settings_of_nodes(&file(3, 1)).await.safe_defaults, SafeDefault::of_new_cluster());
     assert!(cluster.plan_of_apply(&file(3, 1)).await.to_string().ends_with("no changes"));
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_first_login_of_an_older_cluster_gets_no_variables() {
-    let cluster = with_earlier_logins(&[]).await;
-    logins::change(&cluster, &LoginChange::Add("monitor".parse().unwrap(), LoginKind::ReadOnly))
-        .await
-        .unwrap();
-    assert!(cluster.settings_of_nodes(&file(3, 1)).await.hides_variables());
-    assert!(cluster.plan_of_apply(&file(3, 1)).await.to_string().ends_with("no changes"));
-}
-
-#[tokio::test(start_paused = true)]
-async fn apply_secure_gives_existing_disks_the_default_snapshots() {
-    let cluster = TestCluster::running(&(file_with_disks(1) + "[snapshots]\ndaily = 0\n")).await;
-    cluster.protect(&TestCommand::of(&cluster), cluster.client(), &file_with_disks(1), Change::ToFile).await;
-    assert_eq!(cluster.kept_snapshots().await, [3]);
+async fn the_first_read_only_login_of_an_older_cluster_gets_no_variables() {
+    for earlier in [&[][..], &[("ann", LoginKind::Full)]] {
+        let cluster = with_earlier_logins(earlier).await;
+        let monitor = LoginChange::Add("monitor".parse().unwrap(), LoginKind::ReadOnly);
+        logins::change(&cluster, &monitor).await.unwrap();
+        assert!(cluster.settings_of_nodes(&file(3, 1)).await.hides_variables(), "{earlier:?}");
+        assert!(cluster.plan_of_apply(&file(3, 1)).await.to_string().ends_with("no changes"));
+    }
 }
 
 #[tokio::test(start_paused = true)]
