@@ -42,6 +42,9 @@ use crate::{
     upgrade::Stopped,
 };
 
+/// The second of the day in UTC at which a new zone's clock starts.
+const START_OF_TESTS: i64 = 6 * 3600;
+
 /// The operator's key, which all tests share: otherwise two zones could not be compared.
 pub(crate) static OPERATOR: LazyLock<Identity> = LazyLock::new(Identity::generate);
 
@@ -123,7 +126,12 @@ impl TestCluster {
     }
 
     async fn open(config: ZoneConfig, simulator: Simulator) -> Self {
-        Self::with_records(config, simulator, MemoryRecords::default()).await
+        let cluster = Self::with_records(config, simulator, MemoryRecords::default()).await;
+        // The cloud takes snapshots at fixed hours, and no result may depend on the hour at which a test runs.
+        let until_start = (START_OF_TESTS - cluster.zone.now().as_second()).rem_euclid(24 * 3600);
+        let until_start = Duration::from_secs(until_start.unsigned_abs());
+        cluster.zone.advance_clock(until_start, false).await.expect("a later time");
+        cluster
     }
 
     pub(crate) async fn with_records(
