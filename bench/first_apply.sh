@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Prints the times of a first `apply` of 3 + 3 on containers with two programs, in turns: first_apply.sh EARLIER_PROGRAM [ROUNDS]
 # The earlier program's demo makes the zone and the image. MESOSTACK_PROGRAM names another program than target/debug/mesostack.
+# DATA_DISK gives the agents data disks of that size.
 # Run `make build` first: the tests leave a program with an optimised devcloud.
 set -euo pipefail
 earlier=$(realpath "$1")
@@ -15,9 +16,10 @@ trap 'exit 130' INT TERM
 
 demo --packages standin
 cd "$work/demo"
+[ -z "${DATA_DISK:-}" ] || sed -i "/^\[cluster\]\$/a agent_data_disk = \"$DATA_DISK\"" mesostack.toml
 for _ in $(seq "$rounds"); do
     for one in earlier program; do
-        "$program" destroy --yes >/dev/null
+        "$program" destroy --yes --delete-data-disks --delete-snapshots >/dev/null
         started=$EPOCHREALTIME
         "${!one}" apply --yes >/dev/null
         jq -n "($EPOCHREALTIME - $started) * 10 | round / 10" >>"$work/$one"

@@ -9,8 +9,8 @@ use serde_json::Value;
 
 use super::SavedPlan;
 use crate::steps::{
-    AdmitOperators, CloseFirewalls, CreateLoadBalancerRule, PublishPeers, RepairRecord, RollOut, SetUp, SpreadInstances,
-    StepKind, WriteHosts,
+    AdmitOperators, CloseFirewalls, CreateLoadBalancerRule, PublishPeers, RepairRecord, RollOut, SetUp,
+    SpreadInstances, StepKind, WriteHosts,
 };
 
 /// The comparison of two plans that were made from the same settings and resources.

@@ -49,7 +49,8 @@ impl<'a> ClosedAgents<'a> {
         if has_own_plugins(spec) || with_disks.is_empty() && !closes_all {
             return Self::default();
         }
-        let host_names = if spec.closes_root_disks() { spec.awaited_disks.host_names.as_slice() } else { &[] };
+        let host_names =
+            if spec.closes_root_disks() { spec.awaited_disks.host_names.as_slice() } else { &[] };
         Self { groups: without_disks, host_names }
     }
 

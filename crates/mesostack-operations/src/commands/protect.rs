@@ -275,8 +275,13 @@ pub(crate) async fn checked(
 /// Returns the plan that brings a cluster into the next state. `unchanged` is its plan, which has no steps.
 pub(crate) fn plan_state(unchanged: Planned, next: Protection) -> Planned {
     let RequestedChanges { only, absent_masters, safe_defaults, .. } = unchanged.desired.changes().clone();
-    let changes =
-        RequestedChanges { protection: Some(next), only, absent_masters, safe_defaults, ..RequestedChanges::default() };
+    let changes = RequestedChanges {
+        protection: Some(next),
+        only,
+        absent_masters,
+        safe_defaults,
+        ..RequestedChanges::default()
+    };
     Planned::with_image(&unchanged.desired.with_changes(changes), unchanged.observed, None)
 }
 
