@@ -247,7 +247,7 @@ async fn an_upgrade_gives_closed_agents_their_disks_with_snapshots_and_opens_the
 async fn with_earlier_logins(logins: &[(&str, LoginKind)]) -> TestCluster {
     let cluster = TestCluster::running(&file(3, 1)).await;
     for (name, kind) in logins {
-        logins::change(&cluster, &LoginChange::Add(name.parse().unwrap(), *kind)).await.expect("a login");
+        logins::change(&cluster, &LoginChange::Add(name.parse().expect("a name"), *kind)).await.expect("a login");
     }
     cluster.forget_defaults(SafeDefault::OF_LOGINS).await;
     cluster
