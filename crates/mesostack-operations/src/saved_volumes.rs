@@ -52,17 +52,15 @@ impl Inventory<'_> {
             .partition(|agent| observed.record().node(&host_name(desired.spec(), agent)).data_disk.is_some());
         without.retain(|agent| !closed.contains(&host_name(desired.spec(), agent), agent.group.as_deref()));
         let names = Vec::from_iter(without.iter().map(|agent| agent.name()));
-        let is_due_disk = without
-            .iter()
-            .all(|agent| desired.spec().cluster.agent_data_disk_of(agent.group.as_deref()).1.is_some());
-        let advice = if is_due_disk {
-            "`mesostack replace` gives an agent the data disk that the file asks for"
-        } else {
-            "The file asks for no data disks or has its own `plugin_dir`, so give applications with volumes a constraint with UNLIKE"
-        };
-        (!with_disk.is_empty() && !names.is_empty()).then(|| {
-            format!("a new persistent volume can land on the root disk of {}. {advice}", first_few(&names, 5))
-        })
+        let advice = "The file asks for no data disks or has its own `plugin_dir`, so give applications with volumes a constraint with UNLIKE";
+        (marathon_role(desired.spec()) != DEFAULT_ROLE && !with_disk.is_empty() && !names.is_empty()).then(
+            || {
+                format!(
+                    "a new persistent volume can land on the root disk of {}. {advice}",
+                    first_few(&names, 5)
+                )
+            },
+        )
     }
 
     /// Returns true if a volume can fail `status --strict`.

@@ -45,12 +45,14 @@ pub struct ClosedAgents<'a> {
 impl<'a> ClosedAgents<'a> {
     pub fn of(spec: &'a Spec) -> Self {
         let Groups { with_disks, without_disks } = Groups::of(spec);
-        let closes_all = spec.closes_root_disks() && marathon_role(spec) != DEFAULT_ROLE;
+        let has_role = marathon_role(spec) != DEFAULT_ROLE;
+        let closes_all = spec.closes_root_disks() && has_role;
         if has_own_plugins(spec) || with_disks.is_empty() && !closes_all {
             return Self::default();
         }
-        let host_names =
-            if spec.closes_root_disks() { spec.awaited_disks.host_names.as_slice() } else { &[] };
+        let awaited = &spec.awaited_disks;
+        let closes_awaited = closes_all || has_role && !awaited.are_all_disks;
+        let host_names = if closes_awaited { awaited.host_names.as_slice() } else { &[] };
         Self { groups: without_disks, host_names }
     }
 

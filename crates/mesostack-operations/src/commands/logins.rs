@@ -11,7 +11,7 @@ use mesostack_config::{NodeName, lengthened};
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::{
     self as node, NodeEndpoint,
-    protection::{LoginChanges, LoginGroup, LoginKind, LoginName, Protection, Secrets},
+    protection::{LoginChanges, LoginGroup, LoginKind, LoginName, Logins, Protection, Secrets},
 };
 use miette::Result;
 use serde_json::json;
@@ -43,6 +43,17 @@ impl LoginChange {
             Self::Remove(name) => secrets.logins.remove(name),
         }
         Ok(secrets)
+    }
+
+    /// Returns the logins without the one that an interrupted run of this change has saved.
+    fn earlier_logins(&self, secrets: &Secrets, recorded: Protection) -> Logins {
+        let mut logins = secrets.logins.clone();
+        if let Self::Add(name, _) | Self::AddForGroup(name, _) = self
+            && logins.changes() != recorded.logins
+        {
+            logins.remove(name);
+        }
+        logins
     }
 
     fn describe(&self) -> String {
@@ -132,6 +143,7 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
         let secrets = read_secrets(operation, &planned).await?;
         let removes_unknown_name =
             matches!(change, LoginChange::Remove(name) if secrets.logins.get(name).is_none());
+        let safe_defaults = unnoticed_by(&change.earlier_logins(&secrets, current), &planned);
         let logins = change.apply_to(secrets)?.logins.changes();
         // An interrupted change has saved the secrets without their tag, or has not configured all masters.
         let is_configuring = current.logins.all > 0 && planned.observed.record().is_reconfiguring_masters;
@@ -167,6 +179,10 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
             return Ok(Proposal::Done(false));
         }
         Ok(Proposal::ask(format!("{effects}\nContinue?"), planned, async move |confirmed, planned| {
+            let mut planned = repair(confirmed, planned).await?;
+            // The defaults come with this change, since a new login could notice them afterwards.
+            let changes = RequestedChanges { safe_defaults, ..planned.desired.changes().clone() };
+            planned.desired = planned.desired.with_changes(changes);
             carry_out(confirmed, planned, |_, secrets| Ok(change.apply_to(secrets)?)).await?;
             if !absent.is_empty() {
                 confirmed.operation.command.note(&absent_masters_note(&absent));
@@ -208,9 +224,7 @@ pub(crate) async fn carry_out(
     let operation = confirmed.operation;
     let mut planned = repair(confirmed, planned).await?;
     // The repairs can have added passwords.
-    let earlier = read_secrets(operation, &planned).await?;
-    let safe_defaults = unnoticed_by(&earlier.logins, &planned);
-    let secrets = change(&planned, earlier)?;
+    let secrets = change(&planned, read_secrets(operation, &planned).await?)?;
     let current = planned.observed.protection();
     let logins = secrets.logins.changes();
     let task_secrets = secrets.of_tasks.changes.max(current.task_secrets);
@@ -219,11 +233,6 @@ pub(crate) async fn carry_out(
     }
     let next = Protection { revision: current.revision + 1, logins, task_secrets, ..current };
     let masters = masters(operation, &planned)?;
-    // A new login is no earlier login. The gateways restart for it anyway.
-    if logins != current.logins {
-        let changes = RequestedChanges { safe_defaults, ..planned.desired.changes().clone() };
-        planned.desired = planned.desired.with_changes(changes);
-    }
     planned = protect::plan_state(planned, next);
     if logins != current.logins && current.required.password {
         check_reaches_masters(&planned)?;

@@ -10,11 +10,16 @@ use mesostack_config::{SafeDefault, Spec};
 use mesostack_node::{marathon_user, protection::LoginKind, volume_placement::ClosedAgents};
 use mesostack_operations::{
     backup_keys::default_recipients,
-    commands::{logins::LoginChange, protect::Change, revoke::revoke},
+    commands::{
+        logins::{LoginChange, change_logins},
+        protect::Change,
+        revoke::revoke,
+    },
 };
 
 use crate::{
     command::TestCommand,
+    crashes::operations::kill_operation,
     data_disks::file_with_disks,
     logins,
     operators::{file_with, new_key},
@@ -247,7 +252,9 @@ async fn an_upgrade_gives_closed_agents_their_disks_with_snapshots_and_opens_the
 async fn with_earlier_logins(logins: &[(&str, LoginKind)]) -> TestCluster {
     let cluster = TestCluster::running(&file(3, 1)).await;
     for (name, kind) in logins {
-        logins::change(&cluster, &LoginChange::Add(name.parse().expect("a name"), *kind)).await.expect("a login");
+        logins::change(&cluster, &LoginChange::Add(name.parse().expect("a name"), *kind))
+            .await
+            .expect("a login");
     }
     cluster.forget_defaults(SafeDefault::OF_LOGINS).await;
     cluster
@@ -290,6 +297,21 @@ async fn the_first_read_only_login_of_an_older_cluster_gets_no_variables() {
         assert!(cluster.settings_of_nodes(&file(3, 1)).await.hides_variables(), "{earlier:?}");
         assert!(cluster.plan_of_apply(&file(3, 1)).await.to_string().ends_with("no changes"));
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_continued_addition_of_a_read_only_login_hides_the_variables_too() {
+    let prepared = with_earlier_logins(&[("ann", LoginKind::Full)]).await;
+    let monitor = LoginChange::Add("monitor".parse().unwrap(), LoginKind::ReadOnly);
+    let run = async |cluster: &TestCluster, client| {
+        let command = TestCommand::of(cluster);
+        Box::pin(change_logins(&command.operation(cluster, client, &file(3, 1)), &monitor)).await.unwrap();
+    };
+    let finish = async |cluster: &TestCluster, at: &str| {
+        run(cluster, cluster.client()).await;
+        assert!(cluster.settings_of_nodes(&file(3, 1)).await.hides_variables(), "{at}");
+    };
+    kill_operation("credentials add in an older cluster", &prepared, 40, &run, finish).await;
 }
 
 #[tokio::test(start_paused = true)]

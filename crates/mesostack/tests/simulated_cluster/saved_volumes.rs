@@ -180,14 +180,18 @@ async fn a_repair_with_a_file_that_lacks_a_group_keeps_volumes_away_from_that_gr
 
 #[tokio::test(start_paused = true)]
 async fn status_names_an_agent_that_still_lacks_the_data_disk_of_its_group() {
-    let cluster = TestCluster::running(&mixed_file()).await;
+    let mixed = mixed_file() + "\n[tasks]\n";
+    let cluster = TestCluster::running(&mixed).await;
     let note = async |file: &str| {
         let (_, desired, observed) = &cluster.plan(&cluster.client(), file).await;
         Inventory { desired, observed }.note_on_volume_placement()
     };
-    assert_eq!(note(&mixed_file()).await, None);
-    let with_disks = mixed_file().replace("data_disk = 'none'\n", "");
+    assert_eq!(note(&mixed).await, None);
+    let with_disks = mixed.replace("data_disk = 'none'\n", "");
     assert_eq!(note(&with_disks).await, None, "the agent stays closed to volumes");
-    let note = note(&format!("risks.volumes_on_root_disks = true\n{with_disks}")).await.expect("a note");
+    let accepting = format!("risks.volumes_on_root_disks = true\n{with_disks}");
+    assert_eq!(note(&accepting).await, None, "another agent has a disk");
+    let own_plugin = "marathon = { plugin_dir = '/plugins', plugin_conf = '/plugins.json' }";
+    let note = note(&format!("{own_plugin}\n{accepting}")).await.expect("a note");
     assert!(note.contains("root disk of agent-2."), "{note}");
 }
