@@ -39,7 +39,8 @@ running=$!
 # `timeout` leads the process group of the entry.
 is_waiting() { pgrep -g "$running" -f '^mesostack .*--wait=' >/dev/null; }
 while kill -0 "$running" 2>/dev/null && ! is_waiting; do sleep 0.2; done
-if [[ $entry == *--wait=* ]]; then
+# A backup without snapshots takes no lease.
+if [[ $entry == *--wait=* && ($2 != backup || $entry == *--snapshots*) ]]; then
     sleep 5
     is_waiting || fail "the entry has not waited for the lease"
 fi
