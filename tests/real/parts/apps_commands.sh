@@ -73,16 +73,15 @@ part_apps_commands() {
     check "nothing is left" ends_with 0 "no applications" mesostack apps
 }
 
-# job_as NAME USER ID SCRIPT: runs a script as a job in an application's image, with the secrets of the user shop as a volume.
+# job_as NAME USER SCRIPT: runs a script as a job in an application's image, with the secrets of the user shop as a volume.
 job_as() {
-    jq --arg user "$2" --arg id "$3" '.user = $user | .container.volumes = [{hostPath: "/etc/task-secrets/shop", containerPath: "/run/secrets", mode: "RO"}]
-        | if .container.type == "DOCKER" then .container.docker.parameters = [{key: "user", value: $id}] else . end' "sleeping-$1.json" |
-        mesostack apps run - --deadline 10m -- sh -c "$4"
+    jq --arg user "$2" '.user = $user | .container.volumes = [{hostPath: "/etc/task-secrets/shop", containerPath: "/run/secrets", mode: "RO"}]' \
+        "sleeping-$1.json" | mesostack apps run - --deadline 10m -- sh -c "$3"
 }
 
 prints_more_than_is_rotated() {
     # shellcheck disable=SC2016 # the task's shell expands them
-    job_as "$1" shop 2001 'for n in $(seq 0 29); do seq -w ${n}00000 ${n}15000; sleep 1; done' >job.txt &&
+    job_as "$1" shop 'for n in $(seq 0 29); do seq -w ${n}00000 ${n}15000; sleep 1; done' >job.txt &&
         [ "$(grep -cE '^[0-9]+$' job.txt)" = 450030 ]
 }
 
@@ -101,8 +100,8 @@ part_containers() {
         check "logs of $name" within 60 ends_with 0 "stdout | opened" mesostack apps logs "$name" --stdout
         check "exec in $name" ends_with 0 hello mesostack apps exec "$name" -- cat /www/index.html
         mesostack apps remove "$name" --yes
-        check "a job in $name reads its secret" ends_with 5 "2001 a secret value" job_as "$name" shop 2001 'id -u; cat /run/secrets/token; exit 5'
-        check "another user in $name cannot" ends_with 1 "Permission denied" job_as "$name" other 2002 'cat /run/secrets/token'
+        check "a job in $name reads its secret" ends_with 5 "2001 a secret value" job_as "$name" shop 'id -u; cat /run/secrets/token; exit 5'
+        check "another user in $name cannot" ends_with 1 "Permission denied" job_as "$name" other 'cat /run/secrets/token'
         check "a job's output in $name is whole beyond the size of a rotation" prints_more_than_is_rotated "$name"
     done
 }
