@@ -67,7 +67,7 @@ pub use self::{
             SSH_PORT, ZOOKEEPER_PORT,
         },
         roles::{
-            DEFAULT_ROLE, RoleChange, RoleConflict, StoredRoles, has_principal, marathon_role, marathon_user,
+            RoleChange, RoleConflict, StoredRoles, has_principal, has_role, marathon_role, marathon_user,
             set_role,
         },
         shell::{Script, quote, quote_all},

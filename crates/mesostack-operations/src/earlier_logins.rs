@@ -16,23 +16,22 @@ pub(crate) async fn unnoticed_defaults(
     operation: &Operation<'_>,
     planned: &Planned,
 ) -> BTreeSet<SafeDefault> {
-    if missing_defaults(planned).is_empty() {
-        return BTreeSet::new();
+    let Planned { desired, observed, .. } = planned;
+    let missing = missing_defaults_of_logins(desired.clone().with_safe_defaults(observed).spec(), observed);
+    if missing.is_empty() {
+        return missing;
     }
-    let answers = Box::pin(kept_secrets::read(operation, &planned.observed)).await.unwrap_or_default();
-    answers.newest.map(|secrets| unnoticed_by(&secrets.logins, planned)).unwrap_or_default()
+    let answers = Box::pin(kept_secrets::read(operation, observed)).await.unwrap_or_default();
+    let Some(secrets) = answers.newest else { return BTreeSet::new() };
+    &missing & &unnoticed_by(&secrets.logins, planned)
 }
 
-/// Lists the missing defaults that none of these logins would notice. Lists none if the logins are outdated.
+/// Lists the defaults for logins that none of these logins would notice. Lists none if the logins are outdated.
 pub(crate) fn unnoticed_by(logins: &Logins, planned: &Planned) -> BTreeSet<SafeDefault> {
     let are_current = logins.changes().all >= planned.observed.protection().logins.all;
-    let mut missing = missing_defaults(planned);
-    missing.retain(|default| are_current && is_unnoticed(*default, logins, planned.desired.spec()));
-    missing
-}
-
-fn missing_defaults(Planned { desired, observed, .. }: &Planned) -> BTreeSet<SafeDefault> {
-    missing_defaults_of_logins(desired.clone().with_safe_defaults(observed).spec(), observed)
+    let mut defaults = BTreeSet::from(SafeDefault::OF_LOGINS);
+    defaults.retain(|default| are_current && is_unnoticed(*default, logins, planned.desired.spec()));
+    defaults
 }
 
 fn is_unnoticed(default: SafeDefault, logins: &Logins, spec: &Spec) -> bool {

@@ -10,7 +10,7 @@ use mesostack_cluster::{JudgedVolume, KnownVolume, PersistentVolume, Presence, S
 use mesostack_config::{Risk, lengthened};
 use mesostack_messages::first_few;
 use mesostack_node::{
-    DEFAULT_ROLE, MARATHON_TIMEOUT, host_name, marathon_role,
+    MARATHON_TIMEOUT, has_role, host_name,
     volume_placement::{ClosedAgents, has_cache_volumes},
 };
 use tokio::time::{Instant, sleep};
@@ -43,6 +43,9 @@ impl Inventory<'_> {
     /// Names the agents without data disks that Marathon's plugin does not exclude, although other agents have data disks.
     pub fn note_on_volume_placement(self) -> Option<String> {
         let Self { desired, observed } = self;
+        if !has_role(desired.spec()) {
+            return None;
+        }
         let desired = &desired.clone().with_safe_defaults(observed);
         let closed = ClosedAgents::of(desired.spec());
         let agents = desired.agents(observed);
@@ -51,22 +54,18 @@ impl Inventory<'_> {
             .filter(|agent| observed.is_in_service(&host_name(desired.spec(), agent)))
             .partition(|agent| observed.record().node(&host_name(desired.spec(), agent)).data_disk.is_some());
         without.retain(|agent| !closed.contains(&host_name(desired.spec(), agent), agent.group.as_deref()));
-        let names = Vec::from_iter(without.iter().map(|agent| agent.name()));
+        if with_disk.is_empty() || without.is_empty() {
+            return None;
+        }
+        let names = first_few(&Vec::from_iter(without.iter().map(|agent| agent.name())), 5);
         let advice = "The file asks for no data disks or has its own `plugin_dir`, so give applications with volumes a constraint with UNLIKE";
-        (marathon_role(desired.spec()) != DEFAULT_ROLE && !with_disk.is_empty() && !names.is_empty()).then(
-            || {
-                format!(
-                    "a new persistent volume can land on the root disk of {}. {advice}",
-                    first_few(&names, 5)
-                )
-            },
-        )
+        Some(format!("a new persistent volume can land on the root disk of {names}. {advice}"))
     }
 
     /// Returns true if a volume can fail `status --strict`.
     pub fn expects_saved_volumes(self) -> bool {
         let spec = self.desired.spec();
-        let can_have_unasked = marathon_role(spec) != DEFAULT_ROLE && !spec.accepts(Risk::VolumesOnRootDisks);
+        let can_have_unasked = has_role(spec) && !spec.accepts(Risk::VolumesOnRootDisks);
         can_have_unasked || has_snapshots(self.desired, self.observed)
     }
 

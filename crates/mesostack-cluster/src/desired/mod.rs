@@ -224,9 +224,10 @@ impl Desired {
     /// `logs.task_output_mb` and `[snapshots]` if the file does not, and adds the safe defaults and the settings of a shared network.
     #[must_use]
     pub fn with_existing_agents(&self, observed: &Observed) -> Self {
-        let mut desired = self.clone().with_safe_defaults(observed);
+        let mut desired = self.clone();
         desired.adapt_to_shared_network(observed);
         let agents = desired.agents(observed);
+        desired.choose_safe_defaults(&agents, observed);
         let mut desired = desired.with_agents(agents);
         desired.open_ports_of_ranges(observed);
         desired.add_leaving_masters(observed);

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::resource::LimitOwner;
-use mesostack_config::{AwaitedDisks, DEFAULT_DAILY_SNAPSHOTS, SafeDefault, SnapshotInterval};
+use mesostack_config::{AwaitedDisks, DEFAULT_DAILY_SNAPSHOTS, Node, SafeDefault, SnapshotInterval};
 use mesostack_node::host_name;
 
 use super::Desired;
@@ -13,29 +13,36 @@ use crate::state::{Observed, SnapshotOrigin, identity};
 const SNAPSHOTS_OF_BACKUPS: u64 = 2;
 
 impl Desired {
+    /// Requests that an existing cluster gets these defaults.
+    #[must_use]
+    pub fn adding_safe_defaults(mut self, defaults: BTreeSet<SafeDefault>) -> Self {
+        self.changes.safe_defaults.extend(defaults);
+        self
+    }
+
     /// Returns the cluster with the safe defaults that it has, and with those that the command adds.
-    ///
-    /// A restored cluster has those of its backup, so that its applications keep their user.
     #[must_use]
     pub fn with_safe_defaults(mut self, observed: &Observed) -> Self {
+        let agents = self.agents(observed);
+        self.choose_safe_defaults(&agents, observed);
+        self
+    }
+
+    /// Sets the safe defaults of a cluster that is to have these agents.
+    ///
+    /// A restored cluster has the defaults of its backup, so that its applications keep their user, and its logins their rights.
+    pub(super) fn choose_safe_defaults(&mut self, agents: &[Node], observed: &Observed) {
         let mut defaults = match &self.restore().cluster {
             Some(restore) => restore.safe_defaults.clone(),
             None if observed.is_new_cluster() && !self.changes.recovers => SafeDefault::of_new_cluster(),
             None => observed.record().safe_defaults.clone(),
         };
         defaults.extend(&self.changes.safe_defaults);
-        let gets_first_login = observed.protection().logins.all == 0
-            && self.changes.protection.is_some_and(|next| next.logins.all > 0);
-        if gets_first_login {
-            defaults.extend(SafeDefault::OF_LOGINS);
-        }
         self.spec.safe_defaults = defaults;
-        self.spec.awaited_disks = self.awaited_disks(observed);
-        self
+        self.spec.awaited_disks = self.awaited_disks(agents, observed);
     }
 
-    fn awaited_disks(&self, observed: &Observed) -> AwaitedDisks {
-        let agents = self.agents(observed);
+    fn awaited_disks(&self, agents: &[Node], observed: &Observed) -> AwaitedDisks {
         let due_disks = agents.iter().filter(|agent| self.data_disk_gib(agent).is_some());
         let (host_names, others): (Vec<_>, Vec<_>) = due_disks
             .map(|agent| host_name(&self.spec, agent))

@@ -3,7 +3,7 @@
 use mesos::FrameworkInfo;
 use mesostack_config::{Role, Spec};
 use mesostack_node::{
-    DEFAULT_ROLE, RoleChange, RoleConflict, marathon_role, marathon_user,
+    RoleChange, RoleConflict, has_role, marathon_role, marathon_user,
     nodes::{MarathonRoles, Nodes},
 };
 
@@ -71,7 +71,7 @@ fn user_obstacle(spec: &Spec, frameworks: &[FrameworkInfo]) -> Option<Obstacle> 
 async fn add_role_change(plan: &mut Plan, desired: &Desired, observed: &Observed, nodes: &dyn MarathonRoles) {
     let role = marathon_role(&desired.spec);
     let Ok(stored) = nodes.stored_roles(&desired.running_masters(observed)).await else {
-        if role != DEFAULT_ROLE {
+        if has_role(&desired.spec) {
             plan.add_remark(Remark::UnknownRoles { role: role.to_owned() });
         }
         return;

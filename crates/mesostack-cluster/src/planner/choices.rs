@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use mesostack_config::{Risk, SafeDefault, Spec};
 use mesostack_node::{
-    DEFAULT_ROLE, marathon_role,
+    has_role,
     volume_placement::{has_open_root_disks, has_own_plugins},
 };
 
@@ -165,7 +165,7 @@ fn of_root_disks(spec: &Spec) -> Option<OpenChoice> {
     }
     let host_names = spec.awaited_disks.host_names.clone();
     let are_closed = spec.closes_root_disks() && !has_own_plugins(spec);
-    let is_open = !host_names.is_empty() && marathon_role(spec) != DEFAULT_ROLE;
+    let is_open = !host_names.is_empty() && has_role(spec);
     is_open.then_some(OpenChoice::MissingDataDisks { host_names, are_closed })
 }
 

@@ -166,10 +166,7 @@ impl<'a> VolumeSearch<'a> {
         found.remark = Some(reason.remark(&agents));
         // Only a framework with a role can create volumes. An outdated file can lack the role, but data disks exist for volumes.
         let has_data_disks = agents.iter().any(|name| self.observed.mounted_data_disk(name).is_some());
-        if has_data_disks
-            || !frameworks.unknown.is_empty()
-            || node::marathon_role(&self.desired.spec) != node::DEFAULT_ROLE
-        {
+        if has_data_disks || !frameworks.unknown.is_empty() || node::has_role(&self.desired.spec) {
             found.loss.unchecked_agents = agents;
         }
     }

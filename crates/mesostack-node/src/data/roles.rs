@@ -12,12 +12,17 @@ use serde_json::{Value, json};
 use crate::protection::Protection;
 
 /// The role of a framework that names none. It cannot have persistent volumes.
-pub const DEFAULT_ROLE: &str = "*";
+const DEFAULT_ROLE: &str = "*";
 
 /// Returns the role that the file gives Marathon.
 pub fn marathon_role(spec: &Spec) -> &str {
     let of_tasks = spec.tasks.as_ref().map(|tasks| tasks.role.as_str());
     spec.program_flags.marathon.text("mesos_role").or(of_tasks).unwrap_or(DEFAULT_ROLE)
+}
+
+/// Returns true if the file gives Marathon a role, which persistent volumes need.
+pub fn has_role(spec: &Spec) -> bool {
+    marathon_role(spec) != DEFAULT_ROLE
 }
 
 /// Returns the user of Marathon's tasks that name none. Marathon's own user does not exist on agents.

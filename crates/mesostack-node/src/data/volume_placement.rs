@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use mesos::{Constraint, RunSpec};
 use mesostack_config::Spec;
 
-use super::roles::{DEFAULT_ROLE, marathon_role};
+use super::roles::has_role;
 
 /// Label of an application or a pod. With [`CACHE`] as its value, the volumes need no copy.
 pub const VOLUMES_LABEL: &str = "MESOSTACK_VOLUMES";
@@ -45,13 +45,12 @@ pub struct ClosedAgents<'a> {
 impl<'a> ClosedAgents<'a> {
     pub fn of(spec: &'a Spec) -> Self {
         let Groups { with_disks, without_disks } = Groups::of(spec);
-        let has_role = marathon_role(spec) != DEFAULT_ROLE;
-        let closes_all = spec.closes_root_disks() && has_role;
+        let closes_all = spec.closes_root_disks() && has_role(spec);
         if has_own_plugins(spec) || with_disks.is_empty() && !closes_all {
             return Self::default();
         }
         let awaited = &spec.awaited_disks;
-        let closes_awaited = closes_all || has_role && !awaited.are_all_disks;
+        let closes_awaited = closes_all || has_role(spec) && !awaited.are_all_disks;
         let host_names = if closes_awaited { awaited.host_names.as_slice() } else { &[] };
         Self { groups: without_disks, host_names }
     }
@@ -68,7 +67,7 @@ impl<'a> ClosedAgents<'a> {
 /// Returns true if Marathon has the role that volumes need, and can create any volume on a root disk of one of the file's groups.
 pub fn has_open_root_disks(spec: &Spec) -> bool {
     let is_closed = spec.closes_root_disks() && !has_own_plugins(spec);
-    marathon_role(spec) != DEFAULT_ROLE && !is_closed && !Groups::of(spec).without_disks.is_empty()
+    has_role(spec) && !is_closed && !Groups::of(spec).without_disks.is_empty()
 }
 
 /// Returns true if no agent may get a volume that is no cache.

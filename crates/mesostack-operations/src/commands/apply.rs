@@ -1,9 +1,7 @@
 //! The commands that show one plan and apply it: `apply`, `replace`, `destroy` and `adopt`.
 
 use futures::FutureExt;
-use mesostack_cluster::{
-    Applied, ClusterChange, PlanOptions, Request, RequestedChanges, SavedPlan, Volumes, lease,
-};
+use mesostack_cluster::{Applied, ClusterChange, PlanOptions, Request, SavedPlan, Volumes, lease};
 use mesostack_messages::events::Event;
 use miette::Result;
 
@@ -42,8 +40,7 @@ pub async fn plan_change(
         let safe_defaults = unnoticed_defaults(operation, &planned).boxed_local().await;
         if !safe_defaults.is_empty() {
             let names = Vec::from_iter(safe_defaults.iter().map(|default| default.name())).join(", ");
-            let changes = RequestedChanges { safe_defaults, ..desired.changes().clone() };
-            desired = desired.with_changes(changes);
+            desired = desired.adding_safe_defaults(safe_defaults);
             planned = Planned::with_image(&desired, planned.observed, None);
             planned.draft().add_warning(&format!("no login notices the new safe defaults: {names}"));
         }

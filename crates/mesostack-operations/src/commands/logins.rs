@@ -11,7 +11,7 @@ use mesostack_config::{NodeName, lengthened};
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::{
     self as node, NodeEndpoint,
-    protection::{LoginChanges, LoginGroup, LoginKind, LoginName, Logins, Protection, Secrets},
+    protection::{LoginChanges, LoginGroup, LoginKind, LoginName, Protection, Secrets},
 };
 use miette::Result;
 use serde_json::json;
@@ -45,15 +45,11 @@ impl LoginChange {
         Ok(secrets)
     }
 
-    /// Returns the logins without the one that an interrupted run of this change has saved.
-    fn earlier_logins(&self, secrets: &Secrets, recorded: Protection) -> Logins {
-        let mut logins = secrets.logins.clone();
-        if let Self::Add(name, _) | Self::AddForGroup(name, _) = self
-            && logins.changes() != recorded.logins
-        {
-            logins.remove(name);
+    fn new_login(&self) -> Option<&LoginName> {
+        match self {
+            Self::Add(name, _) | Self::AddForGroup(name, _) => Some(name),
+            Self::Remove(_) => None,
         }
-        logins
     }
 
     fn describe(&self) -> String {
@@ -143,7 +139,6 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
         let secrets = read_secrets(operation, &planned).await?;
         let removes_unknown_name =
             matches!(change, LoginChange::Remove(name) if secrets.logins.get(name).is_none());
-        let safe_defaults = unnoticed_by(&change.earlier_logins(&secrets, current), &planned);
         let logins = change.apply_to(secrets)?.logins.changes();
         // An interrupted change has saved the secrets without their tag, or has not configured all masters.
         let is_configuring = current.logins.all > 0 && planned.observed.record().is_reconfiguring_masters;
@@ -179,11 +174,8 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
             return Ok(Proposal::Done(false));
         }
         Ok(Proposal::ask(format!("{effects}\nContinue?"), planned, async move |confirmed, planned| {
-            let mut planned = repair(confirmed, planned).await?;
-            // The defaults come with this change, since a new login could notice them afterwards.
-            let changes = RequestedChanges { safe_defaults, ..planned.desired.changes().clone() };
-            planned.desired = planned.desired.with_changes(changes);
-            carry_out(confirmed, planned, |_, secrets| Ok(change.apply_to(secrets)?)).await?;
+            carry_out(confirmed, planned, change.new_login(), |_, secrets| Ok(change.apply_to(secrets)?))
+                .await?;
             if !absent.is_empty() {
                 confirmed.operation.command.note(&absent_masters_note(&absent));
             }
@@ -216,9 +208,12 @@ pub(crate) async fn repair(confirmed: &Confirmed<'_>, mut planned: Planned) -> R
 }
 
 /// Carries out the plan, and then gives the masters the secrets that `change` makes of the present ones.
+///
+/// A change of the logins also adds the safe defaults that no login notices, apart from the `new_login` that the command creates.
 pub(crate) async fn carry_out(
     confirmed: &Confirmed<'_>,
     planned: Planned,
+    new_login: Option<&LoginName>,
     change: impl FnOnce(&Planned, Secrets) -> Result<Secrets>,
 ) -> Result<()> {
     let operation = confirmed.operation;
@@ -233,6 +228,14 @@ pub(crate) async fn carry_out(
     }
     let next = Protection { revision: current.revision + 1, logins, task_secrets, ..current };
     let masters = masters(operation, &planned)?;
+    if logins != current.logins {
+        let mut earlier = secrets.logins.clone();
+        if let Some(name) = new_login {
+            earlier.remove(name);
+        }
+        let safe_defaults = unnoticed_by(&earlier, &planned);
+        planned.desired = planned.desired.adding_safe_defaults(safe_defaults);
+    }
     planned = protect::plan_state(planned, next);
     if logins != current.logins && current.required.password {
         check_reaches_masters(&planned)?;

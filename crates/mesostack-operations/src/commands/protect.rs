@@ -214,8 +214,8 @@ async fn add_safe_defaults(
     unchanged: Planned,
     safe_defaults: BTreeSet<SafeDefault>,
 ) -> Result<()> {
-    let changes = RequestedChanges { safe_defaults, ..unchanged.desired.changes().clone() };
-    let planned = Planned::with_image(&unchanged.desired.with_changes(changes), unchanged.observed, None);
+    let desired = unchanged.desired.adding_safe_defaults(safe_defaults);
+    let planned = Planned::with_image(&desired, unchanged.observed, None);
     check_obstacles(&planned.plan().obstacles(), &confirmed.operation.source)?;
     confirmed.apply(planned).await.map(drop)
 }

@@ -200,7 +200,7 @@ async fn renew_logins_and_authority(confirmed: &Confirmed<'_>) -> Result<()> {
             .renewed(planned.desired.cluster(), ZonedDateTime::now().date())
             .context("could not make a certificate authority")
     };
-    logins::carry_out(confirmed, planned, change).await
+    logins::carry_out(confirmed, planned, None, change).await
 }
 
 async fn renew_passwords(confirmed: &Confirmed<'_>) -> Result<()> {

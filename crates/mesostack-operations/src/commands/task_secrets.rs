@@ -139,7 +139,7 @@ pub(crate) async fn carry_out_logged(
     if let Some(logged) = &logged {
         log(operation, &masters, logged).await?;
     }
-    carry_out(confirmed, planned, change).await?;
+    carry_out(confirmed, planned, None, change).await?;
     if let Some(logged) = logged {
         log(operation, &masters, &LoggedSecrets { is_done: true, ..logged }).await?;
     }

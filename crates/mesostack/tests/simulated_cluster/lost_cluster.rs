@@ -6,7 +6,9 @@ use cloudstack::{Client, JobLength, resource::DeleteSnapshot};
 use devcloud::Limits;
 use mesos::{DefinitionKind, Instance};
 use mesostack_backup::{Backup, Keys, Recipient};
-use mesostack_cluster::{SnapshotOrigin, name_of_copy};
+use mesostack_cluster::{OpenChoice, SnapshotOrigin, name_of_copy};
+use mesostack_config::SafeDefault;
+use mesostack_node::protection::LoginKind;
 use mesostack_operations::commands::{
     backup::{BackupRequest, DiskSnapshots, take_backup},
     logins::{LoginChange, change_logins},
@@ -108,6 +110,10 @@ async fn lose(cluster: &TestCluster, request: impl Into<Request>) {
         plan.contains("1 named login, 1 secret of applications, and the certificate authority end"),
         "{plan}"
     );
+    clear_remains(cluster).await;
+}
+
+async fn clear_remains(cluster: &TestCluster) {
     cluster.expunge_destroyed_machines().await;
     cluster.delete_left_networks().await;
     *cluster.nodes.passwords.lock().expect("no panic") = Default::default();
@@ -143,6 +149,20 @@ async fn a_lost_cluster_returns_with_its_agents_disks_and_secrets_also_after_a_k
         assert_eq!(cluster.data_volumes().await.len(), 1, "{at}");
     };
     kill_operation("a restored cluster", &prepared, 6, &run, finish).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_restored_cluster_keeps_the_open_choice_about_its_earlier_logins() {
+    let file = &file_with_snapshots(1);
+    let cluster = with_login_and_secret(file).await;
+    let unconfined = LoginChange::Add("unconfined".parse().unwrap(), LoginKind::Deploy);
+    crate::logins::change(&cluster, &unconfined).await.unwrap();
+    cluster.forget_defaults([SafeDefault::ConfinedLogins]).await;
+    let saved = Saved::take(&cluster, cluster.client()).await.unwrap();
+    cluster.run_with_snapshots(Request::deleting_disks(file.clone()), true, false).await;
+    clear_remains(&cluster).await;
+    saved.restore(&cluster, cluster.client(), file, &DiskChoice::default()).await.unwrap();
+    assert_eq!(cluster.plan_of_apply(file).await.open_choices(), [OpenChoice::UnconfinedLogins]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -151,7 +151,7 @@ impl TestCluster {
         self.forget_defaults(SafeDefault::of_new_cluster()).await;
     }
 
-    async fn forget_defaults(&self, defaults: impl IntoIterator<Item = SafeDefault>) {
+    pub(crate) async fn forget_defaults(&self, defaults: impl IntoIterator<Item = SafeDefault>) {
         let keys = defaults.into_iter().map(|one| format!("mesostack.default.{}", one.name()));
         let tags = TagList::keys(Vec::from_iter(keys));
         let network = self.network().await.expect("a network").id;
@@ -297,6 +297,14 @@ async fn the_first_read_only_login_of_an_older_cluster_gets_no_variables() {
         assert!(cluster.settings_of_nodes(&file(3, 1)).await.hides_variables(), "{earlier:?}");
         assert!(cluster.plan_of_apply(&file(3, 1)).await.to_string().ends_with("no changes"));
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_revocation_opens_no_choice_in_an_older_cluster_without_logins() {
+    let cluster = with_earlier_logins(&[]).await;
+    let command = TestCommand::of(&cluster);
+    Box::pin(revoke(&command.operation(&cluster, cluster.client(), &file(3, 1)))).await.unwrap();
+    assert_eq!(cluster.settings_of_nodes(&file(3, 1)).await.safe_defaults, SafeDefault::of_new_cluster());
 }
 
 #[tokio::test(start_paused = true)]
