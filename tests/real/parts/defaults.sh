@@ -184,9 +184,10 @@ keeps_root_of_released_cluster() {
     check "destroy" destroy_with_data
 }
 
+# keeps_volumes_of_released_cluster LINE…: the lines follow the numbers of nodes in the file.
 keeps_volumes_of_released_cluster() {
     local tasks text
-    closes_root_disks=yes write_file 3 3 "${in_containers[@]}" '[tasks]' 'limits = false' 'docker = false'
+    closes_root_disks=yes write_file 3 3 "$@"
     need "image build" build_image "$RELEASED"
     need "apply with [tasks] by the released program" "$RELEASED" apply --yes
     log_in
@@ -208,7 +209,6 @@ keeps_volumes_of_released_cluster() {
     check "a new volume is refused" ends_with 1 "no agent has a data disk" deploy_keeper new "$as_nobody"
     check "the next version gets 30 s" ends_with 0 taskKillGracePeriodSeconds deploy_keeper early "$as_nobody"' | .env.NEWER = "1"'
     check "it has its text" prints "$text" mesostack apps exec /v/early -- cat data/text
-    check "destroy" destroy_with_data
 }
 
 # RELEASED names 0.1.8, whose clusters then get the same defaults.
@@ -219,5 +219,14 @@ part_defaults() {
     runs_no_task_as_root
     [ -n "${RELEASED:-}" ] || return 0
     keeps_root_of_released_cluster
-    keeps_volumes_of_released_cluster
+    keeps_volumes_of_released_cluster "${in_containers[@]}" '[tasks]' 'limits = false' 'docker = false'
+    check "destroy" destroy_with_data
+}
+
+# The cluster of the README of RELEASED gets the defaults. Its agents need their own kernel for limits and Docker.
+part_readme_cluster() {
+    patience=600
+    need "RELEASED names 0.1.8" test -n "${RELEASED:-}"
+    start_zone --qemu
+    keeps_volumes_of_released_cluster 'agent_offering = "t1.qemu"' '[tasks]'
 }
