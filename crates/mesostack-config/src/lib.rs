@@ -43,6 +43,7 @@ mod monitoring;
 mod name_rules;
 mod network;
 mod node;
+mod offered_ports;
 mod operators;
 mod packages;
 mod parallel;

@@ -44,13 +44,12 @@ pub use self::{
         zookeeper_data::{AccessError, ZooKeeperData},
     },
     audit::{
-        facts::{AuditFacts, AuditProblem},
+        facts::{AuditFacts, AuditProblem, AuditRemark},
         measures::judge,
+        mesos_ports::mesos_ports_audit_script,
         script::audit_script,
         shared_network::{judge_shared_network, shared_network_audit_script},
-        updates::{
-            MAX_IMAGE_DAYS, MAX_LISTS_DAYS, UPDATE_METRICS_PROGRAM, UpdateRemark, WAITING_UPDATES_SCRIPT,
-        },
+        updates::{MAX_IMAGE_DAYS, MAX_LISTS_DAYS, UPDATE_METRICS_PROGRAM, WAITING_UPDATES_SCRIPT},
         user_data::user_data_audit_script,
     },
     data::{

@@ -64,7 +64,7 @@ is_harmless_on_agents() {
         poses_as_marathon: false, reaches_executors: false, answers_for_agent: false}' as_team shop
     define probe '{id: "/other/probe", cmd: "true"}'
     check "a job outside of the teams is not confined" probe_finds '{user: "nobody", can_gain_privileges: true, secrets: [],
-        sees_other_sandboxes: true, tmp_is_in_sandbox: false, reaches_executors: true, answers_for_agent: true}' mesostack apps
+        sees_other_sandboxes: true, tmp_is_in_sandbox: false, reaches_executors: true, answers_for_agent: false}' mesostack apps
     mkdir -p links && ln -sfn /etc/cron.d links/data && tar -czf served/link.tar.gz -C links data
     define link "{id: \"/shop/link\", cmd: \"sleep 600\", backoffSeconds: 600, fetch: [{uri: \"http://$servers/link.tar.gz\"}]}"
     sent_by shop /v2/apps -d @link.json >/dev/null

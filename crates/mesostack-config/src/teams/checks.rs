@@ -2,12 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
-
 use super::{EXECUTOR_PORTS, Team, TeamUser};
 use crate::{
-    FlagValues, MesosValue, Spec, Tasks, entries, mistake::Mistake, section::Findings, task_checks,
-    task_users::is_name_on_nodes,
+    FlagValues, Spec, Tasks, mistake::Mistake, section::Findings, task_checks, task_users::is_name_on_nodes,
 };
 
 /// Flags of agents with which a team's tasks would start in another way than the agents' confinement expects.
@@ -72,7 +69,7 @@ fn conflicts_of_flags(flags: &FlagValues) -> Vec<(&'static str, String, &'static
         let problem = "would take the tasks of teams out of their confinement";
         found.push((flag, problem.to_owned(), "remove the flag"));
     }
-    if flags.text("resources").is_some_and(offers_executors_ports) {
+    if flags.offers_any_of(&EXECUTOR_PORTS) {
         let (first, last) = EXECUTOR_PORTS.into_inner();
         let problem =
             format!("offers ports from {first} to {last}, to which the tasks of teams cannot connect");
@@ -89,27 +86,6 @@ fn conflicts_of_flags(flags: &FlagValues) -> Vec<(&'static str, String, &'static
         found.push(("isolation", problem.to_owned(), "add disk/du to the list without a space"));
     }
     found
-}
-
-/// Returns true if an agent's resources have a port of the range in which Mesos' executors listen.
-fn offers_executors_ports(resources: &str) -> bool {
-    let (lowest, highest) = EXECUTOR_PORTS.into_inner();
-    port_ranges(resources).into_iter().any(|(first, last)| first <= highest.into() && last >= lowest.into())
-}
-
-/// Lists the first and the last port of each range in an agent's resources, which are a text or JSON.
-fn port_ranges(resources: &str) -> Vec<(u64, u64)> {
-    if let Ok(Value::Array(list)) = serde_json::from_str(resources) {
-        let ports = list.iter().filter(|one| one["name"] == "ports");
-        let ranges = ports.filter_map(|one| one["ranges"]["range"].as_array()).flatten();
-        return ranges.filter_map(|range| range["begin"].as_u64().zip(range["end"].as_u64())).collect();
-    }
-    let ports = entries(resources).filter(|(name, _)| name.split('(').next() == Some("ports"));
-    let ranges = ports.filter_map(|(_, value)| match MesosValue::parse(value) {
-        Ok(MesosValue::Ranges(ranges)) => Some(ranges),
-        _ => None,
-    });
-    ranges.flatten().collect()
 }
 
 /// Lists a team's problems, each with the end of its key's path and with the advice.

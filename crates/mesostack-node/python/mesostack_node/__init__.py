@@ -13,6 +13,7 @@ system. The package is compiled into mesostack, and its tests are in `../tests`.
 | `rotation` | on agents | rotates `stdout` and `stderr` of tasks |
 | `secret_files` | on agents, with each set-up | gives users the files of their secrets |
 | `launches` | on agents | gets the ticket that lets a job run only once, and tells the gateway the agent's users |
+| `mesos_filter` | on the agents of a protected cluster | refuses the messages that a task sends to Mesos in another's name |
 | `scheduler` | on masters, each minute and for requests | runs the schedules, grants tickets, and removes forgotten jobs |
 | `upkeep` | on masters, each minute | deletes Marathon's old versions and expired tickets, and renews certificates |
 | `old_sandboxes` | on agents, each minute | deletes the sandboxes of old jobs |

@@ -31,3 +31,10 @@ pub struct AuditProblem {
     pub message: String,
     pub cure: &'static str,
 }
+
+/// A part of a node that is outdated, or whose state is unknown.
+#[derive(Clone, Debug)]
+pub struct AuditRemark {
+    pub message: String,
+    pub next_step: &'static str,
+}

@@ -2,6 +2,7 @@
 
 pub(crate) mod facts;
 pub(crate) mod measures;
+pub(crate) mod mesos_ports;
 pub(crate) mod root_access;
 pub(crate) mod script;
 pub(crate) mod shared_network;

@@ -2,7 +2,7 @@
 
 use mesostack_messages::first_few;
 
-use super::facts::AuditFacts;
+use super::facts::{AuditFacts, AuditRemark};
 use crate::data::one_line::one_line;
 
 /// The program of an image that prints the metrics.
@@ -17,16 +17,9 @@ pub const MAX_LISTS_DAYS: i64 = 3;
 pub(crate) const NEW_IMAGE: &str =
     "`mesostack image build` and `mesostack upgrade` give the nodes the present packages";
 
-/// A part of a node that is outdated, or whose state is unknown.
-#[derive(Clone, Debug)]
-pub struct UpdateRemark {
-    pub message: String,
-    pub next_step: &'static str,
-}
-
 impl AuditFacts {
     /// Says what is outdated on the node, and what cannot be known. Each remark has its next step.
-    pub fn remarks_on_updates(&self) -> Vec<UpdateRemark> {
+    pub fn remarks_on_updates(&self) -> Vec<AuditRemark> {
         const LOGS: &str = "each node fetches its lists daily, first within an hour of its boot. \
                             `mesostack ssh NODE -- sudo /usr/lib/mesostack/update-metrics --refresh` does that now, and shows errors";
         let number = |name| self.get(name).parse::<i64>().ok();
@@ -36,46 +29,46 @@ impl AuditFacts {
             let message =
                 "Docker lacks the last change of the proxy's keys, since its restart would end tasks"
                     .to_owned();
-            remarks.push(UpdateRemark { message, next_step });
+            remarks.push(AuditRemark { message, next_step });
         }
         if self.get("update-metrics") == "missing" {
             let message = "updates are unknown, since the image has no collectors".to_owned();
-            remarks.push(UpdateRemark { message, next_step: NEW_IMAGE });
+            remarks.push(AuditRemark { message, next_step: NEW_IMAGE });
             return remarks;
         }
         match (number("security-updates"), number("lists-days")) {
             (Some(count @ 1..), _) => {
                 let message = format!("security updates are waiting: {count}");
-                remarks.push(UpdateRemark { message, next_step: NEW_IMAGE });
+                remarks.push(AuditRemark { message, next_step: NEW_IMAGE });
             }
             (Some(_), Some(..MAX_LISTS_DAYS)) => {}
             (Some(_), _) => {
                 let message = format!(
                     "waiting updates are unknown, since no package lists were fetched in the last {MAX_LISTS_DAYS} days"
                 );
-                remarks.push(UpdateRemark { message, next_step: LOGS });
+                remarks.push(AuditRemark { message, next_step: LOGS });
             }
             (None, _) => {
                 let message = "waiting updates are unknown, since their collector has failed".to_owned();
-                remarks.push(UpdateRemark { message, next_step: LOGS });
+                remarks.push(AuditRemark { message, next_step: LOGS });
             }
         }
         if number("kernel-replaced") == Some(1) {
             let message = "the running kernel has been replaced".to_owned();
-            remarks.push(UpdateRemark { message, next_step: NEW_IMAGE });
+            remarks.push(AuditRemark { message, next_step: NEW_IMAGE });
         }
         match self.get("replaced-libraries") {
             "none" => {}
             "" => {
                 let message = "replaced libraries are unknown, since their collector has failed".to_owned();
-                remarks.push(UpdateRemark { message, next_step: "run the audit again" });
+                remarks.push(AuditRemark { message, next_step: "run the audit again" });
             }
             names => {
                 let mut names = names.split(' ').collect::<Vec<_>>();
                 names.sort_unstable();
                 let message =
                     one_line(&format!("processes still use replaced libraries: {}", first_few(&names, 3)));
-                remarks.push(UpdateRemark { message, next_step: NEW_IMAGE });
+                remarks.push(AuditRemark { message, next_step: NEW_IMAGE });
             }
         }
         remarks

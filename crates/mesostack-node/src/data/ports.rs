@@ -1,5 +1,9 @@
 //! The ports of a node that several services and their clients share.
 
+use std::ops::RangeInclusive;
+
+use mesostack_config::{Node, Spec};
+
 /// SSH port of every node.
 pub const SSH_PORT: u16 = 22;
 /// Client port of ZooKeeper.
@@ -26,6 +30,13 @@ pub const GATEWAY_MARATHON_PORT: u16 = 18080;
 pub(crate) const GATEWAY_METRICS_PORT: u16 = 18404;
 /// Port of Prometheus' node exporter.
 pub(crate) const NODE_METRICS_PORT: u16 = 9100;
+
+/// Returns the ports of an agent's executors, unless the file offers one of these ports to tasks.
+///
+/// They are above the ports that Linux chooses by itself, so the firewall can close them, and leave the ports of Spark open.
+pub(crate) fn executor_ports(spec: &Spec, agent: &Node) -> Option<RangeInclusive<u16>> {
+    Some(63_000..=u16::MAX).filter(|ports| !spec.agent_flags(agent).offers_any_of(ports))
+}
 
 /// Ports of the services that only the cluster itself uses.
 pub(crate) fn of_services() -> [u16; 7] {

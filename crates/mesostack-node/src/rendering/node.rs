@@ -59,7 +59,7 @@ fn render_extent(
     files.extend(files_of(services::BASIC));
     files.extend(enable.iter().flat_map(|unit| own_flags::files(spec, *unit)));
     if facts.protection.has_secrets() {
-        files.extend(secret_files::files(&masters, node, facts.protection));
+        files.extend(secret_files::files(spec, &masters, node, facts.protection));
     }
     files.extend(files_of(services::ADDED));
     if node.role == Role::Master && is_whole {

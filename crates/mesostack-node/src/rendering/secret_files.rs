@@ -1,10 +1,11 @@
 //! The files of a node that consist of secrets.
 
-use mesostack_config::{Node, Role};
+use mesostack_config::{Node, Role, Spec};
 
 use crate::{
     data::{
         paths::{OPERATOR_FILE, SECRETS_FILE, ZOOKEEPER_URL_FILE},
+        ports::executor_ports,
         unit::Unit,
         zookeeper_servers::{required_servers_only, zookeeper_servers},
     },
@@ -20,7 +21,7 @@ use crate::{
 };
 
 /// Creates the files of a node that consist of secrets.
-pub(super) fn files(masters: &[Node], own: &Node, protection: Protection) -> Vec<File> {
+pub(super) fn files(spec: &Spec, masters: &[Node], own: &Node, protection: Protection) -> Vec<File> {
     let generations = protection.generations();
     let generation = protection.generation;
     let root = |path, secret, read_by: &[Unit]| File::secret(path, "root:root", secret, read_by);
@@ -34,7 +35,7 @@ pub(super) fn files(masters: &[Node], own: &Node, protection: Protection) -> Vec
         if protection.required.authentication {
             let secret = SecretPart::AgentOperators { generations };
             files.push(root(authentication::AGENT_HTTP_CREDENTIALS_FILE, secret, agent));
-            files.extend(executors::files());
+            files.extend(executors::files(executor_ports(spec, own)));
         }
         files.extend(task_secrets::files(protection));
         return files;

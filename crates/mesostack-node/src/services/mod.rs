@@ -21,6 +21,7 @@ mod launches;
 mod logs;
 pub(crate) mod marathon;
 pub(crate) mod mesos;
+pub(crate) mod mesos_filter;
 pub(crate) mod own_znodes;
 pub(crate) mod proxy;
 mod relay;
@@ -66,6 +67,7 @@ pub(crate) const ADDED: &[Service] = &[
     acme::SERVICE,
     teams::SERVICE,
     relay::SERVICE,
+    mesos_filter::SERVICE,
 ];
 
 impl Service {

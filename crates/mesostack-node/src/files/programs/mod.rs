@@ -41,6 +41,8 @@ const SOURCES: &[(&str, &str)] = modules![
     "group_filter/fields", "group_filter/review", "group_filter/routes", "group_filter/share", "group_filter/stored",
     "group_filter/team_requests", "group_filter/variables",
     "launches/__init__", "launches/__main__", "launches/server", "launches/settings", "launches/ticket_requests",
+    "mesos_filter/__init__", "mesos_filter/__main__", "mesos_filter/executors", "mesos_filter/protobuf", "mesos_filter/requests",
+    "mesos_filter/rules", "mesos_filter/senders", "mesos_filter/server", "mesos_filter/settings",
     "old_sandboxes/__init__", "old_sandboxes/__main__", "old_sandboxes/deletion", "old_sandboxes/settings",
     "own_znodes/__init__", "own_znodes/__main__", "own_znodes/access", "own_znodes/settings",
     "rotation/__init__", "rotation/__main__", "rotation/job_output", "rotation/offsets", "rotation/output",

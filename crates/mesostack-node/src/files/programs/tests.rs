@@ -108,7 +108,10 @@ assert dataclasses.asdict(read) == written, (read, written)
                 "own_znodes",
             ][..],
         ),
-        (false, &["watch", "encryption", "rotation", "launches", "old_sandboxes", "confinement"]),
+        (
+            false,
+            &["watch", "encryption", "rotation", "launches", "old_sandboxes", "confinement", "mesos_filter"],
+        ),
     ] {
         let root = tempfile::tempdir().unwrap();
         let files = node_files(

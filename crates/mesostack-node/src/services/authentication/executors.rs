@@ -3,8 +3,13 @@
 //! The agent gives each executor a token, signed with a key that never leaves the node. A Mesos that was built without SSL has no
 //! tokens and ignores their flags. Its API stays closed then, also to pods.
 
+use std::ops::RangeInclusive;
+
 use super::Variables;
-use crate::{data::unit::Unit, files::file::File};
+use crate::{
+    data::{shell::Script, unit::Unit},
+    files::file::File,
+};
 
 /// File with the key that signs the tokens. The node makes it before the agent's first start.
 const KEY_FILE: &str = "/etc/mesostack/executors.key";
@@ -22,8 +27,8 @@ pub(super) fn variables() -> Variables {
     ]
 }
 
-/// Creates the files of an agent that requires authentication.
-pub(crate) fn files() -> [File; 3] {
+/// Creates the files of an agent that requires authentication. Its executors for commands and for Docker listen at `ports`.
+pub(crate) fn files(ports: Option<RangeInclusive<u16>>) -> [File; 5] {
     let agent = &[Unit::MesosAgent];
     let program = |name: &str, text: &str| File {
         mode: 0o755,
@@ -37,31 +42,50 @@ pub(crate) fn files() -> [File; 3] {
     );
     [
         prepare,
+        program("executor-port", &port_program(ports)),
+        program("docker-executor", include_str!("docker-executor.sh")),
         program("mesos-executor", include_str!("mesos-executor.sh")),
         File::public(drop_in, service, agent),
     ]
 }
 
+/// Creates the program that prints the port of a new executor. With 0, Linux chooses any port.
+fn port_program(ports: Option<RangeInclusive<u16>>) -> String {
+    let start = Script::default().text("#!/bin/sh\n# Written by mesostack\n");
+    let script = match ports {
+        Some(ports) => start
+            .variable("FIRST", ports.start())
+            .variable("COUNT", ports.len())
+            .text(include_str!("executor-port.sh")),
+        None => start.text("echo 0\n"),
+    };
+    script.into_text()
+}
+
 #[cfg(test)]
 mod tests {
-    use std::{fs, os::unix::fs::PermissionsExt, path::PathBuf, process::Command};
+    use std::{fs, net::TcpListener, os::unix::fs::PermissionsExt, path::PathBuf, process::Command};
 
     use super::*;
 
-    /// Folders of an agent's node. Its programs print their names and the token.
+    /// Folders of an agent's node. Its programs print their names, their first argument and the token.
     struct AgentNode(tempfile::TempDir);
 
     impl AgentNode {
         fn new() -> Self {
+            Self::with_ports(None)
+        }
+
+        fn with_ports(ports: Option<RangeInclusive<u16>>) -> Self {
             let node = Self(tempfile::tempdir().unwrap());
             for folder in ["package", "own"] {
                 fs::create_dir(node.path(folder)).unwrap();
             }
             for name in ["mesos-executor", "mesos-default-executor"] {
-                let text = format!("#!/bin/sh\necho {name} \"$@\" $MESOS_EXECUTOR_AUTHENTICATION_TOKEN\n");
+                let text = format!("#!/bin/sh\necho {name} \"$1\" $MESOS_EXECUTOR_AUTHENTICATION_TOKEN\n");
                 node.install(&format!("package/{name}"), &text);
             }
-            for file in files().iter().filter(|file| file.mode == 0o755) {
+            for file in files(ports).iter().filter(|file| file.mode == 0o755) {
                 let moved = |text: &str| text.replace(LAUNCHER_DIRECTORY, node.path("own").to_str().unwrap());
                 node.install(&moved(&file.path), &moved(&file.contents));
             }
@@ -124,6 +148,31 @@ mod tests {
         assert_eq!(run("mesos-executor", "0"), "mesos-executor --flag\n");
         assert_eq!(run("mesos-executor", "1"), "mesos-executor --flag token\n");
         assert_eq!(run("mesos-default-executor", "0"), "mesos-default-executor --flag token\n");
+    }
+
+    /// Starts an executor through the agent's folder, and returns the port and the arguments that the packaged program gets.
+    fn start(node: &AgentNode, name: &str, arguments: &[&str]) -> Vec<String> {
+        node.install(&format!("package/{name}"), "#!/bin/sh\nprintf '%s\\n' \"$LIBPROCESS_PORT\" \"$@\"\n");
+        node.prepare("jwt_secret_key");
+        let mut command = Command::new(node.path("own").join(name));
+        output(command.args(arguments).env("PATH", "/nowhere")).lines().map(str::to_owned).collect()
+    }
+
+    #[test]
+    fn an_executor_gets_a_free_port_of_the_range_and_its_task_does_not() {
+        let node = AgentNode::with_ports(Some(63_000..=63_001));
+        let _taken = TcpListener::bind("127.0.0.1:63000").unwrap();
+        let of_task = r#"--task_environment={"variables":[{"name":"LIBPROCESS_PORT","value":"0"}"#;
+        assert_eq!(start(&node, "mesos-docker-executor", &["--a b"]), ["63001", "--a b"]);
+        assert_eq!(start(&node, "mesos-executor", &["--a b"]), ["63001", "--a b", &format!("{of_task}]}}")]);
+        let of_image = r#"{"name":"A","value":"[*] $b"}]}"#;
+        let given = format!(r#"--task_environment={{"variables":[{of_image}"#);
+        assert_eq!(
+            start(&node, "mesos-executor", &[&given, "-c"]),
+            ["63001", "-c", &format!("{of_task},{of_image}")]
+        );
+        let _last = TcpListener::bind("127.0.0.1:63001").unwrap();
+        assert_eq!(start(&node, "mesos-docker-executor", &[]), ["0"]);
     }
 
     #[test]

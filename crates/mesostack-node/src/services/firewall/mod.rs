@@ -1,13 +1,13 @@
 //! The node's own firewall: connections between the cluster's services come from the cluster's network only.
 //!
 //! Other ports are left alone. SSH and the gateway have no rule here: the virtual router decides who reaches them.
-//! The rules on user-data are in `user_data_access.rs`.
+//! The rules on user-data are in `user_data_access.rs`, and those between tasks and Mesos are in `mesos_filter`.
 
 pub(crate) mod user_data_access;
 
-use mesostack_config::{Node, Role, Spec};
+use mesostack_config::Role;
 
-use super::{containers, launches::LAUNCHES_USER};
+use super::{containers, launches::LAUNCHES_USER, mesos_filter};
 use crate::{
     data::{
         ports::{
@@ -56,13 +56,13 @@ pub(crate) fn script() -> Script {
 }
 
 /// Creates the files of a node, if the cluster is protected.
-fn files(Inputs { spec, masters, own, facts, .. }: Inputs<'_>) -> Vec<File> {
-    let protection = facts.protection;
+fn files(node: Inputs<'_>) -> Vec<File> {
+    let protection = node.facts.protection;
     if !protection.has_secrets() {
         return Vec::new();
     }
     let service = boot_unit("Firewall of the Mesos cluster", "", RULES_PATH);
-    let rules = if protection.required.firewall { rules(spec, masters, own.role) } else { String::new() };
+    let rules = if protection.required.firewall { rules(node) } else { String::new() };
     // The first two lines remove earlier rules, whether there are any or not.
     let text = format!("# Written by mesostack\ntable inet mesostack\ndelete table inet mesostack\n{rules}");
     vec![
@@ -71,18 +71,20 @@ fn files(Inputs { spec, masters, own, facts, .. }: Inputs<'_>) -> Vec<File> {
     ]
 }
 
-fn rules(spec: &Spec, masters: &[Node], role: Role) -> String {
+fn rules(node: Inputs<'_>) -> String {
+    let Inputs { spec, masters, own, .. } = node;
+    let role = own.role;
     let network = spec.network.range.to_string();
     let known = masters.last().map_or(0, |last| last.number).max(spec.cluster.masters);
     let possible = (1..=known).filter_map(|number| spec.node(Role::Master, number));
     let masters = possible.map(|master| master.address.to_string()).collect::<Vec<_>>().join(", ");
     let [quorum, election] = ENSEMBLE_PORTS;
     let from_masters = match role {
-        Role::Master => vec![quorum, election, MARATHON_PORT],
+        Role::Master => vec![quorum, election, MARATHON_PORT, MARATHON_LIBPROCESS_PORT],
         Role::Agent => vec![AGENT_PORT],
     };
     let from_network = match role {
-        Role::Master => vec![TICKETS_PORT, ZOOKEEPER_PORT, MASTER_PORT, MARATHON_LIBPROCESS_PORT],
+        Role::Master => vec![TICKETS_PORT, ZOOKEEPER_PORT, MASTER_PORT],
         Role::Agent => Vec::new(),
     };
     let rule = |ports: Vec<u16>, from: &str| {
@@ -110,6 +112,7 @@ fn rules(spec: &Spec, masters: &[Node], role: Role) -> String {
         Role::Agent => {
             chain("output", &format!("{to_tickets} meta skuid != \"{LAUNCHES_USER}\""))
                 + &chain("forward", &to_tickets)
+                + &mesos_filter::rules::chains(node, &masters)
         }
     };
     format!(

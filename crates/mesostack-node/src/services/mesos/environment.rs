@@ -12,7 +12,7 @@ use crate::{
         zookeeper_servers::zookeeper_url,
     },
     files::{environment::environment_file, file::File, service::Inputs},
-    services::{authentication, containers, proxy},
+    services::{authentication, containers, mesos_filter, proxy},
 };
 
 /// Environment of the Mesos master. It advertises its guest address, so that its redirects work for frameworks inside the
@@ -76,7 +76,10 @@ pub(super) fn agent(Inputs { spec, masters, own, facts, .. }: Inputs<'_>) -> Fil
         variables.push(("MESOS_ATTRIBUTES", format!("{IMAGE_ATTRIBUTE}:{}", legal_attribute(template))));
     }
     variables.extend(authentication::of_agent(facts.protection));
-    variables.extend(sender_check(spec));
+    // The filter checks the senders itself. Its connections have the agent's address, also those for executors in bridge networks.
+    if !mesos_filter::is_part_of(facts.protection.required) {
+        variables.extend(sender_check(spec));
+    }
     variables.extend(spec.tasks.as_ref().and_then(containers::logins_variable));
     // The fetcher and the pulls of images inherit these variables, and tasks do not.
     variables.extend(proxy::variables(spec));

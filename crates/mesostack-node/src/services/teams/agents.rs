@@ -85,7 +85,7 @@ pub(super) fn files(node: Inputs<'_>) -> Vec<File> {
     let service =
         format!("[Service]\n{}Restart=always\nRestartSec=2\n", CONFINEMENT.unit_lines("settings.json serve"));
     // Packets between the containers of one bridge pass the rules only with this module, which new versions of Docker do not load.
-    let has_bridges = spec.tasks.as_ref().is_some_and(|tasks| tasks.limits);
+    let has_bridges = spec.tasks.as_ref().is_some_and(|tasks| tasks.docker);
     let module = if has_bridges { "Wants=modprobe@br_netfilter.service\n" } else { "" };
     let firewall = boot_unit("Firewall for the tasks of teams", module, &rules_path());
     let users = spec.teams.iter().flat_map(|team| &team.users);

@@ -10,4 +10,4 @@ for name in "${!MESOS_@}" "${!LIBPROCESS_@}"; do
     # Every user can read arguments, and this executor needs no token.
     [ "$name" = MESOS_EXECUTOR_AUTHENTICATION_TOKEN ] || kept+=("$name=${!name}")
 done
-exec -c /usr/bin/env "${kept[@]}" /usr/local/libexec/mesostack/packaged/mesos-docker-executor "$@"
+exec -c /usr/bin/env "${kept[@]}" /usr/local/libexec/mesostack/docker-executor "$@"

@@ -51,7 +51,7 @@ struct Audit {
     problems: Vec<Weakness>,
     /// The neighbours in a shared network, the statistics of a VPC's router, open znodes of users, and routes that serve more than their labels suggest. The user can have meant that, so they do not change the exit code.
     warnings: Vec<String>,
-    /// Outdated software on nodes. The remarks do not change the exit code.
+    /// Outdated software and executors on nodes. The remarks do not change the exit code.
     remarks: Vec<Remark>,
     /// Nodes that did not answer.
     not_checked: Vec<String>,
@@ -99,7 +99,9 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
     let of_network = node::shared_network_audit_script(spec);
     let found = stream::iter(&endpoints)
         .map(|endpoint| async {
-            let script = node::audit_script(&endpoint.node, &masters) + &of_network + &of_user_data;
+            let of_mesos = node::mesos_ports_audit_script(&endpoint.node, &masters, wanted);
+            let script =
+                node::audit_script(&endpoint.node, &masters) + &of_network + &of_user_data + &of_mesos;
             (&endpoint.node, collect(&nodes, endpoint, script, deadline).await)
         })
         .buffered(CONCURRENT_NODES)
@@ -145,7 +147,7 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
         if !protection.ignores_access_rights() {
             open_znodes.extend(facts.open_znodes_of_users());
         }
-        for remark in facts.remarks_on_updates() {
+        for remark in facts.remarks_on_updates().into_iter().chain(facts.remark_on_executors()) {
             remarks.entry((remark.next_step, remark.message)).or_default().push(node.name());
         }
         let lacking = node::judge(node.role, &facts, protection, wanted).into_iter();
@@ -158,6 +160,7 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
             )
             .chain(facts.judge_keys(operators))
             .chain(facts.judge_user_data(protection))
+            .chain(facts.judge_mesos_ports(protection))
             .chain(node::judge_shared_network(&facts, spec, node.role));
         problems.extend(lacking.map(|problem| Weakness {
             place: node.name(),

@@ -1,0 +1,101 @@
+"""The connections: each one of a task gets its own connection to Mesos, and both end together."""
+
+import asyncio
+import subprocess
+from asyncio import IncompleteReadError, LimitOverrunError, StreamReader, StreamWriter
+from collections import Counter
+from contextlib import closing, suppress
+from functools import cache, partial
+
+from .. import systemd
+from . import executors, requests, rules, senders
+from .rules import Peer
+from .senders import Sender
+from .settings import Settings
+
+# The limit keeps one user from taking all files of the process. An executor has one or two connections.
+_MAX_CONNECTIONS_OF_SENDER = 4096
+_CONNECT_SECONDS = 30
+_BACKLOG = 4096
+
+
+async def serve(settings: Settings) -> None:
+    accept = partial(_accept, settings, Counter[Sender]())
+    server = await asyncio.start_server(accept, "0.0.0.0", settings.port, backlog=_BACKLOG)
+    systemd.notify()
+    await server.serve_forever()
+
+
+async def _accept(settings: Settings, open_by: Counter[Sender], reader: StreamReader, writer: StreamWriter) -> None:
+    with closing(writer), suppress(OSError, asyncio.TimeoutError):
+        own, other = writer.get_extra_info("sockname"), writer.get_extra_info("peername")
+        target = senders.target_of(writer.get_extra_info("socket"))
+        if target == own or other is None:
+            return
+        sender = senders.sender_of(own, other)
+        if open_by[sender] >= _MAX_CONNECTIONS_OF_SENDER:
+            print(f"refused a connection of {sender}, which has {open_by[sender]} already", flush=True)
+            return
+        open_by[sender] += 1
+        try:
+            await relay(reader, writer, target, _peer(sender, target, settings))
+        finally:
+            open_by[sender] -= 1
+
+
+def _peer(sender: Sender, target: tuple[str, int], settings: Settings) -> Peer:
+    is_to_agent = target == (settings.address, settings.agent_port)
+    # A scheduler's mapped port lasts as long as its container, and so longer than its connection.
+    mapped_ports = cache(senders.mapped_ports)
+
+    def has_port(address: str, port: int) -> bool:
+        if not is_to_agent and port in mapped_ports():
+            return mapped_ports()[port] == sender
+        # A task can listen at the agent's port while the agent restarts.
+        return port != settings.agent_port and senders.listeners(address, port) == {sender}
+
+    is_true = partial(executors.is_true, sender=sender, settings=settings)
+    return Peer(sender, is_to_agent, settings.address, has_port, is_true)
+
+
+async def relay(reader: StreamReader, writer: StreamWriter, target: tuple[str, int], peer: Peer) -> None:
+    """Passes requests and replies until Mesos closes its connection, or until a request is refused."""
+    replies, to_mesos = await asyncio.wait_for(asyncio.open_connection(*target), _CONNECT_SECONDS)
+    passing = asyncio.create_task(_pass_requests(reader, writer, to_mesos, peer))
+    try:
+        while reply := await replies.read(1 << 16):
+            # The sender of a single message does not wait for the reply, and its next messages may still be unread.
+            if not writer.is_closing():
+                writer.write(reply)
+                with suppress(ConnectionError):
+                    await writer.drain()
+    finally:
+        passing.cancel()
+        to_mesos.close()
+
+
+async def _pass_requests(reader: StreamReader, writer: StreamWriter, to_mesos: StreamWriter, peer: Peer) -> None:
+    """Ends with the end of the requests to Mesos, upon which Mesos closes the connection."""
+    path = ""
+    try:
+        while head := await requests.next_head(reader):
+            path = head.path
+            if await asyncio.to_thread(rules.reads_body, head, peer):
+                body = await requests.whole_body(head, reader)
+                await asyncio.to_thread(rules.check_body, head, body, peer)
+                to_mesos.write(head.encoded(len(body)) + body)
+            else:
+                await requests.pass_on(head, reader, to_mesos)
+            await to_mesos.drain()
+            path = ""
+    except (ValueError, LimitOverrunError, subprocess.SubprocessError) as reason:
+        text = f"refused the request {path[:200]} of {peer.sender}: {reason}"
+        print(text, flush=True)
+        body = f"mesostack's service mesos-filter {text}\n".encode()
+        writer.write(b"HTTP/1.1 403 Forbidden\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%b" % (len(body), body))
+        writer.close()
+    except (OSError, IncompleteReadError):
+        pass
+    finally:
+        with suppress(OSError):
+            to_mesos.write_eof()

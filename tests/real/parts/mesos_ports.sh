@@ -1,0 +1,134 @@
+# The messages that a task can send to Mesos, to the executors of others, and to Marathon.
+# shellcheck shell=bash disable=SC2154,SC2016,SC2034 # the other files set and read the variables, and the tasks expand their own
+
+# The attempts of intruder.py. The last two leave no victim behind.
+attempts=(start-task end-task end-executor end-executor-through-agent report-to-agent report-to-master end-marathon
+    end-marathon-through-master delete-volume remove-agent)
+on_first_agent='.constraints = [["hostname", "CLUSTER", "mesos-agent-1"]]'
+
+mesos_state() { curl --noproxy '*' --config cluster.curl -fsS --max-time 20 "${marathon_url%:*}:5050/state"; }
+# task_of NAME: prints Mesos' description of an application's running task.
+task_of() { mesos_state | jq -e --arg name "$1" 'first(.frameworks[].tasks[] | select(.name == $name and .state == "TASK_RUNNING"))'; }
+
+# describe_victim NAME: writes victim.json, with what intruder.py needs to know about the task of an application.
+describe_victim() {
+    local task executor
+    task=$(task_of "$1" | jq -er .id) || return
+    executor=$(in_machine agent-1 sh -c 'cat /var/lib/mesos/agent/meta/slaves/latest/frameworks/*/executors/"$0"/runs/latest/pids/libprocess.pid' "$task") || return
+    mesos_state | jq -ec --arg task "$task" --arg executor "$executor" '(.frameworks[] | select(.name == "marathon")) as $marathon
+        | ($marathon.tasks[] | select(.id == $task).slave_id) as $agent
+        | {$task, $agent, framework: $marathon.id, marathon_process: $marathon.pid, master_process: .pid, executor_process: $executor,
+           agent_process: (.slaves[] | select(.id == $agent).pid)}' >victim.json
+}
+
+# attempt INTRUDER NAME: makes an attempt in the task of this application.
+attempt() { mesostack apps exec "/$1" -- python3 - "$2" "$(cat victim.json)" <"$here/parts/intruder.py"; }
+
+# Prints what the attempts can change: the tasks, the agents, Marathon's process, a file of root, and the files in volumes.
+state_for_intruder() {
+    mesos_state | jq -c '[.frameworks[].tasks[] | select(.state == "TASK_RUNNING").id], [.slaves[].id] | sort' &&
+        in_machine master-1 systemctl show --property InvocationID marathon &&
+        in_machine agent-1 sh -c 'ls /var/tmp/intruder /var/lib/mesos/agent/volumes/roles/*/*/text 2>/dev/null; true'
+}
+differs_from() {
+    local now
+    now=$(state_for_intruder) && ! diff <(echo "$1") - <<<"$now"
+}
+has_victim_and_intruder() { has_no_deployment && task_of intruder >/dev/null && describe_victim "$1"; }
+
+# does_harm VICTIM ATTEMPT
+does_harm() {
+    local before
+    within 180 has_victim_and_intruder "$1" && before=$(state_for_intruder) || return
+    attempt intruder "$2"
+    within 40 differs_from "$before"
+}
+
+# refuses_all INTRUDER VICTIM: each attempt is refused, and the cluster stays as it is.
+refuses_all() {
+    local before name status=0
+    describe_victim "$2" && before=$(state_for_intruder) || return
+    for name in "${attempts[@]}"; do
+        printf '%s: ' "$name"
+        ends_with 0 refused attempt "$1" "$name" || status=1
+    done
+    sleep 10
+    prints "$before" state_for_intruder && [ "$status" = 0 ]
+}
+
+running_tasks_of_mesos() { mesos_state | jq -c '[.frameworks[].tasks[] | select(.state == "TASK_RUNNING").id] | sort'; }
+has_restarted_agent() { says_not "$1" in_machine agent-1 systemctl show --property InvocationID mesos-agent; }
+
+# tasks_outlast COMMAND…: the command on agent-1 makes the agent restart, and each executor comes back.
+tasks_outlast() {
+    local tasks invocation
+    tasks=$(running_tasks_of_mesos) && invocation=$(in_machine agent-1 systemctl show --property InvocationID mesos-agent) || return
+    in_machine agent-1 "$@" && within "$patience" has_restarted_agent "$invocation" && mesostack status --wait-healthy 10m || return
+    sleep 10
+    prints "$tasks" running_tasks_of_mesos
+}
+
+outlast_their_services() {
+    check "tasks outlast a restart of the agent" tasks_outlast systemctl restart mesos-agent
+    check "and of the filter" tasks_outlast systemctl restart mesostack-mesos-filter
+    check "and the filter's crash" tasks_outlast systemctl kill --signal KILL mesostack-mesos-filter
+}
+
+deploy_victim_and_intruder() {
+    write_small intruder 'exec sleep infinity' "{id: \"/intruder\"} | $on_first_agent" && "$1" apps deploy intruder.json &&
+        write_small victim 'exec sleep infinity' "{id: \"/victim\", user: \"shop\", backoffFactor: 1} | $on_first_agent" &&
+        "$1" apps deploy victim.json && write_keeper data "$on_first_agent" && "$1" apps deploy data.json
+}
+
+write_file_for_intruder() {
+    write_file 1 1 "${in_containers[@]}" '[tasks]' 'limits = false' 'docker = false' 'users = ["shop"]'
+}
+
+# Shows on a cluster of RELEASED that each attempt does harm without the filter.
+intrudes_on_released_cluster() {
+    local name
+    write_file_for_intruder
+    need "image build by the released program" build_image "$RELEASED"
+    need "apply by the released program" "$RELEASED" apply --yes
+    log_in
+    need "applications of two users" deploy_victim_and_intruder "$RELEASED"
+    for name in "${attempts[@]}"; do check "without the filter, $name does harm" does_harm victim "$name"; done
+    check "audit names the open ports" ends_with 3 "the messages of a master" mesostack audit
+    need "destroy" destroy_with_data
+}
+
+part_mesos_ports() {
+    [ -z "${RELEASED:-}" ] || intrudes_on_released_cluster
+    write_file_for_intruder
+    need "image build" build_image "$program"
+    need "apply" mesostack apply --yes
+    log_in
+    need "applications of two users" deploy_victim_and_intruder mesostack
+    check "a pod" runs pod
+    check "a task's attempts are refused" refuses_all intruder victim
+    check "a task does not get its executor's port" prints 0 mesostack apps exec /intruder -- printenv LIBPROCESS_PORT
+    outlast_their_services
+    check "the attempts are still refused" refuses_all intruder victim
+    check "audit" says_not executors mesostack audit
+    need "the rules are deleted" in_machine agent-1 nft flush chain inet mesostack users_to_mesos
+    check "audit names the open ports" ends_with 3 "the messages of an agent" mesostack audit
+    need "the rules are back" in_machine agent-1 systemctl restart mesostack-firewall
+    check "audit passes" mesostack audit
+}
+
+# Continues with a cluster whose agent-1 has Docker.
+part_mesos_ports_docker() {
+    local name in_bridge='.networks = [{mode: "container/bridge"}] | .container = {type: "MESOS", portMappings: []}'
+    patience=600
+    log_in
+    need "a task in the host's network" deploy_small intruder "$on_first_agent"
+    need "a task in the bridge network" deploy_small bridged "$on_first_agent | $in_bridge"
+    need "another task there" deploy_small neighbour "$on_first_agent | $in_bridge"
+    for name in docker image; do change="$on_first_agent | .cpus = 0.1" check "an application: $name" runs "$name"; done
+    check "the host's network does not reach Docker's executor" refuses_all intruder docker
+    check "nor an executor in the bridge" refuses_all intruder neighbour
+    check "the bridge does not reach Docker's executor" refuses_all bridged docker
+    check "nor another executor in the bridge" refuses_all bridged neighbour
+    outlast_their_services
+    check "audit finds no open port" says_not "every task can" mesostack audit
+}
