@@ -125,7 +125,7 @@ pub use self::{
     snapshots::{DEFAULT_DAILY_SNAPSHOTS, SnapshotInterval},
     source::Source,
     tasks::{RegistryLogins, TaskFeatures, Tasks},
-    teams::{EXECUTOR_PORTS, Team, TeamUser, looser_limits, set_teams},
+    teams::{EPHEMERAL_PORTS, Team, TeamUser, looser_limits, set_teams},
     text_file::{decode_text, decode_unencrypted, is_standard_input, read_bytes, read_text},
     times::{InvalidTime, parse_time},
     unreachable_servers::{UnreachableServer, unreachable_servers},

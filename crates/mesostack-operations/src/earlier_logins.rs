@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use mesostack_cluster::planner::missing_defaults_of_logins;
 use mesostack_config::{SafeDefault, Spec};
 use mesostack_node::{
-    protection::{LoginKind, Logins},
+    protection::{LoginKind, LoginName, Logins},
     teams::RootAccess,
 };
 
@@ -26,8 +26,25 @@ pub(crate) async fn unnoticed_defaults(
     &missing & &unnoticed_by(&secrets.logins, planned)
 }
 
+/// Lists the defaults that come with the change to these logins, since the `new_login` could notice them afterwards.
+pub(crate) fn defaults_of_change(
+    mut logins: Logins,
+    new_login: Option<&LoginName>,
+    planned: &Planned,
+) -> BTreeSet<SafeDefault> {
+    if let Some(name) = new_login {
+        logins.remove(name);
+    }
+    let mut defaults = unnoticed_by(&logins, planned);
+    // The logins of a backup or of an interrupted run have seen no variable of a cluster that has never had a login.
+    if planned.observed.protection().logins.all == 0 {
+        defaults.insert(SafeDefault::HiddenVariables);
+    }
+    defaults
+}
+
 /// Lists the defaults for logins that none of these logins would notice. Lists none if the logins are outdated.
-pub(crate) fn unnoticed_by(logins: &Logins, planned: &Planned) -> BTreeSet<SafeDefault> {
+fn unnoticed_by(logins: &Logins, planned: &Planned) -> BTreeSet<SafeDefault> {
     let are_current = logins.changes().all >= planned.observed.protection().logins.all;
     let mut defaults = BTreeSet::from(SafeDefault::OF_LOGINS);
     defaults.retain(|default| are_current && is_unnoticed(*default, logins, planned.desired.spec()));

@@ -62,6 +62,7 @@ agent, master, marathon, executor = (victim[f"{name}_process"] for name in ("age
 ATTEMPTS = {
     "start-task": (agent, master, "RunTask", task_of_root()),
     "end-task": (agent, master, "KillTask", id_field(1, "framework") + id_field(2, "task")),
+    "end-task-as-marathon": (master, marathon, "KillTask", id_field(1, "framework") + id_field(2, "task")),
     "end-executor": (executor, agent, "ShutdownExecutor", b""),
     # The agent answers an unknown executor with the order to end.
     "end-executor-through-agent": (agent, executor, "RegisterExecutor", id_field(1, "framework") + id_field(2, "agent")),
@@ -70,8 +71,6 @@ ATTEMPTS = {
     "delete-volume": (agent, master, "CheckpointResources", b""),
     "remove-agent": (master, agent, "UnregisterSlave", id_field(1, "agent")),
     "end-marathon": (marathon, master, "FrameworkError", field(2, "the intruder ends Marathon")),
-    # The master answers a framework without a login with an error.
-    "end-marathon-through-master": (master, marathon, "RegisterFramework", field(1, field(1, "root") + field(2, "intruder"))),
 }
 try:
     send(*ATTEMPTS[sys.argv[1]])

@@ -2,8 +2,8 @@
 # shellcheck shell=bash disable=SC2154,SC2016,SC2034 # the other files set and read the variables, and the tasks expand their own
 
 # The attempts of intruder.py. The last two leave no victim behind.
-attempts=(start-task end-task end-executor end-executor-through-agent report-to-agent report-to-master end-marathon
-    end-marathon-through-master delete-volume remove-agent)
+attempts=(start-task end-task end-task-as-marathon end-executor end-executor-through-agent report-to-agent report-to-master
+    end-marathon delete-volume remove-agent)
 on_first_agent='.constraints = [["hostname", "CLUSTER", "mesos-agent-1"]]'
 
 mesos_state() { curl --noproxy '*' --config cluster.curl -fsS --max-time 20 "${marathon_url%:*}:5050/state"; }
@@ -74,6 +74,18 @@ outlast_their_services() {
     check "and the filter's crash" tasks_outlast systemctl kill --signal KILL mesostack-mesos-filter
 }
 
+log_of_silent_executor() { in_machine agent-1 sh -c 'cat /var/lib/mesos/agent/slaves/*/frameworks/*/executors/silent*/runs/latest/stderr'; }
+
+# Linux forgets the redirection of a connection after five days without a packet, and here after 70 s.
+silent_executor_reports() {
+    local setting=net.netfilter.nf_conntrack_tcp_timeout_established before status=0
+    before=$(in_machine agent-1 sysctl -n "$setting") && in_machine agent-1 sysctl -w "$setting=70" || return
+    write_small silent true
+    mesostack apps run silent.json -- sleep 100 && within 30 ends_with 0 "Command exited" log_of_silent_executor &&
+        sleep 2 && says_not "Agent exited" log_of_silent_executor || status=1
+    in_machine agent-1 sysctl -w "$setting=$before" && return "$status"
+}
+
 deploy_victim_and_intruder() {
     write_small intruder 'exec sleep infinity' "{id: \"/intruder\"} | $on_first_agent" && "$1" apps deploy intruder.json &&
         write_small victim 'exec sleep infinity' "{id: \"/victim\", user: \"shop\", backoffFactor: 1} | $on_first_agent" &&
@@ -107,6 +119,7 @@ part_mesos_ports() {
     check "a pod" runs pod
     check "a task's attempts are refused" refuses_all intruder victim
     check "a task does not get its executor's port" prints 0 mesostack apps exec /intruder -- printenv LIBPROCESS_PORT
+    check "an executor reports its task's end after a long silence" silent_executor_reports
     outlast_their_services
     check "the attempts are still refused" refuses_all intruder victim
     check "audit" says_not executors mesostack audit

@@ -1,6 +1,6 @@
 //! The remarks of plans on the limits of teams.
 
-use mesostack_config::EXECUTOR_PORTS;
+use mesostack_config::EPHEMERAL_PORTS;
 use mesostack_node::teams::RootAccess;
 
 /// A remark on the limits of teams.
@@ -9,8 +9,8 @@ pub(crate) enum TeamRemark {
     #[error(
         "/{0} gets limits. They hold for its logins when all nodes have them; running tasks stay as they are. \
          Its tasks, and all tasks in bridge networks, can then not connect to the ports {first} to {last} in the cluster's network",
-        first = EXECUTOR_PORTS.start(),
-        last = EXECUTOR_PORTS.end()
+        first = EPHEMERAL_PORTS.start(),
+        last = EPHEMERAL_PORTS.end()
     )]
     New(String),
     #[error("looser limits: {0}")]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{EXECUTOR_PORTS, Team, TeamUser};
+use super::{EPHEMERAL_PORTS, Team, TeamUser};
 use crate::{
     FlagValues, Spec, Tasks, mistake::Mistake, section::Findings, task_checks, task_users::is_name_on_nodes,
 };
@@ -69,8 +69,8 @@ fn conflicts_of_flags(flags: &FlagValues) -> Vec<(&'static str, String, &'static
         let problem = "would take the tasks of teams out of their confinement";
         found.push((flag, problem.to_owned(), "remove the flag"));
     }
-    if flags.offers_any_of(&EXECUTOR_PORTS) {
-        let (first, last) = EXECUTOR_PORTS.into_inner();
+    if flags.offers_any_of(&EPHEMERAL_PORTS) {
+        let (first, last) = EPHEMERAL_PORTS.into_inner();
         let problem =
             format!("offers ports from {first} to {last}, to which the tasks of teams cannot connect");
         found.push(("resources", problem, "offer lower ports, such as [20000-32000]"));

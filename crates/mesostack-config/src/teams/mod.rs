@@ -14,8 +14,8 @@ use serde::{Deserialize, Serialize};
 pub(super) use self::{checks::check, reading::read};
 use super::Spec;
 
-/// The ports that Linux gives to a program that asks for any port, as Mesos' executors do.
-pub const EXECUTOR_PORTS: RangeInclusive<u16> = 32_768..=60_999;
+/// The ports that Linux gives to a program that asks for any port, as the executors and schedulers of other frameworks do.
+pub const EPHEMERAL_PORTS: RangeInclusive<u16> = 32_768..=60_999;
 
 /// The limits of the group of applications `/NAME`. Nodes have this type as JSON: see `teams.py`.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]

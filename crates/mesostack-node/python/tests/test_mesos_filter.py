@@ -8,7 +8,7 @@ import random
 import socket
 import tempfile
 import unittest
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, closing, redirect_stdout, suppress
 from functools import partial
 from pathlib import Path
@@ -207,6 +207,18 @@ class Owners(unittest.TestCase):
             port = listener.getsockname()[1]
             self.assertEqual(senders.listeners("127.0.0.2", port), {User(os.getuid())})
             self.assertEqual(senders.listeners("127.0.0.3", port), set())
+
+    def test_the_last_message_of_an_ended_executor_passes_only_on_its_own_connection(self) -> None:
+        def has_port_for(user: int) -> Callable[[str, int], bool]:
+            return server.peer_of(User(user), (ADDRESS, 5051), self.settings).has_port
+
+        has_port = has_port_for(os.getuid())
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            origin = listener.getsockname()
+            self.assertTrue(has_port(*origin))
+            self.assertFalse(has_port_for(os.getuid() + 1)(*origin))
+        self.assertTrue(has_port(*origin))
+        self.assertFalse(has_port_for(os.getuid())(*origin))
 
 
 class Connections(unittest.IsolatedAsyncioTestCase):

@@ -116,9 +116,19 @@ impl Machine {
     /// Writes the files that the script reads on every node.
     fn deliver(&self, configuration: &Configuration) {
         let has_program = |path: &str| {
-            ["watch", "launches", "scheduler", "tickets", "upkeep", "old-sandboxes", "firewall", "user-data"]
-                .iter()
-                .any(|name| path.contains(name))
+            [
+                "watch",
+                "launches",
+                "scheduler",
+                "tickets",
+                "upkeep",
+                "old-sandboxes",
+                "firewall",
+                "user-data",
+                "mesos-filter",
+            ]
+            .iter()
+            .any(|name| path.contains(name))
         };
         let is_read = |file: &&File| file.path == "/etc/mesostack/hosts" || has_program(&file.path);
         for file in configuration.files.iter().filter(is_read) {

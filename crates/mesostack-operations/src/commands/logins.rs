@@ -21,7 +21,7 @@ use super::protect::{self, APPLY_FIRST, Change, after_plan, change_state};
 use crate::{
     HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Repairs,
     change::{Confirmed, Planned, Proposal, permit},
-    earlier_logins::unnoticed_by,
+    earlier_logins::defaults_of_change,
     operation::Operation,
 };
 
@@ -209,7 +209,7 @@ pub(crate) async fn repair(confirmed: &Confirmed<'_>, mut planned: Planned) -> R
 
 /// Carries out the plan, and then gives the masters the secrets that `change` makes of the present ones.
 ///
-/// A change of the logins also adds the safe defaults that no login notices, apart from the `new_login` that the command creates.
+/// A change of the logins also adds safe defaults. `new_login` is the login that the command creates.
 pub(crate) async fn carry_out(
     confirmed: &Confirmed<'_>,
     planned: Planned,
@@ -229,11 +229,7 @@ pub(crate) async fn carry_out(
     let next = Protection { revision: current.revision + 1, logins, task_secrets, ..current };
     let masters = masters(operation, &planned)?;
     if logins != current.logins {
-        let mut earlier = secrets.logins.clone();
-        if let Some(name) = new_login {
-            earlier.remove(name);
-        }
-        let safe_defaults = unnoticed_by(&earlier, &planned);
+        let safe_defaults = defaults_of_change(secrets.logins.clone(), new_login, &planned);
         planned.desired = planned.desired.adding_safe_defaults(safe_defaults);
     }
     planned = protect::plan_state(planned, next);

@@ -323,6 +323,21 @@ async fn a_continued_addition_of_a_read_only_login_hides_the_variables_too() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_first_login_gets_no_variables_also_if_another_command_finishes_its_addition() {
+    let prepared = with_earlier_logins(&[]).await;
+    let monitor = LoginChange::Add("monitor".parse().unwrap(), LoginKind::ReadOnly);
+    let run = async |cluster: &TestCluster, client| {
+        let command = TestCommand::of(cluster);
+        Box::pin(change_logins(&command.operation(cluster, client, &file(3, 1)), &monitor)).await.unwrap();
+    };
+    let finish = async |cluster: &TestCluster, at: &str| {
+        logins::change(cluster, &LoginChange::Add("ann".parse().unwrap(), LoginKind::Full)).await.unwrap();
+        assert!(cluster.settings_of_nodes(&file(3, 1)).await.hides_variables(), "{at}");
+    };
+    kill_operation("the first credentials add in an older cluster", &prepared, 40, &run, finish).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_first_disk_of_a_cluster_gets_the_default_snapshots_from_any_command() {
     let cluster = TestCluster::running(&file(1, 1)).await;
     cluster.apply(Request::replacing(file_with_disks(1), "agent-1")).await;

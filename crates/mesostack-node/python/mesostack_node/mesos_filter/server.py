@@ -1,6 +1,7 @@
 """The connections: each one of a task gets its own connection to Mesos, and both end together."""
 
 import asyncio
+import socket
 import subprocess
 from asyncio import IncompleteReadError, LimitOverrunError, StreamReader, StreamWriter
 from collections import Counter
@@ -17,6 +18,8 @@ from .settings import Settings
 _MAX_CONNECTIONS_OF_SENDER = 4096
 _CONNECT_SECONDS = 30
 _BACKLOG = 4096
+# Linux forgets the redirection of a connection without packets, by default after five days. An executor can be silent for longer.
+_KEEPALIVE_SECONDS = 60
 
 
 async def serve(settings: Settings) -> None:
@@ -29,7 +32,10 @@ async def serve(settings: Settings) -> None:
 async def _accept(settings: Settings, open_by: Counter[Sender], reader: StreamReader, writer: StreamWriter) -> None:
     with closing(writer), suppress(OSError, asyncio.TimeoutError):
         own, other = writer.get_extra_info("sockname"), writer.get_extra_info("peername")
-        target = senders.target_of(writer.get_extra_info("socket"))
+        connection = writer.get_extra_info("socket")
+        connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, _KEEPALIVE_SECONDS)
+        target = senders.target_of(connection)
         if target == own or other is None:
             return
         sender = senders.sender_of(own, other)
@@ -38,21 +44,30 @@ async def _accept(settings: Settings, open_by: Counter[Sender], reader: StreamRe
             return
         open_by[sender] += 1
         try:
-            await relay(reader, writer, target, _peer(sender, target, settings))
+            await relay(reader, writer, target, peer_of(sender, target, settings))
         finally:
             open_by[sender] -= 1
 
 
-def _peer(sender: Sender, target: tuple[str, int], settings: Settings) -> Peer:
+def peer_of(sender: Sender, target: tuple[str, int], settings: Settings) -> Peer:
+    """Returns the answers of this agent for one connection."""
     is_to_agent = target == (settings.address, settings.agent_port)
     # A scheduler's mapped port lasts as long as its container, and so longer than its connection.
     mapped_ports = cache(senders.mapped_ports)
+    last_own: tuple[str, int] | None = None
 
     def has_port(address: str, port: int) -> bool:
+        nonlocal last_own
         if not is_to_agent and port in mapped_ports():
             return mapped_ports()[port] == sender
         # A task can listen at the agent's port while the agent restarts.
-        return port != settings.agent_port and senders.listeners(address, port) == {sender}
+        if port == settings.agent_port:
+            return False
+        listeners = senders.listeners(address, port)
+        if listeners == {sender}:
+            last_own = (address, port)
+        # A process can have ended before its last message is read.
+        return listeners <= {sender} and last_own == (address, port)
 
     is_true = partial(executors.is_true, sender=sender, settings=settings)
     return Peer(sender, is_to_agent, settings.address, has_port, is_true)

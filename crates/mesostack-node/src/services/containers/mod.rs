@@ -4,7 +4,7 @@
 //! gets them with a new machine. The agent reads three environment files, and each replaces variables of the one before: the
 //! node's, the image's, and the user's flags that the image has too.
 
-use mesostack_config::{Role, TaskFeatures, Tasks};
+use mesostack_config::{Role, Spec, TaskFeatures, Tasks};
 use secrecy::ExposeSecret;
 
 use super::task_secrets;
@@ -122,6 +122,13 @@ pub(crate) fn image_files(features: TaskFeatures) -> Vec<File> {
     }
     files.push(system(&format!("{}.d/mesostack-image.conf", Unit::MesosAgent.name()), &drop_in));
     files
+}
+
+/// Returns the line of a unit with which the firewall also sees the packets between the containers of one bridge.
+/// New versions of Docker do not load that module.
+pub(super) fn bridge_module_line(spec: &Spec) -> &'static str {
+    let has_bridges = spec.tasks.as_ref().is_some_and(|tasks| tasks.docker);
+    if has_bridges { "Wants=modprobe@br_netfilter.service\n" } else { "" }
 }
 
 fn own_flags_path() -> String {

@@ -29,7 +29,7 @@ const MARATHON_HEAP_PERCENT: u8 = 30;
 /// the stored versions. No later leader continues any deployment then.
 const MARATHON_COLLECTOR_PAUSE: &str = "20000000";
 
-/// Environment of Marathon. Masters and agents connect to `LIBPROCESS_*`, other instances to its host name.
+/// Environment of Marathon. Mesos masters connect to `LIBPROCESS_*`, other instances to its host name.
 ///
 /// Marathon exits when its ZooKeeper server goes away. It only knows the server of its own master. Therefore
 /// it keeps running when another master is lost, unless that one led ZooKeeper. A new master does not change its

@@ -76,8 +76,10 @@ pub(super) fn agent(Inputs { spec, masters, own, facts, .. }: Inputs<'_>) -> Fil
         variables.push(("MESOS_ATTRIBUTES", format!("{IMAGE_ATTRIBUTE}:{}", legal_attribute(template))));
     }
     variables.extend(authentication::of_agent(facts.protection));
-    // The filter checks the senders itself. Its connections have the agent's address, also those for executors in bridge networks.
-    if !mesos_filter::is_part_of(facts.protection.required) {
+    if mesos_filter::is_part_of(facts.protection.required) {
+        // After a restart, all executors pass the filter at once, and Mesos ends those that are late. Its default is 2 s.
+        variables.push(("MESOS_EXECUTOR_REREGISTRATION_TIMEOUT", "5secs".to_owned()));
+    } else {
         variables.extend(sender_check(spec));
     }
     variables.extend(spec.tasks.as_ref().and_then(containers::logins_variable));
@@ -93,7 +95,8 @@ fn legal_attribute(text: &str) -> String {
 
 /// Returns the variable with which a Mesos master or agent refuses a message whose sender names another machine as its own.
 ///
-/// Mesos' messages are not signed. Without this check, a task could pose as Marathon or as the master, and launch tasks as root.
+/// Mesos' messages are not signed, so this check keeps a team's task from posing as Marathon or as the master also in a cluster
+/// without the agents' filter. An agent with the filter must not check: it gets the messages of bridges from its own address.
 fn sender_check(spec: &Spec) -> Option<(&'static str, String)> {
     (!spec.teams.is_empty()).then(|| ("LIBPROCESS_REQUIRE_PEER_ADDRESS_IP_MATCH", "true".to_owned()))
 }

@@ -7,6 +7,7 @@ use std::net::Ipv4Addr;
 use mesostack_config::{Measures, Role};
 use serde::Serialize;
 
+use super::containers::bridge_module_line;
 use crate::{
     data::{paths::agent_work_directory, ports::AGENT_PORT, shell::Script, unit::Unit},
     files::{
@@ -68,9 +69,7 @@ fn files(Inputs { spec, own, facts, .. }: Inputs<'_>) -> Vec<File> {
         work_directory,
         network_folders,
     };
-    // Packets between the containers of one bridge pass the rules only with this module, which new versions of Docker do not load.
-    let has_bridges = spec.tasks.as_ref().is_some_and(|tasks| tasks.docker);
-    let module = if has_bridges { "Wants=modprobe@br_netfilter.service\n" } else { "" };
+    let module = bridge_module_line(spec);
     // An executor that has lost its connection comes back only when its agent has restarted.
     let sections = format!(
         "{module}Before={agent}\n\n[Service]\nType=notify\n{program}ExecStartPost=systemctl --no-block try-restart {agent}\n\

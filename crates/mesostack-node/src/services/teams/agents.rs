@@ -4,7 +4,7 @@
 
 use std::net::Ipv4Addr;
 
-use mesostack_config::{EXECUTOR_PORTS, Spec, Team};
+use mesostack_config::{EPHEMERAL_PORTS, Spec, Team};
 use serde::Serialize;
 
 use super::{FOLDER, SERVICE, UNIT, removal};
@@ -22,7 +22,10 @@ use crate::{
         service::Inputs,
         unit_files::{boot_unit, unit_file},
     },
-    services::{authentication::executors::LAUNCHER_DIRECTORY, containers::BRIDGE},
+    services::{
+        authentication::executors::LAUNCHER_DIRECTORY,
+        containers::{BRIDGE, bridge_module_line},
+    },
 };
 
 pub(super) const CONFINEMENT: Program = Program {
@@ -84,10 +87,7 @@ pub(super) fn files(node: Inputs<'_>) -> Vec<File> {
     );
     let service =
         format!("[Service]\n{}Restart=always\nRestartSec=2\n", CONFINEMENT.unit_lines("settings.json serve"));
-    // Packets between the containers of one bridge pass the rules only with this module, which new versions of Docker do not load.
-    let has_bridges = spec.tasks.as_ref().is_some_and(|tasks| tasks.docker);
-    let module = if has_bridges { "Wants=modprobe@br_netfilter.service\n" } else { "" };
-    let firewall = boot_unit("Firewall for the tasks of teams", module, &rules_path());
+    let firewall = boot_unit("Firewall for the tasks of teams", bridge_module_line(spec), &rules_path());
     let users = spec.teams.iter().flat_map(|team| &team.users);
     let users = users.map(|user| format!("{} {}\n", user.name, user.id)).collect();
     let restore = Script::default()
@@ -115,7 +115,7 @@ pub(super) fn script() -> Script {
         .then(CONFINEMENT.script(SERVICE.name, &[UNIT]))
 }
 
-/// Creates the rules that keep the teams' tasks from Mesos' executors. An executor that has just started runs whatever task it gets.
+/// Creates the rules that keep the teams' tasks from schedulers and executors at any port. An executor that has just started runs whatever task it gets.
 ///
 /// The packets of a bridge network have no user, so the rules hold for all containers there. Mapped ports stay open.
 ///
@@ -126,7 +126,7 @@ fn rules(spec: &Spec) -> String {
     let network = spec.network.range;
     let of_teams = format!("meta skuid {{ {ids} }}");
     let of_bridges = format!("iifname {{ \"docker0\", \"{BRIDGE}\" }}");
-    let (first, last) = EXECUTOR_PORTS.into_inner();
+    let (first, last) = EPHEMERAL_PORTS.into_inner();
     let refusal = format!("tcp dport {first}-{last} tcp flags & (syn | ack) == syn reject with tcp reset");
     format!(
         "# Written by mesostack
