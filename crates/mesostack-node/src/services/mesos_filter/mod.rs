@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::containers::bridge_module_line;
 use crate::{
-    data::{paths::agent_work_directory, ports::AGENT_PORT, shell::Script, unit::Unit},
+    data::{paths::{OPERATOR_FILE, agent_work_directory}, ports::AGENT_PORT, shell::Script, unit::Unit},
     files::{
         file::File,
         programs::Program,
@@ -83,6 +83,10 @@ fn files(Inputs { spec, own, facts, .. }: Inputs<'_>) -> Vec<File> {
 fn script(files: &[File]) -> Script {
     if PROGRAM.is_in(files) {
         return PROGRAM.script(SERVICE.name, &[UNIT]);
+    }
+    // A node loses the filter with its rules, before it loses its secrets. The user-data of other nodes has no room for this part.
+    if !files.iter().any(|file| file.path == OPERATOR_FILE) {
+        return Script::default();
     }
     let agent = Unit::MesosAgent.name();
     Script::default()
