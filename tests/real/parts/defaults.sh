@@ -125,11 +125,11 @@ keeps_strangers_out() {
 # task_answers_during COMMAND…: no request to the task of `web` fails during the command. These clusters have no ingress.
 task_answers_during() {
     local load failures summary status=0
-    mesostack ssh agent-1 -- 'cat >/var/tmp/load.py' <"$here/shared/load.py" || return
-    in_machine agent-1 sh -c 'echo $$ >/var/tmp/load.pid && exec python3 /var/tmp/load.py "$0" web' "$(addresses web)" >load.txt &
+    mesostack ssh master-1 -- 'cat >/var/tmp/load.py' <"$here/shared/load.py" || return
+    in_machine master-1 sh -c 'echo $$ >/var/tmp/load.pid && exec python3 /var/tmp/load.py "$0" web' "$(addresses web)" >load.txt &
     load=$!
     "$@" || status=1
-    in_machine agent-1 sh -c 'kill "$(cat /var/tmp/load.pid)"' && wait "$load" || return
+    in_machine master-1 sh -c 'kill "$(cat /var/tmp/load.pid)"' && wait "$load" || return
     read -r failures summary <load.txt
     note "$failures $summary"
     [ "$status" = 0 ] && [ "$failures" = 0 ]
@@ -184,10 +184,10 @@ keeps_root_of_released_cluster() {
     check "destroy" destroy_with_data
 }
 
-# keeps_volumes_of_released_cluster LINE…: the lines follow the numbers of nodes in the file.
+# keeps_volumes_of_released_cluster AGENTS LINE…: the lines follow the numbers of nodes in the file.
 keeps_volumes_of_released_cluster() {
     local tasks text
-    closes_root_disks=yes write_file 3 3 "$@"
+    closes_root_disks=yes write_file 3 "$@"
     need "image build" build_image "$RELEASED"
     need "apply with [tasks] by the released program" "$RELEASED" apply --yes
     log_in
@@ -219,7 +219,7 @@ part_defaults() {
     runs_no_task_as_root
     [ -n "${RELEASED:-}" ] || return 0
     keeps_root_of_released_cluster
-    keeps_volumes_of_released_cluster "${in_containers[@]}" '[tasks]' 'limits = false' 'docker = false'
+    keeps_volumes_of_released_cluster 3 "${in_containers[@]}" '[tasks]' 'limits = false' 'docker = false'
     check "destroy" destroy_with_data
 }
 
@@ -228,5 +228,7 @@ part_readme_cluster() {
     patience=600
     need "RELEASED names 0.1.8" test -n "${RELEASED:-}"
     start_zone --qemu
-    keeps_volumes_of_released_cluster 'agent_offering = "t1.qemu"' '[tasks]'
+    # On emulated processors, executors need the longest time that Mesos allows to come back after their agent's restart.
+    keeps_volumes_of_released_cluster "${AGENTS:-3}" 'agent_offering = "t1.qemu"' '[tasks]' \
+        '[mesos.agent]' 'resources = { cpus = 2 }' 'executor_reregistration_timeout = "15secs"'
 }

@@ -6,6 +6,8 @@ attempts=(start-task end-task end-task-as-marathon end-executor end-executor-thr
     end-marathon delete-volume remove-agent)
 on_first_agent='.constraints = [["hostname", "CLUSTER", "mesos-agent-1"]]'
 
+# on_victims_agent COMMAND…: runs a command as root, also under QEMU.
+on_victims_agent() { as_root_on agent-1 "$(printf '%q ' "$@")" 2>/dev/null; }
 mesos_state() { curl --noproxy '*' --config cluster.curl -fsS --max-time 20 "${marathon_url%:*}:5050/state"; }
 # task_of NAME: prints Mesos' description of an application's running task.
 task_of() { mesos_state | jq -e --arg name "$1" 'first(.frameworks[].tasks[] | select(.name == $name and .state == "TASK_RUNNING"))'; }
@@ -14,7 +16,7 @@ task_of() { mesos_state | jq -e --arg name "$1" 'first(.frameworks[].tasks[] | s
 describe_victim() {
     local task executor
     task=$(task_of "$1" | jq -er .id) || return
-    executor=$(in_machine agent-1 sh -c 'cat /var/lib/mesos/agent/meta/slaves/latest/frameworks/*/executors/"$0"/runs/latest/pids/libprocess.pid' "$task") || return
+    executor=$(on_victims_agent sh -c 'cat /var/lib/mesos/agent/meta/slaves/latest/frameworks/*/executors/"$0"/runs/latest/pids/libprocess.pid' "$task") || return
     mesos_state | jq -ec --arg task "$task" --arg executor "$executor" '(.frameworks[] | select(.name == "marathon")) as $marathon
         | ($marathon.tasks[] | select(.id == $task).slave_id) as $agent
         | {$task, $agent, framework: $marathon.id, marathon_process: $marathon.pid, master_process: .pid, executor_process: $executor,
@@ -28,7 +30,7 @@ attempt() { mesostack apps exec "/$1" -- python3 - "$2" "$(cat victim.json)" <"$
 state_for_intruder() {
     mesos_state | jq -c '[.frameworks[].tasks[] | select(.state == "TASK_RUNNING").id], [.slaves[].id] | sort' &&
         in_machine master-1 systemctl show --property InvocationID marathon &&
-        in_machine agent-1 sh -c 'ls /var/tmp/intruder /var/lib/mesos/agent/volumes/roles/*/*/text 2>/dev/null; true'
+        on_victims_agent sh -c 'ls /var/tmp/intruder /var/lib/mesos/agent/volumes/roles/*/*/text 2>/dev/null; true'
 }
 differs_from() {
     local now
@@ -57,13 +59,13 @@ refuses_all() {
 }
 
 running_tasks_of_mesos() { mesos_state | jq -c '[.frameworks[].tasks[] | select(.state == "TASK_RUNNING").id] | sort'; }
-has_restarted_agent() { says_not "$1" in_machine agent-1 systemctl show --property InvocationID mesos-agent; }
+has_restarted_agent() { says_not "$1" on_victims_agent systemctl show --property InvocationID mesos-agent; }
 
 # tasks_outlast COMMAND…: the command on agent-1 makes the agent restart, and each executor comes back.
 tasks_outlast() {
     local tasks invocation
-    tasks=$(running_tasks_of_mesos) && invocation=$(in_machine agent-1 systemctl show --property InvocationID mesos-agent) || return
-    in_machine agent-1 "$@" && within "$patience" has_restarted_agent "$invocation" && mesostack status --wait-healthy 10m || return
+    tasks=$(running_tasks_of_mesos) && invocation=$(on_victims_agent systemctl show --property InvocationID mesos-agent) || return
+    on_victims_agent "$@" && within "$patience" has_restarted_agent "$invocation" && mesostack status --wait-healthy 10m || return
     sleep 10
     prints "$tasks" running_tasks_of_mesos
 }
@@ -74,16 +76,16 @@ outlast_their_services() {
     check "and the filter's crash" tasks_outlast systemctl kill --signal KILL mesostack-mesos-filter
 }
 
-log_of_silent_executor() { in_machine agent-1 sh -c 'cat /var/lib/mesos/agent/slaves/*/frameworks/*/executors/silent*/runs/latest/stderr'; }
+log_of_silent_executor() { on_victims_agent sh -c 'cat /var/lib/mesos/agent/slaves/*/frameworks/*/executors/silent*/runs/latest/stderr'; }
 
 # Linux forgets the redirection of a connection after five days without a packet, and here after 70 s.
 silent_executor_reports() {
     local setting=net.netfilter.nf_conntrack_tcp_timeout_established before status=0
-    before=$(in_machine agent-1 sysctl -n "$setting") && in_machine agent-1 sysctl -w "$setting=70" || return
+    before=$(on_victims_agent sysctl -n "$setting") && on_victims_agent sysctl -w "$setting=70" || return
     write_small silent true
     mesostack apps run silent.json -- sleep 100 && within 30 ends_with 0 "Command exited" log_of_silent_executor &&
         sleep 2 && says_not "Agent exited" log_of_silent_executor || status=1
-    in_machine agent-1 sysctl -w "$setting=$before" && return "$status"
+    on_victims_agent sysctl -w "$setting=$before" && return "$status"
 }
 
 deploy_victim_and_intruder() {
@@ -123,9 +125,9 @@ part_mesos_ports() {
     outlast_their_services
     check "the attempts are still refused" refuses_all intruder victim
     check "audit" says_not executors mesostack audit
-    need "the rules are deleted" in_machine agent-1 nft flush chain inet mesostack users_to_mesos
+    need "the rules are deleted" on_victims_agent nft flush chain inet mesostack users_to_mesos
     check "audit names the open ports" ends_with 3 "the messages of an agent" mesostack audit
-    need "the rules are back" in_machine agent-1 systemctl restart mesostack-firewall
+    need "the rules are back" on_victims_agent systemctl restart mesostack-firewall
     check "audit passes" mesostack audit
 }
 
