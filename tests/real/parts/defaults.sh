@@ -126,7 +126,7 @@ keeps_strangers_out() {
 task_answers_during() {
     local load failures summary status=0
     mesostack ssh master-1 -- 'cat >/var/tmp/load.py' <"$here/shared/load.py" || return
-    in_machine master-1 sh -c 'echo $$ >/var/tmp/load.pid && exec python3 /var/tmp/load.py "$0" web' "$(addresses web)" >load.txt &
+    in_machine master-1 sh -c 'echo $$ >/var/tmp/load.pid && exec python3 /var/tmp/load.py "$0" web "$1"' "$(addresses web)" "${request_rate:-50}" >load.txt &
     load=$!
     "$@" || status=1
     in_machine master-1 sh -c 'kill "$(cat /var/tmp/load.pid)"' && wait "$load" || return
@@ -225,6 +225,8 @@ part_defaults() {
 
 # The cluster of the README of RELEASED gets the defaults. Its agents need their own kernel for limits and Docker.
 part_readme_cluster() {
+    # At 50 requests a second, the web server takes all of an emulated processor.
+    local request_rate=3
     patience=600
     need "RELEASED names 0.1.8" test -n "${RELEASED:-}"
     start_zone --qemu

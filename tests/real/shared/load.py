@@ -1,4 +1,4 @@
-"""Sends 50 requests a second until SIGTERM, each on a new connection: load.py ADDRESS[,ADDRESS…] HOST
+"""Sends requests until SIGTERM, each on a new connection: load.py ADDRESS[,ADDRESS…] HOST [REQUESTS_A_SECOND]
 
 Like a browser with several A records, a request takes the next address if it gets no connection.
 Prints the number of failed requests, and then a summary. Standard error has the times of the failures.
@@ -13,7 +13,7 @@ from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 
-RATE = 50
+RATE = int(sys.argv[3]) if len(sys.argv) > 3 else 50
 # CloudStack's router takes 5 s to give up on a lost master.
 TIMEOUT = 20
 
@@ -60,4 +60,4 @@ def main(address: str, host: str) -> None:
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    main(*sys.argv[1:3])
