@@ -139,7 +139,8 @@ part_mesos_ports_docker() {
     need "a task in the host's network" deploy_small intruder "$on_first_agent"
     need "a task in the bridge network" deploy_small bridged "$on_first_agent | $in_bridge"
     need "another task there" deploy_small neighbour "$on_first_agent | $in_bridge"
-    for name in docker image; do change="$on_first_agent | .cpus = 0.1" check "an application: $name" runs "$name"; done
+    local change="$on_first_agent | .cpus = 0.1 | .container.docker.image = \"$open_registry/web:v2s2\""
+    for name in docker image; do check "an application: $name" runs "$name"; done
     check "the host's network does not reach Docker's executor" refuses_all intruder docker
     check "nor an executor in the bridge" refuses_all intruder neighbour
     check "the bridge does not reach Docker's executor" refuses_all bridged docker
