@@ -156,7 +156,8 @@ async fn a_restored_cluster_keeps_the_open_choice_about_its_earlier_logins() {
     let file = &file_with_snapshots(1);
     let cluster = with_login_and_secret(file).await;
     let unconfined = LoginChange::Add("unconfined".parse().unwrap(), LoginKind::Deploy);
-    crate::logins::change(&cluster, &unconfined).await.unwrap();
+    let command = TestCommand::of(&cluster);
+    Box::pin(change_logins(&command.operation(&cluster, cluster.client(), file), &unconfined)).await.unwrap();
     cluster.forget_defaults([SafeDefault::ConfinedLogins]).await;
     let saved = Saved::take(&cluster, cluster.client()).await.unwrap();
     cluster.run_with_snapshots(Request::deleting_disks(file.clone()), true, false).await;

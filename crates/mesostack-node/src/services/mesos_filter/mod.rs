@@ -9,7 +9,12 @@ use serde::Serialize;
 
 use super::containers::bridge_module_line;
 use crate::{
-    data::{paths::{OPERATOR_FILE, agent_work_directory}, ports::AGENT_PORT, shell::Script, unit::Unit},
+    data::{
+        paths::{OPERATOR_FILE, agent_work_directory},
+        ports::AGENT_PORT,
+        shell::Script,
+        unit::Unit,
+    },
     files::{
         file::File,
         programs::Program,
