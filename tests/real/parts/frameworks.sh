@@ -1,13 +1,14 @@
 # Spark and pymesos inside the cluster, each through a change of the leading master.
 # shellcheck shell=bash disable=SC2154 # the other files set the variables
 
-# PyPI's pyspark has the folders of Spark's own archive. The C part of http-parser does not build with Python 3.11, and its Python part suffices.
+# PyPI's pyspark has the folders of Spark's own archive. The source of http-parser does not build with today's Python.
+# Its Python part suffices, and its only wheel has that part.
 fetch_frameworks() {
     [ ! -e spark.tgz ] || return 0
     python3 -m venv pip && pip/bin/pip install --quiet --no-deps --no-compile --target fetched 'pyspark>=3.5,<4' &&
         pip/bin/pip install --quiet --no-deps --no-compile --target scheduler pymesos==0.3.15 addict six &&
-        pip/bin/pip download --quiet --no-deps http-parser==0.9.0 &&
-        tar -xzf http-parser-0.9.0.tar.gz -C scheduler --strip-components 1 http-parser-0.9.0/http_parser &&
+        pip/bin/pip install --quiet --no-deps --no-compile --target scheduler --platform macosx_10_15_x86_64 --python-version 3.7 \
+            http-parser==0.9.0 &&
         tar -C fetched -cf - pyspark | gzip -1 >spark.tgz
 }
 
