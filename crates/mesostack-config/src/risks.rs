@@ -17,10 +17,11 @@ pub enum Risk {
     RemovedOperatorsKnowPasswords,
     DeployLoginsCanBecomeRoot,
     ReadOnlyLoginsSeeVariables,
+    TasksCanCommandMesos,
 }
 
 impl Risk {
-    const ALL: [Self; 10] = [
+    const ALL: [Self; 11] = [
         Self::ApiWithoutTls,
         Self::NeighboursCanPoseAsNodes,
         Self::UnencryptedBackups,
@@ -31,6 +32,7 @@ impl Risk {
         Self::RemovedOperatorsKnowPasswords,
         Self::DeployLoginsCanBecomeRoot,
         Self::ReadOnlyLoginsSeeVariables,
+        Self::TasksCanCommandMesos,
     ];
 
     /// Returns the key in the section.
@@ -46,6 +48,7 @@ impl Risk {
             Self::RemovedOperatorsKnowPasswords => "removed_operators_know_passwords",
             Self::DeployLoginsCanBecomeRoot => "deploy_logins_can_become_root",
             Self::ReadOnlyLoginsSeeVariables => "read_only_logins_see_variables",
+            Self::TasksCanCommandMesos => "tasks_can_command_mesos",
         }
     }
 

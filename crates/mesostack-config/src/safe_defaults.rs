@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Risk, Spec};
+use super::{Measures, Risk, Spec};
 
 /// The user of tasks for which neither the file nor a definition names one.
 pub const UNPRIVILEGED_USER: &str = "nobody";
@@ -20,22 +20,25 @@ pub enum SafeDefault {
     HiddenVariables,
     /// No login for deployments from before `--may-become-root` has lacked a team's limits when this default was added.
     ConfinedLogins,
+    /// The agents filter what tasks send to Mesos. Each agent restarts for that, which ends the tasks of frameworks without checkpointing.
+    ClosedMesosPorts,
 }
 
 impl SafeDefault {
-    const ALL: [Self; 5] = [
+    const ALL: [Self; 6] = [
         Self::UnprivilegedTasks,
         Self::UnprivilegedNewApplications,
         Self::ClosedRootDisks,
         Self::HiddenVariables,
         Self::ConfinedLogins,
+        Self::ClosedMesosPorts,
     ];
 
     /// The defaults that only named logins notice.
     pub const OF_LOGINS: [Self; 2] = [Self::HiddenVariables, Self::ConfinedLogins];
 
     pub fn of_new_cluster() -> BTreeSet<Self> {
-        [Self::UnprivilegedTasks, Self::ClosedRootDisks].into_iter().chain(Self::OF_LOGINS).collect()
+        Self::ALL.into_iter().filter(|default| *default != Self::UnprivilegedNewApplications).collect()
     }
 
     /// Returns the name in tags and in backups.
@@ -46,6 +49,7 @@ impl SafeDefault {
             Self::ClosedRootDisks => "closed-root-disks",
             Self::HiddenVariables => "hidden-variables",
             Self::ConfinedLogins => "confined-logins",
+            Self::ClosedMesosPorts => "closed-mesos-ports",
         }
     }
 
@@ -78,6 +82,18 @@ impl Spec {
     pub fn hides_variables(&self) -> bool {
         self.safe_defaults.contains(&SafeDefault::HiddenVariables)
             && !self.accepts(Risk::ReadOnlyLoginsSeeVariables)
+    }
+
+    /// Returns true if agents with these measures should filter what tasks send to Mesos.
+    ///
+    /// Without `authentication`, a task could use Mesos' HTTP API in place of messages.
+    pub fn should_close_mesos_ports(&self, measures: Measures) -> bool {
+        measures.firewall && measures.authentication && !self.accepts(Risk::TasksCanCommandMesos)
+    }
+
+    /// Returns true if agents with these measures filter what tasks send to Mesos.
+    pub fn closes_mesos_ports(&self, measures: Measures) -> bool {
+        self.should_close_mesos_ports(measures) && self.safe_defaults.contains(&SafeDefault::ClosedMesosPorts)
     }
 
     /// Returns true if only the volumes of caches may be created on root disks.

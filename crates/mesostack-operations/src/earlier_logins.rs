@@ -60,6 +60,7 @@ fn is_unnoticed(default: SafeDefault, logins: &Logins, spec: &Spec) -> bool {
         }
         SafeDefault::UnprivilegedTasks
         | SafeDefault::UnprivilegedNewApplications
-        | SafeDefault::ClosedRootDisks => false,
+        | SafeDefault::ClosedRootDisks
+        | SafeDefault::ClosedMesosPorts => false,
     }
 }

@@ -139,6 +139,7 @@ on_masters_and_agent() {
     local node
     for node in master-{1,2,3} agent-1; do mesostack ssh "$node" -- "$@" </dev/null || return; done
 }
+agents_invocation() { mesostack ssh agent-1 -- systemctl show --property InvocationID mesos-agent </dev/null; }
 runs_cron_entry() { mkdir -p cron && cp -r mesostack.toml key certificates cron/ && cron_entry "$1"; }
 
 runs_no_task_as_root() {
@@ -186,7 +187,7 @@ keeps_root_of_released_cluster() {
 
 # keeps_volumes_of_released_cluster AGENTS LINE…: the lines follow the numbers of nodes in the file.
 keeps_volumes_of_released_cluster() {
-    local tasks text
+    local tasks text invocation
     closes_root_disks=yes write_file 3 "$@"
     need "image build" build_image "$RELEASED"
     need "apply with [tasks] by the released program" "$RELEASED" apply --yes
@@ -196,8 +197,10 @@ keeps_volumes_of_released_cluster() {
     need "a web server" runs web
     need "an application with a password" deploy_small_by "$RELEASED" hidden '.env.PASSWORD = "hunter2"'
     need "a read-only login by the released program" "$RELEASED" credentials add viewer --kind read-only --curl viewer.curl --yes
-    tasks=$(all_task_ids) text=$(mesostack apps exec /v/early -- cat data/text)
+    tasks=$(all_task_ids) text=$(mesostack apps exec /v/early -- cat data/text) invocation=$(agents_invocation)
     check "apply names the open choice" task_answers_during ends_with 1 "volumes_on_root_disks = true" mesostack apply --yes
+    check "Mesos has not restarted on the agent" prints "$invocation" agents_invocation
+    check "audit names the open ports of Mesos" ends_with 3 tasks_can_command_mesos mesostack audit
     check "status --strict fails" ends_with 3 "is not saved" mesostack status --strict
     check "audit names the earlier login" ends_with 3 read_only_logins_see_variables mesostack audit
     check "that login keeps its rights" ends_with 0 hunter2 curl -fsS --max-time 10 --config viewer.curl "$marathon_url/v2/apps"
@@ -213,7 +216,7 @@ keeps_volumes_of_released_cluster() {
 
 # RELEASED names 0.1.8, whose clusters then get the same defaults.
 part_defaults() {
-    local path
+    local path closes_mesos_ports=yes
     saves_database_of_init
     refuses_volumes_on_root_disks
     runs_no_task_as_root
@@ -226,7 +229,7 @@ part_defaults() {
 # The cluster of the README of RELEASED gets the defaults. Its agents need their own kernel for limits and Docker.
 part_readme_cluster() {
     # At 50 requests a second, the web server takes all of an emulated processor.
-    local request_rate=3
+    local request_rate=3 closes_mesos_ports=yes
     patience=600
     need "RELEASED names 0.1.8" test -n "${RELEASED:-}"
     start_zone --qemu

@@ -6,6 +6,8 @@ VICTIM is JSON with the ids and processes that a task can find out. Prints `sent
 import http.client
 import json
 import os
+import signal
+import socket
 import struct
 import sys
 import time
@@ -33,12 +35,12 @@ def id_field(key: int, name: str) -> bytes:
     return field(key, field(1, victim[name]))
 
 
-def failure() -> bytes:
+def failure(origin: str) -> bytes:
     """Returns the message that the victim's task has failed."""
     uuid = bytes.fromhex("12345678123442348234") + os.urandom(6)
     status = id_field(1, "task") + field(2, TASK_FAILED) + id_field(5, "agent") + field(11, uuid)
-    update = id_field(1, "framework") + id_field(2, "task") + id_field(3, "agent") + field(4, status)
-    return field(1, update + field(5, time.time()) + field(6, uuid)) + field(2, victim["agent_process"])
+    update = id_field(1, "framework") + id_field(2, "executor") + id_field(3, "agent") + field(4, status)
+    return field(1, update + field(5, time.time()) + field(6, uuid)) + field(2, origin)
 
 
 def task_of_root() -> bytes:
@@ -59,6 +61,8 @@ def send(receiver: str, origin: str, name: str, body: bytes) -> None:
 
 
 agent, master, marathon, executor = (victim[f"{name}_process"] for name in ("agent", "master", "marathon", "executor"))
+listener = socket.create_server(("", 0))
+itself = f"intruder@{agent.partition('@')[2].partition(':')[0]}:{listener.getsockname()[1]}"
 ATTEMPTS = {
     "start-task": (agent, master, "RunTask", task_of_root()),
     "end-task": (agent, master, "KillTask", id_field(1, "framework") + id_field(2, "task")),
@@ -66,13 +70,18 @@ ATTEMPTS = {
     "end-executor": (executor, agent, "ShutdownExecutor", b""),
     # The agent answers an unknown executor with the order to end.
     "end-executor-through-agent": (agent, executor, "RegisterExecutor", id_field(1, "framework") + id_field(2, "agent")),
-    "report-to-agent": (agent, executor, "StatusUpdate", failure()),
-    "report-to-master": (master, agent, "StatusUpdate", failure()),
+    "report-to-agent": (agent, executor, "StatusUpdate", failure(agent)),
+    "report-as-itself": (agent, itself, "StatusUpdate", failure(itself)),
+    "report-to-master": (master, agent, "StatusUpdate", failure(agent)),
     "delete-volume": (agent, master, "CheckpointResources", b""),
     "remove-agent": (master, agent, "UnregisterSlave", id_field(1, "agent")),
     "end-marathon": (marathon, master, "FrameworkError", field(2, "the intruder ends Marathon")),
 }
 try:
-    send(*ATTEMPTS[sys.argv[1]])
+    if sys.argv[1] == "kill-executor":
+        os.kill(int(victim["executor_pid"]), signal.SIGKILL)
+        print("sent")
+    else:
+        send(*ATTEMPTS[sys.argv[1]])
 except OSError as error:
     print(f"refused: {error}")

@@ -2,8 +2,10 @@
 # shellcheck shell=bash disable=SC2154,SC2016,SC2034 # the other files set and read the variables, and the tasks expand their own
 
 # The attempts of intruder.py. The last two leave no victim behind.
-attempts=(start-task end-task end-task-as-marathon end-executor end-executor-through-agent report-to-agent report-to-master
-    end-marathon delete-volume remove-agent)
+attempts=(start-task end-task end-task-as-marathon end-executor end-executor-through-agent report-to-agent report-as-itself
+    report-to-master end-marathon delete-volume remove-agent)
+# Without the filter, a pod's executor has the intruder's user.
+attempts_at_pod=(report-as-itself kill-executor)
 on_first_agent='.constraints = [["hostname", "CLUSTER", "mesos-agent-1"]]'
 
 # on_victims_agent COMMAND…: runs a command as root, also under QEMU.
@@ -14,13 +16,15 @@ task_of() { mesos_state | jq -e --arg name "$1" 'first(.frameworks[].tasks[] | s
 
 # describe_victim NAME: writes victim.json, with what intruder.py needs to know about the task of an application.
 describe_victim() {
-    local task executor
-    task=$(task_of "$1" | jq -er .id) || return
-    executor=$(on_victims_agent sh -c 'cat /var/lib/mesos/agent/meta/slaves/latest/frameworks/*/executors/"$0"/runs/latest/pids/libprocess.pid' "$task") || return
-    mesos_state | jq -ec --arg task "$task" --arg executor "$executor" '(.frameworks[] | select(.name == "marathon")) as $marathon
+    local task executor pid process
+    read -r task executor < <(task_of "$1" | jq -er '"\(.id) \(if .executor_id == "" then .id else .executor_id end)"') || return
+    # A pod's executor has no process of libprocess.
+    read -r pid process < <(on_victims_agent sh -c 'cd /var/lib/mesos/agent/meta/slaves/latest/frameworks/*/executors/"$0"/runs/latest/pids &&
+        echo "$(cat forked.pid) $(cat libprocess.pid)"' "$executor") || return
+    mesos_state | jq -ec --arg task "$task" --arg executor "$executor" --arg pid "$pid" --arg process "$process" '(.frameworks[] | select(.name == "marathon")) as $marathon
         | ($marathon.tasks[] | select(.id == $task).slave_id) as $agent
-        | {$task, $agent, framework: $marathon.id, marathon_process: $marathon.pid, master_process: .pid, executor_process: $executor,
-           agent_process: (.slaves[] | select(.id == $agent).pid)}' >victim.json
+        | {$task, $agent, framework: $marathon.id, marathon_process: $marathon.pid, master_process: .pid,
+           $executor, executor_pid: $pid, executor_process: $process, agent_process: (.slaves[] | select(.id == $agent).pid)}' >victim.json
 }
 
 # attempt INTRUDER NAME: makes an attempt in the task of this application.
@@ -46,11 +50,13 @@ does_harm() {
     within 40 differs_from "$before"
 }
 
-# refuses_all INTRUDER VICTIM: each attempt is refused, and the cluster stays as it is.
-refuses_all() {
+refuses_all() { refuses_each "$@" "${attempts[@]}"; }
+
+# refuses_each INTRUDER VICTIM ATTEMPT…: each attempt is refused, and the cluster stays as it is.
+refuses_each() {
     local before name status=0
     describe_victim "$2" && before=$(state_for_intruder) || return
-    for name in "${attempts[@]}"; do
+    for name in "${@:3}"; do
         printf '%s: ' "$name"
         ends_with 0 refused attempt "$1" "$name" || status=1
     done
@@ -61,11 +67,13 @@ refuses_all() {
 running_tasks_of_mesos() { mesos_state | jq -c '[.frameworks[].tasks[] | select(.state == "TASK_RUNNING").id] | sort'; }
 has_restarted_agent() { says_not "$1" on_victims_agent systemctl show --property InvocationID mesos-agent; }
 
-# tasks_outlast COMMAND…: the command on agent-1 makes the agent restart, and each executor comes back.
-tasks_outlast() {
+tasks_outlast() { keeps_tasks_of_mesos on_victims_agent "$@"; }
+
+# keeps_tasks_of_mesos COMMAND…: the command makes agent-1 restart, and each executor comes back.
+keeps_tasks_of_mesos() {
     local tasks invocation
     tasks=$(running_tasks_of_mesos) && invocation=$(on_victims_agent systemctl show --property InvocationID mesos-agent) || return
-    on_victims_agent "$@" && within "$patience" has_restarted_agent "$invocation" && mesostack status --wait-healthy 10m || return
+    "$@" && within "$patience" has_restarted_agent "$invocation" && mesostack status --wait-healthy 10m || return
     sleep 10
     prints "$tasks" running_tasks_of_mesos
 }
@@ -91,11 +99,14 @@ silent_executor_reports() {
 deploy_victim_and_intruder() {
     write_small intruder 'exec sleep infinity' "{id: \"/intruder\"} | $on_first_agent" && "$1" apps deploy intruder.json &&
         write_small victim 'exec sleep infinity' "{id: \"/victim\", user: \"shop\", backoffFactor: 1} | $on_first_agent" &&
-        "$1" apps deploy victim.json && write_keeper data "$on_first_agent" && "$1" apps deploy data.json
+        "$1" apps deploy victim.json && write_keeper data "$on_first_agent" && "$1" apps deploy data.json &&
+        jq -n '{id: "/pair", user: "shop", networks: [{mode: "host"}], scheduling: {backoff: {backoffFactor: 1}}, containers: [
+            {name: "in-pod", resources: {cpus: 0.1, mem: 32}, exec: {command: {shell: "exec sleep infinity"}}}]}' >pair.json &&
+        "$1" apps deploy pair.json
 }
 
 write_file_for_intruder() {
-    write_file 1 1 "${in_containers[@]}" '[tasks]' 'limits = false' 'docker = false' 'users = ["shop"]'
+    closes_mesos_ports=yes write_file 1 1 "${in_containers[@]}" '[tasks]' 'limits = false' 'docker = false' 'users = ["shop"]'
 }
 
 # Shows on a cluster of RELEASED that each attempt does harm without the filter.
@@ -106,6 +117,7 @@ intrudes_on_released_cluster() {
     need "apply by the released program" "$RELEASED" apply --yes
     log_in
     need "applications of two users" deploy_victim_and_intruder "$RELEASED"
+    for name in "${attempts_at_pod[@]}"; do check "without the filter, $name harms a pod" does_harm in-pod "$name"; done
     for name in "${attempts[@]}"; do check "without the filter, $name does harm" does_harm victim "$name"; done
     check "audit names the open ports" ends_with 3 "the messages of a master" mesostack audit
     need "destroy" destroy_with_data
@@ -120,6 +132,7 @@ part_mesos_ports() {
     need "applications of two users" deploy_victim_and_intruder mesostack
     check "a pod" runs pod
     check "a task's attempts are refused" refuses_all intruder victim
+    check "so are those at another user's pod" refuses_each intruder in-pod "${attempts_at_pod[@]}"
     check "a task does not get its executor's port" prints 0 mesostack apps exec /intruder -- printenv LIBPROCESS_PORT
     check "an executor reports its task's end after a long silence" silent_executor_reports
     outlast_their_services
@@ -129,6 +142,14 @@ part_mesos_ports() {
     check "audit names the open ports" ends_with 3 "the messages of an agent" mesostack audit
     need "the rules are back" on_victims_agent systemctl restart mesostack-firewall
     check "audit passes" mesostack audit
+    accept_risk tasks_can_command_mesos
+    check "the line of the risk removes the filter, and keeps the tasks" keeps_tasks_of_mesos mesostack apply --yes
+    check "a pod starts without the filter" mesostack apps restart /pair
+    check "a task's attempt then does harm" does_harm victim end-task
+    sed -i '/^tasks_can_command_mesos/d' mesostack.toml
+    need "the victim runs again" within 180 has_victim_and_intruder victim
+    check "without that line, the filter is back" keeps_tasks_of_mesos mesostack apply --yes
+    check "audit names the executors from before" ends_with 0 executors mesostack audit
 }
 
 # Continues with a cluster whose agent-1 has Docker.

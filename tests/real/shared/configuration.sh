@@ -45,6 +45,8 @@ END
     if grep -qxF '[tasks]' mesostack.toml && ! grep -q '^agent_data_disk' mesostack.toml && [ -z "${closes_root_disks:-}" ]; then
         accept_risk volumes_on_root_disks
     fi
+    # The clusters of earlier releases get the filter only from `apply --secure`.
+    if [ -n "${RELEASED:-}" ] && [ -z "${closes_mesos_ports:-}" ]; then accept_risk tasks_can_command_mesos; fi
     [ -n "${SHARED_NETWORK:-}" ] || return 0
     grep -qxF '[network]' mesostack.toml || echo '[network]' >>mesostack.toml
     sed -i 's/^\[network\]$/&\nexisting = true\nname = "shared"/' mesostack.toml

@@ -34,6 +34,8 @@ pub enum OpenChoice {
     /// A change of the measures that was interrupted. No line of the file describes that state.
     UnfinishedProtection,
     WritableZooKeeper,
+    /// Agents from before the filter between tasks and Mesos.
+    OpenMesosPorts,
     ReadableHostKeys {
         host_names: Vec<String>,
     },
@@ -74,6 +76,7 @@ impl OpenChoice {
             Self::OpenRootDisks { .. } | Self::MissingDataDisks { .. } => Some(Risk::VolumesOnRootDisks),
             Self::TaskUsersWithSystemRights { .. } => Some(Risk::TaskUsersWithSystemRights),
             Self::WritableZooKeeper => Some(Risk::WritableZooKeeper),
+            Self::OpenMesosPorts => Some(Risk::TasksCanCommandMesos),
             Self::ReadableHostKeys { .. } => Some(Risk::ReadableHostKeys),
         }
     }
@@ -108,6 +111,9 @@ impl OpenChoice {
             }
             Self::UnfinishedProtection => "a change of the protection was interrupted".to_owned(),
             Self::WritableZooKeeper => "every task can write to ZooKeeper without a login".to_owned(),
+            Self::OpenMesosPorts => {
+                "every task can send Mesos messages that start tasks as root, end other tasks or delete volumes".to_owned()
+            }
             Self::ReadableHostKeys { host_names } => format!(
                 "mesostack trusts the SSH host key that is in the user-data of {}, where tasks may have read that key",
                 join_first_few(host_names)
@@ -156,6 +162,10 @@ impl OpenChoice {
                 "run `mesostack apply --secure`, which changes the protection while the cluster stays in service".to_owned()
             }
             Self::WritableZooKeeper => "run `mesostack apply --secure`, which restarts nothing for that".to_owned(),
+            Self::OpenMesosPorts => {
+                "run `mesostack apply --secure`, which restarts Mesos on the agents. Marathon's tasks keep running, and the tasks of \
+                 frameworks without checkpointing end".to_owned()
+            }
             Self::ReadableHostKeys { .. } => {
                 format!("run `mesostack apply --secure`, which gives the nodes new keys. {OUTDATED_EXPORTS}")
             }
@@ -233,6 +243,7 @@ impl OpenChoice {
             Self::OtherProtection { .. }
             | Self::UnfinishedProtection
             | Self::WritableZooKeeper
+            | Self::OpenMesosPorts
             | Self::ReadableHostKeys { .. } => "security",
         };
         Obstacle::new(path, self.message()).with_help(self.help())

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use mesostack_config::{Risk, SafeDefault, Spec};
+use mesostack_config::{Measures, Risk, SafeDefault, Spec};
 use mesostack_node::{
     has_role,
     volume_placement::{has_open_root_disks, has_own_plugins},
@@ -40,6 +40,7 @@ pub fn open_choices(desired: &Desired, observed: &Observed, local: LocalConditio
     }
     if has_record(observed) && !observed.machines.is_empty() {
         choices.extend(of_services(desired, observed));
+        choices.extend(of_mesos_ports(&desired.spec, observed));
         choices.extend(of_host_keys(desired, observed));
     }
     choices.extend(of_logins(&desired.spec, observed).into_iter().map(|(choice, _)| choice));
@@ -73,6 +74,9 @@ pub fn missing_safe_defaults(desired: &Desired, observed: &Observed) -> BTreeSet
     }
     if has_open_root_disks(spec) && !has_own_plugins(spec) && !spec.accepts(Risk::VolumesOnRootDisks) {
         missing.insert(SafeDefault::ClosedRootDisks);
+    }
+    if has_open_mesos_ports(spec, spec.security.measures) {
+        missing.insert(SafeDefault::ClosedMesosPorts);
     }
     let hidden = SafeDefault::HiddenVariables;
     if missing_defaults_of_logins(spec, observed).contains(&hidden) {
@@ -187,6 +191,16 @@ fn of_services(desired: &Desired, observed: &Observed) -> Option<OpenChoice> {
     }
     let has_logins = observed.record().requires_zookeeper_logins || desired.adds_zookeeper_logins(observed);
     (wanted.authentication && !has_logins).then_some(OpenChoice::WritableZooKeeper)
+}
+
+/// Returns no choice while the nodes lack the filter's measures, or are to lose them: `of_services` has that choice.
+fn of_mesos_ports(spec: &Spec, observed: &Observed) -> Option<OpenChoice> {
+    let measures = [spec.security.measures, observed.protection().required];
+    measures.into_iter().all(|one| has_open_mesos_ports(spec, one)).then_some(OpenChoice::OpenMesosPorts)
+}
+
+fn has_open_mesos_ports(spec: &Spec, measures: Measures) -> bool {
+    spec.should_close_mesos_ports(measures) && !spec.closes_mesos_ports(measures)
 }
 
 fn of_host_keys(desired: &Desired, observed: &Observed) -> Option<OpenChoice> {

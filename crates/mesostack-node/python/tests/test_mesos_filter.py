@@ -4,14 +4,19 @@ import asyncio
 import io
 import json
 import os
+import pwd
 import random
 import socket
+import subprocess
+import sys
 import tempfile
 import unittest
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, closing, redirect_stdout, suppress
+from dataclasses import asdict
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 from mesostack_node.mesos_filter import executors, requests, rules, senders, server
 from mesostack_node.mesos_filter.executors import Claim
@@ -171,9 +176,17 @@ class Owners(unittest.TestCase):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
         self.work = Path(folder.name)
-        self.settings = Settings(511, ADDRESS, 5051, folder.name, [f"{folder.name}/cni"])
+        self.settings = Settings(511, ADDRESS, 5051, folder.name, [f"{folder.name}/cni"], "daemon")
         (self.work / "meta/slaves/S1").mkdir(parents=True)
         (self.work / "meta/slaves/latest").symlink_to(self.work / "meta/slaves/S1")
+
+    def add_recorded(self, executor: str, info: bytes = b"") -> None:
+        """Adds an executor of Marathon, and a task with the same name."""
+        self.add_run("slaves", "marathon", executor)
+        run = self.add_run("meta/slaves", "marathon", executor)
+        (run / "tasks" / executor).mkdir(parents=True)
+        info = id_field(1, executor) + info
+        (run.parents[1] / "executor.info").write_bytes(len(info).to_bytes(4, "little") + info)
 
     def add_run(self, root: str, framework: str, executor: str) -> Path:
         run = self.work / root / "S1/frameworks" / framework / "executors" / executor / "runs" / f"of-{executor}"
@@ -184,15 +197,48 @@ class Owners(unittest.TestCase):
     def test_an_executor_has_the_owner_of_its_sandbox_and_its_recorded_tasks(self) -> None:
         is_true = partial(executors.is_true, sender=User(os.getuid()), settings=self.settings)
         for executor in ("own", "his"):
-            self.add_run("slaves", "marathon", executor)
-            (self.add_run("meta/slaves", "marathon", executor) / "tasks" / executor).mkdir(parents=True)
+            self.add_recorded(executor)
         self.assertTrue(is_true(Claim("marathon", "own", ["own"])))
-        self.assertFalse(is_true(Claim("marathon", "own", []), sender=User(os.getuid() + 1)))
+        self.assertFalse(is_true(Claim("marathon", "own", []), sender=User(os.getuid() + 7)))
         for task in ("his", "..", ".", "", "../../../../his/runs/latest/tasks/his", "a\0", "a" * 5000):
             self.assertFalse(is_true(Claim("marathon", "own", [task])), task[:80])
         self.assertFalse(is_true(Claim("marathon", "none", [])))
         self.add_run("slaves", "spark", "0")
         self.assertTrue(is_true(Claim("spark", "0", ["7"])))
+
+    def test_a_pod_is_reported_only_by_calls_which_need_its_token(self) -> None:
+        self.add_recorded("pod", info=b"\x78\x01")
+        self.add_recorded("custom", info=b"\x78\x02")
+        is_true = partial(executors.is_true, sender=User(os.getuid()), settings=self.settings)
+        self.assertFalse(is_true(Claim("marathon", "pod", ["pod"])))
+        self.assertTrue(is_true(Claim("marathon", "custom", ["custom"])))
+        call = Claim("marathon", "pod", ["pod"], is_call=True)
+        self.assertTrue(is_true(call))
+        self.assertTrue(is_true(call, sender=User(pwd.getpwnam("daemon").pw_uid)))
+
+    def launched(self, launch: Any) -> Any:
+        """Returns the description of a launch that Mesos' helper gets."""
+        helper, settings, variable = self.work / "helper", self.work / "settings.json", "MESOS_CONTAINERIZER_LAUNCH_INFO"
+        if not helper.is_symlink():
+            helper.symlink_to("/usr/bin/printenv")
+        settings.write_text(json.dumps(asdict(self.settings)))
+        command = [sys.executable, "-B", "-m", "mesostack_node.mesos_filter", str(settings), str(helper), variable]
+        variables = {variable: json.dumps(launch)}
+        return json.loads(subprocess.check_output(command, env=variables, cwd=Path(__file__).parents[1], timeout=TIMEOUT))
+
+    def test_only_the_executor_of_a_pod_gets_the_user_for_pods(self) -> None:
+        sandbox = self.add_run("slaves", "marathon", "pod")
+        command = {"shell": False, "value": str(self.work / "mesos-default-executor")}
+        launch = {"command": command, "user": "nobody", "working_directory": str(sandbox)}
+        self.assertEqual(self.launched(launch), launch | {"user": "daemon", "supplementary_groups": [sandbox.stat().st_gid]})
+        self.assertEqual(sandbox.stat().st_mode & 0o777, 0o770)
+        for change in (
+            {"user": "root"},
+            {"working_directory": f"{sandbox}/containers/of-task"},
+            {"command": command | {"shell": True}},
+            {"command": command | {"value": "/tmp/mesos-default-executor"}},
+        ):
+            self.assertEqual(self.launched(launch | change), launch | change)
 
     def test_a_container_has_the_executor_at_its_address(self) -> None:
         self.add_run("slaves", "spark", "0")

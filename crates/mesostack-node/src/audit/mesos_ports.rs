@@ -1,6 +1,6 @@
 //! The check that tasks cannot command Mesos, its executors or Marathon.
 
-use mesostack_config::{Measures, Node, Role};
+use mesostack_config::{Node, Role, Spec};
 
 use super::facts::{APPLY, AuditFacts, AuditProblem, AuditRemark, SECURE};
 use crate::{
@@ -9,15 +9,14 @@ use crate::{
         shell::Script,
     },
     protection::Protection,
-    services::mesos_filter,
 };
 
 /// The status with which the filter refuses a message. Mesos itself answers 400 or 404 to the audit's message.
 const REFUSED: &str = "403";
 
-/// Returns the part of the audit's script for an agent with these measures. It follows the part for the user-data.
-pub fn mesos_ports_audit_script(node: &Node, masters: &[Node], wanted: Measures) -> String {
-    if node.role != Role::Agent || !mesos_filter::is_part_of(wanted) {
+/// Returns the part of the audit's script for an agent. It follows the part for the user-data.
+pub fn mesos_ports_audit_script(spec: &Spec, node: &Node, masters: &[Node]) -> String {
+    if node.role != Role::Agent || !spec.should_close_mesos_ports(spec.security.measures) {
         return String::new();
     }
     Script::default()
@@ -30,7 +29,7 @@ pub fn mesos_ports_audit_script(node: &Node, masters: &[Node], wanted: Measures)
 
 impl AuditFacts {
     /// Names the programs that a task can command, from the output of [`mesos_ports_audit_script`].
-    pub fn judge_mesos_ports(&self, protection: Protection) -> Vec<AuditProblem> {
+    pub fn judge_mesos_ports(&self, spec: &Spec, protection: Protection) -> Vec<AuditProblem> {
         // The missing firewall is a problem of its own.
         if self.get("firewall") == "missing" {
             return Vec::new();
@@ -45,7 +44,7 @@ impl AuditFacts {
                 "every task can command the executors of other tasks",
             ),
         ];
-        let cure = if mesos_filter::is_part_of(protection.required) { APPLY } else { SECURE };
+        let cure = if spec.closes_mesos_ports(protection.required) { APPLY } else { SECURE };
         let failed = checks.into_iter().filter(|(is_open, _)| *is_open);
         failed.map(|(_, message)| AuditProblem { message: message.to_owned(), cure }).collect()
     }
@@ -55,18 +54,25 @@ impl AuditFacts {
         let count = self.get("executors-at-any-port").parse::<u32>().ok()?;
         (count > 0).then(|| AuditRemark {
             message: "tasks outside of teams can command the executors of some running tasks".to_owned(),
-            next_step: "run `mesostack apply`, and then `mesostack apps restart` for each application. The agents' `resources` must \
-                        offer no port from 63000 on",
+            next_step: "after `mesostack apply --secure`, run `mesostack apps restart` for each application. The agents' `resources` \
+                        must offer none of the executors' ports, which docs/reference/protection.md lists",
         })
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
+    use mesostack_config::Measures;
+
     use super::*;
 
     fn messages(facts: &str) -> Vec<String> {
-        let problems = AuditFacts::parse(facts).judge_mesos_ports(Protection::of_new_cluster(Measures::ALL));
+        let text = "cloud.zone = 'z'\naccess.allow = ['198.18.0.1']";
+        let (spec, _) = Spec::parse(text, "mesostack.toml", Path::new("/")).unwrap();
+        let problems =
+            AuditFacts::parse(facts).judge_mesos_ports(&spec, Protection::of_new_cluster(Measures::ALL));
         problems.into_iter().map(|problem| problem.message).collect()
     }
 

@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use mesostack_config::{Node, Spec};
+use mesostack_config::{Measures, Node, Spec};
 
 /// SSH port of every node.
 pub const SSH_PORT: u16 = 22;
@@ -31,11 +31,19 @@ pub(crate) const GATEWAY_METRICS_PORT: u16 = 18404;
 /// Port of Prometheus' node exporter.
 pub(crate) const NODE_METRICS_PORT: u16 = 9100;
 
-/// Returns the ports of an agent's executors, unless the file offers one of these ports to tasks.
-///
-/// They are above the ports that Linux chooses by itself, so the firewall can close them, and leave the ports of Spark open.
-pub(crate) fn executor_ports(spec: &Spec, agent: &Node) -> Option<RangeInclusive<u16>> {
-    Some(63_000..=u16::MAX).filter(|ports| !spec.agent_flags(agent).offers_any_of(ports))
+/// Ports of the executors. They are above the ports that Linux chooses by itself, so the firewall can close them, and leave the
+/// ports of Spark open.
+const EXECUTOR_PORTS: RangeInclusive<u16> = 63_000..=u16::MAX;
+
+/// Returns the ports of the executors if an agent with these measures closes them. It cannot if it offers one of them to tasks.
+pub(crate) fn closed_executor_ports(
+    spec: &Spec,
+    agent: &Node,
+    measures: Measures,
+) -> Option<RangeInclusive<u16>> {
+    let are_closed =
+        spec.closes_mesos_ports(measures) && !spec.agent_flags(agent).offers_any_of(&EXECUTOR_PORTS);
+    are_closed.then_some(EXECUTOR_PORTS)
 }
 
 /// Ports of the services that only the cluster itself uses.

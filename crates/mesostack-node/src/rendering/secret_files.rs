@@ -5,7 +5,7 @@ use mesostack_config::{Node, Role, Spec};
 use crate::{
     data::{
         paths::{OPERATOR_FILE, SECRETS_FILE, ZOOKEEPER_URL_FILE},
-        ports::executor_ports,
+        ports::closed_executor_ports,
         unit::Unit,
         zookeeper_servers::{required_servers_only, zookeeper_servers},
     },
@@ -35,7 +35,10 @@ pub(super) fn files(spec: &Spec, masters: &[Node], own: &Node, protection: Prote
         if protection.required.authentication {
             let secret = SecretPart::AgentOperators { generations };
             files.push(root(authentication::AGENT_HTTP_CREDENTIALS_FILE, secret, agent));
-            files.extend(executors::files(executor_ports(spec, own)));
+            files.extend(executors::files(executors::Separation {
+                closed_ports: closed_executor_ports(spec, own, protection.required),
+                has_pod_user: spec.closes_mesos_ports(protection.required),
+            }));
         }
         files.extend(task_secrets::files(protection));
         return files;

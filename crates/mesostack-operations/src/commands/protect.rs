@@ -208,7 +208,7 @@ pub(crate) async fn reach_goal(
     }
 }
 
-/// Records these defaults, and configures the masters for them. `unchanged` is the cluster's plan, which has no steps.
+/// Records these defaults, and configures the nodes for them. `unchanged` is the cluster's plan, which has no steps.
 async fn add_safe_defaults(
     confirmed: &Confirmed<'_>,
     unchanged: Planned,
@@ -377,6 +377,11 @@ fn effect_of(default: SafeDefault) -> &'static str {
             "The gateways restart, and will then give read-only logins neither the values of variables nor Marathon's events."
         }
         SafeDefault::ConfinedLogins => "All logins for deployments have the limits of a team already.",
+        SafeDefault::ClosedMesosPorts => {
+            "Mesos restarts on the agents, and will then obey no task. Marathon's tasks keep running, but a job that is just \
+             starting fails, and the tasks of frameworks without checkpointing end. Tasks then get no connections at the \
+             agents' ports from 63000 on."
+        }
     }
 }
 

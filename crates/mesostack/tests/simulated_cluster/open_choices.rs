@@ -6,7 +6,7 @@ use cloudstack::{
 };
 use devcloud::{Limits, ZoneConfig};
 use mesostack_cluster::{OpenChoice, Plan};
-use mesostack_config::{SafeDefault, Spec};
+use mesostack_config::{Measures, SafeDefault, Spec};
 use mesostack_node::{marathon_user, protection::LoginKind, volume_placement::ClosedAgents};
 use mesostack_operations::{
     backup_keys::default_recipients,
@@ -146,11 +146,7 @@ async fn other_protection_than_the_files_stays_open_until_one_of_both_ways_is_ta
 }
 
 impl TestCluster {
-    /// Removes the tags that the clusters of 0.1.8 lack, also from the record's copy.
-    async fn forget_safe_defaults(&self) {
-        self.forget_defaults(SafeDefault::of_new_cluster()).await;
-    }
-
+    /// Removes tags that the clusters of 0.1.8 lack, also from the record's copy.
     pub(crate) async fn forget_defaults(&self, defaults: impl IntoIterator<Item = SafeDefault>) {
         let keys = defaults.into_iter().map(|one| format!("mesostack.default.{}", one.name()));
         let tags = TagList::keys(Vec::from_iter(keys));
@@ -177,7 +173,7 @@ async fn an_older_cluster_keeps_root_and_only_its_new_applications_can_get_anoth
     let cluster = TestCluster::running(&file(1, 1)).await;
     assert_eq!(marathon_user(&cluster.settings_of_nodes(&file(1, 1)).await), "nobody");
 
-    cluster.forget_safe_defaults().await;
+    cluster.forget_defaults([SafeDefault::UnprivilegedTasks]).await;
     cluster.nodes.roles.lock().unwrap().user = None;
     assert_eq!(
         cluster.open_after_apply(&file(1, 2)).await.unwrap(),
@@ -200,7 +196,7 @@ async fn root_disks_of_an_older_cluster_stay_open_to_volumes_until_the_user_choo
     let cluster = TestCluster::running(&file).await;
     assert_eq!(ClosedAgents::of(&cluster.settings_of_nodes(&file).await).groups, [None]);
 
-    cluster.forget_safe_defaults().await;
+    cluster.forget_defaults([SafeDefault::UnprivilegedTasks, SafeDefault::ClosedRootDisks]).await;
     let open = OpenChoice::OpenRootDisks { has_own_plugins: false };
     assert_eq!(cluster.open_after_apply(&file).await.unwrap(), [open]);
     assert_eq!(ClosedAgents::of(&cluster.settings_of_nodes(&file).await).groups, []);
@@ -214,6 +210,35 @@ async fn root_disks_of_an_older_cluster_stay_open_to_volumes_until_the_user_choo
     cluster.protect(&TestCommand::of(&cluster), cluster.client(), &file, Change::ToFile).await;
     assert!(cluster.plan_of_apply(&file).await.to_string().ends_with("no changes"));
     assert_eq!(ClosedAgents::of(&cluster.settings_of_nodes(&file).await).groups, [None]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn agents_of_an_older_cluster_get_the_filter_only_on_request() {
+    let file = file(1, 1);
+    let cluster = TestCluster::running(&file).await;
+    let closes = async |file: &str| cluster.settings_of_nodes(file).await.closes_mesos_ports(Measures::ALL);
+    let accepted = accepting(&file, "tasks_can_command_mesos");
+    assert!(closes(&file).await && !closes(&accepted).await);
+
+    cluster.forget_defaults([SafeDefault::ClosedMesosPorts]).await;
+    assert_eq!(cluster.open_after_apply(&file).await.unwrap(), [OpenChoice::OpenMesosPorts]);
+    assert!(!closes(&file).await);
+    assert!(cluster.plan_of_apply(&accepted).await.to_string().ends_with("no changes"));
+
+    cluster.protect(&TestCommand::of(&cluster), cluster.client(), &file, Change::ToFile).await;
+    assert!(closes(&file).await);
+    assert!(cluster.plan_of_apply(&file).await.to_string().ends_with("no changes"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_older_cluster_gets_the_filter_with_its_first_protection() {
+    let cluster = TestCluster::running(&(file(1, 1) + OPEN)).await;
+    cluster.forget_defaults([SafeDefault::ClosedMesosPorts]).await;
+    assert_eq!(cluster.open_after_apply(&(file(1, 1) + OPEN)).await.unwrap(), []);
+    assert_eq!(cluster.open_after_apply(&file(1, 1)).await.unwrap().len(), 1);
+
+    cluster.protect(&TestCommand::of(&cluster), cluster.client(), &file(1, 1), Change::ToFile).await;
+    assert!(cluster.settings_of_nodes(&file(1, 1)).await.closes_mesos_ports(Measures::ALL));
 }
 
 #[tokio::test(start_paused = true)]

@@ -27,8 +27,7 @@ def start_helper(settings: Settings, settings_file: Path, arguments: list[str]) 
     launch = json.loads(os.environ[_LAUNCH])
     if is_confined(settings, launch, joins=_JOINED in os.environ):
         os.environ[_LAUNCH] = json.dumps(with_entry(launch, settings_file), separators=(",", ":"))
-    helper = f"{settings.packaged}/mesos-containerizer"
-    os.execv(helper, [helper, *arguments])
+    os.execv(settings.containerizer, [settings.containerizer, *arguments])
 
 
 def is_confined(settings: Settings, launch: Any, *, joins: bool) -> bool:

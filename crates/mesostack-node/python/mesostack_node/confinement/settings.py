@@ -11,6 +11,8 @@ class Settings:
     work_directory: str
     # Folder with the programs of Mesos' package.
     packaged: str
+    # The program that starts Mesos' own `mesos-containerizer`.
+    containerizer: str
     # The gateways on these masters may read output, at this port.
     masters: list[str]
     port: int

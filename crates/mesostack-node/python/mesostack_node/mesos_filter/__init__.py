@@ -11,6 +11,7 @@ The program passes only the messages that an executor or a scheduler has to send
 | `senders` | asks the kernel who has made a connection, and who has a port |
 | `executors` | asks the agent's files who has an executor and a task |
 | `server` | accepts connections, and copies the replies |
+| `pods` | starts the executors of pods as a user that no task has |
 
 An executor that loses its connection waits for the agent to restart, and ends its task if that takes 15 minutes.
 So each connection stays open as long as Mesos keeps it open, and each start of this program restarts the agent.

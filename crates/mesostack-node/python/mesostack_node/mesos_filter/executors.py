@@ -1,11 +1,18 @@
 """The owners of executors and tasks, from the files of the Mesos agent. They are there also while the agent recovers."""
 
 import json
+import pwd
 from dataclasses import dataclass
 from pathlib import Path
 
+from .protobuf import number_in
 from .senders import Container, Sender, User
 from .settings import Settings
+
+# The field `type` of Mesos' ExecutorInfo, and its value for the executor of a pod.
+_TYPE, _DEFAULT = 15, 1
+# Each record of the agent begins with its length.
+_LENGTH_BYTES = 4
 
 
 @dataclass(frozen=True)
@@ -15,6 +22,8 @@ class Claim:
     framework: str
     executor: str
     tasks: list[str]
+    # True for a call of the HTTP API, for which Mesos asks for a token.
+    is_call: bool = False
 
 
 def is_true(claim: Claim, sender: Sender, settings: Settings) -> bool:
@@ -27,15 +36,25 @@ def is_true(claim: Claim, sender: Sender, settings: Settings) -> bool:
         return False
     work = Path(settings.work_directory)
     records = work / "meta/slaves/latest"
-    run = Path("frameworks", claim.framework, "executors", claim.executor, "runs/latest")
+    executor = Path("frameworks", claim.framework, "executors", claim.executor)
+    run = executor / "runs/latest"
     try:
         sandbox = (work / "slaves" / records.readlink().name / run).resolve(strict=True)
-        if sender not in {User(sandbox.stat().st_uid), *_containers(sandbox.name, settings)}:
+        owners = {User(sandbox.stat().st_uid), *_containers(sandbox.name, settings)}
+        if sender not in owners and sender != User(pwd.getpwnam(settings.pod_user).pw_uid):
             return False
-        has_records = (records / "frameworks" / claim.framework).exists()
-        return not has_records or all((records / run / "tasks" / task).exists() for task in claim.tasks)
+        if not (records / "frameworks" / claim.framework).exists():
+            return True
+        # The owner of a pod's sandbox need not be the user of its tasks, and the pod's executor sends no messages.
+        if not claim.is_call and _is_of_pod(records / executor):
+            return False
+        return all((records / run / "tasks" / task).exists() for task in claim.tasks)
     except OSError:
         return False
+
+
+def _is_of_pod(records: Path) -> bool:
+    return number_in((records / "executor.info").read_bytes()[_LENGTH_BYTES:], _TYPE) == _DEFAULT
 
 
 def _is_file_name(text: str) -> bool:

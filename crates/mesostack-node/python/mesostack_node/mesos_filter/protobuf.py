@@ -36,6 +36,12 @@ def decode(data: bytes, fields: dict[int, Field]) -> dict[str, Any]:
     return message
 
 
+def number_in(data: bytes, wanted: int) -> int | None:
+    """Returns the value of a field that is a number or an enum."""
+    values = (_number(content, 0)[0] for number, kind, content in _parts(data) if (number, kind) == (wanted, _NUMBER))
+    return next(values, None)
+
+
 def _parts(data: bytes) -> Iterator[tuple[int, int, bytes]]:
     """Yields the number, the wire type and the content of each field."""
     at = 0

@@ -7,7 +7,7 @@ origin. So the ids and the origin have to be the sender's own. An ordinary reque
 import json
 import re
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from .executors import Claim
@@ -128,7 +128,7 @@ def _claim_of_call(head: Head, body: bytes) -> Claim:
     is_json = head.headers.get("content-type") == "application/json"
     call = json.loads(body.decode(), object_pairs_hook=_without_duplicates) if is_json else decode(body, _CALL)
     updates = (call.get("subscribe") or {}).get("unacknowledged_updates") or []
-    return _claim(call, [*updates, call["update"]] if call.get("update") else updates)
+    return replace(_claim(call, [*updates, call["update"]] if call.get("update") else updates), is_call=True)
 
 
 def _claim(message: dict[str, Any], updates: list[Any]) -> Claim:

@@ -12,3 +12,5 @@ class Settings:
     work_directory: str
     # The folders in which the agent can record the addresses of containers.
     network_folders: list[str]
+    # The user of the executors of pods.
+    pod_user: str

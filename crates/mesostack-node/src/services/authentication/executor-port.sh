@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Prints a port for an executor that starts now: one of the COUNT ports from FIRST, or 0 if none of them is free.
+# Prints a port for an executor that starts now: one of the COUNT ports from FIRST, or 0 if all 20 that it tries are taken.
 # Executors that start together have different process ids or different namespaces, so they try different ports.
 PATH=/usr/bin:/bin
 place=$(($$ + $(stat -Lc %i /proc/self/ns/pid)))

@@ -9,12 +9,14 @@ use super::Variables;
 use crate::{
     data::{shell::Script, unit::Unit},
     files::file::File,
+    services::mesos_filter,
 };
 
 /// File with the key that signs the tokens. The node makes it before the agent's first start.
 const KEY_FILE: &str = "/etc/mesostack/executors.key";
 /// Folder in which the agent finds its executors and other programs.
 pub(crate) const LAUNCHER_DIRECTORY: &str = "/usr/local/libexec/mesostack";
+const SCRIPT_HEAD: &str = "#!/bin/sh\n# Written by mesostack\n";
 
 /// Variables of an agent that requires authentication.
 pub(super) fn variables() -> Variables {
@@ -27,39 +29,65 @@ pub(super) fn variables() -> Variables {
     ]
 }
 
-/// Creates the files of an agent that requires authentication. Its executors for commands and for Docker listen at `ports`.
-pub(crate) fn files(ports: Option<RangeInclusive<u16>>) -> [File; 5] {
+/// What keeps the tasks of an agent from its executors.
+pub(crate) struct Separation {
+    /// The ports of the executors for commands and for Docker. Without them, these executors listen at any port.
+    pub(crate) closed_ports: Option<RangeInclusive<u16>>,
+    /// True if the executors of pods run as a user that no task has.
+    pub(crate) has_pod_user: bool,
+}
+
+/// Creates the files of an agent that requires authentication.
+pub(crate) fn files(separation: Separation) -> Vec<File> {
     let agent = &[Unit::MesosAgent];
-    let program = |name: &str, text: &str| File {
-        mode: 0o755,
-        ..File::public(format!("{LAUNCHER_DIRECTORY}/{name}"), text.to_owned(), agent)
-    };
-    let prepare = program("prepare-executors", include_str!("prepare-executors.sh"));
-    let drop_in = format!("/etc/systemd/system/{}.d/mesostack-executors.conf", Unit::MesosAgent.name());
-    let service = format!(
+    let packaged = |name: &str| format!("{LAUNCHER_DIRECTORY}/packaged/mesos-{name}");
+    let start = |name: &str| format!("exec {} \"$@\"\n", packaged(name));
+    let link = |name: &str| format!("ExecStartPre=ln -sfT {name} {LAUNCHER_DIRECTORY}/mesos-{name}\n");
+    let prepare = program("prepare-executors", script(include_str!("prepare-executors.sh")), agent);
+    let mut service = format!(
         "# Written by mesostack\n[Service]\nExecStartPre={} {KEY_FILE} {LAUNCHER_DIRECTORY}\n",
         prepare.path
     );
-    [
-        prepare,
-        program("executor-port", &port_program(ports)),
-        program("docker-executor", include_str!("docker-executor.sh")),
-        program("mesos-executor", include_str!("mesos-executor.sh")),
+    let mut files = vec![prepare];
+    let mut of_commands = script(include_str!("hide-token.sh"));
+    let mut of_docker = script(SCRIPT_HEAD);
+    let mut containerizer = script(SCRIPT_HEAD);
+    if let Some(ports) = separation.closed_ports {
+        let chooser = port_chooser(&ports);
+        let choice = format!("LIBPROCESS_PORT=$({})\nexport LIBPROCESS_PORT\n", chooser.path);
+        of_commands = of_commands.text(&choice).text(include_str!("hide-port.sh"));
+        // The container does not get the variables of Docker's executor.
+        of_docker = of_docker.text(&choice);
+        service += &link("docker-executor");
+        files.push(chooser);
+    }
+    if separation.has_pod_user {
+        containerizer = containerizer.text(&mesos_filter::pod_script(&packaged("containerizer")));
+        service += &link("containerizer");
+    }
+    let drop_in = format!("/etc/systemd/system/{}.d/mesostack-executors.conf", Unit::MesosAgent.name());
+    // The scripts for teams go on with the first two programs, so each agent has them.
+    files.extend([
+        program("containerizer", containerizer.text(&start("containerizer")), &[]),
+        program("docker-executor", of_docker.text(&start("docker-executor")), &[]),
+        program("mesos-executor", of_commands.text(&start("executor")), agent),
         File::public(drop_in, service, agent),
-    ]
+    ]);
+    files
 }
 
-/// Creates the program that prints the port of a new executor. With 0, Linux chooses any port.
-fn port_program(ports: Option<RangeInclusive<u16>>) -> String {
-    let start = Script::default().text("#!/bin/sh\n# Written by mesostack\n");
-    let script = match ports {
-        Some(ports) => start
-            .variable("FIRST", ports.start())
-            .variable("COUNT", ports.len())
-            .text(include_str!("executor-port.sh")),
-        None => start.text("echo 0\n"),
-    };
-    script.into_text()
+/// Creates the program that prints the port of a new executor.
+fn port_chooser(ports: &RangeInclusive<u16>) -> File {
+    let range = script(SCRIPT_HEAD).variable("FIRST", ports.start()).variable("COUNT", ports.len());
+    program("executor-port", range.text(include_str!("executor-port.sh")), &[])
+}
+
+fn script(text: &str) -> Script {
+    Script::default().text(text)
+}
+
+fn program(name: &str, script: Script, read_by: &[Unit]) -> File {
+    File { mode: 0o755, ..File::public(format!("{LAUNCHER_DIRECTORY}/{name}"), script.into_text(), read_by) }
 }
 
 #[cfg(test)]
@@ -68,7 +96,7 @@ mod tests {
 
     use super::*;
 
-    /// Folders of an agent's node. Its programs print their names, their first argument and the token.
+    /// Folders of an agent's node. Its programs print their names, their arguments and the token.
     struct AgentNode(tempfile::TempDir);
 
     impl AgentNode {
@@ -82,10 +110,13 @@ mod tests {
                 fs::create_dir(node.path(folder)).unwrap();
             }
             for name in ["mesos-executor", "mesos-default-executor"] {
-                let text = format!("#!/bin/sh\necho {name} \"$1\" $MESOS_EXECUTOR_AUTHENTICATION_TOKEN\n");
+                let text = format!("#!/bin/sh\necho {name} \"$@\" $MESOS_EXECUTOR_AUTHENTICATION_TOKEN\n");
                 node.install(&format!("package/{name}"), &text);
             }
-            for file in files(ports).iter().filter(|file| file.mode == 0o755) {
+            for file in files(Separation { closed_ports: ports, has_pod_user: false })
+                .iter()
+                .filter(|file| file.mode == 0o755)
+            {
                 let moved = |text: &str| text.replace(LAUNCHER_DIRECTORY, node.path("own").to_str().unwrap());
                 node.install(&moved(&file.path), &moved(&file.contents));
             }
@@ -152,7 +183,9 @@ mod tests {
 
     /// Starts an executor through the agent's folder, and returns the port and the arguments that the packaged program gets.
     fn start(node: &AgentNode, name: &str, arguments: &[&str]) -> Vec<String> {
-        node.install(&format!("package/{name}"), "#!/bin/sh\nprintf '%s\\n' \"$LIBPROCESS_PORT\" \"$@\"\n");
+        for packaged in ["package/mesos-executor", "package/mesos-docker-executor"] {
+            node.install(packaged, "#!/bin/sh\nprintf '%s\\n' \"$LIBPROCESS_PORT\" \"$@\"\n");
+        }
         node.prepare("jwt_secret_key");
         let mut command = Command::new(node.path("own").join(name));
         output(command.args(arguments).env("PATH", "/nowhere")).lines().map(str::to_owned).collect()
@@ -163,7 +196,7 @@ mod tests {
         let node = AgentNode::with_ports(Some(63_000..=63_001));
         let _taken = TcpListener::bind("127.0.0.1:63000").unwrap();
         let of_task = r#"--task_environment={"variables":[{"name":"LIBPROCESS_PORT","value":"0"}"#;
-        assert_eq!(start(&node, "mesos-docker-executor", &["--a b"]), ["63001", "--a b"]);
+        assert_eq!(start(&node, "docker-executor", &["--a b"]), ["63001", "--a b"]);
         assert_eq!(start(&node, "mesos-executor", &["--a b"]), ["63001", "--a b", &format!("{of_task}]}}")]);
         let of_image = r#"{"name":"A","value":"[*] $b"}]}"#;
         let given = format!(r#"--task_environment={{"variables":[{of_image}"#);
@@ -172,7 +205,17 @@ mod tests {
             ["63001", "-c", &format!("{of_task},{of_image}")]
         );
         let _last = TcpListener::bind("127.0.0.1:63001").unwrap();
-        assert_eq!(start(&node, "mesos-docker-executor", &[]), ["0"]);
+        assert_eq!(start(&node, "docker-executor", &[]), ["0"]);
+    }
+
+    #[test]
+    fn the_choice_of_a_port_changes_no_variable_of_the_task() {
+        let node = AgentNode::with_ports(Some(63_002..=63_003));
+        let names = ["option", "variables", "argument", "port", "FIRST", "PATH"];
+        node.install("package/mesos-executor", &format!("#!/bin/sh\necho ${}\n", names.join(" $")));
+        node.prepare("jwt_secret_key");
+        let mut command = Command::new(node.path("own/mesos-executor"));
+        assert_eq!(output(command.arg("-a").envs(names.map(|name| (name, name)))).trim(), names.join(" "));
     }
 
     #[test]

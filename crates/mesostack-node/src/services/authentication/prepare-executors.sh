@@ -17,14 +17,10 @@ case $help in
     *) echo "this Mesos was built without SSL, so pods cannot log in to the agent: build an image from packages with SSL" ;;
 esac
 
-# The agent finds all its programs in this folder. They are links to those of the package, except for two executors.
+# The agent finds all its programs in this folder. They are links to those of the package, except mesos-executor.
 packaged=$(printf '%s\n' "$help" | sed -n '/^ *--launcher_dir=/,/^ *--/s/.*(default: \(\/[^)]*\)).*/\1/p' | head -n 1)
 packaged=${packaged:-/usr/libexec/mesos}
 ln -sfT "$packaged" "$own/packaged"
 for program in "$packaged"/*; do
-    case ${program##*/} in
-        mesos-executor) ;;
-        mesos-docker-executor) ln -sfT docker-executor "$own/mesos-docker-executor" ;;
-        *) [ ! -e "$program" ] || ln -sfT "$program" "$own/${program##*/}" ;;
-    esac
+    if [ -e "$program" ] && [ "${program##*/}" != mesos-executor ]; then ln -sfT "$program" "$own/${program##*/}"; fi
 done

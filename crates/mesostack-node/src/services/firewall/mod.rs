@@ -40,7 +40,7 @@ pub(super) const SERVICE: Service = Service {
     files: |inputs| [files(inputs), user_data_access::files(inputs)].concat(),
     start: Start::BeforeDaemons(|files| {
         if files.iter().any(|file| file.path == RULES_PATH) {
-            script().then(user_data_access::script(files))
+            script().then(user_data_access::script(files)).then(mesos_filter::removal_script(files))
         } else {
             Script::default()
         }
@@ -72,21 +72,26 @@ fn files(node: Inputs<'_>) -> Vec<File> {
 }
 
 fn rules(node: Inputs<'_>) -> String {
-    let Inputs { spec, masters, own, .. } = node;
+    let Inputs { spec, masters, own, facts, .. } = node;
     let role = own.role;
     let network = spec.network.range.to_string();
     let known = masters.last().map_or(0, |last| last.number).max(spec.cluster.masters);
     let possible = (1..=known).filter_map(|number| spec.node(Role::Master, number));
     let masters = possible.map(|master| master.address.to_string()).collect::<Vec<_>>().join(", ");
     let [quorum, election] = ENSEMBLE_PORTS;
-    let from_masters = match role {
-        Role::Master => vec![quorum, election, MARATHON_PORT, MARATHON_LIBPROCESS_PORT],
-        Role::Agent => vec![AGENT_PORT],
+    let (mut from_masters, mut from_network) = match role {
+        Role::Master => {
+            (vec![quorum, election, MARATHON_PORT], vec![TICKETS_PORT, ZOOKEEPER_PORT, MASTER_PORT])
+        }
+        Role::Agent => (vec![AGENT_PORT], Vec::new()),
     };
-    let from_network = match role {
-        Role::Master => vec![TICKETS_PORT, ZOOKEEPER_PORT, MASTER_PORT],
-        Role::Agent => Vec::new(),
-    };
+    match role {
+        Role::Master if spec.closes_mesos_ports(facts.protection.required) => {
+            from_masters.push(MARATHON_LIBPROCESS_PORT)
+        }
+        Role::Master => from_network.push(MARATHON_LIBPROCESS_PORT),
+        Role::Agent => {}
+    }
     let rule = |ports: Vec<u16>, from: &str| {
         let ports = ports.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         if ports.is_empty() {

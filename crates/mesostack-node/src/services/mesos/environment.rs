@@ -12,7 +12,7 @@ use crate::{
         zookeeper_servers::zookeeper_url,
     },
     files::{environment::environment_file, file::File, service::Inputs},
-    services::{authentication, containers, mesos_filter, proxy},
+    services::{authentication, containers, proxy},
 };
 
 /// Environment of the Mesos master. It advertises its guest address, so that its redirects work for frameworks inside the
@@ -76,7 +76,7 @@ pub(super) fn agent(Inputs { spec, masters, own, facts, .. }: Inputs<'_>) -> Fil
         variables.push(("MESOS_ATTRIBUTES", format!("{IMAGE_ATTRIBUTE}:{}", legal_attribute(template))));
     }
     variables.extend(authentication::of_agent(facts.protection));
-    if mesos_filter::is_part_of(facts.protection.required) {
+    if spec.closes_mesos_ports(facts.protection.required) {
         // After a restart, all executors pass the filter at once, and Mesos ends those that are late. Its default is 2 s.
         variables.push(("MESOS_EXECUTOR_REREGISTRATION_TIMEOUT", "5secs".to_owned()));
     } else {

@@ -4,17 +4,12 @@ pub(super) mod rules;
 
 use std::net::Ipv4Addr;
 
-use mesostack_config::{Measures, Role};
+use mesostack_config::Role;
 use serde::Serialize;
 
 use super::containers::bridge_module_line;
 use crate::{
-    data::{
-        paths::{OPERATOR_FILE, agent_work_directory},
-        ports::AGENT_PORT,
-        shell::Script,
-        unit::Unit,
-    },
+    data::{paths::agent_work_directory, ports::AGENT_PORT, shell::Script, unit::Unit},
     files::{
         file::File,
         programs::Program,
@@ -26,6 +21,8 @@ use crate::{
 const UNIT: &str = "mesostack-mesos-filter.service";
 /// The port to which the firewall redirects. It is below 1024, so that no task can take it.
 const PORT: u16 = 511;
+/// The user of the executors of pods.
+const POD_USER: &str = "mesostack-pods";
 const PROGRAM: Program = Program {
     name: "mesos_filter",
     folder: "/etc/mesostack/mesos-filter",
@@ -39,7 +36,7 @@ pub(super) const SERVICE: Service = Service {
     units: &[UNIT],
     role: Some(Role::Agent),
     files,
-    start: Start::BeforeDaemons(script),
+    start: Start::BeforeDaemons(|files| PROGRAM.script_if_present(files, SERVICE.name, &[UNIT])),
     ..Service::DEFAULTS
 };
 
@@ -51,15 +48,11 @@ struct Settings {
     agent_port: u16,
     work_directory: String,
     network_folders: [String; 2],
-}
-
-/// Returns true if these measures include the filter. Without `authentication`, a task can use Mesos' HTTP API instead of messages.
-pub(crate) fn is_part_of(measures: Measures) -> bool {
-    measures.firewall && measures.authentication
+    pod_user: &'static str,
 }
 
 fn files(Inputs { spec, own, facts, .. }: Inputs<'_>) -> Vec<File> {
-    if !is_part_of(facts.protection.required) {
+    if !spec.closes_mesos_ports(facts.protection.required) {
         return Vec::new();
     }
     let work_directory = agent_work_directory(spec, own);
@@ -73,30 +66,33 @@ fn files(Inputs { spec, own, facts, .. }: Inputs<'_>) -> Vec<File> {
         agent_port: AGENT_PORT,
         work_directory,
         network_folders,
+        pod_user: POD_USER,
     };
     let module = bridge_module_line(spec);
-    // An executor that has lost its connection comes back only when its agent has restarted.
+    // An executor that has lost its connection comes back only when its agent has restarted. At the first start since the boot,
+    // no executor has had a connection.
+    let agent = Unit::MesosAgent.name();
+    let restart =
+        format!("mkdir /run/{UNIT}.started 2>/dev/null || systemctl --no-block try-restart {agent}");
     let sections = format!(
-        "{module}Before={agent}\n\n[Service]\nType=notify\n{program}ExecStartPost=systemctl --no-block try-restart {agent}\n\
+        "{module}Before={agent}\n\n[Service]\nType=notify\nExecStartPre=systemd-sysusers --inline 'u {POD_USER}'\n\
+         {program}ExecStartPost=sh -c '{restart}'\n\
          TimeoutStartSec=10min\nRestart=always\nRestartSec=500ms\nLimitNOFILE=524288\nNoNewPrivileges=yes\n",
-        agent = Unit::MesosAgent.name(),
         program = PROGRAM.unit_lines("settings.json"),
     );
     [PROGRAM.files(&settings), vec![unit(UNIT, ABOUT, &sections)]].concat()
 }
 
-fn script(files: &[File]) -> Script {
-    if PROGRAM.is_in(files) {
-        return PROGRAM.script(SERVICE.name, &[UNIT]);
-    }
-    // A node loses the filter with its rules, before it loses its secrets. The user-data of other nodes has no room for this part.
-    if !files.iter().any(|file| file.path == OPERATOR_FILE) {
-        return Script::default();
-    }
-    let agent = Unit::MesosAgent.name();
-    Script::default()
-        .text(&format!("if [ -e /etc/systemd/system/{UNIT} ]; then\n"))
-        .command(["systemctl", "try-restart", agent])
-        .then(PROGRAM.removal_script(SERVICE.name, &[UNIT]))
-        .text("fi\n")
+/// Returns the part of the script in place of `mesos-containerizer` that gives a pod's executor its own user.
+pub(super) fn pod_script(packaged: &str) -> String {
+    let command = PROGRAM.command(&format!("settings.json {packaged} \"$@\""));
+    format!(
+        "case ${{MESOS_CONTAINERIZER_LAUNCH_INFO:-}} in *mesos-default-executor*) exec /usr/bin/env -C {} {command} ;; esac\n",
+        PROGRAM.folder
+    )
+}
+
+/// Part of the firewall's script that removes the filter once the rules no longer lead to it. The agent restarts afterwards.
+pub(super) fn removal_script(files: &[File]) -> Script {
+    if PROGRAM.is_in(files) { Script::default() } else { PROGRAM.removal_script(SERVICE.name, &[UNIT]) }
 }

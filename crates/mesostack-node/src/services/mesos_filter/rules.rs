@@ -2,19 +2,20 @@
 
 use std::ops::RangeInclusive;
 
-use super::{PORT, is_part_of};
+use super::PORT;
 use crate::{
-    data::ports::{AGENT_PORT, MASTER_PORT, executor_ports},
+    data::ports::{AGENT_PORT, MASTER_PORT, closed_executor_ports},
     files::service::Inputs,
     services::containers::BRIDGE,
 };
 
 /// Matches the first packet of a connection. Connections from before the rules stay as they are.
-const IS_FIRST: &str = "tcp flags & (syn | ack) == syn";
+pub(crate) const IS_FIRST: &str = "tcp flags & (syn | ack) == syn";
 
 /// Creates chains for the firewall's table. `masters` lists the addresses of the masters, with commas.
 pub(crate) fn chains(Inputs { spec, own, facts, .. }: Inputs<'_>, masters: &str) -> String {
-    if !is_part_of(facts.protection.required) {
+    let measures = facts.protection.required;
+    if !spec.closes_mesos_ports(measures) {
         return String::new();
     }
     let to_agent = format!("ip daddr {} tcp dport {AGENT_PORT} {IS_FIRST}", own.address);
@@ -23,7 +24,8 @@ pub(crate) fn chains(Inputs { spec, own, facts, .. }: Inputs<'_>, masters: &str)
     let bits = (0..u32::BITS).map(|position| 1_u32 << position);
     let copy = bits.map(|bit| format!("        meta skuid & {bit} != 0 ct mark set ct mark | {bit}\n"));
     let copy = copy.collect::<String>();
-    let of_executors = executor_ports(spec, own).map(chains_of_executors).unwrap_or_default();
+    let of_executors =
+        closed_executor_ports(spec, own, measures).map(chains_of_executors).unwrap_or_default();
     // The translations precede those of Docker and Mesos, so no mapped port can replace them.
     format!(
         "    chain user_to_filter {{

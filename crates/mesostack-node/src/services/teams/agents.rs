@@ -25,6 +25,7 @@ use crate::{
     services::{
         authentication::executors::LAUNCHER_DIRECTORY,
         containers::{BRIDGE, bridge_module_line},
+        mesos_filter::rules::IS_FIRST,
     },
 };
 
@@ -50,6 +51,7 @@ struct Settings<'a> {
     teams: &'a [Team],
     work_directory: String,
     packaged: String,
+    containerizer: String,
     masters: Vec<Ipv4Addr>,
     port: u16,
     agent: String,
@@ -67,6 +69,7 @@ pub(super) fn files(node: Inputs<'_>) -> Vec<File> {
         teams: &spec.teams,
         work_directory: agent_work_directory(spec, own),
         packaged: format!("{LAUNCHER_DIRECTORY}/packaged"),
+        containerizer: format!("{LAUNCHER_DIRECTORY}/containerizer"),
         masters: node.master_addresses(),
         port: TEAM_OUTPUT_PORT,
         agent: format!("{}:{AGENT_PORT}", own.address),
@@ -127,7 +130,7 @@ fn rules(spec: &Spec) -> String {
     let of_teams = format!("meta skuid {{ {ids} }}");
     let of_bridges = format!("iifname {{ \"docker0\", \"{BRIDGE}\" }}");
     let (first, last) = EPHEMERAL_PORTS.into_inner();
-    let refusal = format!("tcp dport {first}-{last} tcp flags & (syn | ack) == syn reject with tcp reset");
+    let refusal = format!("tcp dport {first}-{last} {IS_FIRST} reject with tcp reset");
     format!(
         "# Written by mesostack
 table {TABLE}

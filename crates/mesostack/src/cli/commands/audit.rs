@@ -99,7 +99,7 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
     let of_network = node::shared_network_audit_script(spec);
     let found = stream::iter(&endpoints)
         .map(|endpoint| async {
-            let of_mesos = node::mesos_ports_audit_script(&endpoint.node, &masters, wanted);
+            let of_mesos = node::mesos_ports_audit_script(spec, &endpoint.node, &masters);
             let script =
                 node::audit_script(&endpoint.node, &masters) + &of_network + &of_user_data + &of_mesos;
             (&endpoint.node, collect(&nodes, endpoint, script, deadline).await)
@@ -160,7 +160,7 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
             )
             .chain(facts.judge_keys(operators))
             .chain(facts.judge_user_data(protection))
-            .chain(facts.judge_mesos_ports(protection))
+            .chain(facts.judge_mesos_ports(spec, protection))
             .chain(node::judge_shared_network(&facts, spec, node.role));
         problems.extend(lacking.map(|problem| Weakness {
             place: node.name(),

@@ -1,0 +1,38 @@
+"""The start of a pod's executor as a user that no task has.
+
+Mesos would start the executor as the framework's user. Each task of that user could then end the pod, whatever user the pod's
+containers have, and could read the executor's token, which starts processes as root.
+"""
+
+import json
+import os
+from pathlib import Path
+from typing import Any
+
+from .settings import Settings
+
+_LAUNCH = "MESOS_CONTAINERIZER_LAUNCH_INFO"
+_EXECUTOR = "mesos-default-executor"
+
+
+def start_helper(settings: Settings, helper: Path, arguments: list[str]) -> None:
+    """Replaces this process by Mesos' own `mesos-containerizer`."""
+    launch = json.loads(os.environ[_LAUNCH])
+    if _is_of_executor(launch, (helper.parent / _EXECUTOR).resolve()):
+        os.environ[_LAUNCH] = json.dumps(_with_user(launch, settings.pod_user))
+    os.execv(helper, [helper, *arguments])
+
+
+def _is_of_executor(launch: Any, program: Path) -> bool:
+    """Returns true for the executor of a pod, unless it runs as root. A container of the pod can name the same program."""
+    command = launch["command"]
+    is_program = command.get("shell") is False and command["value"] == str(program)
+    is_outermost = Path(launch.get("working_directory", "/")).parent.name == "runs"
+    return is_program and is_outermost and launch.get("user", "root") != "root"
+
+
+def _with_user(launch: Any, user: str) -> Any:
+    """Lets the user make its links in the sandbox. The owner stays, since Mesos gives the pod's volumes to that owner."""
+    sandbox = Path(launch["working_directory"])
+    sandbox.chmod(0o770)
+    return launch | {"user": user, "supplementary_groups": [*launch.get("supplementary_groups", []), sandbox.stat().st_gid]}
