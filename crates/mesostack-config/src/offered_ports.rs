@@ -4,11 +4,22 @@ use std::ops::RangeInclusive;
 
 use serde_json::Value;
 
-use crate::{FlagValues, MesosValue, entries};
+use crate::{FlagValues, MesosValue, Node, Spec, entries};
+
+/// Ports of the executors. They are above the ports that Linux chooses by itself, so the firewall can close them, and leave the
+/// ports of Spark open.
+pub const EXECUTOR_PORTS: RangeInclusive<u16> = 63_000..=u16::MAX;
+
+impl Spec {
+    /// Returns true if an agent offers one of the [`EXECUTOR_PORTS`] to tasks, so that it cannot close them.
+    pub fn offers_executor_ports(&self, agent: &Node) -> bool {
+        self.agent_flags(agent).offers_any_of(&EXECUTOR_PORTS)
+    }
+}
 
 impl FlagValues {
     /// Returns true if these flags of an agent name one of the ports among its resources.
-    pub fn offers_any_of(&self, ports: &RangeInclusive<u16>) -> bool {
+    pub(crate) fn offers_any_of(&self, ports: &RangeInclusive<u16>) -> bool {
         let offered = port_ranges(self.text("resources").unwrap_or_default());
         offered
             .into_iter()

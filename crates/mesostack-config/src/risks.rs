@@ -18,10 +18,11 @@ pub enum Risk {
     DeployLoginsCanBecomeRoot,
     ReadOnlyLoginsSeeVariables,
     TasksCanCommandMesos,
+    TasksCanCommandExecutors,
 }
 
 impl Risk {
-    const ALL: [Self; 11] = [
+    const ALL: [Self; 12] = [
         Self::ApiWithoutTls,
         Self::NeighboursCanPoseAsNodes,
         Self::UnencryptedBackups,
@@ -33,6 +34,7 @@ impl Risk {
         Self::DeployLoginsCanBecomeRoot,
         Self::ReadOnlyLoginsSeeVariables,
         Self::TasksCanCommandMesos,
+        Self::TasksCanCommandExecutors,
     ];
 
     /// Returns the key in the section.
@@ -49,6 +51,7 @@ impl Risk {
             Self::DeployLoginsCanBecomeRoot => "deploy_logins_can_become_root",
             Self::ReadOnlyLoginsSeeVariables => "read_only_logins_see_variables",
             Self::TasksCanCommandMesos => "tasks_can_command_mesos",
+            Self::TasksCanCommandExecutors => "tasks_can_command_executors",
         }
     }
 

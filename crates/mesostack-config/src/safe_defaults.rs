@@ -53,6 +53,18 @@ impl SafeDefault {
         }
     }
 
+    /// Returns the line of `[risks]` with which a cluster loses this default, since the default keeps somebody out.
+    pub fn ending_risk(self) -> Option<Risk> {
+        match self {
+            Self::HiddenVariables => Some(Risk::ReadOnlyLoginsSeeVariables),
+            Self::ClosedMesosPorts => Some(Risk::TasksCanCommandMesos),
+            Self::UnprivilegedTasks
+            | Self::UnprivilegedNewApplications
+            | Self::ClosedRootDisks
+            | Self::ConfinedLogins => None,
+        }
+    }
+
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|default| default.name() == name)
     }
@@ -81,23 +93,27 @@ impl Spec {
     /// Returns true if read-only logins do not get the values of variables.
     pub fn hides_variables(&self) -> bool {
         self.safe_defaults.contains(&SafeDefault::HiddenVariables)
-            && !self.accepts(Risk::ReadOnlyLoginsSeeVariables)
     }
 
-    /// Returns true if agents with these measures should filter what tasks send to Mesos.
-    ///
-    /// Without `authentication`, a task could use Mesos' HTTP API in place of messages.
-    pub fn should_close_mesos_ports(&self, measures: Measures) -> bool {
-        measures.firewall && measures.authentication && !self.accepts(Risk::TasksCanCommandMesos)
+    /// Returns true if the file asks that the agents filter what tasks send to Mesos.
+    pub fn asks_for_closed_mesos_ports(&self) -> bool {
+        self.security.measures.can_close_mesos_ports() && !self.accepts(Risk::TasksCanCommandMesos)
     }
 
     /// Returns true if agents with these measures filter what tasks send to Mesos.
     pub fn closes_mesos_ports(&self, measures: Measures) -> bool {
-        self.should_close_mesos_ports(measures) && self.safe_defaults.contains(&SafeDefault::ClosedMesosPorts)
+        measures.can_close_mesos_ports() && self.safe_defaults.contains(&SafeDefault::ClosedMesosPorts)
     }
 
     /// Returns true if only the volumes of caches may be created on root disks.
     pub fn closes_root_disks(&self) -> bool {
         self.safe_defaults.contains(&SafeDefault::ClosedRootDisks) && !self.accepts(Risk::VolumesOnRootDisks)
+    }
+}
+
+impl Measures {
+    /// Returns true if a filter of messages is of use. Without `authentication`, a task could use Mesos' HTTP API in their place.
+    pub fn can_close_mesos_ports(self) -> bool {
+        self.firewall && self.authentication
     }
 }

@@ -17,8 +17,12 @@ use super::{
 const MAX_USERS: usize = 200;
 /// Ids that the file can name. The system's users and the login have lower ids, and Docker accepts no higher ids.
 const IDS: Range<u32> = 1_001..1 << 31;
-/// The id of `nobody`, and an id that systemd-sysusers refuses.
-const RESERVED_IDS: [u32; 2] = [65_534, 65_535];
+/// The user of the executors of pods, which no task may have.
+pub const POD_USER: &str = "mesostack-pods";
+/// The id of that user. Neither Debian nor systemd gives it to a user, and images have no reason to.
+pub const POD_USER_ID: u32 = 65_521;
+/// That id, the id of `nobody`, and an id that systemd-sysusers refuses.
+const RESERVED_IDS: [u32; 3] = [POD_USER_ID, 65_534, 65_535];
 /// Users of Debian, of Ubuntu and of the packages in an image. systemd-sysusers leaves an existing user as it is.
 pub(super) const SYSTEM_USERS: &str = "backup bin daemon dnsmasq games haproxy irc list lp mail man marathon mesos-master messagebus \
                             news nsd polkitd prometheus proxy sshd sync sys syslog systemd-network systemd-resolve \
@@ -45,9 +49,10 @@ pub(super) fn read(keys: &mut Section<'_, '_>) -> BTreeMap<String, u32> {
         ) {
             (Err(rule), ..) => rule.to_owned(),
             _ if matches!(name, "root" | "nobody") => "every agent has this user already".to_owned(),
+            _ if name == POD_USER => "the executors of pods have this user".to_owned(),
             (_, None, _) => {
                 format!(
-                    "an id after the colon is a number from {} to {}, except 65534 and 65535; the agents' own users have the lower ids",
+                    "an id after the colon is a number from {} to {}, except {POD_USER_ID}, 65534 and 65535; the agents' own users have the lower ids",
                     IDS.start,
                     IDS.end - 1
                 )
@@ -70,7 +75,7 @@ pub(super) fn read(keys: &mut Section<'_, '_>) -> BTreeMap<String, u32> {
 
 /// Returns true for a name that nodes have already, as a login, a user or a group.
 pub(super) fn is_name_on_nodes(spec: &Spec, name: &str) -> bool {
-    let known = [SYSTEM_USERS, SYSTEM_GROUPS, BASE_LOGINS, "root nobody"];
+    let known = [SYSTEM_USERS, SYSTEM_GROUPS, BASE_LOGINS, POD_USER, "root nobody"];
     name == spec.access.user || known.into_iter().any(|names| is_among(names, name))
 }
 

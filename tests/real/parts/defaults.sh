@@ -233,7 +233,6 @@ part_readme_cluster() {
     patience=600
     need "RELEASED names 0.1.8" test -n "${RELEASED:-}"
     start_zone --qemu
-    # On emulated processors, executors need the longest time that Mesos allows to come back after their agent's restart.
     keeps_volumes_of_released_cluster "${AGENTS:-3}" 'agent_offering = "t1.qemu"' '[tasks]' \
-        '[mesos.agent]' 'resources = { cpus = 2 }' 'executor_reregistration_timeout = "15secs"'
+        '[mesos.agent]' 'resources = { cpus = 2 }'
 }

@@ -105,6 +105,8 @@ deploy_victim_and_intruder() {
         "$1" apps deploy pair.json
 }
 
+audit_names_no_executor() { mesostack audit >audit.txt 2>&1 && says_not executors cat audit.txt; }
+
 write_file_for_intruder() {
     closes_mesos_ports=yes write_file 1 1 "${in_containers[@]}" '[tasks]' 'limits = false' 'docker = false' 'users = ["shop"]'
 }
@@ -137,7 +139,7 @@ part_mesos_ports() {
     check "an executor reports its task's end after a long silence" silent_executor_reports
     outlast_their_services
     check "the attempts are still refused" refuses_all intruder victim
-    check "audit" says_not executors mesostack audit
+    check "audit" audit_names_no_executor
     need "the rules are deleted" on_victims_agent nft flush chain inet mesostack users_to_mesos
     check "audit names the open ports" ends_with 3 "the messages of an agent" mesostack audit
     need "the rules are back" on_victims_agent systemctl restart mesostack-firewall
@@ -148,8 +150,12 @@ part_mesos_ports() {
     check "a task's attempt then does harm" does_harm victim end-task
     sed -i '/^tasks_can_command_mesos/d' mesostack.toml
     need "the victim runs again" within 180 has_victim_and_intruder victim
-    check "without that line, the filter is back" keeps_tasks_of_mesos mesostack apply --yes
-    check "audit names the executors from before" ends_with 0 executors mesostack audit
+    check "without that line, the choice is open" ends_with 1 "tasks_can_command_mesos = true" mesostack apply --yes
+    check "apply --secure keeps the tasks" keeps_tasks_of_mesos mesostack apply --secure --yes
+    need "the victim gets a new executor" mesostack apps restart /victim
+    check "audit names the pod's executor from before" ends_with 0 executors mesostack audit
+    need "the pod gets a new executor" mesostack apps restart /pair
+    check "audit names no executor" audit_names_no_executor
 }
 
 # Continues with a cluster whose agent-1 has Docker.

@@ -148,6 +148,8 @@ starts_teams() {
     check "the plan names an application that exceeds the limits" ends_with 2 '/shop/monitor exceeds the limits of /shop: `user`' mesostack plan
     check "and the volumes that are not counted" ends_with 2 "stay in Marathon's role: /shop/kept" mesostack plan
     need "apply fails no request" fails_no_request "apply with teams" guide team limits --replace shop.example.org shop.example
+    closes_mesos_ports=yes
+    sed -i '/^tasks_can_command_mesos/d' mesostack.toml
     need "apply --secure fails no request" fails_no_request "apply --secure" mesostack apply --secure --yes
     check "plan has no changes" ends_with 0 "no changes" mesostack plan
     check "Mesos has the quota" within 30 quota_is shop '.limit | .cpus == 2 and .mem == 1024 and .disk == 2000'

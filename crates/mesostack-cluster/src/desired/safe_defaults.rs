@@ -38,6 +38,13 @@ impl Desired {
             None => observed.record().safe_defaults.clone(),
         };
         defaults.extend(&self.changes.safe_defaults);
+        // A plan for some of the nodes can come from an outdated file.
+        let stays = |default: &SafeDefault| {
+            self.changes.only.is_some() && observed.record().safe_defaults.contains(default)
+        };
+        defaults.retain(|default| {
+            stays(default) || !default.ending_risk().is_some_and(|risk| self.spec.accepts(risk))
+        });
         self.spec.safe_defaults = defaults;
         self.spec.awaited_disks = self.awaited_disks(agents, observed);
     }

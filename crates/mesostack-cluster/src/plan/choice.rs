@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use mesostack_config::{Measures, Risk};
+use mesostack_config::{EXECUTOR_PORTS, Measures, Risk};
 use serde::{Serialize, Serializer};
 use serde_json::Value;
 
@@ -36,6 +36,8 @@ pub enum OpenChoice {
     WritableZooKeeper,
     /// Agents from before the filter between tasks and Mesos.
     OpenMesosPorts,
+    /// Agents that offer the ports of executors to tasks.
+    OfferedExecutorPorts,
     ReadableHostKeys {
         host_names: Vec<String>,
     },
@@ -77,6 +79,7 @@ impl OpenChoice {
             Self::TaskUsersWithSystemRights { .. } => Some(Risk::TaskUsersWithSystemRights),
             Self::WritableZooKeeper => Some(Risk::WritableZooKeeper),
             Self::OpenMesosPorts => Some(Risk::TasksCanCommandMesos),
+            Self::OfferedExecutorPorts => Some(Risk::TasksCanCommandExecutors),
             Self::ReadableHostKeys { .. } => Some(Risk::ReadableHostKeys),
         }
     }
@@ -114,6 +117,11 @@ impl OpenChoice {
             Self::OpenMesosPorts => {
                 "every task can send Mesos messages that start tasks as root, end other tasks or delete volumes".to_owned()
             }
+            Self::OfferedExecutorPorts => format!(
+                "an agent offers ports from {} on, so it cannot close these ports for its executors, and a task there can end each \
+                 other task",
+                EXECUTOR_PORTS.start()
+            ),
             Self::ReadableHostKeys { host_names } => format!(
                 "mesostack trusts the SSH host key that is in the user-data of {}, where tasks may have read that key",
                 join_first_few(host_names)
@@ -165,6 +173,9 @@ impl OpenChoice {
             Self::OpenMesosPorts => {
                 "run `mesostack apply --secure`, which restarts Mesos on the agents. Marathon's tasks keep running, and the tasks of \
                  frameworks without checkpointing end".to_owned()
+            }
+            Self::OfferedExecutorPorts => {
+                "write lower ports into the agents' `resources`, and give each existing agent a new machine".to_owned()
             }
             Self::ReadableHostKeys { .. } => {
                 format!("run `mesostack apply --secure`, which gives the nodes new keys. {OUTDATED_EXPORTS}")
@@ -233,6 +244,7 @@ impl OpenChoice {
     pub fn obstacle(&self) -> Obstacle {
         let path = match self {
             Self::ApiWithoutTls => "cloud",
+            Self::OfferedExecutorPorts => "mesos.agent",
             Self::ForgingNeighbours { .. } | Self::NamesFromRouter => "network.name",
             Self::NoKeyForBackups
             | Self::RemovedOperator

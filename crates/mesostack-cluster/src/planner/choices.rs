@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use mesostack_config::{Measures, Risk, SafeDefault, Spec};
+use mesostack_config::{Risk, SafeDefault, Spec};
 use mesostack_node::{
     has_role,
     volume_placement::{has_open_root_disks, has_own_plugins},
@@ -54,6 +54,7 @@ pub fn open_choices(desired: &Desired, observed: &Observed, local: LocalConditio
     if !names.is_empty() {
         choices.push(OpenChoice::TaskUsersWithSystemRights { names });
     }
+    choices.extend(of_executor_ports(&desired.spec));
     choices.extend(of_root_disks(&desired.spec));
     choices.extend(snapshot_policies::obstacle_to_default(desired, observed).map(OpenChoice::NoSnapshots));
     choices.retain(|choice| !is_accepted(choice, &desired.spec));
@@ -75,7 +76,7 @@ pub fn missing_safe_defaults(desired: &Desired, observed: &Observed) -> BTreeSet
     if has_open_root_disks(spec) && !has_own_plugins(spec) && !spec.accepts(Risk::VolumesOnRootDisks) {
         missing.insert(SafeDefault::ClosedRootDisks);
     }
-    if has_open_mesos_ports(spec, spec.security.measures) {
+    if has_open_mesos_ports(spec) {
         missing.insert(SafeDefault::ClosedMesosPorts);
     }
     let hidden = SafeDefault::HiddenVariables;
@@ -195,12 +196,18 @@ fn of_services(desired: &Desired, observed: &Observed) -> Option<OpenChoice> {
 
 /// Returns no choice while the nodes lack the filter's measures, or are to lose them: `of_services` has that choice.
 fn of_mesos_ports(spec: &Spec, observed: &Observed) -> Option<OpenChoice> {
-    let measures = [spec.security.measures, observed.protection().required];
-    measures.into_iter().all(|one| has_open_mesos_ports(spec, one)).then_some(OpenChoice::OpenMesosPorts)
+    let is_open = has_open_mesos_ports(spec) && observed.protection().required.can_close_mesos_ports();
+    is_open.then_some(OpenChoice::OpenMesosPorts)
 }
 
-fn has_open_mesos_ports(spec: &Spec, measures: Measures) -> bool {
-    spec.should_close_mesos_ports(measures) && !spec.closes_mesos_ports(measures)
+fn has_open_mesos_ports(spec: &Spec) -> bool {
+    spec.asks_for_closed_mesos_ports() && !spec.safe_defaults.contains(&SafeDefault::ClosedMesosPorts)
+}
+
+fn of_executor_ports(spec: &Spec) -> Option<OpenChoice> {
+    let is_open = spec.asks_for_closed_mesos_ports()
+        && spec.agents().iter().any(|agent| spec.offers_executor_ports(agent));
+    is_open.then_some(OpenChoice::OfferedExecutorPorts)
 }
 
 fn of_host_keys(desired: &Desired, observed: &Observed) -> Option<OpenChoice> {

@@ -107,7 +107,7 @@ fn obsolete_keys(comparison: Comparison<'_>) -> Vec<String> {
     if desired.spec.teams.is_empty() && desired.changes.only.is_none() {
         keys.push(TagKind::Teams.key());
     }
-    // An interrupted first `apply` can have recorded defaults that a restored cluster lacks.
+    // A line of `[risks]` can end a default, and an interrupted first `apply` can have recorded some that a restored cluster lacks.
     let unwanted = observed.record().safe_defaults.difference(&desired.spec.safe_defaults);
     keys.extend(unwanted.map(|default| TagKind::SafeDefault.key_for(default.name())));
     keys.extend(agent_groups::obsolete_tags(&machines.to_create));

@@ -214,7 +214,9 @@ class Owners(unittest.TestCase):
         self.assertTrue(is_true(Claim("marathon", "custom", ["custom"])))
         call = Claim("marathon", "pod", ["pod"], is_call=True)
         self.assertTrue(is_true(call))
-        self.assertTrue(is_true(call, sender=User(pwd.getpwnam("daemon").pw_uid)))
+        of_pods = User(pwd.getpwnam("daemon").pw_uid)
+        self.assertTrue(is_true(call, sender=of_pods))
+        self.assertFalse(is_true(Claim("marathon", "custom", ["custom"]), sender=of_pods))
 
     def launched(self, launch: Any) -> Any:
         """Returns the description of a launch that Mesos' helper gets."""
@@ -234,6 +236,7 @@ class Owners(unittest.TestCase):
         self.assertEqual(sandbox.stat().st_mode & 0o777, 0o770)
         for change in (
             {"user": "root"},
+            {"rootfs": "/image"},
             {"working_directory": f"{sandbox}/containers/of-task"},
             {"command": command | {"shell": True}},
             {"command": command | {"value": "/tmp/mesos-default-executor"}},

@@ -26,7 +26,11 @@ wait
 
 # The kernel shortens the names of processes to 15 letters.
 mapfile -t executors < <(grep -lsxE 'mesos-executor|mesos-docker-ex' "$PROCESSES"/[0-9]*/comm | sed 's/comm$/environ/')
-echo "executors-at-any-port $(grep -lsxz LIBPROCESS_PORT=0 /dev/null "${executors[@]}" | wc -l)"
+mapfile -t of_pods < <(grep -lsx mesos-default-e "$PROCESSES"/[0-9]*/comm | sed 's/comm$/status/')
+echo "earlier-executors $({
+    [ "$HAS_CLOSED_PORTS" = false ] || grep -lsxz LIBPROCESS_PORT=0 /dev/null "${executors[@]}"
+    grep -hs '^Uid:' /dev/null "${of_pods[@]}" | cut -f 2 | grep -vxE "0|$POD_USER_ID"
+} | wc -l)"
 ports=$(grep -hsxzE 'LIBPROCESS_PORT=[1-9][0-9]*' /dev/null "${executors[@]}" | tr '\0' '\n' | sed 's/.*=//' | head -n 10)
 for port in $ports; do
     # shellcheck disable=SC2016 # the inner shell expands them

@@ -1,6 +1,6 @@
 //! The check that tasks cannot command Mesos, its executors or Marathon.
 
-use mesostack_config::{Node, Role, Spec};
+use mesostack_config::{Node, POD_USER_ID, Role, Spec};
 
 use super::facts::{APPLY, AuditFacts, AuditProblem, AuditRemark, SECURE};
 use crate::{
@@ -16,13 +16,15 @@ const REFUSED: &str = "403";
 
 /// Returns the part of the audit's script for an agent. It follows the part for the user-data.
 pub fn mesos_ports_audit_script(spec: &Spec, node: &Node, masters: &[Node]) -> String {
-    if node.role != Role::Agent || !spec.should_close_mesos_ports(spec.security.measures) {
+    if node.role != Role::Agent || !spec.asks_for_closed_mesos_ports() {
         return String::new();
     }
     Script::default()
         .variable("MASTER", masters.first().map(|master| master.address.to_string()).unwrap_or_default())
         .variable("MASTER_PORT", MASTER_PORT)
         .variable("DRIVER_PORT", MARATHON_LIBPROCESS_PORT)
+        .variable("POD_USER_ID", POD_USER_ID)
+        .variable("HAS_CLOSED_PORTS", !spec.offers_executor_ports(node))
         .text(include_str!("audit-mesos-ports.sh"))
         .into_text()
 }
@@ -49,13 +51,12 @@ impl AuditFacts {
         failed.map(|(_, message)| AuditProblem { message: message.to_owned(), cure }).collect()
     }
 
-    /// Says that executors listen at ports which the firewall does not know. Only a new task gets another port.
+    /// Says that executors have a port or a user from before the filter. Only a new task gets a new executor.
     pub fn remark_on_executors(&self) -> Option<AuditRemark> {
-        let count = self.get("executors-at-any-port").parse::<u32>().ok()?;
+        let count = self.get("earlier-executors").parse::<u32>().ok()?;
         (count > 0).then(|| AuditRemark {
             message: "tasks outside of teams can command the executors of some running tasks".to_owned(),
-            next_step: "after `mesostack apply --secure`, run `mesostack apps restart` for each application. The agents' `resources` \
-                        must offer none of the executors' ports, which docs/reference/protection.md lists",
+            next_step: "after `mesostack apply --secure`, run `mesostack apps restart` for each application and pod",
         })
     }
 }
@@ -89,9 +90,6 @@ mod tests {
     #[test]
     fn executors_from_before_the_filter_are_named() {
         let remark = |facts| AuditFacts::parse(facts).remark_on_executors().is_some();
-        assert_eq!(
-            ["", "executors-at-any-port 0", "executors-at-any-port 2"].map(remark),
-            [false, false, true]
-        );
+        assert_eq!(["", "earlier-executors 0", "earlier-executors 2"].map(remark), [false, false, true]);
     }
 }

@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use mesostack_config::{Measures, Node, Spec};
+use mesostack_config::{EXECUTOR_PORTS, Measures, Node, Spec};
 
 /// SSH port of every node.
 pub const SSH_PORT: u16 = 22;
@@ -31,18 +31,13 @@ pub(crate) const GATEWAY_METRICS_PORT: u16 = 18404;
 /// Port of Prometheus' node exporter.
 pub(crate) const NODE_METRICS_PORT: u16 = 9100;
 
-/// Ports of the executors. They are above the ports that Linux chooses by itself, so the firewall can close them, and leave the
-/// ports of Spark open.
-const EXECUTOR_PORTS: RangeInclusive<u16> = 63_000..=u16::MAX;
-
 /// Returns the ports of the executors if an agent with these measures closes them. It cannot if it offers one of them to tasks.
 pub(crate) fn closed_executor_ports(
     spec: &Spec,
     agent: &Node,
     measures: Measures,
 ) -> Option<RangeInclusive<u16>> {
-    let are_closed =
-        spec.closes_mesos_ports(measures) && !spec.agent_flags(agent).offers_any_of(&EXECUTOR_PORTS);
+    let are_closed = spec.closes_mesos_ports(measures) && !spec.offers_executor_ports(agent);
     are_closed.then_some(EXECUTOR_PORTS)
 }
 

@@ -9,8 +9,12 @@ use crate::protection::Protection;
 #[test]
 fn daemons_of_existing_nodes_restart_only_on_purpose() {
     let all = "logs.syslog = 'tcp://192.0.2.5:514'\n[tasks]";
-    let clusters =
-        [("open", "", Protection::none()), ("protected", all, Protection::of_new_cluster(Measures::ALL))];
+    let protected = Protection::of_new_cluster(Measures::ALL);
+    let clusters = [
+        ("open", "", Protection::none()),
+        ("protected", all, protected),
+        ("teams", "[tasks]\n[teams.shop]", protected),
+    ];
     let mut page = String::new();
     for (name, sections, protection) in clusters {
         let text = format!("cloud.zone = 'z'\naccess.allow = ['198.18.0.1']\n{sections}");

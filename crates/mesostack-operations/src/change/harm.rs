@@ -94,7 +94,7 @@ impl Harms {
         }
     }
 
-    /// Adds the harm that only the nodes know.
+    /// Adds the harm of the settings that nodes get.
     pub(super) async fn add_applied_settings(
         &mut self,
         operation: &Operation<'_>,
@@ -112,6 +112,13 @@ impl Harms {
         };
         for text in looser {
             self.add(Harm::WiderAccess, format!("~ {text}"));
+        }
+        let with_defaults = desired.clone().with_safe_defaults(observed);
+        let ended = observed.record().safe_defaults.difference(&with_defaults.spec().safe_defaults);
+        for risk in
+            ended.filter_map(|default| default.ending_risk()).filter(|risk| desired.spec().accepts(*risk))
+        {
+            self.add(Harm::WiderAccess, format!("+ {}", risk.path()));
         }
         if !desired.spec().masters().iter().any(|master| desired.changes().include(master)) {
             return Ok(());

@@ -151,7 +151,9 @@ pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option
         };
         let overview = overview(current, goal, closes_zookeeper, new_keys, &safe_defaults);
         if operation.command.is_dry_run() {
-            show_effects(operation, &planned, current, goal, overview.as_deref())?;
+            let restarts =
+                current.next(goal).is_some() || safe_defaults.iter().copied().any(restarts_services);
+            show_effects(operation, &planned, goal, restarts, overview.as_deref())?;
         }
         let Some(question) = question(&planned, overview) else {
             return Ok(Proposal::Done(Protected::Unchanged));
@@ -313,13 +315,14 @@ pub(crate) async fn change_state(
 fn show_effects(
     operation: &Operation<'_>,
     planned: &Planned,
-    current: Protection,
     goal: Goal,
+    restarts: bool,
     overview: Option<&str>,
 ) -> Result<()> {
+    let current = planned.observed.protection();
     let plan = planned.plan();
     let fields = json!({
-        "cluster": plan.cluster(), "measures": goal.measures.names(), "restarts": current.next(goal).is_some(),
+        "cluster": plan.cluster(), "measures": goal.measures.names(), "restarts": restarts,
         "new_passwords": goal.generation != current.generation, "plan": plan,
     });
     let overview = overview.unwrap_or("The services are protected as the file says.");
@@ -362,6 +365,11 @@ fn overview(
     let texts = overview_of_states(current, goal).into_iter().chain(of_zookeeper).chain(of_keys);
     let of_defaults = safe_defaults.iter().map(|default| effect_of(*default).to_owned());
     texts.chain(of_defaults).reduce(|first, second| format!("{first} {second}"))
+}
+
+/// Returns false for the one default that is only a record. The gateways tell `apps` about the user of new applications.
+fn restarts_services(default: SafeDefault) -> bool {
+    default != SafeDefault::ConfinedLogins
 }
 
 fn effect_of(default: SafeDefault) -> &'static str {

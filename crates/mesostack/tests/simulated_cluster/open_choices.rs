@@ -231,6 +231,44 @@ async fn agents_of_an_older_cluster_get_the_filter_only_on_request() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn only_apply_ends_the_filter_and_only_secure_brings_it_back() {
+    let file = file(3, 1);
+    let cluster = TestCluster::running(&file).await;
+    let outdated = accepting(&file, "tasks_can_command_mesos");
+    let command = TestCommand::of(&cluster);
+    let addition = LoginChange::Add("ann".parse().unwrap(), LoginKind::Full);
+    let refusal =
+        Box::pin(change_logins(&command.operation(&cluster, cluster.client(), &outdated), &addition)).await;
+    assert!(refusal.unwrap_err().to_string().contains("+ risks.tasks_can_command_mesos"));
+    assert!(cluster.plan_of_apply(&file).await.to_string().ends_with("no changes"));
+
+    assert_eq!(cluster.open_after_apply(&outdated).await.unwrap(), []);
+    assert_eq!(cluster.open_after_apply(&file).await.unwrap(), [OpenChoice::OpenMesosPorts]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_killed_addition_of_the_filter_continues() {
+    let file = file(1, 2);
+    let prepared = TestCluster::running(&file).await;
+    prepared.open_after_apply(&accepting(&file, "tasks_can_command_mesos")).await.unwrap();
+    let run = async |cluster: &TestCluster, client| {
+        cluster.protect(&TestCommand::of(cluster), client, &file, Change::ToFile).await;
+    };
+    let finish = async |cluster: &TestCluster, at: &str| {
+        run(cluster, cluster.client()).await;
+        assert!(cluster.plan_of_apply(&file).await.to_string().ends_with("no changes"), "{at}");
+    };
+    kill_operation("apply --secure with the filter", &prepared, 20, &run, finish).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn offered_ports_of_executors_need_their_line() {
+    let cluster = TestCluster::for_operations(stock_settings()).await;
+    let file = |masters, agents| file(masters, agents) + "[mesos.agent]\nresources = 'ports:[20000-63000]'\n";
+    cluster.assert_needs_line(file, "tasks_can_command_executors", OpenChoice::OfferedExecutorPorts).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_older_cluster_gets_the_filter_with_its_first_protection() {
     let cluster = TestCluster::running(&(file(1, 1) + OPEN)).await;
     cluster.forget_defaults([SafeDefault::ClosedMesosPorts]).await;

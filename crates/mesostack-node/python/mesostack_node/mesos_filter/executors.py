@@ -41,7 +41,9 @@ def is_true(claim: Claim, sender: Sender, settings: Settings) -> bool:
     try:
         sandbox = (work / "slaves" / records.readlink().name / run).resolve(strict=True)
         owners = {User(sandbox.stat().st_uid), *_containers(sandbox.name, settings)}
-        if sender not in owners and sender != User(pwd.getpwnam(settings.pod_user).pw_uid):
+        if claim.is_call:
+            owners.add(User(pwd.getpwnam(settings.pod_user).pw_uid))
+        if sender not in owners:
             return False
         if not (records / "frameworks" / claim.framework).exists():
             return True

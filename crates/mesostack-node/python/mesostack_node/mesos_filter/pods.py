@@ -27,7 +27,7 @@ def _is_of_executor(launch: Any, program: Path) -> bool:
     """Returns true for the executor of a pod, unless it runs as root. A container of the pod can name the same program."""
     command = launch["command"]
     is_program = command.get("shell") is False and command["value"] == str(program)
-    is_outermost = Path(launch.get("working_directory", "/")).parent.name == "runs"
+    is_outermost = "rootfs" not in launch and Path(launch.get("working_directory", "/")).parent.name == "runs"
     return is_program and is_outermost and launch.get("user", "root") != "root"
 
 

@@ -77,8 +77,8 @@ pub(super) fn agent(Inputs { spec, masters, own, facts, .. }: Inputs<'_>) -> Fil
     }
     variables.extend(authentication::of_agent(facts.protection));
     if spec.closes_mesos_ports(facts.protection.required) {
-        // After a restart, all executors pass the filter at once, and Mesos ends those that are late. Its default is 2 s.
-        variables.push(("MESOS_EXECUTOR_REREGISTRATION_TIMEOUT", "5secs".to_owned()));
+        // After a restart, all executors pass the filter at once, and Mesos ends those that are late. It allows no longer time.
+        variables.push(("MESOS_EXECUTOR_REREGISTRATION_TIMEOUT", "15secs".to_owned()));
     } else {
         variables.extend(sender_check(spec));
     }

@@ -4,7 +4,7 @@ pub(super) mod rules;
 
 use std::net::Ipv4Addr;
 
-use mesostack_config::Role;
+use mesostack_config::{POD_USER, POD_USER_ID, Role};
 use serde::Serialize;
 
 use super::containers::bridge_module_line;
@@ -21,8 +21,6 @@ use crate::{
 const UNIT: &str = "mesostack-mesos-filter.service";
 /// The port to which the firewall redirects. It is below 1024, so that no task can take it.
 const PORT: u16 = 511;
-/// The user of the executors of pods.
-const POD_USER: &str = "mesostack-pods";
 const PROGRAM: Program = Program {
     name: "mesos_filter",
     folder: "/etc/mesostack/mesos-filter",
@@ -75,7 +73,7 @@ fn files(Inputs { spec, own, facts, .. }: Inputs<'_>) -> Vec<File> {
     let restart =
         format!("mkdir /run/{UNIT}.started 2>/dev/null || systemctl --no-block try-restart {agent}");
     let sections = format!(
-        "{module}Before={agent}\n\n[Service]\nType=notify\nExecStartPre=systemd-sysusers --inline 'u {POD_USER}'\n\
+        "{module}Before={agent}\n\n[Service]\nType=notify\nExecStartPre=systemd-sysusers --inline 'u {POD_USER} {POD_USER_ID}'\n\
          {program}ExecStartPost=sh -c '{restart}'\n\
          TimeoutStartSec=10min\nRestart=always\nRestartSec=500ms\nLimitNOFILE=524288\nNoNewPrivileges=yes\n",
         program = PROGRAM.unit_lines("settings.json"),
@@ -92,7 +90,14 @@ pub(super) fn pod_script(packaged: &str) -> String {
     )
 }
 
-/// Part of the firewall's script that removes the filter once the rules no longer lead to it. The agent restarts afterwards.
+/// Part of the firewall's script that removes the filter once the rules no longer lead to it.
+///
+/// The executors have lost their connections with the rules, so the agent restarts at once: a later part of the script can fail.
 pub(super) fn removal_script(files: &[File]) -> Script {
-    if PROGRAM.is_in(files) { Script::default() } else { PROGRAM.removal_script(SERVICE.name, &[UNIT]) }
+    if PROGRAM.is_in(files) {
+        return Script::default();
+    }
+    let restart =
+        format!("[ ! -e /etc/systemd/system/{UNIT} ] || control try-restart {}\n", Unit::MesosAgent.name());
+    Script::default().text(&restart).then(PROGRAM.removal_script(SERVICE.name, &[UNIT]))
 }
