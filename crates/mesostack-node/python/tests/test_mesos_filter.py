@@ -73,6 +73,10 @@ def passes(of: Peer, path: str, body: bytes = b"", header: str = f"Libprocess-Fr
     return True
 
 
+def with_pause(time: str) -> dict[str, Any]:
+    return {"environment": {"variables": [{"name": "MESOS_SUBSCRIPTION_BACKOFF_MAX", "value": time}]}}
+
+
 class ToAgent(unittest.TestCase):
     def test_an_executor_sends_its_four_messages(self) -> None:
         bodies = {
@@ -231,11 +235,12 @@ class Owners(unittest.TestCase):
     def test_only_the_executor_of_a_pod_gets_the_user_for_pods(self) -> None:
         sandbox = self.add_run("slaves", "marathon", "pod")
         command = {"shell": False, "value": str(self.work / "mesos-default-executor")}
-        launch = {"command": command, "user": "nobody", "working_directory": str(sandbox)}
-        self.assertEqual(self.launched(launch), launch | {"user": "daemon", "supplementary_groups": [sandbox.stat().st_gid]})
+        launch = {"command": command, "user": "nobody", "working_directory": str(sandbox), **with_pause("15secs")}
+        of_pods = {"user": "daemon", "supplementary_groups": [sandbox.stat().st_gid]}
+        self.assertEqual(self.launched(launch), launch | with_pause("2secs") | of_pods)
+        self.assertEqual(self.launched(launch | {"user": "root"}), launch | with_pause("2secs") | {"user": "root"})
         self.assertEqual(sandbox.stat().st_mode & 0o777, 0o770)
         for change in (
-            {"user": "root"},
             {"rootfs": "/image"},
             {"working_directory": f"{sandbox}/containers/of-task"},
             {"command": command | {"shell": True}},

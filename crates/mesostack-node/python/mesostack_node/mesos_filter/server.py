@@ -17,13 +17,22 @@ from .settings import Settings
 # The limit keeps one user from taking all files of the process. An executor has one or two connections.
 _MAX_CONNECTIONS_OF_SENDER = 4096
 _CONNECT_SECONDS = 30
+_REFUSAL_SECONDS = 0.5
 _BACKLOG = 4096
 # Linux forgets the redirection of a connection without packets, by default after five days. An executor can be silent for longer.
 _KEEPALIVE_SECONDS = 60
 
 
 async def serve(settings: Settings) -> None:
-    accept = partial(_accept, settings, Counter[Sender]())
+    open_by = Counter[Sender]()
+    # The event loop does not keep a task alive whose sender has closed its connection.
+    running = set[asyncio.Task[None]]()
+
+    def accept(reader: StreamReader, writer: StreamWriter) -> None:
+        task = asyncio.create_task(_accept(settings, open_by, reader, writer))
+        running.add(task)
+        task.add_done_callback(running.discard)
+
     server = await asyncio.start_server(accept, "0.0.0.0", settings.port, backlog=_BACKLOG)
     systemd.notify()
     await server.serve_forever()
@@ -34,7 +43,8 @@ async def _accept(settings: Settings, open_by: Counter[Sender], reader: StreamRe
         own, other = writer.get_extra_info("sockname"), writer.get_extra_info("peername")
         connection = writer.get_extra_info("socket")
         connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, _KEEPALIVE_SECONDS)
+        for pause in (socket.TCP_KEEPIDLE, socket.TCP_KEEPINTVL):
+            connection.setsockopt(socket.IPPROTO_TCP, pause, _KEEPALIVE_SECONDS)
         target = senders.target_of(connection)
         if target == own or other is None:
             return
@@ -45,6 +55,9 @@ async def _accept(settings: Settings, open_by: Counter[Sender], reader: StreamRe
         open_by[sender] += 1
         try:
             await relay(reader, writer, target, peer_of(sender, target, settings))
+        except ConnectionRefusedError:
+            # A pod's executor takes this connection for a success, and would make the next one without a pause.
+            await asyncio.sleep(_REFUSAL_SECONDS)
         finally:
             open_by[sender] -= 1
 

@@ -40,7 +40,7 @@ pub(super) const SERVICE: Service = Service {
     files: |inputs| [files(inputs), user_data_access::files(inputs)].concat(),
     start: Start::BeforeDaemons(|files| {
         if files.iter().any(|file| file.path == RULES_PATH) {
-            script().then(user_data_access::script(files)).then(mesos_filter::removal_script(files))
+            mesos_filter::around_rules(files, script()).then(user_data_access::script(files))
         } else {
             Script::default()
         }

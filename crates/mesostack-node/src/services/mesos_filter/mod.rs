@@ -90,14 +90,18 @@ pub(super) fn pod_script(packaged: &str) -> String {
     )
 }
 
-/// Part of the firewall's script that removes the filter once the rules no longer lead to it.
+/// Returns the part of the script that applies the firewall's `rules`. It removes the filter from a node whose files lack it.
 ///
-/// The executors have lost their connections with the rules, so the agent restarts at once: a later part of the script can fail.
-pub(super) fn removal_script(files: &[File]) -> Script {
+/// Without the rules, no executor would learn that its connection has ended. So the filter stops first. The agent then restarts
+/// at once, since a later part of the script can fail.
+pub(super) fn around_rules(files: &[File], rules: Script) -> Script {
     if PROGRAM.is_in(files) {
-        return Script::default();
+        return rules;
     }
-    let restart =
-        format!("[ ! -e /etc/systemd/system/{UNIT} ] || control try-restart {}\n", Unit::MesosAgent.name());
-    Script::default().text(&restart).then(PROGRAM.removal_script(SERVICE.name, &[UNIT]))
+    let with_filter = |command: String| format!("[ ! -e /etc/systemd/system/{UNIT} ] || control {command}\n");
+    Script::default()
+        .text(&with_filter(format!("stop {UNIT}")))
+        .then(rules)
+        .text(&with_filter(format!("try-restart {}", Unit::MesosAgent.name())))
+        .then(PROGRAM.removal_script(SERVICE.name, &[UNIT]))
 }
