@@ -15,7 +15,7 @@ pub use self::sandboxes::AgentTask;
 use self::sandboxes::TaskReply;
 pub use self::usage::ExecutorUsage;
 use crate::http::{Answer, Daemon};
-use crate::{Address, BasicCredentials, Connect, Error, Metrics, Service};
+use crate::{Address, BasicCredentials, Connect, Error, Metrics, Service, Stream};
 
 /// A client for one Mesos agent.
 #[derive(Debug, Clone)]
@@ -23,6 +23,8 @@ pub struct Agent {
     daemon: Daemon,
     /// Start of every path; empty without a proxy.
     base_path: String,
+    /// The page that reads the files of sandboxes.
+    files_page: &'static str,
 }
 
 /// An executor on an agent. A task with a command has one of its own, with the task's id.
@@ -39,13 +41,23 @@ pub struct Executor {
 impl Agent {
     /// Creates a client for the agent at `address` (port 5051 by default).
     pub fn new(connect: Arc<dyn Connect>, address: Address) -> Self {
-        Self { daemon: Daemon::new(Service::Agent, connect, address), base_path: String::new() }
+        Self {
+            daemon: Daemon::new(Service::Agent, connect, address),
+            base_path: String::new(),
+            files_page: "/files/read",
+        }
     }
 
     /// Puts `path` before every path, for an agent behind a proxy.
     #[must_use]
     pub fn with_base_path(self, path: String) -> Self {
         Self { base_path: path, ..self }
+    }
+
+    /// Reads files at a page that a proxy adds, and that answers like `/files/read`.
+    #[must_use]
+    pub fn with_files_page(self, path: &'static str) -> Self {
+        Self { files_page: path, ..self }
     }
 
     /// Sends `credentials` with each request.
@@ -100,6 +112,33 @@ impl Agent {
         self.get(path, deadline).await?.json()
     }
 
+    /// Sends JSON to a page that a proxy adds, and returns the JSON of the reply.
+    ///
+    /// # Errors
+    /// The same as [`Master::metrics`](crate::Master::metrics).
+    pub async fn post_to_page<T: serde::de::DeserializeOwned>(
+        &self,
+        path: &str,
+        body: &serde_json::Value,
+        deadline: Instant,
+    ) -> Result<T, Error> {
+        let answer = self.daemon.post(&format!("{}{path}", self.base_path), body, "", deadline).await?;
+        if answer.status.is_success() { answer.decode() } else { Err(answer.explained()) }
+    }
+
+    /// Returns a connection that a page of a proxy has switched to `protocol`.
+    ///
+    /// # Errors
+    /// The same as [`Master::metrics`](crate::Master::metrics).
+    pub async fn upgrade(
+        &self,
+        path: &str,
+        protocol: &str,
+        deadline: Instant,
+    ) -> Result<Box<dyn Stream>, Error> {
+        self.daemon.upgrade(&format!("{}{path}", self.base_path), protocol, deadline).await
+    }
+
     /// Returns the executors of all frameworks. Those that have ended come first, the oldest first.
     ///
     /// # Errors
@@ -120,6 +159,10 @@ impl Agent {
     /// The same as [`Master::metrics`](crate::Master::metrics). The status is 404 if there is no such file.
     pub async fn read_file(&self, path: &str, deadline: Instant) -> Result<String, Error> {
         Ok(String::from_utf8_lossy(&self.read_part(path, 0, Self::MAX_READ, deadline).await?).into_owned())
+    }
+
+    fn file_query(&self, path: &str) -> String {
+        format!("{}?path={}", self.files_page, utf8_percent_encode(path, NON_ALPHANUMERIC))
     }
 
     async fn get(&self, path: &str, deadline: Instant) -> Result<Answer, Error> {
@@ -162,8 +205,4 @@ impl ExecutorReply {
     fn executor(self, is_running: bool) -> Executor {
         Executor { id: self.id, directory: self.directory, is_running }
     }
-}
-
-fn file_query(path: &str) -> String {
-    format!("/files/read?path={}", utf8_percent_encode(path, NON_ALPHANUMERIC))
 }

@@ -6,15 +6,16 @@ use std::sync::Arc;
 
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Bytes;
-use hyper::header::{ACCEPT, AUTHORIZATION, CONNECTION, CONTENT_TYPE, FROM, HOST};
+use hyper::header::{ACCEPT, AUTHORIZATION, CONNECTION, CONTENT_TYPE, FROM, HOST, UPGRADE};
 use hyper::http::request::Builder;
+use hyper::upgrade::OnUpgrade;
 use hyper::{HeaderMap, Request, StatusCode};
 use hyper_util::rt::TokioIo;
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, timeout_at};
 
 use crate::error::excerpt;
-use crate::{Address, BasicCredentials, Connect, Error, Peer, Service};
+use crate::{Address, BasicCredentials, Connect, Error, Peer, Service, Stream};
 
 /// Maximum size of a reply. The state of 10,000 agents has about 20 MB.
 const LARGEST_REPLY: usize = 64 << 20;
@@ -43,6 +44,8 @@ pub(crate) struct Answer {
     pub(crate) status: StatusCode,
     pub(crate) headers: HeaderMap,
     pub(crate) body: Bytes,
+    /// The connection, if the daemon has switched it to another protocol.
+    upgrade: Option<OnUpgrade>,
 }
 
 impl Daemon {
@@ -103,6 +106,22 @@ impl Daemon {
         self.ask(Request::delete(path), Bytes::new(), format!("DELETE {path}"), deadline).await
     }
 
+    /// Sends `GET path`, and returns the connection once the daemon has switched it to `protocol`.
+    pub(crate) async fn upgrade(
+        &self,
+        path: &str,
+        protocol: &str,
+        deadline: Instant,
+    ) -> Result<Box<dyn Stream>, Error> {
+        let request = Request::get(path).header(UPGRADE, protocol);
+        // The path can have a ticket.
+        let question = format!("the request for a connection with {protocol}");
+        let mut answer = self.ask(request, Bytes::new(), question.clone(), deadline).await?;
+        let Some(upgrade) = answer.upgrade.take() else { return Err(answer.explained()) };
+        let upgraded = upgrade.await.map_err(|error| self.broken(&question, error))?;
+        Ok(Box::new(TokioIo::new(upgraded)))
+    }
+
     async fn ask(
         &self,
         request: Builder,
@@ -123,6 +142,7 @@ impl Daemon {
         body: Bytes,
         question: &str,
     ) -> Result<Answer, Error> {
+        let upgrades = request.headers_ref().is_some_and(|headers| headers.contains_key(UPGRADE));
         let request = self
             .connect
             .sender()
@@ -130,7 +150,7 @@ impl Daemon {
             .fold(request, |request, name| request.header(FROM, name))
             .header(HOST, self.peer.address.to_string())
             .header(ACCEPT, "application/json, text/plain;q=0.5, */*;q=0.1")
-            .header(CONNECTION, "close")
+            .header(CONNECTION, if upgrades { "upgrade" } else { "close" })
             .body(Full::new(body))
             .map_err(|error| self.broken(question, error))?;
         if let Some(own) = &self.credentials {
@@ -168,7 +188,7 @@ impl Daemon {
             async {
                 let response =
                     sender.send_request(request).await.map_err(|error| self.broken(question, error))?;
-                let (head, body) = response.into_parts();
+                let (mut head, body) = response.into_parts();
                 let body = Limited::new(body, LARGEST_REPLY).collect().await.map_err(|source| {
                     Error::Broken { peer: self.peer.clone(), question: question.to_owned(), source }
                 })?;
@@ -177,17 +197,25 @@ impl Daemon {
                     question: question.to_owned(),
                     user: credentials.map(|credentials| credentials.user.clone()),
                     status: head.status,
+                    upgrade: head.extensions.remove(),
                     headers: head.headers,
                     body: body.to_bytes(),
                 })
             };
         // The connection makes progress only while it is polled. When it ends first (`Connection: close`), the rest
         // of the reply is already buffered. Its error, if any, reaches the exchange.
+        let connection = connection.with_upgrades();
         tokio::pin!(exchange, connection);
         let mut connected = true;
         loop {
             tokio::select! {
-                answer = &mut exchange => return answer,
+                answer = &mut exchange => {
+                    // The connection hands itself over, without a further byte of the daemon.
+                    if connected && answer.as_ref().is_ok_and(|answer| answer.upgrade.is_some()) {
+                        let _ = connection.await;
+                    }
+                    return answer;
+                }
                 _ = &mut connection, if connected => connected = false,
             }
         }
@@ -233,6 +261,12 @@ impl Answer {
             }
             _ => excerpt(&self.body),
         };
+        Error::Status { peer: self.peer, question: self.question, status: self.status.as_u16(), text }
+    }
+
+    /// Creates the error for an unexpected status of a page that explains its refusals.
+    pub(crate) fn explained(self) -> Error {
+        let text = excerpt(&self.body);
         Error::Status { peer: self.peer, question: self.question, status: self.status.as_u16(), text }
     }
 

@@ -21,6 +21,7 @@ mod images;
 mod job;
 mod logs;
 mod planned;
+mod ports;
 mod refusal;
 mod requests;
 mod rotated_output;
@@ -28,9 +29,11 @@ mod schedules;
 #[cfg(test)]
 #[path = "../../mesostack-node/src/scripted_http.rs"]
 mod scripted_http;
+mod session;
 mod shell_command;
 mod tasks;
 mod teams;
+mod traffic;
 mod undo;
 mod usage;
 pub mod verify;
@@ -48,8 +51,11 @@ pub use self::{
     job::{Job, JobOutput, JobState, plan_job},
     logs::{FollowedReaders, Line, LogReader, Stream},
     planned::{Action, Change, PlannedCalls},
+    ports::TaskPort,
     refusal::Refusal,
     schedules::{Activity, refuse_schedule},
+    session::{SessionTerminal, TaskSession, Ticket},
     tasks::Task,
+    traffic::Traffic,
     usage::TaskUsage,
 };

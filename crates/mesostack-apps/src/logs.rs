@@ -104,7 +104,9 @@ impl LogReader {
     /// The agent does not answer. A file that does not exist has no lines.
     pub async fn read(&mut self, client: &Client, is_last: bool) -> Result<(Vec<Line>, bool), Error> {
         let path = format!("{}/{}", self.task.on_agent.directory, self.stream.name());
-        let files = FilesOnAgent { agent: client.gateway.agent(self.task.address), path };
+        let agent = client.gateway.agent(self.task.address);
+        let agent = if self.task.is_only_on_disk { agent.with_files_page("/output") } else { agent };
+        let files = FilesOnAgent { agent, path };
         let last = self.last;
         let hides_mesos = !self.with_mesos && self.stream == Stream::Stderr;
         let shows = move |text: &str| !hides_mesos || level_of_mesos(text) != Some('I');

@@ -55,6 +55,7 @@ impl Client {
         if let Some(conflict) = planned.conflicts.iter().find(|one| !(force && one.yields_to_force)) {
             return Err(Refusal::new(&conflict.id, &one_line(&conflict.reason)).into());
         }
+        self.check_room_for_new_tasks(planned).await?;
         self.check_agents(planned).await?;
         self.ids_to_force(planned, force).await.map(drop)
     }

@@ -150,7 +150,13 @@ impl Task {
             directory: task.sandbox,
             docker_container: None,
         };
-        Some(Self { name: run.name()?.to_owned(), host: task.host, address: task.address, on_agent })
+        Some(Self {
+            name: run.name()?.to_owned(),
+            host: task.host,
+            address: task.address,
+            on_agent,
+            is_only_on_disk: false,
+        })
     }
 }
 

@@ -8,6 +8,7 @@ use mesostack_config::lengthened;
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::schedules::is_schedule;
 use miette::Result;
+use serde::Deserialize;
 use tokio::time::{Duration, Instant};
 
 use super::{Client, client::soon};
@@ -29,6 +30,8 @@ pub struct Task {
     pub host: String,
     pub(super) address: Ipv4Addr,
     pub on_agent: AgentTask,
+    /// True if the Mesos agent does not know the task, so that only the teams' service reads its output.
+    pub is_only_on_disk: bool,
 }
 
 impl Client {
@@ -79,6 +82,7 @@ impl Client {
                     host: agent.hostname.clone(),
                     address,
                     on_agent,
+                    is_only_on_disk: false,
                 })
             };
             Ok(tasks.into_iter().filter_map(own).collect::<Vec<_>>())
@@ -101,6 +105,46 @@ impl Client {
         }
         tasks.sort_by(|one, other| one.on_agent.changed_at.total_cmp(&other.on_agent.changed_at));
         Ok((tasks, silent))
+    }
+
+    /// Lists the tasks whose sandboxes are on the agents' disks, the latest output last. Only a cluster with teams has that list.
+    ///
+    /// An agent with a new machine keeps its data disk, and knows none of the earlier tasks.
+    ///
+    /// # Errors
+    /// No master leads.
+    pub async fn tasks_on_disks(&self, of: &RunSpec) -> Result<Vec<Task>> {
+        #[derive(Deserialize)]
+        struct Sandbox {
+            id: String,
+            directory: String,
+            changed_at: f64,
+        }
+        if !self.teams().await?.have(&of.id) {
+            return Ok(Vec::new());
+        }
+        let path = format!("/sandboxes?of={}", of.id.trim_start_matches('/').replace('/', "_"));
+        let ask = async |agent: RegisteredAgent| {
+            let address = connected_address(&agent)?;
+            let deadline = Instant::now() + lengthened(AGENT_TIMEOUT);
+            let sandboxes: Vec<Sandbox> = self.gateway.agent(address).page(&path, deadline).await.ok()?;
+            let task = |Sandbox { id, directory, changed_at }| {
+                let name = short_name(&of.id, &id)?;
+                let state = "TASK_UNKNOWN".to_owned();
+                let on_agent =
+                    AgentTask { id, state, is_active: false, changed_at, directory, docker_container: None };
+                Some(Task { name, host: agent.hostname.clone(), address, on_agent, is_only_on_disk: true })
+            };
+            Some(sandboxes.into_iter().filter_map(task).collect::<Vec<_>>())
+        };
+        let answers = stream::iter(self.agents().await?)
+            .map(ask)
+            .buffer_unordered(MAX_AGENTS)
+            .collect::<Vec<_>>()
+            .await;
+        let mut tasks = answers.into_iter().flatten().flatten().collect::<Vec<_>>();
+        tasks.sort_by(|one, other| one.on_agent.changed_at.total_cmp(&other.on_agent.changed_at));
+        Ok(tasks)
     }
 
     /// Finds the last failed task of an application, if its agent has the sandbox and does not list the task.
@@ -133,7 +177,13 @@ impl Client {
             .await
             .ok()?;
         let name = short_name(&of.id, &failed.task.id)?;
-        Some(Task { name, host: agent.hostname.clone(), address, on_agent: failed.task })
+        Some(Task {
+            name,
+            host: agent.hostname.clone(),
+            address,
+            on_agent: failed.task,
+            is_only_on_disk: false,
+        })
     }
 }
 

@@ -5,13 +5,14 @@
 
 use std::collections::BTreeMap;
 
+use mesos::DefinitionKind;
 use mesostack_messages::ErrorContext;
 use mesostack_node::{PageError, read_page, teams::TEAMS_PATH};
 use miette::Result;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{Client, Definition, Refusal, client::soon};
+use super::{Change, Client, Definition, PlannedCalls, Refusal, client::soon};
 
 /// The teams that a login can deploy to.
 #[derive(Default, Deserialize)]
@@ -32,11 +33,74 @@ impl Teams {
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Judgement {
-    Completed { definitions: Vec<Value>, privileged: BTreeMap<String, String> },
-    Refused { id: String, field: String, problem: String, advice: String },
+    Completed {
+        definitions: Vec<Value>,
+        privileged: BTreeMap<String, String>,
+    },
+    Refused(Excess),
+    /// The new tasks of an entry with `replaces_tasks` would wait for ever.
+    LacksRoom(Excess),
+}
+
+#[derive(Deserialize)]
+struct Excess {
+    id: String,
+    field: String,
+    problem: String,
+    advice: String,
+}
+
+impl Excess {
+    fn refusal(self) -> Refusal {
+        Refusal::of_gateway(self.id, self.field, &self.problem, &self.advice)
+    }
 }
 
 impl Client {
+    /// Returns true if this client has the login of a team.
+    ///
+    /// # Errors
+    /// The gateway does not answer.
+    pub async fn is_of_team(&self) -> Result<bool> {
+        Ok(self.teams().await?.is_confined)
+    }
+
+    /// Checks that the share of a team's login has room for the new tasks that replace old ones.
+    pub(super) async fn check_room_for_new_tasks(&self, planned: &PlannedCalls) -> Result<()> {
+        // An operator's client has masters.
+        if !self.masters.is_empty()
+            || !planned.changes.iter().any(Change::restarts_tasks)
+            || !self.is_of_team().await?
+        {
+            return Ok(());
+        }
+        let stored = self.stored().await?;
+        let entry = |change: &Change| {
+            let kind = if change.kind == DefinitionKind::Pod.name() {
+                DefinitionKind::Pod
+            } else {
+                DefinitionKind::App
+            };
+            // The plan of a restart has no definitions.
+            let definition = planned.after.get(kind, &change.id).or(stored.get(kind, &change.id))?;
+            Some(
+                json!({ "kind": change.kind, "definition": definition, "replaces_tasks": change.restarts_tasks() }),
+            )
+        };
+        let changes =
+            planned.changes.iter().filter(|one| one.has_effect() && !one.is_removal() && !one.is_of_group());
+        match self.judge(&changes.filter_map(entry).collect()).await? {
+            Judgement::LacksRoom(excess) => Err(excess.refusal().into()),
+            // The plan has judged all else, in the form that the gateway will get.
+            Judgement::Completed { .. } | Judgement::Refused(_) => Ok(()),
+        }
+    }
+
+    async fn judge(&self, entries: &Value) -> Result<Judgement> {
+        let judgement = self.gateway.marathon.post_to_page(TEAMS_PATH, entries, soon()).await;
+        judgement.context("could not let the gateway check the definitions")
+    }
+
     pub(super) async fn teams(&self) -> Result<Teams> {
         match read_page(&self.gateway.marathon, TEAMS_PATH, soon()).await {
             Err(PageError::OutdatedNodes) => Ok(Teams::default()),
@@ -71,17 +135,14 @@ impl Client {
         }
         let entries =
             of_teams.iter().map(|one| json!({ "kind": one.kind.name(), "definition": one.json })).collect();
-        let judgement = self.gateway.marathon.post_to_page(TEAMS_PATH, &entries, soon()).await;
-        match judgement.context("could not let the gateway check the definitions")? {
+        match self.judge(&entries).await? {
             Judgement::Completed { definitions: completed, privileged } => {
                 for (definition, json) in of_teams.iter_mut().zip(completed) {
                     definition.json = json;
                 }
                 Ok(privileged)
             }
-            Judgement::Refused { id, field, problem, advice } => {
-                Err(Refusal::of_gateway(id, field, &problem, &advice).into())
-            }
+            Judgement::Refused(excess) | Judgement::LacksRoom(excess) => Err(excess.refusal().into()),
         }
     }
 }

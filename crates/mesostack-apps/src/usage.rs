@@ -15,7 +15,7 @@ use super::{
 };
 
 /// Time between the two measurements of an agent.
-const INTERVAL: Duration = Duration::from_secs(2);
+pub(super) const INTERVAL: Duration = Duration::from_secs(2);
 /// Largest number of agents that are measured at the same time.
 const MAX_AGENTS: usize = 200;
 

@@ -60,6 +60,11 @@ fn text(cluster: &str, rules: impl IntoIterator<Item = Rule>) -> String {
     text
 }
 
+/// Gives the result of an expression the label `team`, which is the top-level group of the id in another label.
+fn with_team(label: &str, expression: &str) -> String {
+    format!(r#"label_replace({expression}, "team", "$1", "{label}", "/([^/]+)/.*")"#)
+}
+
 fn warning(name: &'static str, lasts: &'static str, expression: &str, summary: &str) -> Rule {
     Rule { name, severity: "warning", lasts, expression: expression.to_owned(), summary: summary.to_owned() }
 }
@@ -127,14 +132,17 @@ fn rules(masters: u16, agents: u16) -> Vec<Rule> {
         warning(
             "MarathonInstancesMissing",
             "5m",
-            "max by (application) (marathon_missing_instances{CLUSTER})",
+            &with_team("application", "max by (application) (marathon_missing_instances{CLUSTER})"),
             "{{ $labels.application }} lacks {{ $value }} healthy instances",
         ),
         // Each master reports all schedules, and a master that reaches no leader keeps its last values.
         warning(
             "ScheduledRunFailed",
             "0m",
-            "max by (schedule) (mesostack_schedule_failing{CLUSTER} and on (node) time() - mesostack_schedules_checked_timestamp_seconds{CLUSTER} < 300) == 1",
+            &with_team(
+                "schedule",
+                "max by (schedule) (mesostack_schedule_failing{CLUSTER} and on (node) time() - mesostack_schedules_checked_timestamp_seconds{CLUSTER} < 300) == 1",
+            ),
             "a run of {{ $labels.schedule }} has failed, was missed, or is overdue",
         ),
         warning(
@@ -285,12 +293,12 @@ fn ingress_rules(masters: u16) -> [Rule; 9] {
         ),
         of_cluster(
             "IngressRouteWithoutTasks",
-            "max by (application) (mesostack_ingress_tasks{CLUSTER}) == 0",
+            &with_team("application", "max by (application) (mesostack_ingress_tasks{CLUSTER}) == 0"),
             "{{ $labels.application }} has a route and no healthy task",
         ),
         of_cluster(
             "IngressRequestsFail",
-            &format!("{} / {} > 0.05", responses("5xx"), responses(".xx")),
+            &with_team("application", &format!("{} / {} > 0.05", responses("5xx"), responses(".xx"))),
             "{{ $value | humanizePercentage }} of the requests to {{ $labels.application }} fail",
         ),
     ]

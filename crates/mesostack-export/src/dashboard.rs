@@ -123,6 +123,33 @@ const GRAPHS: &[Panel] = &[
         unit: "ms",
         queries: &[("mesos_registrar_state_store_ms_p99{CLUSTER}", "99 %, {{node}}")],
     },
+    Panel {
+        title: "Requests to applications",
+        unit: "reqps",
+        queries: &[(
+            "sum by (application) (rate(mesostack_ingress_responses_total{CLUSTER}[5m]))",
+            "{{application}}",
+        )],
+    },
+    Panel {
+        title: "Errors of applications",
+        unit: "reqps",
+        queries: &[
+            (
+                "sum by (application) (rate(mesostack_ingress_responses_total{CLUSTER,code=\"5xx\"}[5m]))",
+                "{{application}} 5xx",
+            ),
+            (
+                "sum by (application) (rate(mesostack_ingress_connection_errors_total{CLUSTER}[5m])) > 0",
+                "{{application}} failed connections",
+            ),
+        ],
+    },
+    Panel {
+        title: "Connections to applications",
+        unit: "none",
+        queries: &[("sum by (application) (mesostack_ingress_connections{CLUSTER})", "{{application}}")],
+    },
     Panel { title: "Load of nodes", unit: "none", queries: &[("node_load1{CLUSTER}", "{{node}}")] },
     Panel {
         title: "Memory of nodes in use",

@@ -65,4 +65,4 @@ pub use passphrase::ask_passphrase;
 pub use reach::{Wait, wait_until_reachable, wait_until_reachable_through};
 pub use session::{Session, Target};
 pub use stream::Stream;
-pub use terminal::{Attachment, TerminalSize};
+pub use terminal::{Attachment, StandardStreams, TerminalSize, with_standard_streams};

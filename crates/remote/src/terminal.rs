@@ -158,7 +158,7 @@ impl Session {
     /// # }
     /// ```
     pub async fn interactive(&self, command: Option<&str>, deadline: Instant) -> Result<ExitStatus, Error> {
-        self.with_standard_streams(command, command.is_none(), deadline).await
+        self.attach_standard_streams(command, command.is_none(), deadline).await
     }
 
     /// Runs a command like [`interactive`](Self::interactive), and gives it a terminal if this process reads from one.
@@ -166,61 +166,75 @@ impl Session {
     /// # Errors
     /// The same as [`interactive`](Self::interactive).
     pub async fn on_terminal(&self, command: &str, deadline: Instant) -> Result<ExitStatus, Error> {
-        self.with_standard_streams(Some(command), true, deadline).await
+        self.attach_standard_streams(Some(command), true, deadline).await
     }
 
-    async fn with_standard_streams(
+    async fn attach_standard_streams(
         &self,
         command: Option<&str>,
         wants_terminal: bool,
         deadline: Instant,
     ) -> Result<ExitStatus, Error> {
-        let local = |source| Error::Terminal { source };
-        let (announce, resizes) = mpsc::channel(4);
-        let command = command.map(str::to_owned);
-        if !wants_terminal || !termios::isatty(io::stdin()) {
-            drop(announce);
-            let attachment = Attachment { command, terminal: None };
-            return self
-                .attach(
-                    &attachment,
-                    piped_stdin(),
-                    unbuffered(io::stdout()).map_err(local)?,
-                    unbuffered(io::stderr()).map_err(local)?,
-                    resizes,
-                    deadline,
-                )
-                .await;
-        }
-        let keyboard = Keyboard::open().map_err(local)?;
-        let kind = std::env::var("TERM").unwrap_or_else(|_| "xterm".to_owned());
-        let attachment = Attachment { command, terminal: Some((kind, terminal_size().map_err(local)?)) };
-        let mut resized = signal(SignalKind::window_change()).map_err(local)?;
-        let mut ended = signal(SignalKind::terminate()).map_err(local)?;
-        let mut hung_up = signal(SignalKind::hangup()).map_err(local)?;
-        let sizes = async {
-            while resized.recv().await.is_some() {
-                if let Ok(size) = terminal_size() {
-                    let _ = announce.send(size).await;
-                }
+        let attached = with_standard_streams(wants_terminal, |streams| async move {
+            let StandardStreams { terminal, input, output, errors, resizes } = streams;
+            let attachment = Attachment { command: command.map(str::to_owned), terminal };
+            self.attach(&attachment, input, output, errors, resizes, deadline).await
+        });
+        attached.await.map_err(|source| Error::Terminal { source })?
+    }
+}
+
+/// The standard streams of this process, for a remote command.
+#[expect(missing_debug_implementations, reason = "the input is a trait object")]
+pub struct StandardStreams {
+    /// Type and size of the terminal, if the streams are those of a terminal in raw mode.
+    pub terminal: Option<(String, TerminalSize)>,
+    /// Standard input.
+    pub input: Box<dyn AsyncRead + Unpin + Send>,
+    /// Standard output, without a buffer.
+    pub output: tokio::fs::File,
+    /// Standard error, without a buffer.
+    pub errors: tokio::fs::File,
+    /// New sizes of the terminal.
+    pub resizes: mpsc::Receiver<TerminalSize>,
+}
+
+/// Lends the standard streams to a remote command. If it `wants_terminal` and this process reads from one, that terminal is in raw
+/// mode meanwhile.
+///
+/// # Errors
+/// The local terminal cannot be used, or a signal has ended the command on a terminal.
+pub async fn with_standard_streams<F: Future>(
+    wants_terminal: bool,
+    attach: impl FnOnce(StandardStreams) -> F,
+) -> io::Result<F::Output> {
+    let (announce, resizes) = mpsc::channel(4);
+    let (output, errors) = (unbuffered(io::stdout())?, unbuffered(io::stderr())?);
+    if !wants_terminal || !termios::isatty(io::stdin()) {
+        drop(announce);
+        let input = Box::new(piped_stdin());
+        return Ok(attach(StandardStreams { terminal: None, input, output, errors, resizes }).await);
+    }
+    let input = Box::new(Keyboard::open()?);
+    let kind = std::env::var("TERM").unwrap_or_else(|_| "xterm".to_owned());
+    let terminal = Some((kind, terminal_size()?));
+    let mut resized = signal(SignalKind::window_change())?;
+    let mut ended = signal(SignalKind::terminate())?;
+    let mut hung_up = signal(SignalKind::hangup())?;
+    let sizes = async {
+        while resized.recv().await.is_some() {
+            if let Ok(size) = terminal_size() {
+                let _ = announce.send(size).await;
             }
-            std::future::pending::<Infallible>().await
-        };
-        let _raw = RawMode::enter().map_err(local)?;
-        let shell = self.attach(
-            &attachment,
-            keyboard,
-            unbuffered(io::stdout()).map_err(local)?,
-            unbuffered(io::stderr()).map_err(local)?,
-            resizes,
-            deadline,
-        );
-        tokio::select! {
-            status = shell => status,
-            never = sizes => match never {},
-            _ = ended.recv() => Err(local(io::ErrorKind::Interrupted.into())),
-            _ = hung_up.recv() => Err(local(io::ErrorKind::Interrupted.into())),
         }
+        std::future::pending::<Infallible>().await
+    };
+    let _raw = RawMode::enter()?;
+    tokio::select! {
+        status = attach(StandardStreams { terminal, input, output, errors, resizes }) => Ok(status),
+        never = sizes => match never {},
+        _ = ended.recv() => Err(io::ErrorKind::Interrupted.into()),
+        _ = hung_up.recv() => Err(io::ErrorKind::Interrupted.into()),
     }
 }
 

@@ -6,7 +6,7 @@ use serde::Deserialize;
 use serde::de::{Deserializer, Visitor};
 use tokio::time::Instant;
 
-use super::{Agent, ExecutorReply, StateReply, file_query};
+use super::{Agent, ExecutorReply, StateReply};
 use crate::Error;
 
 /// A task that runs on an agent, or whose sandbox the agent still has.
@@ -43,7 +43,7 @@ impl Agent {
     /// # Errors
     /// The same as [`Agent::read_file`].
     pub async fn file_size(&self, path: &str, deadline: Instant) -> Result<u64, Error> {
-        let answer = self.get(&format!("{}&offset=-1", file_query(path)), deadline).await?;
+        let answer = self.get(&format!("{}&offset=-1", self.file_query(path)), deadline).await?;
         Ok(answer.json::<PartReply>()?.offset)
     }
 
@@ -59,7 +59,7 @@ impl Agent {
         deadline: Instant,
     ) -> Result<Vec<u8>, Error> {
         let answer =
-            self.get(&format!("{}&offset={offset}&length={length}", file_query(path)), deadline).await?;
+            self.get(&format!("{}&offset={offset}&length={length}", self.file_query(path)), deadline).await?;
         Ok(answer.json::<PartReply>()?.data)
     }
 }

@@ -8,6 +8,7 @@ import os
 import signal
 import sys
 import warnings  # noqa: F401 - os.execvpe imports it, and the container has no Python
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -26,7 +27,7 @@ PROGRAMS_OF_MESOS = {
 PR_SET_NO_NEW_PRIVS = 38
 
 
-def first_process(task: str) -> Path:
+def first_process(task: str, can_be: Callable[[Path], bool] = Path.exists) -> Path | None:
     """Finds the task's oldest process. A program can overwrite its variables, so those of its parents count too."""
     marked, found = set[str](), []
     for process in Path("/proc").glob("[0-9]*"):
@@ -39,15 +40,29 @@ def first_process(task: str) -> Path:
     for _, number, parent, is_marked, is_mesos in sorted(found):
         if is_marked or parent in marked:
             marked.add(str(number))
-            if not is_mesos:
-                return Path("/proc", str(number))
-    sys.exit("the task has no process: it has not started yet, or has just ended")
+            process = Path("/proc", str(number))
+            if not is_mesos and can_be(process):
+                return process
+    return None
+
+
+def status_of(process: Path) -> dict[str, list[str]]:
+    lines = (process / "status").read_bytes().decode(errors="replace").split("\n")
+    return {name: values for name, *values in map(str.split, filter(None, lines))}
+
+
+def variables_of(process: Path) -> list[bytes]:
+    return (process / "environ").read_bytes().split(b"\0")
 
 
 def main(task: str, *command: str) -> None:
-    process = first_process(task)
-    status = {line.split()[0]: line.split()[1:] for line in (process / "status").read_text().splitlines()}
-    pairs = (entry.partition(b"=") for entry in (process / "environ").read_bytes().split(b"\0"))
+    process = first_process(task) or sys.exit("the task has no process: it has not started yet, or has just ended")
+    enter(process, status_of(process), variables_of(process), command)
+
+
+def enter(process: Path, status: dict[str, list[str]], entries: list[bytes], command: Sequence[str]) -> None:
+    """Runs the command with the user of this status, and with these entries as its variables. Ends with its exit status."""
+    pairs = (entry.partition(b"=") for entry in entries)
     variables = {b"TERM": os.environb.get(b"TERM", b"dumb")} | {name: value for name, sign, value in pairs if name and sign}
     for line in (process / "cgroup").read_text().splitlines():
         _, controllers, path = line.split(":", 2)

@@ -22,7 +22,9 @@ class FirstProcess(unittest.TestCase):
                 until("the program runs", (folder / "started").exists)
                 if removes_parent:
                     (folder / parent).unlink()
-                return (first_process(task) / "exe").readlink().name
+                found = first_process(task)
+                assert found
+                return (found / "exe").readlink().name
 
     def test_a_program_can_have_mesos_in_its_name(self) -> None:
         for program in ("server", "mesos-dns", "mesos-execute", "spark-mesos-dispatcher", "mesos-executor-monitor"):

@@ -14,7 +14,7 @@ pub const MASTER_PORT: u16 = 5050;
 pub const AGENT_PORT: u16 = 5051;
 /// Port of the agents' service `launches`.
 pub const LAUNCHES_PORT: u16 = 5052;
-/// Port at which agents serve the output of the teams' tasks. It is below 1024, so that no task can take it.
+/// Port at which agents serve the output and the sessions of the teams' tasks. It is below 1024, so that no task can take it.
 pub(crate) const TEAM_OUTPUT_PORT: u16 = 510;
 /// Port at which masters grant the tickets of jobs. No master runs an agent, and no `ingress.ports` can have this port.
 pub(crate) const TICKETS_PORT: u16 = AGENT_PORT;

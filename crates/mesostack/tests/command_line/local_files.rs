@@ -73,7 +73,7 @@ fn a_login_needs_no_file_and_names_the_part_that_it_lacks() {
         ("MESOSTACK_PASSWORD", "s3cret"),
     ];
     assert!(apps(&[], &login[..2]).contains("MESOSTACK_PASSWORD is not set"));
-    assert!(apps(&["exec", "web"], &login).contains("needs SSH"));
+    assert!(apps(&["exec", "web"], &login).contains("could not use Marathon at 127.90.99.1 as ci"));
     assert!(apps(&["show", "web", "--login-file", "none"], &login).contains("the login file none"));
     fs::write(folder.path().join("mesostack.toml"), "cloud.zone = 'z'\naccess.allow = ['192.0.2.1']")
         .unwrap();

@@ -1,4 +1,4 @@
-"""The command line: python3 -m confinement SETTINGS serve | launch ARGUMENT… | enter USER SANDBOX LAUNCH | fetch"""
+"""The command line: python3 -m confinement SETTINGS serve | launch ARGUMENT… | enter USER SANDBOX LAUNCH | fetch | session"""
 
 import json
 import sys
@@ -23,11 +23,14 @@ elif command == "fetch":
     from . import fetch
 
     sys.exit(fetch.run(settings))
+elif command == "session":
+    from . import sessions
+
+    sessions.enter()
 else:
     from threading import Thread
 
-    from . import disk, output
+    from . import disk, server
 
-    server = output.server(settings)
-    Thread(target=server.serve_forever, daemon=True).start()
+    Thread(target=server.create(settings, settings_file).serve_forever, daemon=True).start()
     disk.watch(settings)

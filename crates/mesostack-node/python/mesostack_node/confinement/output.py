@@ -1,4 +1,4 @@
-"""The page `/output`, which answers like Mesos' `/files/read`. The gateway has checked that the path is the team's."""
+"""The output of tasks, from all sandboxes on the disk. `answer` is like Mesos' `/files/read`."""
 
 import json
 import os
@@ -6,29 +6,29 @@ import re
 from contextlib import suppress
 from http import HTTPStatus
 from pathlib import Path
-from urllib.parse import parse_qsl, urlsplit
 
-from .. import http_server
 from . import sandbox_files
-from .settings import Settings
 
 _PATH = r"(?:/.*)?/(frameworks/[\w-]+/executors/\w[\w.-]*/runs/[\w-]+)/((?:tasks/\w[\w.-]*/)?std(?:out|err)(?:\.1|\.offsets)?)"
 # The most that Mesos sends at once.
 _MAX_LENGTH = 65536
+_MAX_SANDBOXES = 100
 
 
-def server(settings: Settings, address: str = "") -> http_server.Server:
-    class Handler(http_server.Handler):
-        def do_GET(self) -> None:
-            status, body = answer(Path(settings.work_directory), dict(parse_qsl(urlsplit(self.path).query)))
-            self.send_response_only(status)
-            self.send_body(body, {"Content-Type": "application/json"})
-
-    class Server(http_server.Server):
-        request_queue_size = 64
-        clients = settings.masters
-
-    return Server((address, settings.port), Handler)
+def sandboxes(work: Path, application: str) -> list[dict[str, object]]:
+    """Lists the newest tasks whose ids begin with an application's, also those from earlier machines of this agent."""
+    if not re.fullmatch(r"[a-z0-9][a-z0-9_.-]*", application):
+        return []
+    executors = "slaves/*/frameworks/*/executors"
+    of_applications = [(run.parents[1].name, run) for run in work.glob(f"{executors}/{application}.*/runs/*-*")]
+    of_pods = [(task.name, task) for task in work.glob(f"{executors}/instance-{application}.*/runs/*-*/tasks/*")]
+    found = {}
+    for task, folder in of_applications + of_pods:
+        with suppress(OSError):
+            changed_at = max((folder / name).lstat().st_mtime for name in ("stdout", "stderr"))
+            found[task] = (changed_at, task, "/" + "/".join(folder.relative_to(work).parts[2:]))
+    newest = sorted(found.values())[-_MAX_SANDBOXES:]
+    return [{"id": task, "directory": folder, "changed_at": changed_at} for changed_at, task, folder in newest]
 
 
 def answer(work: Path, query: dict[str, str]) -> tuple[HTTPStatus, bytes]:

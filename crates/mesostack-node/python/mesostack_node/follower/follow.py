@@ -106,7 +106,7 @@ class Follower:
         self._first_read_at: float | None = None
 
     def run(self) -> None:
-        status_server.start(self._settings, self._metrics, self._state)
+        status_server.start(self._settings, self._metrics, self._state, self._requests)
         while True:
             # The unit has a longer time, which is for the start of Python.
             systemd.notify(seconds=90)
@@ -182,13 +182,18 @@ class Follower:
             logging.info("%s %s", activity, f"fails, and is tried again: {problem}" if problem else "works")
         self._problems[activity] = problem
 
-    def _metrics(self) -> str:
-        statistics = None
+    def _statistics(self) -> str | None:
         with suppress(OSError):
-            statistics = self._haproxy.ask("show stat -1 2 -1")
+            return self._haproxy.ask("show stat -1 2 -1")
+        return None
+
+    def _requests(self) -> str:
+        return json.dumps(report.requests(self._statistics(), self._settings.address))
+
+    def _metrics(self) -> str:
         refusing = _words_of_watch(self._settings.refusing_file)
         behind = time.monotonic() - self._reader.answered_at
-        of_routes = report.metrics(statistics, behind, self._unreachable_routes, "ingress" not in refusing)
+        of_routes = report.metrics(self._statistics(), behind, self._unreachable_routes, "ingress" not in refusing)
         return of_routes + report.certificate_metrics(tls.document(self._settings))
 
     def _state(self) -> str:

@@ -52,11 +52,28 @@ def _application(entry: Entry, name: str | None) -> Json:
     }
 
 
+def _rows_of_routes(statistics: str | None) -> list[dict[str, str]]:
+    return [row for row in csv.DictReader((statistics or "").splitlines()) if ":" in row["# pxname"]]
+
+
+def requests(statistics: str | None, master: str) -> list[Json]:
+    """Lists the requests and the errors of each route, or for TCP the connections and the failed ones. A reload resets them."""
+    return [
+        {
+            "id": "/" + row["# pxname"].split(":")[0].replace("_", "/"),
+            "counter": f"{master} {row['# pxname']}",
+            "requests": int(row["stot"]),
+            "errors": int(row["hrsp_5xx"] or row["econ"]),
+        }
+        for row in _rows_of_routes(statistics)
+    ]
+
+
 def metrics(statistics: str | None, seconds_behind: float, unreachable_routes: int, is_accepting: bool) -> str:
     """Formats metrics for Prometheus. `statistics` are HAProxy's of its backends, if it answers."""
     lines = [f"up {int(statistics is not None)}", f"seconds_without_marathon {seconds_behind:.0f}"]
     lines += [f"unreachable_routes {unreachable_routes}", f"accepting {int(is_accepting)}"]
-    rows = [row for row in csv.DictReader((statistics or "").splitlines()) if ":" in row["# pxname"]]
+    rows = _rows_of_routes(statistics)
     for column, (metric, more) in _COLUMNS.items():
         for row in filter(lambda row: row[column], rows):
             name, index = row["# pxname"].split(":")

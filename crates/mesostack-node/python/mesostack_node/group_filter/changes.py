@@ -7,6 +7,7 @@ The team can scale, restart and remove it.
 import math
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from typing import Any
 
 from . import definitions, docker, fields, routes, share, stored
@@ -72,6 +73,19 @@ class Changes:
             self._set(Member(present.kind, scaled))
         return scaled
 
+    def check_replacement(self, id: str) -> None:
+        """Raises `LimitError` if new tasks for this member would wait for ever, after all changes."""
+        if self._counts_share and id in self.present and id in self._after:
+            with naming(id):
+                share.check_replacement(self._limits.team, self._after.values(), self._after[id], self.present[id])
+
+    def check_replacements(self) -> None:
+        """Checks each member that has a field with a new value. Marathon keeps the tasks of the others."""
+        for id, member in self._after.items():
+            present = self.present.get(id, member)
+            if present is not member and not _is_part(member.definition, present.definition):
+                self.check_replacement(id)
+
     def group(self, given: Json, parent: str) -> Json:
         """Judges the definition of a group. Returns it with absolute ids, and with judged applications."""
         self._remove_unlisted(given, parent)
@@ -109,9 +123,10 @@ class Changes:
 
     def _set(self, member: Member) -> None:
         id = member.definition["id"]
-        self._after[id] = member
+        present = self.present.get(id)
+        self._after[id] = member = replace(member, placed=present.placed if present else 0)
         if self._counts_share:
-            share.check(self._limits.team, self.present.values(), self._after.values(), member, self.present.get(id))
+            share.check(self._limits.team, self.present.values(), self._after.values(), member, present)
 
     def _as_present(self, present: Member, wanted: Json, reason: LimitError) -> Json:
         """Accepts a locked definition as its file has it: without Marathon's defaults, and with the field that locks it."""

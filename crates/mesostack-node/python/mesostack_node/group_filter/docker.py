@@ -10,6 +10,8 @@ _SECRETS = "/etc/task-secrets"
 _OPTIONS = {"add-host", "dns", "dns-option", "dns-search", "entrypoint", "env", "hostname", "init", "pids-limit", "read-only"}
 _OPTIONS |= {"shm-size", "stop-signal", "stop-timeout", "tmpfs", "workdir"}
 _NO_PRIVILEGES = {"security-opt": "no-new-privileges", "cap-drop": "ALL"}
+# The value of the parameter `user` that asks for the group 0, and leaves the user to the gateway.
+_WITH_GROUP_0 = ":0"
 _LOW_PORTS = "NET_BIND_SERVICE"
 # The options that the gateway replaces with its own, each with the values that a definition may have.
 _OWN_OPTIONS = {"cap-add": _LOW_PORTS, "cap-drop": ".*", "security-opt": "no-new-privileges([:=]true)?"}
@@ -25,9 +27,13 @@ def is_docker(app: Json) -> bool:
 
 def user_of_parameters(team: Team, app: Json) -> User | None:
     """Returns the team's user whose id the last parameter `user` has."""
+    value = _user_parameter(app)
+    return next((user for user in team.users if value in (f"{user.id}", f"{user.id}:{user.id}", f"{user.id}:0")), None)
+
+
+def _user_parameter(app: Json) -> object:
     parameters = app.get("container", {}).get("docker", {}).get("parameters", [])
-    values = [one.get("value") for one in parameters if one.get("key") == "user"]
-    return next((user for user in team.users if values[-1:] in ([f"{user.id}"], [f"{user.id}:{user.id}"])), None)
+    return next((one.get("value") for one in reversed(parameters) if one.get("key") == "user"), None)
 
 
 def can_gain_privileges(app: Json) -> bool:
@@ -64,7 +70,9 @@ def confine(team: Team, user: User, app: Json) -> None:
         if name.startswith(_OF_EXECUTOR):
             advice = f"Give the variable another name, or write Docker's parameter `env` with the value {name}=…"
             raise LimitError(f"/env/{name}", "also configures Mesos' executor, which runs as root", advice)
-    own = {"user": f"{user.id}:{user.id}"} | _NO_PRIVILEGES
+    # Without capabilities, the group 0 gives only the files of that group, and the container sees none of the agent's.
+    group = 0 if str(_user_parameter(app)).endswith(":0") else user.id
+    own = {"user": f"{user.id}:{group}"} | _NO_PRIVILEGES
     # Linux refuses to start a program such as Caddy, whose file asks for this capability, unless the container has it.
     if _is_in_bridge(app):
         own["cap-add"] = _LOW_PORTS
@@ -93,8 +101,8 @@ def _is_in_bridge(app: Json) -> bool:
 def _check_parameter(team: Team, parameter: Json, path: str) -> None:
     key, value = parameter.get("key", ""), parameter.get("value", "")
     if key == "user":
-        if user_of_parameters(team, {"container": {"docker": {"parameters": [parameter]}}}) is None:
-            advice = "Remove the parameter. The field `user` chooses among the team's users"
+        if value != _WITH_GROUP_0 and user_of_parameters(team, {"container": {"docker": {"parameters": [parameter]}}}) is None:
+            advice = f"Remove the parameter, or write {_WITH_GROUP_0} for the group 0. The field `user` chooses the team's user"
             raise LimitError(path, f"runs the container as {value!a:.40}, which is not the id of a user of the team", advice)
     elif key not in _OPTIONS and not (key in _OWN_OPTIONS and re.fullmatch(_OWN_OPTIONS[key], value)):
         advice = f"Remove the parameter. A team may use {', '.join(sorted(_OPTIONS))}"

@@ -41,7 +41,7 @@ def judge_for_team(group: Group, request: Request, read: ReadMarathon) -> tuple[
     """
     if request == Request("GET", "/roles"):
         return request, lambda reply: {"roles": [one for one in reply["roles"] if one["name"] == group.names[0]]}
-    keep = judge(group, request, read)
+    keep = judge(group, replace(request, path=re.sub("/output$", "/files/read", request.path)), read)
     return replace(request, path=re.sub("/files/read$", "/output", request.path)), keep
 
 

@@ -13,7 +13,7 @@ from typing import Any
 from urllib.parse import parse_qsl, urlencode
 
 from .. import http_server, typed_json
-from . import marathon, mesos, team_requests, variables
+from . import marathon, mesos, team_requests, team_tasks, variables
 from .groups import Group, RefusedError, Request, resolve
 from .settings import Limits, Settings
 from .team_requests import UnknownIdError
@@ -101,6 +101,8 @@ class _Handler(http_server.SilentHandler):
             keep = marathon.judge(group, request, settings.routes_path, self._read_marathon)
             if limits:
                 request = team_requests.rewritten(limits, request, self._read_marathon)
+        elif limits and team_tasks.is_for_agent(request):
+            request, keep = team_tasks.judge(group, limits, request, self._read_marathon)
         elif limits:
             request, keep = mesos.judge_for_team(group, request, self._read_marathon)
         else:

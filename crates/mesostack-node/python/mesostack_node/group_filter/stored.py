@@ -12,6 +12,9 @@ from .groups import ReadMarathon
 class Member:
     kind: Kind
     definition: Json
+    # The number of instances that Marathon has placed. With persistent volumes, each keeps its resources also without a task.
+    placed: int = 0
+    running: int = 0
 
 
 # The members by their ids.
@@ -30,10 +33,14 @@ def cleaned(definition: Json) -> Json:
 
 def read(team: Team, read_marathon: ReadMarathon) -> Members:
     members: Members = {}
-    top = read_marathon(f"/v2/groups/{team.name}?embed=group.groups&embed=group.apps&embed=group.pods")
+    top = read_marathon(f"/v2/groups/{team.name}?embed=group.groups&embed=group.apps&embed=group.apps.tasks&embed=group.pods")
     groups = [top] if top else []
     for group in groups:
         groups += group.get("groups", [])
-        members |= {app["id"]: Member(Kind.APP, cleaned(app)) for app in group.get("apps", [])}
-        members |= {pod["id"]: Member(Kind.POD, cleaned(pod.get("spec", pod))) for pod in group.get("pods", [])}
+        for app in group.get("apps", []):
+            states = [task.get("state") for task in app.get("tasks", [])]
+            members[app["id"]] = Member(Kind.APP, cleaned(app), len(states), states.count("TASK_RUNNING"))
+        for pod in group.get("pods", []):
+            states = [instance.get("status") for instance in pod.get("instances", [])]
+            members[pod["id"]] = Member(Kind.POD, cleaned(pod.get("spec", pod)), len(states), states.count("STABLE"))
     return members

@@ -33,6 +33,8 @@ def rewritten(limits: Limits, request: Request, read: ReadMarathon) -> Request:
             "The cancelling of a deployment brings back definitions that the gateway has not judged. "
             "Use `mesostack apps rollback ID --force`, or add ?force=true to end the deployment without a return."
         )
+    if restarted := re.fullmatch(rf"/v2/apps(/{ID})/restart", request.path):
+        Changes(limits, stored.read(limits.team, read)).check_replacement(restarted[1])
     found = re.fullmatch(rf"/v2/(apps|pods|groups)(?:/({ID})|/)?", request.path)
     if not found or request.method not in ("POST", "PUT", "PATCH"):
         return request
@@ -41,19 +43,29 @@ def rewritten(limits: Limits, request: Request, read: ReadMarathon) -> Request:
     if not isinstance(request.body, list if request.path == "/v2/apps" and request.method != "POST" else dict):
         raise RefusedError("The gateway cannot judge the body, which is no definition.")
     judge = Changes(limits, stored.read(limits.team, read), counts_share=not _is_validation(found[1], path_id, body))
-    if found[1] == "groups":
+    judged = _with_judged_definitions(judge, request, found[1], path_id, read)
+    judge.check_replacements()
+    return judged
+
+
+def _with_judged_definitions(judge: Changes, request: Request, resource: str, path_id: str, read: ReadMarathon) -> Request:
+    body = request.body
+    if resource == "groups":
         group = judge.group(body, path_id)
         return replace(request, body=group if request.method != "PATCH" else body)
-    if found[1] == "pods":
+    if resource == "pods":
         return replace(request, body=_pod(judge, body | {"id": changes.absolute(body, "/" if "id" in body else path_id)}))
     if request.method == "POST":
         return replace(request, body=judge.member(Kind.APP, body | {"id": changes.absolute(body, "/")}))
-    updates = [body | {"id": path_id}] if found[2] else [one | {"id": changes.absolute(one, "/")} for one in body]
+    updates = [body | {"id": path_id}] if path_id != "/" else [one | {"id": changes.absolute(one, "/")} for one in body]
     return _update_of_apps(judge, request, updates, read)
 
 
 def completed(limits: list[Limits], entries: Any, is_operator: bool, read: ReadMarathon) -> Json:
-    """Answers `mesostack apps`: the definitions as Marathon would get them one after another, or the first refusal."""
+    """Answers `mesostack apps`: the definitions as Marathon would get them one after another, or the first refusal.
+
+    Only `apps` knows which definitions replace their tasks. It asks again for these, with `replaces_tasks` in their entries.
+    """
     by_name = {one.team.name: one for one in limits}
     present: dict[str, stored.Members] = {}
     judges: dict[str, Changes] = {}
@@ -78,8 +90,17 @@ def completed(limits: list[Limits], entries: Any, is_operator: bool, read: ReadM
     try:
         definitions = [complete(entry["kind"], entry["definition"]) for entry in entries]
     except LimitError as error:
-        return {"refused": {"id": error.id, "field": error.field, "problem": error.problem(), "advice": error.advice}}
+        return {"refused": _described(error)}
+    try:
+        for id in [entry["definition"]["id"] for entry in entries if entry.get("replaces_tasks") and not is_operator]:
+            judges[id.split("/")[1]].check_replacement(id)
+    except LimitError as error:
+        return {"lacks_room": _described(error)}
     return {"completed": {"definitions": definitions, "privileged": privileged}}
+
+
+def _described(error: LimitError) -> Json:
+    return {"id": error.id, "field": error.field, "problem": error.problem(), "advice": error.advice}
 
 
 def _pod(judge: Changes, pod: Json) -> Json:

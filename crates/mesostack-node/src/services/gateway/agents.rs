@@ -17,13 +17,21 @@ const PAGES: &str = "/slave(1)/state /slave(1)/containers /slave(1)/monitor/stat
 const ONLY_REGISTERED: &str = "    http-request lua.find_agent\n    http-request return status 503 content-type text/plain string \
                                \"No registered agent has this address.\\n\" unless { var(txn.is_registered) -m found }\n";
 
+/// Path of the connection of a session in a team's task. It has a ticket.
+const SESSION: &str = "sessions/[0-9a-f]+";
+
+/// Rule that passes the connection of a session by the group filter, which has judged the request for its ticket.
+pub(super) fn session_rule() -> String {
+    format!("    use_backend agent if {{ path -m reg '^/agent/[0-9.]+/{SESSION}$' }}\n")
+}
+
 /// Rules of the frontend for these paths.
 pub(super) fn rules() -> String {
     "\x20   use_backend agent if { path_beg /agent/ }\n".to_owned()
 }
 
 /// Backend that takes the agent's address from the path. Browsers never show a task's file as a page of the
-/// interface. The service `launches` answers `/users/NAME`, and gets no password. The service `teams` answers `/output`.
+/// interface. The service `launches` answers `/users/NAME`, and gets no password. The service `teams` answers its own pages.
 pub(super) fn backend(spec: &Spec, masters: &[Node], guard: &PortGuard) -> String {
     let range = spec.network.range;
     let router = range.hosts().next();
@@ -32,9 +40,15 @@ pub(super) fn backend(spec: &Spec, masters: &[Node], guard: &PortGuard) -> Strin
         .chain(masters.iter().map(|master| master.address))
         .map(|address| format!("    acl other var(txn.agent) -m ip {address}\n"))
         .collect();
-    let output_page = guard.with_teams(|| " /output".to_owned());
-    let output_server = guard.with_teams(|| {
-        format!("    use-server teams if {{ path /output }}\n    server teams 0.0.0.0:{TEAM_OUTPUT_PORT} weight 0\n")
+    let of_teams = guard.with_teams(|| " || agent !other of_teams".to_owned());
+    let pages_of_teams = guard.with_teams(|| {
+        format!(
+            "    acl of_teams path -m reg '^/(output|sandboxes|exec|open|{SESSION})$'\n\
+             \x20   http-request set-header X-Mesostack-Login %[http_auth_user]\n"
+        )
+    });
+    let server_of_teams = guard.with_teams(|| {
+        format!("    use-server teams if of_teams\n    server teams 0.0.0.0:{TEAM_OUTPUT_PORT} weight 0\n")
     });
     format!(
         "backend agent\n\
@@ -45,17 +59,18 @@ pub(super) fn backend(spec: &Spec, masters: &[Node], guard: &PortGuard) -> Strin
          \x20   acl agent var(txn.agent) -m ip {range}\n\
          {others}\
          \x20   acl read method GET HEAD\n\
-         \x20   acl page path,url_dec -m str {PAGES}{output_page}\n\
+         \x20   acl page path,url_dec -m str {PAGES}\n\
+         {pages_of_teams}\
          \x20   acl user path -m reg ^/users/[A-Za-z0-9_.-]+$\n\
          \x20   http-request return status 404 content-type text/plain string \"There is no such page of an agent \
-         here.\\n\" unless agent !other read page || agent !other read user\n\
+         here.\\n\" unless agent !other read page || agent !other read user{of_teams}\n\
          {}{}\
          \x20   http-request del-header Authorization if user\n\
          \x20   http-request set-dst var(txn.agent)\n\
          \x20   http-response set-header X-Content-Type-Options nosniff\n\
          \x20   http-response set-header Content-Security-Policy \"sandbox allow-downloads\"\n\
          \x20   http-error status 503 content-type text/plain string \"The agent does not answer.\\n\"\n\
-         {output_server}\
+         {server_of_teams}\
          \x20   use-server launches if user\n\
          \x20   server launches 0.0.0.0:{LAUNCHES_PORT} weight 0\n\
          \x20   server agent 0.0.0.0:{AGENT_PORT}\n",

@@ -39,7 +39,8 @@ pub(super) fn frontend(guard: &PortGuard) -> String {
          {}{}{}\
          \x20   default_backend elected-master\n",
         guard.bind("mesos", GATEWAY_MESOS_PORT),
-        guard.with_logins(group_filter::rule)
+        guard.with_teams(agents::session_rule)
+            + &guard.with_logins(group_filter::rule)
             + &guard.with_hidden_variables(group_filter::mesos_variables_rule),
         agents::rules(),
         metrics::rules(),

@@ -272,9 +272,9 @@ pub(crate) enum Command {
     /// A file or folder appears under its name only when it is complete. Modes and times are kept. A link that is named is
     /// followed; links inside a folder stay links.
     Copy(CopyFiles),
-    /// Open Mesos, Marathon or any port of a node in a browser, through an SSH tunnel
+    /// Reach Mesos, Marathon, an application or any port of a node through a tunnel
     ///
-    /// Listens on 127.0.0.1 until Ctrl-C. The tunnel uses SSH, so the address of this computer has to be in access.allow.
+    /// Listens on 127.0.0.1 until Ctrl-C. Except for an application, it also opens a browser. The address of this computer has to be in access.allow.
     Open(Open),
     /// Remove the cluster: machines, rules, public address and network
     Destroy(Destroy),

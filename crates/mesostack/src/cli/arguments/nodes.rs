@@ -59,7 +59,7 @@ pub(crate) struct CopyFiles {
 /// `mesostack open`
 #[derive(Args, Debug)]
 pub(crate) struct Open {
-    /// `mesos`, `marathon`, or a port of a node as agent-1:9100
+    /// `mesos`, `marathon`, a port of a node as agent-1:9100, or an application's id. `/shop/db` means its first port, and a name or a number can follow a colon
     #[arg(default_value = "mesos", value_name = "WHAT", add = names::interfaces())]
     pub(crate) what: String,
     /// Port on 127.0.0.1 [default: a free one]
@@ -68,6 +68,9 @@ pub(crate) struct Open {
     /// Only print the address
     #[arg(long)]
     pub(crate) no_browser: bool,
+    /// Reach an application with the login of its team, instead of mesostack.toml, API keys and SSH
+    #[arg(long, value_name = "FILE")]
+    pub(crate) login_file: Option<std::path::PathBuf>,
 }
 
 /// The formats of `mesostack export`.

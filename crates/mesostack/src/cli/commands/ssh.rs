@@ -16,16 +16,24 @@ use crate::cli::{
 /// Time limit for the connection. The session itself has no limit.
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// Time limit for a command whose output is collected for JSON.
-const JSON_TIMEOUT: Duration = Duration::from_secs(60 * 60);
+pub(super) const JSON_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 
 /// The result of a command as JSON.
 #[derive(Debug, Serialize)]
-struct Answer {
-    node: String,
+pub(super) struct Answer {
+    pub(super) node: String,
     /// Exit status of the command; null if a signal ended it.
-    status: Option<u32>,
-    stdout: String,
-    stderr: String,
+    pub(super) status: Option<u32>,
+    pub(super) stdout: String,
+    pub(super) stderr: String,
+}
+
+impl Answer {
+    /// Prints the document, and returns the command's exit status.
+    pub(super) fn print(&self, run: &Run) -> miette::Result<Exit> {
+        run.print_answer(self, String::new)?;
+        Ok(exit(self.status.unwrap_or(u32::MAX)))
+    }
 }
 
 pub(super) async fn ssh(run: &Run, arguments: arguments::Ssh) -> miette::Result<Exit> {
@@ -162,8 +170,7 @@ pub(super) async fn run_for_json(
     };
     let stdout = output.stdout_text();
     let stderr = output.stderr_text();
-    run.print_answer(&Answer { node: node.to_owned(), status, stdout, stderr }, String::new)?;
-    Ok(exit(status.unwrap_or(u32::MAX)))
+    Answer { node: node.to_owned(), status, stdout, stderr }.print(run)
 }
 
 pub(super) fn exit(status: u32) -> Exit {

@@ -37,7 +37,19 @@ pub(super) async fn logs(
         run.print_note(&format!("task {} has ended with {}", last.name, last.on_agent.state));
         chosen.push(last);
     }
-    if chosen.is_empty() && !arguments.follow {
+    let is_missing = chosen.is_empty() && !arguments.follow;
+    let on_disks =
+        if is_missing { run.within(super::TIMEOUT, client.tasks_on_disks(of)).await? } else { Vec::new() };
+    let is_unlisted = |task: &&Task| all.iter().all(|listed| listed.on_agent.id != task.on_agent.id);
+    if let Some(last) =
+        on_disks.iter().filter(is_unlisted).rfind(|task| name.is_none_or(|name| task.is_called(name)))
+    {
+        run.print_note(&format!(
+            "task {} has ended, and the disk of {} still has its output",
+            last.name, last.host
+        ));
+        chosen.push(last);
+    } else if is_missing {
         return Err(no_task(of, if arguments.ended { "ended task" } else { "task" }, name).into());
     }
     let readers = chosen

@@ -1,6 +1,7 @@
 //! `mesostack apps` and its subcommands.
 
 mod change;
+mod exec;
 pub(super) mod failed_task;
 mod ingress;
 mod job;
@@ -8,18 +9,18 @@ mod list;
 mod login;
 mod logs;
 mod new_agents;
+pub(super) mod open;
 mod schedules;
 mod show;
 mod snapshots;
 mod task_choice;
 mod top;
 
-use std::{io::IsTerminal, net::Ipv4Addr, path::Path, time::Duration};
+use std::{net::Ipv4Addr, path::Path, time::Duration};
 
 use mesos::RunSpec;
 use mesostack_apps::{
     Activity, Client, DefinitionFiles, FileError, GatewayLogin, Job, PlannedCalls, Task, Variables,
-    exec_command, refuse_schedule,
 };
 use mesostack_cluster::Observed;
 use serde_json::json;
@@ -28,7 +29,6 @@ use self::{
     change::Allowed,
     login::{GivenLogin, addresses_of},
 };
-use super::ssh;
 use crate::cli::{
     arguments::{Apps, FileSource},
     cluster::Cluster,
@@ -93,7 +93,7 @@ pub(super) async fn apps(
         }
         Apps::Top { id } => return top::top(run, client, id.as_deref()).await,
         Apps::Exec { id, task, command } => {
-            return exec(run, &opened, &find(&id).await?, task.as_deref(), command).await;
+            return exec::exec(run, &opened, &find(&id).await?, task.as_deref(), command).await;
         }
         Apps::Remove { ids, framework: true, options, .. } => {
             return change::end_frameworks(run, client, &ids, options).await;
@@ -141,9 +141,11 @@ fn read_files(command: &Apps) -> Result<DefinitionFiles, FileError> {
     DefinitionFiles::read(paths, &Variables::read(&options.variable_files, &options.assignments)?)
 }
 
-/// Connects to the cluster of a login, or else to that of the file. A command that needs SSH uses the file in any case.
-async fn open_target(run: &Run, given: Option<GivenLogin>, needs_ssh: bool) -> miette::Result<Opened> {
+/// Connects to the cluster of a login, or else to that of the file. A command that enters a task needs SSH, and so the file,
+/// unless the login is a team's.
+async fn open_target(run: &Run, given: Option<GivenLogin>, enters_task: bool) -> miette::Result<Opened> {
     let Some(given) = given else { return open(run).await };
+    let needs_ssh = enters_task && !is_of_team(run, &given.login).await?;
     if !needs_ssh && !given.competes_with_file(run) {
         return log_in(run, &given.login).await;
     }
@@ -201,9 +203,16 @@ async fn log_in(run: &Run, login: &GatewayLogin) -> miette::Result<Opened> {
     Ok(Opened { client, name: login.host().to_owned(), public_address, has_ingress, of_operator: None })
 }
 
+/// Returns true for a team's login. An operator with the file does not depend on a login that works.
+async fn is_of_team(run: &Run, login: &GatewayLogin) -> miette::Result<bool> {
+    let answer = async { Client::log_in(login).await?.is_of_team().await }.await;
+    if run.lacks_default_file() { answer } else { Ok(answer.unwrap_or(false)) }
+}
+
 fn needs_operator() -> UserError {
-    let help = "an operator can run the command in a folder with mesostack.toml";
-    UserError::new("`apps exec` needs SSH to the task's agent, which a login does not give", help)
+    let help =
+        "an operator can run the command in a folder with mesostack.toml, or give the login's group limits";
+    UserError::new("without the login of a team, the way into a task needs SSH", help)
 }
 
 /// Lists the tasks of an application or a pod, or those with this text in their names. Names the agents that do not answer.
@@ -233,44 +242,4 @@ fn no_task(of: &RunSpec, kind: &str, name: Option<&str>) -> UserError {
     let named = name.map(|name| format!(" with `{name}` in its name")).unwrap_or_default();
     let help = format!("`mesostack apps show {}` lists its tasks, and says why they do not start", of.id);
     UserError::new(format!("{} has no {kind}{named}", of.id), help)
-}
-
-async fn exec(
-    run: &Run,
-    Opened { client, of_operator, .. }: &Opened,
-    of: &RunSpec,
-    name: Option<&str>,
-    command: Vec<String>,
-) -> miette::Result<Exit> {
-    let ObservedCluster { cluster, observed } = of_operator.as_ref().ok_or_else(needs_operator)?;
-    refuse_schedule(of)?;
-    if command.is_empty() && run.options.json {
-        return Err(UserError::new("a shell has no JSON", "add a command, or leave out --json").into());
-    }
-    let mut running = tasks(run, client, of, name).await?;
-    running.retain(|task| task.on_agent.state == "TASK_RUNNING");
-    let names = Vec::from_iter(running.iter().map(|task| task.name.as_str()));
-    let position = name.map_or(0, |name| task_choice::choose(of.kind, name, &names));
-    let task = running.get(position).ok_or_else(|| no_task(of, "running task", name))?;
-    if running.len() > 1 {
-        run.print_note(&format!("in task {} on {}; --task chooses another one", task.name, task.host));
-    }
-    let has_terminal = !run.options.json && std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
-    let command =
-        exec_command(task, &if command.is_empty() { vec!["sh".to_owned()] } else { command }, has_terminal);
-    let node = cluster.parse_node_name(&task.host)?;
-    let nodes = cluster.nodes()?;
-    let endpoint = cluster.existing_endpoint(observed, node)?;
-    let session = run.within(TIMEOUT, cluster.reach(&nodes, &endpoint, run.deadline(TIMEOUT))).await?;
-    run.progress.finish();
-    if run.options.json {
-        ssh::run_for_json(run, &task.host, session, &command).await
-    } else {
-        let program = if has_terminal {
-            ssh::RemoteProgram::CommandOnTerminal(&command)
-        } else {
-            ssh::RemoteProgram::Command(&command)
-        };
-        ssh::attach_to(run, &task.host, session, program).await
-    }
 }
