@@ -108,7 +108,7 @@ fills_its_share() {
     check "the quota holds an operator's instances back" ends_with 3 "exceed the quota" mesostack apps scale /shop/many 9
     check "meanwhile bank deploys" as_team bank scale /bank/site 2
     check "shop shrinks again" as_team shop scale /shop/many 4 --force
-    check "a new version at a full share names the quota" ends_with 3 "exceed the quota" \
+    check "a new version at a full share is refused" ends_with 1 minimumHealthCapacity \
         as_team shop deploy - <<<"$(jq '.cmd = "exec sleep 9d" | .cpus = 0.3' many.json)"
     as_team shop remove /shop/many --yes --force && as_team shop deploy many.json
 }

@@ -40,6 +40,8 @@ deploys_containers() {
         "Uid: $id $id $id $id Gid: $id $id $id $id CapBnd: 0000000000000400 NoNewPrivs: 1"
     check "the same files are no change for $team" as_team "$team" deploy --dry-run web.json db.json nightly.json
     check "$team's variables do not reach root" executors_lack_variables
+    check "$team enters its container" prints "$id hello" as_team "$team" exec "/$team/web" -- sh -c 'echo $(id -u) $GREETING'
+    check "$team opens its port" through_tunnel "--login-file $team.login" "/$team/web" prints "hello ./own.so" page_in_tunnel
     as_team "$team" scale "/$team/web" 0
     check "$team's nightly job runs" ends_with 0 "secret of $team" as_team "$team" start "/$team/nightly"
     check "$team restarts its database" as_team "$team" restart --deadline 15m "/$team/db"
@@ -69,6 +71,8 @@ confines_containers() {
     check "a container is ended above its disk" within 300 ends_with 0 "may use 20 MB" as_team shop logs /shop/filler
     check "the filler has ended" within 120 prints TASK_FAILED state_of_failure shop/filler
     as_team shop remove /shop/filler --yes
+    define_container group '{id: "/shop/group", cmd: "true", container: {docker: {parameters: [{key: "user", value: ":0"}]}}}'
+    check "a container can have the group 0" ends_with 0 "group 0 of" as_team shop run group.json -- sh -c 'test $(id -u) != 0 && echo group $(id -g) of'
     define probe '{id: "/shop/probe", cmd: "true", cpus: 0.5}'
     check "a team's command is confined with limits too" probe_finds '{user: "shop", can_gain_privileges: false, sees_token: false,
         sees_other_sandboxes: false, tmp_is_in_sandbox: true, poses_as_master: false, reaches_executors: false}' as_team shop

@@ -25,6 +25,7 @@ OWN_PARAMETERS = [
     {"key": "security-opt", "value": "no-new-privileges"},
     {"key": "cap-drop", "value": "ALL"},
 ]
+RUNNING = {"state": "TASK_RUNNING"}
 VOLUME = {"containerPath": "data", "mode": "RW", "persistent": {"size": 100}}
 
 
@@ -96,6 +97,17 @@ class Definitions(unittest.TestCase):
                 self.assertEqual(server.refused_field(line, body), wanted, f"{line} {fields}")
             self.assertEqual(Marathon().completes(kind, whole)["refused"]["field"], example["field"])
             self.assertIn("completed", Marathon().completes(kind, base))
+
+    def test_a_container_can_have_the_group_0_and_no_other_group_or_user(self) -> None:
+        def with_user(value: str) -> Any:
+            return app("db", container={"docker": {"image": "db", "parameters": [{"key": "user", "value": value}]}})
+
+        for given, wanted in ((":0", "2001:0"), ("2002:0", "2002:0"), ("2002", "2002:2002")):
+            sent = Marathon().gets("POST /v2/apps", with_user(given)).body
+            self.assertIn({"key": "user", "value": wanted}, sent["container"]["docker"]["parameters"])
+            self.assertEqual(Marathon(sent).gets("PUT /v2/apps/shop/db?partialUpdate=false", sent).body, sent)
+        for given in ("0:0", "0", "2001:1", "2001:root", "2001:00", "2003:0", ":", ""):
+            self.assertEqual(Marathon().refused_field("POST /v2/apps", with_user(given)), "/container/docker/parameters/0")
 
     def test_an_ordinary_container_gets_the_user_the_role_and_the_secrets(self) -> None:
         mount = {"containerPath": "/var/lib/db", "hostPath": "data", "mode": "RW"}
@@ -276,6 +288,35 @@ class Shares(unittest.TestCase):
         full, smaller = Marathon(WEB | {"instances": 4}), WEB | {"instances": 3}
         self.assertIn("completed", full.completes("application", smaller, app("new")))
         self.assertEqual(full.completes("application", app("new"), smaller)["refused"]["id"], "/shop/new")
+
+    def test_new_tasks_that_would_wait_for_ever_are_refused_with_a_strategy_that_has_room(self) -> None:
+        for running, cpus, new, capacity in (
+            (1, 1.5, {}, "0"),
+            (4, 0.5, {}, "0.75"),
+            (3, 0.5, {"cpus": 0.6}, "0.66"),
+            (2, 1, {"cpus": 0.1}, "0.5"),
+        ):
+            present = WEB | {"instances": running, "cpus": cpus}
+            server, wanted = Marathon(present | {"tasks": running * [RUNNING]}), present | {"cmd": "other"} | new
+            advice = f'Write {{"minimumHealthCapacity": {capacity}, "maximumOverCapacity": 0}} there'
+            self.assertRaisesRegex(LimitError, advice, server.gets, "PUT /v2/apps/shop/web", wanted)
+            entries = [{"kind": "application", "definition": wanted, "replaces_tasks": True}]
+            self.assertIn(advice, team_requests.completed([LIMITS], entries, False, server.read)["lacks_room"]["advice"])
+            self.assertEqual(
+                server.refused_field("POST /v2/apps/shop/web/restart", None), None if running == 3 else "/upgradeStrategy"
+            )
+            strategy = {"upgradeStrategy": {"minimumHealthCapacity": float(capacity)}}
+            self.assertIsNone(server.refused_field("PUT /v2/apps/shop/web", wanted | strategy))
+            self.assertIsNone(server.refused_field("PUT /v2/apps/shop/web", present))
+            # Tasks that fail take no room from their correction.
+            self.assertIsNone(Marathon(present).refused_field("PUT /v2/apps/shop/web", wanted))
+
+    def test_a_stopped_instance_with_a_volume_keeps_its_part_of_the_share(self) -> None:
+        database = app("db", user="shop", role="shop", cpus=1.5, container={"type": "MESOS", "volumes": [VOLUME]})
+        server = Marathon(database | {"instances": 0, "tasks": [{"state": "TASK_KILLED"}]})
+        self.assertRaisesRegex(LimitError, "stopped instances of /shop/db", server.gets, "POST /v2/apps", app("web", cpus=1))
+        self.assertIsNone(server.refused_field("PATCH /v2/apps/shop/db", {"instances": 1}))
+        self.assertIsNone(Marathon(database | {"instances": 0}).refused_field("POST /v2/apps", app("web", cpus=1)))
 
     def test_only_the_quotas_of_teams_change(self) -> None:
         def config(role: str, limits: dict[str, float]) -> Any:

@@ -104,7 +104,11 @@ def run(connection: Connection, wish: Wish, settings_file: Path) -> None:
         start = partial(
             subprocess.Popen,
             [sys.executable, "-B", "-m", "mesostack_node.confinement", str(settings_file), "session"],
-            env={"PATH": os.environ.get("PATH", os.defpath), "TERM": wish.terminal or "dumb", _VARIABLE: json.dumps(asdict(wish))},
+            env={
+                "PATH": os.environ.get("PATH", os.defpath),
+                "TERM": wish.terminal or "dumb",
+                _VARIABLE: json.dumps(asdict(wish)),
+            },
             start_new_session=True,
             bufsize=0,
         )

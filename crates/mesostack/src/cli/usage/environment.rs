@@ -30,7 +30,7 @@ pub(crate) const SSH_KEY: Variable = Variable {
 /// The login with which `apps` uses the gateways: a file, or its four parts.
 pub(crate) const LOGIN_FILE: Variable = Variable {
     name: "MESOSTACK_LOGIN_FILE",
-    purpose: "A file with a login for `mesostack apps`; --login-file overrides it",
+    purpose: "A file with a login for `mesostack apps` and `open`; --login-file overrides it",
 };
 pub(crate) const ADDRESS: Variable = Variable {
     name: "MESOSTACK_ADDRESS",
