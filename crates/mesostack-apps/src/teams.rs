@@ -83,13 +83,16 @@ impl Client {
             };
             // The plan of a restart has no definitions.
             let definition = planned.after.get(kind, &change.id).or(stored.get(kind, &change.id))?;
-            Some(
-                json!({ "kind": change.kind, "definition": definition, "replaces_tasks": change.restarts_tasks() }),
-            )
+            Some(json!({
+                "kind": change.kind, "definition": definition,
+                "replaces_tasks": change.restarts_tasks(), "is_removed": change.is_removal(),
+            }))
         };
-        let changes =
-            planned.changes.iter().filter(|one| one.has_effect() && !one.is_removal() && !one.is_of_group());
-        match self.judge(&changes.filter_map(entry).collect()).await? {
+        let mut changes =
+            Vec::from_iter(planned.changes.iter().filter(|one| one.has_effect() && !one.is_of_group()));
+        // A removal makes room for the other changes.
+        changes.sort_by_key(|one| !one.is_removal());
+        match self.judge(&changes.into_iter().filter_map(entry).collect()).await? {
             Judgement::LacksRoom(excess) => Err(excess.refusal().into()),
             // The plan has judged all else, in the form that the gateway will get.
             Judgement::Completed { .. } | Judgement::Refused(_) => Ok(()),

@@ -32,7 +32,7 @@ page_in_tunnel() { curl --noproxy '*' -fsS --max-time 20 "http://127.0.0.1:$port
 answers_after_restart() { prints shop page_in_tunnel && as_team shop restart /shop/site && within 30 prints shop page_in_tunnel; }
 
 passes_bytes() {
-    head -c 20M /dev/urandom >bytes && as_team shop exec /shop/site -- cat <bytes | cmp - bytes
+    head -c 20M /dev/urandom >sent && as_team shop exec /shop/site -- cat <sent >returned && cmp sent returned
 }
 on_terminal() { script -qec "stty rows 33 cols 111; $(printf '%q ' "$@")" /dev/null </dev/null; }
 
@@ -50,7 +50,7 @@ enters_tasks() {
     check "a command has the task's user" guide team exec --replace ci.login shop.login --replace /shop/web /shop/site
     check "also in a program that overwrites its variables" prints shop as_team shop exec /shop/db -- whoami
     check "and in a pod" prints shop as_team shop exec /shop/pod --task server -- whoami
-    check "it sees no other sandbox" says_not bank_ as_team shop exec /shop/site -- sh -c 'ls ../../..'
+    check "it has the task's variables, and sees no other sandbox" as_team shop exec /shop/site -- sh -c 'test "$(ls ../../..)" = "$MESOS_TASK_ID"'
     check "it has its exit status and its errors" ends_with 7 wrong as_team shop exec /shop/site -- sh -c 'echo wrong >&2; exit 7'
     check "it passes 20 MB through a pipe" passes_bytes
     check "it gets a terminal" ends_with 0 "33 111" on_terminal "$program" apps --login-file shop.login exec /shop/site -- stty size
@@ -83,6 +83,8 @@ counts_requests() {
     for _ in {1..4}; do ! routed shop.example '' -X PUT 2>/dev/null || return; done
     as_team shop top && as_team shop top --json | jq -e ".[] | select(.id == \"/shop/site\").ingress | .requests == $before + 34 and .errors == 4"
 }
+
+shows_only_own_use() { as_team shop top >top.txt && says_not /bank cat top.txt; }
 
 keeps_within_share() {
     define large '{id: "/bank/large", cmd: "exec sleep infinity", cpus: 1.2}'
@@ -138,7 +140,7 @@ part_team_access() {
     enters_tasks
     opens_ports
     check "apps top counts the requests and the errors of all masters" counts_requests
-    check "and shows none of another team" says_not /bank as_team shop top
+    check "and shows none of another team" shows_only_own_use
     keeps_within_share
     check "apps logs finds the output of an agent's earlier machine" finds_earlier_output
     check "a command and a tunnel end with their login" through_tunnel '--login-file shop.login' /shop/db ends_with_login

@@ -24,7 +24,7 @@ PROGRAMS_OF_MESOS = {
     "mesos-network-helper",
     "mesos-tcp-connect",
 }
-PR_SET_NO_NEW_PRIVS = 38
+PR_SET_PDEATHSIG, PR_SET_NO_NEW_PRIVS = 1, 38
 
 
 def first_process(task: str, can_be: Callable[[Path], bool] = Path.exists) -> Path | None:
@@ -60,10 +60,39 @@ def main(task: str, *command: str) -> None:
     enter(process, status_of(process), variables_of(process), command)
 
 
-def enter(process: Path, status: dict[str, list[str]], entries: list[bytes], command: Sequence[str]) -> None:
+def enter(
+    process: Path, status: dict[str, list[str]], entries: list[bytes], command: Sequence[str], ends_with_parent: bool = False
+) -> None:
     """Runs the command with the user of this status, and with these entries as its variables. Ends with its exit status."""
     pairs = (entry.partition(b"=") for entry in entries)
     variables = {b"TERM": os.environb.get(b"TERM", b"dumb")} | {name: value for name, sign, value in pairs if name and sign}
+    libc, parent = ctypes.CDLL(None), os.getppid()
+    # For a traceback, root would read the source and import its encoding among the task's files.
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
+    try:
+        become(process, status, libc)
+    except BaseException:
+        os.write(2, b"the task's container cannot be entered, or has just ended\n")
+        os._exit(126)
+    # Only a child process is in the task's namespace of process ids.
+    if child := os.fork():
+        signal.signal(signal.SIGINT, signal.SIG_IGN)
+        if ends_with_parent:
+            signal.signal(signal.SIGHUP, lambda *_: os.killpg(0, signal.SIGKILL))
+            libc.prctl(PR_SET_PDEATHSIG, *map(ctypes.c_ulong, (signal.SIGHUP, 0, 0, 0)))
+            if os.getppid() != parent:
+                signal.raise_signal(signal.SIGHUP)
+        code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+        os._exit(code if code >= 0 else 128 - code)
+    signal.signal(signal.SIGPIPE, signal.SIG_DFL)
+    try:
+        os.execvpe(command[0], list(command), variables)
+    except OSError as error:
+        print(f"{command[0]}: {error.strerror}", file=sys.stderr, flush=True)
+        os._exit(127)
+
+
+def become(process: Path, status: dict[str, list[str]], libc: ctypes.CDLL) -> None:
     for line in (process / "cgroup").read_text().splitlines():
         _, controllers, path = line.split(":", 2)
         with suppress(OSError):
@@ -74,9 +103,8 @@ def enter(process: Path, status: dict[str, list[str]], entries: list[bytes], com
     root, folder, *namespaces = [
         os.open(process / path, os.O_RDONLY) for path in ("root", "cwd", *(f"ns/{one}" for one in names))
     ]
-    libc = ctypes.CDLL(None)
     if any(libc.setns(namespace, 0) for namespace in namespaces):
-        sys.exit("the task's namespaces cannot be entered")
+        raise PermissionError
     if status.get("NoNewPrivs:") == ["1"]:
         libc.prctl(PR_SET_NO_NEW_PRIVS, *map(ctypes.c_ulong, (1, 0, 0, 0)))
     os.fchdir(root)
@@ -85,17 +113,6 @@ def enter(process: Path, status: dict[str, list[str]], entries: list[bytes], com
     os.setgroups(list(map(int, status["Groups:"])))
     os.setgid(int(status["Gid:"][0]))
     os.setuid(int(status["Uid:"][0]))
-    # Only a child process is in the task's namespace of process ids.
-    if child := os.fork():
-        signal.signal(signal.SIGINT, signal.SIG_IGN)
-        code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
-        os._exit(code if code >= 0 else 128 - code)
-    signal.signal(signal.SIGPIPE, signal.SIG_DFL)
-    try:
-        os.execvpe(command[0], list(command), variables)
-    except OSError as error:
-        print(f"{command[0]}: {error.strerror}", file=sys.stderr, flush=True)
-        os._exit(127)
 
 
 if __name__ == "__main__":

@@ -2,6 +2,8 @@
 
 import json
 import os
+import shutil
+import signal
 import socket
 import struct
 import tempfile
@@ -9,11 +11,12 @@ import unittest
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import asdict
+from functools import partial
 from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
 
-from mesostack_node.confinement import output, processes
+from mesostack_node.confinement import output, ports
 from mesostack_node.confinement.frames import Connection, Kind
 from mesostack_node.confinement.settings import Settings
 from mesostack_node.group_filter import team_tasks
@@ -33,6 +36,13 @@ from mesostack_node.confinement import server, settings
 file = pathlib.Path(sys.argv[1])
 server.create(typed_json.read(settings.Settings, json.loads(file.read_text())), file, "127.0.0.1").serve_forever()
 """
+OF_ROOT = Team("root", [User("root", 0)], [], [], {})
+# A network whose firewall maps the port 80 to the port 81, as an agent maps the ports of containers.
+OWN_NETWORK = f"""
+ip link set lo up
+nft 'table ip t {{ chain c {{ type nat hook output priority -100; tcp dport 80 redirect to 81; }}; }}'
+exec {PYTHON} -c 'import socket, time; both = [socket.create_server(("", port)) for port in (80, 81)]; time.sleep(600)'
+"""
 UPPER_CASE = """
 import socket, sys
 server = socket.create_server(("127.0.0.1", int(sys.argv[1])))
@@ -40,6 +50,10 @@ while client := server.accept()[0]:
     client.sendall(client.makefile("rb").read().upper())
     client.close()
 """
+
+
+def has_ended(folder: Path) -> bool:
+    return not folder.exists() or ") Z" in (folder / "stat").read_text()
 
 
 def task_id(application: str) -> str:
@@ -50,11 +64,17 @@ class Gateway(unittest.TestCase):
     def sent(self, *query: tuple[str, str], line: str = "POST exec") -> Request:
         method, page = line.split()
         request = Request(method, f"/agent/10.0.0.1/{page}", list(query), {"team": "bank", "command": ["sh"]})
-        return team_tasks.judge(SHOP, LIMITS, request, Marathon(WEB, MONITOR | {"id": "/shop/web.root"}).read)[0]
+        present = [
+            definition | {"id": f"/shop/{name}", "tasks": [{"id": task_id(f"shop_{name}"), "version": version}]}
+            for name, definition, version in (("web", WEB, "own"), ("web.root", MONITOR, "own"), ("taken", WEB, "privileged"))
+        ]
+        server = Marathon(*present, versions={"own": WEB, "privileged": MONITOR})
+        return team_tasks.judge(SHOP, LIMITS, request, server.read)[0]
 
     def test_a_login_enters_only_the_tasks_whose_definitions_it_may_change(self) -> None:
         self.assertEqual(self.sent(("task", task_id("shop_web"))).body, {"team": "shop", "command": ["sh"]})
-        for task in (task_id("bank_web"), task_id("shop_gone"), task_id("shop_web.root"), "shop_web.", f"shop_web.{UUID}"):
+        others = map(task_id, ("bank_web", "shop_gone", "shop_web.root", "shop_taken"))
+        for task in (*others, task_id("shop_web").replace("d44", "e44"), "shop_web.", f"shop_web.{UUID}"):
             self.assertRaises(RefusedError, self.sent, ("task", task))
 
     def test_a_request_has_each_of_its_parameters_once(self) -> None:
@@ -96,7 +116,7 @@ class Agent(unittest.TestCase):
         folder = self.stack.enter_context(tempfile.TemporaryDirectory())
         file = Path(folder, "settings.json")
         file.write_text(json.dumps(asdict(Settings(TEAMS, folder, "", "", ["127.0.0.1"], self.port, "", "", 1024))))
-        self.stack.enter_context(process("env", "-C", SOURCE, PYTHON, "-c", SERVER, file))
+        self.server = self.stack.enter_context(process("env", "-C", SOURCE, PYTHON, "-c", SERVER, file))
         self.task = self.start(TEAMS[0], PYTHON, "-c", UPPER_CASE, self.own_port)
         until("the server and the task answer", lambda: self.ticket(f"/open?task={self.task}&port={self.own_port}"))
 
@@ -157,20 +177,36 @@ class Agent(unittest.TestCase):
             connection.send(Kind.INPUT, b"\x03")
             self.assertEqual(next(content for kind, content in connection if kind == Kind.EXIT), bytes([130]))
 
-    def test_a_command_ends_with_its_connection_and_a_daemon_keeps_no_session_open(self) -> None:
-        with self.session(self.for_script("trap '' HUP TERM; sleep 600 & echo $!; wait")) as connection:
-            assert connection
-            child = Path("/proc", next(iter(connection))[1].decode().strip())
-        until("the command has ended", lambda: not child.exists() or ") Z" in (child / "stat").read_text())
-        received = self.exchange(self.for_script("setsid sh -c 'echo $$; exec sleep 600' & sleep 1"))
-        os.kill(int(received[Kind.OUTPUT]), 9)
+    def test_a_command_ends_with_its_connection_and_with_the_server(self) -> None:
+        for ends_server in (False, True):
+            with self.session(self.for_script("trap '' HUP TERM; sleep 600 & echo $!; wait")) as connection:
+                assert connection
+                child = Path("/proc", next(iter(connection))[1].decode().strip())
+                if ends_server:
+                    self.server.kill()
+            until("the command has ended", partial(has_ended, child))
+
+    def test_a_daemon_keeps_no_session_open(self) -> None:
+        script = "setsid sh -c 'echo $$ >&2; while echo; do sleep 0.1; done; sleep 600' <&0 & sleep 1"
+        received = self.exchange(self.for_script(script), *2 * [(Kind.INPUT, bytes(1 << 16))])
+        os.killpg(int(received[Kind.ERRORS].split()[0]), signal.SIGKILL)
         self.assertEqual(received[Kind.EXIT], b"\0")
+
+    @unittest.skipUnless(shutil.which("nft") and shutil.which("ip"), "a mapped port needs nft and ip")
+    def test_a_listener_at_a_mapped_port_leads_nowhere(self) -> None:
+        network = self.stack.enter_context(process("unshare", "--net", "sh", "-ec", OWN_NETWORK))
+        folder = Path("/proc", str(network.pid))
+        until("both programs listen", lambda: ports.addresses(OF_ROOT, folder, 80) and ports.addresses(OF_ROOT, folder, 81))
+        self.assertIsNone(ports.connect(OF_ROOT, folder, 80))
+        with ports.connect(OF_ROOT, folder, 81) or self.fail("the other program takes connections"):
+            pass
 
     def test_only_a_confined_process_of_the_team_is_entered(self) -> None:
         privileged, of_bank = self.start(TEAMS[0], "sleep", 600, options=()), self.start(TEAMS[1], "sleep", 600)
-        self.assertIsNotNone(processes.find(TEAMS[1], of_bank, None))
+        self.assertIsNotNone(self.ticket(f"/exec?task={of_bank}", command=["true"], team="bank"))
         for task in (privileged, of_bank, self.task[1:], self.task[:-1]):
             self.assertIsNone(self.ticket(f"/exec?task={task}", command=["true"]), task)
+        fields: Any
         for fields in ({"command": []}, {"command": "true"}, {"command": ["a\0"]}, {"command": ["true"], "container": "--help"}):
             self.assertIsNone(self.ticket(f"/exec?task={self.task}", **fields), fields)
 

@@ -25,7 +25,7 @@ OWN_PARAMETERS = [
     {"key": "security-opt", "value": "no-new-privileges"},
     {"key": "cap-drop", "value": "ALL"},
 ]
-RUNNING = {"state": "TASK_RUNNING"}
+RUNNING = {"id": "shop_web.instance-1._app.1", "state": "TASK_RUNNING"}
 VOLUME = {"containerPath": "data", "mode": "RW", "persistent": {"size": 100}}
 
 
@@ -311,9 +311,22 @@ class Shares(unittest.TestCase):
             # Tasks that fail take no room from their correction.
             self.assertIsNone(Marathon(present).refused_field("PUT /v2/apps/shop/web", wanted))
 
+    def test_no_change_is_refused_whose_new_tasks_would_start(self) -> None:
+        large = WEB | {"cpus": 1.5, "tasks": [RUNNING]}
+        failing = large | {"healthChecks": [{}], "tasks": [RUNNING | {"healthCheckResults": [{"alive": False}]}]}
+        for present in (failing, large | {"role": "marathon"}):
+            self.assertIsNone(Marathon(present).refused_field("POST /v2/apps/shop/web/restart", None))
+        older = WEB | {"cpus": 1.5, "ports": [0], "uris": ["https://files.example/a"]}
+        self.assertIsNone(Marathon(large).refused_field("PUT /v2/groups/shop", {"apps": [older, app("new")]}))
+        server = Marathon(large | {"cpus": 1}, app("old", user="shop", role="shop", cpus=1))
+        change = {"kind": "application", "definition": WEB | {"cpus": 1}, "replaces_tasks": True}
+        removal = {"kind": "application", "definition": {"id": "/shop/old"}, "is_removed": True}
+        answers = [team_requests.completed([LIMITS], entries, False, server.read) for entries in ([change], [removal, change])]
+        self.assertEqual([list(answer) for answer in answers], [["lacks_room"], ["completed"]])
+
     def test_a_stopped_instance_with_a_volume_keeps_its_part_of_the_share(self) -> None:
         database = app("db", user="shop", role="shop", cpus=1.5, container={"type": "MESOS", "volumes": [VOLUME]})
-        server = Marathon(database | {"instances": 0, "tasks": [{"state": "TASK_KILLED"}]})
+        server = Marathon(database | {"instances": 0, "tasks": [RUNNING | {"state": "TASK_KILLED"}]})
         self.assertRaisesRegex(LimitError, "stopped instances of /shop/db", server.gets, "POST /v2/apps", app("web", cpus=1))
         self.assertIsNone(server.refused_field("PATCH /v2/apps/shop/db", {"instances": 1}))
         self.assertIsNone(Marathon(database | {"instances": 0}).refused_field("POST /v2/apps", app("web", cpus=1)))

@@ -9,7 +9,7 @@ that it finds. So no process of a team may reach a sandbox before its task start
 | `launch` | runs in place of `mesos-containerizer`, and starts a team's commands and pods with that view |
 | `fetch` | runs in place of `mesos-fetcher`, and checks what a team's downloads have left |
 | `output` | reads a task's output for the gateway, without following a link out of the sandbox |
-| `processes`, `sessions`, `frames` | run a login's command in a task, or connect a login to a task's port |
+| `sessions`, `processes`, `ports`, `frames` | run a login's command in a task, or connect a login to a task's port |
 | `server` | answers the gateways |
 | `disk` | ends a team's task that uses more disk than it may, where Mesos does not |
 

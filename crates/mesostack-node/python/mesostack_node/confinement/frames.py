@@ -1,4 +1,7 @@
-"""The frames on the connection of a session: a byte for the kind, four for the length, and the content. `session.rs` is the client."""
+"""The frames on the connection of a session: a byte for the kind, four for the length, and the content.
+
+`session.rs` is the client.
+"""
 
 import socket
 import struct

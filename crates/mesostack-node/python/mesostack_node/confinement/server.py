@@ -127,19 +127,14 @@ class _Handler(http_server.SilentHandler):
             wish = Wish(team, query["task"], container, command, terminal, port)
         except (KeyError, *typed_json.ERRORS):
             raise RefusedError("The request names no team of this agent, no task, or neither a command nor a port.") from None
-        process = wish.process()
-        if port is not None:
-            wish.target(process)
-        elif not command or "\0" in "".join([*command, terminal or ""]):
+        if port is None and (not command or "\0" in "".join([*command, terminal or ""])):
             raise RefusedError("The command is empty, or has a zero byte.")
+        wish.check()
         return wish
 
     def _attach(self, wish: Wish) -> None:
         with ExitStack() as stack:
-            try:
-                server = None if wish.port is None else stack.enter_context(sessions.connect(wish))
-            except OSError as error:
-                raise RefusedError(f"The port {wish.port} of the task takes no connection: {error}") from None
+            server = None if wish.port is None else stack.enter_context(wish.connect())
             self.send_response_only(HTTPStatus.SWITCHING_PROTOCOLS)
             self.send_header("Connection", "upgrade")
             self.send_header("Upgrade", "mesostack-session")

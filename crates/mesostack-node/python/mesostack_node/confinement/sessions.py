@@ -1,6 +1,5 @@
 """The sessions of `apps exec` and `open` with a team's login. Each lasts as long as its connection through the gateway."""
 
-import ctypes
 import fcntl
 import json
 import os
@@ -11,25 +10,25 @@ import struct
 import subprocess
 import sys
 import termios
-from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, suppress
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import asdict, dataclass
 from functools import partial
+from io import FileIO
 from pathlib import Path
 from threading import Event, Thread
 
 from .. import enter_task, typed_json
 from ..teams import Team
-from . import frames, processes
+from . import frames, ports, processes
 from .frames import Connection, Kind
 from .processes import Process
 
 # CloudStack's router closes a connection after 50 s without data.
 _PAUSE_SECONDS = 15
-_CONNECT_SECONDS = 10
 _POLL_MILLISECONDS = 500
-_CLONE_NEWNET = 0x40000000
+# More readings than a full pipe or terminal needs.
+_LAST_PARTS = 256
 _VARIABLE = "SESSION"
 
 
@@ -51,33 +50,27 @@ class Wish:
     # The port as the task sees it.
     port: int | None
 
-    def process(self) -> Process:
-        found = processes.find(self.team, self.task, self.container)
-        if found is None:
-            raise RefusedError("The task has no process of the team: it has just ended, or it is older than the team's limits.")
-        return found
+    @contextmanager
+    def process(self) -> Iterator[Process]:
+        with processes.found(self.team, self.task, self.container) as found:
+            if found is None:
+                raise RefusedError("The task has no process of the team: it has just ended, or is older than the team's limits.")
+            yield found
 
-    def target(self, process: Process) -> tuple[str, int]:
-        address = processes.listening_address(self.team, process, self.port or 0)
-        if address is None or self.port is None:
-            raise RefusedError(f"No program of the team listens at the port {self.port} in the task's network.")
-        return address, self.port
+    def check(self) -> None:
+        with self.process() as process:
+            if self.port is not None and not ports.addresses(self.team, process.folder, self.port):
+                raise self._without_listener()
 
+    def connect(self) -> socket.socket:
+        with self.process() as process:
+            server = ports.connect(self.team, process.folder, self.port or 0)
+        if server is None:
+            raise self._without_listener()
+        return server
 
-def connect(wish: Wish) -> socket.socket:
-    """Connects to the port from within the task's network."""
-    process = wish.process()
-    target = wish.target(process)
-
-    def in_network() -> socket.socket:
-        with (process.folder / "ns/net").open() as namespace:
-            if ctypes.CDLL(None).setns(namespace.fileno(), _CLONE_NEWNET):
-                raise OSError("the task's network cannot be entered")
-        return socket.create_connection(target, _CONNECT_SECONDS)
-
-    # The thread stays in that network, so it serves nothing else.
-    with ThreadPoolExecutor(1) as thread:
-        return thread.submit(in_network).result()
+    def _without_listener(self) -> RefusedError:
+        return RefusedError(f"No program of the team takes connections at the port {self.port} in the task's network.")
 
 
 def relay(connection: Connection, server: socket.socket) -> None:
@@ -100,44 +93,39 @@ def relay(connection: Connection, server: socket.socket) -> None:
 
 def run(connection: Connection, wish: Wish, settings_file: Path) -> None:
     """Runs the command in a process of its own. With a terminal, the client's first frame has the size."""
-    with ExitStack() as files:
-        start = partial(
-            subprocess.Popen,
-            [sys.executable, "-B", "-m", "mesostack_node.confinement", str(settings_file), "session"],
-            env={
-                "PATH": os.environ.get("PATH", os.defpath),
-                "TERM": wish.terminal or "dumb",
-                _VARIABLE: json.dumps(asdict(wish)),
-            },
-            start_new_session=True,
-            bufsize=0,
-        )
-        if wish.terminal is None:
-            child = files.enter_context(start(stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE))
-            assert child.stdin
-            assert child.stdout
-            assert child.stderr
-            keyboard, outputs = child.stdin, {Kind.OUTPUT: child.stdout, Kind.ERRORS: child.stderr}
-        else:
-            own, of_child = os.openpty()
-            keyboard = files.enter_context(os.fdopen(own, "r+b", 0))
-            with os.fdopen(of_child, "r+b", 0) as terminal:
-                _resize(own, next(iter(connection), (Kind.SIZE, b""))[1])
-                child = files.enter_context(start(stdin=terminal, stdout=terminal, stderr=terminal))
-            outputs = {Kind.OUTPUT: keyboard}
+    with ExitStack() as stack:
+        with ExitStack() as of_child:
+            if wish.terminal is None:
+                stdin, keyboard = _pipe(of_child, stack)
+                (output, stdout), (errors, stderr) = _pipe(stack, of_child), _pipe(stack, of_child)
+                outputs = {Kind.OUTPUT: output, Kind.ERRORS: errors}
+            else:
+                own, other = os.openpty()
+                keyboard = stack.enter_context(FileIO(own, "r+"))
+                stdin = stdout = stderr = of_child.enter_context(FileIO(other, "r+"))
+                outputs = {Kind.OUTPUT: keyboard}
+                _resize(keyboard, next(iter(connection), (Kind.SIZE, b""))[1])
+            command = [sys.executable, "-B", "-m", "mesostack_node.confinement", str(settings_file), "session"]
+            variables = {"PATH": os.environ.get("PATH", os.defpath), "TERM": wish.terminal or "dumb"}
+            variables[_VARIABLE] = json.dumps(asdict(wish))
+            child = subprocess.Popen(command, stdin=stdin, stdout=stdout, stderr=stderr, env=variables, start_new_session=True)
+        stack.enter_context(child)
+        stack.callback(_end_session, child.pid)
+        os.set_blocking(keyboard.fileno(), False)
+        is_gone = Event()
 
         def write(kind: int, content: bytes) -> None:
             if kind == Kind.SIZE:
-                _resize(keyboard.fileno(), content)
+                _resize(keyboard, content)
             elif not content and wish.terminal is None:
                 keyboard.close()
-            while kind == Kind.INPUT and content:
-                content = content[keyboard.write(content) :]
+            while kind == Kind.INPUT and content and not is_gone.is_set():
+                if _is_ready(keyboard.fileno(), select.POLLOUT, _POLL_MILLISECONDS):
+                    content = content[keyboard.write(content) or 0 :]
 
         def wait() -> int:
-            is_gone = Event()
             copies = [_start(partial(_copy, file.fileno(), kind, connection, is_gone)) for kind, file in outputs.items()]
-            # The process stays in the list until `end` has used its id.
+            # The process stays in the list until its id has been used for the last time.
             ended = os.waitid(os.P_PID, child.pid, os.WEXITED | os.WNOWAIT)
             _end_session(child.pid)
             is_gone.set()
@@ -152,13 +140,18 @@ def enter() -> None:
     """Runs the command of a session. This process becomes the task's user."""
     wish = typed_json.read(Wish, json.loads(os.environ[_VARIABLE]))
     try:
-        process = wish.process()
+        with wish.process() as process:
+            if wish.terminal is not None:
+                fcntl.ioctl(0, termios.TIOCSCTTY, 0)
+                os.fchown(0, int(process.status["Uid:"][0]), -1)
+            enter_task.enter(process.folder, process.status, process.variables, wish.command, ends_with_parent=True)
     except RefusedError as refusal:
         sys.exit(str(refusal))
-    if wish.terminal is not None:
-        fcntl.ioctl(0, termios.TIOCSCTTY, 0)
-        os.fchown(0, int(process.status["Uid:"][0]), -1)
-    enter_task.enter(process.folder, process.status, process.variables, wish.command)
+
+
+def _pipe(of_reader: ExitStack, of_writer: ExitStack) -> tuple[FileIO, FileIO]:
+    reader, writer = os.pipe()
+    return of_reader.enter_context(FileIO(reader, "r")), of_writer.enter_context(FileIO(writer, "w"))
 
 
 def _serve(connection: Connection, write: Callable[[int, bytes], None], wait: Callable[[], int], end: Callable[[], None]) -> None:
@@ -198,23 +191,34 @@ def _start(work: Callable[[], None]) -> Thread:
 
 
 def _copy(file: int, kind: Kind, connection: Connection, is_gone: Event) -> None:
-    """Sends a file up to its end. A daemon can keep the file open, so a pause is the end too once the command `is_gone`."""
-    readable = select.poll()
-    readable.register(file, select.POLLIN)
+    """Sends a file up to its end. A daemon can keep the file open, so only what it has is sent once the command `is_gone`."""
     # A terminal ends with an error.
     with suppress(OSError):
-        while True:
-            was_gone = is_gone.is_set()
-            if not readable.poll(_POLL_MILLISECONDS):
-                if was_gone:
-                    return
-            elif content := os.read(file, frames.MAX_BYTES):
-                connection.send(kind, content)
-            else:
+        while not is_gone.is_set():
+            if _is_ready(file, select.POLLIN, _POLL_MILLISECONDS) and not _send_part(file, kind, connection):
+                return
+        for _ in range(_LAST_PARTS):
+            if not _is_ready(file, select.POLLIN, 0) or not _send_part(file, kind, connection):
                 return
 
 
-def _resize(terminal: int, size: bytes) -> None:
+def _send_part(file: int, kind: Kind, connection: Connection) -> bool:
+    """Returns false at the file's end."""
+    with suppress(BlockingIOError):
+        content = os.read(file, frames.MAX_BYTES)
+        if not content:
+            return False
+        connection.send(kind, content)
+    return True
+
+
+def _is_ready(file: int, event: int, milliseconds: int) -> bool:
+    files = select.poll()
+    files.register(file, event)
+    return bool(files.poll(milliseconds))
+
+
+def _resize(terminal: FileIO, size: bytes) -> None:
     with suppress(struct.error):
         fcntl.ioctl(terminal, termios.TIOCSWINSZ, struct.pack("4H", *struct.unpack(">2H", size), 0, 0))
 

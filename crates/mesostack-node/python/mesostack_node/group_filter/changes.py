@@ -73,6 +73,9 @@ class Changes:
             self._set(Member(present.kind, scaled))
         return scaled
 
+    def remove(self, id: str) -> None:
+        self._after.pop(id, None)
+
     def check_replacement(self, id: str) -> None:
         """Raises `LimitError` if new tasks for this member would wait for ever, after all changes."""
         if self._counts_share and id in self.present and id in self._after:
@@ -83,7 +86,7 @@ class Changes:
         """Checks each member that has a field with a new value. Marathon keeps the tasks of the others."""
         for id, member in self._after.items():
             present = self.present.get(id, member)
-            if present is not member and not _is_part(member.definition, present.definition):
+            if present is not member and not _is_part(_without_older_fields(member.definition), present.definition):
                 self.check_replacement(id)
 
     def group(self, given: Json, parent: str) -> Json:
@@ -181,6 +184,15 @@ def _without_scale(definition: Json) -> Json:
     rest = {name: value for name, value in definition.items() if name not in ("instances", "scaling")}
     if isinstance(labels := rest.setdefault("labels", {}), dict) and "containers" in rest:
         rest["labels"] = {name: value for name, value in labels.items() if name != _RESTART_LABEL}
+    return rest
+
+
+def _without_older_fields(definition: Json) -> Json:
+    """Removes the fields that Marathon stores under other names."""
+    rest = {name: value for name, value in definition.items() if name not in ("ports", "uris", "residency")}
+    if options := rest.get("container", {}).get("docker"):
+        kept = {name: value for name, value in options.items() if name not in ("network", "portMappings")}
+        rest["container"] = rest["container"] | {"docker": kept}
     return rest
 
 

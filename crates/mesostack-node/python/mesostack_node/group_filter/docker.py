@@ -70,7 +70,7 @@ def confine(team: Team, user: User, app: Json) -> None:
         if name.startswith(_OF_EXECUTOR):
             advice = f"Give the variable another name, or write Docker's parameter `env` with the value {name}=…"
             raise LimitError(f"/env/{name}", "also configures Mesos' executor, which runs as root", advice)
-    # Without capabilities, the group 0 gives only the files of that group, and the container sees none of the agent's.
+    # Without capabilities, the group 0 gives only the files of that group. No secret on an agent is among them.
     group = 0 if str(_user_parameter(app)).endswith(":0") else user.id
     own = {"user": f"{user.id}:{group}"} | _NO_PRIVILEGES
     # Linux refuses to start a program such as Caddy, whose file asks for this capability, unless the container has it.

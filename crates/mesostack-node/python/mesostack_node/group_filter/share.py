@@ -78,7 +78,11 @@ def check_replacement(team: Team, after: Collection[Member], changed: Member, pr
     # A new task with persistent volumes takes the resources of the old one. Marathon refuses other capacities.
     if volume_sizes(definition) or not isinstance(capacity, int | float) or not 0 <= capacity <= 1:
         return
-    others = {resource: total((one for one in after if one is not changed), resource) for resource in team.share}
+    # The quota holds back only the tasks in the team's role.
+    if {definition.get("role"), present.definition.get("role")} != {team.name}:
+        return
+    in_quota = [one for one in after if one is not changed and one.definition.get("role") == team.name]
+    others = {resource: total(in_quota, resource) for resource in team.share}
 
     def lacking(kept: int) -> str | None:
         """Each healthy new instance ends an old one, so the first or the last step needs the most."""
@@ -89,9 +93,10 @@ def check_replacement(team: Team, after: Collection[Member], changed: Member, pr
                 return f"{describe(needed, resource)} for that, and the team's share is {limit:.10g}"
         return None
 
-    kept = min(present.running, math.ceil(wanted * capacity))
+    kept = min(present.healthy, math.ceil(wanted * capacity))
     if needs := lacking(kept):
         possible = next(fewer for fewer in reversed(range(kept)) if not lacking(fewer))
-        strategy = f'{{"minimumHealthCapacity": {math.floor(100 * possible / wanted) / 100:g}, "maximumOverCapacity": 0}}'
+        lower = next(percent / 100 for percent in reversed(range(100)) if math.ceil(wanted * (percent / 100)) <= possible)
+        strategy = f'{{"minimumHealthCapacity": {lower:g}, "maximumOverCapacity": 0}}'
         advice = f"Write {strategy} there, so that an old task ends first, or ask an operator for a larger share"
         raise LimitError(field, f"keeps the old tasks until a new one is healthy. The team would need {needs}", advice)

@@ -1,6 +1,6 @@
 """The applications and pods that Marathon has in a team's group."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from ..teams import Team
 from .definitions import Kind
@@ -14,7 +14,9 @@ class Member:
     definition: Json
     # The number of instances that Marathon has placed. With persistent volumes, each keeps its resources also without a task.
     placed: int = 0
-    running: int = 0
+    healthy: int = 0
+    # The path of each instance's own definition at Marathon, by the instance's id.
+    versions: dict[str, str] = field(default_factory=dict)
 
 
 # The members by their ids.
@@ -37,10 +39,23 @@ def read(team: Team, read_marathon: ReadMarathon) -> Members:
     groups = [top] if top else []
     for group in groups:
         groups += group.get("groups", [])
-        for app in group.get("apps", []):
-            states = [task.get("state") for task in app.get("tasks", [])]
-            members[app["id"]] = Member(Kind.APP, cleaned(app), len(states), states.count("TASK_RUNNING"))
-        for pod in group.get("pods", []):
-            states = [instance.get("status") for instance in pod.get("instances", [])]
-            members[pod["id"]] = Member(Kind.POD, cleaned(pod.get("spec", pod)), len(states), states.count("STABLE"))
+        members |= {app["id"]: _of_app(app) for app in group.get("apps", [])}
+        members |= {pod["id"]: _of_pod(pod) for pod in group.get("pods", [])}
     return members
+
+
+def _of_app(app: Json) -> Member:
+    def is_healthy(task: Json) -> bool:
+        passed = [one for one in task.get("healthCheckResults", []) if one.get("alive")]
+        return task.get("state") == "TASK_RUNNING" and len(passed) >= len(app.get("healthChecks", []))
+
+    tasks = app.get("tasks", [])
+    versions = {task["id"].rsplit(".", 2)[0]: f"/v2/apps{app['id']}/versions/{task.get('version')}" for task in tasks}
+    return Member(Kind.APP, cleaned(app), len(tasks), sum(map(is_healthy, tasks)), versions)
+
+
+def _of_pod(pod: Json) -> Member:
+    instances = pod.get("instances", [])
+    versions = {one["id"]: one.get("specReference", "") for one in instances}
+    healthy = sum(one.get("status") == "STABLE" for one in instances)
+    return Member(Kind.POD, cleaned(pod.get("spec", pod)), len(instances), healthy, versions)

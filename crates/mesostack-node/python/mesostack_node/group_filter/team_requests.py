@@ -64,14 +64,15 @@ def _with_judged_definitions(judge: Changes, request: Request, resource: str, pa
 def completed(limits: list[Limits], entries: Any, is_operator: bool, read: ReadMarathon) -> Json:
     """Answers `mesostack apps`: the definitions as Marathon would get them one after another, or the first refusal.
 
-    Only `apps` knows which definitions replace their tasks. It asks again for these, with `replaces_tasks` in their entries.
+    Only `apps` knows which definitions replace their tasks. It asks again for these, with `replaces_tasks` in their entries,
+    and with `is_removed` in the entries of the members that the same command removes.
     """
     by_name = {one.team.name: one for one in limits}
     present: dict[str, stored.Members] = {}
     judges: dict[str, Changes] = {}
     privileged: dict[str, str] = {}
 
-    def complete(kind: str, definition: Json) -> Json:
+    def complete(kind: str, definition: Json, is_removed: bool = False) -> Json:
         name = definition["id"].split("/")[1]
         if kind == "group" and is_operator:
             members = {key: one for key, one in (("apps", "application"), ("groups", "group")) if key in definition}
@@ -81,6 +82,9 @@ def completed(limits: list[Limits], entries: Any, is_operator: bool, read: ReadM
         if name not in present:
             present[name] = stored.read(by_name[name].team, read)
             judges[name] = Changes(by_name[name], present[name])
+        if is_removed:
+            judges[name].remove(definition["id"])
+            return definition
         if is_operator:
             completed, reason = changes.for_operator(by_name[name], Kind(kind), definition, present[name])
             privileged.update({definition["id"]: reason.problem()} if reason else {})
@@ -88,7 +92,7 @@ def completed(limits: list[Limits], entries: Any, is_operator: bool, read: ReadM
         return judges[name].group(definition, "/") if kind == "group" else judges[name].member(Kind(kind), definition)
 
     try:
-        definitions = [complete(entry["kind"], entry["definition"]) for entry in entries]
+        definitions = [complete(entry["kind"], entry["definition"], bool(entry.get("is_removed"))) for entry in entries]
     except LimitError as error:
         return {"refused": _described(error)}
     try:

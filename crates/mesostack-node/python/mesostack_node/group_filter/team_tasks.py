@@ -6,6 +6,7 @@ from dataclasses import replace
 from . import changes, stored
 from .groups import UUID, Group, ReadMarathon, RefusedError, ReplyFilter, Request
 from .settings import Limits
+from .stored import Member
 
 _PAGE = r"/agent/[0-9]+(?:\.[0-9]+){3}/(exec|open|sandboxes)"
 _PARAMETERS = {("POST", "exec"): ["task"], ("POST", "open"): ["port", "task"], ("GET", "sandboxes"): ["of"]}
@@ -23,13 +24,15 @@ def judge(group: Group, limits: Limits, request: Request, read: ReadMarathon) ->
     if page == "sandboxes":
         return request, lambda tasks: [one for one in tasks if group.has_task(one["id"])]
     task = dict(request.query)["task"]
-    found = re.fullmatch(rf"([a-z0-9_.-]+)\.instance-{UUID}\.[\w-]+\.[0-9]+", task, re.ASCII)
+    found = re.fullmatch(rf"(([a-z0-9_.-]+)\.instance-{UUID})\.[\w-]+\.[0-9]+", task, re.ASCII)
     group.require(group.has_task(task))
-    member = found and stored.read(limits.team, read).get("/" + found[1].replace("_", "/"))
-    if not member:
+    member = found and stored.read(limits.team, read).get("/" + found[2].replace("_", "/"))
+    # The task can be older than the present definition.
+    of_task = found and member and member.versions.get(found[1]) and read(member.versions[found[1]])
+    if not member or not of_task:
         raise RefusedError("No application or pod of the team has this task.")
-    if reason := changes.lock(limits, member):
-        raise RefusedError(f"Only an operator can enter {member.definition['id']}, since {reason.problem()}.")
+    if reason := changes.lock(limits, member) or changes.lock(limits, Member(member.kind, stored.cleaned(of_task))):
+        raise RefusedError(f"Only an operator can enter this task of {member.definition['id']}, since {reason.problem()}.")
     if not isinstance(request.body, dict):
         raise RefusedError("The gateway cannot judge the body: it lacks a JSON object.")
     return replace(request, body=request.body | {"team": limits.team.name}), None

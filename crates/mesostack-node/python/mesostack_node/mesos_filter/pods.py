@@ -26,7 +26,7 @@ def start_helper(settings: Settings, helper: Path, arguments: list[str]) -> None
                 variable["value"] = _LONGEST_PAUSE
         is_root = launch.get("user", "root") == "root"
         os.environ[_LAUNCH] = json.dumps(launch if is_root else _with_user(launch, settings.pod_user))
-    os.execv(helper, [helper, *arguments])
+    os.execv(helper, [str(helper), *arguments])
 
 
 def _is_of_executor(launch: Any, program: Path) -> bool:
