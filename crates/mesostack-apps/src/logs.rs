@@ -336,6 +336,7 @@ mod tests {
     #[test]
     fn a_followed_task_is_read_again_from_the_same_place_when_its_agent_returns() {
         let task = |is_active| Task {
+            is_only_on_disk: false,
             name: "d44be01f.1".to_owned(),
             host: "agent-1".to_owned(),
             address: [172, 16, 0, 100].into(),

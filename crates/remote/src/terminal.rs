@@ -209,7 +209,8 @@ pub async fn with_standard_streams<F: Future>(
     attach: impl FnOnce(StandardStreams) -> F,
 ) -> io::Result<F::Output> {
     let (announce, resizes) = mpsc::channel(4);
-    let (output, errors) = (unbuffered(io::stdout())?, unbuffered(io::stderr())?);
+    let output = unbuffered(io::stdout())?;
+    let errors = unbuffered(io::stderr())?;
     if !wants_terminal || !termios::isatty(io::stdin()) {
         drop(announce);
         let input = Box::new(piped_stdin());

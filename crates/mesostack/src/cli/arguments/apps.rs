@@ -47,7 +47,7 @@ pub(crate) enum Apps {
     ///
     /// If no task runs, it prints those of the task that has ended last.
     Logs(TaskLogs),
-    /// Show the processors and the memory that each task uses and has reserved, and the requests at the ingress
+    /// Show the processors and the memory of each task, and the requests at the ingress
     Top {
         /// Only the tasks of this application or pod
         id: Option<String>,

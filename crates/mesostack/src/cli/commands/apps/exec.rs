@@ -92,7 +92,8 @@ async fn with_login_for_json(
     task: &Task,
     command: &[String],
 ) -> miette::Result<Exit> {
-    let (mut output, mut errors) = (Vec::new(), Vec::new());
+    let mut output = Vec::new();
+    let mut errors = Vec::new();
     let running = async {
         let session = client.ticket_for_command(task, command, None).await?.open().await?;
         Ok(session.attach(tokio::io::empty(), &mut output, &mut errors, None).await.map_err(ended)?)
