@@ -26,8 +26,8 @@ through_tunnel() {
     kill "$tunnel" && wait "$tunnel"
     return "$status"
 }
-# sql TEAM STATEMENT [OPTION…]
-sql() { PGPASSWORD="secret of $1" timeout 200 psql -XAtq -h 127.0.0.1 -p "$port" -U "$1" -d postgres -c "$2" "${@:3}"; }
+# team_sql TEAM STATEMENT [OPTION…]
+team_sql() { PGPASSWORD="secret of $1" timeout 200 psql -XAtq -h 127.0.0.1 -p "$port" -U "$1" -d postgres -c "$2" "${@:3}"; }
 page_in_tunnel() { curl --noproxy '*' -fsS --max-time 20 "http://127.0.0.1:$port/"; }
 answers_after_restart() { prints shop page_in_tunnel && as_team shop restart /shop/site && within 30 prints shop page_in_tunnel; }
 
@@ -64,10 +64,10 @@ enters_tasks() {
 opens_ports() {
     local team
     for team in shop bank; do
-        check "$team opens its database with psql" through_tunnel "--login-file $team.login" "/$team/db" prints "$team" sql "$team" 'select user'
+        check "$team opens its database with psql" through_tunnel "--login-file $team.login" "/$team/db" prints "$team" team_sql "$team" 'select user'
     done
-    check "an operator opens it by the port's name" through_tunnel '' /shop/db:sql prints shop sql shop 'select user'
-    check "a silent connection outlasts the router's limit" through_tunnel '--login-file shop.login' /shop/db sql shop 'select pg_sleep(70)'
+    check "an operator opens it by the port's name" through_tunnel '' /shop/db:sql prints shop team_sql shop 'select user'
+    check "a silent connection outlasts the router's limit" through_tunnel '--login-file shop.login' /shop/db team_sql shop 'select pg_sleep(70)'
     check "a tunnel follows its application to a new task" through_tunnel '--login-file shop.login' /shop/site answers_after_restart
     check "a pod's endpoint" through_tunnel '--login-file shop.login' /shop/pod page_in_tunnel
     check "another team's port is refused" ends_with 1 "No program of the team" \
@@ -114,11 +114,11 @@ ends_with_login() {
     local command query status=0
     as_team shop exec /shop/site -- sh -c 'echo runs; sleep 4321' </dev/null >command.txt 2>&1 &
     command=$!
-    sql shop 'select pg_sleep(190)' &
+    team_sql shop 'select pg_sleep(190)' &
     query=$!
     within 30 grep -q runs command.txt && mesostack credentials remove shop --yes || status=1
     within 20 grep "the connection to the task has ended" command.txt && within 10 has_no_command || status=1
-    ! wait "$command" && ! wait "$query" && ! sql shop 'select 1' && return "$status"
+    ! wait "$command" && ! wait "$query" && ! team_sql shop 'select 1' && return "$status"
 }
 
 part_team_access() {

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use mesostack_config::Node;
+use mesostack_config::{Node, SafeDefault};
 use mesostack_messages::events::Work;
 use mesostack_node::Ensemble;
 use remote::HostKeyPair;
@@ -31,6 +31,11 @@ pub struct WriteTags {
 }
 
 impl WriteTags {
+    /// Returns true if the step takes this default from the cluster's record.
+    pub fn ends(&self, default: SafeDefault) -> bool {
+        self.drop.contains(&TagKind::SafeDefault.key_for(default.name()))
+    }
+
     pub(crate) fn setting(set: Vec<Tag>) -> Self {
         Self { set, host_keys: Vec::new(), drop: Vec::new() }
     }

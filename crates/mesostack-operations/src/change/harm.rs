@@ -52,6 +52,9 @@ impl Harms {
     /// Adds the harm of a step, if the step does any.
     fn add_step(&mut self, step: &Step, risks: &StepRisks<'_>) {
         let action = &step.action;
+        for risk in risks.newly_accepted(action) {
+            self.add(Harm::WiderAccess, format!("+ {}", risk.path()));
+        }
         match action.effect() {
             Effect::RemovesNode if risks.removes_node(action) => self.add(Harm::FewerNodes, line(step)),
             Effect::OpensAccess if risks.widens_access(action) => self.add(Harm::WiderAccess, line(step)),
@@ -94,7 +97,7 @@ impl Harms {
         }
     }
 
-    /// Adds the harm of the settings that nodes get.
+    /// Adds the harm that only the nodes know.
     pub(super) async fn add_applied_settings(
         &mut self,
         operation: &Operation<'_>,
@@ -112,13 +115,6 @@ impl Harms {
         };
         for text in looser {
             self.add(Harm::WiderAccess, format!("~ {text}"));
-        }
-        let with_defaults = desired.clone().with_safe_defaults(observed);
-        let ended = observed.record().safe_defaults.difference(&with_defaults.spec().safe_defaults);
-        for risk in
-            ended.filter_map(|default| default.ending_risk()).filter(|risk| desired.spec().accepts(*risk))
-        {
-            self.add(Harm::WiderAccess, format!("+ {}", risk.path()));
         }
         if !desired.spec().masters().iter().any(|master| desired.changes().include(master)) {
             return Ok(());

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mesostack_cluster::{Action, OpenPortRange, missing_ports, networks::shared::is_admitted};
-use mesostack_config::{Role, Spec};
+use mesostack_config::{Risk, Role, Spec};
 
 use super::Planned;
 
@@ -82,6 +82,14 @@ impl<'a> StepRisks<'a> {
     pub(super) fn records_fewer_snapshots(&self, action: &Action) -> bool {
         let Action::WriteTags(tags) = action else { return false };
         tags.set.iter().any(|tag| self.planned.observed.record().is_reduction_of_policies(tag))
+    }
+
+    /// Lists the lines of `[risks]` for which the step ends a safe default.
+    pub(super) fn newly_accepted(&self, action: &Action) -> Vec<Risk> {
+        let Action::WriteTags(tags) = action else { return Vec::new() };
+        let ended =
+            self.planned.observed.record().safe_defaults.iter().filter(|default| tags.ends(**default));
+        ended.filter_map(|default| default.ending_risk()).filter(|risk| self.file.accepts(*risk)).collect()
     }
 
     pub(super) fn reduces_needed_policy(&self, action: &Action) -> bool {

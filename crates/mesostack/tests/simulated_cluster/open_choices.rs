@@ -235,11 +235,14 @@ async fn only_apply_ends_the_filter_and_only_secure_brings_it_back() {
     let file = file(3, 1);
     let cluster = TestCluster::running(&file).await;
     let outdated = accepting(&file, "tasks_can_command_mesos");
-    let command = TestCommand::of(&cluster);
-    let addition = LoginChange::Add("ann".parse().unwrap(), LoginKind::Full);
-    let refusal =
-        Box::pin(change_logins(&command.operation(&cluster, cluster.client(), &outdated), &addition)).await;
-    assert!(refusal.unwrap_err().to_string().contains("+ risks.tasks_can_command_mesos"));
+    let addition = LoginChange::Add("ann".parse().unwrap(), LoginKind::ReadOnly);
+    // The second line changes no node of a cluster without logins.
+    for risk in ["tasks_can_command_mesos", "read_only_logins_see_variables"] {
+        let command = TestCommand::of(&cluster);
+        let operation = command.operation(&cluster, cluster.client(), &accepting(&file, risk));
+        let refusal = Box::pin(change_logins(&operation, &addition)).await.unwrap_err();
+        assert!(refusal.to_string().contains(&format!("+ risks.{risk}")), "{refusal}");
+    }
     assert!(cluster.plan_of_apply(&file).await.to_string().ends_with("no changes"));
 
     assert_eq!(cluster.open_after_apply(&outdated).await.unwrap(), []);

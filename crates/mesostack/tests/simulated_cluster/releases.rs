@@ -314,7 +314,8 @@ async fn the_nodes_of_earlier_releases_get_their_own_host_keys_only_from_apply_s
         let shown = stored.apply(&cluster, "running/unchanged", &file).await.unwrap();
         assert!(shown.contains("write `readable_host_keys = true` into [risks]"), "{release}: {shown}");
         let accepting = format!(
-            "risks = {{ readable_host_keys = true, writable_zookeeper = true, deploy_logins_can_become_root = true }}\n\
+            "risks = {{ readable_host_keys = true, writable_zookeeper = true, deploy_logins_can_become_root = true, \
+             tasks_can_command_mesos = true }}\n\
              marathon.mesos_user = 'root'\n{file}"
         );
         assert_eq!(cluster.plan_of_apply(&accepting).await.open_choices(), []);
