@@ -50,14 +50,24 @@ pub fn open_choices(desired: &Desired, observed: &Observed, local: LocalConditio
     if starts_new_applications_as_root(desired) {
         choices.push(OpenChoice::TasksRunAsRoot { has_adopted_nodes: has_adopted_nodes(observed) });
     }
-    let names = desired.spec.task_users_with_system_rights();
-    if !names.is_empty() {
-        choices.push(OpenChoice::TaskUsersWithSystemRights { names });
-    }
-    choices.extend(of_executor_ports(&desired.spec));
+    choices.extend(choices_of_file(&desired.spec));
     choices.extend(of_root_disks(&desired.spec));
     choices.extend(snapshot_policies::obstacle_to_default(desired, observed).map(OpenChoice::NoSnapshots));
     choices.retain(|choice| !is_accepted(choice, &desired.spec));
+    choices
+}
+
+/// Lists the unsafe conditions that follow from the file alone, also those that the file accepts.
+pub fn choices_of_file(spec: &Spec) -> Vec<OpenChoice> {
+    let mut choices = Vec::new();
+    let names = spec.task_users_with_system_rights();
+    if !names.is_empty() {
+        choices.push(OpenChoice::TaskUsersWithSystemRights { names });
+    }
+    let offers_ports = spec.agents().iter().any(|agent| spec.offers_executor_ports(agent));
+    if offers_ports && spec.asks_for_closed_mesos_ports() {
+        choices.push(OpenChoice::OfferedExecutorPorts);
+    }
     choices
 }
 
@@ -202,12 +212,6 @@ fn of_mesos_ports(spec: &Spec, observed: &Observed) -> Option<OpenChoice> {
 
 fn has_open_mesos_ports(spec: &Spec) -> bool {
     spec.asks_for_closed_mesos_ports() && !spec.safe_defaults.contains(&SafeDefault::ClosedMesosPorts)
-}
-
-fn of_executor_ports(spec: &Spec) -> Option<OpenChoice> {
-    let is_open = spec.asks_for_closed_mesos_ports()
-        && spec.agents().iter().any(|agent| spec.offers_executor_ports(agent));
-    is_open.then_some(OpenChoice::OfferedExecutorPorts)
 }
 
 fn of_host_keys(desired: &Desired, observed: &Observed) -> Option<OpenChoice> {

@@ -104,8 +104,8 @@ pub use self::{
     },
     backups::{BackupPlans, plan_backup_snapshots},
     choices::{
-        LocalConditions, missing_defaults_of_logins, missing_safe_defaults, new_cluster_obstacles,
-        open_choices,
+        LocalConditions, choices_of_file, missing_defaults_of_logins, missing_safe_defaults,
+        new_cluster_obstacles, open_choices,
     },
     destruction::plan_destruction,
     encryption::encryption_obstacle,

@@ -91,3 +91,13 @@ fn init_names_the_line_for_an_api_without_tls() {
     let url = format!("cloud.api_url={}", zone.url.replace("127.0.0.1", "0.0.0.0"));
     assert_needs_option(&zone, &[&url], "api_without_tls");
 }
+
+#[test]
+fn init_names_the_lines_that_given_values_need() {
+    for (value, risk) in [
+        ("mesos.agent.resources=ports:[20000-63000]", "tasks_can_command_executors"),
+        ("tasks.user=docker", "task_users_with_system_rights"),
+    ] {
+        assert_needs_option(&TestZone::with(Limits::CLOUDSTACK), &[value], risk);
+    }
+}

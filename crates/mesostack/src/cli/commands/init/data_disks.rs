@@ -7,10 +7,9 @@ use mesostack_cluster::{
     Desired, Observed, OpenChoice, discover,
     planner::{LocalConditions, open_choices},
 };
-use mesostack_import::to_toml;
 use mesostack_operations::OBSERVE_TIMEOUT;
 
-use super::{interview::Interview, parse, risks};
+use super::{interview::Interview, proposed_spec, risks};
 use crate::cli::terminal::report::Interrupted;
 
 const KEY: &str = "cluster.agent_data_disk";
@@ -55,9 +54,7 @@ async fn observe(
     client: &Client,
     path: &Path,
 ) -> miette::Result<(Desired, Observed)> {
-    let mut proposal = interview.proposal.clone();
-    proposal.choose_free_places();
-    let desired = Desired::of(&parse(&to_toml(&proposal), path)?.spec, None);
+    let desired = Desired::of(&proposed_spec(&interview.proposal, path)?, None);
     let reading = async { Ok(Box::pin(discover(client, &desired)).await?) };
     let observed = interview.run.within(OBSERVE_TIMEOUT, reading).await?;
     Ok((desired, observed))

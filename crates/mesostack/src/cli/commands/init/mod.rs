@@ -73,6 +73,7 @@ pub(super) async fn init(run: &Run, arguments: Init) -> miette::Result<Exit> {
         connection::complete(&mut interview, &path).await?;
     }
     let own = cloud::complete(&mut interview, &path).await?;
+    risks::of_values(&mut interview, &path).await?;
     let Interview { mut proposal, mut chosen, mut warnings, is_simulated, .. } = interview;
     let places = proposal.choose_free_places().into_iter();
     chosen.extend(places.map(|(key, first)| format!("{key} = {first}: the default does not fit")));
@@ -144,6 +145,13 @@ fn cloud_document(proposal: &Proposal, path: &Path) -> miette::Result<Document> 
     of_cloud.set("cloud.zone", "any");
     of_cloud.set("access.allow", vec!["192.0.2.1"]);
     parse(&to_toml(&of_cloud), path)
+}
+
+/// Returns the cluster that the file would describe with the present values.
+fn proposed_spec(proposal: &Proposal, path: &Path) -> miette::Result<Spec> {
+    let mut proposal = proposal.clone();
+    proposal.choose_free_places();
+    Ok(parse(&to_toml(&proposal), path)?.spec)
 }
 
 /// Parses the new text, so that no unusable file is written.

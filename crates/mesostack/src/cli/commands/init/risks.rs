@@ -1,14 +1,16 @@
 //! Asks for the lines without which `apply` would refuse the new cluster. No such line is written unasked.
 
+use std::path::Path;
+
 use mesostack_backup::Recipient;
-use mesostack_cluster::{OpenChoice, find_key};
+use mesostack_cluster::{OpenChoice, find_key, planner::choices_of_file};
 use mesostack_config::expand_path;
 use mesostack_operations::lacks_tls;
 use miette::IntoDiagnostic;
 use remote::KeyError;
 use url::Url;
 
-use super::{access::private_key_file, interview::Interview, printable};
+use super::{access::private_key_file, interview::Interview, printable, proposed_spec};
 use crate::cli::{cluster::private_key::public_key, terminal::report::UserError};
 
 /// Asks about the API's address, and about the operator's key. `api` is the address of the cloud, if the cloud has answered.
@@ -22,6 +24,14 @@ pub(super) async fn of_this_computer(interview: &mut Interview<'_>, api: Option<
     let has_wrong_type = public_key(&file).is_some_and(|key| Recipient::new("", &key).is_none());
     if needs_agent || has_wrong_type {
         require(interview, &OpenChoice::NoKeyForBackups).await?;
+    }
+    Ok(())
+}
+
+/// Asks about the values that `--set` or an import has given.
+pub(super) async fn of_values(interview: &mut Interview<'_>, path: &Path) -> miette::Result<()> {
+    for choice in choices_of_file(&proposed_spec(&interview.proposal, path)?) {
+        require(interview, &choice).await?;
     }
     Ok(())
 }
