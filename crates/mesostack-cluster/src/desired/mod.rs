@@ -228,6 +228,7 @@ impl Desired {
         desired.adapt_to_shared_network(observed);
         let agents = desired.agents(observed);
         desired.choose_safe_defaults(&agents, observed);
+        desired.end_safe_defaults(observed);
         let mut desired = desired.with_agents(agents);
         desired.open_ports_of_ranges(observed);
         desired.add_leaving_masters(observed);

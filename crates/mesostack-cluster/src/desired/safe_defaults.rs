@@ -38,15 +38,20 @@ impl Desired {
             None => observed.record().safe_defaults.clone(),
         };
         defaults.extend(&self.changes.safe_defaults);
+        self.spec.safe_defaults = defaults;
+        self.spec.awaited_disks = self.awaited_disks(agents, observed);
+    }
+
+    /// Removes the defaults that a line of `[risks]` ends.
+    pub(super) fn end_safe_defaults(&mut self, observed: &Observed) {
         // A plan for some of the nodes can come from an outdated file.
         let stays = |default: &SafeDefault| {
             self.changes.only.is_some() && observed.record().safe_defaults.contains(default)
         };
-        defaults.retain(|default| {
-            stays(default) || !default.ending_risk().is_some_and(|risk| self.spec.accepts(risk))
-        });
-        self.spec.safe_defaults = defaults;
-        self.spec.awaited_disks = self.awaited_disks(agents, observed);
+        let is_ended =
+            |default: &SafeDefault| default.ending_risk().is_some_and(|risk| self.spec.accepts(risk));
+        let kept = self.spec.safe_defaults.iter().filter(|default| stays(default) || !is_ended(default));
+        self.spec.safe_defaults = kept.copied().collect();
     }
 
     fn awaited_disks(&self, agents: &[Node], observed: &Observed) -> AwaitedDisks {

@@ -245,10 +245,8 @@ async fn carry_out(
 /// Returns the part that each backup has: the defaults on which its applications rely.
 pub(super) fn part_with_defaults(desired: &Desired, observed: &Observed) -> ClusterPart {
     let desired = desired.clone().with_safe_defaults(observed);
-    // The file can be outdated, and have a line that would end a default.
-    let defaults = desired.spec().safe_defaults.union(&observed.record().safe_defaults);
     ClusterPart {
-        safe_defaults: defaults.map(|default| default.name().to_owned()).collect(),
+        safe_defaults: desired.spec().safe_defaults.iter().map(|default| default.name().to_owned()).collect(),
         task_user: Some(marathon_user(desired.spec()).to_owned()),
         ..ClusterPart::default()
     }

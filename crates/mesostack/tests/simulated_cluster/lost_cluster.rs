@@ -26,6 +26,7 @@ use crate::{
     crashes::operations::kill_operation,
     data_disks::soon,
     limits::{changes, scenario::all_text},
+    open_choices::accepting,
     recovered_secrets::{kept, with_login_and_secret},
     request::Request,
     restore::read_backup,
@@ -48,6 +49,10 @@ fn keys_of(identity: &Identity) -> Keys {
 
 impl Saved {
     async fn take(cluster: &TestCluster, client: Client) -> miette::Result<Self> {
+        Self::take_with(cluster, client, &file_with_snapshots(1)).await
+    }
+
+    async fn take_with(cluster: &TestCluster, client: Client, settings: &str) -> miette::Result<Self> {
         let command = TestCommand::of(cluster);
         let identity = Identity::generate();
         let file = cluster.nodes.disks.folder().join("all.tar.gz.age");
@@ -55,7 +60,7 @@ impl Saved {
         let recipients = &[Recipient::new("bob", &identity.public_openssh()).expect("a key")];
         let request = BackupRequest { file: &file, recipients, encrypts_all: true };
         Box::pin(take_backup(
-            &command.operation(cluster, client, &file_with_snapshots(1)),
+            &command.operation(cluster, client, settings),
             request,
             DiskSnapshots::Take { keep: Some(1) },
         ))
@@ -117,6 +122,14 @@ async fn clear_remains(cluster: &TestCluster) {
     cluster.expunge_destroyed_machines().await;
     cluster.delete_left_networks().await;
     *cluster.nodes.passwords.lock().expect("no panic") = Default::default();
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_backup_has_the_defaults_of_the_cluster_also_with_a_file_that_would_end_one() {
+    let cluster = TestCluster::running(&file_with_snapshots(1)).await;
+    let outdated = accepting(&file_with_snapshots(1), "tasks_can_command_mesos");
+    let saved = Saved::take_with(&cluster, cluster.client(), &outdated).await.unwrap();
+    assert!(saved.backup.manifest.of_cluster.safe_defaults.contains(&"closed-mesos-ports".to_owned()));
 }
 
 #[tokio::test(start_paused = true)]

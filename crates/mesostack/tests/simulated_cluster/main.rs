@@ -24,6 +24,7 @@ mod data_disks;
 mod deleted_tags;
 mod dry_run;
 mod each_network_kind;
+mod earlier_logins;
 mod encryption;
 mod failed_machines;
 mod few_hosts;
