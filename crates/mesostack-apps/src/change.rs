@@ -49,7 +49,7 @@ impl Client {
         definitions: Vec<Definition>,
         has_ingress: bool,
     ) -> Result<PlannedCalls> {
-        self.plan_for_teams(&self.teams().await?, definitions, Predecessor::SameId, has_ingress).await
+        self.plan_for_teams(self.teams().await?, definitions, Predecessor::SameId, has_ingress).await
     }
 
     /// Plans a deployment for a caller that has asked for the teams already.
@@ -152,7 +152,7 @@ impl Client {
         };
         // Only the share matters here: scaling adds no defaults.
         if let MarathonCall::Put(definition) | MarathonCall::Patch(definition) = &request {
-            self.complete_for_teams(&self.teams().await?, &mut [definition.clone()]).await?;
+            self.complete_for_teams(self.teams().await?, &mut [definition.clone()]).await?;
         }
         let mut planned = PlannedCalls::of(&self.stored().await?, vec![request]);
         let others = planned.changes[0].differences.drain(..).filter(|one| !one.is_of_instances());

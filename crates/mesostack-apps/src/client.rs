@@ -12,9 +12,9 @@ use mesostack_node::{
 use miette::Result;
 use remote::Identity;
 use serde::Deserialize;
-use tokio::time::Instant;
+use tokio::{sync::OnceCell, time::Instant};
 
-use super::GatewayLogin;
+use super::{GatewayLogin, teams::Teams};
 
 /// Time limit for one request. The gateway lets a request wait up to 30 s for Marathon's next leader.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(40);
@@ -24,6 +24,8 @@ pub struct Client {
     pub(super) nodes: SshNodes,
     pub(super) masters: Vec<NodeEndpoint>,
     pub(super) gateway: Gateway,
+    /// The gateway's answer about teams, which a command needs several times.
+    pub(super) teams: OnceCell<Teams>,
 }
 
 /// Returns the deadline of a request that starts now.
@@ -45,7 +47,7 @@ impl Client {
 
     /// Creates a client whose requests take an existing way to a gateway.
     pub fn with_connection(nodes: SshNodes, masters: Vec<NodeEndpoint>, connect: Arc<dyn Connect>) -> Self {
-        Self { nodes, masters, gateway: Gateway::new(connect) }
+        Self { nodes, masters, gateway: Gateway::new(connect), teams: OnceCell::new() }
     }
 
     /// Connects to the cluster's public address with a login. Such a client has no [masters](Self::masters) to reach over SSH.
@@ -84,7 +86,8 @@ impl Client {
                 .caused_by(error)
                 .into());
         };
-        Ok(Self { nodes: SshNodes::new(user, Identity::generate()), masters: Vec::new(), gateway })
+        let nodes = SshNodes::new(user, Identity::generate());
+        Ok(Self { nodes, masters: Vec::new(), gateway, teams: OnceCell::new() })
     }
 
     /// Asks the gateway for the ingress' routes and names. Returns `None` for a cluster without an ingress.

@@ -108,7 +108,7 @@ pub async fn plan_job(client: &Client, job: &Job) -> Result<PlannedCalls> {
     {
         definition.json["disk"] = disk.clone();
     }
-    client.plan_for_teams(&teams, vec![definition], Predecessor::OfJob(&job.application), false).await
+    client.plan_for_teams(teams, vec![definition], Predecessor::OfJob(&job.application), false).await
 }
 
 impl Job {

@@ -5,14 +5,14 @@
 
 use std::collections::BTreeMap;
 
-use mesos::DefinitionKind;
+use mesos::{DefinitionKind, StoredDefinitions};
 use mesostack_messages::ErrorContext;
 use mesostack_node::{PageError, read_page, teams::TEAMS_PATH};
 use miette::Result;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{Change, Client, Definition, PlannedCalls, Refusal, client::soon};
+use super::{Action, Change, Client, Definition, PlannedCalls, Refusal, client::soon};
 
 /// The teams that a login can deploy to.
 #[derive(Default, Deserialize)]
@@ -74,14 +74,16 @@ impl Client {
         {
             return Ok(());
         }
-        let stored = self.stored().await?;
+        // The plan has no definitions for a restart or a removal.
+        let needs_stored =
+            planned.changes.iter().any(|one| one.action == Action::Restart || one.is_removal());
+        let stored = if needs_stored { self.stored().await? } else { StoredDefinitions::default() };
         let entry = |change: &Change| {
             let kind = if change.kind == DefinitionKind::Pod.name() {
                 DefinitionKind::Pod
             } else {
                 DefinitionKind::App
             };
-            // The plan of a restart has no definitions.
             let definition = planned.after.get(kind, &change.id).or(stored.get(kind, &change.id))?;
             Some(json!({
                 "kind": change.kind, "definition": definition,
@@ -104,18 +106,19 @@ impl Client {
         judgement.context("could not let the gateway check the definitions")
     }
 
-    pub(super) async fn teams(&self) -> Result<Teams> {
-        match read_page(&self.gateway.marathon, TEAMS_PATH, soon()).await {
+    pub(super) async fn teams(&self) -> Result<&Teams> {
+        let reading = async || match read_page(&self.gateway.marathon, TEAMS_PATH, soon()).await {
             Err(PageError::OutdatedNodes) => Ok(Teams::default()),
             answer => answer.context("could not ask the gateway for the teams"),
-        }
+        };
+        self.teams.get_or_try_init(reading).await
     }
 
     /// Gives earlier definitions the defaults that a team's login gets. An operator can return to a definition from before the limits.
     pub(super) async fn complete_for_return(&self, definitions: &mut [Definition]) -> Result<()> {
         let teams = self.teams().await?;
         if teams.is_confined {
-            self.complete_for_teams(&teams, definitions).await?;
+            self.complete_for_teams(teams, definitions).await?;
         }
         Ok(())
     }

@@ -21,7 +21,7 @@ const IDS: Range<u32> = 1_001..1 << 31;
 pub const POD_USER: &str = "mesostack-pods";
 /// The id of that user. Neither Debian nor systemd gives it to a user, and images have no reason to.
 pub const POD_USER_ID: u32 = 65_521;
-/// That id, the id of `nobody`, and an id that systemd-sysusers refuses.
+/// The id of the pods' user, the id of `nobody`, and an id that systemd-sysusers refuses.
 const RESERVED_IDS: [u32; 3] = [POD_USER_ID, 65_534, 65_535];
 /// Users of Debian, of Ubuntu and of the packages in an image. systemd-sysusers leaves an existing user as it is.
 pub(super) const SYSTEM_USERS: &str = "backup bin daemon dnsmasq games haproxy irc list lp mail man marathon mesos-master messagebus \

@@ -108,7 +108,7 @@ pub use self::{
         refused_logins::{LoginResults, RefusedLogin},
         time_limits::MARATHON_TIMEOUT,
         transfer,
-        tunnel::Tunnel,
+        tunnel::{Tunnel, serve_connections},
     },
     status::{
         applications::{

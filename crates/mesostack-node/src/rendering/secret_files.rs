@@ -35,10 +35,12 @@ pub(super) fn files(spec: &Spec, masters: &[Node], own: &Node, protection: Prote
         if protection.required.authentication {
             let secret = SecretPart::AgentOperators { generations };
             files.push(root(authentication::AGENT_HTTP_CREDENTIALS_FILE, secret, agent));
-            files.extend(executors::files(executors::Separation {
-                closed_ports: closed_executor_ports(spec, own, protection.required),
-                has_pod_user: spec.closes_mesos_ports(protection.required),
-            }));
+            let separation = match closed_executor_ports(spec, own, protection.required) {
+                Some(ports) => executors::Separation::PodUserAndPorts(ports),
+                None if spec.closes_mesos_ports(protection.required) => executors::Separation::PodUser,
+                None => executors::Separation::None,
+            };
+            files.extend(executors::files(separation));
         }
         files.extend(task_secrets::files(protection));
         return files;

@@ -56,11 +56,16 @@ def _rows_of_routes(statistics: str | None) -> list[dict[str, str]]:
     return [row for row in csv.DictReader((statistics or "").splitlines()) if ":" in row["# pxname"]]
 
 
+def _id_and_port(row: dict[str, str]) -> tuple[str, str]:
+    name, index = row["# pxname"].split(":")
+    return "/" + name.replace("_", "/"), index
+
+
 def requests(statistics: str | None, master: str) -> list[Json]:
     """Lists the requests and the errors of each route, or for TCP the connections and the failed ones. A reload resets them."""
     return [
         {
-            "id": "/" + row["# pxname"].split(":")[0].replace("_", "/"),
+            "id": _id_and_port(row)[0],
             "counter": f"{master} {row['# pxname']}",
             "requests": int(row["stot"]),
             "errors": int(row["hrsp_5xx"] or row["econ"]),
@@ -76,8 +81,8 @@ def metrics(statistics: str | None, seconds_behind: float, unreachable_routes: i
     rows = _rows_of_routes(statistics)
     for column, (metric, more) in _COLUMNS.items():
         for row in filter(lambda row: row[column], rows):
-            name, index = row["# pxname"].split(":")
-            lines.append(f'{metric}{{application="/{name.replace("_", "/")}",port="{index}"{more}}} {row[column]}')
+            application, index = _id_and_port(row)
+            lines.append(f'{metric}{{application="{application}",port="{index}"{more}}} {row[column]}')
     return "".join(f"mesostack_ingress_{line}\n" for line in lines)
 
 

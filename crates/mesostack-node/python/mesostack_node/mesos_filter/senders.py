@@ -7,6 +7,8 @@ import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
+from .. import sockets
+
 _NETLINK_NETFILTER = 12
 _GET_CONNECTION = 0x101
 _CONNECTION = 0x100
@@ -20,7 +22,6 @@ _PROTOCOL, _SOURCE_PORT, _TARGET_PORT = 1, 2, 3
 _HEADER = struct.Struct("=IHHIIBBH")
 _ATTRIBUTE = struct.Struct("=HH")
 _SO_ORIGINAL_DST = 80
-_LISTENS = "0A"
 _MAPPING = re.compile(r"-p tcp .*--dport (\d+) .*-j DNAT --to-destination ([0-9.]+):")
 
 
@@ -76,18 +77,8 @@ def sender_of(own: tuple[str, int], peer: tuple[str, int]) -> Sender:
 
 def listeners(address: str, port: int) -> set[Sender]:
     """Lists the users whose sockets can get a connection to this address of the agent."""
-    found: set[Sender] = set()
-    with Path("/proc/net/tcp").open() as table:
-        next(table)
-        for line in table:
-            _, local, _, state, _, _, _, user, *_ = line.split()
-            # The kernel lists the listening sockets first.
-            if state != _LISTENS:
-                break
-            bound, bound_port = (int(part, 16) for part in local.split(":"))
-            if bound_port == port and socket.inet_ntoa(struct.pack("=I", bound)) in (address, "0.0.0.0"):
-                found.add(User(int(user)))
-    return found
+    at_port = sockets.listening(Path("/proc/self"), port, socket.AF_INET)
+    return {User(one.owner) for one in at_port if one.own[0] in (address, "0.0.0.0")}
 
 
 def mapped_ports() -> dict[int, Container]:

@@ -24,8 +24,8 @@ macro_rules! modules {
 
 #[rustfmt::skip]
 const SOURCES: &[(&str, &str)] = modules![
-    "__init__", "certificates", "daemons", "enter_task", "files", "http_client", "http_server", "ingress_state", "systemd",
-    "teams", "tickets", "typed_json", "znodes", "zookeeper",
+    "__init__", "certificates", "daemons", "enter_task", "files", "http_client", "http_server", "ingress_state", "sockets",
+    "systemd", "teams", "tickets", "typed_json", "znodes", "zookeeper",
     "acme/__init__", "acme/__main__", "acme/keeper", "acme/lego", "acme/records", "acme/settings",
     "confinement/__init__", "confinement/__main__", "confinement/disk", "confinement/fetch", "confinement/frames",
     "confinement/launch", "confinement/output", "confinement/ports", "confinement/processes", "confinement/sandbox_files",

@@ -29,12 +29,13 @@ pub(super) fn variables() -> Variables {
     ]
 }
 
-/// What keeps the tasks of an agent from its executors.
-pub(crate) struct Separation {
-    /// The ports of the executors for commands and for Docker. Without them, these executors listen at any port.
-    pub(crate) closed_ports: Option<RangeInclusive<u16>>,
-    /// True if the executors of pods run as a user that no task has.
-    pub(crate) has_pod_user: bool,
+/// The measures that keep the tasks of an agent from its executors.
+pub(crate) enum Separation {
+    None,
+    /// The executors of pods run as a user that no task has. Other executors listen at any port.
+    PodUser,
+    /// That user, and these closed ports for the executors of commands and of Docker.
+    PodUserAndPorts(RangeInclusive<u16>),
 }
 
 /// Creates the files of an agent that requires authentication.
@@ -52,8 +53,8 @@ pub(crate) fn files(separation: Separation) -> Vec<File> {
     let mut of_commands = script(include_str!("hide-token.sh"));
     let mut of_docker = script(SCRIPT_HEAD);
     let mut containerizer = script(SCRIPT_HEAD);
-    if let Some(ports) = separation.closed_ports {
-        let chooser = port_chooser(&ports);
+    if let Separation::PodUserAndPorts(ports) = &separation {
+        let chooser = port_chooser(ports);
         let choice = format!("LIBPROCESS_PORT=$({})\nexport LIBPROCESS_PORT\n", chooser.path);
         of_commands = of_commands.text(&choice).text(include_str!("hide-port.sh"));
         // The container does not get the variables of Docker's executor.
@@ -61,7 +62,7 @@ pub(crate) fn files(separation: Separation) -> Vec<File> {
         service += &link("docker-executor");
         files.push(chooser);
     }
-    if separation.has_pod_user {
+    if !matches!(separation, Separation::None) {
         containerizer = containerizer.text(&mesos_filter::pod_script(&packaged("containerizer")));
         service += &link("containerizer");
     }
@@ -113,7 +114,7 @@ mod tests {
                 let text = format!("#!/bin/sh\necho {name} \"$@\" $MESOS_EXECUTOR_AUTHENTICATION_TOKEN\n");
                 node.install(&format!("package/{name}"), &text);
             }
-            for file in files(Separation { closed_ports: ports, has_pod_user: false })
+            for file in files(ports.map_or(Separation::None, Separation::PodUserAndPorts))
                 .iter()
                 .filter(|file| file.mode == 0o755)
             {

@@ -79,19 +79,17 @@ fn rules(node: Inputs<'_>) -> String {
     let possible = (1..=known).filter_map(|number| spec.node(Role::Master, number));
     let masters = possible.map(|master| master.address.to_string()).collect::<Vec<_>>().join(", ");
     let [quorum, election] = ENSEMBLE_PORTS;
-    let (mut from_masters, mut from_network) = match role {
+    let (from_masters, from_network) = match role {
         Role::Master => {
-            (vec![quorum, election, MARATHON_PORT], vec![TICKETS_PORT, ZOOKEEPER_PORT, MASTER_PORT])
+            let mut from_masters = vec![quorum, election, MARATHON_PORT];
+            let mut from_network = vec![TICKETS_PORT, ZOOKEEPER_PORT, MASTER_PORT];
+            let is_closed = spec.closes_mesos_ports(facts.protection.required);
+            let senders = if is_closed { &mut from_masters } else { &mut from_network };
+            senders.push(MARATHON_LIBPROCESS_PORT);
+            (from_masters, from_network)
         }
         Role::Agent => (vec![AGENT_PORT], Vec::new()),
     };
-    match role {
-        Role::Master if spec.closes_mesos_ports(facts.protection.required) => {
-            from_masters.push(MARATHON_LIBPROCESS_PORT)
-        }
-        Role::Master => from_network.push(MARATHON_LIBPROCESS_PORT),
-        Role::Agent => {}
-    }
     let rule = |ports: Vec<u16>, from: &str| {
         let ports = ports.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         if ports.is_empty() {

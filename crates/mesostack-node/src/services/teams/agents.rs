@@ -32,7 +32,7 @@ use crate::{
 pub(super) const CONFINEMENT: Program = Program {
     name: "confinement",
     folder: FOLDER,
-    shared: &["enter_task", "http_client", "http_server", "teams", "typed_json"],
+    shared: &["enter_task", "http_client", "http_server", "sockets", "teams", "typed_json"],
 };
 const FIREWALL_UNIT: &str = "mesostack-teams-firewall.service";
 const TABLE: &str = "inet mesostack-teams";

@@ -5,11 +5,16 @@
 
 mod mesos_interface;
 
-use std::{sync::Arc, time::Duration};
+use std::{convert::Infallible, sync::Arc, time::Duration};
 
+use futures::{StreamExt, stream::FuturesUnordered};
 use mesostack_config::lengthened;
 use remote::Stream;
-use tokio::{io::copy_bidirectional, net::TcpListener, task::JoinSet, time::Instant};
+use tokio::{
+    io::copy_bidirectional,
+    net::{TcpListener, TcpStream},
+    time::{Instant, sleep},
+};
 
 use super::{endpoint::NodeEndpoint, error::Error, reach::SshNodes};
 use crate::data::ports::{GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT};
@@ -77,34 +82,39 @@ impl Tunnel {
         self,
         listener: TcpListener,
         report: impl Fn(&Error) + Clone + Send + Sync + 'static,
-    ) -> std::convert::Infallible {
+    ) -> Infallible {
+        let is_mesos = self.is_mesos;
         let tunnel = Arc::new(self);
-        // Dropping the set ends its tasks.
-        let mut connections = JoinSet::new();
-        loop {
-            while connections.try_join_next().is_some() {}
-            let Ok((mut accepted, _)) = listener.accept().await else {
-                tokio::time::sleep(ACCEPT_PAUSE).await;
-                continue;
-            };
+        let connect = move || {
             let tunnel = Arc::clone(&tunnel);
             let report = report.clone();
-            connections.spawn(async move {
-                if tunnel.is_mesos {
-                    let connect = move || {
-                        let tunnel = Arc::clone(&tunnel);
-                        let report = report.clone();
-                        async move { tunnel.connect().await.inspect_err(|error| report(error)) }
-                    };
-                    mesos_interface::serve(accepted, connect).await;
-                    return;
+            async move { tunnel.connect().await.inspect_err(|error| report(error)) }
+        };
+        let pass_on = async |mut accepted| {
+            if is_mesos {
+                mesos_interface::serve(accepted, connect.clone()).await;
+            } else if let Ok(mut stream) = connect().await {
+                // An end without a farewell is usual for browsers.
+                let _ = copy_bidirectional(&mut accepted, &mut stream).await;
+            }
+        };
+        serve_connections(listener, pass_on).await
+    }
+}
+
+/// Gives each connection of `listener` to `pass_on`, several at a time, until the future is dropped.
+pub async fn serve_connections(listener: TcpListener, pass_on: impl AsyncFn(TcpStream)) -> Infallible {
+    let mut connections = FuturesUnordered::new();
+    loop {
+        tokio::select! {
+            accepted = listener.accept() => match accepted {
+                Ok((accepted, _)) => {
+                    let _ = accepted.set_nodelay(true);
+                    connections.push(pass_on(accepted));
                 }
-                match tunnel.connect().await {
-                    // An end without a farewell is usual for browsers.
-                    Ok(mut stream) => drop(copy_bidirectional(&mut accepted, &mut stream).await),
-                    Err(error) => report(&error),
-                }
-            });
+                Err(_) => sleep(ACCEPT_PAUSE).await,
+            },
+            Some(()) = connections.next() => {}
         }
     }
 }

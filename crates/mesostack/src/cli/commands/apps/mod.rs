@@ -145,9 +145,10 @@ fn read_files(command: &Apps) -> Result<DefinitionFiles, FileError> {
 /// unless the login is a team's.
 async fn open_target(run: &Run, given: Option<GivenLogin>, enters_task: bool) -> miette::Result<Opened> {
     let Some(given) = given else { return open(run).await };
-    let needs_ssh = enters_task && !is_of_team(run, &given.login).await?;
+    let of_team = if enters_task { client_of_team(run, &given.login).await? } else { None };
+    let needs_ssh = enters_task && of_team.is_none();
     if !needs_ssh && !given.competes_with_file(run) {
-        return log_in(run, &given.login).await;
+        return log_in(run, &given.login, of_team).await;
     }
     if needs_ssh && run.lacks_default_file() {
         return Err(needs_operator().into());
@@ -162,14 +163,14 @@ async fn open_target(run: &Run, given: Option<GivenLogin>, enters_task: bool) ->
                 "the login is used, since the cluster of {} is not known: {error}",
                 run.options.file.display()
             ));
-            return log_in(run, &given.login).await;
+            return log_in(run, &given.login, of_team).await;
         }
         Err(error) => return Err(given.conflict(run, &format!("may name another one: {error}")).into()),
         Ok(found) => found,
     };
     given.check_cluster(run, &cluster, &observed).await?;
     if !needs_ssh {
-        return log_in(run, &given.login).await;
+        return log_in(run, &given.login, of_team).await;
     }
     run.note_target(&format!("cluster {} at {}", cluster.desired.cluster(), given.login.host()));
     connect(cluster, observed).await
@@ -195,18 +196,26 @@ async fn connect(cluster: Cluster, observed: Observed) -> miette::Result<Opened>
     })
 }
 
-async fn log_in(run: &Run, login: &GatewayLogin) -> miette::Result<Opened> {
+/// Logs in, unless there is a `client` with that login already.
+async fn log_in(run: &Run, login: &GatewayLogin, client: Option<Client>) -> miette::Result<Opened> {
     run.note_target(&format!("the cluster at {}", login.host()));
-    let client = Client::log_in(login).await?;
+    let client = match client {
+        Some(client) => client,
+        None => Client::log_in(login).await?,
+    };
     let public_address = addresses_of(login).await.first().copied().unwrap_or(Ipv4Addr::UNSPECIFIED);
     let has_ingress = client.routes().await.is_some();
     Ok(Opened { client, name: login.host().to_owned(), public_address, has_ingress, of_operator: None })
 }
 
-/// Returns true for a team's login. An operator with the file does not depend on a login that works.
-async fn is_of_team(run: &Run, login: &GatewayLogin) -> miette::Result<bool> {
-    let answer = async { Client::log_in(login).await?.is_of_team().await }.await;
-    if run.lacks_default_file() { answer } else { Ok(answer.unwrap_or(false)) }
+/// Returns a client if the login is a team's. An operator with the file does not depend on a login that works.
+async fn client_of_team(run: &Run, login: &GatewayLogin) -> miette::Result<Option<Client>> {
+    let asking = async {
+        let client = Client::log_in(login).await?;
+        Ok(client.is_of_team().await?.then_some(client))
+    };
+    let answer = asking.await;
+    if run.lacks_default_file() { answer } else { Ok(answer.unwrap_or_default()) }
 }
 
 fn needs_operator() -> UserError {

@@ -1,23 +1,18 @@
 //! `mesostack open ID`: connections to a port of an application or a pod, over SSH or with the login of a team.
 
-use std::{convert::Infallible, path::Path, time::Duration};
+use std::{convert::Infallible, path::Path};
 
-use futures::{StreamExt, stream::FuturesUnordered};
 use mesos::Stream;
 use mesostack_apps::{TaskPort, TaskSession, Ticket};
-use mesostack_node::Tunnel;
+use mesostack_node::{Tunnel, serve_connections};
 use tokio::{
     io::copy_bidirectional,
     net::{TcpListener, TcpStream},
     sync::Mutex,
-    time::sleep,
 };
 
 use super::{ObservedCluster, Opened, TIMEOUT, login, open_target};
 use crate::cli::{run::Run, terminal::report::UserError};
-
-/// Pause after a connection could not be accepted, for example because too many files are open.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// A way to a port of an application. It moves to another task when its task has ended.
 pub(in super::super) struct ApplicationTunnel {
@@ -54,20 +49,10 @@ impl ApplicationTunnel {
 
     /// Passes on the connections of `listener` until the future is dropped.
     pub(in super::super) async fn serve(&self, run: &Run, listener: TcpListener) -> Infallible {
-        let mut connections = FuturesUnordered::new();
-        loop {
-            tokio::select! {
-                accepted = listener.accept() => match accepted {
-                    Ok((accepted, _)) => connections.push(self.pass_on(run, accepted)),
-                    Err(_) => sleep(ACCEPT_PAUSE).await,
-                },
-                Some(()) = connections.next() => {}
-            }
-        }
+        serve_connections(listener, async |accepted| self.pass_on(run, accepted).await).await
     }
 
     async fn pass_on(&self, run: &Run, mut accepted: TcpStream) {
-        let _ = accepted.set_nodelay(true);
         // An end without a farewell is usual for browsers.
         match run.within(TIMEOUT, self.connect()).await {
             Ok(Connection::Ssh(mut stream)) => drop(copy_bidirectional(&mut accepted, &mut stream).await),

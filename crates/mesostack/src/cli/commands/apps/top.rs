@@ -1,5 +1,5 @@
-//! `mesostack apps top`: the processor time and the memory that each task uses, beside what the task has reserved.
-//! It also shows the requests and the errors at the ingress.
+//! `mesostack apps top`: the processor time and the memory that each task uses and has reserved, and the requests and the errors
+//! at the ingress.
 
 use std::collections::BTreeMap;
 
