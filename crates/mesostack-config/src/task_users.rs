@@ -19,9 +19,10 @@ const MAX_USERS: usize = 200;
 const IDS: Range<u32> = 1_001..1 << 31;
 /// The user of the executors of pods, which no task may have.
 pub const POD_USER: &str = "mesostack-pods";
-/// The id of that user. Neither Debian nor systemd gives it to a user, and images have no reason to.
+const POD_USER_HELP: &str = "the executors of pods have this user; choose another name";
+/// The id of the pods' user. Neither Debian nor systemd gives it to a user, and images have no reason to.
 pub const POD_USER_ID: u32 = 65_521;
-/// The id of the pods' user, the id of `nobody`, and an id that systemd-sysusers refuses.
+/// The ids that the file cannot name: that of the pods' user, the id of `nobody`, and an id that systemd-sysusers refuses.
 const RESERVED_IDS: [u32; 3] = [POD_USER_ID, 65_534, 65_535];
 /// Users of Debian, of Ubuntu and of the packages in an image. systemd-sysusers leaves an existing user as it is.
 pub(super) const SYSTEM_USERS: &str = "backup bin daemon dnsmasq games haproxy irc list lp mail man marathon mesos-master messagebus \
@@ -49,7 +50,7 @@ pub(super) fn read(keys: &mut Section<'_, '_>) -> BTreeMap<String, u32> {
         ) {
             (Err(rule), ..) => rule.to_owned(),
             _ if matches!(name, "root" | "nobody") => "every agent has this user already".to_owned(),
-            _ if name == POD_USER => "the executors of pods have this user".to_owned(),
+            _ if name == POD_USER => POD_USER_HELP.to_owned(),
             (_, None, _) => {
                 format!(
                     "an id after the colon is a number from {} to {}, except {POD_USER_ID}, 65534 and 65535; the agents' own users have the lower ids",
@@ -96,8 +97,18 @@ impl Spec {
     }
 }
 
-/// Warns of users that the agents have already.
+/// Refuses the user of the pods' executors in the other keys, and warns of users that the agents have already.
 pub(super) fn check(spec: &Spec, found: &mut Findings) {
+    for (path, user) in [
+        ("access.user", Some(spec.access.user.as_str())),
+        ("tasks.user", spec.tasks.as_ref().map(|tasks| tasks.user.as_str())),
+        ("marathon.mesos_user", spec.program_flags.marathon.text("mesos_user")),
+    ] {
+        if user == Some(POD_USER) {
+            let mistake = Mistake::new(found.spans.of(path), format!("`{path}` cannot have `{POD_USER}`"));
+            found.add_problem(mistake.help(POD_USER_HELP));
+        }
+    }
     let Some(tasks) = &spec.tasks else { return };
     for (name, id) in tasks.users.iter().filter(|(name, _)| is_among(SYSTEM_USERS, name)) {
         let message = format!(

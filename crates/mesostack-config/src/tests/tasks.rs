@@ -122,6 +122,7 @@ fn a_user_needs_a_name_and_an_id_of_its_own() {
         ("['root']", "root"),
         ("['a', 'a:2001']", "a:2001"),
         ("['a:1000']", "a:1000"),
+        ("['a:65521']", "a:65521"),
         ("['a:65534']", "a:65534"),
         ("['a:65535']", "a:65535"),
         ("['a:2147483648']", "a:2147483648"),
@@ -129,6 +130,18 @@ fn a_user_needs_a_name_and_an_id_of_its_own() {
         ("['shop', 'a:35107']", "a:35107"),
     ] {
         refused(&file(&format!("[tasks]\nusers = {list}\n")), &format!("cannot have `{wrong}`"), "users");
+    }
+}
+
+#[test]
+fn no_key_can_name_the_user_of_the_executors_of_pods() {
+    for text in [
+        file("[tasks]\nuser = 'mesostack-pods'\n"),
+        file("[tasks]\nusers = ['mesostack-pods']\n"),
+        file("[marathon]\nmesos_user = 'mesostack-pods'\n"),
+        MINIMAL.replace("[access]\n", "[access]\nuser = 'mesostack-pods'\n"),
+    ] {
+        refused(&text, "cannot have `mesostack-pods`", "mesostack-pods");
     }
 }
 
