@@ -19,7 +19,6 @@ use super::{
     difference::differences,
     requests::MarathonCall,
     schedules::{has_schedule, keep_pause, refuse_schedule},
-    teams::Teams,
     version_name::version_name,
 };
 
@@ -49,13 +48,12 @@ impl Client {
         definitions: Vec<Definition>,
         has_ingress: bool,
     ) -> Result<PlannedCalls> {
-        self.plan_for_teams(self.teams().await?, definitions, Predecessor::SameId, has_ingress).await
+        self.plan_with_predecessor(definitions, Predecessor::SameId, has_ingress).await
     }
 
-    /// Plans a deployment for a caller that has asked for the teams already.
-    pub(super) async fn plan_for_teams(
+    /// Plans a deployment whose definitions keep the defaults of this `predecessor`.
+    pub(super) async fn plan_with_predecessor(
         &self,
-        teams: &Teams,
         mut definitions: Vec<Definition>,
         predecessor: Predecessor<'_>,
         has_ingress: bool,
@@ -65,7 +63,7 @@ impl Client {
             keep_restart_label(&mut pod.json, stored.get(pod.kind, &pod.id).unwrap_or(&Value::Null));
         }
         let schedules = self.prepare_schedules(&mut definitions, &stored).await?;
-        let privileged = self.complete_for_teams(teams, &mut definitions).await?;
+        let privileged = self.complete_for_teams(&mut definitions).await?;
         let mut of_defaults = self.add_defaults(&mut definitions, &stored, predecessor).await?;
         let members = definitions.iter().flat_map(Definition::members).collect::<Vec<_>>();
         let mut of_labels =
@@ -152,7 +150,7 @@ impl Client {
         };
         // Only the share matters here: scaling adds no defaults.
         if let MarathonCall::Put(definition) | MarathonCall::Patch(definition) = &request {
-            self.complete_for_teams(self.teams().await?, &mut [definition.clone()]).await?;
+            self.complete_for_teams(&mut [definition.clone()]).await?;
         }
         let mut planned = PlannedCalls::of(&self.stored().await?, vec![request]);
         let others = planned.changes[0].differences.drain(..).filter(|one| !one.is_of_instances());

@@ -102,13 +102,12 @@ pub enum JobState {
 /// Marathon does not answer, or the job exceeds the limits of this login.
 pub async fn plan_job(client: &Client, job: &Job) -> Result<PlannedCalls> {
     let mut definition = job.definition.clone();
-    let teams = client.teams().await?;
     if let Some(disk) = &job.disk
-        && teams.have(&definition.id)
+        && client.teams().await?.have(&definition.id)
     {
         definition.json["disk"] = disk.clone();
     }
-    client.plan_for_teams(teams, vec![definition], Predecessor::OfJob(&job.application), false).await
+    client.plan_with_predecessor(vec![definition], Predecessor::OfJob(&job.application), false).await
 }
 
 impl Job {

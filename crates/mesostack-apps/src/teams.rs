@@ -116,9 +116,8 @@ impl Client {
 
     /// Gives earlier definitions the defaults that a team's login gets. An operator can return to a definition from before the limits.
     pub(super) async fn complete_for_return(&self, definitions: &mut [Definition]) -> Result<()> {
-        let teams = self.teams().await?;
-        if teams.is_confined {
-            self.complete_for_teams(teams, definitions).await?;
+        if self.is_of_team().await? {
+            self.complete_for_teams(definitions).await?;
         }
         Ok(())
     }
@@ -130,9 +129,9 @@ impl Client {
     /// A definition exceeds the limits of this login, or the gateway does not answer.
     pub(super) async fn complete_for_teams(
         &self,
-        teams: &Teams,
         definitions: &mut [Definition],
     ) -> Result<BTreeMap<String, String>> {
+        let teams = self.teams().await?;
         let is_of_team =
             |definition: &&mut Definition| definition.members().iter().any(|one| teams.have(&one.id));
         let mut of_teams = definitions.iter_mut().filter(is_of_team).collect::<Vec<_>>();
