@@ -68,11 +68,9 @@ pub(super) fn check_names(definition: &Definition) -> Result<(), Defect> {
         "write a name such as registry.example.org/shop/web:1.2, in lower case and without https://"
     };
     let shown = one_line(&without_secrets(name).escape_debug().to_string());
-    Err(Defect {
-        field,
-        problem: format!("no registry can have the image `{shown}` of {}", definition.id),
-        help,
-    })
+    let path = field.trim_start_matches('/').replace('/', ".");
+    let problem = format!("no registry can have the image `{shown}` in `{path}` of {}", definition.id);
+    Err(Defect { field, problem, help })
 }
 
 /// Says how tasks that keep running would get the new contents of an unchanged name.

@@ -157,7 +157,11 @@ fn a_value_that_the_user_has_not_meant_is_refused() {
         ("app: { id: a }\napps: [{ id: b }]", &[], "has no id"),
         ("id: /review/\napps: []", &[], "ends with `/`"),
         ("id: ${var.group}/web", &["group="], "a part of this id is missing"),
-        ("id: a\ncontainer: { docker: { image: \"shop/web:$TAG\" } }", &[], "no registry can have"),
+        (
+            "id: a\ncontainer: { docker: { image: \"shop/web:$TAG\" } }",
+            &[],
+            "no registry can have the image `shop/web:$TAG` in `container.docker.image`",
+        ),
         ("id: a\ncontainer: { docker: { image: \"web:${var.tag}\" } }", &["tag=1\r"], "carriage return"),
     ];
     for (text, assignments, cause) in cases {
