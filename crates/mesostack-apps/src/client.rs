@@ -47,7 +47,11 @@ impl Client {
 
     /// Creates a client whose requests take an existing way to a gateway.
     pub fn with_connection(nodes: SshNodes, masters: Vec<NodeEndpoint>, connect: Arc<dyn Connect>) -> Self {
-        Self { nodes, masters, gateway: Gateway::new(connect), teams: OnceCell::new() }
+        Self::with_gateway(nodes, masters, Gateway::new(connect))
+    }
+
+    fn with_gateway(nodes: SshNodes, masters: Vec<NodeEndpoint>, gateway: Gateway) -> Self {
+        Self { nodes, masters, gateway, teams: OnceCell::new() }
     }
 
     /// Connects to the cluster's public address with a login. Such a client has no [masters](Self::masters) to reach over SSH.
@@ -86,8 +90,7 @@ impl Client {
                 .caused_by(error)
                 .into());
         };
-        let nodes = SshNodes::new(user, Identity::generate());
-        Ok(Self { nodes, masters: Vec::new(), gateway, teams: OnceCell::new() })
+        Ok(Self::with_gateway(SshNodes::new(user, Identity::generate()), Vec::new(), gateway))
     }
 
     /// Asks the gateway for the ingress' routes and names. Returns `None` for a cluster without an ingress.

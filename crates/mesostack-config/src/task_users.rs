@@ -99,11 +99,10 @@ impl Spec {
 
 /// Refuses the user of the pods' executors in the other keys, and warns of users that the agents have already.
 pub(super) fn check(spec: &Spec, found: &mut Findings) {
-    for (path, user) in [
-        ("access.user", Some(spec.access.user.as_str())),
-        ("tasks.user", spec.tasks.as_ref().map(|tasks| tasks.user.as_str())),
-        ("marathon.mesos_user", spec.program_flags.marathon.text("mesos_user")),
-    ] {
+    let has_flag = spec.program_flags.marathon.text("mesos_user").is_some();
+    let of_tasks = if has_flag { "marathon.mesos_user" } else { "tasks.user" };
+    for (path, user) in [("access.user", Some(spec.access.user.as_str())), (of_tasks, spec.named_task_user())]
+    {
         if user == Some(POD_USER) {
             let mistake = Mistake::new(found.spans.of(path), format!("`{path}` cannot have `{POD_USER}`"));
             found.add_problem(mistake.help(POD_USER_HELP));

@@ -138,7 +138,7 @@ fn no_key_can_name_the_user_of_the_executors_of_pods() {
     for text in [
         file("[tasks]\nuser = 'mesostack-pods'\n"),
         file("[tasks]\nusers = ['mesostack-pods']\n"),
-        file("[marathon]\nmesos_user = 'mesostack-pods'\n"),
+        file("[tasks]\n[marathon]\nmesos_user = 'mesostack-pods'\n"),
         MINIMAL.replace("[access]\n", "[access]\nuser = 'mesostack-pods'\n"),
     ] {
         refused(&text, "cannot have `mesostack-pods`", "mesostack-pods");

@@ -35,11 +35,11 @@ def with_port(process: Path, port: int, family: socket.AddressFamily) -> Iterato
 
 def _read(process: Path, family: socket.AddressFamily, port: int) -> Iterator[tuple[str, Socket | None]]:
     """Yields the state of each socket, and the socket itself if it has the port."""
+    ending = f":{port:04X}"
     with suppress(FileNotFoundError), (process / "net" / _TABLES[family]).open() as lines:
         next(lines)
         for _, own, peer, state, _, _, _, owner, *_ in map(str.split, lines):
-            has_port = own.endswith(f":{port:04X}")
-            yield state, Socket(_end(family, own), _end(family, peer), int(owner)) if has_port else None
+            yield state, Socket(_end(family, own), _end(family, peer), int(owner)) if own.endswith(ending) else None
 
 
 def _end(family: socket.AddressFamily, text: str) -> tuple[str, int]:

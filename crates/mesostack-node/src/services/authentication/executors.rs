@@ -34,7 +34,7 @@ pub(crate) enum Separation {
     None,
     /// The executors of pods run as a user that no task has. Other executors listen at any port.
     PodUser,
-    /// That user, and these closed ports for the executors of commands and of Docker.
+    /// The executors of pods have their own user, and those of commands and of Docker listen at these closed ports.
     PodUserAndPorts(RangeInclusive<u16>),
 }
 
