@@ -29,6 +29,7 @@ mod schedules;
 #[cfg(test)]
 #[path = "../../mesostack-node/src/scripted_http.rs"]
 mod scripted_http;
+mod secrets;
 mod session;
 mod shell_command;
 mod tasks;
@@ -54,6 +55,7 @@ pub use self::{
     ports::TaskPort,
     refusal::Refusal,
     schedules::{Activity, refuse_schedule},
+    secrets::{ChangedSecret, ListedSecrets},
     session::{SessionTerminal, TaskSession, Ticket},
     tasks::Task,
     traffic::Traffic,

@@ -295,7 +295,8 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
     let written_snapshots = super::snapshots::read(root.section("snapshots"), &cluster);
     let has_default_snapshots = written_snapshots.is_none();
     let snapshots = written_snapshots.unwrap_or_else(|| super::snapshots::default_for(&cluster));
-    let teams = teams::read(root.section("teams"), tasks.as_ref());
+    let mut teams = teams::read(root.section("teams"), tasks.as_ref());
+    teams::read_clients(root.section("clients"), &mut teams);
     let expected_routines = super::monitoring::read(root.section("monitoring"));
     root.reject_unknown_keys();
     let mut spec = Spec {
@@ -323,6 +324,8 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
         prevents_destroy,
         agent_ranges,
         teams: Vec::new(),
+        team_labels: Default::default(),
+        has_had_teams: false,
         expected_routines,
         public_names,
         written_encryption,

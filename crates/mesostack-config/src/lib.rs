@@ -127,7 +127,10 @@ pub use self::{
     source::Source,
     task_users::{POD_USER, POD_USER_ID},
     tasks::{RegistryLogins, TaskFeatures, Tasks},
-    teams::{EPHEMERAL_PORTS, Team, TeamUser, looser_limits, set_teams},
+    teams::{
+        EPHEMERAL_PORTS, LABELLED_PORTS, LABELS, SERVICE_PORTS, Team, TeamLabels, TeamUser, choose_labels,
+        looser_limits, set_teams,
+    },
     text_file::{decode_text, decode_unencrypted, is_standard_input, read_bytes, read_text},
     times::{InvalidTime, parse_time},
     unreachable_servers::{UnreachableServer, unreachable_servers},
@@ -191,6 +194,10 @@ pub struct Spec {
     pub agent_ranges: AgentRanges,
     /// `[teams]`: the limits of groups of applications, in the order of their names.
     pub teams: Vec<Team>,
+    /// The labels of a new cluster's teams, until the cloud has been read. An existing team has that of the record.
+    pub team_labels: TeamLabels,
+    /// True if the file has teams, or if the record says that the cluster has had some.
+    pub has_had_teams: bool,
     /// `[monitoring]`: how often a backup and a watcher are expected.
     pub expected_routines: ExpectedRoutines,
     /// `network.public_names`: the user's DNS names and balancers for the cluster, which its certificates have.

@@ -19,10 +19,11 @@ pub enum Risk {
     ReadOnlyLoginsSeeVariables,
     TasksCanCommandMesos,
     TasksCanCommandExecutors,
+    TeamsReachEachOther,
 }
 
 impl Risk {
-    const ALL: [Self; 12] = [
+    const ALL: [Self; 13] = [
         Self::ApiWithoutTls,
         Self::NeighboursCanPoseAsNodes,
         Self::UnencryptedBackups,
@@ -35,6 +36,7 @@ impl Risk {
         Self::ReadOnlyLoginsSeeVariables,
         Self::TasksCanCommandMesos,
         Self::TasksCanCommandExecutors,
+        Self::TeamsReachEachOther,
     ];
 
     /// Returns the key in the section.
@@ -52,6 +54,7 @@ impl Risk {
             Self::ReadOnlyLoginsSeeVariables => "read_only_logins_see_variables",
             Self::TasksCanCommandMesos => "tasks_can_command_mesos",
             Self::TasksCanCommandExecutors => "tasks_can_command_executors",
+            Self::TeamsReachEachOther => "teams_reach_each_other",
         }
     }
 

@@ -22,23 +22,27 @@ pub enum SafeDefault {
     ConfinedLogins,
     /// The agents filter what tasks send to Mesos. Each agent restarts for that, which ends the tasks of frameworks without checkpointing.
     ClosedMesosPorts,
+    /// The tasks of a team have connections only among themselves, and as `[clients]` says. A cluster gets this default with its first team.
+    SeparatedTeams,
 }
 
 impl SafeDefault {
-    const ALL: [Self; 6] = [
+    const ALL: [Self; 7] = [
         Self::UnprivilegedTasks,
         Self::UnprivilegedNewApplications,
         Self::ClosedRootDisks,
         Self::HiddenVariables,
         Self::ConfinedLogins,
         Self::ClosedMesosPorts,
+        Self::SeparatedTeams,
     ];
 
     /// The defaults that only named logins notice.
     pub const OF_LOGINS: [Self; 2] = [Self::HiddenVariables, Self::ConfinedLogins];
 
     pub fn of_new_cluster() -> BTreeSet<Self> {
-        Self::ALL.into_iter().filter(|default| *default != Self::UnprivilegedNewApplications).collect()
+        let later = [Self::UnprivilegedNewApplications, Self::SeparatedTeams];
+        Self::ALL.into_iter().filter(|default| !later.contains(default)).collect()
     }
 
     /// Returns the name in tags and in backups.
@@ -50,6 +54,7 @@ impl SafeDefault {
             Self::HiddenVariables => "hidden-variables",
             Self::ConfinedLogins => "confined-logins",
             Self::ClosedMesosPorts => "closed-mesos-ports",
+            Self::SeparatedTeams => "separated-teams",
         }
     }
 
@@ -58,6 +63,7 @@ impl SafeDefault {
         match self {
             Self::HiddenVariables => Some(Risk::ReadOnlyLoginsSeeVariables),
             Self::ClosedMesosPorts => Some(Risk::TasksCanCommandMesos),
+            Self::SeparatedTeams => Some(Risk::TeamsReachEachOther),
             Self::UnprivilegedTasks
             | Self::UnprivilegedNewApplications
             | Self::ClosedRootDisks
@@ -103,6 +109,11 @@ impl Spec {
     /// Returns true if agents with these measures filter what tasks send to Mesos.
     pub fn closes_mesos_ports(&self, measures: Measures) -> bool {
         measures.can_close_mesos_ports() && self.safe_defaults.contains(&SafeDefault::ClosedMesosPorts)
+    }
+
+    /// Returns true if the file has teams, and the nodes let their tasks connect to all others.
+    pub fn has_unseparated_teams(&self) -> bool {
+        !self.teams.is_empty() && !self.safe_defaults.contains(&SafeDefault::SeparatedTeams)
     }
 
     /// Returns true if only the volumes of caches may be created on root disks.

@@ -18,7 +18,7 @@ pub struct Setting {
 }
 
 /// Sections in the order of the documents.
-const SECTIONS: [&str; 16] = [
+const SECTIONS: [&str; 17] = [
     "cloud",
     "access",
     "network",
@@ -27,6 +27,7 @@ const SECTIONS: [&str; 16] = [
     "tasks",
     "ingress",
     "teams",
+    "clients",
     "monitoring",
     "deadlines",
     "parallel",

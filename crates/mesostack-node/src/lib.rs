@@ -162,7 +162,7 @@ pub mod teams {
     pub use crate::{
         actions::teams::{applied::AppliedTeams, review::Finding},
         audit::root_access::RootAccess,
-        data::gateway::TEAMS_PATH,
+        data::gateway::{SECRETS_PATH, TEAMS_PATH},
         nodes::teams::newest_teams,
     };
 }

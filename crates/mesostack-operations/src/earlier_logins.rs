@@ -61,6 +61,7 @@ fn is_unnoticed(default: SafeDefault, logins: &Logins, spec: &Spec) -> bool {
         SafeDefault::UnprivilegedTasks
         | SafeDefault::UnprivilegedNewApplications
         | SafeDefault::ClosedRootDisks
-        | SafeDefault::ClosedMesosPorts => false,
+        | SafeDefault::ClosedMesosPorts
+        | SafeDefault::SeparatedTeams => false,
     }
 }

@@ -28,6 +28,7 @@ mod routines;
 mod saved_volumes;
 pub mod snapshot_health;
 pub mod strict;
+mod team_secrets;
 mod time;
 mod tunnels;
 mod warning;

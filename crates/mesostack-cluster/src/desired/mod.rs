@@ -229,6 +229,8 @@ impl Desired {
         let agents = desired.agents(observed);
         desired.choose_safe_defaults(&agents, observed);
         desired.end_safe_defaults(observed);
+        desired.spec.team_labels = config::choose_labels(&desired.spec.teams, &observed.record().team_labels);
+        desired.spec.has_had_teams |= observed.record().has_had_teams;
         let mut desired = desired.with_agents(agents);
         desired.open_ports_of_ranges(observed);
         desired.add_leaving_masters(observed);

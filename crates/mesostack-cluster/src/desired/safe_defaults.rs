@@ -38,6 +38,10 @@ impl Desired {
             None => observed.record().safe_defaults.clone(),
         };
         defaults.extend(&self.changes.safe_defaults);
+        let has_earlier_teams = observed.record().teams.is_some() || self.restore().cluster.is_some();
+        if !self.spec.teams.is_empty() && !has_earlier_teams {
+            defaults.insert(SafeDefault::SeparatedTeams);
+        }
         self.spec.safe_defaults = defaults;
         self.spec.awaited_disks = self.awaited_disks(agents, observed);
     }

@@ -38,6 +38,7 @@ pub enum OpenChoice {
     OpenMesosPorts,
     /// Agents that offer the ports of executors to tasks.
     OfferedExecutorPorts,
+    UnseparatedTeams,
     ReadableHostKeys {
         host_names: Vec<String>,
     },
@@ -80,6 +81,7 @@ impl OpenChoice {
             Self::WritableZooKeeper => Some(Risk::WritableZooKeeper),
             Self::OpenMesosPorts => Some(Risk::TasksCanCommandMesos),
             Self::OfferedExecutorPorts => Some(Risk::TasksCanCommandExecutors),
+            Self::UnseparatedTeams => Some(Risk::TeamsReachEachOther),
             Self::ReadableHostKeys { .. } => Some(Risk::ReadableHostKeys),
         }
     }
@@ -117,6 +119,7 @@ impl OpenChoice {
             Self::OpenMesosPorts => {
                 "every task can send Mesos messages that start tasks as root, end other tasks or delete volumes".to_owned()
             }
+            Self::UnseparatedTeams => "the tasks of each team can connect to the tasks and the internal routes of all others".to_owned(),
             Self::OfferedExecutorPorts => format!(
                 "an agent offers ports from {} on, so it cannot close these ports for its executors, and a task there can end each \
                  other task",
@@ -173,6 +176,10 @@ impl OpenChoice {
             Self::OpenMesosPorts => {
                 "run `mesostack apply --secure`, which restarts Mesos on the agents. Marathon's tasks keep running, and the tasks of \
                  frameworks without checkpointing end".to_owned()
+            }
+            Self::UnseparatedTeams => {
+                "write the connections that you need into [clients], restart the teams' applications in bridge networks, and run \
+                 `mesostack apply --secure`".to_owned()
             }
             Self::OfferedExecutorPorts => {
                 "write lower ports into the agents' `resources`, and give each existing agent a new machine".to_owned()
@@ -245,6 +252,7 @@ impl OpenChoice {
         let path = match self {
             Self::ApiWithoutTls => "cloud",
             Self::OfferedExecutorPorts => "mesos.agent",
+            Self::UnseparatedTeams => "teams",
             Self::ForgingNeighbours { .. } | Self::NamesFromRouter => "network.name",
             Self::NoKeyForBackups
             | Self::RemovedOperator

@@ -42,6 +42,7 @@ pub fn open_choices(desired: &Desired, observed: &Observed, local: LocalConditio
         choices.extend(of_services(desired, observed));
         choices.extend(of_mesos_ports(&desired.spec, observed));
         choices.extend(of_host_keys(desired, observed));
+        choices.extend(desired.spec.has_unseparated_teams().then_some(OpenChoice::UnseparatedTeams));
     }
     choices.extend(of_logins(&desired.spec, observed).into_iter().map(|(choice, _)| choice));
     if has_finished_removal_of_operator(desired, observed) {
@@ -88,6 +89,9 @@ pub fn missing_safe_defaults(desired: &Desired, observed: &Observed) -> BTreeSet
     }
     if has_open_mesos_ports(spec) {
         missing.insert(SafeDefault::ClosedMesosPorts);
+    }
+    if spec.has_unseparated_teams() && !spec.accepts(Risk::TeamsReachEachOther) {
+        missing.insert(SafeDefault::SeparatedTeams);
     }
     let hidden = SafeDefault::HiddenVariables;
     if missing_defaults_of_logins(spec, observed).contains(&hidden) {

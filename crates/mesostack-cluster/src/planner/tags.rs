@@ -73,6 +73,8 @@ fn wanted_tags(comparison: Comparison<'_>, marks: Vec<Tag>) -> Vec<Tag> {
     if records_teams && !desired.spec.teams.is_empty() {
         entries.push(Entry::Teams(&desired.spec.teams));
     }
+    entries.extend(desired.spec.team_labels.iter().map(|(team, label)| Entry::TeamLabel(team, *label)));
+    entries.extend(desired.spec.has_had_teams.then_some(Entry::TeamSecrets));
     entries.extend(snapshot_policies::entry(desired, observed, &machines.to_create));
     if let Some(restore) = &desired.restore().cluster {
         entries.push(Entry::Restoring(&restore.backup));
@@ -104,8 +106,11 @@ fn obsolete_keys(comparison: Comparison<'_>) -> Vec<String> {
     for name in &observed.changes_of_others.reinstalled {
         keys.push(TagKind::AdmittedOperators.key_for(name));
     }
-    if desired.spec.teams.is_empty() && desired.changes.only.is_none() {
-        keys.push(TagKind::Teams.key());
+    if desired.changes.only.is_none() {
+        keys.extend(desired.spec.teams.is_empty().then(|| TagKind::Teams.key()));
+        let labelled = observed.record().team_labels.keys();
+        let removed = labelled.filter(|team| !desired.spec.team_labels.contains_key(*team));
+        keys.extend(removed.map(|team| TagKind::TeamLabel.key_for(team)));
     }
     // A line of `[risks]` can end a default, and an interrupted first `apply` can have recorded some that a restored cluster lacks.
     let unwanted = observed.record().safe_defaults.difference(&desired.spec.safe_defaults);

@@ -115,6 +115,10 @@ pub(crate) enum Entry<'a> {
     ClusterId(&'a str),
     /// The cluster has this default. It is written before the first node is configured in that way.
     SafeDefault(SafeDefault),
+    /// The label of the team with this name. It is written before the first node gets the team.
+    TeamLabel(&'a str, u8),
+    /// The nodes keep the secrets that teams set. It is written with the first team, and stays.
+    TeamSecrets,
 }
 
 impl Entry<'_> {
@@ -163,6 +167,8 @@ impl Entry<'_> {
                 (TagKind::MachineAddress.key_for(node), address.to_string())
             }
             Self::SafeDefault(default) => (TagKind::SafeDefault.key_for(default.name()), flag()),
+            Self::TeamLabel(team, label) => (TagKind::TeamLabel.key_for(team), label.to_string()),
+            Self::TeamSecrets => (TagKind::TeamSecrets.key(), flag()),
             Self::Revoking => (TagKind::Revoking.key(), flag()),
             Self::RemovedOperator => (TagKind::RemovedOperator.key(), flag()),
             Self::PreventsDestroy => (TagKind::PreventsDestroy.key(), flag()),

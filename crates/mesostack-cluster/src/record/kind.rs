@@ -65,11 +65,13 @@ pub(crate) enum TagKind {
     MachineAddress,
     ClusterId,
     SafeDefault,
+    TeamLabel,
+    TeamSecrets,
 }
 
 /// The key of each kind after [`PREFIX`], in the order of the variants. A key that ends with a dot continues with the tag's
 /// subject, such as a host name or a number.
-const KEYS: [(TagKind, &str); 55] = [
+const KEYS: [(TagKind, &str); 57] = [
     (TagKind::Cluster, "cluster"),
     (TagKind::AdoptedCluster, "adopted"),
     (TagKind::AdoptedAddress, "adopted.address"),
@@ -125,6 +127,8 @@ const KEYS: [(TagKind, &str); 55] = [
     (TagKind::MachineAddress, "machine-address."),
     (TagKind::ClusterId, "id"),
     (TagKind::SafeDefault, "default."),
+    (TagKind::TeamLabel, "label."),
+    (TagKind::TeamSecrets, "team-secrets"),
 ];
 
 impl TagKind {

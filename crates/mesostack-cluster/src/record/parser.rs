@@ -85,6 +85,10 @@ impl Record {
             }
             TagKind::PreventsDestroy => self.prevents_destroy = true,
             TagKind::Teams => self.teams = text(),
+            TagKind::TeamSecrets => self.has_had_teams = true,
+            TagKind::TeamLabel => {
+                self.team_labels.insert(subject.to_owned(), value.parse().ok()?);
+            }
             TagKind::ExpectedRoutine => {
                 let routine = Routine::ALL.into_iter().find(|routine| routine.name() == subject)?;
                 self.expected_routines.insert(routine, RoutineInterval { seconds: value.parse().ok()? });

@@ -197,6 +197,8 @@ fn digest(spec: &Spec) -> String {
         // These are facts of the cloud.
         safe_defaults: _,
         awaited_disks: _,
+        team_labels: _,
+        has_had_teams: _,
         shared_network: _,
         teams,
     } = spec;

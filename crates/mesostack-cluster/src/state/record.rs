@@ -9,7 +9,9 @@ use std::{
 use cloudstack::Id;
 use ipnet::Ipv4Net;
 use jiff::Timestamp;
-use mesostack_config::{AdmittedSources, AgentRanges, ExpectedRoutines, SafeDefault, SnapshotInterval};
+use mesostack_config::{
+    AdmittedSources, AgentRanges, ExpectedRoutines, SafeDefault, SnapshotInterval, TeamLabels,
+};
 use mesostack_node::protection::Protection;
 
 /// The tags of a resource, by their keys.
@@ -72,6 +74,9 @@ pub struct Record {
     pub(crate) prevents_destroy: bool,
     /// A digest of the applied `[teams]`.
     pub(crate) teams: Option<String>,
+    pub(crate) team_labels: TeamLabels,
+    /// True if the nodes keep the secrets that teams set.
+    pub has_had_teams: bool,
     /// The applied `[monitoring]`.
     pub(crate) expected_routines: ExpectedRoutines,
     pub(crate) policies: RecordedPolicies,

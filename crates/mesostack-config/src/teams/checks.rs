@@ -2,18 +2,22 @@
 
 use std::collections::BTreeMap;
 
-use super::{EPHEMERAL_PORTS, Team, TeamUser};
+use super::{EPHEMERAL_PORTS, LABELLED_PORTS, SERVICE_PORTS, Team, TeamUser};
 use crate::{
     FlagValues, Spec, Tasks, mistake::Mistake, section::Findings, task_checks, task_users::is_name_on_nodes,
 };
 
 /// Flags of agents with which a team's tasks would start in another way than the agents' confinement expects.
-const CONFLICTING_FLAGS: [&str; 5] =
-    ["default_container_info", "docker_mesos_image", "http_command_executor", "launcher_dir", "switch_user"];
+const CONFLICTING_FLAGS: [&str; 6] = [
+    "default_container_info",
+    "docker",
+    "docker_mesos_image",
+    "http_command_executor",
+    "launcher_dir",
+    "switch_user",
+];
 /// The flag with which an agent ends a task that exceeds its `disk`.
 const DISK_FLAG: &str = "enforce_container_disk_quota";
-/// Marathon's range of service ports, at which the routes of internal groups listen.
-const SERVICE_PORTS: std::ops::RangeInclusive<u16> = 10_000..=20_000;
 
 /// Reports what keeps the teams' limits from holding.
 pub(crate) fn check(spec: &Spec, found: &mut Findings) {
@@ -40,6 +44,10 @@ pub(crate) fn check(spec: &Spec, found: &mut Findings) {
         for (flag, problem, help) in conflicts_of_flags(&flags) {
             report(&format!("{section}.{flag}"), format!("`{section}.{flag}` {problem}"), help);
         }
+    }
+    if let Some(port) = spec.ingress.iter().find_map(|ingress| ingress.ports.range(LABELLED_PORTS).next()) {
+        let message = format!("the masters need the port {port} for the connections of teams");
+        report("ingress.ports", message, "choose a port below 61000");
     }
     for (at, team) in spec.teams.iter().enumerate() {
         for (key, message, help) in conflicts(spec, tasks, team, &spec.teams[..at]) {

@@ -1,6 +1,8 @@
 //! The sections `[teams.NAME]`: the limits of a top-level group of applications.
 
 mod checks;
+mod clients;
+mod labels;
 mod reading;
 
 use std::{
@@ -11,11 +13,15 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-pub(super) use self::{checks::check, reading::read};
+pub use self::labels::{LABELLED_PORTS, LABELS, TeamLabels, choose_labels};
+pub(super) use self::{checks::check, clients::read as read_clients, reading::read};
 use super::Spec;
 
 /// The ports that Linux gives to a program that asks for any port, as the executors and schedulers of other frameworks do.
 pub const EPHEMERAL_PORTS: RangeInclusive<u16> = 32_768..=60_999;
+
+/// Marathon's range of service ports, at which the routes of internal groups listen.
+pub const SERVICE_PORTS: RangeInclusive<u16> = 10_000..=20_000;
 
 /// The limits of the group of applications `/NAME`. Nodes have this type as JSON: see `teams.py`.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
@@ -29,6 +35,12 @@ pub struct Team {
     /// Ports at the ingress.
     pub ports: BTreeSet<u16>,
     share: BTreeMap<Resource, Amount>,
+    /// The ids outside of the group to which `[clients]` lets the team connect.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    reaches: BTreeSet<String>,
+    /// The ids in the group to which `[clients]` lets clients outside of teams connect.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    open_to_others: BTreeSet<String>,
 }
 
 /// A user of a team's tasks.
@@ -102,8 +114,17 @@ impl Team {
             None => Some(format!("any {} instead of {limit}", resource.key())),
             Some(new) => (new > limit).then(|| format!("{} = {new} instead of {limit}", resource.key())),
         });
-        users.chain(hosts.map(|host| format!("the host name {host}"))).chain(ports).chain(amounts).collect()
+        let reached = new_ids(&self.reaches, &earlier.reaches).map(|id| format!("connections to {id}"));
+        let opened = new_ids(&self.open_to_others, &earlier.open_to_others);
+        let opened = opened.map(|id| format!("clients outside of teams at {id}"));
+        let hosts = hosts.map(|host| format!("the host name {host}"));
+        users.chain(hosts).chain(ports).chain(amounts).chain(reached).chain(opened).collect()
     }
+}
+
+/// Lists the ids that are neither among the `earlier` ids nor in one of their groups.
+fn new_ids<'a>(ids: &'a BTreeSet<String>, earlier: &BTreeSet<String>) -> impl Iterator<Item = &'a String> {
+    ids.iter().filter(|id| !earlier.iter().any(|group| format!("{id}/").starts_with(&format!("{group}/"))))
 }
 
 /// Describes each team whose `wanted` limits are looser than its `applied` ones.
@@ -123,6 +144,12 @@ pub fn looser_limits(applied: &[Team], wanted: &[Team]) -> Vec<String> {
             looser.push(format!("/{name} loses the user {}, whose tasks are then not confined", user.name));
         }
     }
+    for team in wanted.iter().filter(|team| applied.iter().all(|earlier| earlier.name != team.name)) {
+        // A group without limits has reached everything but the teams.
+        let is_of_team = |id: &&String| applied.iter().any(|other| id.split('/').nth(1) == Some(&other.name));
+        let reached = team.reaches.iter().filter(is_of_team);
+        looser.extend(reached.map(|id| format!("/{} may also have connections to {id}", team.name)));
+    }
     looser
 }
 
@@ -133,5 +160,7 @@ pub fn set_teams(spec: &mut Spec, teams: Vec<Team>) {
             .users
             .extend(teams.iter().flat_map(|team| &team.users).map(|user| (user.name.clone(), user.id)));
     }
+    spec.team_labels = choose_labels(&teams, &spec.team_labels);
+    spec.has_had_teams = !teams.is_empty();
     spec.teams = teams;
 }

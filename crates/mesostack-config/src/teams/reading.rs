@@ -99,7 +99,15 @@ fn read_team(mut keys: Section<'_, '_>, name: Located<String>, tasks: Option<&Ta
         share.extend(megabytes.map(|amount| (resource, Amount::from(f64::from(amount)))));
     }
     keys.reject_unknown_keys();
-    Team { name: name.value, users, hosts, ports, share }
+    Team {
+        name: name.value,
+        users,
+        hosts,
+        ports,
+        share,
+        reaches: BTreeSet::new(),
+        open_to_others: BTreeSet::new(),
+    }
 }
 
 fn texts(keys: &mut Section<'_, '_>, key: &'static str) -> Vec<Located<String>> {

@@ -1,10 +1,10 @@
 //! The sections `[teams.NAME]`.
 
-use std::path::Path;
+use std::{collections::BTreeSet, path::Path};
 
 use serde_json::json;
 
-use crate::{Error, Spec, Team, looser_limits};
+use crate::{Error, Spec, Team, choose_labels, looser_limits};
 
 const START: &str = "cloud.zone = 'z'\naccess.allow = ['192.0.2.1']\n";
 const SECTIONS: &str =
@@ -123,4 +123,63 @@ fn only_more_rights_count_as_looser() {
         ),
         "/shop may also have the user bank, the host name example.org, the port 5433, cpus = 2.5 instead of 2"
     );
+}
+
+const TWO_TEAMS: &str = "[teams.bank]\n[teams.shop]\n[clients]\n";
+
+#[test]
+fn each_team_gets_the_ids_of_clients_that_concern_it() {
+    let read = teams(&format!(
+        "{TWO_TEAMS}'/bank/api.v2' = ['shop', 'bank', 'outside of teams']\n'/2fa' = ['all teams', 'outside of teams']"
+    ));
+    let [bank, shop] =
+        [&read[0], &read[1]].map(|team| json!([json!(team)["reaches"], json!(team)["open_to_others"]]));
+    assert_eq!(bank, json!([["/2fa"], ["/bank/api.v2"]]));
+    assert_eq!(shop, json!([["/2fa", "/bank/api.v2"], null]));
+}
+
+#[test]
+fn a_wrong_line_of_clients_is_refused() {
+    for (line, words) in [
+        ("bank = ['shop']", "is not the id"),
+        ("'/' = ['shop']", "is not the id"),
+        ("'/bank/' = ['shop']", "is not the id"),
+        ("'/bank/*' = ['shop']", "is not the id"),
+        ("'/bank/../shop' = ['shop']", "is not the id"),
+        ("'/bank' = 'shop'", "must be a list"),
+        ("'/bank' = [1]", "must be a text"),
+        ("'/bank' = ['/shop']", "has no team `/shop`"),
+        ("'/bank' = ['*']", "all teams"),
+    ] {
+        let error = format!("{:?}", parse(&format!("{SECTIONS}{TWO_TEAMS}{line}")).expect_err(line));
+        assert!(error.contains(words), "{line}: {error}");
+    }
+}
+
+#[test]
+fn only_further_clients_count_as_looser() {
+    let applied = teams(&format!("{TWO_TEAMS}'/bank/public' = ['shop']\n'/bank/api' = ['all teams']"));
+    let looser = |lines: &str| looser_limits(&applied, &teams(&format!("{TWO_TEAMS}{lines}"))).join("; ");
+    assert_eq!(looser("'/bank/public/web' = ['shop']"), "");
+    assert_eq!(looser("'/bank/public-db' = ['shop']"), "/shop may also have connections to /bank/public-db");
+    assert_eq!(
+        looser("'/bank' = ['outside of teams']"),
+        "/bank may also have clients outside of teams at /bank"
+    );
+    assert_eq!(
+        looser("'/bank/api' = ['all teams']\n'/cache' = ['new']\n[teams.new]"),
+        "/new may also have connections to /bank/api"
+    );
+}
+
+#[test]
+fn a_team_keeps_its_recorded_label_unless_another_team_has_that_label() {
+    let all = teams("[teams.a]\n[teams.b]\n[teams.c]\n[teams.d]");
+    let recorded =
+        [("b", 140), ("c", 140), ("d", 130), ("gone", 141)].map(|(name, label)| (name.to_owned(), label));
+    let labels = choose_labels(&all, &recorded.into());
+    assert_eq!(labels["b"], 140);
+    let distinct = BTreeSet::from_iter(labels.values().copied().filter(|label| (131..=250).contains(label)));
+    assert_eq!(distinct.len(), 4);
+    assert_eq!(choose_labels(&all, &labels), labels);
 }

@@ -12,6 +12,7 @@ system. The package is compiled into mesostack, and its tests are in `../tests`.
 | `group_filter` | on masters with named logins | limits the requests and replies of a login for deployments to its group |
 | `rotation` | on agents | rotates `stdout` and `stderr` of tasks |
 | `secret_files` | on agents, with each set-up | gives users the files of their secrets |
+| `team_secrets` | on every node of a cluster that has had teams | keeps the secrets that teams set with their logins |
 | `launches` | on agents | gets the ticket that lets a job run only once, and tells the gateway the agent's users |
 | `mesos_filter` | on the agents of a protected cluster | refuses the messages that a task sends to Mesos in another's name |
 | `scheduler` | on masters, each minute and for requests | runs the schedules, grants tickets, and removes forgotten jobs |

@@ -1,6 +1,7 @@
 """Clients' addresses, address lists and internal routes, with a real HAProxy as CloudStack's router."""
 
 import http.client
+import os
 import socket
 import ssl
 import subprocess
@@ -9,6 +10,8 @@ from contextlib import closing, suppress
 from pathlib import Path
 
 from definitions import ROUTER, application, labels, task
+from mesostack_node.follower.settings import Labelled
+from mesostack_node.teams import Team, Traffic, User
 from servers import TIMEOUT, Router, status, until
 from test_programs import HOST, WEB, WithServers
 
@@ -81,3 +84,26 @@ class Clients(WithServers):
             self.assertEqual(connection.recv(100), b"")
         [route] = master.report()["/api"]["routes"]
         self.assertEqual((route["is_internal"], route["is_port_internal"]), (True, True))
+
+
+class OfTeams(WithServers):
+    def test_an_internal_host_name_serves_only_the_labels_of_its_clients(self) -> None:
+        teams = [Team(name, [User(name, 0)], [], [], {}, reaches) for name, reaches in (("shop", ["/cache"]), ("bank", None))]
+        # No firewall leads to these ports here. They are above those that Linux gives to clients.
+        first = 61000 + os.getpid() % 400 * 10
+        labelled = Labelled(teams, Traffic({"shop": 131, "bank": 132}, 130, 132, True), [first, first + 3, first + 6])
+        master = self.serve(self.a, client_addresses=True, labelled=labelled)
+        for name, user in (("shop/web", "shop"), ("cache", "nobody")):
+            internal = labels(VHOST=f"{name.replace('/', '.')}.example") | {"HAPROXY_GROUP": "internal"}
+            self.marathon.put(application(f"/{name}", internal, [task(self.b)], user=user))
+        # Root, shop, bank, and the others.
+        ports = [first, first + 1, first + 2, master.settings.http_port]
+        for host, wanted in [
+            (HOST, [200] * 4),
+            ("shop.web.example", [200, 200, 403, 403]),
+            ("cache.example", [200, 200, 403, 200]),
+        ]:
+            until(f"{host} has its route", lambda: status(MASTER, first, host) == 200)  # noqa: B023
+            self.assertEqual([status(MASTER, port, host) for port in ports], wanted, host)
+        checked = subprocess.run(["haproxy", "-c", "-f", master.folder / "haproxy.cfg"], capture_output=True, check=True)
+        self.assertNotIn(b"WARNING", checked.stderr)

@@ -36,7 +36,7 @@ class Agent(unittest.TestCase):
         for path in (self.sandbox, self.other, self.volume):
             path.mkdir(parents=True)
         team = Team("shop", [User("shop", SHOP)], [], [], {})
-        self.settings = Settings([team], str(self.work), str(self.root), "", [], 0, "", "", 1024)
+        self.settings = Settings([team], str(self.work), str(self.root), "", [], 0, "", "", 1024, "/")
 
 
 @unittest.skipUnless(os.getuid() == 0, "namespaces and users need root")

@@ -1,21 +1,72 @@
 //! The secrets and the certificates that a node has.
 
+use std::collections::BTreeMap;
+
 use mesostack_config::{CertificateCopies, Role};
-use remote::{RemoteFile, Wait};
+use remote::{Command, RemoteFile, Wait};
 use secrecy::{ExposeSecret, SecretString};
+use serde::Deserialize;
 use tokio::time::Instant;
 
 use crate::{
     data::{paths::SECRETS_FILE, shell::Script},
+    protection::TeamSecrets,
     services::{
         gateway::CERTIFICATE_PATH,
         ingress::CERTIFICATES_FOLDER,
         task_secrets::{self, CHANGE_FILE},
+        team_secrets::PROGRAM,
     },
     ssh::{commands::read_file_command, endpoint::NodeEndpoint, error::Error, reach::SshNodes},
 };
 
+/// The reply of a master's service `team-secrets`.
+#[derive(Deserialize)]
+struct Reply {
+    #[serde(default)]
+    values: BTreeMap<String, Option<String>>,
+    #[serde(default)]
+    silent_agents: Vec<String>,
+}
+
 impl SshNodes {
+    pub(crate) async fn ask_for_team_secrets(
+        &self,
+        at: &NodeEndpoint,
+        deadline: Instant,
+    ) -> Result<TeamSecrets, Error> {
+        let reply = self.ask_team_secrets(at, "{}", deadline).await?;
+        TeamSecrets::of(reply.values).ok_or_else(|| Error::TeamSecrets { node: at.node.name() })
+    }
+
+    pub(crate) async fn send_team_secrets(
+        &self,
+        at: &NodeEndpoint,
+        changes: &TeamSecrets,
+        deadline: Instant,
+    ) -> Result<Vec<String>, Error> {
+        Ok(self.ask_team_secrets(at, changes.request().expose_secret(), deadline).await?.silent_agents)
+    }
+
+    /// Sends a request to the service. A master that an interrupted `apply` has left without it has no such secrets.
+    async fn ask_team_secrets(
+        &self,
+        at: &NodeEndpoint,
+        request: &str,
+        deadline: Instant,
+    ) -> Result<Reply, Error> {
+        let session = self.reach(at, deadline).await?;
+        let ask = PROGRAM.command("settings.json ask");
+        let script = format!("if cd {} 2>/dev/null; then {ask}; else echo {{}}; fi", PROGRAM.folder);
+        let command = Command::new(script).as_root().stdin(request);
+        let output =
+            session.run_checked("asking for the secrets of teams", &command, deadline, |_, _| ()).await;
+        self.release(at).await;
+        // The parser's error could have a value.
+        serde_json::from_str(&output.map_err(at.error())?.stdout_text())
+            .map_err(|_| Error::TeamSecrets { node: at.node.name() })
+    }
+
     /// Reads a master's secrets, or an agent's copy of the secrets of applications.
     pub(crate) async fn read_secrets_file(
         &self,

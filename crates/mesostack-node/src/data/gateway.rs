@@ -61,3 +61,6 @@ pub const GATEWAY_USER: &str = "mesos";
 
 /// Path at Marathon's port at which the gateway lists the teams, and completes their definitions.
 pub const TEAMS_PATH: &str = "/mesostack/teams";
+
+/// Path at Marathon's port at which a team's login lists and changes the team's secrets.
+pub const SECRETS_PATH: &str = "/mesostack/secrets";

@@ -9,6 +9,7 @@ use tokio::time::Instant;
 
 use crate::{
     actions::change_log::LoggedSecrets,
+    protection::TeamSecrets,
     ssh::{endpoint::NodeEndpoint, error::Error, reach::SshNodes},
 };
 
@@ -30,6 +31,27 @@ pub trait NodeSecrets: Send + Sync + Debug {
     /// Fails if the node is not reached by the deadline, or the file cannot be written.
     async fn save_secrets(&self, _: &NodeEndpoint, _: &SecretString, _: Instant) -> Result<(), Error> {
         Err(Error::NotImplemented("save_secrets"))
+    }
+
+    /// Returns the secrets that teams have set, through a master.
+    ///
+    /// # Errors
+    /// Fails if the node is not reached by the deadline, or does not reach a majority of the masters.
+    async fn read_team_secrets(&self, _: &NodeEndpoint, _: Instant) -> Result<TeamSecrets, Error> {
+        Err(Error::NotImplemented("read_team_secrets"))
+    }
+
+    /// Changes such secrets through a master. Returns the host names of the agents that have not answered.
+    ///
+    /// # Errors
+    /// The same as [`Self::read_team_secrets`].
+    async fn change_team_secrets(
+        &self,
+        _: &NodeEndpoint,
+        _: &TeamSecrets,
+        _: Instant,
+    ) -> Result<Vec<String>, Error> {
+        Err(Error::NotImplemented("change_team_secrets"))
     }
 
     /// Returns a master's copies of the user's certificates.
@@ -72,6 +94,19 @@ pub trait NodeSecrets: Send + Sync + Debug {
 #[async_trait]
 #[deny(clippy::missing_trait_methods, reason = "the defaults are for nodes that are not real")]
 impl NodeSecrets for SshNodes {
+    async fn read_team_secrets(&self, at: &NodeEndpoint, deadline: Instant) -> Result<TeamSecrets, Error> {
+        self.ask_for_team_secrets(at, deadline).await
+    }
+
+    async fn change_team_secrets(
+        &self,
+        at: &NodeEndpoint,
+        changes: &TeamSecrets,
+        deadline: Instant,
+    ) -> Result<Vec<String>, Error> {
+        self.send_team_secrets(at, changes, deadline).await
+    }
+
     async fn read_secrets(
         &self,
         at: &NodeEndpoint,

@@ -8,6 +8,7 @@ mod logins;
 mod secret_text;
 mod secrets;
 mod task_secrets;
+mod team_secrets;
 
 use std::{fmt, str::FromStr};
 
@@ -21,6 +22,7 @@ pub use self::{
     },
     secrets::{ChangeCounts, DifferingSecrets, Passwords, SecretTotals, Secrets, UnreadableSecrets},
     task_secrets::{InvalidSecretName, SecretName, TaskSecret, TaskSecrets},
+    team_secrets::TeamSecrets,
 };
 
 /// Protection that a cluster's nodes are configured with.

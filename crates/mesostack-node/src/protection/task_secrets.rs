@@ -95,7 +95,7 @@ impl TaskSecret {
         Self { users, base64: BASE64_STANDARD.encode(value).into() }
     }
 
-    fn has_value_of(&self, other: &Self) -> bool {
+    pub(super) fn has_value_of(&self, other: &Self) -> bool {
         self.base64.expose_secret() == other.base64.expose_secret()
     }
 
@@ -106,7 +106,7 @@ impl TaskSecret {
 }
 
 impl TaskSecrets {
-    /// Largest number of secrets, and of the bytes of all values. Each set-up of a node sends all values.
+    /// Largest number of secrets, and of the bytes of all values, for each team and for all other users together. Each set-up of a node sends all values.
     pub const MAX_COUNT: usize = 200;
     pub const MAX_TOTAL_SIZE: usize = 1 << 20;
 
@@ -169,9 +169,10 @@ impl TaskSecrets {
         values
     }
 
-    pub fn is_too_large(&self) -> bool {
-        let total = self.iter().map(|(_, secret)| secret.size()).sum::<usize>();
-        self.iter().count() > Self::MAX_COUNT || total > Self::MAX_TOTAL_SIZE
+    /// Returns true if the values that `count` exceed the limits together.
+    pub fn is_too_large(&self, count: impl Fn(&TaskSecret) -> bool) -> bool {
+        let sizes = Vec::from_iter(self.iter().filter(|(_, one)| count(one)).map(|(_, one)| one.size()));
+        sizes.len() > Self::MAX_COUNT || sizes.iter().sum::<usize>() > Self::MAX_TOTAL_SIZE
     }
 }
 
@@ -225,7 +226,7 @@ mod tests {
         let is_too_large = |count, size| {
             let mut all = TaskSecrets::default();
             (0..count).for_each(|at| all.put(&format!("s{at}").parse().unwrap(), &secret(&vec![0; size]), 0));
-            all.is_too_large()
+            all.is_too_large(|_| true)
         };
         assert_eq!([is_too_large(200, 1), is_too_large(201, 1)], [false, true]);
         assert_eq!([16, 17].map(|count| is_too_large(count, TaskSecret::MAX_SIZE)), [false, true]);

@@ -30,6 +30,7 @@ pub(crate) mod scheduler;
 pub(crate) mod shared_network;
 pub(crate) mod task_secrets;
 mod tasks;
+pub(crate) mod team_secrets;
 pub(crate) mod teams;
 pub(crate) mod upkeep;
 pub(crate) mod volume_placement;
@@ -68,6 +69,7 @@ pub(crate) const ADDED: &[Service] = &[
     teams::SERVICE,
     relay::SERVICE,
     mesos_filter::SERVICE,
+    team_secrets::SERVICE,
 ];
 
 impl Service {

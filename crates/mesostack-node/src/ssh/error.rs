@@ -48,6 +48,14 @@ pub enum Error {
         /// Missing condition.
         lacks: String,
     },
+    /// A master's answer about the secrets of teams cannot be read.
+    #[error(
+        "{node}: the answer of the service team-secrets cannot be read; `mesostack apply` gives the node this version's programs"
+    )]
+    TeamSecrets {
+        /// Short name of the node.
+        node: String,
+    },
     /// Marathon does not answer, or refuses a request.
     #[error(
         "the roles of Marathon's applications could not be checked or changed: {why}; run the command again when `mesostack status` is healthy"

@@ -55,7 +55,10 @@ impl Requester for Operation<'_> {
             return SecretCounts::NeverHadAny;
         }
         let answers = Box::pin(kept_secrets::read(self, observed)).await.unwrap_or_default();
-        answers.newest.map_or(SecretCounts::Unknown, |secrets| SecretCounts::Known(secrets.totals()))
+        let Some(mut secrets) = answers.newest else { return SecretCounts::Unknown };
+        let Ok(of_teams) = Box::pin(self.team_secrets(observed)).await else { return SecretCounts::Unknown };
+        secrets.of_tasks = of_teams.over(&secrets.of_tasks);
+        SecretCounts::Known(secrets.totals())
     }
 
     fn save(&self, draft: &Draft<'_>) -> Result<SavedPlan> {

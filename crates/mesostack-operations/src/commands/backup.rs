@@ -20,7 +20,7 @@ use serde::Serialize;
 use tokio::time::Instant;
 
 use crate::{
-    HEALTH_TIMEOUT, OBSERVE_TIMEOUT,
+    HEALTH_TIMEOUT, Interrupted, OBSERVE_TIMEOUT,
     backup_keys::{OperatorKeys, own_cannot_decrypt, warn_of_plain_file},
     change::{Confirmed, Planned, Proposal, permit},
     check_obstacles,
@@ -387,11 +387,16 @@ async fn read_secrets(
     if recipients.is_empty() {
         return lacking("no key could decrypt them; name a public key with --recipient");
     }
-    let Answers { newest: Some(secrets), error: None } =
+    let Answers { newest: Some(mut secrets), error: None } =
         kept_secrets::ask_masters(operation, observed, recorded).await?
     else {
         return lacking("no master with their last change has answered; `mesostack status` shows why");
     };
+    match operation.team_secrets(observed).await {
+        Ok(of_teams) => secrets.of_tasks = of_teams.over(&secrets.of_tasks),
+        Err(error) if error.is::<Interrupted>() => return Err(error),
+        Err(_) => return lacking("no master has answered with those of teams; `mesostack status` shows why"),
+    }
     let certificates = operation.copies_of_certificates(observed).await?;
     if certificates.is_none() {
         parts.missing.push(MissingPart::Certificates);

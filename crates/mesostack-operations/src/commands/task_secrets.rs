@@ -8,7 +8,7 @@ use mesostack_config::Spec;
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::{
     Cause, LoggedSecrets, NodeEndpoint, SecretsCommand,
-    protection::{SecretName, Secrets, TaskSecret, TaskSecrets},
+    protection::{SecretName, Secrets, TaskSecret, TaskSecrets, TeamSecrets},
 };
 use miette::Result;
 use serde_json::json;
@@ -32,6 +32,15 @@ pub enum SecretChange {
 }
 
 impl SecretChange {
+    /// Returns the changed secrets. A change gets a number above `recorded`.
+    fn applied_to(&self, name: &SecretName, mut secrets: TaskSecrets, recorded: u32) -> TaskSecrets {
+        match self {
+            Self::Set(secret) => secrets.put(name, secret, recorded),
+            Self::Remove(users) => secrets.remove(name, users, recorded),
+        }
+        secrets
+    }
+
     /// Returns the log's entry for the beginning of this change.
     fn for_log(&self, name: &SecretName) -> LoggedSecrets {
         let (method, users) = match self {
@@ -57,16 +66,7 @@ pub async fn change_secret(
     }
     let change = |planned: &Planned, mut secrets: Secrets| {
         let recorded = planned.observed.protection().task_secrets;
-        match requested {
-            SecretChange::Set(secret) => secrets.of_tasks.put(name, secret, recorded),
-            SecretChange::Remove(users) => secrets.of_tasks.remove(name, users, recorded),
-        }
-        if secrets.of_tasks.is_too_large() {
-            let count = TaskSecrets::MAX_COUNT;
-            let size = TaskSecrets::MAX_TOTAL_SIZE;
-            let message = format!("a cluster has at most {count} secrets, with {size} bytes in all");
-            return Err(UserError::new(message, "`mesostack secrets remove` makes room").into());
-        }
+        secrets.of_tasks = requested.applied_to(name, secrets.of_tasks, recorded);
         Ok(secrets)
     };
     let changing = operation.run(&permit::SECRETS, async |operation| {
@@ -74,20 +74,27 @@ pub async fn change_secret(
             plan(operation, &operation.desired, operation.observe(&operation.desired).await?).await?;
         operation.check(&mut planned, APPLY_FIRST).await?;
         let before = read_secrets(operation, &planned).await?;
+        let of_teams = operation.team_secrets(&planned.observed).await?;
+        let present = of_teams.over(&before.of_tasks);
         let is_unfinished = before.of_tasks.changes > planned.observed.protection().task_secrets;
         // A user without the secret is misspelled, or has lost the secret in an earlier run.
         if let SecretChange::Remove(users) = requested
             && !is_unfinished
         {
-            let lacking = users.iter().filter(|user| before.of_tasks.of_user(name, user).is_none());
+            let lacking = users.iter().filter(|user| present.of_user(name, user).is_none());
             check_users(operation.desired.spec(), &lacking.cloned().collect())?;
         }
+        let wanted = requested.applied_to(name, present, 0);
+        if let SecretChange::Set(secret) = requested {
+            check_limits(operation.desired.spec(), &wanted, secret)?;
+        }
+        let replaced = of_teams.changes_to(&wanted);
         let secrets = change(&planned, before)?.of_tasks;
-        if secrets.values_of(name).is_none() {
+        if wanted.values_of(name).is_none() {
             let message = format!("the cluster has no secret {name}");
             return Err(UserError::new(message, "`mesostack secrets list` shows its secrets").into());
         }
-        let changes = secrets.changes > planned.observed.protection().task_secrets;
+        let changes = secrets.changes > planned.observed.protection().task_secrets || !replaced.is_empty();
         let effect = match requested {
             _ if !changes => "The secrets stay as they are.".to_owned(),
             SecretChange::Set(secret) => {
@@ -117,7 +124,7 @@ pub async fn change_secret(
         Ok(Proposal::ask(format!("{effects}\nContinue?"), planned, async move |confirmed, planned| {
             let operation = confirmed.operation;
             let logged = changes.then(|| requested.for_log(name));
-            carry_out_logged(confirmed, planned, logged, change).await?;
+            carry_out_logged(confirmed, planned, logged, &replaced, change).await?;
             if leaves_out_nodes {
                 check_agents(operation).await?;
             }
@@ -127,11 +134,13 @@ pub async fn change_secret(
     changing.await
 }
 
-/// Works like [`carry_out`], and logs the change before its beginning and after its end.
+/// Works like [`carry_out`], and logs the change before its beginning and after its end. `replaced` has the new values of the
+/// secrets that teams have set.
 pub(crate) async fn carry_out_logged(
     confirmed: &Confirmed<'_>,
     planned: Planned,
     logged: Option<LoggedSecrets>,
+    replaced: &TeamSecrets,
     change: impl FnOnce(&Planned, Secrets) -> Result<Secrets>,
 ) -> Result<()> {
     let operation = confirmed.operation;
@@ -140,6 +149,9 @@ pub(crate) async fn carry_out_logged(
         log(operation, &masters, logged).await?;
     }
     carry_out(confirmed, planned, None, change).await?;
+    if let Some(master) = masters.first().filter(|_| !replaced.is_empty()) {
+        operation.change_team_secrets(master, replaced).await?;
+    }
     if let Some(logged) = logged {
         log(operation, &masters, &LoggedSecrets { is_done: true, ..logged }).await?;
     }
@@ -164,6 +176,22 @@ async fn log(operation: &Operation<'_>, masters: &[NodeEndpoint], change: &Logge
 /// Returns a text such as "token of db and shop".
 pub fn secret_of(name: &SecretName, users: &BTreeSet<String>) -> String {
     format!("{name} of {}", Vec::from_iter(users.iter().map(String::as_str)).join(" and "))
+}
+
+/// Checks the limits that a new secret counts towards: those of its team, or those of all users outside of teams.
+fn check_limits(spec: &Spec, all: &TaskSecrets, new: &TaskSecret) -> Result<(), UserError> {
+    let team_of = |secret: &TaskSecret| {
+        spec.teams.iter().position(|team| team.users.iter().any(|user| secret.users.contains(&user.name)))
+    };
+    let own = team_of(new);
+    if !all.is_too_large(|secret| team_of(secret) == own) {
+        return Ok(());
+    }
+    let owner = if own.is_some() { "team" } else { "cluster" };
+    let count = TaskSecrets::MAX_COUNT;
+    let size = TaskSecrets::MAX_TOTAL_SIZE;
+    let message = format!("a {owner} has at most {count} secrets, with {size} bytes in all");
+    Err(UserError::new(message, "`mesostack secrets remove` makes room"))
 }
 
 /// Checks that the agents have each user of a secret.

@@ -98,6 +98,7 @@ mod storage;
 mod strict_status;
 mod surge;
 mod task_secrets;
+mod teams;
 mod terraform;
 mod test_cluster;
 mod timeouts;

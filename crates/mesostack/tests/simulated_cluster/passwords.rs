@@ -25,6 +25,8 @@ pub(crate) struct Passwords {
     pub(crate) newest: Option<SecretString>,
     /// The file with the secrets of applications, by agent.
     pub(crate) task_secrets: BTreeMap<String, String>,
+    /// The secrets that teams have set.
+    pub(crate) of_teams: mesostack_node::protection::TeamSecrets,
     pub(crate) access: BTreeMap<String, Access>,
     /// Number of set-ups so far, which stands for the time.
     set_ups: u64,

@@ -11,6 +11,8 @@ that it finds. So no process of a team may reach a sandbox before its task start
 | `output` | reads a task's output for the gateway, without following a link out of the sandbox |
 | `sessions`, `processes`, `ports`, `frames` | run a login's command in a task, or connect a login to a task's port |
 | `server` | answers the gateways |
+| `traffic`, `traffic_rules`, `hardware_address` | keep the connections of each team among its own tasks |
+| `agent`, `networks` | list the agent's tasks, and work in the network of another process |
 | `disk` | ends a team's task that uses more disk than it may, where Mesos does not |
 
 A container of the type DOCKER sees only its own sandbox. The gateway gives it the team's user.

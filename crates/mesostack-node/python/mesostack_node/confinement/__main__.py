@@ -1,4 +1,7 @@
-"""The command line: python3 -m confinement SETTINGS serve | launch ARGUMENT… | enter USER SANDBOX LAUNCH | fetch | session"""
+"""The command line: python3 -m confinement SETTINGS COMMAND
+
+The commands are: serve | launch ARGUMENT… | enter USER SANDBOX LAUNCH | launch-docker TASK | fetch | session
+"""
 
 import json
 import sys
@@ -12,9 +15,17 @@ settings = typed_json.read(Settings, json.loads(settings_file.read_text()))
 command, arguments = sys.argv[2], sys.argv[3:]
 # Each launch of a task starts this program, so it imports only what the command needs.
 if command == "launch":
-    from . import launch
+    from . import launch, traffic
 
+    if settings.separation and not launch.is_of_check():
+        traffic.prepare_launch(settings, settings.separation)
     launch.start_helper(settings, settings_file, arguments)
+elif command == "launch-docker":
+    from . import launch, traffic
+
+    task = traffic.prepare_launch(settings, settings.separation).get(arguments[0], {}) if settings.separation else {}
+    launch.await_secrets(settings, task.get("user"))
+    print(traffic.hardware_address_of(settings, task))
 elif command == "enter":
     from . import launch
 
@@ -30,7 +41,9 @@ elif command == "session":
 else:
     from threading import Thread
 
-    from . import disk, server
+    from . import disk, server, traffic
 
+    if settings.separation:
+        Thread(target=traffic.watch, args=(settings, settings.separation), daemon=True).start()
     Thread(target=server.create(settings, settings_file).serve_forever, daemon=True).start()
     disk.watch(settings)

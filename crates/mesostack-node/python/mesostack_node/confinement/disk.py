@@ -17,7 +17,7 @@ from typing import Any
 
 from .. import http_client
 from ..teams import TEAM_LABEL
-from . import sandbox_files
+from . import agent, sandbox_files
 from .settings import Settings
 
 _PAUSE = 5
@@ -67,7 +67,7 @@ def watch(settings: Settings) -> None:
             limits = {sandbox: limit for sandbox, limit in limits.items() if sandbox in running}
             # The agent logs each request, so it is asked only about new tasks.
             if new := running - limits.keys():
-                tasks = _tasks(settings)
+                tasks = agent.tasks(settings)
                 limits |= {one: limit_of(settings, tasks[one.parents[1].name]) for one in new if one.parents[1].name in tasks}
             last_problem = ""
         except _ERRORS as error:
@@ -94,12 +94,6 @@ def _running_sandboxes(settings: Settings, work: Path) -> set[Path]:
                 sandbox = work / latest.resolve().relative_to((work / "meta").resolve())
                 running |= {sandbox} if sandbox.stat().st_uid in ids else set()
     return running
-
-
-def _tasks(settings: Settings) -> dict[str, Any]:
-    login = http_client.basic_authorization(Path(settings.login_file).read_bytes())
-    reply = http_client.request(settings.agent, "/api/v1", 10, "POST", json.dumps({"type": "GET_TASKS"}), login).json()
-    return {task["task_id"]["value"]: task for task in reply["get_tasks"].get("launched_tasks", [])}
 
 
 def _used_megabytes(sandbox: Path, limit: Limit) -> float:

@@ -7,10 +7,11 @@ The agent starts `mesos-containerizer launch`, which mounts the volumes, waits f
 import json
 import os
 import sys
+import time
 from pathlib import Path
 from typing import Any
 
-from . import view
+from . import hardware_address, networks, view
 from .settings import Settings
 
 _LAUNCH = "MESOS_CONTAINERIZER_LAUNCH_INFO"
@@ -20,12 +21,27 @@ _JOINED = "MESOS_CONTAINERIZER_NAMESPACE_MNT_TARGET"
 _HIDDEN = "TASK_"
 # The token allows to start processes as root. Only an executor with the HTTP API needs it.
 _DROPPED = ("MESOS_EXECUTOR_AUTHENTICATION_TOKEN", "MESOS_HTTP_COMMAND_EXECUTOR")
+_SECRETS_SECONDS = 30
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+
+def await_secrets(settings: Settings, user: object) -> None:
+    """Waits for the secrets of a team's user on an agent that has just booted. A master sends them within a second."""
+    deadline = time.monotonic() + _SECRETS_SECONDS
+    while settings.user(user) and not Path(settings.secrets_called_file).exists():
+        if time.monotonic() > deadline:
+            sys.exit("the task has not started, since no master has sent this agent the secrets of teams: see `mesostack status`")
+        time.sleep(0.1)
+
+
+def is_of_check() -> bool:
+    return _JOINED in os.environ
 
 
 def start_helper(settings: Settings, settings_file: Path, arguments: list[str]) -> None:
     launch = json.loads(os.environ[_LAUNCH])
-    if is_confined(settings, launch, joins=_JOINED in os.environ):
+    await_secrets(settings, launch.get("user"))
+    if is_confined(settings, launch, joins=is_of_check()):
         os.environ[_LAUNCH] = json.dumps(with_entry(launch, settings_file), separators=(",", ":"))
     os.execv(settings.containerizer, [settings.containerizer, *arguments])
 
@@ -62,6 +78,8 @@ def enter(settings: Settings, name: str, sandbox: Path, rest: Any) -> None:
     for volume in [*linked, *map(Path, rest["volumes"])]:
         if volume.is_relative_to(work):
             os.chown(volume, user.id, user.id)
+    if (label := settings.label_of(name)) and not networks.is_shared_with(networks.OF_AGENT):
+        hardware_address.give_to_own_network(label)
     view.enter(work, sandbox, linked, user, [user.id, *rest["groups"]])
     prefix = _HIDDEN.encode()
     variables = {key.removeprefix(prefix): value for key, value in os.environb.items() if key.startswith(prefix)}

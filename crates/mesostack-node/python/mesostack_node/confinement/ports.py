@@ -1,16 +1,15 @@
 """A connection to a port at which a team listens, in the network of one of its tasks."""
 
-import ctypes
 import socket
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 from .. import sockets
 from ..teams import Team
+from . import networks
 
 _FAMILIES = (socket.AF_INET, socket.AF_INET6)
-_CLONE_NEWNET = 0x40000000
 _CONNECT_SECONDS = 10
 # Docker can turn IPv6 off in a container, also on loopback.
 _OF_WILDCARDS = {"0.0.0.0": ["127.0.0.1"], "::": ["::1", "127.0.0.1"]}
@@ -27,9 +26,8 @@ def addresses(team: Team, process: Path, port: int) -> list[str]:
 def connect(team: Team, process: Path, port: int) -> socket.socket | None:
     """Connects from within the process's network. Returns None unless the team's listener has got the connection."""
     for address in addresses(team, process, port):
-        # The thread stays in that network, so it serves nothing else.
-        with suppress(OSError), ThreadPoolExecutor(1) as thread:
-            server = thread.submit(_connect_in_network, process, (address, port)).result()
+        with suppress(OSError):
+            server = networks.call_in(process, partial(socket.create_connection, (address, port), _CONNECT_SECONDS))
             # A task can listen at another machine's address, or at a port that the agent maps to another container.
             with suppress(OSError):
                 ends = ((address, port), server.getsockname()[:2])
@@ -37,10 +35,3 @@ def connect(team: Team, process: Path, port: int) -> socket.socket | None:
                     return server
             server.close()
     return None
-
-
-def _connect_in_network(process: Path, target: tuple[str, int]) -> socket.socket:
-    with (process / "ns/net").open() as namespace:
-        if ctypes.CDLL(None).setns(namespace.fileno(), _CLONE_NEWNET):
-            raise OSError("the task's network cannot be entered")
-    return socket.create_connection(target, _CONNECT_SECONDS)

@@ -2,7 +2,24 @@
 
 from dataclasses import dataclass
 
-from ..teams import Team, User
+from ..teams import Team, Traffic, User
+
+
+@dataclass(frozen=True)
+class Separation:
+    """The facts that the rules on the traffic of teams need."""
+
+    traffic: Traffic
+    # The address of this agent, and the range of all nodes.
+    address: str
+    network: str
+    bridges: list[str]
+    tunnel_ports: list[int]
+    # The ports of the agent's own services that each task may use.
+    open_ports: list[int]
+    # The operators' login and the user of the pods' executors. Their tunnels and health checks reach each task, as root does.
+    login: str
+    pod_user_id: int
 
 
 @dataclass(frozen=True)
@@ -21,6 +38,15 @@ class Settings:
     login_file: str
     # The disk of a task that names none.
     default_disk_mb: int
+    # The file that exists when the agent has got the secrets that teams have set.
+    secrets_called_file: str
+    # None on an agent without a firewall.
+    separation: Separation | None = None
 
     def user(self, name: object) -> User | None:
         return next(filter(None, (team.user(name) for team in self.teams)), None)
+
+    def label_of(self, user: object) -> int | None:
+        """Returns the label of a user's team."""
+        labels = self.separation.traffic.labels if self.separation else {}
+        return next((labels.get(team.name) for team in self.teams if team.user(user)), None)

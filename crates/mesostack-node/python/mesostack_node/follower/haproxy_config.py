@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from . import tls
+from . import team_rules, tls
 from .labels import Route
 from .settings import Settings
 from .table import Entry
@@ -133,9 +133,11 @@ def changed(running: list[Backend], entries: list[Entry]) -> tuple[list[Backend]
 def configuration(all_backends: list[Backend], settings: Settings) -> str:
     routes, bind = [backend.route for backend in all_backends], f"    bind {settings.address}"
     http_proxy, https_proxy, ports_proxy = (f"{port} accept-proxy" for port in settings.proxy_ports)
-    binds = [f"{bind}:{port}\n" for port in (settings.http_port, http_proxy)]
-    if folders := "".join(f" crt {folder}" for folder in tls.folders(settings)):
-        binds += [f"{bind}:{port} ssl{folders} alpn http/1.1\n" for port in (settings.https_port, https_proxy)]
+    folders = "".join(f" crt {folder}" for folder in tls.folders(settings))
+    with_tls = f" ssl{folders} alpn http/1.1" if folders else None
+    binds = [team_rules.of_hosts(settings, with_tls), *(f"{bind}:{port}\n" for port in (settings.http_port, http_proxy))]
+    if with_tls:
+        binds += [f"{bind}:{port}{with_tls}\n" for port in (settings.https_port, https_proxy)]
     rules = tls.challenge_rule(settings) + _any_case_rules(routes)
     paths = {"socket": settings.run("haproxy.sock"), "map": settings.state("routes.map")}
     parts = [_HEAD.format(binds="".join(binds), rules=rules, no_route=_NO_ROUTE, **paths)]
@@ -145,6 +147,7 @@ def configuration(all_backends: list[Backend], settings: Settings) -> str:
     parts += [
         f"    use_backend {one.name} if {{ dst_port {port} }}\n" for port, one in by_port.items() if not one.is_port_internal
     ]
+    parts.append(team_rules.frontend_of_ports(settings, by_port))
     # Unused listed ports listen too, so that no label decides whether HAProxy can start.
     for port in sorted({*settings.ports, *by_port}):
         route = by_port.get(port)
@@ -186,6 +189,7 @@ def _restrictions(route: Route, settings: Settings) -> Iterator[str]:
     from_router = f"{{ src {settings.router} }}"
     if route.is_internal and route.is_http:
         yield f"{_NO_ROUTE} if {{ fc_rcvd_proxy }} || {from_router}"
+    yield from team_rules.of_backend(route, settings)
     if route.allowed:
         yield from (f"acl allowed src {network}" for network in route.allowed)
         yield f"{'http-request deny' if route.is_http else 'tcp-request content reject'} if !allowed || {from_router}"

@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from ipaddress import IPv4Network
 from unicodedata import category, normalize
 
+from .. import teams
 from . import restrictions
 from .settings import Settings
 from .workloads import Port, Workload
@@ -72,6 +73,8 @@ class Route:
     removed_prefix: str
     added_prefix: str
     root_redirect: str
+    # The names of the teams that may use the route where it is internal, and perhaps `OTHERS`. None if all clients may.
+    clients: frozenset[str] | None = None
 
 
 class _RefusedError(Exception):
@@ -121,7 +124,7 @@ def routes(workload: Workload, settings: Settings) -> tuple[list[Route], list[st
             remarks.append(f"port {index} has no route: {reason}")
             found += _closed_paths(workload.id, index, port, labels, groups, settings)
         else:
-            found.append(route)
+            found.append(_with_clients(route, workload, settings))
             remarks += about_route
     if workload.labels and not is_in_group:
         public, internal = ", ".join(settings.groups), ", ".join(settings.internal_groups)
@@ -139,6 +142,13 @@ def bypass(route: Route) -> str | None:
         return None
     cure = f"remove {prefix}PORT" if route.has_port_label else "give the application a service port that is not in ingress.ports"
     return f"port {route.port} serves all paths in plain HTTP, without {' and '.join(bypassed)}: to close that port, {cure}"
+
+
+def _with_clients(route: Route, workload: Workload, settings: Settings) -> Route:
+    labelled = settings.labelled
+    if labelled and labelled.traffic.is_separated and (route.is_internal or route.is_port_internal):
+        return replace(route, clients=frozenset(teams.clients(labelled.teams, workload.id, workload.user)))
+    return route
 
 
 def _closed_paths(

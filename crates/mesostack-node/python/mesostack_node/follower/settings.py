@@ -7,6 +7,17 @@ from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
 
 from .. import typed_json
+from ..teams import Team, Traffic
+
+
+@dataclass(frozen=True)
+class Labelled:
+    """The ports to which the firewall leads the connections of teams and of root. Each label has one port of each range."""
+
+    teams: list[Team]
+    traffic: Traffic
+    # The first port of each range, which is root's: for HTTP, for HTTPS, and for all further ports.
+    first_ports: list[int]
 
 
 @dataclass(frozen=True)
@@ -54,6 +65,8 @@ class Settings:
     avoided_file: str
     # For the name of each team, the ports that are public or another team's, and that this team does not have.
     foreign_ports: dict[str, list[int]] | None = None
+    # None in a cluster without teams.
+    labelled: Labelled | None = None
 
     @staticmethod
     def read(path: Path) -> "Settings":

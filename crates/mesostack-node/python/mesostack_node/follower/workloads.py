@@ -58,6 +58,7 @@ class Workload:
     labels: dict[str, str]
     ports: tuple[Port, ...]
     tasks: tuple[Task, ...]
+    user: str | None
 
 
 def is_id(text: object) -> bool:
@@ -124,7 +125,8 @@ def _workload(definition: Json, is_pod: bool, changed_at: str, wanted: int, port
         key: str(value) for key, value in definition.get("labels", {}).items() if key.strip().upper().startswith("HAPROXY_")
     }
     version = str(definition["version"])
-    return Workload(definition["id"], is_pod, _time(changed_at), version, int(wanted), labels, tuple(ports), tuple(tasks))
+    user = definition.get("user")
+    return Workload(definition["id"], is_pod, _time(changed_at), version, int(wanted), labels, tuple(ports), tuple(tasks), user)
 
 
 def _port(definition: Json, service_port: object, is_on_host: bool) -> Port:

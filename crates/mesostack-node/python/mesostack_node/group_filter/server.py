@@ -13,7 +13,7 @@ from typing import Any
 from urllib.parse import parse_qsl, urlencode
 
 from .. import http_server, typed_json
-from . import marathon, mesos, team_requests, team_tasks, variables
+from . import marathon, mesos, team_requests, team_secrets, team_tasks, variables
 from .groups import Group, RefusedError, Request, resolve
 from .settings import Limits, Settings
 from .team_requests import UnknownIdError
@@ -97,6 +97,8 @@ class _Handler(http_server.SilentHandler):
         limits = next((one for one in settings.limits if group.names[:1] == (one.team.name,)), None)
         if is_about_teams:
             return self._about_teams(group, limits, request)
+        if frontend == "marathon" and limits and request.path.startswith(settings.secrets_path):
+            return self._about_secrets(limits, request)
         if frontend == "marathon":
             keep = marathon.judge(group, request, settings.routes_path, self._read_marathon)
             if limits:
@@ -130,6 +132,12 @@ class _Handler(http_server.SilentHandler):
             return _json(200, {"teams": [one.team.name for one in limits], "is_confined": own is not None})
         marathon.require_definitions(group, request.body)
         return _json(200, team_requests.completed(limits, request.body, own is None, self._read_marathon))
+
+    def _about_secrets(self, limits: Limits, request: Request) -> _Reply:
+        try:
+            return _json(200, team_secrets.answer(self.own_settings, limits.team, request))
+        except OSError:
+            return _message(503, "The master's service team-secrets does not answer. Ask again.")
 
     def _request(self) -> Request:
         length = int(self.headers["Content-Length"] or 0)

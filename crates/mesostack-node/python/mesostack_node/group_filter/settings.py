@@ -28,4 +28,7 @@ class Settings:
     routes_path: str
     # The path at Marathon's port at which this program completes the definitions of teams.
     teams_path: str
+    # The path at Marathon's port for the secrets of a team, and the socket of the service that keeps them.
+    secrets_path: str
+    secrets_socket: str
     limits: list[Limits]

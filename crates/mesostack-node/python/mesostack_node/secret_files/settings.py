@@ -11,6 +11,8 @@ class Settings:
     folder: str
     # File that gets the number of the last change, when all users have their files.
     change_file: str
+    # The store of `team_secrets`. A secret with a file USER/NAME there is left to that program.
+    team_folder: str
 
 
 @dataclass(frozen=True, repr=False)

@@ -82,6 +82,9 @@ class Master:
             if acceptance.reason
             for port in self._ports[name]
         )
+        ingress = self._settings.ingress
+        if ingress and ingress.labelled_ports and self._acceptances["ingress"].reason:
+            rules += f"tcp dport {ingress.labelled_ports} tcp flags & (syn | ack) == syn reject with tcp reset\n"
         # Such a master's votes would still arrive. It could win ZooKeeper's election, although no server can connect to it.
         if senders := ",".join(self._exchange.masters_that_only_send()):
             rules += f"ip saddr {{{senders}}} meta l4proto tcp drop\n"

@@ -11,6 +11,8 @@ class Ingress:
     # Ports at which the ingress accepts the router's connections. The first is the port of HTTP.
     ports: list[int]
     follower_port: int
+    # The range of ports to which the firewall leads the connections of teams, such as `1-9`, if the cluster has teams.
+    labelled_ports: str | None = None
 
 
 @dataclass(frozen=True)

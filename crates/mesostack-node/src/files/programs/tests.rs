@@ -105,19 +105,29 @@ assert dataclasses.asdict(read) == written, (read, written)
                 "upkeep",
                 "acme",
                 "shares",
+                "team_secrets",
                 "own_znodes",
             ][..],
         ),
         (
             false,
-            &["watch", "encryption", "rotation", "launches", "old_sandboxes", "confinement", "mesos_filter"],
+            &[
+                "watch",
+                "encryption",
+                "rotation",
+                "launches",
+                "old_sandboxes",
+                "confinement",
+                "mesos_filter",
+                "team_secrets",
+            ],
         ),
     ] {
         let root = tempfile::tempdir().unwrap();
         let files = node_files(
             is_master,
             "ports = [10000]\nacme_directory = 'https://a.example'\nacme_mail = 'a@a.example'\n[logs]\ntask_output_mb = 5\n\
-             [tasks]\n[teams.shop]\ncpus = 2",
+             [tasks]\n[teams.shop]\ncpus = 2\n[clients]\n'/shop' = ['outside of teams']\n'/cache' = ['shop']",
         );
         write(root.path(), &files);
         let starters = files.iter().filter(|file| file.contents.starts_with("import mesostack_node."));

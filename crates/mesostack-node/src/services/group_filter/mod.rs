@@ -8,9 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use mesostack_config::{Role, Spec, Team};
 use serde::Serialize;
 
+use super::team_secrets::{self, FILTER_USER};
 use crate::{
     data::{
-        gateway::{ROUTES_PATH, TEAMS_PATH},
+        gateway::{ROUTES_PATH, SECRETS_PATH, TEAMS_PATH},
         roles::marathon_role,
         teams::foreign_ports,
     },
@@ -46,6 +47,8 @@ pub(crate) struct FilterSettings<'a> {
     groups_file: &'a str,
     routes_path: &'a str,
     teams_path: &'a str,
+    secrets_path: &'a str,
+    secrets_socket: &'a str,
     limits: Vec<Limits<'a>>,
 }
 
@@ -57,7 +60,11 @@ struct Limits<'a> {
 }
 
 pub(crate) const fn in_folder(folder: &'static str) -> Program {
-    Program { name: "group_filter", folder, shared: &["http_client", "http_server", "teams", "typed_json"] }
+    Program {
+        name: "group_filter",
+        folder,
+        shared: &["http_client", "http_server", "teams", "typed_json", "unix_requests"],
+    }
 }
 
 pub(crate) fn settings(spec: &Spec) -> FilterSettings<'_> {
@@ -69,6 +76,8 @@ pub(crate) fn settings(spec: &Spec) -> FilterSettings<'_> {
         groups_file: GROUPS_FILE,
         routes_path: ROUTES_PATH,
         teams_path: TEAMS_PATH,
+        secrets_path: SECRETS_PATH,
+        secrets_socket: team_secrets::SOCKET,
         limits: spec.teams.iter().map(limits).collect(),
     }
 }
@@ -83,7 +92,12 @@ fn files(Inputs { spec, facts, .. }: Inputs<'_>) -> Vec<File> {
     if !protection.has_secrets() || protection.logins.all == 0 && spec.teams.is_empty() {
         return Vec::new();
     }
-    let mut files = PROGRAM.with_unit(&settings(spec), UNIT, &SERVICE, "User=nobody\nNoNewPrivileges=yes\n");
+    let mut files = PROGRAM.with_unit(
+        &settings(spec),
+        UNIT,
+        &SERVICE,
+        &format!("User={FILTER_USER}\nNoNewPrivileges=yes\n"),
+    );
     let groups = SecretPart::LoginGroups { changes: protection.logins.all };
     files.push(File { secret: Some(groups), ..File::public(GROUPS_FILE, String::new(), &[]) });
     files

@@ -13,7 +13,7 @@ use std::{
     net::Ipv4Addr,
 };
 
-use mesostack_config::{Ingress, Role};
+use mesostack_config::{Ingress, Role, Team};
 use secrecy::ExposeSecret;
 use serde::Serialize;
 
@@ -72,6 +72,7 @@ const PROGRAM: Program = Program {
         "http_server",
         "ingress_state",
         "systemd",
+        "teams",
         "typed_json",
     ],
 };
@@ -102,6 +103,14 @@ struct FollowerSettings<'a> {
     refusing_file: &'a str,
     avoided_file: &'a str,
     foreign_ports: BTreeMap<&'a str, BTreeSet<u16>>,
+    labelled: Option<Labelled<'a>>,
+}
+
+#[derive(Serialize)]
+struct Labelled<'a> {
+    teams: &'a [Team],
+    traffic: teams::Traffic<'a>,
+    first_ports: [u16; 3],
 }
 
 /// Returns the start of a script with the names of the units as variables.
@@ -178,6 +187,11 @@ fn files_of_master(node: Inputs<'_>, ingress: &Ingress) -> Vec<File> {
             .iter()
             .map(|team| (&*team.name, teams::foreign_ports(spec, team)))
             .collect(),
+        labelled: (!spec.teams.is_empty()).then(|| Labelled {
+            teams: &spec.teams,
+            traffic: teams::Traffic::of(spec),
+            first_ports: teams::FIRST_LABELLED_PORTS,
+        }),
     });
     files.push(file("when-exists.sh", include_str!("when-exists.sh")));
     files.extend(units::of_masters());

@@ -20,7 +20,7 @@ use crate::{
 
 const UNIT: &str = "mesostack-mesos-filter.service";
 /// The port to which the firewall redirects. It is below 1024, so that no task can take it.
-const PORT: u16 = 511;
+pub(super) const PORT: u16 = 511;
 const PROGRAM: Program = Program {
     name: "mesos_filter",
     folder: "/etc/mesostack/mesos-filter",

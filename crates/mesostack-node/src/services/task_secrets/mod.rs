@@ -14,6 +14,8 @@ pub const TASK_SECRETS_FOLDER: &str = "/etc/task-secrets";
 pub(crate) const AGENTS_COPY: &str = "/etc/mesostack/task-secrets.json";
 /// File with the number of the last change whose files the users have.
 pub(crate) const CHANGE_FILE: &str = "/etc/mesostack/task-secrets.change";
+/// Folder with the secrets that teams have set. They count in place of the others.
+pub(super) const TEAM_FOLDER: &str = "/var/lib/mesostack-team-secrets";
 const PROGRAM: Program =
     Program { name: "secret_files", folder: "/etc/mesostack/secret-files", shared: &["typed_json"] };
 
@@ -22,8 +24,10 @@ pub(crate) fn files(Protection { task_secrets: changes, .. }: Protection) -> Vec
     if changes == 0 {
         return Vec::new();
     }
-    let settings =
-        json!({ "secrets_file": AGENTS_COPY, "folder": TASK_SECRETS_FOLDER, "change_file": CHANGE_FILE });
+    let settings = json!({
+        "secrets_file": AGENTS_COPY, "folder": TASK_SECRETS_FOLDER, "change_file": CHANGE_FILE,
+        "team_folder": TEAM_FOLDER,
+    });
     let mut files = PROGRAM.files(&settings);
     files.push(File::secret(AGENTS_COPY, "root:root", SecretPart::TaskSecrets { changes }, &[]));
     files
@@ -44,7 +48,10 @@ mod tests {
     #[test]
     fn a_user_gets_each_byte_and_loses_only_a_removed_secret() {
         let root = tempfile::tempdir().unwrap();
-        let below_root = |text: &str| text.replace("/etc/", &format!("{}/", root.path().display()));
+        let below_root = |text: &str| {
+            let root = format!("{}/", root.path().display());
+            text.replace("/etc/", &root).replace("/var/lib/", &root)
+        };
         let user = String::from_utf8(Command::new("id").arg("-un").output().unwrap().stdout).unwrap();
         let user = user.trim();
         let value = b"\0\xff'$(reboot)\r\n\n";
@@ -81,5 +88,14 @@ mod tests {
         assert!(!path("a").exists());
         assert_eq!(fs::read(path("b")).unwrap(), value);
         assert_eq!(fs::read_to_string(below_root(CHANGE_FILE)).unwrap(), "4");
+        // A team has set `a`, and has removed `b`.
+        let of_team = std::path::Path::new(&below_root(TEAM_FOLDER)).join(user);
+        fs::create_dir_all(&of_team).unwrap();
+        for name in ["a", "b"] {
+            fs::write(of_team.join(name), "").unwrap();
+        }
+        fs::rename(path("b"), path("a")).unwrap();
+        run(&secrets);
+        assert!(path("a").exists() && !path("b").exists());
     }
 }

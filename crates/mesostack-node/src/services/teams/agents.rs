@@ -4,28 +4,25 @@
 
 use std::net::Ipv4Addr;
 
-use mesostack_config::{EPHEMERAL_PORTS, Spec, Team};
+use mesostack_config::{EPHEMERAL_PORTS, POD_USER_ID, Spec, Team};
 use serde::Serialize;
 
-use super::{FOLDER, SERVICE, UNIT, removal};
+use super::{FIREWALL_UNIT, FOLDER, SERVICE, UNIT, firewall, firewall_script, removal};
 use crate::{
     data::{
         paths::{OPERATOR_FILE, agent_work_directory},
         ports::{AGENT_PORT, LAUNCHES_PORT, TEAM_OUTPUT_PORT},
         shell::Script,
+        teams::Traffic,
         unit::Unit,
     },
-    files::{
-        file::File,
-        programs::Program,
-        restarts::restart_when_changed,
-        service::Inputs,
-        unit_files::{boot_unit, unit_file},
-    },
+    files::{file::File, programs::Program, service::Inputs, unit_files::unit_file},
     services::{
         authentication::executors::LAUNCHER_DIRECTORY,
         containers::{BRIDGE, bridge_module_line},
-        mesos_filter::rules::IS_FIRST,
+        encryption::TUNNEL_PORTS,
+        mesos_filter::{self, rules::IS_FIRST},
+        team_secrets,
     },
 };
 
@@ -34,8 +31,8 @@ pub(super) const CONFINEMENT: Program = Program {
     folder: FOLDER,
     shared: &["enter_task", "http_client", "http_server", "sockets", "teams", "typed_json"],
 };
-const FIREWALL_UNIT: &str = "mesostack-teams-firewall.service";
-const TABLE: &str = "inet mesostack-teams";
+const DOCKER_BRIDGE: &str = "docker0";
+const RESOLVER_PORT: u16 = 53;
 /// The disk of a team's task that names none.
 const DEFAULT_DISK_MB: u32 = 1024;
 /// The programs of Mesos that the agent starts through a script.
@@ -57,10 +54,20 @@ struct Settings<'a> {
     agent: String,
     login_file: &'static str,
     default_disk_mb: u32,
+    secrets_called_file: &'static str,
+    separation: Option<Separation<'a>>,
 }
 
-fn rules_path() -> String {
-    format!("{FOLDER}/firewall.nft")
+#[derive(Serialize)]
+struct Separation<'a> {
+    traffic: Traffic<'a>,
+    address: Ipv4Addr,
+    network: String,
+    bridges: [&'static str; 2],
+    tunnel_ports: Vec<u16>,
+    open_ports: [u16; 4],
+    login: &'a str,
+    pod_user_id: u32,
 }
 
 pub(super) fn files(node: Inputs<'_>) -> Vec<File> {
@@ -75,6 +82,17 @@ pub(super) fn files(node: Inputs<'_>) -> Vec<File> {
         agent: format!("{}:{AGENT_PORT}", own.address),
         login_file: OPERATOR_FILE,
         default_disk_mb: DEFAULT_DISK_MB,
+        secrets_called_file: team_secrets::CALLED_FILE,
+        separation: node.facts.protection.required.firewall.then(|| Separation {
+            traffic: Traffic::of(spec),
+            address: own.address,
+            network: spec.network.range.to_string(),
+            bridges: [DOCKER_BRIDGE, BRIDGE],
+            tunnel_ports: TUNNEL_PORTS.collect(),
+            open_ports: [RESOLVER_PORT, mesos_filter::PORT, AGENT_PORT, LAUNCHES_PORT],
+            login: &spec.access.user,
+            pod_user_id: POD_USER_ID,
+        }),
     });
     let program = |name: &str, text: &str, read_by: &[Unit]| File {
         mode: 0o755,
@@ -90,22 +108,21 @@ pub(super) fn files(node: Inputs<'_>) -> Vec<File> {
     );
     let service =
         format!("[Service]\n{}Restart=always\nRestartSec=2\n", CONFINEMENT.unit_lines("settings.json serve"));
-    let firewall = boot_unit("Firewall for the tasks of teams", bridge_module_line(spec), &rules_path());
     let users = spec.teams.iter().flat_map(|team| &team.users);
     let users = users.map(|user| format!("{} {}\n", user.name, user.id)).collect();
     let restore = Script::default()
-        .variables(&[("LAUNCHER", LAUNCHER_DIRECTORY), ("DROP_IN", &drop_in), ("TABLE", TABLE)])
+        .variables(&[("LAUNCHER", LAUNCHER_DIRECTORY), ("DROP_IN", &drop_in)])
         .array("WRAPPED", names)
         .text(include_str!("restore-launcher.sh"));
     files.extend([
         program("prepare", include_str!("prepare.sh"), &[Unit::MesosAgent]),
         File::public(drop_in, prepare, &[Unit::MesosAgent]),
         unit_file(UNIT, &SERVICE, &service),
-        File::public(rules_path(), rules(spec), &[]),
-        File::public(format!("/etc/systemd/system/{FIREWALL_UNIT}"), firewall, &[]),
+        program("bin/docker", include_str!("docker.sh"), &[]),
         File::public(format!("{FOLDER}/users"), users, &[]),
-        removal(&[UNIT, FIREWALL_UNIT], restore),
+        removal(restore),
     ]);
+    files.extend(firewall(bridge_module_line(spec), &chains(spec)));
     files
 }
 
@@ -114,7 +131,7 @@ pub(super) fn script() -> Script {
     Script::default()
         .variable("USERS_FILE", format!("{FOLDER}/users"))
         .text(include_str!("check-users.sh"))
-        .then(restart_when_changed("teams-firewall", &[FIREWALL_UNIT], [rules_path()]))
+        .then(firewall_script())
         .then(CONFINEMENT.script(SERVICE.name, &[UNIT]))
 }
 
@@ -123,20 +140,16 @@ pub(super) fn script() -> Script {
 /// The packets of a bridge network have no user, so the rules hold for all containers there. Mapped ports stay open.
 ///
 /// A task can take the port of the agent while the agent restarts. It cannot answer there, so no client sends it a password.
-fn rules(spec: &Spec) -> String {
+fn chains(spec: &Spec) -> String {
     let users = spec.teams.iter().flat_map(|team| &team.users);
     let ids = users.map(|user| user.id.to_string()).collect::<Vec<_>>().join(", ");
     let network = spec.network.range;
     let of_teams = format!("meta skuid {{ {ids} }}");
-    let of_bridges = format!("iifname {{ \"docker0\", \"{BRIDGE}\" }}");
+    let of_bridges = format!("iifname {{ \"{DOCKER_BRIDGE}\", \"{BRIDGE}\" }}");
     let (first, last) = EPHEMERAL_PORTS.into_inner();
     let refusal = format!("tcp dport {first}-{last} {IS_FIRST} reject with tcp reset");
     format!(
-        "# Written by mesostack
-table {TABLE}
-delete table {TABLE}
-table {TABLE} {{
-    chain output {{
+        "    chain output {{
         type filter hook output priority filter; policy accept;
         {of_teams} tcp sport {{ {AGENT_PORT}, {LAUNCHES_PORT} }} drop
         ct status dnat accept
@@ -154,7 +167,6 @@ table {TABLE} {{
         ct status dnat accept
         {of_bridges} ip daddr {network} {refusal}
     }}
-}}
 "
     )
 }

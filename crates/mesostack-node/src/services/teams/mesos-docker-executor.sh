@@ -5,7 +5,10 @@
 # The interpreter is a copy of bash with the set-group-ID bit, so the loader ignores variables such as LD_PRELOAD, and bash those
 # such as BASH_ENV. The gateway refuses a team's variables with the beginnings that are kept.
 set +p
-kept=(PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin)
+path=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+folder=/etc/mesostack/teams
+address=$(exec -c /usr/bin/env -C $folder /usr/bin/python3 -B -m confinement settings.json launch-docker "$MESOS_EXECUTOR_ID") || exit
+kept=("PATH=${address:+$folder/bin:}$path" "MESOSTACK_MAC_ADDRESS=$address")
 for name in "${!MESOS_@}" "${!LIBPROCESS_@}"; do
     # Every user can read arguments, and this executor needs no token.
     [ "$name" = MESOS_EXECUTOR_AUTHENTICATION_TOKEN ] || kept+=("$name=${!name}")

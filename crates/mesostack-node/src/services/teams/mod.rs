@@ -4,6 +4,7 @@
 //! the teams' definitions.
 
 mod agents;
+mod masters;
 
 use mesostack_config::{Role, Team};
 use serde::Serialize;
@@ -17,11 +18,15 @@ use crate::{
     files::{
         file::File,
         programs::Program,
+        restarts::restart_when_changed,
         service::{Inputs, Service, Start},
+        unit_files::boot_unit,
     },
 };
 
 const UNIT: &str = "mesostack-teams.service";
+const FIREWALL_UNIT: &str = "mesostack-teams-firewall.service";
+const TABLE: &str = "inet mesostack-teams";
 /// Folder of the programs. On each node, its `settings.json` has the teams.
 pub(crate) const FOLDER: &str = "/etc/mesostack/teams";
 const SHARES: Program =
@@ -64,20 +69,42 @@ fn files(node: Inputs<'_>) -> Vec<File> {
     };
     let mut files = SHARES.with_unit(&settings, UNIT, &SERVICE, "");
     let quotas = format!("(cd {FOLDER} && {})\n", SHARES.command("settings.json remove"));
-    files.push(removal(&[UNIT], Script::default().text(&quotas)));
+    files.extend(firewall("", &masters::chains(spec, own.address)));
+    files.push(removal(Script::default().text(&quotas)));
     files
 }
 
+fn rules_path() -> String {
+    format!("{FOLDER}/firewall.nft")
+}
+
+/// Creates the rules with these chains, and their unit. `condition` is a further line of the unit, or empty.
+fn firewall(condition: &str, chains: &str) -> [File; 2] {
+    let rules = format!(
+        "# Written by mesostack\ntable {TABLE}\ndelete table {TABLE}\ntable {TABLE} {{\n{chains}}}\n"
+    );
+    let unit = boot_unit("Firewall for the tasks of teams", condition, &rules_path());
+    [
+        File::public(rules_path(), rules, &[]),
+        File::public(format!("/etc/systemd/system/{FIREWALL_UNIT}"), unit, &[]),
+    ]
+}
+
+fn firewall_script() -> Script {
+    restart_when_changed("teams-firewall", &[FIREWALL_UNIT], [rules_path()])
+}
+
 /// Creates the script that removes the service. It is a file, so that the set-up script of a node without teams stays short.
-fn removal(units: &[&str], of_role: Script) -> File {
-    let start = Script::default().text("set -eu\n").array("UNITS", units).variable("FOLDER", FOLDER);
+fn removal(of_role: Script) -> File {
+    let start = Script::default().text("set -eu\n").array("UNITS", [UNIT, FIREWALL_UNIT]);
+    let start = start.variables(&[("FOLDER", FOLDER), ("TABLE", TABLE)]);
     let script = start.text("systemctl disable --now --quiet \"${UNITS[@]}\"\n").then(of_role);
     File::public(format!("{FOLDER}/remove"), script.text(include_str!("remove.sh")).into_code(), &[])
 }
 
 fn script(files: &[File]) -> Script {
     if SHARES.is_in(files) {
-        SHARES.script(SERVICE.name, &[UNIT])
+        masters::await_ingress().then(firewall_script()).then(SHARES.script(SERVICE.name, &[UNIT]))
     } else if agents::CONFINEMENT.is_in(files) {
         agents::script()
     } else {

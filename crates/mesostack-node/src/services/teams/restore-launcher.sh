@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Lets the running agent start Mesos' own programs again, and removes the rules for the tasks of teams.
+# Lets the running agent start Mesos' own programs again, and removes the rules that `confinement` has loaded.
 for program in "${WRAPPED[@]}"; do
     # The scripts of `authentication` lack the beginning of the name.
     next=$LAUNCHER/${program#mesos-}
@@ -7,4 +7,4 @@ for program in "${WRAPPED[@]}"; do
     ln -sfT "$next" "$LAUNCHER/$program"
 done
 rm -f "$LAUNCHER/secure-bash" "$DROP_IN"
-nft "table $TABLE; delete table $TABLE"
+nft "table inet mesostack-traffic; delete table inet mesostack-traffic"

@@ -4,7 +4,7 @@
 
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
-use mesostack_config::{Ingress, Role};
+use mesostack_config::{Ingress, LABELLED_PORTS, Role};
 use serde::Serialize;
 
 use crate::{
@@ -80,6 +80,7 @@ struct WatchedMaster {
 struct WatchedIngress {
     ports: Vec<u16>,
     follower_port: u16,
+    labelled_ports: Option<String>,
 }
 
 /// Settings of the elections. `elections/settings.py` explains the fields.
@@ -118,6 +119,8 @@ fn watch_files(node: Inputs<'_>) -> Vec<File> {
         ingress: node.spec.ingress.as_ref().map(|ingress| WatchedIngress {
             ports: ingress.public_ports().chain(Ingress::PROXY_PORTS).collect(),
             follower_port: FOLLOWER_PORT,
+            labelled_ports: (!node.spec.teams.is_empty())
+                .then(|| format!("{}-{}", LABELLED_PORTS.start(), LABELLED_PORTS.end())),
         }),
         daemons: DAEMONS,
         login_file: OPERATOR_FILE,

@@ -35,9 +35,17 @@ pub async fn restore_secrets(
         operation.check(&mut planned, APPLY_FIRST).await?;
         let mut secrets = read_secrets(operation, &planned).await?;
         let recorded = planned.observed.protection();
-        let before = secrets.of_tasks.clone();
-        let restored = secrets.restore(saved, differing, recorded);
-        let paths = secrets.of_tasks.set_since(&before);
+        let of_teams = operation.team_secrets(&planned.observed).await?;
+        let before = of_teams.over(&secrets.of_tasks);
+        let mut all = secrets.clone();
+        all.of_tasks = before.clone();
+        let restored = all.restore(saved, differing, recorded);
+        let replaced = of_teams.changes_to(&all.of_tasks);
+        // The masters' file does not need the secrets that teams have set.
+        let mut for_masters = saved.clone();
+        for_masters.of_tasks = of_teams.beside(&saved.of_tasks);
+        secrets.restore(&for_masters, differing, recorded);
+        let paths = all.of_tasks.set_since(&before);
         let logged = (!paths.is_empty()).then(|| LoggedSecrets {
             time: Timestamp::now(),
             method: "SET",
@@ -45,7 +53,7 @@ pub async fn restore_secrets(
             is_done: false,
         });
         // A trial on a copy finds the values that only --replace would change.
-        let kept = secrets.clone().restore(saved, DifferingSecrets::Replace, recorded);
+        let kept = all.restore(saved, DifferingSecrets::Replace, recorded);
         let mut lines = String::new();
         for what in &restored {
             lines += &format!("+ {what}, as in the backup\n");
@@ -60,13 +68,16 @@ pub async fn restore_secrets(
             "plan": planned.plan(),
         });
         operation.show("restore_secrets", &fields, &after_plan(&planned, &lines))?;
-        if planned.plan().is_empty() && secrets.changes() == ChangeCounts::from(recorded) {
+        if planned.plan().is_empty()
+            && replaced.is_empty()
+            && secrets.changes() == ChangeCounts::from(recorded)
+        {
             return Ok(Proposal::Done(restored));
         }
         let question = "Whoever has known these values can use them again. Restore them?";
         Ok(Proposal::ask(question, planned, async move |confirmed, planned| {
-            let changing = carry_out_logged(confirmed, planned, logged, |planned, mut secrets| {
-                secrets.restore(saved, differing, planned.observed.protection());
+            let changing = carry_out_logged(confirmed, planned, logged, &replaced, |planned, mut secrets| {
+                secrets.restore(&for_masters, differing, planned.observed.protection());
                 Ok(secrets)
             });
             changing.await.map(|()| restored)

@@ -180,8 +180,13 @@ pub(crate) enum Command {
     /// Named logins are for developers, CI jobs and frameworks. Operators have SSH keys instead: see `mesostack help apply`.
     Credentials(Credentials),
     /// Set, list and remove the secrets of applications
-    #[command(subcommand)]
-    Secrets(Secrets),
+    Secrets {
+        /// Manage the secrets of a team with its login, instead of mesostack.toml, API keys and SSH
+        #[arg(long, global = true, value_name = "FILE")]
+        login_file: Option<PathBuf>,
+        #[command(subcommand)]
+        command: Secrets,
+    },
     /// Replace passwords and certificates, as a routine or after an operator has left
     ///
     /// Without an option, replaces the certificates and the passwords of the login mesos and of the agents. Applications keep

@@ -25,7 +25,7 @@ impl Command {
             | Self::Restore(_)
             | Self::RepairTags(_)
             | Self::Recover(_)
-            | Self::Secrets(Secrets::Set { .. } | Secrets::Remove { .. })
+            | Self::Secrets { command: Secrets::Set { .. } | Secrets::Remove { .. }, .. }
             | Self::Credentials(Credentials {
                 logins: Some(Logins::Add { .. } | Logins::Remove { .. }),
                 ..
@@ -53,7 +53,9 @@ impl Command {
                 logins: Some(Logins::Add { options, .. } | Logins::Remove { options, .. }),
                 ..
             })
-            | Self::Secrets(Secrets::Set { options, .. } | Secrets::Remove { options, .. })
+            | Self::Secrets {
+                command: Secrets::Set { options, .. } | Secrets::Remove { options, .. }, ..
+            }
             | Self::Restore(Restore { options, .. })
             | Self::Recover(Recover { options, .. }) => options.confirmation.dry_run,
             Self::Backup(backup) => backup.dry_run,
@@ -118,7 +120,7 @@ impl Command {
                 matches!(given.logins, Some(Logins::Add { .. } | Logins::Remove { .. }))
             }
             Self::Apps { command, .. } => command.as_ref().and_then(Apps::change_options).is_some(),
-            Self::Secrets(command) => !matches!(command, Secrets::List),
+            Self::Secrets { command, .. } => !matches!(command, Secrets::List),
             Self::Backup(backup) => !backup.check,
             Self::Heal(heal) => !heal.unit,
             Self::Image(image) => {

@@ -12,7 +12,7 @@ use mesostack_config::{NodeName, lengthened, write_whole};
 use mesostack_node::{
     GATEWAY_USER,
     nodes::NodeSecrets as _,
-    protection::{LoginGroup, LoginKind, LoginName, Protection, Secrets},
+    protection::{LoginGroup, LoginKind, LoginName, Protection, Secrets, TaskSecrets},
     teams::RootAccess,
 };
 use mesostack_operations::{
@@ -324,11 +324,15 @@ async fn read(run: &Run) -> miette::Result<ProtectedCluster> {
     run.within(TIMEOUT, reading).await
 }
 
-/// Reads the cluster's secrets, and names the nodes that may have other logins or secrets.
-pub(super) async fn read_for_list(run: &Run) -> miette::Result<Secrets> {
-    Ok(read_with_warnings(run).await?.secrets)
+/// Reads the secrets of applications, with those that teams have set.
+pub(super) async fn read_task_secrets(run: &Run) -> miette::Result<TaskSecrets> {
+    let ProtectedCluster { cluster, observed, secrets, .. } = read_with_warnings(run).await?;
+    let nodes = cluster.nodes()?;
+    let reading = cluster.inventory(&observed).team_secrets(&nodes, run.deadline(TIMEOUT));
+    Ok(run.within(TIMEOUT, reading).await?.over(&secrets.of_tasks))
 }
 
+/// Reads the cluster's secrets, and names the nodes that may have other logins or secrets.
 async fn read_with_warnings(run: &Run) -> miette::Result<ProtectedCluster> {
     let reading = async {
         let (cluster, observed) = Cluster::open_existing(run).await?;

@@ -59,7 +59,9 @@ pub(super) async fn perform(run: &Run, command: Command) -> miette::Result<Exit>
         Command::Start { options } => apply::start(run, options).await,
         Command::Destroy(arguments) => apply::destroy(run, arguments).await,
         Command::Upgrade(arguments) => upgrade::upgrade(run, arguments).await,
-        Command::Secrets(command) => secrets::secrets(run, command).await,
+        Command::Secrets { login_file, command } => {
+            secrets::secrets(run, login_file.as_deref(), command).await
+        }
         Command::Credentials(arguments) => credentials::credentials(run, arguments).await,
         Command::Rotate(arguments) => protection::rotate(run, arguments).await,
         Command::RepairTags(options) => recover::repair_tags(run, options).await,

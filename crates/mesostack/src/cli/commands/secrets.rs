@@ -4,9 +4,11 @@ use std::{
     collections::BTreeSet,
     fs::File,
     io::{IsTerminal, Read},
-    path::PathBuf,
+    path::{Path, PathBuf},
+    time::Duration,
 };
 
+use mesostack_apps::{ChangedSecret, Client};
 use mesostack_config::{EncryptionTool, is_standard_input};
 use mesostack_node::{
     TASK_SECRETS_FOLDER,
@@ -16,7 +18,7 @@ use mesostack_operations::commands::task_secrets::{SecretChange, change_secret, 
 use serde_json::{Value, json};
 use zeroize::Zeroizing;
 
-use super::credentials;
+use super::{apps::client_of_login, credentials};
 use crate::cli::{
     arguments::{OperationOptions, Secrets},
     run::Run,
@@ -28,11 +30,40 @@ use crate::cli::{
     usage::exit::Exit,
 };
 
-pub(super) async fn secrets(run: &Run, command: Secrets) -> miette::Result<Exit> {
-    match command {
-        Secrets::List => list(run).await,
+/// Time limit for a request with a login.
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+/// A secret without its value.
+struct Listed {
+    name: String,
+    users: BTreeSet<String>,
+    bytes: usize,
+}
+
+impl Listed {
+    fn paths(&self) -> Vec<String> {
+        self.users.iter().map(|user| format!("{TASK_SECRETS_FOLDER}/{user}/{}", self.name)).collect()
+    }
+
+    fn json(&self) -> Value {
+        json!({ "name": self.name, "users": self.users, "bytes": self.bytes, "files": self.paths() })
+    }
+}
+
+/// The change that the user asks for.
+struct Asked {
+    name: SecretName,
+    users: BTreeSet<String>,
+    /// `None` for a removal.
+    value: Option<Zeroizing<Vec<u8>>>,
+    options: OperationOptions,
+}
+
+pub(super) async fn secrets(run: &Run, login_file: Option<&Path>, command: Secrets) -> miette::Result<Exit> {
+    let asked = match command {
+        Secrets::List => return Box::pin(list(run, login_file)).await,
         Secrets::Remove { name, user, options } => {
-            Box::pin(change(run, name, SecretChange::Remove(user.into_iter().collect()), options)).await
+            Asked { name, users: user.into_iter().collect(), value: None, options }
         }
         Secrets::Set { name, user, from, options } => {
             let reading = run.until_interrupted(tokio::task::spawn_blocking(|| read_value(from))).await?;
@@ -44,59 +75,109 @@ pub(super) async fn secrets(run: &Run, command: Secrets) -> miette::Result<Exit>
                     "the value has a line end of Windows or a byte order mark, and tasks get these bytes too",
                 );
             }
-            let secret = TaskSecret::new(user.into_iter().collect(), &value);
-            drop(value);
-            Box::pin(change(run, name, SecretChange::Set(secret), options)).await
+            Asked { name, users: user.into_iter().collect(), value: Some(value), options }
         }
-    }
-}
-
-async fn change(
-    run: &Run,
-    name: SecretName,
-    change: SecretChange,
-    options: OperationOptions,
-) -> miette::Result<Exit> {
-    let terminal = Terminal::open(run, options).await?;
-    let Some(changed) = change_secret(&terminal.operation("secrets"), &name, &change).await? else {
-        return Ok(run.unconfirmed());
     };
-    let (mut result, text) = match &change {
-        SecretChange::Set(secret) => {
-            (described(&name, secret), format!("every agent has {}", paths(&name, secret).join(" and ")))
-        }
-        SecretChange::Remove(users) => (
-            described(&name, &TaskSecret::new(BTreeSet::new(), b"")),
-            format!("the cluster has no secret {} any more", secret_of(&name, users)),
-        ),
+    let changed = match Box::pin(client_of_login(run, login_file)).await? {
+        Some(client) => change_with_login(run, &client, &asked).await?,
+        None => Box::pin(change_as_operator(run, &asked)).await?,
     };
-    result["changed"] = changed.into();
-    run.print_result(&result, || text)?;
+    let Some(changed) = changed else { return Ok(run.unconfirmed()) };
+    print_change(run, asked, &changed)?;
     Ok(Exit::Done)
 }
 
-async fn list(run: &Run) -> miette::Result<Exit> {
-    let secrets = credentials::read_for_list(run).await?.of_tasks;
-    let row = |(name, secret): (&SecretName, &TaskSecret)| {
-        [name.to_string(), secret.size().to_string(), paths(name, secret).join(" ")]
+/// Returns `None` if the user declines.
+async fn change_as_operator(run: &Run, asked: &Asked) -> miette::Result<Option<ChangedSecret>> {
+    let change = match &asked.value {
+        Some(value) => SecretChange::Set(TaskSecret::new(asked.users.clone(), value)),
+        None => SecretChange::Remove(asked.users.clone()),
     };
-    let answer = secrets.iter().map(|(name, secret)| described(name, secret)).collect::<Vec<_>>();
-    run.print_answer(&answer, || {
-        if answer.is_empty() {
+    let terminal = Terminal::open(run, asked.options).await?;
+    let changed = change_secret(&terminal.operation("secrets"), &asked.name, &change).await?;
+    Ok(changed.map(|changed| ChangedSecret { changed, silent_agents: Vec::new() }))
+}
+
+/// Returns `None` if the user declines. Only a removal has a question, as in `apps`.
+async fn change_with_login(
+    run: &Run,
+    client: &Client,
+    asked: &Asked,
+) -> miette::Result<Option<ChangedSecret>> {
+    let Asked { name, users, value, options } = asked;
+    let listed = run.within(TIMEOUT, client.secrets()).await?;
+    if let Some(user) = users.iter().find(|user| !listed.users.contains(user)) {
+        let help = format!("write --user {}", listed.users.join(" or --user "));
+        return Err(UserError::new(format!("the login's team has no user {user:?}"), help).into());
+    }
+    let secret = secret_of(name, users);
+    let effect = if value.is_some() {
+        format!("All agents get the secret {secret}. No task restarts.")
+    } else if users.iter().any(|user| listed.sizes.contains_key(&format!("{user}/{name}"))) {
+        format!("All agents lose the secret {secret}. No task restarts.")
+    } else {
+        let help = "`mesostack secrets list` shows its secrets";
+        return Err(UserError::new(format!("the team has no secret {secret}"), help).into());
+    };
+    if run.is_dry_run {
+        run.print_event("secrets", &json!({ "changes": true }), || effect)?;
+        return Ok(None);
+    }
+    if value.is_none() && !options.confirmation.confirm(run, &format!("{effect}\nContinue?")).await? {
+        return Ok(None);
+    }
+    let changing = client.change_secret(name, users, value.as_ref().map(|bytes| bytes.as_slice()));
+    run.within(TIMEOUT, changing).await.map(Some)
+}
+
+fn print_change(run: &Run, asked: Asked, changed: &ChangedSecret) -> miette::Result<()> {
+    let Asked { name, users, value, .. } = asked;
+    let ChangedSecret { changed, silent_agents } = changed;
+    let mut agents = "every agent";
+    if !silent_agents.is_empty() {
+        run.warn(format!(
+            "no answer from {}: an agent gets the change as soon as it answers",
+            silent_agents.join(", ")
+        ));
+        agents = "every other agent";
+    }
+    let removed = format!("the cluster has no secret {} any more", secret_of(&name, &users));
+    let users = if value.is_some() { users } else { BTreeSet::new() };
+    let listed =
+        Listed { name: name.to_string(), users, bytes: value.as_ref().map_or(0, |bytes| bytes.len()) };
+    let mut result = listed.json();
+    result["changed"] = (*changed).into();
+    run.print_result(&result, || match value {
+        Some(_) => format!("{agents} has {}", listed.paths().join(" and ")),
+        None => removed,
+    })
+}
+
+async fn list(run: &Run, login_file: Option<&Path>) -> miette::Result<Exit> {
+    let mut secrets = Vec::new();
+    if let Some(client) = client_of_login(run, login_file).await? {
+        for (key, bytes) in run.within(TIMEOUT, client.secrets()).await?.sizes {
+            let (user, name) = key.split_once('/').unwrap_or_default();
+            secrets.push(Listed { name: name.to_owned(), users: [user.to_owned()].into(), bytes });
+        }
+    } else {
+        for (name, secret) in credentials::read_task_secrets(run).await?.iter() {
+            secrets.push(Listed {
+                name: name.to_string(),
+                users: secret.users.clone(),
+                bytes: secret.size(),
+            });
+        }
+    }
+    let row = |one: &Listed| [one.name.clone(), one.bytes.to_string(), one.paths().join(" ")];
+    run.print_answer(&Vec::from_iter(secrets.iter().map(Listed::json)), || {
+        if secrets.is_empty() {
             "there are no secrets; `mesostack secrets set` makes one".to_owned()
         } else {
-            table(["NAME", "BYTES", "FILES ON THE AGENTS"], &secrets.iter().map(row).collect::<Vec<_>>())
+            table(["NAME", "BYTES", "FILES ON THE AGENTS"], &Vec::from_iter(secrets.iter().map(row)))
         }
     })?;
     Ok(Exit::Done)
-}
-
-fn paths(name: &SecretName, secret: &TaskSecret) -> Vec<String> {
-    secret.users.iter().map(|user| format!("{TASK_SECRETS_FOLDER}/{user}/{name}")).collect()
-}
-
-fn described(name: &SecretName, secret: &TaskSecret) -> Value {
-    json!({ "name": name, "users": secret.users, "bytes": secret.size(), "files": paths(name, secret) })
 }
 
 /// Reads the bytes of a file or of standard input. A terminal does not show the value.

@@ -359,6 +359,26 @@ impl NodeSecrets for FakeNodes {
         Ok(())
     }
 
+    async fn read_team_secrets(
+        &self,
+        at: &NodeEndpoint,
+        deadline: Instant,
+    ) -> Result<node::protection::TeamSecrets, node::Error> {
+        self.wait_until_reachable(at, deadline).await?;
+        Ok(self.passwords.lock().expect("no panic").of_teams.clone())
+    }
+
+    async fn change_team_secrets(
+        &self,
+        at: &NodeEndpoint,
+        changes: &node::protection::TeamSecrets,
+        deadline: Instant,
+    ) -> Result<Vec<String>, node::Error> {
+        self.wait_until_reachable(at, deadline).await?;
+        self.passwords.lock().expect("no panic").of_teams.extend(changes.clone());
+        Ok(Vec::new())
+    }
+
     async fn log_secrets(
         &self,
         at: &NodeEndpoint,

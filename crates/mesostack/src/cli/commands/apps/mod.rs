@@ -141,6 +141,16 @@ fn read_files(command: &Apps) -> Result<DefinitionFiles, FileError> {
     DefinitionFiles::read(paths, &Variables::read(&options.variable_files, &options.assignments)?)
 }
 
+/// Connects with the login of the option. Without a mesostack.toml, the login of the variables counts too.
+pub(super) async fn client_of_login(run: &Run, login_file: Option<&Path>) -> miette::Result<Option<Client>> {
+    if login_file.is_none() && !run.lacks_default_file() {
+        return Ok(None);
+    }
+    let Some(given) = login::given(run, login_file)? else { return Ok(None) };
+    let opened = run.within(TIMEOUT, Box::pin(open_target(run, Some(given), false))).await?;
+    Ok(Some(opened.client))
+}
+
 /// Connects to the cluster of a login, or else to that of the file. A command that enters a task needs SSH, and so the file,
 /// unless the login is a team's.
 async fn open_target(run: &Run, given: Option<GivenLogin>, enters_task: bool) -> miette::Result<Opened> {

@@ -1,0 +1,104 @@
+"""Loads the rules on the traffic of teams, and logs what they refuse.
+
+Each launch of a task loads them first, so no task listens at a port whose rules are those of an earlier task.
+"""
+
+import fcntl
+import json
+import os
+import pwd
+import subprocess
+import sys
+import time
+from typing import Any
+
+from .. import http_client
+from ..teams import OTHERS
+from . import agent, hardware_address, networks, traffic_rules
+from .settings import Separation, Settings
+from .traffic_rules import Task
+
+_LOCK_FILE = "/run/mesostack-traffic.lock"
+_PAUSE = 2
+# The seconds after which the ports of ended tasks leave the rules, and after which removed rules return.
+_RELOAD_SECONDS = 60
+_TIMEOUT = 60
+_ERRORS = (*http_client.ERRORS, subprocess.SubprocessError)
+
+
+def prepare_launch(settings: Settings, separation: Separation) -> dict[str, Any]:
+    """Loads the rules, also from the network of a new container. Returns the agent's tasks."""
+    try:
+        return networks.call_in(networks.OF_AGENT, lambda: _load(settings, separation))
+    except _ERRORS as error:
+        sys.exit(f"the task has not started, since its agent could not load the rules on the traffic of teams: {error}")
+
+
+def hardware_address_of(settings: Settings, task: Any) -> str:
+    """Returns the MAC address for a team's container in Docker's bridge network, and else an empty text."""
+    label = settings.label_of(task.get("user"))
+    is_in_bridge = task.get("container", {}).get("docker", {}).get("network") == "BRIDGE"
+    return hardware_address.new(label) if label and is_in_bridge else ""
+
+
+def task_of(listed: Any) -> Task:
+    """Reads a task of the agent's `GET_TASKS`."""
+    name, is_of_marathon, _ = listed["task_id"]["value"].rpartition(".instance-")
+    ranges = (
+        one for resource in listed.get("resources", []) if resource["name"] == "ports" for one in resource["ranges"]["range"]
+    )
+    ports = [port for one in ranges for port in range(int(one["begin"]), int(one["end"]) + 1)]
+    return Task("/" + name.replace("_", "/") if is_of_marathon else "", listed.get("user"), ports)
+
+
+def explanation(separation: Separation, tasks: list[Task], label: int, port: int) -> str:
+    names = {number: f"the team {name}" for name, number in separation.traffic.labels.items()}
+    sender = names.get(label, f"a client {OTHERS}" if label == traffic_rules.OF_OTHERS else "an unknown team")
+    if application := next((task.application for task in tasks if port in task.ports), ""):
+        return f"refused {sender} at the port {port} of {application}: [clients] in mesostack.toml says who may connect"
+    return f"refused {sender} at the port {port}, which no application has here: connect to a port that a definition asks for"
+
+
+def watch(settings: Settings, separation: Separation) -> None:
+    due_at, last_problem = 0.0, ""
+    logged: set[tuple[int, int]] = set()
+    while True:
+        try:
+            if time.monotonic() >= due_at:
+                _load(settings, separation)
+                due_at = time.monotonic() + _RELOAD_SECONDS
+            refused = _refused()
+            if new := refused - logged:
+                tasks = list(map(task_of, agent.tasks(settings).values()))
+                print("\n".join(explanation(separation, tasks, *one) for one in sorted(new)), flush=True)
+            logged, last_problem = refused, ""
+        except _ERRORS as error:
+            if str(error) != last_problem:
+                print(f"could not load the rules on traffic, and tries again: {error}", flush=True)
+            due_at, last_problem = 0, str(error)
+        time.sleep(_PAUSE)
+
+
+def _load(settings: Settings, separation: Separation) -> dict[str, Any]:
+    # Whoever can open the file can keep the lock.
+    with os.fdopen(os.open(_LOCK_FILE, os.O_WRONLY | os.O_CREAT, 0o600), "w") as lock:
+        # The holder's own waits have deadlines.
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        tasks = agent.tasks(settings)
+        trusted = [0, separation.pod_user_id, pwd.getpwnam(separation.login).pw_uid]
+        _nft("-f", "-", given=traffic_rules.text(settings, separation, list(map(task_of, tasks.values())), trusted))
+    return tasks
+
+
+def _refused() -> set[tuple[int, int]]:
+    """Lists the labels and the ports of the last minute's refusals."""
+    listed = json.loads(_nft("-j", "list", "set", *traffic_rules.TABLE.split(), "refused"))
+    pairs = (one["elem"]["val"]["concat"] for one in listed["nftables"][-1]["set"].get("elem", []))
+    return {(label, port) for label, port in pairs}
+
+
+def _nft(*arguments: str, given: str = "") -> str:
+    ended = subprocess.run(["/usr/sbin/nft", *arguments], input=given, capture_output=True, text=True, timeout=_TIMEOUT)
+    if ended.returncode:
+        raise OSError(f"nft says {ended.stderr[:300]!a}")
+    return ended.stdout

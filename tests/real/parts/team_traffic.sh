@@ -1,0 +1,156 @@
+# The connections between the tasks of teams, on one agent and across two, and at internal routes.
+# shellcheck shell=bash disable=SC2154,SC2034,SC2016 # the other files set and read the variables, and tasks expand theirs
+
+listed_clients=('[clients]' '"/bank/api" = ["shop"]' '"/cache" = ["all teams"]')
+# The ids of the targets. The position gives each its ports.
+traffic_targets=(shop/web bank/db bank/api wiki cache)
+
+# define_target POSITION: writes target.json, with a task on each agent, an internal route, and a port that it does not ask for.
+define_target() {
+    local id=${traffic_targets[$1]}
+    define target "{id: \"/$id\", instances: 2, constraints: [[\"hostname\", \"UNIQUE\"]], cmd: \"exec python3 -c \\\"\$SERVER\\\" \$PORT0 $((7000 + $1))\",
+        env: {SERVER: $(jq -Rs . "$here/parts/team_traffic/server.py")}, upgradeStrategy: {minimumHealthCapacity: 0, maximumOverCapacity: 0},
+        healthChecks: [{protocol: \"MESOS_HTTP\", intervalSeconds: 2, delaySeconds: 0}, {protocol: \"HTTP\", intervalSeconds: 2}],
+        labels: {HAPROXY_GROUP: \"internal\", HAPROXY_0_PORT: \"$((10100 + $1))\", HAPROXY_0_VHOST: \"${id##*/}.${id%/*}.example\"}}"
+}
+
+deploy_targets() {
+    local at id
+    for at in "${!traffic_targets[@]}"; do
+        id=${traffic_targets[$at]}
+        define_target "$at"
+        if [[ $id == */* ]]; then as_team "${id%/*}" deploy target.json; else mesostack apps deploy target.json; fi || return
+    done
+}
+
+# Prints the arguments of client.py for one way to each target.
+targets_by() {
+    local at id address balancer=marathon-lb-internal.marathon.mesos
+    for at in "${!traffic_targets[@]}"; do
+        id=${traffic_targets[$at]}
+        case $1 in
+        tcp | udp) for address in $(addresses "$id"); do echo "$id=$1:$address"; done ;;
+        unasked-port) echo "$id=tcp:"{mesos-agent-1,mesos-agent-2,127.0.0.1}":$((7000 + at))" ;;
+        route-port) echo "$id=tcp:$balancer:$((10100 + at))" ;;
+        route-name) echo "$id=tcp:$balancer:80:${id##*/}.${id%/*}.example" ;;
+        esac
+    done
+}
+
+# reaches SOURCE WAY NAMES: runs client.py in a task of the application SOURCE.
+reaches() {
+    local enter=(mesostack apps)
+    [[ $1 != */* ]] || enter=(as_team "${1%/*}")
+    # shellcheck disable=SC2046 # the targets are words
+    prints "$3" "${enter[@]}" exec "/$1" -- python3 -c "$(cat "$here/parts/team_traffic/client.py")" $(targets_by "$2") </dev/null
+}
+
+# check_source SOURCE NAMES NAMES_AT_UNASKED_PORTS
+check_source() {
+    local way
+    for way in tcp udp route-port route-name; do check "$1 reaches by $way only $2" reaches "$1" "$way" "$2"; done
+    check "$1 reaches at other ports only $3" reaches "$1" unasked-port "$3"
+}
+
+deploy_sources() {
+    local team
+    for team in shop bank; do
+        define client "{id: \"/$team/client\", cmd: \"exec sleep infinity\"}"
+        as_team "$team" deploy client.json || return
+    done
+    define client '{id: "/client", cmd: "exec sleep infinity"}'
+    mesostack apps deploy client.json &&
+        as_team shop deploy - <<<"$(jq '.id = "/shop/pod" | .containers |= [.[1] | .exec.command.shell |= "echo hello >site/index.html && " + .]' "$here/shared/applications/pod.json")"
+}
+
+serves_public_route() {
+    define site '{id: "/shop/site", labels: {HAPROXY_GROUP: "external", HAPROXY_0_VHOST: "shop.example"}, cmd: "echo hello >index.html && exec python3 -m http.server $PORT0"}'
+    as_team shop deploy site.json && soon_says_hello routed shop.example &&
+        prints site as_team bank exec /bank/client -- python3 -c "$(cat "$here/parts/team_traffic/client.py")" site=tcp:marathon-lb.marathon.mesos:80:shop.example
+}
+
+logs_refusal() { mesostack logs agent-1 --service teams | grep -E 'refused the team shop at the port [0-9]+ of /bank/db: \[clients\]'; }
+
+changes_clients() {
+    sed -i 's|^\[clients\]$|&\n"/bank" = ["shop", "outside of teams"]|' mesostack.toml
+    check "only apply widens the list" ends_with 1 "/shop may also have connections to /bank" mesostack secrets set x --user shop --yes <<<x
+    need "apply with more clients" mesostack apply --yes
+    check "a whole group is open at each port" within 30 reaches shop/client unasked-port "shop/web bank/db bank/api"
+    check "and to tasks outside of teams" reaches client route-port "bank/db bank/api wiki cache"
+    sed -i '\|^"/bank" = |d' mesostack.toml
+    accept_risk teams_reach_each_other
+    need "apply with the line of [risks]" mesostack apply --yes
+    check "which opens everything" within 30 reaches bank/client tcp "${traffic_targets[*]}"
+    sed -i '/^teams_reach_each_other/d' mesostack.toml
+    check "without that line, the choice is open" ends_with 1 "teams_reach_each_other = true" mesostack apply --yes
+    need "apply --secure" mesostack apply --secure --yes
+    check "which separates running tasks" within 30 reaches bank/client tcp "bank/db bank/api cache"
+    check "and their routes" reaches bank/client route-name "bank/db bank/api cache"
+}
+
+part_team_traffic() {
+    local public=198.18.$number.10
+    write_file 3 2 '[mesos.agent]' 'resources = { cpus = 4, mem = "2GB" }' '[tasks]' 'limits = false' 'docker = false' \
+        '[ingress]' "allow = [\"198.18.$number.1\"]" '[teams.shop]' 'hosts = ["shop.example", "*.shop.example"]' 'ports = [10100]' \
+        '[teams.bank]' 'hosts = ["*.bank.example"]' 'ports = [10101, 10102]' "${listed_clients[@]}" ${ENCRYPTION:+'[security]' 'encryption = true'}
+    need "image build" build_image "$program"
+    need "apply" mesostack apply --yes
+    log_in
+    add_team_logins
+    need "servers with the health checks of Mesos and of Marathon" deploy_targets
+    need "clients, and a pod with a health check" deploy_sources
+    check_source shop/client "shop/web bank/api cache" shop/web
+    check_source shop/pod "shop/web bank/api cache" shop/web
+    check_source bank/client "bank/db bank/api cache" "bank/db bank/api"
+    check_source client "wiki cache" "wiki cache"
+    check "a public route serves everybody" serves_public_route
+    check "an operator's tunnel reaches a team" through_tunnel '' /bank/db prints hello page_in_tunnel
+    check "also at its internal route" through_tunnel '' master-1:10101 prints hello page_in_tunnel
+    check "the agent's log explains a refusal" within 20 logs_refusal
+    changes_clients
+    need "an agent reboots" reboot_node agent-1
+    check "and separates its new tasks" within 300 reaches shop/client tcp "shop/web bank/api cache"
+    [ -n "${KEEP:-}" ] || check "destroy" mesostack destroy --yes
+}
+
+# Prints the names of the targets that answer a container's wget. The arguments are NAME=HOST:PORT.
+wget_script() { echo 'for one; do ! timeout 60 wget -qO /dev/null "http://${one#*=}/" 2>/dev/null || echo "${one%=*}"; done | xargs'; }
+
+# container_reaches TEAM ID NAMES
+container_reaches() {
+    local id targets=()
+    for id in shop/bridged shop/host bank/bridged; do targets+=("$id=$(address_of kernel-1):$(addresses "$id" | cut -d : -f 2)"); done
+    targets+=("route-of-shop=$(address_of master-1):10100" "route-of-bank=$(address_of master-1):10101")
+    prints "$3" as_team "$1" exec "/$1/$2" -- sh -c "$(wget_script)" - "${targets[@]}" </dev/null
+}
+
+# deploy_container TEAM NAME FIELDS
+deploy_container() {
+    define_container target "{id: \"/$1/$2\", cpus: 0.2, cmd: \"cd /tmp && echo hello >index.html && exec httpd -f -p \${LISTEN:-\$PORT0}\"} * $3"
+    as_team "$1" deploy --deadline 15m target.json
+}
+
+part_team_traffic_docker() {
+    local public=198.18.$number.10
+    local in_bridge='env: {LISTEN: "80"}, networks: [{mode: "container/bridge"}], container: {portMappings: [{containerPort: 80, hostPort: 0}]}'
+    local -x MESOSTACK_DEADLINE_FACTOR=5
+    patience=600
+    start_zone --qemu
+    write_file 1 0 "${with_kernel[@]}" '[ingress]' "allow = [\"198.18.$number.1\"]" '[teams.shop]' 'ports = [10100]' '[teams.bank]' 'ports = [10101]'
+    build_with_limits || return 0
+    need "apply" mesostack apply --yes
+    log_in
+    add_team_logins
+    need "shop's container in the bridge" deploy_container shop bridged "{$in_bridge, labels: {HAPROXY_GROUP: \"internal\", HAPROXY_0_PORT: \"10100\"}}"
+    need "bank's container in the bridge" deploy_container bank bridged "{$in_bridge, labels: {HAPROXY_GROUP: \"internal\", HAPROXY_0_PORT: \"10101\"}}"
+    need "shop's container in the agent's network" deploy_container shop host '{}'
+    need "shop's pod in the bridge" as_team shop deploy --deadline 15m - <<<'{"id": "/shop/pod", "networks": [{"mode": "container/bridge"}],
+        "containers": [{"name": "a", "resources": {"cpus": 0.5, "mem": 64}, "exec": {"command": {"shell": "exec sleep infinity"}}}]}'
+    check "a container in the bridge reaches only its team" container_reaches shop bridged "shop/bridged shop/host route-of-shop"
+    check "so does one in the agent's network" container_reaches shop host "shop/bridged shop/host route-of-shop"
+    check "and a pod in the bridge" container_reaches shop pod "shop/bridged shop/host route-of-shop"
+    check "and the other team" container_reaches bank bridged "bank/bridged route-of-bank"
+    check "Docker's proxy is no way around" prints "" as_team shop exec /shop/host -- sh -c "$(wget_script)" - \
+        "bank=127.0.0.1:$(addresses bank/bridged | cut -d : -f 2)" {first=172.17.0.2:80,second=172.17.0.3:80}
+    [ -n "${KEEP:-}" ] || check "destroy" mesostack destroy --yes --destroy-volumes
+}
