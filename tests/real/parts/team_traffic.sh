@@ -9,7 +9,7 @@ traffic_targets=(shop/web bank/db bank/api wiki cache)
 define_target() {
     local id=${traffic_targets[$1]}
     define target "{id: \"/$id\", instances: 2, constraints: [[\"hostname\", \"UNIQUE\"]], cmd: \"exec python3 -c \\\"\$SERVER\\\" \$PORT0 $((7000 + $1))\",
-        env: {SERVER: $(jq -Rs . "$here/parts/team_traffic/server.py")}, upgradeStrategy: {minimumHealthCapacity: 0, maximumOverCapacity: 0},
+        env: {SERVER: $(jq -Rs . "$here/parts/team_traffic/traffic_server.py")}, upgradeStrategy: {minimumHealthCapacity: 0, maximumOverCapacity: 0},
         healthChecks: [{protocol: \"MESOS_HTTP\", intervalSeconds: 2, delaySeconds: 0}, {protocol: \"HTTP\", intervalSeconds: 2}],
         labels: {HAPROXY_GROUP: \"internal\", HAPROXY_0_PORT: \"$((10100 + $1))\", HAPROXY_0_VHOST: \"${id##*/}.${id%/*}.example\"}}"
 }
@@ -23,7 +23,7 @@ deploy_targets() {
     done
 }
 
-# Prints the arguments of client.py for one way to each target.
+# Prints the arguments of traffic_client.py for one way to each target.
 targets_by() {
     local at id address balancer=marathon-lb-internal.marathon.mesos
     for at in "${!traffic_targets[@]}"; do
@@ -37,13 +37,16 @@ targets_by() {
     done
 }
 
-# reaches SOURCE WAY NAMES: runs client.py in a task of the application SOURCE.
-reaches() {
+# run_client SOURCE TARGET…: runs traffic_client.py in a task of the application SOURCE.
+run_client() {
     local enter=(mesostack apps)
     [[ $1 != */* ]] || enter=(as_team "${1%/*}")
-    # shellcheck disable=SC2046 # the targets are words
-    prints "$3" "${enter[@]}" exec "/$1" -- python3 -c "$(cat "$here/parts/team_traffic/client.py")" $(targets_by "$2") </dev/null
+    "${enter[@]}" exec "/$1" -- python3 -c "$(cat "$here/parts/team_traffic/traffic_client.py")" "${@:2}" </dev/null
 }
+
+# reaches SOURCE WAY NAMES
+# shellcheck disable=SC2046 # the targets are words
+reaches() { prints "$3" run_client "$1" $(targets_by "$2"); }
 
 # check_source SOURCE NAMES NAMES_AT_UNASKED_PORTS
 check_source() {
@@ -63,10 +66,19 @@ deploy_sources() {
         as_team shop deploy - <<<"$(jq '.id = "/shop/pod" | .containers |= [.[1] | .exec.command.shell |= "echo hello >site/index.html && " + .]' "$here/shared/applications/pod.json")"
 }
 
+# Checks who reaches the endpoint of shop's pod.
+pod_admits_only_team() {
+    local target
+    target=$(marathon /v2/pods/shop/pod::status | jq -er '.instances[0] | "pod=tcp:\(.agentHostname):\(.containers[].endpoints[]?.allocatedHostPort)"') &&
+        prints pod run_client shop/client "$target" && prints "" run_client bank/client "$target" && prints "" run_client client "$target" &&
+        within 20 mentions_pod
+}
+mentions_pod() { { mesostack logs agent-1 --service teams && mesostack logs agent-2 --service teams; } | grep 'the team bank at the port .* of /shop/pod'; }
+
 serves_public_route() {
     define site '{id: "/shop/site", labels: {HAPROXY_GROUP: "external", HAPROXY_0_VHOST: "shop.example"}, cmd: "echo hello >index.html && exec python3 -m http.server $PORT0"}'
     as_team shop deploy site.json && soon_says_hello routed shop.example &&
-        prints site as_team bank exec /bank/client -- python3 -c "$(cat "$here/parts/team_traffic/client.py")" site=tcp:marathon-lb.marathon.mesos:80:shop.example
+        prints site run_client bank/client site=tcp:marathon-lb.marathon.mesos:80:shop.example
 }
 
 logs_refusal() { mesostack logs agent-1 --service teams | grep -E 'refused the team shop at the port [0-9]+ of /bank/db: \[clients\]'; }
@@ -103,6 +115,7 @@ part_team_traffic() {
     check_source shop/pod "shop/web bank/api cache" shop/web
     check_source bank/client "bank/db bank/api cache" "bank/db bank/api"
     check_source client "wiki cache" "wiki cache"
+    check "a pod's endpoint admits only its team" pod_admits_only_team
     check "a public route serves everybody" serves_public_route
     check "an operator's tunnel reaches a team" through_tunnel '' /bank/db prints hello page_in_tunnel
     check "also at its internal route" through_tunnel '' master-1:10101 prints hello page_in_tunnel
@@ -120,6 +133,7 @@ wget_script() { echo 'for one; do ! timeout 60 wget -qO /dev/null "http://${one#
 container_reaches() {
     local id targets=()
     for id in shop/bridged shop/host bank/bridged; do targets+=("$id=$(address_of kernel-1):$(addresses "$id" | cut -d : -f 2)"); done
+    targets+=("shop/pod=$(address_of kernel-1):$(marathon /v2/pods/shop/pod::status | jq '.instances[0].containers[0].endpoints[0].allocatedHostPort')")
     targets+=("route-of-shop=$(address_of master-1):10100" "route-of-bank=$(address_of master-1):10101")
     prints "$3" as_team "$1" exec "/$1/$2" -- sh -c "$(wget_script)" - "${targets[@]}" </dev/null
 }
@@ -145,10 +159,11 @@ part_team_traffic_docker() {
     need "bank's container in the bridge" deploy_container bank bridged "{$in_bridge, labels: {HAPROXY_GROUP: \"internal\", HAPROXY_0_PORT: \"10101\"}}"
     need "shop's container in the agent's network" deploy_container shop host '{}'
     need "shop's pod in the bridge" as_team shop deploy --deadline 15m - <<<'{"id": "/shop/pod", "networks": [{"mode": "container/bridge"}],
-        "containers": [{"name": "a", "resources": {"cpus": 0.5, "mem": 64}, "exec": {"command": {"shell": "exec sleep infinity"}}}]}'
-    check "a container in the bridge reaches only its team" container_reaches shop bridged "shop/bridged shop/host route-of-shop"
-    check "so does one in the agent's network" container_reaches shop host "shop/bridged shop/host route-of-shop"
-    check "and a pod in the bridge" container_reaches shop pod "shop/bridged shop/host route-of-shop"
+        "containers": [{"name": "a", "resources": {"cpus": 0.5, "mem": 64}, "endpoints": [{"name": "http", "containerPort": 8000, "hostPort": 0}],
+            "exec": {"command": {"shell": "exec python3 -m http.server 8000"}}}]}'
+    check "a container in the bridge reaches only its team" container_reaches shop bridged "shop/bridged shop/host shop/pod route-of-shop"
+    check "so does one in the agent's network" container_reaches shop host "shop/bridged shop/host shop/pod route-of-shop"
+    check "and a pod in the bridge" container_reaches shop pod "shop/bridged shop/host shop/pod route-of-shop"
     check "and the other team" container_reaches bank bridged "bank/bridged route-of-bank"
     check "Docker's proxy is no way around" prints "" as_team shop exec /shop/host -- sh -c "$(wget_script)" - \
         "bank=127.0.0.1:$(addresses bank/bridged | cut -d : -f 2)" {first=172.17.0.2:80,second=172.17.0.3:80}

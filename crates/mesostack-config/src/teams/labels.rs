@@ -23,10 +23,15 @@ pub fn choose_labels(teams: &[Team], recorded: &TeamLabels) -> TeamLabels {
             labels.insert(name.clone(), free.remove(at));
         }
     }
-    for Team { name, .. } in teams {
-        // The first free label would often be that of a removed team, which an absent agent still writes.
+    let new = Vec::from_iter(teams.iter().filter(|team| !labels.contains_key(&team.name)));
+    // The containers of a removed team, and an absent agent, still write that team's label.
+    let mut unused = free.clone();
+    unused.retain(|label| !recorded.values().any(|other| other == label));
+    let mut free = if unused.len() >= new.len() { unused } else { free };
+    for Team { name, .. } in new {
+        // The first free label would often be that of a team which an earlier run has removed.
         let at = usize::from(Sha256::digest(name)[0]) % free.len();
-        labels.entry(name.clone()).or_insert_with(|| free.remove(at));
+        labels.insert(name.clone(), free.remove(at));
     }
     labels
 }

@@ -182,4 +182,6 @@ fn a_team_keeps_its_recorded_label_unless_another_team_has_that_label() {
     let distinct = BTreeSet::from_iter(labels.values().copied().filter(|label| (131..=250).contains(label)));
     assert_eq!(distinct.len(), 4);
     assert_eq!(choose_labels(&all, &labels), labels);
+    let of_removed = [("gone".to_owned(), choose_labels(&all[..1], &[].into())["a"])];
+    assert_ne!(choose_labels(&all[..1], &of_removed.clone().into())["a"], of_removed[0].1);
 }

@@ -17,7 +17,7 @@ from unittest import mock
 
 from mesostack_node import unix_requests
 from mesostack_node.group_filter import team_secrets
-from mesostack_node.group_filter.groups import RefusedError, Request
+from mesostack_node.group_filter.groups import Group, RefusedError, Request
 from mesostack_node.team_secrets import store
 from mesostack_node.team_secrets.settings import Agent, Master, Settings
 from mesostack_node.team_secrets.store import Entry, Store
@@ -103,7 +103,7 @@ class Cluster(unittest.TestCase):
         self.running[MASTERS[2]].close()
         self.assertTrue(self.ask({"a": "first"})["changed"])
         self.running[MASTERS[1]].close()
-        self.assertIn("Nothing was changed, since no majority", self.ask({"a": "second"})["refusal"])
+        self.assertIn("nothing was changed, since no majority", self.ask({"a": "second"})["failure"])
         self.assertEqual(self.file("a"), "first")
 
     def test_new_masters_get_the_secrets_from_an_agent(self) -> None:
@@ -141,10 +141,18 @@ class Cluster(unittest.TestCase):
             self.assertIn(words, unix_requests.ask(str(self.root / MASTERS[0] / "socket"), request, TIMEOUT)["refusal"])
         self.assertEqual(list(self.ask()["sizes"]), [f"{USER}/earlier"])
 
+    def test_a_team_above_its_limits_can_still_replace_a_value(self) -> None:
+        by_name = {f"n{at}": [{"users": [USER], "base64": encoded("first")}] for at in range(30)}
+        (self.root / "secrets.json").write_text(json.dumps({"of_tasks": {"changes": 2, "by_name": by_name}}))
+        self.assertTrue(self.ask({"n0": "other"})["changed"])
+        self.assertIn("refusal", self.ask({"further": "x"}))
+
     def test_the_filter_passes_only_known_requests(self) -> None:
         settings = mock.Mock(secrets_path="/s", secrets_socket=str(self.root / MASTERS[0] / "socket"))
         team, of_user = Team("shop", [User(USER, 0)], [], [], {}), [("user", USER)]
-        team_secrets.answer(settings, team, Request("POST", "/s/set/a", of_user, {"base64": encoded("first")}))
+        team_secrets.answer(settings, Group(("shop",)), team, Request("POST", "/s/set/a", of_user, {"base64": encoded("first")}))
+        removal = Request("POST", "/s/remove/a", of_user, None)
+        self.assertRaises(RefusedError, team_secrets.answer, settings, Group(("shop", "preview")), team, removal)
         self.assertEqual(self.file("a"), "first")
         for request in [
             Request("POST", "/s/set/a", [], {"base64": "eA=="}),
@@ -153,7 +161,7 @@ class Cluster(unittest.TestCase):
             Request("GET", "/s/remove/a", of_user, None),
             Request("POST", "/s/remove/../a", of_user, None),
         ]:
-            self.assertRaises(RefusedError, team_secrets.answer, settings, team, request)
+            self.assertRaises(RefusedError, team_secrets.answer, settings, Group(("shop",)), team, request)
         self.assertEqual(self.file("a"), "first")
 
 
@@ -165,5 +173,7 @@ class Entries(unittest.TestCase):
     def test_only_the_newest_removals_stay(self) -> None:
         with tempfile.TemporaryDirectory() as folder, mock.patch.object(store, "_MAX_REMOVALS", 3):
             entries = {f"shop/n{at}": Entry(f"{at}", None) for at in range(1, 9)} | {"shop/a": Entry("0", "eA==")}
-            Store(Path(folder), None).merge(entries | {"bank/a": Entry("0", None)})
-            self.assertEqual(sorted(Store(Path(folder), None).stamps()), ["bank/a", "shop/a", "shop/n6", "shop/n7", "shop/n8"])
+            Store(Path(folder), None).merge(entries | {"bank/a": Entry("0", None), "shop/b": Entry("0", None, True)})
+            self.assertEqual(
+                sorted(Store(Path(folder), None).stamps()), ["bank/a", "shop/a", "shop/b", "shop/n6", "shop/n7", "shop/n8"]
+            )

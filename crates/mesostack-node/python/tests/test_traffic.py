@@ -16,7 +16,7 @@ from servers import process, until
 
 # The Python of nodes, which each user can read.
 PYTHON = "/usr/bin/python3"
-SHOP, BANK, NOBODY, ROOT = 2001, 2002, 65534, 0
+SHOP, BANK, NOBODY, ROOT, LOGIN = 2001, 2002, 65534, 0, 1000
 TEAMS = [
     Team("shop", [User("shop", SHOP)], [], [], {}, ["/bank/api", "/cache"]),
     Team("bank", [User("bank", BANK)], [], [], {}, None, ["/bank/metrics"]),
@@ -24,7 +24,9 @@ TEAMS = [
 ]
 LABELS = {team.name: 131 + at for at, team in enumerate(TEAMS)}
 FIRST, SECOND, MASTER = "10.9.0.1", "10.9.0.2", "10.9.0.11"
-SEPARATION = Separation(Traffic(LABELS, 130, 250, True), FIRST, "10.9.0.0/24", ["docker0"], [507], [53], "root", 65521)
+SEPARATION = Separation(
+    Traffic(LABELS, 130, 250, True), FIRST, "10.9.0.0/24", ["docker0"], [507], [5050, 5051], [53], "root", 65521
+)
 SETTINGS = Settings(TEAMS, "", "", "", [MASTER], 0, "", "", 0, "/", SEPARATION)
 # The servers of the second agent. No definition has asked for the ports from 7000 on.
 TASKS = [
@@ -114,7 +116,7 @@ class Network:
         return inner
 
     def load(self, separation: Separation, tasks: list[Task]) -> None:
-        self.output(ROOT, "nft", "-f", "-", given=traffic_rules.text(SETTINGS, separation, tasks, [ROOT]))
+        self.output(ROOT, "nft", "-f", "-", given=traffic_rules.text(SETTINGS, separation, tasks, [LOGIN]))
 
     def reached(self, user: int, host: str, kind: str = "SOCK_STREAM", ports: list[int] = PORTS, **options: object) -> list[int]:
         arguments = [kind, options.get("source", ""), host, options.get("ttl", 64), *ports]
@@ -198,6 +200,14 @@ class Connections(unittest.TestCase):
         self.second.load(replace(SEPARATION, address=SECOND), [Task("/bank/db", "bank", [31003, 31007])])
         self.assertEqual(self.first.reached(SHOP, SECOND, ports=[31003, 31007]), [])
 
+    def test_no_team_reaches_a_mapped_port_that_no_task_has(self) -> None:
+        self.second.load(replace(SEPARATION, address=SECOND), [])
+        for agent in (self.first, self.second):
+            self.assertEqual([agent.reached(user, SECOND, ports=[31008]) for user in (SHOP, NOBODY)], [[], [31008]])
+
+    def test_the_operators_login_reaches_each_task_only_on_its_own_agent(self) -> None:
+        self.assertEqual([agent.reached(LOGIN, SECOND) for agent in (self.second, self.first)], [PORTS, REACHED[NOBODY]])
+
     def test_a_team_that_asks_for_the_port_of_anothers_listener_does_not_reach_it(self) -> None:
         self.second.load(replace(SEPARATION, address=SECOND), [Task("/shop/squatter", "shop", [7002])])
         self.assertEqual(self.first.reached(SHOP, SECOND, ports=[7002]), [])
@@ -235,8 +245,10 @@ class Decisions(unittest.TestCase):
     def test_a_task_of_the_agent_has_its_application_and_its_ports(self) -> None:
         ports = {"name": "ports", "ranges": {"range": [{"begin": 31001, "end": 31002}, {"begin": 31009, "end": 31009}]}}
         listed = {"task_id": {"value": "bank_a.instance-b.instance-0f1e._app.1"}, "user": "bank", "resources": [ports]}
-        self.assertEqual(traffic.task_of(listed), Task("/bank/a.instance-b", "bank", [31001, 31002, 31009]))
-        self.assertEqual(traffic.task_of({"task_id": {"value": "bank_7"}}), Task("", None, []))
+        self.assertEqual(traffic.task_of(listed, {}), Task("/bank/a.instance-b", "bank", [31001, 31002, 31009]))
+        self.assertEqual(traffic.task_of({"task_id": {"value": "bank_7"}}, {}), Task("", None, []))
+        of_pod = {"task_id": {"value": "bank_pod.instance-0f1e.a.1"}, "executor_id": {"value": "e"}}
+        self.assertEqual(traffic.task_of(of_pod, {"e": [ports]}), Task("/bank/pod", None, [31001, 31002, 31009]))
 
     def test_only_a_teams_container_in_the_bridge_gets_a_hardware_address(self) -> None:
         def address(user: str, network: str) -> str:

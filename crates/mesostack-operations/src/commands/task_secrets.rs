@@ -149,11 +149,17 @@ pub(crate) async fn carry_out_logged(
         log(operation, &masters, logged).await?;
     }
     carry_out(confirmed, planned, None, change).await?;
-    if let Some(master) = masters.first().filter(|_| !replaced.is_empty()) {
-        operation.change_team_secrets(master, replaced).await?;
-    }
+    let silent_agents = match masters.first() {
+        Some(master) if !replaced.is_empty() => operation.change_team_secrets(master, replaced).await?,
+        _ => Vec::new(),
+    };
     if let Some(logged) = logged {
         log(operation, &masters, &LoggedSecrets { is_done: true, ..logged }).await?;
+    }
+    if !silent_agents.is_empty() {
+        let message = format!("the secret has changed, but not yet on {}", silent_agents.join(", "));
+        let help = "each agent gets the change as soon as it answers; `mesostack status` shows its state";
+        return Err(UserError::new(message, help).into());
     }
     Ok(())
 }
@@ -178,16 +184,14 @@ pub fn secret_of(name: &SecretName, users: &BTreeSet<String>) -> String {
     format!("{name} of {}", Vec::from_iter(users.iter().map(String::as_str)).join(" and "))
 }
 
-/// Checks the limits that a new secret counts towards: those of its team, or those of all users outside of teams.
+/// Checks the limits that a new secret counts towards: those of each user's team, or those of all users outside of teams.
 fn check_limits(spec: &Spec, all: &TaskSecrets, new: &TaskSecret) -> Result<(), UserError> {
-    let team_of = |secret: &TaskSecret| {
-        spec.teams.iter().position(|team| team.users.iter().any(|user| secret.users.contains(&user.name)))
-    };
-    let own = team_of(new);
-    if !all.is_too_large(|secret| team_of(secret) == own) {
-        return Ok(());
-    }
-    let owner = if own.is_some() { "team" } else { "cluster" };
+    let team_of =
+        |name: &String| spec.teams.iter().position(|team| team.users.iter().any(|user| user.name == *name));
+    let is_exceeded =
+        |team: &Option<usize>| all.is_too_large(|one| one.users.iter().any(|user| team_of(user) == *team));
+    let Some(exceeded) = new.users.iter().map(team_of).find(is_exceeded) else { return Ok(()) };
+    let owner = if exceeded.is_some() { "team" } else { "cluster" };
     let count = TaskSecrets::MAX_COUNT;
     let size = TaskSecrets::MAX_TOTAL_SIZE;
     let message = format!("a {owner} has at most {count} secrets, with {size} bytes in all");

@@ -40,7 +40,8 @@ def is_of_check() -> bool:
 
 def start_helper(settings: Settings, settings_file: Path, arguments: list[str]) -> None:
     launch = json.loads(os.environ[_LAUNCH])
-    await_secrets(settings, launch.get("user"))
+    if not is_of_check():
+        await_secrets(settings, launch.get("user"))
     if is_confined(settings, launch, joins=is_of_check()):
         os.environ[_LAUNCH] = json.dumps(with_entry(launch, settings_file), separators=(",", ":"))
     os.execv(settings.containerizer, [settings.containerizer, *arguments])

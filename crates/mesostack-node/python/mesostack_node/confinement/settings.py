@@ -15,9 +15,11 @@ class Separation:
     network: str
     bridges: list[str]
     tunnel_ports: list[int]
+    # The ports of Mesos' masters and agents.
+    mesos_ports: list[int]
     # The ports of the agent's own services that each task may use.
     open_ports: list[int]
-    # The operators' login and the user of the pods' executors. Their tunnels and health checks reach each task, as root does.
+    # The operators' login and the user of the pods' executors. Their tunnels and health checks reach each task of this agent.
     login: str
     pod_user_id: int
 

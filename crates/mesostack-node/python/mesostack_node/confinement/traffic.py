@@ -22,16 +22,22 @@ _LOCK_FILE = "/run/mesostack-traffic.lock"
 _PAUSE = 2
 # The seconds after which the ports of ended tasks leave the rules, and after which removed rules return.
 _RELOAD_SECONDS = 60
+# The time for which a launch waits for an agent that restarts.
+_LAUNCH_SECONDS = 30
 _TIMEOUT = 60
 _ERRORS = (*http_client.ERRORS, subprocess.SubprocessError)
 
 
 def prepare_launch(settings: Settings, separation: Separation) -> dict[str, Any]:
     """Loads the rules, also from the network of a new container. Returns the agent's tasks."""
-    try:
-        return networks.call_in(networks.OF_AGENT, lambda: _load(settings, separation))
-    except _ERRORS as error:
-        sys.exit(f"the task has not started, since its agent could not load the rules on the traffic of teams: {error}")
+    deadline = time.monotonic() + _LAUNCH_SECONDS
+    while True:
+        try:
+            return networks.call_in(networks.OF_AGENT, lambda: _load(settings, separation))
+        except _ERRORS as error:
+            if time.monotonic() > deadline:
+                sys.exit(f"the task has not started, since its agent could not load the rules on the traffic of teams: {error}")
+        time.sleep(_PAUSE)
 
 
 def hardware_address_of(settings: Settings, task: Any) -> str:
@@ -41,12 +47,11 @@ def hardware_address_of(settings: Settings, task: Any) -> str:
     return hardware_address.new(label) if label and is_in_bridge else ""
 
 
-def task_of(listed: Any) -> Task:
-    """Reads a task of the agent's `GET_TASKS`."""
+def task_of(listed: Any, of_executors: dict[str, list[Any]]) -> Task:
+    """Reads a task of the agent's `GET_TASKS`. The ports of a pod are among the resources of its executor."""
     name, is_of_marathon, _ = listed["task_id"]["value"].rpartition(".instance-")
-    ranges = (
-        one for resource in listed.get("resources", []) if resource["name"] == "ports" for one in resource["ranges"]["range"]
-    )
+    resources = listed.get("resources", []) + of_executors.get(listed.get("executor_id", {}).get("value"), [])
+    ranges = (one for resource in resources if resource["name"] == "ports" for one in resource["ranges"]["range"])
     ports = [port for one in ranges for port in range(int(one["begin"]), int(one["end"]) + 1)]
     return Task("/" + name.replace("_", "/") if is_of_marathon else "", listed.get("user"), ports)
 
@@ -56,7 +61,7 @@ def explanation(separation: Separation, tasks: list[Task], label: int, port: int
     sender = names.get(label, f"a client {OTHERS}" if label == traffic_rules.OF_OTHERS else "an unknown team")
     if application := next((task.application for task in tasks if port in task.ports), ""):
         return f"refused {sender} at the port {port} of {application}: [clients] in mesostack.toml says who may connect"
-    return f"refused {sender} at the port {port}, which no application has here: connect to a port that a definition asks for"
+    return f"refused {sender} at the port {port}, which no application has: use an agent's address and a definition's port"
 
 
 def watch(settings: Settings, separation: Separation) -> None:
@@ -69,7 +74,7 @@ def watch(settings: Settings, separation: Separation) -> None:
                 due_at = time.monotonic() + _RELOAD_SECONDS
             refused = _refused()
             if new := refused - logged:
-                tasks = list(map(task_of, agent.tasks(settings).values()))
+                tasks = _with_ports(settings, agent.tasks(settings))
                 print("\n".join(explanation(separation, tasks, *one) for one in sorted(new)), flush=True)
             logged, last_problem = refused, ""
         except _ERRORS as error:
@@ -85,9 +90,14 @@ def _load(settings: Settings, separation: Separation) -> dict[str, Any]:
         # The holder's own waits have deadlines.
         fcntl.flock(lock, fcntl.LOCK_EX)
         tasks = agent.tasks(settings)
-        trusted = [0, separation.pod_user_id, pwd.getpwnam(separation.login).pw_uid]
-        _nft("-f", "-", given=traffic_rules.text(settings, separation, list(map(task_of, tasks.values())), trusted))
+        trusted_here = [separation.pod_user_id, pwd.getpwnam(separation.login).pw_uid]
+        _nft("-f", "-", given=traffic_rules.text(settings, separation, _with_ports(settings, tasks), trusted_here))
     return tasks
+
+
+def _with_ports(settings: Settings, tasks: dict[str, Any]) -> list[Task]:
+    of_executors = agent.resources_of_executors(settings) if any("executor_id" in one for one in tasks.values()) else {}
+    return [task_of(one, of_executors) for one in tasks.values()]
 
 
 def _refused() -> set[tuple[int, int]]:

@@ -34,9 +34,12 @@ class Task:
     ports: list[int]
 
 
-def text(settings: Settings, separation: Separation, tasks: list[Task], trusted_ids: list[int]) -> str:
-    """Returns the input of `nft` that replaces the rules. The two named sets keep their elements."""
-    chains = _labelling(settings, separation, trusted_ids) | _judging(settings, separation, tasks)
+def text(settings: Settings, separation: Separation, tasks: list[Task], trusted_here: list[int]) -> str:
+    """Returns the input of `nft` that replaces the rules. The two named sets keep their elements.
+
+    The users with the ids `trusted_here` reach each task of this agent, as root does.
+    """
+    chains = _labelling(settings, separation, trusted_here) | _judging(settings, separation, tasks)
     if not separation.traffic.is_separated:
         chains |= {"refuse": "accept", "answers": _hook("output", "filter")}
     body = "".join(f"chain {name} {{\n{rules}\n}}\n" for name, rules in chains.items())
@@ -49,12 +52,12 @@ set datagram_senders {{ type ipv4_addr . inet_service . mark; flags dynamic, tim
 """
 
 
-def _labelling(settings: Settings, separation: Separation, trusted_ids: list[int]) -> dict[str, str]:
+def _labelling(settings: Settings, separation: Separation, trusted_here: list[int]) -> dict[str, str]:
     """Returns the chains that find the label of a packet's sender, and that write it into packets for other nodes."""
     traffic, network = separation.traffic, separation.network
     root, labels = traffic.root_label, traffic.labels.values()
     by_user = {user.id: traffic.labels[team.name] for team in settings.teams for user in team.users}
-    by_user = dict.fromkeys(trusted_ids, root) | by_user
+    by_user = dict.fromkeys([0, *trusted_here], root) | by_user
     by_address = {f"0x{hardware_address.start_of(label).hex()}": label for label in labels}
     # These packets can reach a task without passing a router.
     is_for_cluster = f"{{ {network}, 224.0.0.0/4, 255.255.255.255 }}"
@@ -65,13 +68,15 @@ def _labelling(settings: Settings, separation: Separation, trusted_ids: list[int
         # A router would turn a TTL of the task's choice into a label.
         "write_label": f"""ip ttl >= {root} ip ttl set {OF_OTHERS}
 ip daddr {is_for_cluster} ct mark vmap {_set(f"{label} : goto write_{label}" for label in [root, *labels])}""",
-        # The packets of WireGuard keep the socket of their contents.
+        # The packets of WireGuard keep the socket of their contents. The filter for Mesos' ports has its own marks.
         "from_users": f"""{_hook("output", "mangle")}
 {_NOT_FIRST}
 udp sport {_set(separation.tunnel_ports)} accept
+ct status dnat tcp dport {_set(separation.mesos_ports)} accept
 ct mark set {OF_OTHERS}
 ct mark set meta skuid map {_map(by_user)}
 oif lo goto to_port
+meta skuid {_set(trusted_here)} ct mark set {OF_OTHERS}
 ct mark {root} goto write_label
 oifname {bridges} jump refuse
 ct mark > {root} meta nfproto ipv6 jump refuse
@@ -92,7 +97,7 @@ goto to_port""",
         # A container is reached only at the ports of its agent, since its own address does not say whose it is.
         "forwarded": f"""{_hook("forward", "mangle")}
 {_NOT_FIRST}
-ct status dnat accept
+ct status dnat goto to_mapped_port
 oifname {bridges} goto refuse
 meta iifkind "bridge" goto write_label""",
     }
@@ -123,6 +128,14 @@ udp dport {_set(separation.open_ports)} accept
 oif lo update @datagram_senders {{ ip saddr . udp sport . ct mark }}
 oif lo ip daddr . udp dport . ct mark @datagram_senders accept
 goto refuse""",
+        # Docker's parameter `publish` maps a port that Mesos does not know. UDP is refused there already.
+        "to_mapped_port": f"""ct mark <= {root} accept
+meta l4proto != tcp accept
+{_if_any("meta l4proto tcp ct original proto-dst {} accept", ports)}
+goto refuse""",
+        "from_users_to_containers": f"""{_hook("output", "filter")}
+{_NOT_FIRST}
+ct status dnat fib daddr type != local goto to_mapped_port""",
         # `tcp flags set` has no effect on these packets. Their checksum is computed later.
         "refuse_answer": """update @refused { ct mark . tcp sport }
 @th,104,8 set 0x14""",

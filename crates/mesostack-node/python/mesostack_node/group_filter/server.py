@@ -98,7 +98,7 @@ class _Handler(http_server.SilentHandler):
         if is_about_teams:
             return self._about_teams(group, limits, request)
         if frontend == "marathon" and limits and request.path.startswith(settings.secrets_path):
-            return self._about_secrets(limits, request)
+            return self._about_secrets(group, limits, request)
         if frontend == "marathon":
             keep = marathon.judge(group, request, settings.routes_path, self._read_marathon)
             if limits:
@@ -133,11 +133,11 @@ class _Handler(http_server.SilentHandler):
         marathon.require_definitions(group, request.body)
         return _json(200, team_requests.completed(limits, request.body, own is None, self._read_marathon))
 
-    def _about_secrets(self, limits: Limits, request: Request) -> _Reply:
+    def _about_secrets(self, group: Group, limits: Limits, request: Request) -> _Reply:
         try:
-            return _json(200, team_secrets.answer(self.own_settings, limits.team, request))
-        except OSError:
-            return _message(503, "The master's service team-secrets does not answer. Ask again.")
+            return _json(200, team_secrets.answer(self.own_settings, group, limits.team, request))
+        except OSError as error:
+            return _message(503, f"The service team-secrets has failed: {error}. Ask again.")
 
     def _request(self) -> Request:
         length = int(self.headers["Content-Length"] or 0)

@@ -19,6 +19,8 @@ def locked(folder: Path) -> Iterator[None]:
 def write(path: Path, value: bytes, owner: int) -> None:
     # The folders belong to root, since a user must not replace anything in a folder to which root writes.
     _make_folder(path.parent)
+    if path.is_file() and path.stat().st_uid == owner and path.read_bytes() == value:
+        return
     new = path.with_name(".new")
     new.unlink(missing_ok=True)
     with os.fdopen(os.open(new, os.O_WRONLY | os.O_CREAT, 0o400), "wb") as file:

@@ -36,8 +36,8 @@ def serve(settings: Settings) -> None:
 own = typed_json.read(Settings, json.loads(Path(sys.argv[1]).read_text()))
 if sys.argv[2:] == ["ask"] and own.master:
     reply = unix_requests.ask(own.master.socket, json.load(sys.stdin), 60)
-    if "refusal" in reply:
-        sys.exit(reply["refusal"])
+    if problem := reply.get("refusal") or reply.get("failure"):
+        sys.exit(problem)
     print(json.dumps(reply))
 else:
     serve(own)

@@ -67,11 +67,12 @@ class Caller:
         self._settings, self._master, self._store = settings, master, store
         self._pool = ThreadPoolExecutor(_MAX_CALLS)
 
-    def agents(self) -> dict[str, str]:
-        """Returns the host names of the admitted agents by their addresses."""
+    def agents(self) -> tuple[dict[str, str], list[str]]:
+        """Returns the host names of the registered agents by their addresses, and those that a new leader still expects."""
         login = http_client.basic_authorization(Path(self._master.login_file).read_bytes())
-        listed = http_client.request(self._master.gateway, "/slaves", _TIMEOUT, authorization=login).json()["slaves"]
-        return {agent["pid"].rpartition("@")[2].partition(":")[0]: agent["hostname"] for agent in listed}
+        listed = http_client.request(self._master.gateway, "/slaves", _TIMEOUT, authorization=login).json()
+        registered = {agent["pid"].rpartition("@")[2].partition(":")[0]: agent["hostname"] for agent in listed["slaves"]}
+        return registered, [agent["hostname"] for agent in listed.get("recovered_slaves", [])]
 
     def call_all(self, addresses: list[str]) -> list[str]:
         """Exchanges entries with these nodes. Returns those that have not answered."""
@@ -92,7 +93,7 @@ class Caller:
                 if address not in self._settings.masters and now >= asked_at + _SHORT_PAUSE:
                     admitted = set()
                     with suppress(*http_client.ERRORS):
-                        admitted = set(self.agents())
+                        admitted = set(self.agents()[0])
                     asked_at = time.monotonic()
                 if address not in calls and address in admitted.union(self._settings.masters):
                     calls[address] = (now, self._pool.submit(self._call, address))

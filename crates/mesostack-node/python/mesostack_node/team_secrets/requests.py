@@ -37,17 +37,14 @@ class RefusedError(Exception):
     pass
 
 
-def of_team(of_operators: Secrets, entries: dict[str, Entry], users: list[str]) -> dict[str, str]:
+def of_team(of_operators: Values, entries: dict[str, Entry], users: list[str]) -> dict[str, str]:
     """Returns the values that the tasks of these users have."""
-    values: Values = {
-        f"{user}/{name}": one.base64 for name, ones in of_operators.by_name.items() for one in ones for user in one.users
-    }
-    values |= {key: entry.base64 for key, entry in entries.items()}
+    values = of_operators | {key: entry.base64 for key, entry in entries.items()}
     return {key: value for key, value in values.items() if value is not None and key.partition("/")[0] in users}
 
 
 def check(limits: Master, users: list[str], present: dict[str, str], changes: Values) -> None:
-    """Refuses the changes of a team that name another user, or that exceed its limits. A removal is always within them."""
+    """Refuses the changes of a team that name another user, or that make its secrets grow beyond its limits."""
     for key, value in changes.items():
         user, _, name = key.partition("/")
         if user not in users:
@@ -56,8 +53,9 @@ def check(limits: Master, users: list[str], present: dict[str, str], changes: Va
             raise RefusedError(f"{name!a:.80} is no name of a secret.")
         if value is not None and not 0 < _size(value) <= limits.max_size:
             raise RefusedError(f"A value has 1 to {limits.max_size} bytes.")
-    sizes = [_size(value) for value in (present | changes).values() if value is not None]
-    if any(changes.values()) and (len(sizes) > limits.max_count or sum(sizes) > limits.max_total_size):
+    before = list(map(_size, present.values()))
+    after = [_size(value) for value in (present | changes).values() if value is not None]
+    if len(after) > max(limits.max_count, len(before)) or sum(after) > max(limits.max_total_size, sum(before)):
         raise RefusedError(
             f"A team has at most {limits.max_count} secrets, with {limits.max_total_size} bytes in all. Remove some."
         )
@@ -77,7 +75,7 @@ class Answers:
 
     def answer(self, request: Request) -> dict[str, object]:
         # Each change has reached a majority, so one of these masters has it.
-        self._call_masters("Nothing was changed")
+        self._call_masters("nothing was changed")
         if request.changes is not None:
             return self._change(request.users, request.changes)
         if request.users is None:
@@ -86,28 +84,32 @@ class Answers:
 
     def _change(self, users: list[str] | None, changes: Values) -> dict[str, object]:
         try:
-            agents = self._caller.agents()
+            agents, absent = self._caller.agents()
         except http_client.ERRORS:
-            raise RefusedError("Nothing was changed, since no Mesos master lists the agents. Try again.") from None
+            raise OSError("nothing was changed, since no Mesos master lists the agents") from None
         with self._lock:
             if users is not None:
                 present = self._present(users)
                 check(self._master, users, present, changes)
                 changes = {key: value for key, value in changes.items() if value != present.get(key)}
-            stamps = self._store.stamps()
-            self._store.merge({key: Entry(stamp_after(stamps.get(key, "")), value) for key, value in changes.items()})
-        self._call_masters("The change may be lost")
+            stamps, hidden = self._store.stamps(), self._of_operators()
+            entries = {key: Entry(stamp_after(stamps.get(key, "")), value, key in hidden) for key, value in changes.items()}
+            self._store.merge(entries)
+        self._call_masters("the change may be lost")
         silent = self._caller.call_all(list(agents))
-        return {"changed": bool(changes), "silent_agents": sorted(agents[address] for address in silent)}
+        return {"changed": bool(changes), "silent_agents": sorted([*absent, *(agents[address] for address in silent)])}
 
     def _call_masters(self, consequence: str) -> None:
         if 2 * len(self._caller.call_all(self._masters)) >= len(self._masters):
-            raise RefusedError(f"{consequence}, since no majority of the masters answers. Try again.")
+            raise OSError(f"{consequence}, since no majority of the masters answers")
 
     def _present(self, users: list[str]) -> dict[str, str]:
+        return of_team(self._of_operators(), self._store.of_users(users), users)
+
+    def _of_operators(self) -> Values:
         stored = json.loads(Path(self._master.secrets_file).read_text()).get("of_tasks")
-        of_operators = typed_json.read(Secrets, stored) if stored else Secrets(0, {})
-        return of_team(of_operators, self._store.of_users(users), users)
+        by_name = typed_json.read(Secrets, stored).by_name if stored else {}
+        return {f"{user}/{name}": one.base64 for name, ones in by_name.items() for one in ones for user in one.users}
 
 
 def create_server(master: Master, answers: Answers) -> socketserver.BaseServer:
@@ -123,6 +125,8 @@ def create_server(master: Master, answers: Answers) -> socketserver.BaseServer:
                 reply = answers.answer(request)
             except RefusedError as refusal:
                 reply = {"refusal": str(refusal)}
+            except OSError as error:
+                reply = {"failure": str(error)}
             except typed_json.ERRORS:
                 # The text of such an error can have a value.
                 reply = {"refusal": "The request or the master's secrets cannot be read."}

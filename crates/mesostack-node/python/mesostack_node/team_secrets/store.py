@@ -27,6 +27,8 @@ class Entry:
     stamp: str
     # None for a removal.
     base64: str | None
+    # True if the masters' file has a value too. Such a removal is never forgotten, since that value would count again.
+    hides_value: bool = False
 
 
 def is_key(text: str) -> bool:
@@ -84,7 +86,7 @@ class Store:
             with suppress(KeyError):
                 user_files.write(self._of_users / key, b64decode(entry.base64), pwd.getpwnam(path.parent.name).pw_uid)
         self._stamps[key] = entry.stamp
-        (self._removals.add if entry.base64 is None else self._removals.discard)(key)
+        (self._removals.add if entry.base64 is None and not entry.hides_value else self._removals.discard)(key)
 
     def _forget_old_removals(self) -> None:
         by_user: dict[str, list[str]] = {}

@@ -76,15 +76,15 @@ class Master:
 
     def _write_rules(self) -> None:
         """Tells nftables what to refuse. The master itself still reaches its ports, and so notices when they work again."""
+        ports: dict[str, list[object]] = {name: [*numbers] for name, numbers in self._ports.items()}
+        if self._settings.ingress and self._settings.ingress.labelled_ports:
+            ports["ingress"].append(self._settings.ingress.labelled_ports)
         rules = "".join(
             f"iif != lo tcp dport {port} {'' if acceptance.resets else 'tcp flags & (syn | ack) == syn'} reject with tcp reset\n"
             for name, acceptance in self._acceptances.items()
             if acceptance.reason
-            for port in self._ports[name]
+            for port in ports[name]
         )
-        ingress = self._settings.ingress
-        if ingress and ingress.labelled_ports and self._acceptances["ingress"].reason:
-            rules += f"tcp dport {ingress.labelled_ports} tcp flags & (syn | ack) == syn reject with tcp reset\n"
         # Such a master's votes would still arrive. It could win ZooKeeper's election, although no server can connect to it.
         if senders := ",".join(self._exchange.masters_that_only_send()):
             rules += f"ip saddr {{{senders}}} meta l4proto tcp drop\n"

@@ -187,7 +187,8 @@ fn files_of_master(node: Inputs<'_>, ingress: &Ingress) -> Vec<File> {
             .iter()
             .map(|team| (&*team.name, teams::foreign_ports(spec, team)))
             .collect(),
-        labelled: (!spec.teams.is_empty()).then(|| Labelled {
+        // The ports outlast the last team, whose rules still lead there until a later part of the set-up.
+        labelled: spec.has_had_teams.then(|| Labelled {
             teams: &spec.teams,
             traffic: teams::Traffic::of(spec),
             first_ports: teams::FIRST_LABELLED_PORTS,

@@ -12,6 +12,8 @@ use crate::{
     data::{
         paths::{OPERATOR_FILE, SECRETS_FILE},
         ports::GATEWAY_MESOS_PORT,
+        shell::Script,
+        unit::Unit,
     },
     files::{
         file::File,
@@ -52,7 +54,7 @@ pub(super) const SERVICE: Service = Service {
     role: None,
     files,
     fits_user_data: false,
-    start: Start::BeforeDaemons(|files| PROGRAM.script_if_present(files, SERVICE.name, &[UNIT])),
+    start: Start::BeforeDaemons(script),
     ..Service::DEFAULTS
 };
 
@@ -113,4 +115,15 @@ fn files(node: Inputs<'_>) -> Vec<File> {
         }),
     };
     PROGRAM.with_unit(&settings, UNIT, &SERVICE, "Type=notify\nNoNewPrivileges=yes\n")
+}
+
+/// Returns the part of the set-up script. The tasks of an agent that is in service wait for no call, since the masters can still
+/// lack the service.
+fn script(files: &[File]) -> Script {
+    if !PROGRAM.is_in(files) {
+        return Script::default();
+    }
+    let agent = Unit::MesosAgent.name();
+    let marking = format!("! systemctl is-active --quiet {agent} || touch {CALLED_FILE}\n");
+    Script::default().text(&marking).then(PROGRAM.script(SERVICE.name, &[UNIT]))
 }

@@ -11,7 +11,7 @@ use super::{FIREWALL_UNIT, FOLDER, SERVICE, UNIT, firewall, firewall_script, rem
 use crate::{
     data::{
         paths::{OPERATOR_FILE, agent_work_directory},
-        ports::{AGENT_PORT, LAUNCHES_PORT, TEAM_OUTPUT_PORT},
+        ports::{AGENT_PORT, LAUNCHES_PORT, MASTER_PORT, TEAM_OUTPUT_PORT},
         shell::Script,
         teams::Traffic,
         unit::Unit,
@@ -65,6 +65,7 @@ struct Separation<'a> {
     network: String,
     bridges: [&'static str; 2],
     tunnel_ports: Vec<u16>,
+    mesos_ports: [u16; 2],
     open_ports: [u16; 4],
     login: &'a str,
     pod_user_id: u32,
@@ -89,6 +90,7 @@ pub(super) fn files(node: Inputs<'_>) -> Vec<File> {
             network: spec.network.range.to_string(),
             bridges: [DOCKER_BRIDGE, BRIDGE],
             tunnel_ports: TUNNEL_PORTS.collect(),
+            mesos_ports: [MASTER_PORT, AGENT_PORT],
             open_ports: [RESOLVER_PORT, mesos_filter::PORT, AGENT_PORT, LAUNCHES_PORT],
             login: &spec.access.user,
             pod_user_id: POD_USER_ID,

@@ -78,12 +78,13 @@ pub(super) async fn secrets(run: &Run, login_file: Option<&Path>, command: Secre
             Asked { name, users: user.into_iter().collect(), value: Some(value), options }
         }
     };
-    let changed = match Box::pin(client_of_login(run, login_file)).await? {
-        Some(client) => change_with_login(run, &client, &asked).await?,
-        None => Box::pin(change_as_operator(run, &asked)).await?,
+    // Only the cloud knows the agents that Mesos has lost.
+    let (changed, agents) = match Box::pin(client_of_login(run, login_file)).await? {
+        Some(client) => (change_with_login(run, &client, &asked).await?, "every connected agent"),
+        None => (Box::pin(change_as_operator(run, &asked)).await?, "every agent"),
     };
     let Some(changed) = changed else { return Ok(run.unconfirmed()) };
-    print_change(run, asked, &changed)?;
+    print_change(run, asked, &changed, agents)?;
     Ok(Exit::Done)
 }
 
@@ -130,16 +131,14 @@ async fn change_with_login(
     run.within(TIMEOUT, changing).await.map(Some)
 }
 
-fn print_change(run: &Run, asked: Asked, changed: &ChangedSecret) -> miette::Result<()> {
+fn print_change(run: &Run, asked: Asked, changed: &ChangedSecret, agents: &str) -> miette::Result<()> {
     let Asked { name, users, value, .. } = asked;
     let ChangedSecret { changed, silent_agents } = changed;
-    let mut agents = "every agent";
     if !silent_agents.is_empty() {
         run.warn(format!(
             "no answer from {}: an agent gets the change as soon as it answers",
             silent_agents.join(", ")
         ));
-        agents = "every other agent";
     }
     let removed = format!("the cluster has no secret {} any more", secret_of(&name, &users));
     let users = if value.is_some() { users } else { BTreeSet::new() };

@@ -1,4 +1,4 @@
-"""Answers HTTP and datagrams with `hello`: server.py PORT…"""
+"""Answers HTTP and datagrams with `hello`: traffic_server.py PORT…"""
 
 import select
 import socket
