@@ -132,8 +132,8 @@ wget_script() { echo 'for one; do ! timeout 60 wget -qO /dev/null "http://${one#
 # container_reaches TEAM ID NAMES
 container_reaches() {
     local id targets=()
-    for id in shop/bridged shop/host bank/bridged; do targets+=("$id=$(address_of kernel-1):$(addresses "$id" | cut -d : -f 2)"); done
-    targets+=("shop/pod=$(address_of kernel-1):$(marathon /v2/pods/shop/pod::status | jq '.instances[0].containers[0].endpoints[0].allocatedHostPort')")
+    for id in shop/bridged shop/host bank/bridged; do targets+=("$id=$(address_of agent-1):$(addresses "$id" | cut -d : -f 2)"); done
+    targets+=("shop/pod=$(address_of agent-1):$(marathon /v2/pods/shop/pod::status | jq '.instances[0].containers[0].endpoints[0].allocatedHostPort')")
     targets+=("route-of-shop=$(address_of master-1):10100" "route-of-bank=$(address_of master-1):10101")
     prints "$3" as_team "$1" exec "/$1/$2" -- sh -c "$(wget_script)" - "${targets[@]}" </dev/null
 }
@@ -163,7 +163,8 @@ part_team_traffic_docker() {
             "exec": {"command": {"shell": "exec python3 -m http.server 8000"}}}]}'
     check "a container in the bridge reaches only its team" container_reaches shop bridged "shop/bridged shop/host shop/pod route-of-shop"
     check "so does one in the agent's network" container_reaches shop host "shop/bridged shop/host shop/pod route-of-shop"
-    check "and a pod in the bridge" container_reaches shop pod "shop/bridged shop/host shop/pod route-of-shop"
+    # Mesos' mapping of a port does not serve the pod itself, also without teams.
+    check "and a pod in the bridge" container_reaches shop pod "shop/bridged shop/host route-of-shop"
     check "and the other team" container_reaches bank bridged "bank/bridged route-of-bank"
     check "Docker's proxy is no way around" prints "" as_team shop exec /shop/host -- sh -c "$(wget_script)" - \
         "bank=127.0.0.1:$(addresses bank/bridged | cut -d : -f 2)" {first=172.17.0.2:80,second=172.17.0.3:80}

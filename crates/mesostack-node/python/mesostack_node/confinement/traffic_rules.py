@@ -23,7 +23,7 @@ OF_OTHERS = 64
 _UNKNOWN = 255
 _NOT_FIRST = """ct direction reply accept
 tcp flags & (syn | ack) != syn accept
-meta l4proto { icmp, ipv6-icmp } accept"""
+meta l4proto { icmp, igmp, ipv6-icmp } accept"""
 
 
 @dataclass(frozen=True)
