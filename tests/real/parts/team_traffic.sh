@@ -75,6 +75,19 @@ pod_admits_only_team() {
 }
 mentions_pod() { { mesostack logs agent-1 --service teams && mesostack logs agent-2 --service teams; } | grep 'the team bank at the port .* of /shop/pod'; }
 
+# The pod answers each check with a redirect to bank's database, which would answer with the status 200.
+check_stays_at_pod() {
+    local server='import http.server as h, os
+class Redirect(h.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response(404 if self.path == "/back" else 302); self.send_header("Location", "http://127.0.0.1:7001/back"); self.end_headers()
+h.HTTPServer(("", int(os.environ["ENDPOINT_HTTP"])), Redirect).serve_forever()'
+    jq --arg server "$server" '.id = "/shop/redirect" | .containers |= [.[1] | .environment.SERVER = $server | .healthCheck += {intervalSeconds: 3, timeoutSeconds: 2}
+        | .exec.command.shell = "exec python3 -c \"$SERVER\""]' "$here/shared/applications/pod.json" >redirect.json &&
+        sent_by shop /v2/pods -d @redirect.json >/dev/null && within 60 ends_with 0 'GET /back HTTP/1.1" 404' as_team shop logs /shop/redirect &&
+        as_team shop remove /shop/redirect --force --yes
+}
+
 serves_public_route() {
     define site '{id: "/shop/site", labels: {HAPROXY_GROUP: "external", HAPROXY_0_VHOST: "shop.example"}, cmd: "echo hello >index.html && exec python3 -m http.server $PORT0"}'
     as_team shop deploy site.json && soon_says_hello routed shop.example &&
@@ -116,6 +129,7 @@ part_team_traffic() {
     check_source bank/client "bank/db bank/api cache" "bank/db bank/api"
     check_source client "wiki cache" "wiki cache"
     check "a pod's endpoint admits only its team" pod_admits_only_team
+    check "a redirect leads no health check to another team" check_stays_at_pod
     check "a public route serves everybody" serves_public_route
     check "an operator's tunnel reaches a team" through_tunnel '' /bank/db prints hello page_in_tunnel
     check "also at its internal route" through_tunnel '' master-1:10101 prints hello page_in_tunnel

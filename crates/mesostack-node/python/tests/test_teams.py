@@ -18,7 +18,7 @@ from mesostack_node.teams import Team, User
 EXAMPLES = json.loads(Path(__file__).with_name("team-examples.json").read_text())
 USERS = [User("shop", 2001), User("shop-db", 2002)]
 TEAM = Team("shop", USERS, ["shop.example", "*.shop.example"], [5432], {"cpus": 2, "mem": 1024, "disk": 1000})
-LIMITS = Limits(TEAM, [5433], "marathon")
+LIMITS = Limits(TEAM, [5433], "marathon", True)
 SHOP = Group(("shop",))
 OWN_PARAMETERS = [
     {"key": "user", "value": "2001:2001"},

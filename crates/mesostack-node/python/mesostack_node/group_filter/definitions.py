@@ -36,6 +36,10 @@ def confined(limits: Limits, kind: Kind, given: Json, present: Json | None) -> J
         _confine_app(team, user, definition)
     else:
         _check_pod(team, definition)
+    if limits.is_separated:
+        for path in _ports_of_trusted_checks(kind, definition):
+            advice = "Name one of the definition's ports, with `portIndex` or in a pod with `endpoint`"
+            raise LimitError(path, "can lead the check to the task of another team", advice)
     return definition
 
 
@@ -135,6 +139,23 @@ def _check_pod(team: Team, pod: Json) -> None:
             if not is_on_host and "containerPort" not in endpoint:
                 reason = "has neither the host's network nor a containerPort, so Marathon would launch nothing any more"
                 raise LimitError(of_endpoint, reason, 'Give the pod "networks": [{"mode": "host"}]')
+
+
+def _ports_of_trusted_checks(kind: Kind, definition: Json) -> Iterator[str]:
+    """Lists the fixed ports of the checks that reach each task of an agent: Marathon's, and those of some executors."""
+    of_executor = []
+    if kind is Kind.POD:
+        containers = entries(definition, "containers")
+        of_executor = [(f"{path}/{name}", one.get(name, {})) for path, one in containers for name in ("check", "healthCheck")]
+    # The executor of a command has the team's user. That of Docker checks a container in the bridge from within.
+    is_trusted = kind is Kind.APP and docker.is_docker(definition) and not docker.is_in_bridge(definition)
+    if is_trusted:
+        of_executor = [("/check", definition.get("check", {}))]
+    yield from (f"{path}/{name}/port" for path, one in of_executor for name in ("http", "tcp") if "port" in one.get(name, {}))
+    for path, check in entries(definition, "healthChecks"):
+        protocol = check.get("protocol", "HTTP")
+        if "port" in check and protocol != "COMMAND" and (is_trusted or not protocol.startswith("MESOS_")):
+            yield f"{path}/port"
 
 
 def _check_amounts(amounts: Json, path: str) -> None:

@@ -74,7 +74,7 @@ def confine(team: Team, user: User, app: Json) -> None:
     group = 0 if str(_user_parameter(app)).endswith(":0") else user.id
     own = {"user": f"{user.id}:{group}"} | _NO_PRIVILEGES
     # Linux refuses to start a program such as Caddy, whose file asks for this capability, unless the container has it.
-    if _is_in_bridge(app):
+    if is_in_bridge(app):
         own["cap-add"] = _LOW_PORTS
     for at, parameter in enumerate(docker.get("parameters", [])):
         path = f"/container/docker/parameters/{at}"
@@ -93,7 +93,7 @@ def confine(team: Team, user: User, app: Json) -> None:
         volumes.append({"containerPath": secrets, "hostPath": secrets, "mode": "RO"})
 
 
-def _is_in_bridge(app: Json) -> bool:
+def is_in_bridge(app: Json) -> bool:
     modes = {one["mode"] for one in app.get("networks", [])} | {app["container"]["docker"].get("network")}
     return modes - {None} in ({"container/bridge"}, {"BRIDGE"})
 

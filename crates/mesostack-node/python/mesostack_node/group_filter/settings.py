@@ -14,6 +14,8 @@ class Limits:
     foreign_ports: list[int]
     # The role that Marathon gives a definition without one.
     default_role: str
+    # True if the nodes keep the team's connections from the tasks of others.
+    is_separated: bool
 
 
 @dataclass(frozen=True)

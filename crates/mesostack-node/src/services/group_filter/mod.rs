@@ -57,6 +57,7 @@ struct Limits<'a> {
     team: &'a Team,
     foreign_ports: BTreeSet<u16>,
     default_role: &'a str,
+    is_separated: bool,
 }
 
 pub(crate) const fn in_folder(folder: &'static str) -> Program {
@@ -68,8 +69,12 @@ pub(crate) const fn in_folder(folder: &'static str) -> Program {
 }
 
 pub(crate) fn settings(spec: &Spec) -> FilterSettings<'_> {
-    let limits =
-        |team| Limits { team, foreign_ports: foreign_ports(spec, team), default_role: marathon_role(spec) };
+    let limits = |team| Limits {
+        team,
+        foreign_ports: foreign_ports(spec, team),
+        default_role: marathon_role(spec),
+        is_separated: !spec.has_unseparated_teams(),
+    };
     FilterSettings {
         socket: SOCKET,
         judged: ["mesos", "marathon"].map(|frontend| (frontend, judged_socket(frontend))).into(),

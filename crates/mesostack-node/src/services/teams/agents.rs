@@ -120,12 +120,20 @@ pub(super) fn files(node: Inputs<'_>) -> Vec<File> {
         program("prepare", include_str!("prepare.sh"), &[Unit::MesosAgent]),
         File::public(drop_in, prepare, &[Unit::MesosAgent]),
         unit_file(UNIT, &SERVICE, &service),
+        program("bin/curl", &curl(!spec.has_unseparated_teams()), &[]),
         program("bin/docker", include_str!("docker.sh"), &[]),
         File::public(format!("{FOLDER}/users"), users, &[]),
         removal(restore),
     ]);
     files.extend(firewall(bridge_module_line(spec), &chains(spec)));
     files
+}
+
+fn curl(is_separated: bool) -> String {
+    let start = Script::default()
+        .text("#!/bin/bash\n# Written by mesostack\n")
+        .variable("IS_SEPARATED", is_separated);
+    start.text(include_str!("curl.sh")).into_text()
 }
 
 /// Part of the set-up script. The tasks' users have to exist.
@@ -171,4 +179,40 @@ fn chains(spec: &Spec) -> String {
     }}
 "
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use std::process::Command;
+
+    use super::*;
+
+    /// Runs a script whose namesake prints its arguments.
+    fn passed_on(name: &str, script: &str, mac_address: &str, arguments: &[&str]) -> String {
+        let folder = tempfile::tempdir().unwrap();
+        std::os::unix::fs::symlink("/bin/echo", folder.path().join(name)).unwrap();
+        let mut command = Command::new("/bin/bash");
+        command.args(["-c", script, name]).args(arguments).env("MESOSTACK_MAC_ADDRESS", mac_address);
+        let output = command.env("PATH", format!("/own:{}", folder.path().display())).output().unwrap();
+        String::from_utf8(output.stdout).unwrap().trim().to_owned()
+    }
+
+    #[test]
+    fn only_a_container_in_the_bridge_gets_a_mac_address() {
+        let docker = |address, command| {
+            passed_on("docker", include_str!("docker.sh"), address, &["-H", "s", command, "x"])
+        };
+        assert_eq!(docker("02:6d", "run"), "-H s run --mac-address 02:6d x");
+        assert_eq!(docker("02:6d", "stop"), "-H s stop x");
+        assert_eq!(docker("none", "run"), "-H s run x");
+    }
+
+    #[test]
+    fn a_health_check_stays_at_its_port_in_a_cluster_that_separates_teams() {
+        let check = |is_separated| {
+            passed_on("curl", &curl(is_separated), "", &["-L", "http://127.0.0.1:31001/a://b/"])
+        };
+        assert_eq!(check(true), "--connect-to ::127.0.0.1:31001 -L http://127.0.0.1:31001/a://b/");
+        assert_eq!(check(false), "-L http://127.0.0.1:31001/a://b/");
+    }
 }

@@ -96,7 +96,8 @@ fn effect_of(default: SafeDefault) -> &'static str {
         SafeDefault::ConfinedLogins => "All logins for deployments have the limits of a team already.",
         SafeDefault::SeparatedTeams => {
             "A team's tasks will then connect only to each other and as [clients] says, and no task restarts. A team's task in a \
-             bridge network counts as outside of teams if it has started before this version's first `apply`, so restart it first."
+             bridge network counts as outside of teams if it has started before this version's first `apply`, so restart it first. \
+             Only operators can then change a definition whose health check could reach others through a fixed `port`."
         }
         SafeDefault::ClosedMesosPorts => {
             "Mesos restarts on the agents, and will then obey no task. Marathon's tasks keep running, but a job that is just \
