@@ -9,6 +9,13 @@ use serde::Serialize;
 pub(crate) const FIRST_LABELLED_PORTS: [u16; 3] =
     [*LABELLED_PORTS.start(), *LABELLED_PORTS.start() + 200, *LABELLED_PORTS.start() + 400];
 
+/// Lists the ports of the ingress for root and for each team.
+pub(crate) fn labelled_ports(spec: &Spec) -> Vec<u16> {
+    let root = *LABELS.start();
+    let labels = spec.team_labels.values().copied().chain(spec.has_had_teams.then_some(root));
+    labels.flat_map(|label| FIRST_LABELLED_PORTS.map(|first| first + u16::from(label - root))).collect()
+}
+
 /// The labels of connections, as in `teams.py`.
 #[derive(Serialize)]
 pub(crate) struct Traffic<'a> {

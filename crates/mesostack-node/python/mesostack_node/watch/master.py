@@ -76,14 +76,11 @@ class Master:
 
     def _write_rules(self) -> None:
         """Tells nftables what to refuse. The master itself still reaches its ports, and so notices when they work again."""
-        ports: dict[str, list[object]] = {name: [*numbers] for name, numbers in self._ports.items()}
-        if self._settings.ingress and self._settings.ingress.labelled_ports:
-            ports["ingress"].append(self._settings.ingress.labelled_ports)
         rules = "".join(
             f"iif != lo tcp dport {port} {'' if acceptance.resets else 'tcp flags & (syn | ack) == syn'} reject with tcp reset\n"
             for name, acceptance in self._acceptances.items()
             if acceptance.reason
-            for port in ports[name]
+            for port in self._ports[name]
         )
         # Such a master's votes would still arrive. It could win ZooKeeper's election, although no server can connect to it.
         if senders := ",".join(self._exchange.masters_that_only_send()):

@@ -8,11 +8,9 @@ from .hangs import Check
 
 @dataclass(frozen=True)
 class Ingress:
-    # Ports at which the ingress accepts the router's connections. The first is the port of HTTP.
+    # Ports at which the ingress accepts the connections of the router and of teams. The first is the port of HTTP.
     ports: list[int]
     follower_port: int
-    # The range of ports to which the firewall leads the connections of teams, such as `1-9`, if the cluster has teams.
-    labelled_ports: str | None = None
 
 
 @dataclass(frozen=True)

@@ -4,7 +4,7 @@
 
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
-use mesostack_config::{Ingress, LABELLED_PORTS, Role};
+use mesostack_config::{Ingress, Role};
 use serde::Serialize;
 
 use crate::{
@@ -14,6 +14,7 @@ use crate::{
             FOLLOWER_PORT, GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, MARATHON_PORT, MASTER_PORT,
             ZOOKEEPER_PORT,
         },
+        teams::labelled_ports,
         unit::Unit,
     },
     files::{
@@ -80,7 +81,6 @@ struct WatchedMaster {
 struct WatchedIngress {
     ports: Vec<u16>,
     follower_port: u16,
-    labelled_ports: Option<String>,
 }
 
 /// Settings of the elections. `elections/settings.py` explains the fields.
@@ -117,10 +117,12 @@ fn watch_files(node: Inputs<'_>) -> Vec<File> {
     let master = (role == Role::Master).then(|| WatchedMaster {
         gateway: [("mesos", GATEWAY_MESOS_PORT), ("marathon", GATEWAY_MARATHON_PORT)].into(),
         ingress: node.spec.ingress.as_ref().map(|ingress| WatchedIngress {
-            ports: ingress.public_ports().chain(Ingress::PROXY_PORTS).collect(),
+            ports: ingress
+                .public_ports()
+                .chain(Ingress::PROXY_PORTS)
+                .chain(labelled_ports(node.spec))
+                .collect(),
             follower_port: FOLLOWER_PORT,
-            labelled_ports: (!node.spec.teams.is_empty())
-                .then(|| format!("{}-{}", LABELLED_PORTS.start(), LABELLED_PORTS.end())),
         }),
         daemons: DAEMONS,
         login_file: OPERATOR_FILE,
