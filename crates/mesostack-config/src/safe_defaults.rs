@@ -111,6 +111,11 @@ impl Spec {
         measures.can_close_mesos_ports() && self.safe_defaults.contains(&SafeDefault::ClosedMesosPorts)
     }
 
+    /// Returns true if the file has teams, and the nodes keep their connections apart.
+    pub fn separates_teams(&self) -> bool {
+        !self.teams.is_empty() && self.safe_defaults.contains(&SafeDefault::SeparatedTeams)
+    }
+
     /// Returns true if the file has teams, and the nodes let their tasks connect to all others.
     pub fn has_unseparated_teams(&self) -> bool {
         !self.teams.is_empty() && !self.safe_defaults.contains(&SafeDefault::SeparatedTeams)

@@ -75,17 +75,16 @@ pod_admits_only_team() {
 }
 mentions_pod() { { mesostack logs agent-1 --service teams && mesostack logs agent-2 --service teams; } | grep 'the team bank at the port .* of /shop/pod'; }
 
-# The pod answers each check with a redirect to bank's database, which would answer with the status 200.
+# The pod answers each check with a redirect to a closed port, so it becomes healthy only if the check does not follow.
 check_stays_at_pod() {
     local server='import http.server as h, os
 class Redirect(h.BaseHTTPRequestHandler):
     def do_GET(self):
-        self.send_response(404 if self.path == "/back" else 302); self.send_header("Location", "http://127.0.0.1:7001/back"); self.end_headers()
+        self.send_response(302); self.send_header("Location", "http://127.0.0.1:7999/"); self.end_headers()
 h.HTTPServer(("", int(os.environ["ENDPOINT_HTTP"])), Redirect).serve_forever()'
     jq --arg server "$server" '.id = "/shop/redirect" | .containers |= [.[1] | .environment.SERVER = $server | .healthCheck += {intervalSeconds: 3, timeoutSeconds: 2}
         | .exec.command.shell = "exec python3 -c \"$SERVER\""]' "$here/shared/applications/pod.json" >redirect.json &&
-        sent_by shop /v2/pods -d @redirect.json >/dev/null && within 60 ends_with 0 'GET /back HTTP/1.1" 404' as_team shop logs /shop/redirect &&
-        as_team shop remove /shop/redirect --force --yes
+        as_team shop deploy --deadline 2m redirect.json && as_team shop remove /shop/redirect --yes
 }
 
 serves_public_route() {

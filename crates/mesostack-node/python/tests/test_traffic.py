@@ -254,7 +254,7 @@ class Decisions(unittest.TestCase):
         def address(user: str, network: str) -> str:
             return traffic.hardware_address_of(SETTINGS, {"user": user, "container": {"docker": {"network": network}}})
 
-        self.assertEqual([address("nobody", "BRIDGE"), address("bank", "HOST")], ["", "none"])
+        self.assertEqual([address("nobody", "BRIDGE"), address("bank", "HOST")], ["", ""])
         self.assertTrue(address("bank", "BRIDGE").startswith(hardware_address.start_of(LABELS["bank"]).hex(":")))
 
     def test_a_refusal_names_the_team_and_the_application(self) -> None:

@@ -31,7 +31,7 @@ impl<'a> Traffic<'a> {
             labels: &spec.team_labels,
             root_label: *LABELS.start(),
             last_label: *LABELS.end(),
-            is_separated: !spec.teams.is_empty() && !spec.has_unseparated_teams(),
+            is_separated: spec.separates_teams(),
         }
     }
 }

@@ -44,15 +44,13 @@ def start_helper(settings: Settings, settings_file: Path, arguments: list[str]) 
         await_secrets(settings, launch.get("user"))
     if is_confined(settings, launch, joins=is_of_check()):
         os.environ[_LAUNCH] = json.dumps(with_entry(launch, settings_file), separators=(",", ":"))
-    elif _is_of_pod(settings, launch):
+    elif _is_of_pod(launch):
         os.environ[_LAUNCH] = json.dumps(_with_programs_of(settings_file.with_name("bin"), launch), separators=(",", ":"))
     os.execv(settings.containerizer, [settings.containerizer, *arguments])
 
 
-def _is_of_pod(settings: Settings, launch: Any) -> bool:
-    """Returns true for the executor of a pod in a team's group. Its sandbox is `executors/ID/runs/RUN`."""
-    runs = Path(launch.get("working_directory", "/")).parent
-    return runs.name == "runs" and any(runs.parent.name.startswith(f"instance-{team.name}_") for team in settings.teams)
+def _is_of_pod(launch: Any) -> bool:
+    return str(launch["command"].get("value")).endswith("/mesos-default-executor")
 
 
 def _with_programs_of(folder: Path, launch: Any) -> Any:

@@ -41,10 +41,10 @@ def prepare_launch(settings: Settings, separation: Separation) -> dict[str, Any]
 
 
 def hardware_address_of(settings: Settings, task: Any) -> str:
-    """Returns the MAC address for a team's Docker container, which is `none` outside of the bridge. Others get an empty text."""
-    if not (label := settings.label_of(task.get("user"))):
-        return ""
-    return hardware_address.new(label) if task.get("container", {}).get("docker", {}).get("network") == "BRIDGE" else "none"
+    """Returns the MAC address for a team's container in Docker's bridge network, and else an empty text."""
+    label = settings.label_of(task.get("user"))
+    is_in_bridge = task.get("container", {}).get("docker", {}).get("network") == "BRIDGE"
+    return hardware_address.new(label) if label and is_in_bridge else ""
 
 
 def task_of(listed: Any, of_executors: dict[str, list[Any]]) -> Task:

@@ -143,18 +143,14 @@ def _check_pod(team: Team, pod: Json) -> None:
 
 def _ports_of_trusted_checks(kind: Kind, definition: Json) -> Iterator[str]:
     """Lists the fixed ports of the checks that reach each task of an agent: Marathon's, and those of some executors."""
-    of_executor = []
-    if kind is Kind.POD:
-        containers = entries(definition, "containers")
-        of_executor = [(f"{path}/{name}", one.get(name, {})) for path, one in containers for name in ("check", "healthCheck")]
     # The executor of a command has the team's user. That of Docker checks a container in the bridge from within.
-    is_trusted = kind is Kind.APP and docker.is_docker(definition) and not docker.is_in_bridge(definition)
-    if is_trusted:
-        of_executor = [("/check", definition.get("check", {}))]
+    is_docker_on_host = kind is Kind.APP and docker.is_docker(definition) and not docker.is_in_bridge(definition)
+    checked = [("", definition)] if is_docker_on_host else entries(definition, "containers")
+    of_executor = [(f"{path}/{name}", one.get(name, {})) for path, one in checked for name in ("check", "healthCheck")]
     yield from (f"{path}/{name}/port" for path, one in of_executor for name in ("http", "tcp") if "port" in one.get(name, {}))
     for path, check in entries(definition, "healthChecks"):
         protocol = check.get("protocol", "HTTP")
-        if "port" in check and protocol != "COMMAND" and (is_trusted or not protocol.startswith("MESOS_")):
+        if "port" in check and protocol != "COMMAND" and (is_docker_on_host or not protocol.startswith("MESOS_")):
             yield f"{path}/port"
 
 

@@ -73,7 +73,7 @@ pub(crate) fn settings(spec: &Spec) -> FilterSettings<'_> {
         team,
         foreign_ports: foreign_ports(spec, team),
         default_role: marathon_role(spec),
-        is_separated: !spec.has_unseparated_teams(),
+        is_separated: spec.separates_teams(),
     };
     FilterSettings {
         socket: SOCKET,

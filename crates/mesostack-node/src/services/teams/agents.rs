@@ -120,7 +120,7 @@ pub(super) fn files(node: Inputs<'_>) -> Vec<File> {
         program("prepare", include_str!("prepare.sh"), &[Unit::MesosAgent]),
         File::public(drop_in, prepare, &[Unit::MesosAgent]),
         unit_file(UNIT, &SERVICE, &service),
-        program("bin/curl", &curl(!spec.has_unseparated_teams()), &[]),
+        program("bin/curl", &curl(spec.separates_teams()), &[]),
         program("bin/docker", include_str!("docker.sh"), &[]),
         File::public(format!("{FOLDER}/users"), users, &[]),
         removal(restore),
@@ -204,15 +204,14 @@ mod tests {
         };
         assert_eq!(docker("02:6d", "run"), "-H s run --mac-address 02:6d x");
         assert_eq!(docker("02:6d", "stop"), "-H s stop x");
-        assert_eq!(docker("none", "run"), "-H s run x");
+        assert_eq!(docker("", "run"), "-H s run x");
     }
 
     #[test]
-    fn a_health_check_stays_at_its_port_in_a_cluster_that_separates_teams() {
-        let check = |is_separated| {
-            passed_on("curl", &curl(is_separated), "", &["-L", "http://127.0.0.1:31001/a://b/"])
-        };
-        assert_eq!(check(true), "--connect-to ::127.0.0.1:31001 -L http://127.0.0.1:31001/a://b/");
-        assert_eq!(check(false), "-L http://127.0.0.1:31001/a://b/");
+    fn a_health_check_follows_no_redirect_in_a_cluster_that_separates_teams() {
+        let check =
+            |is_separated| passed_on("curl", &curl(is_separated), "", &["-L", "http://127.0.0.1:31001/"]);
+        assert_eq!(check(true), "http://127.0.0.1:31001/");
+        assert_eq!(check(false), "-L http://127.0.0.1:31001/");
     }
 }

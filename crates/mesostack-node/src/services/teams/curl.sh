@@ -1,8 +1,7 @@
 # shellcheck shell=bash
-# Runs in place of `curl` for the health checks of a team's pod or Docker container, whose executors reach each port of their agent.
-# The last argument is the URL. A redirect cannot lead the check to another port.
+# Runs in place of `curl` for the health checks of pods and Docker containers, whose executors reach each port of their agent.
+# With -L, a task could send its check to a team's port. Mesos takes the status of a redirect for a success.
 PATH=${PATH#*:}
-[ "$IS_SEPARATED" = true ] || exec curl "$@"
-server=${*: -1}
-server=${server#*://}
-exec curl --connect-to "::${server%%/*}" "$@"
+arguments=()
+for one; do [ "$IS_SEPARATED $one" = "true -L" ] || arguments+=("$one"); done
+exec curl "${arguments[@]}"

@@ -8,7 +8,7 @@ set +p
 path=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 folder=/etc/mesostack/teams
 address=$(exec -c /usr/bin/env -C $folder /usr/bin/python3 -B -m confinement settings.json launch-docker "$MESOS_EXECUTOR_ID") || exit
-kept=("PATH=${address:+$folder/bin:}$path" "MESOSTACK_MAC_ADDRESS=$address")
+kept=("PATH=$folder/bin:$path" "MESOSTACK_MAC_ADDRESS=$address")
 for name in "${!MESOS_@}" "${!LIBPROCESS_@}"; do
     # Every user can read arguments, and this executor needs no token.
     [ "$name" = MESOS_EXECUTOR_AUTHENTICATION_TOKEN ] || kept+=("$name=${!name}")

@@ -97,7 +97,8 @@ fn effect_of(default: SafeDefault) -> &'static str {
         SafeDefault::SeparatedTeams => {
             "A team's tasks will then connect only to each other and as [clients] says, and no task restarts. A team's task in a \
              bridge network counts as outside of teams if it has started before this version's first `apply`, so restart it first. \
-             Only operators can then change a definition whose health check could reach others through a fixed `port`."
+             The checks of pods and of Docker will follow no redirect. A team's check with a fixed `port` that could reach others \
+             goes on, and only operators can then change its definition."
         }
         SafeDefault::ClosedMesosPorts => {
             "Mesos restarts on the agents, and will then obey no task. Marathon's tasks keep running, but a job that is just \

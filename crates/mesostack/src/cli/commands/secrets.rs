@@ -80,8 +80,8 @@ pub(super) async fn secrets(run: &Run, login_file: Option<&Path>, command: Secre
     };
     // Only the cloud knows the agents that Mesos has lost.
     let (changed, agents) = match Box::pin(client_of_login(run, login_file)).await? {
-        Some(client) => (change_with_login(run, &client, &asked).await?, "every connected agent"),
-        None => (Box::pin(change_as_operator(run, &asked)).await?, "every agent"),
+        Some(client) => (change_with_login(run, &client, &asked).await?, "connected agent"),
+        None => (Box::pin(change_as_operator(run, &asked)).await?, "agent"),
     };
     let Some(changed) = changed else { return Ok(run.unconfirmed()) };
     print_change(run, asked, &changed, agents)?;
@@ -140,6 +140,7 @@ fn print_change(run: &Run, asked: Asked, changed: &ChangedSecret, agents: &str) 
             silent_agents.join(", ")
         ));
     }
+    let every = if silent_agents.is_empty() { "every" } else { "every other" };
     let removed = format!("the cluster has no secret {} any more", secret_of(&name, &users));
     let users = if value.is_some() { users } else { BTreeSet::new() };
     let listed =
@@ -147,7 +148,7 @@ fn print_change(run: &Run, asked: Asked, changed: &ChangedSecret, agents: &str) 
     let mut result = listed.json();
     result["changed"] = (*changed).into();
     run.print_result(&result, || match value {
-        Some(_) => format!("{agents} has {}", listed.paths().join(" and ")),
+        Some(_) => format!("{every} {agents} has {}", listed.paths().join(" and ")),
         None => removed,
     })
 }
