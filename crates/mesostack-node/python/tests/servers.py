@@ -41,8 +41,11 @@ def until(what: str, holds: Callable[[], object]) -> None:
 
 
 def free_ports(count: int) -> list[int]:
+    """Returns ports that are free at each address. A closed connection of an earlier test keeps its port at its own address."""
     with ExitStack() as stack:
-        sockets = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)]
+        sockets = [stack.enter_context(socket.socket()) for _ in range(count)]
+        for one in sockets:
+            one.bind(("", 0))
         return [one.getsockname()[1] for one in sockets]
 
 
