@@ -3,8 +3,10 @@
 pub(crate) mod facts;
 pub(crate) mod measures;
 pub(crate) mod mesos_ports;
+pub(crate) mod origin;
 pub(crate) mod root_access;
 pub(crate) mod script;
 pub(crate) mod shared_network;
+pub(crate) mod teams;
 pub(crate) mod updates;
 pub(crate) mod user_data;

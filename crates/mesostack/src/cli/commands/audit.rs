@@ -49,7 +49,8 @@ struct Audit {
     protected: bool,
     nodes: usize,
     problems: Vec<Weakness>,
-    /// The neighbours in a shared network, the statistics of a VPC's router, open znodes of users, and routes that serve more than their labels suggest. The user can have meant that, so they do not change the exit code.
+    /// What the cluster's origin rules out, the neighbours in a shared network, the statistics of a VPC's router, open znodes of users,
+    /// and routes that serve more than their labels suggest. The file cannot decide these, so they do not change the exit code.
     warnings: Vec<String>,
     /// Outdated software and executors on nodes. The remarks do not change the exit code.
     remarks: Vec<Remark>,
@@ -100,8 +101,12 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
     let found = stream::iter(&endpoints)
         .map(|endpoint| async {
             let of_mesos = node::mesos_ports_audit_script(spec, &endpoint.node, &masters);
-            let script =
-                node::audit_script(&endpoint.node, &masters) + &of_network + &of_user_data + &of_mesos;
+            let of_teams = node::teams_audit_script(spec, &endpoint.node);
+            let script = node::audit_script(&endpoint.node, &masters)
+                + &of_network
+                + &of_user_data
+                + &of_mesos
+                + &of_teams;
             (&endpoint.node, collect(&nodes, endpoint, script, deadline).await)
         })
         .buffered(CONCURRENT_NODES)
@@ -161,6 +166,7 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
             .chain(facts.judge_keys(operators))
             .chain(facts.judge_user_data(protection))
             .chain(facts.judge_mesos_ports(spec, protection))
+            .chain(facts.judge_teams(spec))
             .chain(node::judge_shared_network(&facts, spec, node.role));
         problems.extend(lacking.map(|problem| Weakness {
             place: node.name(),
@@ -168,7 +174,10 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
             cure: problem.cure.to_owned(),
         }));
     }
-    let mut warnings = shared::warnings_of_neighbours(spec, &observed);
+    let adopted = observed.machines.iter().filter(|machine| observed.is_adopted(machine));
+    let adopted = Vec::from_iter(adopted.map(|machine| machine.name.clone()));
+    let mut warnings = node::warnings_of_origin(protection, &adopted);
+    warnings.extend(shared::warnings_of_neighbours(spec, &observed));
     if observed.network.as_ref().is_some_and(|network| network.tier.is_some()) {
         warnings.push(ROUTER_STATISTICS.to_owned());
     }
