@@ -15,6 +15,9 @@ system. The package is compiled into mesostack, and its tests are in `../tests`.
 | `team_secrets` | on every node of a cluster that has had teams | keeps the secrets that teams set with their logins |
 | `launches` | on agents | gets the ticket that lets a job run only once, and tells the gateway the agent's users |
 | `mesos_filter` | on the agents of a protected cluster | refuses the messages that a task sends to Mesos in another's name |
+| `confinement` | on agents with teams, and at each launch | confines the teams' tasks, and keeps their connections apart |
+| `shares` | on masters with teams | keeps a quota in Mesos for each team |
+| `shared_network` | on every node in a shared network | keeps the node's firewall and address in place |
 | `scheduler` | on masters, each minute and for requests | runs the schedules, grants tickets, and removes forgotten jobs |
 | `upkeep` | on masters, each minute | deletes Marathon's old versions and expired tickets, and renews certificates |
 | `old_sandboxes` | on agents, each minute | deletes the sandboxes of old jobs |

@@ -14,6 +14,7 @@ from mesostack_node.confinement import disk, launch, output
 from mesostack_node.confinement.disk import Limit
 from mesostack_node.confinement.settings import Settings
 from mesostack_node.teams import Team, User
+from separations import WITHOUT_LABELS
 
 PACKAGE = Path(__file__).resolve().parents[1]
 # The Python of nodes. The program imports modules as the task's user, who cannot read a Python in root's home.
@@ -36,7 +37,7 @@ class Agent(unittest.TestCase):
         for path in (self.sandbox, self.other, self.volume):
             path.mkdir(parents=True)
         team = Team("shop", [User("shop", SHOP)], [], [], {})
-        self.settings = Settings([team], str(self.work), str(self.root), "", [], 0, "", "", 1024, "/")
+        self.settings = Settings([team], str(self.work), str(self.root), "", [], 0, "", "", 1024, "/", WITHOUT_LABELS)
 
 
 @unittest.skipUnless(os.getuid() == 0, "namespaces and users need root")

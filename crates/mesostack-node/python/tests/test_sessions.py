@@ -22,6 +22,7 @@ from mesostack_node.confinement.settings import Settings
 from mesostack_node.group_filter import team_tasks
 from mesostack_node.group_filter.groups import RefusedError, Request
 from mesostack_node.teams import Team, User
+from separations import WITHOUT_LABELS
 from servers import SOURCE, TIMEOUT, free_ports, process, until
 from test_teams import LIMITS, MONITOR, SHOP, WEB, Marathon
 
@@ -115,7 +116,9 @@ class Agent(unittest.TestCase):
         self.port, self.own_port, self.other_port = free_ports(3)
         folder = self.stack.enter_context(tempfile.TemporaryDirectory())
         file = Path(folder, "settings.json")
-        file.write_text(json.dumps(asdict(Settings(TEAMS, folder, "", "", ["127.0.0.1"], self.port, "", "", 1024, "/"))))
+        file.write_text(
+            json.dumps(asdict(Settings(TEAMS, folder, "", "", ["127.0.0.1"], self.port, "", "", 1024, "/", WITHOUT_LABELS)))
+        )
         self.server = self.stack.enter_context(process("env", "-C", SOURCE, PYTHON, "-c", SERVER, file))
         self.task = self.start(TEAMS[0], PYTHON, "-c", UPPER_CASE, self.own_port)
         until("the server and the task answer", lambda: self.ticket(f"/open?task={self.task}&port={self.own_port}"))

@@ -12,6 +12,7 @@ from mesostack_node.confinement import hardware_address, traffic, traffic_rules
 from mesostack_node.confinement.settings import Separation, Settings
 from mesostack_node.confinement.traffic_rules import Task
 from mesostack_node.teams import OTHERS, Team, Traffic, User
+from separations import WITHOUT_LABELS
 from servers import process, until
 
 # The Python of nodes, which each user can read.
@@ -24,9 +25,7 @@ TEAMS = [
 ]
 LABELS = {team.name: 131 + at for at, team in enumerate(TEAMS)}
 FIRST, SECOND, MASTER = "10.9.0.1", "10.9.0.2", "10.9.0.11"
-SEPARATION = Separation(
-    Traffic(LABELS, 130, 250, True), FIRST, "10.9.0.0/24", ["docker0"], [507], [5050, 5051], [53], "root", 65521
-)
+SEPARATION = replace(WITHOUT_LABELS, traffic=Traffic(LABELS, 130, 250, True), address=FIRST, network="10.9.0.0/24")
 SETTINGS = Settings(TEAMS, "", "", "", [MASTER], 0, "", "", 0, "/", SEPARATION)
 # The servers of the second agent. No definition has asked for the ports from 7000 on.
 TASKS = [
@@ -116,7 +115,7 @@ class Network:
         return inner
 
     def load(self, separation: Separation, tasks: list[Task]) -> None:
-        self.output(ROOT, "nft", "-f", "-", given=traffic_rules.text(SETTINGS, separation, tasks, [LOGIN]))
+        self.output(ROOT, "nft", "-f", "-", given=traffic_rules.text(replace(SETTINGS, separation=separation), tasks, [LOGIN]))
 
     def reached(self, user: int, host: str, kind: str = "SOCK_STREAM", ports: list[int] = PORTS, **options: object) -> list[int]:
         arguments = [kind, options.get("source", ""), host, options.get("ttl", 64), *ports]
@@ -225,7 +224,8 @@ class Connections(unittest.TestCase):
 
     def test_each_refusal_is_listed(self) -> None:
         self.first.reached(SHOP, SECOND, ports=[7002, 31002])
-        listing = "from mesostack_node.confinement import traffic; print(traffic._refused() >= {(131, 7002), (131, 31002)})"
+        is_listed = f"traffic._refused({SEPARATION.table!r}) >= {{(131, 7002), (131, 31002)}}"
+        listing = f"from mesostack_node.confinement import traffic; print({is_listed})"
         self.assertEqual(self.second.output(ROOT, "env", "-C", Path(teams.__file__).parents[1], PYTHON, "-Bc", listing), "True\n")
 
 
@@ -262,3 +262,14 @@ class Decisions(unittest.TestCase):
             "the team shop at the port 31002 of /bank/db: [clients]", traffic.explanation(SEPARATION, TASKS, 131, 31002)
         )
         self.assertIn("outside of teams at the port 7001, which no application", traffic.explanation(SEPARATION, TASKS, 64, 7001))
+
+    def test_the_rules_grow_no_faster_than_the_tasks_and_the_teams(self) -> None:
+        def size(count: int) -> int:
+            """Counts the words for this many teams with five tasks each. All teams may connect to one shared service."""
+            some = [Team(f"team-{at}", [User(f"user-{at}", 3000 + at)], [], [], {}, ["/cache"]) for at in range(count)]
+            labels = {team.name: 131 + at for at, team in enumerate(some)}
+            settings = replace(SETTINGS, teams=some, separation=replace(SEPARATION, traffic=Traffic(labels, 130, 250, True)))
+            tasks = [Task(f"/team-{at % count}/web", f"user-{at % count}", [31001 + at]) for at in range(5 * count)]
+            return len(traffic_rules.text(settings, [Task("/cache", "nobody", [31000]), *tasks], [LOGIN]).split())
+
+        self.assertEqual(size(100) - size(10), 9 * (size(20) - size(10)))

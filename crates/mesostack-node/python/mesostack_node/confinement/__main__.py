@@ -15,15 +15,17 @@ settings = typed_json.read(Settings, json.loads(settings_file.read_text()))
 command, arguments = sys.argv[2], sys.argv[3:]
 # Each launch of a task starts this program, so it imports only what the command needs.
 if command == "launch":
-    from . import launch, traffic
+    from . import launch
 
-    if settings.separation and not launch.is_of_check():
-        traffic.prepare_launch(settings, settings.separation)
+    if not launch.is_of_check():
+        from . import traffic
+
+        traffic.prepare_launch(settings)
     launch.start_helper(settings, settings_file, arguments)
 elif command == "launch-docker":
     from . import launch, traffic
 
-    task = traffic.prepare_launch(settings, settings.separation).get(arguments[0], {}) if settings.separation else {}
+    task = traffic.prepare_launch(settings).get(arguments[0], {})
     launch.await_secrets(settings, task.get("user"))
     print(traffic.hardware_address_of(settings, task))
 elif command == "enter":
@@ -43,7 +45,6 @@ else:
 
     from . import disk, server, traffic
 
-    if settings.separation:
-        Thread(target=traffic.watch, args=(settings, settings.separation), daemon=True).start()
+    Thread(target=traffic.watch, args=(settings,), daemon=True).start()
     Thread(target=server.create(settings, settings_file).serve_forever, daemon=True).start()
     disk.watch(settings)

@@ -1,10 +1,8 @@
 """The tasks that the Mesos agent has."""
 
-import json
-from pathlib import Path
 from typing import Any
 
-from .. import http_client
+from .. import mesos_api
 from .settings import Settings
 
 
@@ -22,5 +20,4 @@ def resources_of_executors(settings: Settings) -> dict[str, list[Any]]:
 
 
 def _ask(settings: Settings, call: str) -> Any:
-    login = http_client.basic_authorization(Path(settings.login_file).read_bytes())
-    return http_client.request(settings.agent, "/api/v1", 10, "POST", json.dumps({"type": call}), login).json()[call.lower()]
+    return mesos_api.ask(settings.agent, settings.login_file, "/api/v1", {"type": call})[call.lower()]

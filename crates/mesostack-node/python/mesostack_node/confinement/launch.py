@@ -11,6 +11,7 @@ import time
 from pathlib import Path
 from typing import Any
 
+from .. import pod_executor
 from . import hardware_address, networks, view
 from .settings import Settings
 
@@ -44,13 +45,9 @@ def start_helper(settings: Settings, settings_file: Path, arguments: list[str]) 
         await_secrets(settings, launch.get("user"))
     if is_confined(settings, launch, joins=is_of_check()):
         os.environ[_LAUNCH] = json.dumps(with_entry(launch, settings_file), separators=(",", ":"))
-    elif _is_of_pod(launch):
+    elif pod_executor.is_started_by(launch, Path(settings.packaged)):
         os.environ[_LAUNCH] = json.dumps(_with_programs_of(settings_file.with_name("bin"), launch), separators=(",", ":"))
     os.execv(settings.containerizer, [settings.containerizer, *arguments])
-
-
-def _is_of_pod(launch: Any) -> bool:
-    return str(launch["command"].get("value")).endswith("/mesos-default-executor")
 
 
 def _with_programs_of(folder: Path, launch: Any) -> Any:

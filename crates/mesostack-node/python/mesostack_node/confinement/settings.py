@@ -10,6 +10,8 @@ class Separation:
     """The facts that the rules on the traffic of teams need."""
 
     traffic: Traffic
+    # The family and the name of the table in nftables.
+    table: str
     # The address of this agent, and the range of all nodes.
     address: str
     network: str
@@ -42,13 +44,12 @@ class Settings:
     default_disk_mb: int
     # The file that exists when the agent has got the secrets that teams have set.
     secrets_called_file: str
-    # None on an agent without a firewall.
-    separation: Separation | None = None
+    separation: Separation
 
     def user(self, name: object) -> User | None:
         return next(filter(None, (team.user(name) for team in self.teams)), None)
 
     def label_of(self, user: object) -> int | None:
         """Returns the label of a user's team."""
-        labels = self.separation.traffic.labels if self.separation else {}
+        labels = self.separation.traffic.labels
         return next((labels.get(team.name) for team in self.teams if team.user(user)), None)

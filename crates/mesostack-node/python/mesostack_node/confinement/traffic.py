@@ -3,23 +3,24 @@
 Each launch of a task loads them first, so no task listens at a port whose rules are those of an earlier task.
 """
 
-import fcntl
 import json
-import os
 import pwd
 import subprocess
 import sys
 import time
+from pathlib import Path
 from typing import Any
 
-from .. import http_client
+from .. import http_client, locks
 from ..teams import OTHERS
 from . import agent, hardware_address, networks, traffic_rules
 from .settings import Separation, Settings
 from .traffic_rules import Task
 
-_LOCK_FILE = "/run/mesostack-traffic.lock"
-_PAUSE = 2
+_LOCK_FILE = Path("/run/mesostack-traffic.lock")
+_RETRY_SECONDS = 2
+# The seconds after which a refusal is in the log.
+_LOG_SECONDS = 10
 # The seconds after which the ports of ended tasks leave the rules, and after which removed rules return.
 _RELOAD_SECONDS = 60
 # The time for which a launch waits for an agent that restarts.
@@ -28,16 +29,16 @@ _TIMEOUT = 60
 _ERRORS = (*http_client.ERRORS, subprocess.SubprocessError)
 
 
-def prepare_launch(settings: Settings, separation: Separation) -> dict[str, Any]:
+def prepare_launch(settings: Settings) -> dict[str, Any]:
     """Loads the rules, also from the network of a new container. Returns the agent's tasks."""
     deadline = time.monotonic() + _LAUNCH_SECONDS
     while True:
         try:
-            return networks.call_in(networks.OF_AGENT, lambda: _load(settings, separation))
+            return networks.call_in(networks.OF_AGENT, lambda: _load(settings))
         except _ERRORS as error:
             if time.monotonic() > deadline:
                 sys.exit(f"the task has not started, since its agent could not load the rules on the traffic of teams: {error}")
-        time.sleep(_PAUSE)
+        time.sleep(_RETRY_SECONDS)
 
 
 def hardware_address_of(settings: Settings, task: Any) -> str:
@@ -64,15 +65,16 @@ def explanation(separation: Separation, tasks: list[Task], label: int, port: int
     return f"refused {sender} at the port {port}, which no application has: use an agent's address and a definition's port"
 
 
-def watch(settings: Settings, separation: Separation) -> None:
+def watch(settings: Settings) -> None:
+    separation = settings.separation
     due_at, last_problem = 0.0, ""
     logged: set[tuple[int, int]] = set()
     while True:
         try:
             if time.monotonic() >= due_at:
-                _load(settings, separation)
+                _load(settings)
                 due_at = time.monotonic() + _RELOAD_SECONDS
-            refused = _refused()
+            refused = _refused(separation.table) if separation.traffic.is_separated else set()
             if new := refused - logged:
                 tasks = _with_ports(settings, agent.tasks(settings))
                 print("\n".join(explanation(separation, tasks, *one) for one in sorted(new)), flush=True)
@@ -81,17 +83,15 @@ def watch(settings: Settings, separation: Separation) -> None:
             if str(error) != last_problem:
                 print(f"could not load the rules on traffic, and tries again: {error}", flush=True)
             due_at, last_problem = 0, str(error)
-        time.sleep(_PAUSE)
+        time.sleep(_RETRY_SECONDS if last_problem else _LOG_SECONDS)
 
 
-def _load(settings: Settings, separation: Separation) -> dict[str, Any]:
-    # Whoever can open the file can keep the lock.
-    with os.fdopen(os.open(_LOCK_FILE, os.O_WRONLY | os.O_CREAT, 0o600), "w") as lock:
-        # The holder's own waits have deadlines.
-        fcntl.flock(lock, fcntl.LOCK_EX)
+def _load(settings: Settings) -> dict[str, Any]:
+    separation = settings.separation
+    with locks.held(_LOCK_FILE):
         tasks = agent.tasks(settings)
         trusted_here = [separation.pod_user_id, pwd.getpwnam(separation.login).pw_uid]
-        _nft("-f", "-", given=traffic_rules.text(settings, separation, _with_ports(settings, tasks), trusted_here))
+        _nft("-f", "-", given=traffic_rules.text(settings, _with_ports(settings, tasks), trusted_here))
     return tasks
 
 
@@ -100,9 +100,9 @@ def _with_ports(settings: Settings, tasks: dict[str, Any]) -> list[Task]:
     return [task_of(one, of_executors) for one in tasks.values()]
 
 
-def _refused() -> set[tuple[int, int]]:
+def _refused(table: str) -> set[tuple[int, int]]:
     """Lists the labels and the ports of the last minute's refusals."""
-    listed = json.loads(_nft("-j", "list", "set", *traffic_rules.TABLE.split(), "refused"))
+    listed = json.loads(_nft("-j", "list", "set", *table.split(), "refused"))
     pairs = (one["elem"]["val"]["concat"] for one in listed["nftables"][-1]["set"].get("elem", []))
     return {(label, port) for label, port in pairs}
 

@@ -14,9 +14,8 @@ from dataclasses import dataclass
 
 from ..teams import OTHERS, clients
 from . import hardware_address
-from .settings import Separation, Settings
+from .settings import Settings
 
-TABLE = "inet mesostack-traffic"
 # The label of the tasks outside of teams, and of other machines.
 OF_OTHERS = 64
 # The label of a team that this agent does not know yet.
@@ -34,26 +33,28 @@ class Task:
     ports: list[int]
 
 
-def text(settings: Settings, separation: Separation, tasks: list[Task], trusted_here: list[int]) -> str:
+def text(settings: Settings, tasks: list[Task], trusted_here: list[int]) -> str:
     """Returns the input of `nft` that replaces the rules. The two named sets keep their elements.
 
     The users with the ids `trusted_here` reach each task of this agent, as root does.
     """
-    chains = _labelling(settings, separation, trusted_here) | _judging(settings, separation, tasks)
-    if not separation.traffic.is_separated:
+    chains = _labelling(settings, trusted_here) | _judging(settings, tasks)
+    if not settings.separation.traffic.is_separated:
         chains |= {"refuse": "accept", "answers": _hook("output", "filter")}
     body = "".join(f"chain {name} {{\n{rules}\n}}\n" for name, rules in chains.items())
-    return f"""table {TABLE}
-flush table {TABLE}
-table {TABLE} {{
+    table = settings.separation.table
+    return f"""table {table}
+flush table {table}
+table {table} {{
 set refused {{ type mark . inet_service; flags dynamic, timeout; timeout 1m; size 256; }}
 set datagram_senders {{ type ipv4_addr . inet_service . mark; flags dynamic, timeout; timeout 1s; size 65535; }}
 {body}}}
 """
 
 
-def _labelling(settings: Settings, separation: Separation, trusted_here: list[int]) -> dict[str, str]:
+def _labelling(settings: Settings, trusted_here: list[int]) -> dict[str, str]:
     """Returns the chains that find the label of a packet's sender, and that write it into packets for other nodes."""
+    separation = settings.separation
     traffic, network = separation.traffic, separation.network
     root, labels = traffic.root_label, traffic.labels.values()
     by_user = {user.id: traffic.labels[team.name] for team in settings.teams for user in team.users}
@@ -103,8 +104,9 @@ meta iifkind "bridge" goto write_label""",
     }
 
 
-def _judging(settings: Settings, separation: Separation, tasks: list[Task]) -> dict[str, str]:
+def _judging(settings: Settings, tasks: list[Task]) -> dict[str, str]:
     """Returns the chains that compare a connection's label with its target."""
+    separation = settings.separation
     teams, root = settings.teams, separation.traffic.root_label
     label_of = separation.traffic.labels | {OTHERS: OF_OTHERS}
     ports = {port for task in tasks for port in task.ports}

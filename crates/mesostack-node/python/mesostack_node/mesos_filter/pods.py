@@ -9,10 +9,10 @@ import os
 from pathlib import Path
 from typing import Any
 
+from .. import pod_executor
 from .settings import Settings
 
 _LAUNCH = "MESOS_CONTAINERIZER_LAUNCH_INFO"
-_EXECUTOR = "mesos-default-executor"
 # The time within which the executor looks for its restarted agent. An agent that has lost the filter waits no longer.
 _LONGEST_PAUSE = "2secs"
 
@@ -20,21 +20,13 @@ _LONGEST_PAUSE = "2secs"
 def start_helper(settings: Settings, helper: Path, arguments: list[str]) -> None:
     """Replaces this process by Mesos' own `mesos-containerizer`."""
     launch = json.loads(os.environ[_LAUNCH])
-    if _is_of_executor(launch, (helper.parent / _EXECUTOR).resolve()):
+    if pod_executor.is_started_by(launch, helper.parent):
         for variable in launch["environment"]["variables"]:
             if variable["name"] == "MESOS_SUBSCRIPTION_BACKOFF_MAX":
                 variable["value"] = _LONGEST_PAUSE
         is_root = launch.get("user", "root") == "root"
         os.environ[_LAUNCH] = json.dumps(launch if is_root else _with_user(launch, settings.pod_user))
     os.execv(helper, [str(helper), *arguments])
-
-
-def _is_of_executor(launch: Any, program: Path) -> bool:
-    """Returns true for the executor of a pod. A container of the pod can name the same program."""
-    command = launch["command"]
-    is_program = command.get("shell") is False and command["value"] == str(program)
-    is_outermost = "rootfs" not in launch and Path(launch.get("working_directory", "/")).parent.name == "runs"
-    return is_program and is_outermost
 
 
 def _with_user(launch: Any, user: str) -> Any:

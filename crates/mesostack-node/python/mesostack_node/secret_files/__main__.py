@@ -7,9 +7,9 @@ import pwd
 import sys
 from pathlib import Path
 
-from .. import typed_json
-from . import user_files
-from .settings import Secrets, Settings
+from .. import typed_json, user_files
+from ..user_files import Secrets
+from .settings import Settings
 
 settings = typed_json.read(Settings, json.loads(Path(sys.argv[1]).read_text()))
 folder = Path(settings.folder)

@@ -1,4 +1,4 @@
-"""The settings that mesostack writes, and the secrets."""
+"""The settings that mesostack writes."""
 
 from dataclasses import dataclass
 
@@ -13,16 +13,3 @@ class Settings:
     change_file: str
     # The store of `team_secrets`. A secret with a file USER/NAME there is left to that program.
     team_folder: str
-
-
-@dataclass(frozen=True, repr=False)
-class Secret:
-    users: list[str]
-    base64: str
-
-
-@dataclass(frozen=True)
-class Secrets:
-    changes: int
-    # The name of a removed secret has no values.
-    by_name: dict[str, list[Secret]]

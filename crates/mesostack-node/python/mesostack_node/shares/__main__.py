@@ -7,9 +7,8 @@ import json
 import sys
 import time
 from pathlib import Path
-from typing import Any
 
-from .. import http_client, typed_json
+from .. import http_client, mesos_api, typed_json
 from ..teams import Team
 from . import quotas
 from .settings import Settings
@@ -19,17 +18,11 @@ _PAUSE = 2
 _QUIET_SECONDS = 60
 
 
-def ask(settings: Settings, server: str, path: str, call: object = None) -> Any:
-    login = http_client.basic_authorization(Path(settings.login_file).read_bytes())
-    reply = http_client.request(server, path, 10, "POST" if call else "GET", json.dumps(call) if call else None, login)
-    return json.loads(reply.text() or "null")
-
-
 def update(settings: Settings, server: str, teams: list[Team], *, is_lifted: bool) -> None:
-    infos = ask(settings, server, "/quota")
+    infos = mesos_api.ask(server, settings.login_file, "/quota")
     changed = quotas.updates(teams, infos.get("configs", []), is_lifted=is_lifted)
     if changed:
-        ask(settings, server, "/api/v1", quotas.call(changed))
+        mesos_api.ask(server, settings.login_file, "/api/v1", quotas.call(changed))
         print(f"changed the quotas: {json.dumps(changed)}", flush=True)
 
 
@@ -37,12 +30,12 @@ def keep(settings: Settings) -> None:
     due_at, last_problem = 0.0, ""
     while True:
         try:
-            metrics = ask(settings, settings.master, "/metrics/snapshot?timeout=2secs")
+            metrics = mesos_api.ask(settings.master, settings.login_file, "/metrics/snapshot?timeout=2secs")
             has_inactive = metrics.get("master/slaves_inactive", 0) > 0
             if not metrics.get("master/elected"):
                 due_at = 0
             elif has_inactive or time.monotonic() >= due_at:
-                agents = ask(settings, settings.master, "/slaves")["slaves"] if has_inactive else []
+                agents = mesos_api.ask(settings.master, settings.login_file, "/slaves")["slaves"] if has_inactive else []
                 update(settings, settings.master, settings.teams, is_lifted=quotas.is_moving(agents))
                 due_at = 0 if has_inactive else time.monotonic() + _QUIET_SECONDS
             last_problem = ""

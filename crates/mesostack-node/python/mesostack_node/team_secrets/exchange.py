@@ -15,7 +15,7 @@ from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
 
-from .. import http_client, http_server, typed_json
+from .. import http_client, http_server, mesos_api, typed_json
 from .settings import Master, Settings
 from .store import Entry, Store
 
@@ -69,8 +69,7 @@ class Caller:
 
     def agents(self) -> tuple[dict[str, str], list[str]]:
         """Returns the host names of the registered agents by their addresses, and those that a new leader still expects."""
-        login = http_client.basic_authorization(Path(self._master.login_file).read_bytes())
-        listed = http_client.request(self._master.gateway, "/slaves", _TIMEOUT, authorization=login).json()
+        listed = mesos_api.ask(self._master.gateway, self._master.login_file, "/slaves", seconds=_TIMEOUT)
         registered = {agent["pid"].rpartition("@")[2].partition(":")[0]: agent["hostname"] for agent in listed["slaves"]}
         return registered, [agent["hostname"] for agent in listed.get("recovered_slaves", [])]
 

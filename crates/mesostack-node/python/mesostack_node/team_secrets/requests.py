@@ -16,7 +16,7 @@ from pathlib import Path
 from threading import Lock
 
 from .. import http_client, typed_json
-from ..secret_files.settings import Secrets
+from ..user_files import Secrets
 from .exchange import Caller
 from .settings import Master, Settings
 from .store import Entry, Store, is_key, stamp_after
@@ -80,7 +80,8 @@ class Answers:
             return self._change(request.users, request.changes)
         if request.users is None:
             return {"values": {key: entry.base64 for key, entry in self._store.newer_than({}).items()}}
-        return {"sizes": {key: _size(value) for key, value in self._present(request.users).items()}, "users": request.users}
+        present = of_team(self._of_operators(), self._store.of_users(request.users), request.users)
+        return {"sizes": {key: _size(value) for key, value in present.items()}, "users": request.users}
 
     def _change(self, users: list[str] | None, changes: Values) -> dict[str, object]:
         try:
@@ -88,11 +89,12 @@ class Answers:
         except http_client.ERRORS:
             raise OSError("nothing was changed, since no Mesos master lists the agents") from None
         with self._lock:
+            hidden = self._of_operators()
             if users is not None:
-                present = self._present(users)
+                present = of_team(hidden, self._store.of_users(users), users)
                 check(self._master, users, present, changes)
                 changes = {key: value for key, value in changes.items() if value != present.get(key)}
-            stamps, hidden = self._store.stamps(), self._of_operators()
+            stamps = self._store.stamps()
             entries = {key: Entry(stamp_after(stamps.get(key, "")), value, key in hidden) for key, value in changes.items()}
             self._store.merge(entries)
         self._call_masters("the change may be lost")
@@ -102,9 +104,6 @@ class Answers:
     def _call_masters(self, consequence: str) -> None:
         if 2 * len(self._caller.call_all(self._masters)) >= len(self._masters):
             raise OSError(f"{consequence}, since no majority of the masters answers")
-
-    def _present(self, users: list[str]) -> dict[str, str]:
-        return of_team(self._of_operators(), self._store.of_users(users), users)
 
     def _of_operators(self) -> Values:
         stored = json.loads(Path(self._master.secrets_file).read_text()).get("of_tasks")

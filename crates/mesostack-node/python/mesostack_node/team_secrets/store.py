@@ -12,8 +12,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from threading import RLock
 
-from .. import files, typed_json
-from ..secret_files import user_files
+from .. import files, typed_json, user_files
 
 # An entry for a removal keeps an absent node from bringing the secret back. Each user keeps only the newest of them.
 _MAX_REMOVALS = 1000
@@ -65,6 +64,9 @@ class Store:
 
     def merge(self, entries: dict[str, Entry]) -> None:
         """Takes the entries with higher stamps than its own."""
+        # Most exchanges bring nothing. The first call computes the digest.
+        if self.digest and not entries:
+            return
         with self._lock, user_files.locked(self._of_users) if self._of_users else nullcontext():
             for key, entry in entries.items():
                 if is_key(key) and entry.stamp > self._stamps.get(key, ""):

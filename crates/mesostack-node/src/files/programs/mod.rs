@@ -24,8 +24,8 @@ macro_rules! modules {
 
 #[rustfmt::skip]
 const SOURCES: &[(&str, &str)] = modules![
-    "__init__", "certificates", "daemons", "enter_task", "files", "http_client", "http_server", "ingress_state", "sockets",
-    "systemd", "teams", "tickets", "typed_json", "unix_requests", "znodes", "zookeeper",
+    "__init__", "certificates", "daemons", "enter_task", "files", "http_client", "http_server", "ingress_state", "locks",
+    "mesos_api", "pod_executor", "sockets", "systemd", "teams", "tickets", "typed_json", "unix_requests", "user_files", "znodes", "zookeeper",
     "acme/__init__", "acme/__main__", "acme/keeper", "acme/lego", "acme/records", "acme/settings",
     "confinement/__init__", "confinement/__main__", "confinement/agent", "confinement/hardware_address",
     "confinement/networks", "confinement/traffic", "confinement/traffic_rules",
@@ -54,7 +54,7 @@ const SOURCES: &[(&str, &str)] = modules![
     "scheduler/__init__", "scheduler/__main__", "scheduler/cron", "scheduler/daemons", "scheduler/jobs", "scheduler/left_behind",
     "scheduler/records", "scheduler/report", "scheduler/rounds", "scheduler/runs", "scheduler/schedules", "scheduler/server",
     "scheduler/settings", "scheduler/single_request", "scheduler/store", "scheduler/ticket_server",
-    "secret_files/__init__", "secret_files/__main__", "secret_files/settings", "secret_files/user_files",
+    "secret_files/__init__", "secret_files/__main__", "secret_files/settings",
     "team_secrets/__init__", "team_secrets/__main__", "team_secrets/exchange", "team_secrets/requests", "team_secrets/settings",
     "team_secrets/store",
     "shared_network/__init__", "shared_network/__main__", "shared_network/admission", "shared_network/machines",

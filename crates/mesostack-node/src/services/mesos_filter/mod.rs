@@ -24,7 +24,7 @@ pub(super) const PORT: u16 = 511;
 const PROGRAM: Program = Program {
     name: "mesos_filter",
     folder: "/etc/mesostack/mesos-filter",
-    shared: &["sockets", "systemd", "typed_json"],
+    shared: &["pod_executor", "sockets", "systemd", "typed_json"],
 };
 const ABOUT: &str = "Refuses the messages that a task sends to Mesos in another's name";
 

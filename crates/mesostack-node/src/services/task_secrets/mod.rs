@@ -16,8 +16,11 @@ pub(crate) const AGENTS_COPY: &str = "/etc/mesostack/task-secrets.json";
 pub(crate) const CHANGE_FILE: &str = "/etc/mesostack/task-secrets.change";
 /// Folder with the secrets that teams have set. They count in place of the others.
 pub(super) const TEAM_FOLDER: &str = "/var/lib/mesostack-team-secrets";
-const PROGRAM: Program =
-    Program { name: "secret_files", folder: "/etc/mesostack/secret-files", shared: &["typed_json"] };
+const PROGRAM: Program = Program {
+    name: "secret_files",
+    folder: "/etc/mesostack/secret-files",
+    shared: &["locks", "typed_json", "user_files"],
+};
 
 /// Creates the files of an agent, if the cluster has ever had a secret.
 pub(crate) fn files(Protection { task_secrets: changes, .. }: Protection) -> Vec<File> {

@@ -32,12 +32,12 @@ pub(crate) const PROGRAM: Program = Program {
         "files",
         "http_client",
         "http_server",
-        "secret_files/__init__",
-        "secret_files/settings",
-        "secret_files/user_files",
+        "locks",
+        "mesos_api",
         "systemd",
         "typed_json",
         "unix_requests",
+        "user_files",
     ],
 };
 /// The socket of a master for the requests of its group filter and of operators.

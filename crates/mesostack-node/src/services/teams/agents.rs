@@ -29,8 +29,20 @@ use crate::{
 pub(super) const CONFINEMENT: Program = Program {
     name: "confinement",
     folder: FOLDER,
-    shared: &["enter_task", "http_client", "http_server", "sockets", "teams", "typed_json"],
+    shared: &[
+        "enter_task",
+        "http_client",
+        "http_server",
+        "locks",
+        "mesos_api",
+        "pod_executor",
+        "sockets",
+        "teams",
+        "typed_json",
+    ],
 };
+/// The table of nftables that `confinement` loads.
+const TRAFFIC_TABLE: &str = "inet mesostack-traffic";
 const DOCKER_BRIDGE: &str = "docker0";
 const RESOLVER_PORT: u16 = 53;
 /// The disk of a team's task that names none.
@@ -55,12 +67,13 @@ struct Settings<'a> {
     login_file: &'static str,
     default_disk_mb: u32,
     secrets_called_file: &'static str,
-    separation: Option<Separation<'a>>,
+    separation: Separation<'a>,
 }
 
 #[derive(Serialize)]
 struct Separation<'a> {
     traffic: Traffic<'a>,
+    table: &'static str,
     address: Ipv4Addr,
     network: String,
     bridges: [&'static str; 2],
@@ -84,8 +97,9 @@ pub(super) fn files(node: Inputs<'_>) -> Vec<File> {
         login_file: OPERATOR_FILE,
         default_disk_mb: DEFAULT_DISK_MB,
         secrets_called_file: team_secrets::CALLED_FILE,
-        separation: node.facts.protection.required.firewall.then(|| Separation {
+        separation: Separation {
             traffic: Traffic::of(spec),
+            table: TRAFFIC_TABLE,
             address: own.address,
             network: spec.network.range.to_string(),
             bridges: [DOCKER_BRIDGE, BRIDGE],
@@ -94,7 +108,7 @@ pub(super) fn files(node: Inputs<'_>) -> Vec<File> {
             open_ports: [RESOLVER_PORT, mesos_filter::PORT, AGENT_PORT, LAUNCHES_PORT],
             login: &spec.access.user,
             pod_user_id: POD_USER_ID,
-        }),
+        },
     });
     let program = |name: &str, text: &str, read_by: &[Unit]| File {
         mode: 0o755,
@@ -113,7 +127,11 @@ pub(super) fn files(node: Inputs<'_>) -> Vec<File> {
     let users = spec.teams.iter().flat_map(|team| &team.users);
     let users = users.map(|user| format!("{} {}\n", user.name, user.id)).collect();
     let restore = Script::default()
-        .variables(&[("LAUNCHER", LAUNCHER_DIRECTORY), ("DROP_IN", &drop_in)])
+        .variables(&[
+            ("LAUNCHER", LAUNCHER_DIRECTORY),
+            ("DROP_IN", &drop_in),
+            ("TRAFFIC_TABLE", TRAFFIC_TABLE),
+        ])
         .array("WRAPPED", names)
         .text(include_str!("restore-launcher.sh"));
     files.extend([

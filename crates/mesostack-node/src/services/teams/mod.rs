@@ -30,7 +30,7 @@ const TABLE: &str = "inet mesostack-teams";
 /// Folder of the programs. On each node, its `settings.json` has the teams.
 pub(crate) const FOLDER: &str = "/etc/mesostack/teams";
 const SHARES: Program =
-    Program { name: "shares", folder: FOLDER, shared: &["http_client", "teams", "typed_json"] };
+    Program { name: "shares", folder: FOLDER, shared: &["http_client", "mesos_api", "teams", "typed_json"] };
 
 pub(super) const SERVICE: Service = Service {
     name: "teams",

@@ -7,4 +7,4 @@ for program in "${WRAPPED[@]}"; do
     ln -sfT "$next" "$LAUNCHER/$program"
 done
 rm -f "$LAUNCHER/secure-bash" "$DROP_IN"
-nft "table inet mesostack-traffic; delete table inet mesostack-traffic"
+nft "table $TRAFFIC_TABLE; delete table $TRAFFIC_TABLE"

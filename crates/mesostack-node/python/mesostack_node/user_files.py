@@ -1,19 +1,30 @@
-"""The files USER/NAME that tasks read."""
+"""The secrets of applications, and the files USER/NAME in which tasks read them."""
 
-import fcntl
 import os
-from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager
+from dataclasses import dataclass
 from pathlib import Path
 
+from . import locks
 
-@contextmanager
-def locked(folder: Path) -> Iterator[None]:
+
+@dataclass(frozen=True, repr=False)
+class Secret:
+    users: list[str]
+    base64: str
+
+
+@dataclass(frozen=True)
+class Secrets:
+    changes: int
+    # The name of a removed secret has no values.
+    by_name: dict[str, list[Secret]]
+
+
+def locked(folder: Path) -> AbstractContextManager[None]:
     """Keeps the other writer of the folder waiting: the set-up, or the service `team-secrets`."""
     _make_folder(folder)
-    with os.fdopen(os.open(folder / ".lock", os.O_WRONLY | os.O_CREAT, 0o600), "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        yield
+    return locks.held(folder / ".lock")
 
 
 def write(path: Path, value: bytes, owner: int) -> None:
