@@ -116,11 +116,6 @@ impl Spec {
         !self.teams.is_empty() && self.safe_defaults.contains(&SafeDefault::SeparatedTeams)
     }
 
-    /// Returns true if the file has teams, and the nodes let their tasks connect to all others.
-    pub fn has_unseparated_teams(&self) -> bool {
-        !self.teams.is_empty() && !self.safe_defaults.contains(&SafeDefault::SeparatedTeams)
-    }
-
     /// Returns true if only the volumes of caches may be created on root disks.
     pub fn closes_root_disks(&self) -> bool {
         self.safe_defaults.contains(&SafeDefault::ClosedRootDisks) && !self.accepts(Risk::VolumesOnRootDisks)

@@ -3,7 +3,10 @@
 use futures::future::select_ok;
 use mesostack_cluster::Observed;
 use mesostack_messages::{ErrorContext, UserError};
-use mesostack_node::{NodeEndpoint, protection::TeamSecrets};
+use mesostack_node::{
+    NodeEndpoint,
+    protection::{Secrets, TeamSecrets},
+};
 use miette::Result;
 use tokio::time::Instant;
 
@@ -42,6 +45,16 @@ impl Operation<'_> {
         let reading =
             self.inventory(observed).team_secrets(&*nodes, self.time_budget.step_deadline(HEALTH_TIMEOUT));
         self.cancellable(2 * OBSERVE_TIMEOUT, reading).await
+    }
+
+    /// Returns the masters' secrets with the values that teams have set.
+    pub(crate) async fn with_team_secrets(
+        &self,
+        mut secrets: Secrets,
+        observed: &Observed,
+    ) -> Result<Secrets> {
+        secrets.of_tasks = self.team_secrets(observed).await?.over(&secrets.of_tasks);
+        Ok(secrets)
     }
 
     /// Gives all nodes these changes through a master that has just answered. Returns the agents that do not answer.

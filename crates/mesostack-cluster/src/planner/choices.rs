@@ -42,7 +42,7 @@ pub fn open_choices(desired: &Desired, observed: &Observed, local: LocalConditio
         choices.extend(of_services(desired, observed));
         choices.extend(of_mesos_ports(&desired.spec, observed));
         choices.extend(of_host_keys(desired, observed));
-        choices.extend(desired.spec.has_unseparated_teams().then_some(OpenChoice::UnseparatedTeams));
+        choices.extend(has_unseparated_teams(&desired.spec).then_some(OpenChoice::UnseparatedTeams));
     }
     choices.extend(of_logins(&desired.spec, observed).into_iter().map(|(choice, _)| choice));
     if has_finished_removal_of_operator(desired, observed) {
@@ -90,7 +90,7 @@ pub fn missing_safe_defaults(desired: &Desired, observed: &Observed) -> BTreeSet
     if has_open_mesos_ports(spec) {
         missing.insert(SafeDefault::ClosedMesosPorts);
     }
-    if spec.has_unseparated_teams() && !spec.accepts(Risk::TeamsReachEachOther) {
+    if has_unseparated_teams(spec) && !spec.accepts(Risk::TeamsReachEachOther) {
         missing.insert(SafeDefault::SeparatedTeams);
     }
     let hidden = SafeDefault::HiddenVariables;
@@ -216,6 +216,10 @@ fn of_mesos_ports(spec: &Spec, observed: &Observed) -> Option<OpenChoice> {
 
 fn has_open_mesos_ports(spec: &Spec) -> bool {
     spec.asks_for_closed_mesos_ports() && !spec.safe_defaults.contains(&SafeDefault::ClosedMesosPorts)
+}
+
+fn has_unseparated_teams(spec: &Spec) -> bool {
+    !spec.teams.is_empty() && !spec.separates_teams()
 }
 
 fn of_host_keys(desired: &Desired, observed: &Observed) -> Option<OpenChoice> {

@@ -169,9 +169,10 @@ impl TaskSecrets {
         values
     }
 
-    /// Returns true if the values that `count` exceed the limits together.
-    pub fn is_too_large(&self, count: impl Fn(&TaskSecret) -> bool) -> bool {
-        let sizes = Vec::from_iter(self.iter().filter(|(_, one)| count(one)).map(|(_, one)| one.size()));
+    /// Returns true if the values exceed the limits together. `times` says how often a value counts.
+    pub fn is_too_large(&self, times: impl Fn(&TaskSecret) -> usize) -> bool {
+        let sizes =
+            Vec::from_iter(self.iter().flat_map(|(_, one)| std::iter::repeat_n(one.size(), times(one))));
         sizes.len() > Self::MAX_COUNT || sizes.iter().sum::<usize>() > Self::MAX_TOTAL_SIZE
     }
 }
@@ -226,7 +227,7 @@ mod tests {
         let is_too_large = |count, size| {
             let mut all = TaskSecrets::default();
             (0..count).for_each(|at| all.put(&format!("s{at}").parse().unwrap(), &secret(&vec![0; size]), 0));
-            all.is_too_large(|_| true)
+            all.is_too_large(|_| 1)
         };
         assert_eq!([is_too_large(200, 1), is_too_large(201, 1)], [false, true]);
         assert_eq!([16, 17].map(|count| is_too_large(count, TaskSecret::MAX_SIZE)), [false, true]);

@@ -55,10 +55,9 @@ impl Requester for Operation<'_> {
             return SecretCounts::NeverHadAny;
         }
         let answers = Box::pin(kept_secrets::read(self, observed)).await.unwrap_or_default();
-        let Some(mut secrets) = answers.newest else { return SecretCounts::Unknown };
-        let Ok(of_teams) = Box::pin(self.team_secrets(observed)).await else { return SecretCounts::Unknown };
-        secrets.of_tasks = of_teams.over(&secrets.of_tasks);
-        SecretCounts::Known(secrets.totals())
+        let Some(secrets) = answers.newest else { return SecretCounts::Unknown };
+        let all = Box::pin(self.with_team_secrets(secrets, observed)).await;
+        all.map_or(SecretCounts::Unknown, |all| SecretCounts::Known(all.totals()))
     }
 
     fn save(&self, draft: &Draft<'_>) -> Result<SavedPlan> {

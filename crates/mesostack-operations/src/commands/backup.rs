@@ -387,16 +387,16 @@ async fn read_secrets(
     if recipients.is_empty() {
         return lacking("no key could decrypt them; name a public key with --recipient");
     }
-    let Answers { newest: Some(mut secrets), error: None } =
+    let Answers { newest: Some(secrets), error: None } =
         kept_secrets::ask_masters(operation, observed, recorded).await?
     else {
         return lacking("no master with their last change has answered; `mesostack status` shows why");
     };
-    match operation.team_secrets(observed).await {
-        Ok(of_teams) => secrets.of_tasks = of_teams.over(&secrets.of_tasks),
+    let secrets = match operation.with_team_secrets(secrets, observed).await {
+        Ok(all) => all,
         Err(error) if error.is::<Interrupted>() => return Err(error),
         Err(_) => return lacking("no master has answered with those of teams; `mesostack status` shows why"),
-    }
+    };
     let certificates = operation.copies_of_certificates(observed).await?;
     if certificates.is_none() {
         parts.missing.push(MissingPart::Certificates);

@@ -142,8 +142,8 @@ pub async fn revoke(operation: &Operation<'_>) -> Result<Option<Revocation>> {
     let revoking = operation.run(&permit::SECRETS, async |operation| {
         let mut planned = protect::plan(operation, ALL_PASSWORDS).await?;
         operation.check(&mut planned, APPLY_FIRST).await?;
-        let mut secrets = logins::read_secrets(operation, &planned).await?;
-        secrets.of_tasks = operation.team_secrets(&planned.observed).await?.over(&secrets.of_tasks);
+        let secrets = logins::read_secrets(operation, &planned).await?;
+        let secrets = operation.with_team_secrets(secrets, &planned.observed).await?;
         let revocation = Revocation::of(&planned, &secrets);
 
         let effects = after_plan(&planned, &format!("{EFFECTS}\n{}", revocation.text()));

@@ -188,8 +188,13 @@ pub fn secret_of(name: &SecretName, users: &BTreeSet<String>) -> String {
 fn check_limits(spec: &Spec, all: &TaskSecrets, new: &TaskSecret) -> Result<(), UserError> {
     let team_of =
         |name: &String| spec.teams.iter().position(|team| team.users.iter().any(|user| user.name == *name));
-    let is_exceeded =
-        |team: &Option<usize>| all.is_too_large(|one| one.users.iter().any(|user| team_of(user) == *team));
+    let is_exceeded = |team: &Option<usize>| {
+        all.is_too_large(|one| {
+            let users = one.users.iter().filter(|user| team_of(user) == *team).count();
+            // The masters count a team's value once for each of its users.
+            if team.is_some() { users } else { users.min(1) }
+        })
+    };
     let Some(exceeded) = new.users.iter().map(team_of).find(is_exceeded) else { return Ok(()) };
     let owner = if exceeded.is_some() { "team" } else { "cluster" };
     let count = TaskSecrets::MAX_COUNT;

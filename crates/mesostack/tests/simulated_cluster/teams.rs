@@ -30,18 +30,18 @@ async fn a_cluster_gets_the_separation_with_its_first_team_and_one_with_earlier_
     let cluster = TestCluster::running(&with_teams([""; 0])).await;
     let file = with_teams(["shop"]);
     assert_eq!(cluster.open_after_apply(&file).await.unwrap(), []);
-    assert!(!cluster.settings_of_nodes(&file).await.has_unseparated_teams());
+    assert!(cluster.settings_of_nodes(&file).await.separates_teams());
 
     cluster.forget_defaults([SafeDefault::SeparatedTeams]).await;
     let file = with_teams(["bank", "shop"]);
     assert_eq!(cluster.open_after_apply(&file).await.unwrap(), [OpenChoice::UnseparatedTeams]);
-    assert!(cluster.settings_of_nodes(&file).await.has_unseparated_teams());
+    assert!(!cluster.settings_of_nodes(&file).await.separates_teams());
     let accepted = accepting(&file, "teams_reach_each_other");
     assert!(cluster.plan_of_apply(&accepted).await.to_string().ends_with("no changes"));
 
     cluster.protect(&TestCommand::of(&cluster), cluster.client(), &file, Change::ToFile).await;
     assert!(cluster.plan_of_apply(&file).await.to_string().ends_with("no changes"));
-    assert!(!cluster.settings_of_nodes(&file).await.has_unseparated_teams());
+    assert!(cluster.settings_of_nodes(&file).await.separates_teams());
 }
 
 #[tokio::test(start_paused = true)]

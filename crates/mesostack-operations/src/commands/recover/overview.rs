@@ -67,6 +67,10 @@ pub(super) fn secrets_text(observed: &Observed, kept: Option<&Secrets>, has_lost
     } else if recorded.task_secrets > 0 {
         text += "  comes back: the secrets of applications, if an agent is left that has them\n";
     }
+    if observed.record().has_had_teams && recorded.logins.all > 0 {
+        text += "  comes back: the secrets that teams have set, if a node is left that has them. If none is, \
+                 `mesostack restore --secrets-only` takes them from a backup\n";
+    }
     if recorded.logins.all > 0 && kept.is_none_or(|kept| kept.logins.iter().next().is_none()) {
         text += "  lost: any named logins, since no master with their last change is left. `mesostack credentials add` makes new logins\n";
     }
