@@ -107,9 +107,11 @@ changes_clients() {
     check "which opens everything" within 30 reaches bank/client tcp "${traffic_targets[*]}"
     sed -i '/^teams_reach_each_other/d' mesostack.toml
     check "without that line, the choice is open" ends_with 1 "teams_reach_each_other = true" mesostack apply --yes
+    check "and audit finds the open ports" ends_with 3 "agent-2: a team's task can connect to the ports of other users" mesostack audit
     need "apply --secure" mesostack apply --secure --yes
     check "which separates running tasks" within 30 reaches bank/client tcp "bank/db bank/api cache"
     check "and their routes" reaches bank/client route-name "bank/db bank/api cache"
+    check "audit passes" mesostack audit
 }
 
 part_team_traffic() {
@@ -137,49 +139,4 @@ part_team_traffic() {
     need "an agent reboots" reboot_node agent-1
     check "and separates its new tasks" within 300 reaches shop/client tcp "shop/web bank/api cache"
     [ -n "${KEEP:-}" ] || check "destroy" mesostack destroy --yes
-}
-
-# Prints the names of the targets that answer a container's wget. The arguments are NAME=HOST:PORT.
-wget_script() { echo 'for one; do ! timeout 60 wget -qO /dev/null "http://${one#*=}/" 2>/dev/null || echo "${one%=*}"; done | xargs'; }
-
-# container_reaches TEAM ID NAMES
-container_reaches() {
-    local id targets=()
-    for id in shop/bridged shop/host bank/bridged; do targets+=("$id=$(address_of agent-1):$(addresses "$id" | cut -d : -f 2)"); done
-    targets+=("shop/pod=$(address_of agent-1):$(marathon /v2/pods/shop/pod::status | jq '.instances[0].containers[0].endpoints[0].allocatedHostPort')")
-    targets+=("route-of-shop=$(address_of master-1):10100" "route-of-bank=$(address_of master-1):10101")
-    prints "$3" as_team "$1" exec "/$1/$2" -- sh -c "$(wget_script)" - "${targets[@]}" </dev/null
-}
-
-# deploy_container TEAM NAME FIELDS
-deploy_container() {
-    define_container target "{id: \"/$1/$2\", cpus: 0.2, cmd: \"cd /tmp && echo hello >index.html && exec httpd -f -p \${LISTEN:-\$PORT0}\"} * $3"
-    as_team "$1" deploy --deadline 15m target.json
-}
-
-part_team_traffic_docker() {
-    local public=198.18.$number.10
-    local in_bridge='env: {LISTEN: "80"}, networks: [{mode: "container/bridge"}], container: {portMappings: [{containerPort: 80, hostPort: 0}]}'
-    local -x MESOSTACK_DEADLINE_FACTOR=5
-    patience=600
-    start_zone --qemu
-    write_file 1 0 "${with_kernel[@]}" '[ingress]' "allow = [\"198.18.$number.1\"]" '[teams.shop]' 'ports = [10100]' '[teams.bank]' 'ports = [10101]'
-    build_with_limits || return 0
-    need "apply" mesostack apply --yes
-    log_in
-    add_team_logins
-    need "shop's container in the bridge" deploy_container shop bridged "{$in_bridge, labels: {HAPROXY_GROUP: \"internal\", HAPROXY_0_PORT: \"10100\"}}"
-    need "bank's container in the bridge" deploy_container bank bridged "{$in_bridge, labels: {HAPROXY_GROUP: \"internal\", HAPROXY_0_PORT: \"10101\"}}"
-    need "shop's container in the agent's network" deploy_container shop host '{}'
-    need "shop's pod in the bridge" as_team shop deploy --deadline 15m - <<<'{"id": "/shop/pod", "networks": [{"mode": "container/bridge"}],
-        "containers": [{"name": "a", "resources": {"cpus": 0.5, "mem": 64}, "endpoints": [{"name": "http", "containerPort": 8000, "hostPort": 0}],
-            "exec": {"command": {"shell": "exec python3 -m http.server 8000"}}}]}'
-    check "a container in the bridge reaches only its team" container_reaches shop bridged "shop/bridged shop/host shop/pod route-of-shop"
-    check "so does one in the agent's network" container_reaches shop host "shop/bridged shop/host shop/pod route-of-shop"
-    # Mesos' mapping of a port does not serve the pod itself, also without teams.
-    check "and a pod in the bridge" container_reaches shop pod "shop/bridged shop/host route-of-shop"
-    check "and the other team" container_reaches bank bridged "bank/bridged route-of-bank"
-    check "Docker's proxy is no way around" prints "" as_team shop exec /shop/host -- sh -c "$(wget_script)" - \
-        "bank=127.0.0.1:$(addresses bank/bridged | cut -d : -f 2)" {first=172.17.0.2:80,second=172.17.0.3:80}
-    [ -n "${KEEP:-}" ] || check "destroy" mesostack destroy --yes --destroy-volumes
 }

@@ -4,13 +4,16 @@
 # define_container NAME FIELDS: writes NAME.json for a container of the test's image.
 define_container() { define "$1" "{cpus: 0.3, container: {type: \"DOCKER\", docker: {image: \"$open_registry/web:oci\"}}} * ($2)"; }
 
-# Adds Debian's Redis to the test's image, as the image redis:oci.
-push_redis() {
+# push_package NAME PACKAGE: adds a package of Debian and the teams' users to the test's image, as the image NAME:oci.
+push_package() {
     apt-config dump Acquire::http >apt-settings &&
-        mmdebstrap --quiet --variant=extract --include=redis-server --aptopt=apt-settings bookworm redis 'deb http://deb.debian.org/debian bookworm main' &&
-        tar -C redis --exclude=./usr/share --exclude=./var --exclude=./dev --exclude=./etc -cf redis.tar . && rm -r redis &&
-        umoci raw add-layer --image image:web --tag redis redis.tar && umoci config --image image:redis --config.env PATH=/bin:/usr/bin &&
-        push oci:image:redis redis:oci
+        mmdebstrap --quiet --variant=extract --include="$2" --aptopt=apt-settings bookworm layer 'deb http://deb.debian.org/debian bookworm main' || return
+    # An emulated agent needs minutes to unpack these files, and seconds to compile a module of Python.
+    rm -rf layer/{var,dev,etc} layer/usr/share/{doc,i18n,locale,man,perl} layer/usr/lib/*/{libLLVM*,libz3*,libperl*,perl,gconv} layer/usr/lib/postgresql/*/lib/bitcode
+    [ ! -e layer/usr/bin/python3 ] || unshare --map-root-user --root layer /usr/bin/python3 -m compileall -q /usr/lib || return
+    mkdir layer/etc && on_agent getent passwd root nobody shop bank >layer/etc/passwd && tar -C layer -cf package.tar . && rm -r layer &&
+        umoci raw add-layer --image image:web --tag "$1" package.tar && umoci config --image "image:$1" --config.env PATH=/bin:/usr/bin &&
+        push "oci:image:$1" "$1:oci"
 }
 
 # Prints the number of nightly runs that a team's database has counted.
@@ -92,7 +95,7 @@ part_teams_docker() {
     log_in
     add_team_logins
     serve_own_code
-    need "an image with Redis" push_redis
+    need "an image with Redis" push_package redis redis-server
     deploys_containers shop
     deploys_containers bank
     confines_containers
