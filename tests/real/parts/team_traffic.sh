@@ -114,6 +114,23 @@ changes_clients() {
     check "audit passes" mesostack audit
 }
 
+pod_status() { marathon /v2/pods/shop/pod::status | jq -ec "$1"; }
+
+# Succeeds if shop's pod passes the health checks of the next minute. The third failure ends a pod.
+pod_stays_healthy() {
+    local instance
+    instance=$(pod_status '.instances[0].id') && sleep 70 && prints "[$instance,\"STABLE\"]" pod_status '[.instances[0].id, .status]'
+}
+
+checks_pod_without_filter() {
+    accept_risk tasks_can_command_mesos
+    need "apply without the filter for Mesos' ports" mesostack apply --yes
+    check "a pod whose executor has Marathon's user becomes healthy" as_team shop restart --deadline 3m /shop/pod
+    sed -i '/^tasks_can_command_mesos/d' mesostack.toml
+    need "apply --secure" mesostack apply --secure --yes
+    check "and stays healthy with the filter" pod_stays_healthy
+}
+
 part_team_traffic() {
     local public=198.18.$number.10
     write_file 3 2 '[mesos.agent]' 'resources = { cpus = 4, mem = "2GB" }' '[tasks]' 'limits = false' 'docker = false' \
@@ -136,6 +153,7 @@ part_team_traffic() {
     check "also at its internal route" through_tunnel '' master-1:10101 prints hello page_in_tunnel
     check "the agent's log explains a refusal" within 20 logs_refusal
     changes_clients
+    checks_pod_without_filter
     need "an agent reboots" reboot_node agent-1
     check "and separates its new tasks" within 300 reaches shop/client tcp "shop/web bank/api cache"
     [ -n "${KEEP:-}" ] || check "destroy" mesostack destroy --yes

@@ -54,7 +54,7 @@ separates_containers() {
     check_container shop/pod "$of_shop"
     check_container bank/site "bank/site bank/remote cache"
     check_container bank/remote "bank/site bank/remote cache"
-    check "Docker's proxy and a container's own address are no way around" prints "" run_client shop/host \
+    check "Docker's proxy and a container's own address are no way around" prints own run_client shop/host "own=tcp:$(addresses shop/host)" \
         "proxy=tcp:127.0.0.1:$(addresses bank/site | cut -d : -f 2)" {first=tcp:172.17.0.2,second=tcp:172.17.0.3}:8000
 }
 

@@ -207,6 +207,20 @@ class Connections(unittest.TestCase):
     def test_the_operators_login_reaches_each_task_only_on_its_own_agent(self) -> None:
         self.assertEqual([agent.reached(LOGIN, SECOND) for agent in (self.second, self.first)], [PORTS, REACHED[NOBODY]])
 
+    def test_an_executor_without_a_user_of_its_own_checks_only_its_own_pod(self) -> None:
+        self.second.load(replace(SEPARATION, address=SECOND), [replace(TASKS[0], executor_user_id=NOBODY), *TASKS[1:]])
+        self.assertEqual(self.second.reached(NOBODY, "127.0.0.1", ports=[31001, 31002]), [31001])
+        self.assertEqual(self.first.reached(NOBODY, SECOND, ports=[31001]), [])
+        self.assertEqual(self.second.reached(BANK, "127.0.0.1", ports=[31001]), [])
+
+    def test_a_server_answers_the_datagram_of_a_container_from_the_address_of_the_bridge(self) -> None:
+        ask = "import socket; s = socket.socket(type=2); s.settimeout(10); s.bind(('', 7777))"
+        ask += f"; s.sendto(b'x', ('{SECOND}', 31001)); print(s.recvfrom(1)[1][0])"
+        container = self.second.container(9, LABELS["shop"])
+        self.assertEqual(container.output(SHOP, PYTHON, "-c", ask), "172.17.0.1\n")
+        container.serve(SHOP, [7777])
+        self.assertEqual(self.second.reached(BANK, "172.17.0.9", "SOCK_DGRAM", [7777]), [])
+
     def test_a_team_that_asks_for_the_port_of_anothers_listener_does_not_reach_it(self) -> None:
         self.second.load(replace(SEPARATION, address=SECOND), [Task("/shop/squatter", "shop", [7002])])
         self.assertEqual(self.first.reached(SHOP, SECOND, ports=[7002]), [])
@@ -262,6 +276,7 @@ class Decisions(unittest.TestCase):
             "the team shop at the port 31002 of /bank/db: [clients]", traffic.explanation(SEPARATION, TASKS, 131, 31002)
         )
         self.assertIn("outside of teams at the port 7001, which no application", traffic.explanation(SEPARATION, TASKS, 64, 7001))
+        self.assertIn("mesostack audit", traffic.explanation(SEPARATION, TASKS, 131, 22))
 
     def test_the_rules_grow_no_faster_than_the_tasks_and_the_teams(self) -> None:
         def size(count: int) -> int:

@@ -26,6 +26,7 @@ _RELOAD_SECONDS = 60
 # The time for which a launch waits for an agent that restarts.
 _LAUNCH_SECONDS = 30
 _TIMEOUT = 60
+_SSH_PORT = 22
 _ERRORS = (*http_client.ERRORS, subprocess.SubprocessError)
 
 
@@ -48,18 +49,20 @@ def hardware_address_of(settings: Settings, task: Any) -> str:
     return hardware_address.new(label) if label and is_in_bridge else ""
 
 
-def task_of(listed: Any, of_executors: dict[str, list[Any]]) -> Task:
+def task_of(listed: Any, of_executors: dict[str, list[Any]], executor_user_id: int | None = None) -> Task:
     """Reads a task of the agent's `GET_TASKS`. The ports of a pod are among the resources of its executor."""
     name, is_of_marathon, _ = listed["task_id"]["value"].rpartition(".instance-")
     resources = listed.get("resources", []) + of_executors.get(listed.get("executor_id", {}).get("value"), [])
     ranges = (one for resource in resources if resource["name"] == "ports" for one in resource["ranges"]["range"])
     ports = [port for one in ranges for port in range(int(one["begin"]), int(one["end"]) + 1)]
-    return Task("/" + name.replace("_", "/") if is_of_marathon else "", listed.get("user"), ports)
+    return Task("/" + name.replace("_", "/") if is_of_marathon else "", listed.get("user"), ports, executor_user_id)
 
 
 def explanation(separation: Separation, tasks: list[Task], label: int, port: int) -> str:
     names = {number: f"the team {name}" for name, number in separation.traffic.labels.items()}
     sender = names.get(label, f"a client {OTHERS}" if label == traffic_rules.OF_OTHERS else "an unknown team")
+    if port == _SSH_PORT:
+        return f"refused {sender} at the port of sshd, as each `mesostack audit` expects"
     if application := next((task.application for task in tasks if port in task.ports), ""):
         return f"refused {sender} at the port {port} of {application}: [clients] in mesostack.toml says who may connect"
     return f"refused {sender} at the port {port}, which no application has: use an agent's address and a definition's port"
@@ -97,7 +100,7 @@ def _load(settings: Settings) -> dict[str, Any]:
 
 def _with_ports(settings: Settings, tasks: dict[str, Any]) -> list[Task]:
     of_executors = agent.resources_of_executors(settings) if any("executor_id" in one for one in tasks.values()) else {}
-    return [task_of(one, of_executors) for one in tasks.values()]
+    return [task_of(one, of_executors, agent.executor_user_id(settings, one)) for one in tasks.values()]
 
 
 def _refused(table: str) -> set[tuple[int, int]]:

@@ -31,14 +31,16 @@ class Task:
     application: str
     user: str | None
     ports: list[int]
+    # The user with which the executor of a pod runs the health checks.
+    executor_user_id: int | None = None
 
 
 def text(settings: Settings, tasks: list[Task], trusted_here: list[int]) -> str:
-    """Returns the input of `nft` that replaces the rules. The two named sets keep their elements.
+    """Returns the input of `nft` that replaces the rules. The named sets keep their elements.
 
     The users with the ids `trusted_here` reach each task of this agent, as root does.
     """
-    chains = _labelling(settings, trusted_here) | _judging(settings, tasks)
+    chains = _labelling(settings, tasks, trusted_here) | _judging(settings, tasks)
     if not settings.separation.traffic.is_separated:
         chains |= {"refuse": "accept", "answers": _hook("output", "filter")}
     body = "".join(f"chain {name} {{\n{rules}\n}}\n" for name, rules in chains.items())
@@ -48,11 +50,12 @@ flush table {table}
 table {table} {{
 set refused {{ type mark . inet_service; flags dynamic, timeout; timeout 1m; size 256; }}
 set datagram_senders {{ type ipv4_addr . inet_service . mark; flags dynamic, timeout; timeout 1s; size 65535; }}
+set awaited_datagrams {{ type ipv4_addr . inet_service . inet_service; flags dynamic, timeout; timeout 1m; size 65535; }}
 {body}}}
 """
 
 
-def _labelling(settings: Settings, trusted_here: list[int]) -> dict[str, str]:
+def _labelling(settings: Settings, tasks: list[Task], trusted_here: list[int]) -> dict[str, str]:
     """Returns the chains that find the label of a packet's sender, and that write it into packets for other nodes."""
     separation = settings.separation
     traffic, network = separation.traffic, separation.network
@@ -60,6 +63,8 @@ def _labelling(settings: Settings, trusted_here: list[int]) -> dict[str, str]:
     by_user = {user.id: traffic.labels[team.name] for team in settings.teams for user in team.users}
     by_user = dict.fromkeys([0, *trusted_here], root) | by_user
     by_address = {f"0x{hardware_address.start_of(label).hex()}": label for label in labels}
+    # An executor that has started without the filter for Mesos' ports has the user of Marathon's other tasks.
+    of_checks = {f"{one.executor_user_id} . {port}" for one in tasks if one.executor_user_id for port in one.ports}
     # These packets can reach a task without passing a router.
     is_for_cluster = f"{{ {network}, 224.0.0.0/4, 255.255.255.255 }}"
     bridges = _set(f'"{name}"' for name in separation.bridges)
@@ -76,14 +81,18 @@ udp sport {_set(separation.tunnel_ports)} accept
 ct status dnat tcp dport {_set(separation.mesos_ports)} accept
 ct mark set {OF_OTHERS}
 ct mark set meta skuid map {_map(by_user)}
+{_if_any(f"oif lo meta skuid . tcp dport {{}} ct mark set {root}", of_checks)}
 oif lo goto to_port
 meta skuid {_set(trusted_here)} ct mark set {OF_OTHERS}
 ct mark {root} goto write_label
+oifname {bridges} ip daddr . udp dport . udp sport @awaited_datagrams accept
 oifname {bridges} jump refuse
 ct mark > {root} meta nfproto ipv6 jump refuse
 ip daddr {is_for_cluster} ip saddr != {separation.address} jump refuse
 goto write_label""",
+        # A server that listens at all addresses answers a datagram from the bridge's address, which begins another connection.
         "from_containers": f"""ct mark set @ll,48,24 map {_map(by_address)}
+udp dport != {_set(separation.open_ports)} fib daddr type local update @awaited_datagrams {{ ip saddr . udp sport . udp dport }}
 fib daddr type != unicast goto to_port""",
         # The firewall of a shared network has dropped the packets of neighbours before.
         "from_devices": f"""{_hook("prerouting", "mangle + 1")}
