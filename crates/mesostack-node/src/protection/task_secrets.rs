@@ -169,11 +169,12 @@ impl TaskSecrets {
         values
     }
 
-    /// Returns true if the values exceed the limits together. `times` says how often a value counts.
-    pub fn is_too_large(&self, times: impl Fn(&TaskSecret) -> usize) -> bool {
-        let sizes =
-            Vec::from_iter(self.iter().flat_map(|(_, one)| std::iter::repeat_n(one.size(), times(one))));
-        sizes.len() > Self::MAX_COUNT || sizes.iter().sum::<usize>() > Self::MAX_TOTAL_SIZE
+    /// Returns true if the values exceed a limit together, and by more than `before`. `times` says how often a value counts.
+    pub fn has_grown_too_large(&self, before: &Self, times: impl Fn(&TaskSecret) -> usize) -> bool {
+        let count = |all: &Self| all.iter().map(|(_, one)| times(one)).sum::<usize>();
+        let size = |all: &Self| all.iter().map(|(_, one)| times(one) * one.size()).sum::<usize>();
+        count(self) > Self::MAX_COUNT.max(count(before))
+            || size(self) > Self::MAX_TOTAL_SIZE.max(size(before))
     }
 }
 
@@ -227,7 +228,7 @@ mod tests {
         let is_too_large = |count, size| {
             let mut all = TaskSecrets::default();
             (0..count).for_each(|at| all.put(&format!("s{at}").parse().unwrap(), &secret(&vec![0; size]), 0));
-            all.is_too_large(|_| 1)
+            all.has_grown_too_large(&TaskSecrets::default(), |_| 1)
         };
         assert_eq!([is_too_large(200, 1), is_too_large(201, 1)], [false, true]);
         assert_eq!([16, 17].map(|count| is_too_large(count, TaskSecret::MAX_SIZE)), [false, true]);

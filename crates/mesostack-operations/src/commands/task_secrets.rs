@@ -84,9 +84,9 @@ pub async fn change_secret(
             let lacking = users.iter().filter(|user| present.of_user(name, user).is_none());
             check_users(operation.desired.spec(), &lacking.cloned().collect())?;
         }
-        let wanted = requested.applied_to(name, present, 0);
+        let wanted = requested.applied_to(name, present.clone(), 0);
         if let SecretChange::Set(secret) = requested {
-            check_limits(operation.desired.spec(), &wanted, secret)?;
+            check_limits(operation.desired.spec(), &present, &wanted, secret)?;
         }
         let replaced = of_teams.changes_to(&wanted);
         let secrets = change(&planned, before)?.of_tasks;
@@ -185,11 +185,16 @@ pub fn secret_of(name: &SecretName, users: &BTreeSet<String>) -> String {
 }
 
 /// Checks the limits that a new secret counts towards: those of each user's team, or those of all users outside of teams.
-fn check_limits(spec: &Spec, all: &TaskSecrets, new: &TaskSecret) -> Result<(), UserError> {
+fn check_limits(
+    spec: &Spec,
+    before: &TaskSecrets,
+    all: &TaskSecrets,
+    new: &TaskSecret,
+) -> Result<(), UserError> {
     let team_of =
         |name: &String| spec.teams.iter().position(|team| team.users.iter().any(|user| user.name == *name));
     let is_exceeded = |team: &Option<usize>| {
-        all.is_too_large(|one| {
+        all.has_grown_too_large(before, |one| {
             let users = one.users.iter().filter(|user| team_of(user) == *team).count();
             // The masters count a team's value once for each of its users.
             if team.is_some() { users } else { users.min(1) }
@@ -229,5 +234,29 @@ async fn check_agents(operation: &Operation<'_>) -> Result<()> {
             Err(UserError::new(problem.to_string(), "`mesostack plan` says what prevents the set-up").into())
         }
         None => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+
+    #[test]
+    fn a_teams_secret_counts_for_each_user_and_can_be_replaced_above_the_limit() {
+        let text = "cloud.zone = 'z'\naccess.allow = ['198.18.0.1']\n[tasks]\nusers = ['a', 'b']\n[teams.shop]\nusers = ['web', 'db']";
+        let (spec, _) = Spec::parse(text, "mesostack.toml", Path::new("/")).unwrap();
+        let is_accepted = |users: [&str; 2], present: usize, name: &str| {
+            let secret = TaskSecret::new(users.map(str::to_owned).into(), b"value");
+            let mut before = TaskSecrets::default();
+            (0..present).for_each(|at| before.put(&format!("s{at}").parse().unwrap(), &secret, 0));
+            let after =
+                SecretChange::Set(secret.clone()).applied_to(&name.parse().unwrap(), before.clone(), 0);
+            check_limits(&spec, &before, &after, &secret).is_ok()
+        };
+        assert_eq!([99, 100].map(|present| is_accepted(["web", "db"], present, "new")), [true, false]);
+        assert_eq!([199, 200].map(|present| is_accepted(["a", "b"], present, "new")), [true, false]);
+        assert!(is_accepted(["web", "db"], 150, "s0"));
     }
 }
