@@ -43,7 +43,7 @@ pub enum Packages {
 pub const CLUSTERD_KEY_FINGERPRINT: &str = "BA227EBC312D2E43498A533963F8CEE149ACA59E";
 
 /// The release of ClusterD that mesostack was tested with. The next one can conflict with the distribution's packages.
-/// It also has a call that changes the memory of any container without authorization, and it refuses the checks of pods.
+/// That next release also has a call that changes the memory of any container without authorization, and it refuses the checks of pods.
 const CLUSTERD_VERSION: &str = "1.11.0-0.9.";
 
 /// ClusterD's package archive, or a mirror of it.
