@@ -16,14 +16,18 @@ use crate::{
 
 const FAILURE: &str = "could not read the secrets that teams have set";
 
+/// Returns false if no team can have set a secret. Only a named login can do that.
+pub(crate) fn may_exist(observed: &Observed) -> bool {
+    observed.record().has_had_teams && observed.protection().logins.all > 0
+}
+
 impl Inventory<'_> {
     /// Takes the first answer of a master, since each answers for a majority of the masters.
     ///
     /// # Errors
     /// No master answers.
     pub async fn team_secrets(self, nodes: &dyn Services, deadline: Instant) -> Result<TeamSecrets> {
-        // Only a named login can set such a secret.
-        if !self.observed.record().has_had_teams || self.observed.protection().logins.all == 0 {
+        if !may_exist(self.observed) {
             return Ok(TeamSecrets::default());
         }
         let masters = self.masters_in_service();

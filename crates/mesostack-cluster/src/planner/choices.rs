@@ -49,7 +49,7 @@ pub fn open_choices(desired: &Desired, observed: &Observed, local: LocalConditio
         choices.push(OpenChoice::RemovedOperator);
     }
     if starts_new_applications_as_root(desired) {
-        choices.push(OpenChoice::TasksRunAsRoot { has_adopted_nodes: has_adopted_nodes(observed) });
+        choices.push(OpenChoice::TasksRunAsRoot { has_adopted_nodes: observed.has_adopted_nodes() });
     }
     choices.extend(choices_of_file(&desired.spec));
     choices.extend(of_root_disks(&desired.spec));
@@ -78,7 +78,7 @@ pub fn missing_safe_defaults(desired: &Desired, observed: &Observed) -> BTreeSet
     let spec = &desired.spec;
     let mut missing = BTreeSet::new();
     // mesostack does not configure adopted masters.
-    if has_adopted_nodes(observed) {
+    if observed.has_adopted_nodes() {
         return missing;
     }
     if starts_new_applications_as_root(desired) {
@@ -169,10 +169,6 @@ fn has_record(observed: &Observed) -> bool {
     observed.record().own_keys().next().is_some()
 }
 
-fn has_adopted_nodes(observed: &Observed) -> bool {
-    observed.machines.iter().any(|machine| observed.is_adopted(machine))
-}
-
 fn starts_new_applications_as_root(desired: &Desired) -> bool {
     let spec = &desired.spec;
     spec.has_unasked_root() && !spec.safe_defaults.contains(&SafeDefault::UnprivilegedNewApplications)
@@ -201,7 +197,7 @@ fn of_services(desired: &Desired, observed: &Observed) -> Option<OpenChoice> {
         return Some(OpenChoice::OtherProtection {
             missing,
             surplus,
-            has_adopted_nodes: has_adopted_nodes(observed),
+            has_adopted_nodes: observed.has_adopted_nodes(),
         });
     }
     let has_logins = observed.record().requires_zookeeper_logins || desired.adds_zookeeper_logins(observed);

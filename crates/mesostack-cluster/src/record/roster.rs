@@ -164,6 +164,11 @@ impl Observed {
         mark.is_some_and(|mark| mark.is_adopted() && mark.is_of(&machine.reference.id))
     }
 
+    /// Returns true if any machine [is adopted](Self::is_adopted).
+    pub fn has_adopted_nodes(&self) -> bool {
+        self.machines.iter().any(|machine| self.is_adopted(machine))
+    }
+
     /// Returns the node that a machine is already, if the network was adopted.
     pub fn known_node(&self, cluster: &str, machine: &VirtualMachine) -> Option<NodeName> {
         let node = self.node(cluster, &machine.reference.name)?;

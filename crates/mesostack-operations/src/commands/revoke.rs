@@ -45,7 +45,7 @@ pub struct Revocation {
 impl Revocation {
     fn of(Planned { desired, observed, .. }: &Planned, secrets: &Secrets) -> Self {
         let mut not_renewed = not_renewed(desired.spec(), secrets);
-        if observed.machines.iter().any(|machine| observed.is_adopted(machine)) {
+        if observed.has_adopted_nodes() {
             not_renewed.push(
                 "the SSH host keys of adopted machines: run `mesostack replace` for each such node"
                     .to_owned(),

@@ -6,6 +6,8 @@ use mesostack_cluster::Observed;
 use mesostack_node::protection::Secrets;
 use serde::Serialize;
 
+use crate::team_secrets;
+
 /// Effects of a recovery, shown before the confirmation.
 #[derive(Debug, Serialize)]
 pub(super) struct RecoverOverview {
@@ -67,7 +69,7 @@ pub(super) fn secrets_text(observed: &Observed, kept: Option<&Secrets>, has_lost
     } else if recorded.task_secrets > 0 {
         text += "  comes back: the secrets of applications, if an agent is left that has them\n";
     }
-    if observed.record().has_had_teams && recorded.logins.all > 0 {
+    if team_secrets::may_exist(observed) {
         text += "  comes back: the secrets that teams have set, if a node is left that has them. If none is, \
                  `mesostack restore --secrets-only` takes them from a backup\n";
     }

@@ -174,9 +174,7 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
             cure: problem.cure.to_owned(),
         }));
     }
-    let adopted = observed.machines.iter().filter(|machine| observed.is_adopted(machine));
-    let adopted = Vec::from_iter(adopted.map(|machine| machine.name.clone()));
-    let mut warnings = node::warnings_of_origin(protection, &adopted);
+    let mut warnings = node::warnings_of_origin(protection, observed.has_adopted_nodes());
     warnings.extend(shared::warnings_of_neighbours(spec, &observed));
     if observed.network.as_ref().is_some_and(|network| network.tier.is_some()) {
         warnings.push(ROUTER_STATISTICS.to_owned());
