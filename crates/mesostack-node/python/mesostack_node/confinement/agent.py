@@ -21,7 +21,7 @@ def resources_of_executors(settings: Settings) -> dict[str, list[Any]]:
 
 
 def executor_user_id(settings: Settings, task: Any) -> int | None:
-    """Returns the user of the executor that a task names, as those of a pod do. Only root can write the agent's record."""
+    """Returns the user of the executor of a pod's task. The process id is from a file that only root can write."""
     if "executor_id" not in task:
         return None
     executor = Path("frameworks", task["framework_id"]["value"], "executors", task["executor_id"]["value"])

@@ -62,7 +62,7 @@ def explanation(separation: Separation, tasks: list[Task], label: int, port: int
     names = {number: f"the team {name}" for name, number in separation.traffic.labels.items()}
     sender = names.get(label, f"a client {OTHERS}" if label == traffic_rules.OF_OTHERS else "an unknown team")
     if port == _SSH_PORT:
-        return f"refused {sender} at the port of sshd, as each `mesostack audit` expects"
+        return f"refused {sender} at the port of sshd, which each `mesostack audit` tries as a team"
     if application := next((task.application for task in tasks if port in task.ports), ""):
         return f"refused {sender} at the port {port} of {application}: [clients] in mesostack.toml says who may connect"
     return f"refused {sender} at the port {port}, which no application has: use an agent's address and a definition's port"

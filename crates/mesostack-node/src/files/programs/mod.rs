@@ -25,7 +25,8 @@ macro_rules! modules {
 #[rustfmt::skip]
 const SOURCES: &[(&str, &str)] = modules![
     "__init__", "certificates", "daemons", "enter_task", "files", "http_client", "http_server", "ingress_state", "locks",
-    "mesos_api", "pod_executor", "sockets", "systemd", "teams", "tickets", "typed_json", "unix_requests", "user_files", "znodes", "zookeeper",
+    "mesos_api", "pod_executor", "sockets", "systemd", "teams", "tickets", "typed_json", "unix_requests", "user_files",
+    "znodes", "zookeeper",
     "acme/__init__", "acme/__main__", "acme/keeper", "acme/lego", "acme/records", "acme/settings",
     "confinement/__init__", "confinement/__main__", "confinement/agent", "confinement/hardware_address",
     "confinement/networks", "confinement/traffic", "confinement/traffic_rules",

@@ -50,7 +50,7 @@ struct Audit {
     nodes: usize,
     problems: Vec<Weakness>,
     /// What the cluster's origin rules out, the neighbours in a shared network, the statistics of a VPC's router, open znodes of users,
-    /// and routes that serve more than their labels suggest. The file cannot decide these, so they do not change the exit code.
+    /// and routes that serve more than their labels suggest. They do not change the exit code.
     warnings: Vec<String>,
     /// Outdated software and executors on nodes. The remarks do not change the exit code.
     remarks: Vec<Remark>,
