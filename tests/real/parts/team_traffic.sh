@@ -116,19 +116,18 @@ changes_clients() {
 
 pod_status() { marathon /v2/pods/shop/pod::status | jq -ec "$1"; }
 
-# Succeeds if shop's pod passes the health checks of the next minute. The third failure ends a pod.
-pod_stays_healthy() {
-    local instance
-    instance=$(pod_status '.instances[0].id') && sleep 70 && prints "[$instance,\"STABLE\"]" pod_status '[.instances[0].id, .status]'
-}
+# pod_stays_healthy INSTANCE: the instance passes the health checks of the next minute. The third failure ends a pod.
+pod_stays_healthy() { sleep 70 && prints "[$1,\"STABLE\"]" pod_status '[.instances[0].id, .status]'; }
 
 checks_pod_without_filter() {
+    local instance
     accept_risk tasks_can_command_mesos
     need "apply without the filter for Mesos' ports" mesostack apply --yes
     check "a pod whose executor has Marathon's user becomes healthy" as_team shop restart --deadline 3m /shop/pod
+    instance=$(pod_status '.instances[0].id')
     sed -i '/^tasks_can_command_mesos/d' mesostack.toml
     need "apply --secure" mesostack apply --secure --yes
-    check "and stays healthy with the filter" pod_stays_healthy
+    check "and stays healthy with the filter" pod_stays_healthy "$instance"
 }
 
 part_team_traffic() {

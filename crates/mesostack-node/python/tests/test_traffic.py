@@ -212,14 +212,20 @@ class Connections(unittest.TestCase):
         self.assertEqual(self.second.reached(NOBODY, "127.0.0.1", ports=[31001, 31002]), [31001])
         self.assertEqual(self.first.reached(NOBODY, SECOND, ports=[31001]), [])
         self.assertEqual(self.second.reached(BANK, "127.0.0.1", ports=[31001]), [])
+        self.second.load(replace(SEPARATION, address=SECOND), [Task("/pod", "nobody", [7002], NOBODY)])
+        self.assertEqual(self.second.reached(NOBODY, "127.0.0.1", ports=[7002]), [])
 
-    def test_a_server_answers_the_datagram_of_a_container_from_the_address_of_the_bridge(self) -> None:
-        ask = "import socket; s = socket.socket(type=2); s.settimeout(10); s.bind(('', 7777))"
-        ask += f"; s.sendto(b'x', ('{SECOND}', 31001)); print(s.recvfrom(1)[1][0])"
+    def test_a_server_for_all_addresses_answers_a_container_of_its_agent_from_the_asked_address(self) -> None:
         container = self.second.container(9, LABELS["shop"])
-        self.assertEqual(container.output(SHOP, PYTHON, "-c", ask), "172.17.0.1\n")
-        container.serve(SHOP, [7777])
-        self.assertEqual(self.second.reached(BANK, "172.17.0.9", "SOCK_DGRAM", [7777]), [])
+        for host in (SECOND, "172.17.0.1"):
+            self.assertEqual(container.reached(SHOP, host, "SOCK_DGRAM", [31001, 31002, 31006]), [31001, 31006], host)
+
+    def test_a_refused_datagram_of_a_container_admits_no_answer(self) -> None:
+        self.second.load(replace(SEPARATION, address=SECOND), [Task("/bank/db", "bank", [7100])])
+        send = "import socket; s = socket.socket(type=2); s.bind(('', {})); s.sendto(b'x', {})"
+        self.second.container(10, LABELS["shop"]).output(SHOP, PYTHON, "-c", send.format(7777, (SECOND, 7100)))
+        with self.assertRaisesRegex(AssertionError, "PermissionError"):
+            self.second.output(BANK, PYTHON, "-c", send.format(7100, ("172.17.0.10", 7777)))
 
     def test_a_team_that_asks_for_the_port_of_anothers_listener_does_not_reach_it(self) -> None:
         self.second.load(replace(SEPARATION, address=SECOND), [Task("/shop/squatter", "shop", [7002])])

@@ -7,26 +7,19 @@ import socket
 import sys
 import time
 
-# The Python of nodes has no name for this option.
-IP_RECVERR = 11
-
 
 def answers(protocol: str, host: str, port: str, host_name: str = "") -> bool:
     with socket.socket(type=socket.SOCK_DGRAM if protocol == "udp" else socket.SOCK_STREAM) as client:
         client.settimeout(10)
         # The agent has to replace root's label.
         client.setsockopt(socket.IPPROTO_IP, socket.IP_TTL, 130)
+        if protocol == "udp":
+            # Linux sends each host one refusal a second.
+            time.sleep(1)
         try:
-            if protocol == "udp":
-                # Linux sends each host one refusal a second.
-                time.sleep(1)
-                # The answer to a container can come from another address of its agent, so this socket has no fixed peer.
-                client.setsockopt(socket.IPPROTO_IP, IP_RECVERR, 1)
-                client.sendto(b"?", (host, int(port)))
-                return client.recv(999) == b"hello"
             client.connect((host, int(port)))
             client.send(f"GET / HTTP/1.0\r\nHost: {host_name}\r\n\r\n".encode())
-            return b"hello" in client.makefile("rb").read()
+            return b"hello" in (client.recv(999) if protocol == "udp" else client.makefile("rb").read())
         except (ConnectionError, PermissionError):
             return False
 

@@ -64,9 +64,11 @@ def _labelling(settings: Settings, tasks: list[Task], trusted_here: list[int]) -
     by_user = dict.fromkeys([0, *trusted_here], root) | by_user
     by_address = {f"0x{hardware_address.start_of(label).hex()}": label for label in labels}
     # An executor that has started without the filter for Mesos' ports has the user of Marathon's other tasks.
-    of_checks = {f"{one.executor_user_id} . {port}" for one in tasks if one.executor_user_id for port in one.ports}
+    of_pods = [task for task in tasks if task.executor_user_id and settings.user(task.user)]
+    of_checks = {f"{task.executor_user_id} . {port}" for task in of_pods for port in task.ports}
     # These packets can reach a task without passing a router.
     is_for_cluster = f"{{ {network}, 224.0.0.0/4, 255.255.255.255 }}"
+    is_for_task = f"ip daddr {separation.address} udp dport != {_set(separation.open_ports)}"
     bridges = _set(f'"{name}"' for name in separation.bridges)
     return {
         # nft cannot set a TTL from a map.
@@ -85,14 +87,16 @@ ct mark set meta skuid map {_map(by_user)}
 oif lo goto to_port
 meta skuid {_set(trusted_here)} ct mark set {OF_OTHERS}
 ct mark {root} goto write_label
-oifname {bridges} ip daddr . udp dport . udp sport @awaited_datagrams accept
 oifname {bridges} jump refuse
 ct mark > {root} meta nfproto ipv6 jump refuse
 ip daddr {is_for_cluster} ip saddr != {separation.address} jump refuse
 goto write_label""",
-        # A server that listens at all addresses answers a datagram from the bridge's address, which begins another connection.
+        # A server for all addresses answers a container's datagram from the bridge's address, which would begin a new connection.
+        # This chain comes before the tracking of connections, so the answer passes only if the datagram has passed.
+        "answers_to_containers": f"""{_hook("output", "raw")}
+oifname {bridges} ip daddr . udp dport . udp sport @awaited_datagrams ip saddr set {separation.address}""",
         "from_containers": f"""ct mark set @ll,48,24 map {_map(by_address)}
-udp dport != {_set(separation.open_ports)} fib daddr type local update @awaited_datagrams {{ ip saddr . udp sport . udp dport }}
+{is_for_task} update @awaited_datagrams {{ ip saddr . udp sport . udp dport }}
 fib daddr type != unicast goto to_port""",
         # The firewall of a shared network has dropped the packets of neighbours before.
         "from_devices": f"""{_hook("prerouting", "mangle + 1")}
