@@ -219,6 +219,11 @@ class Connections(unittest.TestCase):
         container = self.second.container(9, LABELS["shop"])
         for host in (SECOND, "172.17.0.1"):
             self.assertEqual(container.reached(SHOP, host, "SOCK_DGRAM", [31001, 31002, 31006]), [31001, 31006], host)
+        ask = "import socket; s = socket.socket(type=2); s.settimeout(10); s.bind(('', 7777)); s.connect(('{}', 31001))"
+        for host in (SECOND, "172.17.0.1", SECOND):
+            self.assertEqual(
+                container.output(SHOP, PYTHON, "-c", ask.format(host) + "; s.send(b'x'); print(s.recv(1))"), "b'x'\n"
+            )
 
     def test_a_refused_datagram_of_a_container_admits_no_answer(self) -> None:
         self.second.load(replace(SEPARATION, address=SECOND), [Task("/bank/db", "bank", [7100])])

@@ -68,7 +68,7 @@ def _labelling(settings: Settings, tasks: list[Task], trusted_here: list[int]) -
     of_checks = {f"{task.executor_user_id} . {port}" for task in of_pods for port in task.ports}
     # These packets can reach a task without passing a router.
     is_for_cluster = f"{{ {network}, 224.0.0.0/4, 255.255.255.255 }}"
-    is_for_task = f"ip daddr {separation.address} udp dport != {_set(separation.open_ports)}"
+    awaited = "@awaited_datagrams { ip saddr . udp sport . udp dport }"
     bridges = _set(f'"{name}"' for name in separation.bridges)
     return {
         # nft cannot set a TTL from a map.
@@ -96,7 +96,8 @@ goto write_label""",
         "answers_to_containers": f"""{_hook("output", "raw")}
 oifname {bridges} ip daddr . udp dport . udp sport @awaited_datagrams ip saddr set {separation.address}""",
         "from_containers": f"""ct mark set @ll,48,24 map {_map(by_address)}
-{is_for_task} update @awaited_datagrams {{ ip saddr . udp sport . udp dport }}
+ip daddr {separation.address} udp dport != {_set(separation.open_ports)} update {awaited}
+ip daddr != {separation.address} fib daddr type local delete {awaited}
 fib daddr type != unicast goto to_port""",
         # The firewall of a shared network has dropped the packets of neighbours before.
         "from_devices": f"""{_hook("prerouting", "mangle + 1")}
