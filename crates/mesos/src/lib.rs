@@ -46,7 +46,7 @@ pub use error::{Error, Peer, Service};
 pub use marathon::{
     ChangeReply, Conflict, Constraint, CountedQueue, DefinitionKind, FailedTask, FieldShape, Health,
     IgnoredField, Instance, InstanceVolume, KnownVersions, LocalVolume, Marathon, MarathonInfo, Needs, Ping,
-    Queue, QueueEntry, RunSpec, ScalarType, StoredDefinitions, TaskFailure, Versions, VolumeNeeds,
+    Queue, QueueEntry, RunSpec, ScalarType, StoredDefinitions, TaskFailure, Versions, VolumeNeeds, WayOut,
 };
 pub use master::{
     AgentCapacity, AgentList, AgentOverview, AgentResources, AgentSummary, AgentVolumes, Capacity, DiskKind,

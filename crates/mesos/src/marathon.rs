@@ -27,7 +27,7 @@ pub use self::failed_task::FailedTask;
 pub use self::needs::{Needs, VolumeNeeds};
 pub use self::queue::{Constraint, CountedQueue, Queue, QueueEntry};
 pub use self::run_specs::{Health, Instance, RunSpec, TaskFailure};
-pub use self::stored::{Conflict, FieldShape, IgnoredField, ScalarType, StoredDefinitions};
+pub use self::stored::{Conflict, FieldShape, IgnoredField, ScalarType, StoredDefinitions, WayOut};
 pub use self::versions::{KnownVersions, Versions};
 pub use self::volumes::{InstanceVolume, LocalVolume};
 
@@ -113,6 +113,18 @@ impl Marathon {
         deadline: Instant,
     ) -> Result<T, Error> {
         self.daemon.post(path, body, "", deadline).await?.json()
+    }
+
+    /// Sends `DELETE` to a path that a proxy before Marathon serves, and returns the JSON of the answer.
+    ///
+    /// # Errors
+    /// See [`Marathon::page`].
+    pub async fn delete_at_page<T: serde::de::DeserializeOwned>(
+        &self,
+        path: &str,
+        deadline: Instant,
+    ) -> Result<T, Error> {
+        self.daemon.delete(path, deadline).await?.json()
     }
 
     /// Returns version, leader and framework id from the leader.

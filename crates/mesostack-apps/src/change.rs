@@ -6,7 +6,11 @@ use jiff::Timestamp;
 use mesos::{DefinitionKind, RunSpec, StoredDefinitions};
 use mesostack_config::lengthened;
 use mesostack_messages::{ErrorContext, UserError};
-use mesostack_node::{marathon_definition::cleaned, one_line};
+use mesostack_node::{
+    marathon_definition::cleaned,
+    one_line,
+    volume_changes::{VolumeReport, is_placeholder},
+};
 use miette::Result;
 use remote::Command;
 use serde::Serialize;
@@ -17,7 +21,7 @@ use super::{
     client::{absolute, soon, unknown},
     defaults::Predecessor,
     difference::differences,
-    requests::MarathonCall,
+    requests::{MarathonCall, is_within},
     schedules::{has_schedule, keep_pause, refuse_schedule},
     version_name::version_name,
 };
@@ -236,13 +240,22 @@ impl Client {
     /// # Errors
     /// Marathon does not answer, or has nothing with one of the ids.
     pub async fn plan_removal(&self, ids: &[String]) -> Result<PlannedCalls> {
-        let all = self.list().await?;
+        let (all, unfinished) = tokio::join!(self.list(), self.unfinished_volume_changes(ids));
+        let all = all?;
         let mut planned = PlannedCalls::default();
+        // Marathon can lack these definitions, and the masters would create them again.
+        for VolumeReport { kind, id, .. } in unfinished.iter().filter(|change| change.phase.is_switching()) {
+            planned.changes.push(Change::removal(*kind, id, true));
+            planned.given_up.push(id.clone());
+        }
         let mut ids = ids.iter().map(|id| absolute(id)).collect::<Vec<_>>();
         ids.sort();
         for id in ids {
-            let prefix = format!("{id}/");
-            let mut members = all.iter().filter(|one| one.id == id || one.id.starts_with(&prefix)).peekable();
+            let is_member = |one: &&RunSpec| is_within(&one.id, &id) && !planned.given_up.contains(&one.id);
+            let mut members = Vec::from_iter(all.iter().filter(is_member)).into_iter().peekable();
+            if members.peek().is_none() && planned.given_up.iter().any(|given_up| is_within(given_up, &id)) {
+                continue;
+            }
             let first = *members.peek().ok_or_else(|| unknown(&id, &all))?;
             // An earlier id can be that of its group.
             if planned.changes.iter().all(|change| change.id != first.id) {
@@ -297,7 +310,7 @@ impl Client {
         for version in names.into_iter().take(MAX_VERSIONS) {
             let stored =
                 marathon.listed_version((of.kind, &of.id), &version, soon()).await.context(failed())?;
-            let Some(mut json) = stored.map(cleaned) else { continue };
+            let Some(mut json) = stored.map(cleaned).filter(|json| !is_placeholder(json)) else { continue };
             let number = if of.kind == DefinitionKind::Pod { "scaling" } else { "instances" };
             // A schedule has no instances, which an earlier version without a schedule needs.
             if !has_schedule(&present)

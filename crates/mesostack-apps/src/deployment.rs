@@ -187,6 +187,7 @@ mod tests {
             differences: vec![],
             remarks: vec![],
             destroys_volumes: false,
+            new_reservation: None,
         }];
         let mut progress = Observations::default();
         let start = Instant::now();

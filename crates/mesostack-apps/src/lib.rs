@@ -39,6 +39,7 @@ mod undo;
 mod usage;
 pub mod verify;
 mod version_name;
+mod volumes;
 
 pub use self::{
     change::Version,

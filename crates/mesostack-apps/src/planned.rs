@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mesos::{Conflict, DefinitionKind, StoredDefinitions};
 use mesostack_messages::UserError;
-use mesostack_node::schedules::Schedule;
+use mesostack_node::{schedules::Schedule, volume_changes::VolumePlan};
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 
@@ -44,6 +44,12 @@ pub struct PlannedCalls {
     /// Marathon's definitions after the requests.
     #[serde(skip)]
     pub(super) after: StoredDefinitions,
+    /// The ids of the new and the changed definitions that have persistent volumes before or after the requests.
+    #[serde(skip)]
+    pub(super) with_volumes: BTreeSet<String>,
+    /// The ids that the masters remove, since a change of their volumes has stopped them.
+    #[serde(skip)]
+    pub given_up: Vec<String>,
 }
 
 /// The effect of a command on an application, a pod or a group.
@@ -57,6 +63,9 @@ pub struct Change {
     pub remarks: Vec<String>,
     /// True if the change destroys persistent volumes.
     pub destroys_volumes: bool,
+    /// The plan for the data, if the masters have to give the definition a new reservation.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub new_reservation: Option<VolumePlan>,
 }
 
 /// The kind of a change.
@@ -79,6 +88,7 @@ impl Change {
             differences: Vec::new(),
             remarks: Vec::new(),
             destroys_volumes: false,
+            new_reservation: None,
         }
     }
 
@@ -111,6 +121,11 @@ impl Change {
     /// Returns false if the definition stays as it is.
     pub fn has_effect(&self) -> bool {
         self.action != Action::None
+    }
+
+    /// Returns true if a request to Marathon has to make the change.
+    pub(super) fn needs_request(&self) -> bool {
+        self.has_effect() && self.new_reservation.is_none()
     }
 
     /// Returns true if new tasks replace all tasks.
@@ -168,7 +183,23 @@ impl PlannedCalls {
             }
         }
         let removed_runs = removed_runs(before, &after);
-        Self { changes, schedules: BTreeMap::new(), removed_runs, requests, definitions, conflicts, after }
+        let changed = changes
+            .iter()
+            .filter(|change| matches!(change.action, Action::Create | Action::Change))
+            .map(|change| change.id.clone());
+        let with_volumes = changed
+            .filter(|id| before.has_persistent_volumes(id) || after.has_persistent_volumes(id))
+            .collect();
+        Self {
+            changes,
+            removed_runs,
+            requests,
+            definitions,
+            conflicts,
+            after,
+            with_volumes,
+            ..Self::default()
+        }
     }
 
     /// Returns true if the application with this id is a schedule after the requests.

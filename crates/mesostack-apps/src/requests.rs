@@ -1,6 +1,6 @@
 //! The requests of a planned change to Marathon, and the checks before the first of them is sent.
 
-use mesos::{ChangeReply, DefinitionKind, StoredDefinitions};
+use mesos::{ChangeReply, Conflict, DefinitionKind, StoredDefinitions, WayOut};
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::{marathon_definition::cleaned, one_line};
 use miette::Result;
@@ -52,28 +52,34 @@ impl Client {
                 return Err(Refusal::new(ids[at], &reason).into());
             }
         }
-        if let Some(conflict) = planned.conflicts.iter().find(|one| !(force && one.yields_to_force)) {
+        let stands = |conflict: &&Conflict| match conflict.way_out {
+            Some(WayOut::Force) => !force,
+            Some(WayOut::NewReservation) => false,
+            None => true,
+        };
+        if let Some(conflict) = planned.conflicts.iter().find(stands) {
             return Err(Refusal::new(&conflict.id, &one_line(&conflict.reason)).into());
         }
         self.check_room_for_new_tasks(planned).await?;
         self.check_agents(planned).await?;
-        self.ids_to_force(planned, force).await.map(drop)
+        self.ids_to_force(&planned.changes, force).await.map(drop)
     }
 
-    async fn ids_to_force(&self, planned: &PlannedCalls, force: bool) -> Result<Vec<String>> {
+    async fn ids_to_force(&self, changes: &[Change], force: bool) -> Result<Vec<String>> {
         let deployments = self.gateway.marathon.locked_by_deployment(soon()).await;
-        Ok(ids_to_force(&planned.changes, deployments.context("could not list the deployments")?, force)?)
+        Ok(ids_to_force(changes, deployments.context("could not list the deployments")?, force)?)
     }
 
     /// Sends the requests that change something, in their order. `force` cancels the deployments that lock their applications.
+    /// The changes with a new reservation have to be finished before.
     ///
     /// # Errors
     /// An application is locked, or Marathon refuses a request. Earlier requests keep their effect.
     pub async fn send(&self, planned: &PlannedCalls, force: bool) -> Result<()> {
-        let forced = self.ids_to_force(planned, force).await?;
-        let has_effect = |request: &&MarathonCall| {
-            planned.changes.iter().any(|change| change.has_effect() && is_within(&change.id, request.id()))
-        };
+        let changes = Vec::from_iter(planned.changes.iter().filter(|change| change.needs_request()).cloned());
+        let forced = self.ids_to_force(&changes, force).await?;
+        let has_effect =
+            |request: &&MarathonCall| changes.iter().any(|change| is_within(&change.id, request.id()));
         let marathon = &self.gateway.marathon;
         for (sent, request) in planned.requests.iter().filter(has_effect).enumerate() {
             let id = request.id();
@@ -165,7 +171,7 @@ fn locked(id: &str) -> UserError {
 }
 
 /// Returns true if an id is the other id, or lies in the group with the other id.
-fn is_within(id: &str, other: &str) -> bool {
+pub(super) fn is_within(id: &str, other: &str) -> bool {
     id.strip_prefix(other.trim_end_matches('/')).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 

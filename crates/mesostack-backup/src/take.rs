@@ -1,6 +1,7 @@
 //! Takes a backup of a running cluster. Nothing is stopped.
 
 use std::{
+    collections::BTreeSet,
     path::{Path, PathBuf},
     sync::Arc,
     time::Duration,
@@ -13,6 +14,7 @@ use mesostack_config::{lengthened, parent_folder};
 use mesostack_messages::{
     counted,
     events::{Listener, Steps},
+    wait::{Check, poll},
 };
 use mesostack_node::NodeEndpoint;
 use tokio::time::{Instant, sleep};
@@ -32,6 +34,9 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
 const ATTEMPTS: u32 = 3;
 /// Pause before another copy.
 const PAUSE: Duration = Duration::from_secs(1);
+
+/// Time limit for the end of a change that has stopped an application with volumes.
+const VOLUME_CHANGE_TIMEOUT: Duration = Duration::from_mins(5);
 
 /// Source of a backup.
 #[derive(Clone, Debug)]
@@ -207,11 +212,18 @@ impl BackupSource<'_> {
     ) -> Result<Copied, Error> {
         let read =
             async || Definitions::read(marathon?, Instant::now() + lengthened(ANSWER_TIMEOUT)).await.ok();
+        let mut changes = self.await_volume_changes().await?;
         let mut before = read().await;
         for attempt in 1.. {
             let stage = stage(folder)?;
-            let copied = self.copy_data(leader, stage.path()).await;
+            let mut copied = self.copy_data(leader, stage.path()).await;
             let after = read().await;
+            let earlier_changes = std::mem::replace(&mut changes, self.await_volume_changes().await?);
+            if !changes.is_subset(&earlier_changes) {
+                copied = Err(Error::Incomplete(
+                    "an application has got new persistent volumes meanwhile".to_owned(),
+                ));
+            }
             match copied {
                 Ok(zookeeper) if after == before || attempt >= ATTEMPTS => {
                     return Ok(Copied { _stage: stage, zookeeper, definitions: after });
@@ -224,6 +236,23 @@ impl BackupSource<'_> {
             sleep(PAUSE).await;
         }
         Err(Error::NoLeader)
+    }
+
+    /// Waits until no application is stopped for a change of its volumes, since Marathon then lacks its definition.
+    /// Returns the ids of the finished changes.
+    async fn await_volume_changes(&self) -> Result<BTreeSet<String>, Error> {
+        let waited = lengthened(VOLUME_CHANGE_TIMEOUT);
+        let time = Instant::now() + waited;
+        let check = async || {
+            let changes = self.nodes.volume_changes(self.masters).await.unwrap_or_default();
+            let Some(switching) = changes.iter().find(|change| change.phase.is_switching()) else {
+                let finished = changes.into_iter().filter(|change| change.phase.is_finished());
+                return Check::Done(Ok(finished.map(|change| change.run).collect()));
+            };
+            let what = format!("the change of the persistent volumes of {}", switching.id);
+            Check::again_until(PAUSE, time, Err(Error::Late { what, waited }))
+        };
+        poll(check).await
     }
 
     async fn copy_data(&self, leader: &NodeEndpoint, folder: &Path) -> Result<Fetched, Error> {

@@ -101,6 +101,11 @@ impl Tasks {
         let user = self.user.as_str();
         (!matches!(user, "root" | "nobody") && check_user(user).is_ok()).then_some(user)
     }
+
+    /// Returns the user to create if `users` lacks that user, so that each agent chooses the id.
+    pub fn user_without_id(&self) -> Option<&str> {
+        self.user_to_create().filter(|user| !self.users.contains_key(*user))
+    }
 }
 
 impl TaskFeatures {

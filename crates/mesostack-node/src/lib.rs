@@ -159,6 +159,20 @@ pub mod schedules {
     };
 }
 
+/// The changes that give an application with persistent volumes a new reservation, and keep its data.
+pub mod volume_changes {
+    pub use crate::{
+        actions::volume_changes::{
+            begin, give_up,
+            plan::{PlannedVolume, VolumePlan, Wish, plan},
+            read_reports,
+            refusal::{Reason, VolumeRefusal},
+            report::{Patience, Phase, ReportedVolume, VolumeReport},
+        },
+        data::volume_changes::is_placeholder,
+    };
+}
+
 /// The limits of `[teams]` on nodes, and what they mean for applications and logins.
 pub mod teams {
     pub use crate::{

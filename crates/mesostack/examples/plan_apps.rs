@@ -99,5 +99,10 @@ async fn plan(client: &Client, command: &[&str]) -> Result<PlannedCalls> {
         ["remove", id] => client.plan_removal(&[(*id).to_owned()]).await,
         _ => return Err(miette::miette!("unknown command")),
     }?;
-    client.check(&planned, true).await.map(|()| planned)
+    client.check(&planned, true).await?;
+    // This program compares a plan with what Marathon does by itself.
+    if let Some(conflict) = planned.refused_updates().next() {
+        return Err(miette::miette!("Marathon refuses {}: {}", conflict.id, conflict.reason));
+    }
+    Ok(planned)
 }

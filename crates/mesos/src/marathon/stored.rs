@@ -15,7 +15,7 @@ use std::fmt;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-pub use self::conflicts::Conflict;
+pub use self::conflicts::{Conflict, WayOut};
 pub use self::field_shape::{FieldShape, ScalarType};
 use self::normal_form::{
     entries, entries_mut, normal_form, persistent_volumes, set_default, uses_host_network,
@@ -90,6 +90,15 @@ impl StoredDefinitions {
     /// Returns true for an application or a pod with a persistent volume.
     pub fn has_persistent_volumes(&self, id: &str) -> bool {
         self.run_specs.get(id).is_some_and(|(_, form)| persistent_volumes(form).next().is_some())
+    }
+
+    /// Returns the size in MiB of each persistent volume of a definition, by the path of an application's volume or the name of a pod's.
+    pub fn volume_sizes(definition: &Value) -> BTreeMap<&str, u64> {
+        let named = persistent_volumes(definition).filter_map(|volume| {
+            let name = volume["containerPath"].as_str().or(volume["name"].as_str())?;
+            Some((name, volume["persistent"]["size"].as_u64()?))
+        });
+        named.collect()
     }
 
     /// Lists the ids of all groups.

@@ -26,7 +26,8 @@ fn a_plan_says_what_the_real_marathon_did() {
         let list = |name: &str| pair[name].as_array().unwrap();
         let before = StoredDefinitions::of(&pair["settings"], &pair["root"], list("apps"), list("pods"));
         let planned = plan(&before, &pair["file"]);
-        let is_refused = planned.conflicts.iter().any(|conflict| !conflict.yields_to_force);
+        let is_refused =
+            planned.conflicts.iter().any(|conflict| conflict.way_out != Some(mesos::WayOut::Force));
         assert_eq!(is_refused, pair["refused"].is_string(), "{:?} in {line}", planned.conflicts);
         let ids = |is_listed: fn(&Change) -> bool| {
             json!(

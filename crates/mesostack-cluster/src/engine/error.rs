@@ -127,6 +127,18 @@ pub enum StepError {
         /// The reason.
         why: String,
     },
+    /// The persistent volumes of an application have not left their agent.
+    #[error(
+        "{node} stays in service, since the persistent volumes of {id} have not moved: {why}. Run the command again"
+    )]
+    VolumesNotMoved {
+        /// The agent, by its short name.
+        node: String,
+        /// The application or the pod.
+        id: String,
+        /// The reason.
+        why: String,
+    },
     /// `mesostack stop` could not end the tasks of some agents.
     #[error(
         "tasks may still run on {why}. `mesostack stop --force` stops the machines anyway, and `mesostack start` lets all tasks run again"

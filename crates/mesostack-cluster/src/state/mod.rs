@@ -47,7 +47,7 @@ pub use self::{
     removed::Removed,
     snapshots::{Snapshot, SnapshotOrigin, Snapshots, TemporaryDisk},
     user_resources::{Tier, UserResources},
-    volumes::{PersistentVolume, VolumeLoss, VolumesAtRisk},
+    volumes::{PersistentVolume, VolumeLoss, VolumeMoves, VolumesAtRisk},
 };
 pub(crate) use self::{
     changes_of_others::{AclRule, UnresolvedChange},

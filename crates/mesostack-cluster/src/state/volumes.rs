@@ -77,9 +77,22 @@ pub struct VolumeLoss {
     /// Agents whose volumes are not known, in a cluster whose frameworks can have some.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unchecked_agents: Vec<String>,
+    /// The volumes that are not lost, since they move to other agents first.
+    #[serde(flatten)]
+    pub moves: VolumeMoves,
     /// True if the user has given `--destroy-volumes`.
     #[serde(skip)]
     pub is_allowed: bool,
+}
+
+/// The persistent volumes that move before their agents leave.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct VolumeMoves {
+    #[serde(rename = "moved_volumes", skip_serializing_if = "Vec::is_empty")]
+    pub volumes: Vec<PersistentVolume>,
+    /// The host names of the agents that are removed or lose their volumes, so that no volume may move to them.
+    #[serde(skip)]
+    pub leaving: Vec<String>,
 }
 
 impl VolumeLoss {
@@ -121,6 +134,12 @@ impl VolumeLoss {
 /// The lines of a plan.
 impl fmt::Display for VolumeLoss {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for volume in &self.moves.volumes {
+            writeln!(
+                f,
+                "  ~ {volume}: is copied to another agent, and then all tasks of its application stop for the rest"
+            )?;
+        }
         for volume in &self.volumes {
             writeln!(f, "  - {volume}, with its data")?;
         }
@@ -161,7 +180,7 @@ mod tests {
     fn loss(volumes: &[(&str, &str)], is_allowed: bool) -> VolumeLoss {
         let volumes =
             volumes.iter().map(|(agent, id)| PersistentVolume::new(agent, &id.replace("UUID", UUID)));
-        VolumeLoss { volumes: volumes.collect(), unchecked_agents: Vec::new(), is_allowed }
+        VolumeLoss { volumes: volumes.collect(), is_allowed, ..VolumeLoss::default() }
     }
 
     #[test]

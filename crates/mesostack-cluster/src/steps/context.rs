@@ -18,7 +18,7 @@ use tokio::sync::{OnceCell, Semaphore};
 
 use super::{
     Action,
-    agents::{departure::AgentsAway, move_tasks::Moves},
+    agents::{departure::AgentsAway, move_tasks::Moves, move_volumes::FailedMove},
 };
 use crate::{
     desired::{Desired, Entrance},
@@ -63,6 +63,8 @@ pub(crate) struct RunContext<'a> {
     /// The persistent volumes that the plan names.
     pub(super) volume_loss: &'a VolumeLoss,
     pub(super) volume_search: VolumeSearch<'a>,
+    /// The result of the moves of volumes, which the first leaving agent makes for all.
+    pub(super) volume_moves: OnceCell<Result<(), FailedMove>>,
 }
 
 impl<'a> RunContext<'a> {
@@ -100,6 +102,7 @@ impl<'a> RunContext<'a> {
             record_group: OnceCell::new(),
             joining_masters: joining_masters.flatten().flat_map(|stage| stage.nodes.clone()).collect(),
             volume_loss,
+            volume_moves: OnceCell::new(),
             volume_search: VolumeSearch::new(desired, observed, nodes),
             engine,
         }

@@ -25,6 +25,7 @@ mod agents {
     mod jobs;
     pub(super) mod lost_agent;
     pub(super) mod move_tasks;
+    pub(super) mod move_volumes;
     mod new_id;
     pub(super) mod replace_agent;
     pub(super) mod spread;

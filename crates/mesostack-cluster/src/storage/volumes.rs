@@ -78,11 +78,14 @@ impl<'a> VolumeSearch<'a> {
             return FoundVolumes::default();
         }
         let masters = self.desired.running_masters(self.observed);
-        let registered = self.registered(&masters).await;
+        let (registered, changing) = tokio::join!(self.registered(&masters), self.changing(&masters));
         let reads = machines.iter().map(|&machine| self.read(machine, &registered, &masters));
         let read =
             stream::iter(reads.collect::<Vec<_>>()).buffered(MAX_CONCURRENT_DISKS).collect::<Vec<_>>().await;
         let mut found = FoundVolumes::default();
+        let is_searched =
+            |volume: &PersistentVolume| machines.iter().any(|machine| machine.reference.name == volume.agent);
+        found.loss.volumes.extend(changing.into_iter().filter(is_searched));
         let mut silent = Vec::new();
         for (machine, ids) in machines.into_iter().zip(read) {
             let volume = |id: &String| PersistentVolume::new(&machine.reference.name, id);
@@ -101,6 +104,21 @@ impl<'a> VolumeSearch<'a> {
         found.loss.volumes.sort();
         found.loss.volumes.dedup();
         found
+    }
+
+    /// Lists the volumes whose data the masters have taken out for a change. Mesos and Marathon can lack them.
+    async fn changing(&self, masters: &[NodeEndpoint]) -> Vec<PersistentVolume> {
+        let Some(nodes) = self.nodes.filter(|_| node::has_role(&self.desired.spec)) else {
+            return Vec::new();
+        };
+        let changes = nodes.volume_changes(masters).await.unwrap_or_default();
+        let volumes = changes
+            .into_iter()
+            .filter(|change| change.phase.is_switching())
+            .flat_map(|change| change.volumes);
+        volumes
+            .flat_map(|one| [&one.agent, &one.to].map(|host| PersistentVolume::new(host, &one.id)))
+            .collect()
     }
 
     /// Returns the agents that the leading master lists. There are none without a leader.

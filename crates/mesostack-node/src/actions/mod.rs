@@ -22,6 +22,7 @@ mod secrets;
 pub(crate) mod set_up;
 pub(crate) mod teams;
 pub(crate) mod units;
+pub(crate) mod volume_changes;
 pub(crate) mod volume_files;
 pub(crate) mod volumes;
 pub(crate) mod workloads;

@@ -14,7 +14,7 @@ use crate::protection::Protection;
 /// Version of the pages and the programs that nodes offer to `apps`. Raise it when `apps` begins to need something new of the nodes.
 ///
 /// It is not the version of mesostack, since a change of this number restarts the gateways.
-pub(crate) const NODES_VERSION: u32 = 1;
+pub(crate) const NODES_VERSION: u32 = 2;
 
 /// Path of the [`VersionPage`] at the gateway's port for Marathon.
 pub(crate) const VERSION_PATH: &str = "/mesostack/version";

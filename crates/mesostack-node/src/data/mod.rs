@@ -15,6 +15,7 @@ pub(crate) mod shell;
 pub(crate) mod task_use;
 pub(crate) mod teams;
 pub(crate) mod unit;
+pub(crate) mod volume_changes;
 pub mod volume_placement;
 pub(crate) mod znodes;
 pub(crate) mod zookeeper_servers;

@@ -1,14 +1,27 @@
 //! The trait [`PersistentVolumes`], and its implementation over SSH.
 
-use std::fmt::Debug;
+use std::{fmt::Debug, time::Duration};
 
 use async_trait::async_trait;
 use mesos::AgentVolumes;
+use mesostack_config::lengthened;
+use tokio::time::Instant;
 
 use crate::{
-    actions::volumes::FrameworkVolumes,
-    ssh::{endpoint::NodeEndpoint, reach::SshNodes},
+    actions::{
+        volume_changes::{
+            self,
+            plan::{VolumePlan, Wish, plan},
+            refusal::{Reason, VolumeRefusal},
+            report::VolumeReport,
+        },
+        volumes::FrameworkVolumes,
+    },
+    ssh::{clients::Gateway, endpoint::NodeEndpoint, reach::SshNodes},
 };
+
+/// Time limit for the requests about changes of volumes. An agent counts a volume's files for up to 25 s.
+const CHANGES_TIMEOUT: Duration = Duration::from_secs(45);
 
 /// The persistent volumes that the masters, the agents' disks and the frameworks know.
 #[async_trait]
@@ -28,6 +41,30 @@ pub trait PersistentVolumes: Send + Sync + Debug {
     async fn framework_volumes(&self, _: &[NodeEndpoint]) -> FrameworkVolumes {
         FrameworkVolumes::default()
     }
+
+    /// Returns the masters' reports about changes of volumes. Returns `None` if no master tells them.
+    async fn volume_changes(&self, _: &[NodeEndpoint]) -> Option<Vec<VolumeReport>> {
+        None
+    }
+
+    /// Plans for each application or pod that its volumes leave these agents. Returns `None` if Marathon does not answer.
+    async fn plan_volume_moves(
+        &self,
+        _: &[NodeEndpoint],
+        _ids: &[&str],
+        _leaving: &[String],
+    ) -> Option<Vec<Result<VolumePlan, VolumeRefusal>>> {
+        None
+    }
+
+    /// Lets the masters carry a plan out.
+    async fn begin_volume_change(
+        &self,
+        _: &[NodeEndpoint],
+        plan: &VolumePlan,
+    ) -> Result<VolumeReport, VolumeRefusal> {
+        Err(no_marathon(plan))
+    }
 }
 
 #[async_trait]
@@ -44,4 +81,37 @@ impl PersistentVolumes for SshNodes {
     async fn framework_volumes(&self, masters: &[NodeEndpoint]) -> FrameworkVolumes {
         self.read_framework_volumes(masters).await
     }
+
+    async fn volume_changes(&self, masters: &[NodeEndpoint]) -> Option<Vec<VolumeReport>> {
+        let gateway = Gateway::new(self.gateway(masters, soon()).await?);
+        volume_changes::read_reports(&gateway.marathon, soon()).await.ok()
+    }
+
+    async fn plan_volume_moves(
+        &self,
+        masters: &[NodeEndpoint],
+        ids: &[&str],
+        leaving: &[String],
+    ) -> Option<Vec<Result<VolumePlan, VolumeRefusal>>> {
+        let gateway = Gateway::new(self.gateway(masters, soon()).await?);
+        let wishes = Vec::from_iter(ids.iter().map(|id| Wish { id, next: None, may_update: false }));
+        Some(plan(&gateway, &wishes, leaving, soon()).await)
+    }
+
+    async fn begin_volume_change(
+        &self,
+        masters: &[NodeEndpoint],
+        plan: &VolumePlan,
+    ) -> Result<VolumeReport, VolumeRefusal> {
+        let gateway = Gateway::new(self.gateway(masters, soon()).await.ok_or_else(|| no_marathon(plan))?);
+        volume_changes::begin(&gateway.marathon, plan, soon()).await
+    }
+}
+
+fn soon() -> Instant {
+    Instant::now() + lengthened(CHANGES_TIMEOUT)
+}
+
+fn no_marathon(plan: &VolumePlan) -> VolumeRefusal {
+    Reason::NoAnswer("no Marathon leads".to_owned()).about(&plan.id)
 }

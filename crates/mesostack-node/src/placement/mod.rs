@@ -10,6 +10,7 @@ mod constraints;
 mod offer;
 mod ports;
 mod quotas;
+mod relocation;
 mod request;
 mod room;
 mod rules;
@@ -18,9 +19,10 @@ mod tests;
 
 pub use self::{
     offer::Offer,
+    relocation::{NoPlace, Relocation},
     request::Request,
     room::Room,
-    rules::{Rules, release_quota, role_of},
+    rules::{Rules, SharedRules, release_quota, role_of},
 };
 
 /// The role of resources without a reservation.

@@ -62,12 +62,22 @@ impl<'a> Offer<'a> {
             && allowance.covers(missing)
             && (request.accepts_unreserved || missing == Amounts::default())
             && self.gpus_allow(request, allowance)
-            && request.checks.iter().all(|check| check.allows(self.field(check.field)))
+            && self.meets_constraints(request)
             && !request.closed_agents.contains(&self.agent.agent.hostname, self.field("group"))
             && self.ports.cover(request)
             && self.disks_after(request).is_some_and(|left| {
                 allowance.covers(missing + unreserved_space(&self.disks) - unreserved_space(&left))
             })
+    }
+
+    pub(super) fn meets_constraints(&self, request: &Request<'_>) -> bool {
+        request.checks.iter().all(|check| check.allows(self.field(check.field)))
+    }
+
+    /// Frees the reservation of an instance with volumes.
+    pub(super) fn release(&mut self, request: &Request<'_>) {
+        self.unreserved = self.unreserved + request.amounts;
+        self.ports.release(request);
     }
 
     /// Takes the resources of an instance that fits. Returns the unreserved part.

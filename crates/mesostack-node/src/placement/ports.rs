@@ -51,6 +51,14 @@ impl<'a> FreePorts<'a> {
         }
     }
 
+    /// Frees the fixed ports of an instance with volumes.
+    pub(super) fn release(&mut self, request: &Request<'_>) {
+        for &port in &request.spec.needs.host_ports {
+            self.remove(&(port..=port));
+            self.0.push(PortRange { role: UNRESERVED, first: port, last: port });
+        }
+    }
+
     fn accepted(&self, request: &Request<'_>) -> impl Iterator<Item = RangeInclusive<u16>> {
         self.0.iter().filter(|range| request.accepts(range.role)).map(|range| range.first..=range.last)
     }

@@ -64,13 +64,21 @@ impl<'a> Room<'a> {
         request: &mut Request<'a>,
         is_chosen: impl Fn(&AgentCapacity) -> bool,
     ) -> bool {
+        self.choose_among(request, is_chosen).is_some()
+    }
+
+    /// Does the same, and returns the agent.
+    pub(super) fn choose_among(
+        &mut self,
+        request: &mut Request<'a>,
+        is_chosen: impl Fn(&AgentCapacity) -> bool,
+    ) -> Option<&'a AgentCapacity> {
         let allowance = self.quotas.allowance(request.role, Amounts::default());
-        let found =
-            self.open.iter_mut().find(|offer| offer.fits(request, allowance) && is_chosen(offer.agent));
-        let Some(offer) = found else { return false };
+        let offer =
+            self.open.iter_mut().find(|offer| offer.fits(request, allowance) && is_chosen(offer.agent))?;
         self.quotas.consume(request.role, Arc::make_mut(offer).take(request));
         request.add_new_instance(offer);
-        true
+        Some(offer.agent)
     }
 
     /// Returns true if an agent has room for one instance.
@@ -138,6 +146,21 @@ impl<'a> Room<'a> {
         if let Some(offer) = self.counted_on(instance, request) {
             request.remove_instance(offer);
         }
+    }
+
+    /// Frees the reservation of an instance with volumes on the agent with this host name.
+    pub(super) fn release(&mut self, host: &str, request: &Request<'a>) {
+        self.quotas.release(request.role, request.amounts);
+        if let Some(offer) = self.open.iter_mut().find(|offer| offer.agent.agent.hostname == host) {
+            Arc::make_mut(offer).release(request);
+        }
+    }
+
+    /// Counts an instance on the agent with this host name for the constraints. Returns false if the agent does not meet them.
+    pub(super) fn keep(&self, host: &str, request: &mut Request<'a>) -> bool {
+        let own = self.open.iter().find(|offer| offer.agent.agent.hostname == host);
+        let meeting = own.filter(|offer| offer.meets_constraints(request));
+        meeting.inspect(|offer| request.add_new_instance(offer)).is_some()
     }
 
     fn counted_on(&self, instance: &Instance, request: &Request<'_>) -> Option<&Arc<Offer<'a>>> {

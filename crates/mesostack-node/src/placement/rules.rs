@@ -2,6 +2,7 @@
 
 use mesos::{AgentCapacity, Instance, RoleQuotas, RunSpec};
 use mesostack_config::{ProgramFlags, Spec, Team};
+use serde::{Deserialize, Serialize};
 
 use super::{UNRESERVED, quotas::top_level};
 use crate::data::volume_placement::ClosedAgents;
@@ -21,6 +22,44 @@ pub struct Rules<'a> {
     teams: &'a [Team],
     /// The teams whose quotas have no limits.
     pub(super) lifted: &'a [Team],
+}
+
+/// The settings of mesostack.toml that matter to an instance with volumes. The masters tell them to clients that lack the file.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct SharedRules {
+    offers_gpu_agents: bool,
+    restricts_gpu_agents: bool,
+    groups_closed_to_volumes: Vec<Option<String>>,
+    agents_closed_to_volumes: Vec<String>,
+    closes_root_disks: bool,
+}
+
+impl SharedRules {
+    pub fn of(file: &Spec) -> Self {
+        let quotas = RoleQuotas::new();
+        let rules = Rules::new(&quotas, file);
+        let ClosedAgents { groups, host_names } = rules.closed_to_volumes;
+        Self {
+            offers_gpu_agents: rules.offers_gpu_agents,
+            restricts_gpu_agents: rules.restricts_gpu_agents,
+            groups_closed_to_volumes: groups.into_iter().map(|group| group.map(str::to_owned)).collect(),
+            agents_closed_to_volumes: host_names.to_vec(),
+            closes_root_disks: rules.closes_root_disks,
+        }
+    }
+
+    pub fn with_quotas<'a>(&'a self, quotas: &'a RoleQuotas) -> Rules<'a> {
+        Rules {
+            offers_gpu_agents: self.offers_gpu_agents,
+            restricts_gpu_agents: self.restricts_gpu_agents,
+            closed_to_volumes: ClosedAgents {
+                groups: self.groups_closed_to_volumes.iter().map(Option::as_deref).collect(),
+                host_names: &self.agents_closed_to_volumes,
+            },
+            closes_root_disks: self.closes_root_disks,
+            ..Rules::without_file(quotas)
+        }
+    }
 }
 
 impl<'a> Rules<'a> {

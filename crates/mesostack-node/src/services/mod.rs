@@ -33,6 +33,7 @@ mod tasks;
 pub(crate) mod team_secrets;
 pub(crate) mod teams;
 pub(crate) mod upkeep;
+pub(crate) mod volume_changes;
 pub(crate) mod volume_placement;
 pub(crate) mod watch;
 pub(crate) mod zookeeper;
@@ -70,6 +71,8 @@ pub(crate) const ADDED: &[Service] = &[
     relay::SERVICE,
     mesos_filter::SERVICE,
     team_secrets::SERVICE,
+    volume_changes::ON_MASTERS,
+    volume_changes::ON_AGENTS,
 ];
 
 impl Service {

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 use secret_texts::without_secrets;
 use serde::{Deserialize, de::IgnoredAny};
+use serde_json::Value;
 
 use super::{Health, Instance, RunSpec, TaskFailure};
 use crate::marathon::{
@@ -115,6 +116,18 @@ struct FailureReply {
     state: String,
     timestamp: Timestamp,
     version: Option<Timestamp>,
+}
+
+impl RunSpec {
+    /// Returns the state that a definition has before its first instance. Returns `None` if a field has the wrong type.
+    pub fn of_definition(kind: DefinitionKind, definition: &Value) -> Option<Self> {
+        Some(if kind == DefinitionKind::Pod {
+            let id = definition["id"].as_str().unwrap_or_default().to_owned();
+            PodReply { id, spec: PodSpecReply::deserialize(definition).ok()?, ..PodReply::default() }.into()
+        } else {
+            AppReply::deserialize(definition).ok()?.into()
+        })
+    }
 }
 
 impl From<AppReply> for RunSpec {

@@ -16,13 +16,22 @@ pub struct Conflict {
     pub id: String,
     /// The reason, as the end of a sentence.
     pub reason: String,
-    /// True if Marathon accepts the definition with `force`.
-    pub yields_to_force: bool,
+    /// The way in which the definition can still get into Marathon.
+    pub way_out: Option<WayOut>,
+}
+
+/// A way around a [`Conflict`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WayOut {
+    /// Marathon accepts the request with `force`.
+    Force,
+    /// Marathon accepts the definition after the removal of the present one, which ends its reservations and its volumes.
+    NewReservation,
 }
 
 impl Conflict {
     fn new(id: &str, reason: impl Into<String>) -> Self {
-        Self { id: id.to_owned(), reason: reason.into(), yields_to_force: false }
+        Self { id: id.to_owned(), reason: reason.into(), way_out: None }
     }
 }
 
@@ -72,15 +81,14 @@ impl StoredDefinitions {
         let Some(present) = present.filter(|present| is_resident(present) || is_resident(next)) else {
             return conflicts;
         };
-        let reserved = reservation(present).into_iter().zip(reservation(next));
-        for ((name, _), _) in reserved.filter(|(before, after)| before != after) {
-            add(format!(
-                "the {name} of a definition with persistent volumes cannot change; give the changed definition a new id"
-            ));
-        }
-        if present["role"] != next["role"] && request != Request::InGroup {
+        let mut reserved = reservation(present).into_iter().zip(reservation(next));
+        if let Some(((name, _), _)) = reserved.find(|(before, after)| before != after) {
+            let reason =
+                format!("the {name} of a definition with persistent volumes cannot change in an update");
+            conflicts.push(Conflict { way_out: Some(WayOut::NewReservation), ..Conflict::new(id, reason) });
+        } else if present["role"] != next["role"] && request != Request::InGroup {
             let reason = "a new role needs --force, since the existing persistent volumes keep their role";
-            conflicts.push(Conflict { yields_to_force: true, ..Conflict::new(id, reason) });
+            conflicts.push(Conflict { way_out: Some(WayOut::Force), ..Conflict::new(id, reason) });
         }
         conflicts
     }

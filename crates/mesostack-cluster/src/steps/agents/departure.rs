@@ -77,9 +77,10 @@ fn missing_agent<'a>(
 }
 
 impl RunContext<'_> {
-    /// Waits until the cluster can do without an agent, checks its volumes, and moves Marathon's tasks. Then the agent may be
+    /// Moves the plan's volumes, waits until the cluster can do without an agent, and moves Marathon's tasks. Then the agent may be
     /// drained. `agent` has the address that the masters know.
     pub(super) async fn let_leave(&self, work: &Work, agent: &Node, way: Way) -> Result<(), StepError> {
+        self.move_volumes(work, agent).await?;
         let departure = if way == Way::Marked {
             marked_departure(&self.desired, &self.host_name(agent))
         } else {

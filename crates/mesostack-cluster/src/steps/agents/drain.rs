@@ -39,7 +39,7 @@ impl StepKind for MarkPendingRemoval {
         let began = Instant::now();
         run.await_snapshots(work, &self.host_names).await?;
         run.moves.mover().expect_later(began.elapsed());
-        run.check_volumes(self.host_names.iter().map(String::as_str).collect()).await?;
+        run.check_unmoved_volumes(self.host_names.iter().map(String::as_str).collect()).await?;
         run.update_tags(work, &self.tags, &[]).await?;
         Ok(None)
     }
@@ -93,7 +93,10 @@ impl StepKind for Drain {
         };
         let drained = drained.await;
         if let Err(
-            StepError::MoveFailed { .. } | StepError::NoRoomForApplication { .. } | StepError::Volumes(_),
+            StepError::MoveFailed { .. }
+            | StepError::VolumesNotMoved { .. }
+            | StepError::NoRoomForApplication { .. }
+            | StepError::Volumes(_),
         ) = drained
         {
             run.cancel_removal(work, &self.host_name, &self.node).await?;

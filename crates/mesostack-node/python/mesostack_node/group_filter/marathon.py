@@ -10,6 +10,8 @@ _VERSION = r"[0-9][0-9TZ:.+-]*"
 _TASK = r"(?P<task>[\w.-]+)"
 # The path at which `scheduler` answers.
 _SCHEDULES = "/mesostack/schedules"
+# The path at which `volume_changes` answers.
+VOLUMES = "/mesostack/volumes"
 # Methods and paths that name an application or a pod.
 _OF_MEMBERS = [
     ("GET", rf"/v2/apps/(?P<id>{ID})(/tasks|/versions(/{_VERSION})?)?"),
@@ -21,6 +23,7 @@ _OF_MEMBERS = [
     ("DELETE", rf"/v2/pods/(?P<id>{ID})(::instances(/{_TASK})?)?"),
     ("DELETE", rf"/v2/queue/(?P<id>{ID})/delay"),
     ("POST", rf"{_SCHEDULES}/(?P<id>{ID})"),
+    ("GET POST DELETE", rf"{VOLUMES}/(?P<id>{ID})"),
 ]
 
 
@@ -92,6 +95,7 @@ def _lists(group: Group, routes_path: str) -> dict[str, ReplyFilter | None]:
         # A deployment that also changes other groups locks the group's applications too. It has only ids of the others.
         "/v2/deployments": lambda reply: [one for one in reply if any(map(group.shows, _affected(one)))],
         routes_path: under("applications"),
+        VOLUMES: under("changes"),
         _SCHEDULES: lambda reply: {"cluster": reply["cluster"], **under("schedules")(reply)},
     }
 

@@ -12,6 +12,7 @@ from .changes import Changes
 from .definitions import Kind
 from .fields import Json, LimitError
 from .groups import ID, ReadMarathon, RefusedError, Request
+from .marathon import VOLUMES
 from .settings import Limits
 
 # The fields that a partial update removes unless it has them.
@@ -35,6 +36,8 @@ def rewritten(limits: Limits, request: Request, read: ReadMarathon) -> Request:
         )
     if restarted := re.fullmatch(rf"/v2/apps(/{ID})/restart", request.path):
         Changes(limits, stored.read(limits.team, read)).check_replacement(restarted[1])
+    if request.method == "POST" and request.path.startswith(f"{VOLUMES}/"):
+        return replace(request, body=_change_of_volumes(limits, request.path.removeprefix(VOLUMES), request.body, read))
     found = re.fullmatch(rf"/v2/(apps|pods|groups)(?:/({ID})|/)?", request.path)
     if not found or request.method not in ("POST", "PUT", "PATCH"):
         return request
@@ -46,6 +49,21 @@ def rewritten(limits: Limits, request: Request, read: ReadMarathon) -> Request:
     judged = _with_judged_definitions(judge, request, found[1], path_id, read)
     judge.check_replacements()
     return judged
+
+
+def _change_of_volumes(limits: Limits, id: str, body: Any, read: ReadMarathon) -> Json:
+    """Judges the definition that `volume_changes` will send to Marathon. That program refuses a body for another version."""
+    if not isinstance(body, dict) or not isinstance(body.get("definition"), dict):
+        raise RefusedError("The gateway cannot judge the body, which lacks a definition.")
+    judge = Changes(limits, stored.read(limits.team, read))
+    present = judge.present.get(id)
+    if present is None:
+        raise UnknownIdError(f"App '{id}' does not exist")
+    with changes.naming(id):
+        if reason := changes.lock(limits, present):
+            raise LimitError(reason.field, f"of its present definition {reason.reason}", "An operator can change it")
+    definition = judge.member(present.kind, body["definition"] | {"id": id})
+    return {"version": body.get("version"), "moves": body.get("moves"), "definition": definition}
 
 
 def _with_judged_definitions(judge: Changes, request: Request, resource: str, path_id: str, read: ReadMarathon) -> Request:

@@ -106,6 +106,7 @@ assert dataclasses.asdict(read) == written, (read, written)
                 "acme",
                 "shares",
                 "team_secrets",
+                "volume_changes",
                 "own_znodes",
             ][..],
         ),
@@ -120,6 +121,7 @@ assert dataclasses.asdict(read) == written, (read, written)
                 "confinement",
                 "mesos_filter",
                 "team_secrets",
+                "volume_folders",
             ],
         ),
     ] {

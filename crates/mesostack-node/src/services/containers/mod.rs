@@ -145,7 +145,7 @@ fn files(Inputs { spec, .. }: Inputs<'_>) -> Vec<File> {
     let own = File::public(own_flags_path(), format!("# Written by mesostack\n{own}"), &[]);
     let mut files = vec![File { mode: 0o600, ..own }];
     let Some(tasks) = &spec.tasks else { return files };
-    let unlisted = tasks.user_to_create().filter(|user| !tasks.users.contains_key(*user));
+    let unlisted = tasks.user_without_id();
     let users = tasks
         .users
         .iter()

@@ -3,7 +3,7 @@
 //! During an election, the gateway lets requests wait for Marathon's next leader. When three masters each lead one of
 //! ZooKeeper, Mesos and Marathon, no order of replacements avoids several elections.
 
-use mesostack_config::Node;
+use mesostack_config::{Node, Spec};
 use serde_json::{Value, json};
 
 use super::{group_filter, guard::PortGuard, leader_backend};
@@ -11,8 +11,10 @@ use crate::{
     data::{
         gateway::{ROUTES_PATH, SCHEDULES_PATH, TEAMS_PATH, VERSION_PATH, VersionPage},
         ports::{GATEWAY_MARATHON_PORT, MARATHON_PORT},
+        roles::has_role,
+        volume_changes::VOLUMES_PATH,
     },
-    services::scheduler::SCHEDULES_SOCKET,
+    services::{scheduler::SCHEDULES_SOCKET, volume_changes},
 };
 
 /// Largest request body for Marathon. It stores each definition in a ZooKeeper node, which is limited to 1
@@ -36,6 +38,7 @@ pub(super) fn frontend(version: &VersionPage, guard: &PortGuard) -> String {
          !{{ req.hdr(Content-Length) -m found }}\n\
          {}{}{}\
          \x20   use_backend schedules if {{ path_beg {SCHEDULES_PATH} }}\n\
+         \x20   use_backend volumes if {{ path_beg {VOLUMES_PATH} }}\n\
          \x20   default_backend leading-marathon\n",
         guard.bind("marathon", GATEWAY_MARATHON_PORT),
         own_pages(version, guard),
@@ -108,4 +111,18 @@ pub(super) fn schedules_backend() -> String {
     format!(
         "backend schedules\n    http-request del-header Authorization\n    server own unix@{SCHEDULES_SOCKET} maxconn 4\n"
     )
+}
+
+/// Backend for the requests about changes of volumes. Without a role, Marathon has no volumes, and the master lacks the service.
+pub(super) fn volumes_backend(spec: &Spec) -> String {
+    let lines = if has_role(spec) {
+        format!(
+            "http-request del-header Authorization\n    server own unix@{} maxconn 16",
+            volume_changes::SOCKET
+        )
+    } else {
+        let page = json!({ "changes": [], "refusal": "Marathon has no role, which persistent volumes need" });
+        format!("http-request return content-type application/json string '{page}'")
+    };
+    format!("backend volumes\n    {lines}\n")
 }

@@ -170,6 +170,7 @@ fn configuration(spec: &Spec, masters: &[Node], facts: &Facts, guard: &PortGuard
         marathon::frontend(&VersionPage::of(spec, facts.protection), guard),
         marathon::backend(masters, guard),
         marathon::schedules_backend(),
+        marathon::volumes_backend(spec),
     ];
     if facts.protection.has_secrets() {
         sections.push(ingress::routes_backend(spec, masters) + &guard.with_logins(group_filter::backend));

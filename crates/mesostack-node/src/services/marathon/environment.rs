@@ -29,6 +29,10 @@ const MARATHON_HEAP_PERCENT: u8 = 30;
 /// the stored versions. No later leader continues any deployment then.
 const MARATHON_COLLECTOR_PAUSE: &str = "20000000";
 
+/// Least time between two requests of Marathon for new offers, in milliseconds. With Marathon's own 5 s, each launch can wait
+/// that long, and an application with volumes waits three times for a new reservation.
+const MARATHON_REVIVE_INTERVAL: &str = "200";
+
 /// Environment of Marathon. Mesos masters connect to `LIBPROCESS_*`, other instances to its host name.
 ///
 /// Marathon exits when its ZooKeeper server goes away. It only knows the server of its own master. Therefore
@@ -45,6 +49,7 @@ pub(super) fn file(Inputs { spec, own, facts, .. }: Inputs<'_>) -> File {
         // In milliseconds. ZooKeeper serves only when most masters are running, and waiting is faster
         // than restarting Marathon.
         ("MARATHON_ZK_CONNECTION_TIMEOUT", "60000".to_owned()),
+        ("MARATHON_MIN_REVIVE_OFFERS_INTERVAL", MARATHON_REVIVE_INTERVAL.to_owned()),
         ("MARATHON_HOSTNAME", own.clone()),
         ("MARATHON_HTTP_ADDRESS", own.clone()),
         ("MARATHON_HTTP_PORT", MARATHON_PORT.to_string()),

@@ -4,6 +4,7 @@ pub(crate) mod problem;
 pub(crate) mod quotas;
 mod schedule_problems;
 pub(crate) mod stability;
+mod volume_problems;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -18,21 +19,22 @@ use self::{
     problem::{ApplicationCause, ApplicationProblem, ApplicationReading},
     quotas::explain_quotas,
     schedule_problems::with_schedules,
+    volume_problems::add_volume_changes,
 };
 use crate::{
-    actions::schedules,
+    actions::{schedules, volume_changes},
     data::{ports::MARATHON_PORT, schedules::is_schedule},
     ssh::{clients::Gateway, endpoint::NodeEndpoint, reach::SshNodes},
 };
 
-/// Longest wait for an offer in an ordinary deployment. Marathon asks for new offers every five seconds.
+/// Longest wait for an offer in an ordinary deployment. With its own default, Marathon asks for new offers every five seconds.
 const OFFER_TIME: SignedDuration = SignedDuration::from_secs(20);
 /// Time for which a failure counts although the instance runs again, if it has failed before.
 const REPEATED_FAILURE_TIME: SignedDuration = SignedDuration::from_mins(1);
 /// Beginning of the message for a task that Marathon has asked for and that Mesos no longer has, as after a restore.
 const RECONCILIATION: &str = "Reconciliation:";
 
-/// Asks the leading Marathon which applications and pods lack healthy instances. Makes four requests, and more for schedules and quotas.
+/// Asks the leading Marathon which applications and pods lack healthy instances. Makes five requests, and more for schedules and quotas.
 ///
 /// # Errors
 /// Returns the reason if the master or its Marathon does not answer by `deadline`.
@@ -45,8 +47,14 @@ pub async fn application_problems(
     let address = Address::new(leader.node.address.to_string(), MARATHON_PORT);
     let gateway = Gateway::new(nodes.through(session).await);
     let marathon = Marathon::new(Arc::clone(&gateway.connect), address);
-    let mut reading =
-        read_applications(&marathon, &BTreeSet::new(), deadline).await.map_err(|error| error.to_string())?;
+    let deploying = BTreeSet::new();
+    let (reading, changes) = tokio::join!(
+        read_applications(&marathon, &deploying, deadline),
+        volume_changes::read_reports(&gateway.marathon, deadline)
+    );
+    let mut reading = reading.map_err(|error| error.to_string())?;
+    // A service that does not answer has its own finding.
+    add_volume_changes(&mut reading.problems, &changes.unwrap_or_default(), Timestamp::now());
     explain_quotas(&gateway, &mut reading.problems, deadline).await;
     if !reading.run_specs.iter().any(is_schedule) {
         return Ok(reading.problems);

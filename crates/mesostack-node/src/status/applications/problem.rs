@@ -6,7 +6,10 @@ use mesos::{DefinitionKind, RunSpec, TaskFailure};
 use mesostack_messages::counted;
 use serde::{Serialize, Serializer, ser::SerializeStruct};
 
-use crate::{actions::schedules::ScheduleProblem, data::one_line::one_line};
+use crate::{
+    actions::{schedules::ScheduleProblem, volume_changes::report::VolumeReport},
+    data::one_line::one_line,
+};
 
 /// Request that ends the leading Marathon, so that another one takes over.
 const NEW_LEADER: &str = "`DELETE /v2/leader` at Marathon's API makes another Marathon lead";
@@ -50,6 +53,8 @@ pub enum ApplicationCause {
     Starting,
     /// The application is a schedule, and a run has failed or has not started.
     Schedule(ScheduleProblem),
+    /// A change of its persistent volumes has stopped the application, and does not end.
+    VolumeChange(VolumeReport),
 }
 
 /// All applications and pods, with their problems.
@@ -87,6 +92,7 @@ impl ApplicationCause {
             Self::Unreachable(_) => "unreachable",
             Self::Starting => "starting",
             Self::Schedule(_) => "schedule",
+            Self::VolumeChange(_) => "volume_change",
         }
     }
 
@@ -142,6 +148,10 @@ impl ApplicationCause {
                     .to_owned()
             }
             Self::Schedule(problem) => problem.next_step(id),
+            Self::VolumeChange(_) => format!(
+                "the data is kept, and the masters finish the change when its agents answer and have room: `mesostack heal` brings an \
+                 agent back. `mesostack apps remove {id} --destroy-volumes` gives the application and its data up"
+            ),
             Self::Starting => "wait a moment; `mesostack apps` shows the healthy instances".to_owned(),
         }
     }
@@ -171,6 +181,9 @@ impl fmt::Display for ApplicationCause {
                 write!(f, "no offer fits: {}", reasons.collect::<Vec<_>>().join(", "))
             }
             Self::Schedule(problem) => problem.fmt(f),
+            Self::VolumeChange(report) => {
+                write!(f, "it is stopped for a change of its persistent volumes: {report}")
+            }
             Self::ExceedsQuota(role) => {
                 write!(f, "another instance would exceed the quota of the role {role}")
             }

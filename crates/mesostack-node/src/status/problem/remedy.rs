@@ -110,7 +110,8 @@ pub enum Remedy<'a> {
     FinishAppRestore { application: &'a str },
 
     #[error(
-        "deploy the definition under a new id, so that it gets a volume on a data disk, and copy the data. \
+        "`mesostack replace` for that agent first moves the volume to an agent with a data disk, and so does a constraint \
+         for such an agent in `mesostack apps deploy`. \
          If the data needs no copy, add the label \"{VOLUMES_LABEL}\": \"{CACHE}\""
     )]
     MoveVolume,

@@ -205,8 +205,8 @@ impl<'a> Prepared<'a> {
         }
         let volume_loss = VolumeLoss {
             volumes: volumes.into_iter().filter(|volume| is_unknown_to(backup, volume)).collect(),
-            unchecked_agents: Vec::new(),
             is_allowed: self.request.destroy_volumes,
+            ..VolumeLoss::default()
         };
         Ok(RestoreOverview {
             volume_loss,

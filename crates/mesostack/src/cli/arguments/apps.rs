@@ -23,7 +23,7 @@ pub(crate) enum Apps {
         files: Vec<PathBuf>,
         #[command(flatten)]
         variables: VariableOptions,
-        /// Allow a group's definition to remove applications with persistent volumes
+        /// Allow a definition to drop persistent volumes, and a group's definition to remove applications with such volumes
         #[arg(long)]
         destroy_volumes: bool,
         /// Return to the last working definitions if the deployment fails; the exit code is still 3

@@ -3,7 +3,7 @@
 //! CloudStack does not know which volumes a snapshot has. But the id of a volume has the time of its creation, so a snapshot of the
 //! volume's agent that is newer than that time is expected to have the volume. Other volumes have to be searched for in the snapshots.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 use mesostack_cluster::{Observed, PersistentVolume, Reading, Snapshot};
@@ -297,16 +297,6 @@ fn several(candidates: &[&SavedInstance]) -> Refused {
 /// Returns the id of a volume as `--volume` takes it. Mesos allows no control characters in an id, but a folder's name can have them.
 pub(super) fn printable_id(volume: &PersistentVolume) -> String {
     volume.id.replace(char::is_control, "?")
-}
-
-/// Returns the sizes in MiB of the persistent volumes of an application's or a pod's definition, by the names of the volumes.
-pub(super) fn volume_sizes(definition: &serde_json::Value) -> BTreeMap<&str, u64> {
-    let volumes = definition["volumes"].as_array().or(definition["container"]["volumes"].as_array());
-    let sizes = volumes.into_iter().flatten().filter_map(|volume| {
-        let name = volume["name"].as_str().or(volume["containerPath"].as_str())?;
-        Some((name, volume["persistent"]["size"].as_u64()?))
-    });
-    sizes.collect()
 }
 
 #[cfg(test)]

@@ -61,6 +61,20 @@ impl<'a> Cluster<'a> {
         })
     }
 
+    /// Checks that the masters do not give an application new volumes at the moment.
+    pub(super) async fn check_no_volume_change(&self, application: &str) -> Result<()> {
+        let changes =
+            self.nodes.volume_changes(&self.inventory().masters_in_service()).await.unwrap_or_default();
+        let Some(change) = changes.iter().find(|one| one.id == application && !one.phase.is_finished())
+        else {
+            return Ok(());
+        };
+        let help = format!(
+            "wait for its end. If its data is lost, `mesostack apps remove {application} --destroy-volumes` ends the change"
+        );
+        Err(UserError::new(format!("{application} gets new persistent volumes: {change}"), help).into())
+    }
+
     pub(super) fn inventory(&self) -> Inventory<'_> {
         Inventory { desired: &self.desired, observed: &self.observed }
     }

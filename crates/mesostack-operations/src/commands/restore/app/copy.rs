@@ -8,6 +8,7 @@ use std::{
 use cloudstack::Id;
 use futures::FutureExt;
 use jiff::Timestamp;
+use mesos::StoredDefinitions;
 use mesostack_backup::Change;
 use mesostack_cluster::{
     Obstacle, PersistentVolume, Plan, planner::plan_policies_pause, read_snapshot_policies,
@@ -22,7 +23,7 @@ use miette::Result;
 use tokio::time::sleep;
 
 use super::{
-    choice::{self, AgentSnapshot, SavedInstance, Transfer, by_instance, volume_sizes},
+    choice::{self, AgentSnapshot, SavedInstance, Transfer, by_instance},
     cluster::{Cluster, agents_of, with_steps},
     marathon::Application,
     overview::{Overview, OwnerChange},
@@ -79,7 +80,7 @@ impl<'a> CopyPlan<'a> {
         } else if let Some(definitions) = saved.definitions
             && let Some(definition) = saved.definition(target)
         {
-            if volume_sizes(definition).is_empty() {
+            if StoredDefinitions::volume_sizes(definition).is_empty() {
                 return Err(Refused::NoVolumes { application: target.to_owned() }.into());
             }
             deployment = cluster.deployment_of(target, definitions).await?;
@@ -277,7 +278,7 @@ async fn check_room(
     found: &Found,
 ) -> Result<()> {
     let definition = cluster.definition(&application.spec).await?;
-    let sizes_mib = volume_sizes(&definition);
+    let sizes_mib = StoredDefinitions::volume_sizes(&definition);
     let mut bytes_by_agent = BTreeMap::<&str, u64>::new();
     for Transfer { from, to, .. } in transfers {
         let bytes = found.folders[&from.id].bytes;

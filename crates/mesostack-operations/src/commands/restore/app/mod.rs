@@ -84,6 +84,9 @@ pub async fn restore_app(operation: &Operation<'_>, request: &AppRequest<'_>) ->
     request.check()?;
     let restoring = operation.run(&permit::RESTORE_VOLUMES, async |operation| {
         let mut cluster = Cluster::read(operation).await?;
+        if matches!(request.action, AppAction::Restore(_) | AppAction::Undo { .. }) {
+            cluster.check_no_volume_change(&request.target).await?;
+        }
         let task = Task::of(&mut cluster, request).boxed_local().await?;
         let overview = task.overview(&cluster, request);
         if !overview.removes_leftovers && matches!(&task, Task::CleanUp(data) if data.is_empty()) {
@@ -247,6 +250,7 @@ async fn prepare(
     };
     cluster.resume_policies(confirmed).await?;
     // A copy can take hours, and the lease does not keep anybody from changing the application.
+    cluster.check_no_volume_change(&restore.application).await?;
     let application = cluster.application(&restore.application).await?;
     application.check()?;
     if volumes.iter().any(|volume| !application.volumes.contains(volume)) {

@@ -20,6 +20,7 @@ use super::{
     new_agents::NewAgents,
     print_deploying, schedules,
     snapshots::SavedVolumes,
+    volumes,
 };
 use crate::cli::{
     arguments::ChangeOptions,
@@ -79,12 +80,7 @@ pub(super) async fn carry_out(
         return Ok(Exit::of_preview(changes.iter().any(Change::has_effect)));
     }
     if let Some(change) = changes.iter().find(|change| change.destroys_volumes && !destroy_volumes) {
-        let message = format!("the removal of {} would destroy its persistent volumes", change.id);
-        return Err(UserError::new(
-            message,
-            "add --destroy-volumes, or keep the volumes with `mesostack apps scale ID 0`",
-        )
-        .into());
+        return Err(destruction(change).into());
     }
     let removals = changes.iter().filter(|change| change.is_removal() && !change.is_of_group()).count();
     if removals > 0 {
@@ -106,7 +102,7 @@ pub(super) async fn carry_out(
         working = Some(run.within(TIMEOUT, opened.client.working_definitions(&planned)).await?);
     }
     let client = &mut opened.client;
-    if let Err(error) = run.run_to_completion(client.send(&planned, options.force)).await? {
+    if let Err(error) = send(run, client, &planned, options.force).await? {
         // The requests before the refused one have their effect.
         if let Some(working) = working {
             run.print_note(&roll_back(run, client, &planned, working).await?.message);
@@ -139,6 +135,36 @@ pub(super) async fn carry_out(
         },
     )?;
     Ok(Exit::Done)
+}
+
+/// Returns the refusal of a change that destroys persistent volumes.
+fn destruction(change: &Change) -> UserError {
+    let id = &change.id;
+    if change.is_removal() {
+        let help = "add --destroy-volumes, or keep the volumes with `mesostack apps scale ID 0`";
+        UserError::new(format!("the removal of {id} would destroy its persistent volumes"), help)
+    } else {
+        let help = "a volume keeps its data under the same `containerPath`, or in a pod under the same `name`. \
+                    `mesostack apps deploy --destroy-volumes` gives the data up";
+        UserError::new(
+            format!("the new definition of {id} lacks a persistent volume, which would be destroyed"),
+            help,
+        )
+    }
+}
+
+/// Lets the masters change the volumes of a plan, and sends its requests. The inner result tells whether they were accepted.
+async fn send(
+    run: &Run,
+    client: &mut Client,
+    planned: &PlannedCalls,
+    force: bool,
+) -> miette::Result<miette::Result<()>> {
+    match Box::pin(volumes::carry_out(run, client, planned)).await {
+        Err(error) if run.stop.is_cancelled() => Err(error),
+        Err(error) => Ok(Err(error)),
+        Ok(()) => run.run_to_completion(client.send(planned, force)).await,
+    }
 }
 
 /// Plans until the plan ends no run of a schedule. Marathon removes a run with the definition of the run's group.
@@ -209,7 +235,9 @@ async fn warn_of_unsaved_volumes(
 
 fn overview(planned: &PlannedCalls) -> String {
     let mut text = String::new();
-    for change @ Change { id, kind, action, differences, remarks, destroys_volumes } in &planned.changes {
+    for change in &planned.changes {
+        let Change { id, kind, action, differences, remarks, destroys_volumes, new_reservation } = change;
+        let volumes = new_reservation.as_ref().map_or(&[][..], |plan| &plan.volumes);
         let sign = match action {
             Action::Create => '+',
             Action::Remove => '-',
@@ -220,12 +248,14 @@ fn overview(planned: &PlannedCalls) -> String {
             Action::Remove if *destroys_volumes => ", with its persistent volumes",
             Action::Create | Action::Remove => "",
             Action::None => ": no changes",
+            Action::Change if !volumes.is_empty() => ": all tasks stop, and new tasks start",
             Action::Change if planned.is_schedule(id) => ": applies to the next runs",
             Action::Change | Action::Restart if change.restarts_tasks() => ": new tasks replace all tasks",
             Action::Change | Action::Restart => ": no task restarts",
         };
         let _ = writeln!(text, "{sign} {kind} {id}{rest}");
         text.extend(differences.iter().map(|difference| format!("    {difference}\n")));
+        text.extend(volumes.iter().map(|volume| format!("    {volume}\n")));
         text.extend(planned.schedules.get(id).map(schedules::plan_text));
         text.extend(remarks.iter().map(|remark| format!("  ! {remark}\n")));
     }
@@ -299,12 +329,16 @@ async fn roll_back(
     working: Vec<Definition>,
 ) -> miette::Result<Rollback> {
     let returning = async {
-        let planned = run.within(TIMEOUT, client.plan_return(failed, working)).await?;
+        let mut planned = run.within(TIMEOUT, client.plan_return(failed, working)).await?;
+        run.within(TIMEOUT, client.plan_volumes(&mut planned)).await?;
+        if let Some(change) = planned.changes.iter().find(|change| change.destroys_volumes) {
+            return Err(destruction(change).into());
+        }
         if !planned.changes.is_empty() {
             run.print_event("changes", &planned, || {
                 format!("the deployment is rolled back:\n{}", overview(&planned))
             })?;
-            run.run_to_completion(client.send(&planned, true)).await??;
+            send(run, client, &planned, true).await??;
             wait(run, client, &planned.changes, NewAgents::Unknown)
                 .await?
                 .map_err(|failure| miette::miette!("{}", failure.reason))?;

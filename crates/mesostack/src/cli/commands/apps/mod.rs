@@ -15,6 +15,7 @@ mod show;
 mod snapshots;
 mod task_choice;
 mod top;
+mod volumes;
 
 use std::{net::Ipv4Addr, path::Path, time::Duration};
 
@@ -120,10 +121,18 @@ pub(super) async fn apps(
             }
             _ => client.plan_deployment(files.definitions.clone(), *has_ingress).await,
         };
-        let planned = planned.map_err(|error| files.with_line(error))?;
+        let mut planned = planned.map_err(|error| files.with_line(error))?;
         client.check(&planned, options.force).await.map_err(|error| files.with_line(error))?;
+        client.plan_volumes(&mut planned).await?;
         Ok(planned)
     };
+    let ids = match &command {
+        Apps::Scale { id, .. } | Apps::Restart { id, .. } | Apps::Rollback { id, .. } => vec![id.clone()],
+        _ => files.definitions.iter().map(|definition| definition.id.clone()).collect(),
+    };
+    if !ids.is_empty() {
+        volumes::await_earlier(run, &mut opened.client, &ids, options.force).await?;
+    }
     let destroy_volumes = matches!(
         command,
         Apps::Remove { destroy_volumes: true, .. } | Apps::Deploy { destroy_volumes: true, .. }

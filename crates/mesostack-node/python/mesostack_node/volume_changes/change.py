@@ -1,0 +1,349 @@
+"""The steps of a change. Each step reads what Marathon has, so it can begin again at any point."""
+
+import time
+from collections import Counter
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from dataclasses import replace
+
+from . import definitions, marathon, records
+from .agents import AgentError, MissingError
+from .cluster import ERRORS, Cluster
+from .marathon import Placed, State
+from .records import Agent, Data, Goal, Instance, Phase, Record
+from .store import Stored
+from .work import LostError, Work
+
+# The failures of an agent after which a step gives the wanted definition up, and the pause after each failure.
+MAX_FAILURES = 5
+RETRY_SECONDS = 2.0
+# The time in which Marathon has to find the planned agents.
+RESERVING_SECONDS = 45.0
+# The time for which the new tasks have to run before the earlier data is deleted.
+STABLE_SECONDS = 10.0
+# The time for which an absent agent is asked to delete its folder, and the pause between the requests.
+CLEANING_SECONDS = 30 * 24 * 3600
+CLEANING_PAUSE = 30.0
+# The passes while the application runs end when one has sent less than this, or not much less than the previous one.
+_SMALL_PASS = 32 * 1024 * 1024
+_MAX_PASSES = 10
+_MEGABYTE = 1024 * 1024
+
+
+class Change:
+    def __init__(self, cluster: Cluster, stored: Stored) -> None:
+        self._cluster = cluster
+        self._marathon = cluster.own_marathon
+        self._work = Work(cluster, stored)
+
+    @property
+    def _record(self) -> Record:
+        return self._work.record
+
+    def run(self) -> None:
+        """Carries the change on until it has ended, or until this master may not continue."""
+        with suppress(LostError, *ERRORS):
+            # With the next step, the agents refuse the master that has worked on this record before.
+            self._work.save(self._record)
+            while self._record.phase is not Phase.ENDED:
+                self._run_phase()
+
+    def _run_phase(self) -> None:
+        steps: dict[Phase, Callable[[], Record]] = {
+            Phase.COPYING: self._copy,
+            Phase.STOPPING: self._stop,
+            Phase.RESERVING: self._reserve,
+            Phase.FILLING: self._fill,
+            Phase.STARTING: self._start,
+            Phase.KEEPING: self._keep,
+            Phase.REMOVING: self._remove,
+            Phase.CLEANING: self._clean,
+        }
+        failures = 0
+        while True:
+            try:
+                self._work.save(steps[self._record.phase]())
+                return
+            except (AgentError, marathon.RefusedError) as error:
+                failures += 1
+                if failures >= MAX_FAILURES and (otherwise := self._after_failure(str(error))):
+                    self._work.save(otherwise)
+                    return
+                self._work.note(f"tries again, since {error}")
+            except ERRORS as error:
+                self._work.note(f"tries again, since a daemon has no usable answer: {error}")
+            time.sleep(RETRY_SECONDS)
+
+    def _after_failure(self, reason: str) -> Record | None:
+        """Returns the record that gives the present goal up. Returns None if only the same step can go on."""
+        record = self._record
+        if record.phase is Phase.COPYING:
+            return replace(record, phase=Phase.CLEANING, failure=reason)
+        is_elsewhere = any(one.placed != one.source for one in record.instances) and record.phase is Phase.FILLING
+        if record.phase in (Phase.RESERVING, Phase.FILLING, Phase.STARTING) and (record.goal is Goal.WANTED or is_elsewhere):
+            return replace(self._again(), goal=Goal.EARLIER, failure=record.failure or reason)
+        return None
+
+    def _again(self) -> Record:
+        """Returns the record that takes the data out of the volumes again."""
+
+        def with_present_volume(instance: Instance, data: Data) -> Data:
+            volume = data.next_volume if instance.placed == instance.source else None
+            return replace(data, volume=volume or data.volume, next_volume=None)
+
+        instances = [
+            replace(one, placed=None, data=[with_present_volume(one, data) for data in one.data])
+            for one in self._record.instances
+        ]
+        return replace(self._record, phase=Phase.STOPPING, instances=instances)
+
+    def _read(self) -> State | None:
+        return self._marathon.read(self._record.kind, self._record.id)
+
+    def _all_data(self) -> Iterator[tuple[Instance, Data]]:
+        return ((instance, data) for instance in self._record.instances for data in instance.data)
+
+    def _copy(self) -> Record:
+        """Copies the data that moves, while the application runs."""
+        record = self._record
+        for instance in record.instances:
+            for agent in {instance.source, instance.target}:
+                self._work.ask(agent, "prepare")
+        names = definitions.volume_sizes(record.kind, record.wanted)
+        moving = [(one, data) for one, data in self._all_data() if one.source != one.target and data.name in names]
+        if reason := self._lack_of_room(moving):
+            return replace(self._record, phase=Phase.CLEANING, failure=reason)
+        previous = None
+        for _ in range(_MAX_PASSES):
+            sent = sum(self._copy_once(one, data, one.target, is_last=False)["sent_bytes"] for one, data in moving)
+            if sent < _SMALL_PASS or (previous is not None and sent > previous * 0.8):
+                break
+            previous = sent
+        if reason := self._reason_against_stop():
+            return replace(self._record, phase=Phase.CLEANING, failure=reason)
+        return replace(self._record, phase=Phase.STOPPING)
+
+    def _lack_of_room(self, moving: list[tuple[Instance, Data]]) -> str | None:
+        needed: Counter[Agent] = Counter()
+        for instance, data in moving:
+            measured = self._work.ask(instance.source, "measure", volumes=[data.volume])["volumes"]
+            needed[instance.target] += measured[data.volume]["bytes"] or 0
+        for agent, size in needed.items():
+            room = max(self._work.ask(agent, "room")["bytes"], 0)
+            if room < size:
+                return f"the disk of {agent.host} has room for {room // _MEGABYTE} MB, and the data has {size // _MEGABYTE} MB"
+        return None
+
+    def _copy_once(self, instance: Instance, data: Data, target: Agent, is_last: bool) -> definitions.Json:
+        def on_progress(sent: int) -> None:
+            self._work.note(f"has sent {sent // _MEGABYTE} MB of {data.name} from {instance.source.host} to {target.host}")
+
+        return dict(self._work.copy(data, instance.source, target, is_last, on_progress))
+
+    def _reason_against_stop(self) -> str | None:
+        record, state = self._record, self._read()
+        if state is None or state.version != record.version or state.volumes() != {data.volume for _, data in self._all_data()}:
+            return "somebody has changed the definition or its volumes meanwhile"
+        if others := self._marathon.deployed_with(record.id) - {record.id}:
+            return f"it is in one deployment with {min(others)}"
+        listed = self._cluster.agents.listed()
+        for agent in [agent for one in record.instances for agent in (one.source, one.target)]:
+            if agent.host not in listed or not listed[agent.host].takes_tasks:
+                return f"{agent.host} takes no tasks"
+        return None
+
+    def _stop(self) -> Record:
+        """Ends the tasks, takes the data out of the volumes, and removes the definition."""
+        record = self._record
+        state = self._stopped()
+        try:
+            for instance, data in self._all_data():
+                self._work.ask(instance.source, "take", key=data.key, volume=data.volume)
+        except MissingError:
+            if state:
+                raise
+            return replace(self._record, phase=Phase.REMOVING, failure="somebody has removed it meanwhile")
+        if state:
+            if not self._is_placeholder(state):
+                self._set_other_volumes_aside()
+            if self._read() != state:
+                return self._record
+            self._work.save(replace(self._record, spent=sorted({*record.spent, *state.volumes()})))
+            self._marathon.remove(record.kind, record.id)
+        return replace(self._record, phase=Phase.RESERVING, placeholder=self._record.step)
+
+    def _stopped(self) -> State | None:
+        """Scales the definition to 0, and waits for the end of its tasks. Returns None if there is no definition."""
+        state: State | None = None
+
+        def has_stopped() -> bool:
+            nonlocal state
+            is_deploying = bool(self._marathon.deployed_with(self._record.id))
+            state = self._read()
+            if state and state.wanted > 0:
+                self._work.check()
+                self._marathon.stop(self._record.kind, state.definition)
+                return False
+            return not is_deploying and (state is None or all(one.has_ended() for one in state.instances))
+
+        self._work.wait("the end of the tasks, which needs their agents", has_stopped)
+        return state
+
+    def _set_other_volumes_aside(self) -> None:
+        """Keeps the data of volumes that another client's definition has got during the change."""
+        record = self._record
+        known = {*record.spent, *(data.volume for _, data in self._all_data())}
+        prefix = f"{record.id[1:].replace('/', '_')}#"
+        for listed in self._cluster.agents.listed().values():
+            for volume in [one for one in listed.volumes if one.startswith(prefix) and one not in known]:
+                self._work.save(self._record.with_folder_on([listed.agent]))
+                self._work.ask(listed.agent, "prepare")
+                self._work.ask(listed.agent, "set aside", volume=volume)
+
+    def _label(self) -> str:
+        return f"{self._record.run}.{self._record.placeholder}"
+
+    def _is_placeholder(self, state: State, label: str | None = None) -> bool:
+        present = state.definition.get("labels", {}).get(self._cluster.settings.placeholder_label)
+        return present is not None and label in (None, present)
+
+    def _placeholder(self) -> definitions.Json:
+        record, settings = self._record, self._cluster.settings
+        labels = {settings.placeholder_label: self._label()}
+        hosts = []
+        if record.goal is not Goal.EARLIER_ANYWHERE:
+            hosts = [record.place_of(instance).host for instance in record.instances]
+            # A volume may stay on the root disk that it has.
+            labels |= settings.root_disk_label
+        return definitions.placeholder(record.kind, record.definition(), len(record.instances), hosts, labels)
+
+    def _needs_volumes(self) -> bool:
+        names = definitions.volume_sizes(self._record.kind, self._record.definition())
+        return any(data.name in names for _, data in self._all_data())
+
+    def _reserve(self) -> Record:
+        """Lets a placeholder reserve the new volumes, and gives them to the instances."""
+        record = self._record
+        # A new definition could otherwise get the stopped instances of the removed one.
+        self._work.wait("the removal", lambda: not self._marathon.deployed_with(record.id) or self._read() is not None)
+        state = self._read()
+        if state and not self._is_placeholder(state, self._label()):
+            return self._again()
+        if not self._needs_volumes():
+            return replace(self._record, phase=Phase.STARTING)
+        if state is None:
+            self._work.check()
+            self._marathon.create(record.kind, self._placeholder())
+        # Marathon looks for the agents meanwhile.
+        self._complete_planned_copies()
+        seconds = None if record.goal is Goal.EARLIER_ANYWHERE else RESERVING_SECONDS
+        if not self._work.wait("an agent with room", self._has_reserved, seconds):
+            goal = Goal.EARLIER if record.goal is Goal.WANTED else Goal.EARLIER_ANYWHERE
+            failure = record.failure or "Marathon has found no room for the new definition on the planned agents"
+            return replace(self._again(), goal=goal, failure=failure)
+        state = self._stopped()
+        if state is None or not self._is_placeholder(state, self._label()) or len(self._new(state)) < len(record.instances):
+            return self._again()
+        listed = self._cluster.agents.listed()
+        created = [(listed[one.host].agent, one.volumes) for one in self._new(state)]
+        placed = self._record.with_folder_on([agent for agent, _ in created])
+        return replace(placed, phase=Phase.FILLING, instances=records.assigned(record, created))
+
+    def _new(self, state: State) -> list[Placed]:
+        return [one for one in state.instances if one.volumes and set(one.volumes.values()).isdisjoint(self._record.spent)]
+
+    def _has_reserved(self) -> bool:
+        """Also ends the wait if somebody has changed the placeholder."""
+        state, wanted = self._read(), len(self._record.instances)
+        if state is None or not self._is_placeholder(state, self._label()) or state.wanted != wanted:
+            return True
+        return len(self._new(state)) >= wanted
+
+    def _complete_planned_copies(self) -> None:
+        names = definitions.volume_sizes(self._record.kind, self._record.definition())
+        for instance, data in self._all_data():
+            if data.name in names and self._record.place_of(instance) != instance.source:
+                self._complete_copy(instance, data, instance.target)
+
+    def _complete_copy(self, instance: Instance, data: Data, target: Agent) -> None:
+        # A process of the task can outlive the task for a moment.
+        if not any(self._copy_once(instance, data, target, is_last=True)["is_whole"] for _ in range(_MAX_PASSES)):
+            raise AgentError(f"{instance.source.host}: a process keeps writing to {data.name}")
+
+    def _has_own_volumes(self, state: State | None) -> bool:
+        wanted = {data.next_volume for _, data in self._all_data() if data.next_volume}
+        return state is not None and self._is_placeholder(state, self._label()) and wanted <= state.volumes()
+
+    def _fill(self) -> Record:
+        """Puts the data into the new volumes."""
+        if not self._has_own_volumes(self._read()):
+            return self._again()
+        for instance, data in self._all_data():
+            if instance.placed and data.next_volume:
+                self._fill_volume(instance, instance.placed, data)
+        return replace(self._record, phase=Phase.STARTING) if self._has_own_volumes(self._read()) else self._again()
+
+    def _fill_volume(self, instance: Instance, agent: Agent, data: Data) -> None:
+        def fill() -> bool:
+            return bool(self._work.ask(agent, "fill", key=data.key, volume=data.next_volume)["is_filled"])
+
+        if agent not in (instance.source, instance.target):
+            self._work.ask(agent, "prepare")
+        if fill():
+            return
+        if agent != instance.source:
+            self._complete_copy(instance, data, agent)
+        if not fill():
+            raise AgentError(f"{agent.host} lacks the data of {data.name}")
+
+    def _start(self) -> Record:
+        """Gives Marathon the real definition."""
+        record, state = self._record, self._read()
+        if state is None and self._needs_volumes():
+            return self._again()
+        if state is None:
+            self._work.check()
+            self._marathon.create(record.kind, record.definition())
+        elif self._is_placeholder(state):
+            # Somebody can have scaled the placeholder, or have wiped one of its instances.
+            state = state if state.wanted == 0 else self._stopped()
+            if state is None or not self._has_own_volumes(state) or len(self._new(state)) > len(record.instances):
+                return self._again()
+            self._work.check()
+            self._marathon.replace(record.kind, record.definition())
+        return replace(self._record, phase=Phase.KEEPING)
+
+    def _keep(self) -> Record:
+        """Waits until the tasks are healthy, if an agent still has earlier data."""
+        has_earlier_data = any(one.placed != one.source or not data.next_volume for one, data in self._all_data())
+        if has_earlier_data or any(folder.run != self._record.run for folder in self._record.folders):
+            healthy_since = time.monotonic()
+            while time.monotonic() < healthy_since + STABLE_SECONDS:
+                time.sleep(STABLE_SECONDS / 5)
+                self._work.check()
+                state = self._read()
+                if state and (self._marathon.deployed_with(self._record.id) or not state.runs_all_instances()):
+                    healthy_since = time.monotonic()
+        return replace(self._record, phase=Phase.CLEANING)
+
+    def _remove(self) -> Record:
+        if self._read():
+            self._marathon.remove(self._record.kind, self._record.id)
+        return replace(self._record, phase=Phase.CLEANING)
+
+    def _clean(self) -> Record:
+        """Deletes the folders on the agents."""
+        left = []
+        for folder in self._record.folders:
+            try:
+                self._cluster.agents.ask(folder.agent, {"do": "discard", "run": folder.run})
+            except AgentError:
+                left.append(folder)
+        if not left or time.time() > self._record.since + CLEANING_SECONDS:
+            return replace(self._record, phase=Phase.ENDED, folders=[])
+        self._work.save(replace(self._record, folders=left))
+        # A new change of the application has to wait for this thread.
+        for _ in range(int(CLEANING_PAUSE / RETRY_SECONDS)):
+            self._work.note(f"waits for {left[0].agent.host}, which has a folder to delete")
+            time.sleep(RETRY_SECONDS)
+        return self._record

@@ -1,0 +1,164 @@
+"""The record of a change, as docs/formats.md describes it."""
+
+import json
+from dataclasses import asdict, dataclass, field, replace
+from enum import Enum
+
+from . import definitions
+from .definitions import Json, Kind
+
+FORMAT = 1
+
+
+class Phase(str, Enum):
+    # The application runs, and nothing has changed.
+    COPYING = "copying"
+    STOPPING = "stopping"
+    RESERVING = "reserving"
+    FILLING = "filling"
+    STARTING = "starting"
+    # Marathon has the definition. The agents keep their earlier data until the tasks are healthy.
+    KEEPING = "keeping"
+    # The user has given the application up.
+    REMOVING = "removing"
+    CLEANING = "cleaning"
+    ENDED = "ended"
+
+    def is_finished(self) -> bool:
+        """Returns true if the change no longer touches the definition or a volume."""
+        return self in (Phase.KEEPING, Phase.CLEANING, Phase.ENDED)
+
+
+class Goal(str, Enum):
+    WANTED = "wanted"
+    # The earlier definition, on the earlier agents or on any agents.
+    EARLIER = "earlier"
+    EARLIER_ANYWHERE = "earlier_anywhere"
+
+
+@dataclass(frozen=True)
+class Agent:
+    host: str
+    address: str
+
+
+@dataclass(frozen=True)
+class Data:
+    """The contents of one volume."""
+
+    # The path of an application's volume, or the name of a pod's volume.
+    name: str
+    # The name of the data's folder on agents.
+    key: str
+    # The last volume on the instance's earlier agent that has had the data.
+    volume: str
+    # The volume that gets the data.
+    next_volume: str | None = None
+
+
+@dataclass(frozen=True)
+class Instance:
+    # The agent that keeps the data until the change has ended, and the agent of the plan.
+    source: Agent
+    target: Agent
+    data: list[Data]
+    # The agent on which Marathon has created the next volumes.
+    placed: Agent | None = None
+
+
+@dataclass(frozen=True)
+class Folder:
+    """The folder of a change on an agent."""
+
+    run: str
+    agent: Agent
+
+
+@dataclass(frozen=True)
+class Record:
+    run: str
+    id: str
+    kind: Kind
+    # The definitions, and Marathon's version of the earlier one.
+    earlier: Json
+    wanted: Json
+    version: str
+    instances: list[Instance]
+    # The folders to delete at the end. Those of a previous change can be among them.
+    folders: list[Folder]
+    # The time of the last change of the phase, in seconds since 1970.
+    since: int
+    phase: Phase = Phase.COPYING
+    goal: Goal = Goal.WANTED
+    # A number that grows with each write, and its value when the present placeholder was chosen.
+    step: int = 0
+    placeholder: int = 0
+    # The volumes of removed definitions. Marathon lists them until it has destroyed them.
+    spent: list[str] = field(default_factory=list)
+    # What the phase waits for, and why the application has not got the wanted definition.
+    note: str | None = None
+    failure: str | None = None
+
+    def definition(self) -> Json:
+        return self.wanted if self.goal is Goal.WANTED else self.earlier
+
+    def place_of(self, instance: Instance) -> Agent:
+        return instance.target if self.goal is Goal.WANTED else instance.source
+
+    def with_folder_on(self, agents: list[Agent]) -> "Record":
+        added = [Folder(self.run, agent) for agent in agents]
+        return replace(self, folders=list(dict.fromkeys(self.folders + added)))
+
+    def report(self) -> Json:
+        """Returns what clients see. It lacks the definitions, which can have passwords."""
+        volumes = [
+            {"id": data.volume, "agent": instance.source.host, "to": self.place_of(instance).host}
+            for instance in self.instances
+            for data in instance.data
+        ]
+        shown = {name: getattr(self, name) for name in ("id", "kind", "run", "phase", "since", "note", "failure")}
+        return shown | {"instances": definitions.instances(self.kind, self.definition()), "volumes": volumes}
+
+
+def encode(record: Record) -> bytes:
+    return json.dumps({"format": FORMAT} | asdict(record), separators=(",", ":")).encode()
+
+
+def decode(data: bytes) -> Record:
+    fields = json.loads(data)
+    if fields.pop("format") != FORMAT:
+        raise ValueError(f"a newer mesostack has written the record of {fields['id']}")
+    typed = {
+        "kind": Kind(fields["kind"]),
+        "phase": Phase(fields["phase"]),
+        "goal": Goal(fields["goal"]),
+        "instances": [_instance(**one) for one in fields["instances"]],
+        "folders": [Folder(one["run"], Agent(**one["agent"])) for one in fields["folders"]],
+    }
+    return Record(**fields | typed)
+
+
+def _instance(source: Json, target: Json, data: list[Json], placed: Json | None) -> Instance:
+    return Instance(Agent(**source), Agent(**target), [Data(**one) for one in data], Agent(**placed) if placed else None)
+
+
+def assigned(record: Record, created: list[tuple[Agent, dict[str, str]]]) -> list[Instance]:
+    """Gives each instance the volumes of a new instance, given by its agent and the ids of its volumes by their names.
+
+    An instance gets volumes on its planned agent if there are any, and else on its earlier agent if there are any.
+    """
+    free = list(created)
+    chosen: dict[int, tuple[Agent, dict[str, str]]] = {}
+    planned = [record.place_of(instance) for instance in record.instances]
+    earlier = [instance.source for instance in record.instances]
+    for preferred in (planned, earlier, None):
+        for position in range(len(record.instances)):
+            fitting = [one for one in free if preferred is None or one[0] == preferred[position]]
+            if position not in chosen and fitting:
+                chosen[position] = fitting[0]
+                free.remove(fitting[0])
+    return [_with_volumes(instance, *chosen[position]) for position, instance in enumerate(record.instances)]
+
+
+def _with_volumes(instance: Instance, agent: Agent, volumes: dict[str, str]) -> Instance:
+    return replace(instance, placed=agent, data=[replace(one, next_volume=volumes.get(one.name)) for one in instance.data])

@@ -1,0 +1,163 @@
+"""The folders of an agent's work directory that a change of volumes uses. Only root can enter them.
+
+| path | contents |
+| --- | --- |
+| `volumes/roles/ROLE/VOLUME` | a persistent volume |
+| `mesostack-volumes/RUN/step` | the highest step of the change RUN that a master has named |
+| `mesostack-volumes/RUN/KEY/whole` | all data of one volume, which no task can reach |
+| `mesostack-volumes/RUN/KEY/copy` | a copy that another agent has not completed |
+| `mesostack-volumes/RUN/KEY/filled` | the id of the volume that has got the data |
+
+Data enters and leaves a volume by one rename, so it is never in two halves.
+"""
+
+import os
+import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+from .. import files, locks
+
+_OWN = "mesostack-volumes"
+# The folders of `mesostack restore --app`.
+_RESTORE_COPIES = "mesostack-restore/copies"
+_REPLACED = "mesostack-restore/replaced"
+_MEASURING_SECONDS = 25
+_LONGEST_SECONDS = 3600
+
+
+class RefusedError(Exception):
+    pass
+
+
+class MissingError(RefusedError):
+    """A volume is gone, and its data was not taken out."""
+
+    pass
+
+
+def find_volume(work: Path, volume: str) -> Path | None:
+    roles = work / "volumes/roles"
+    found = [role / volume for role in roles.iterdir()] if roles.is_dir() else []
+    return next((folder for folder in found if folder.is_dir() and not folder.is_symlink()), None)
+
+
+def used_bytes(folder: Path) -> int | None:
+    """Returns None if the folder has too many files for a quick answer."""
+    with suppress(subprocess.TimeoutExpired):
+        # du fails if a file vanishes, and still prints the sum.
+        measured = subprocess.run(["du", "-sxB1", folder], capture_output=True, timeout=_MEASURING_SECONDS)
+        return int(measured.stdout.split()[0])
+    return None
+
+
+def is_being_restored(work: Path, volume: str) -> bool:
+    return any((role / volume).exists() for role in (work / _RESTORE_COPIES).glob("*/*"))
+
+
+def spare_bytes(work: Path) -> int:
+    """Returns the room that a copy may take. The last twentieth of the disk stays free for the other tasks."""
+    disk = os.statvfs(work)
+    return (disk.f_bavail - disk.f_blocks // 20) * disk.f_frsize
+
+
+def sync_disk(folder: Path) -> None:
+    subprocess.run(["sync", "-f", folder], check=True, timeout=_LONGEST_SECONDS)
+
+
+def remove(folder: Path) -> None:
+    subprocess.run(["rm", "-rf", "--one-file-system", folder], check=True, timeout=_LONGEST_SECONDS)
+
+
+def rename(old: Path, new: Path) -> None:
+    old.rename(new)
+    sync_files(new.parent, old.parent)
+
+
+def sync_files(*paths: Path) -> None:
+    for path in paths:
+        descriptor = os.open(path, os.O_RDONLY)
+        os.fsync(descriptor)
+        os.close(descriptor)
+
+
+class Run:
+    """The folder of one change."""
+
+    def __init__(self, work: Path, name: str) -> None:
+        self._work = work
+        self._folder = work / _OWN / name
+
+    def create(self) -> None:
+        # While a data disk is not mounted, the folder would keep it from being mounted.
+        if not (self._work / "meta").is_dir():
+            raise RefusedError("Mesos has no work directory")
+        self._folder.mkdir(parents=True, exist_ok=True)
+        sync_files(self._work, self._folder.parent)
+
+    def room(self) -> int:
+        """Returns the bytes that the copies of this change may take, including what they have taken."""
+        return spare_bytes(self._work) + (used_bytes(self._folder) or 0)
+
+    @contextmanager
+    def at_step(self, step: int) -> Iterator[None]:
+        """Refuses a master whose work another master has continued."""
+        if not self._folder.is_dir():
+            raise RefusedError(f"its work directory lacks the folder {_OWN}/{self._folder.name}")
+        with locks.held(self._folder / "lock"):
+            highest = self._folder / "step"
+            if highest.exists() and int(highest.read_text()) > step:
+                raise RefusedError("another master has continued the change")
+            files.write(highest, str(step))
+            yield
+
+    def of(self, key: str) -> Path:
+        """Returns the folder for the data of one volume."""
+        (self._folder / key).mkdir(exist_ok=True)
+        return self._folder / key
+
+    def existing(self, key: str) -> Path:
+        """Returns the same folder, and creates nothing."""
+        return self._folder / key
+
+    def take(self, key: str, volume: str) -> None:
+        """Takes the data out of a volume. The volume has no folder afterwards, so Mesos cannot start a task on it."""
+        whole = self.of(key) / "whole"
+        if whole.exists():
+            self.set_aside(volume)
+            return
+        folder = find_volume(self._work, volume)
+        if folder is None:
+            raise MissingError(f"the volume {volume} is gone")
+        sync_files(self._folder)
+        rename(folder, whole)
+
+    def fill(self, key: str, volume: str) -> bool:
+        """Puts the data into a new volume. Returns false if this agent does not have all data."""
+        whole, filled = self.of(key) / "whole", self.of(key) / "filled"
+        folder = find_volume(self._work, volume)
+        if folder is None:
+            raise RefusedError(f"Mesos has not created the volume {volume}")
+        if not whole.exists():
+            return filled.exists() and filled.read_text() == volume
+        files.write(filled, volume)
+        self.set_aside(volume)
+        rename(whole, folder)
+        return True
+
+    def set_aside(self, volume: str) -> None:
+        """Keeps what a task has written to a volume that the change does not know, as data that a restore has replaced."""
+        folder = find_volume(self._work, volume)
+        if folder and any(folder.iterdir()):
+            kept = self._work / _REPLACED / self._folder.name.partition("-")[0]
+            kept.mkdir(parents=True, exist_ok=True)
+            rename(folder, kept / volume)
+
+    def discard(self) -> None:
+        """Deletes the folder. It is renamed first, so that no request finds a half-deleted copy."""
+        discarded = self._folder.with_suffix(".discarded")
+        if self._folder.exists():
+            with locks.held(self._folder / "lock"):
+                rename(self._folder, discarded)
+        remove(discarded)

@@ -1,0 +1,103 @@
+//! The waits of `mesostack apps` for the changes in which the masters give an application new volumes with the same data.
+
+use std::time::Duration;
+
+use mesostack_apps::{Client, PlannedCalls};
+use mesostack_messages::wait::{Check, Deadline, try_poll};
+use mesostack_node::volume_changes::{Patience, Phase, VolumeReport};
+
+use super::{TIMEOUT, print_deploying};
+use crate::cli::{
+    run::Run,
+    terminal::report::{Interrupted, UserError},
+};
+
+const INTERVAL: Duration = Duration::from_millis(300);
+const CONTINUES: &str =
+    "the masters continue the change of the persistent volumes, and the same command waits for it again";
+
+/// Waits for the changes that earlier commands have begun for these ids. `cancels` ends those that only copy.
+pub(super) async fn await_earlier(
+    run: &Run,
+    client: &mut Client,
+    ids: &[String],
+    cancels: bool,
+) -> miette::Result<()> {
+    for mut change in run.until_interrupted(client.unfinished_volume_changes(ids)).await? {
+        if change.phase == Phase::Copying && run.is_dry_run {
+            continue;
+        }
+        if cancels && !run.is_dry_run {
+            change = run.within(TIMEOUT, client.give_up_volume_change(&change.id, false)).await?;
+        }
+        if !change.phase.is_finished() {
+            run.print_note(&format!("an earlier command changes the persistent volumes of {}", change.id));
+            follow(run, client, change).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Carries out the part of a plan that is the masters' work, one application after another.
+pub(super) async fn carry_out(run: &Run, client: &mut Client, planned: &PlannedCalls) -> miette::Result<()> {
+    for id in &planned.given_up {
+        let change = run.run_to_completion(client.give_up_volume_change(id, true)).await??;
+        follow(run, client, change).await?;
+    }
+    for plan in planned.new_reservations() {
+        let change = run.run_to_completion(client.begin_volume_change(plan)).await??;
+        if let Some(failure) = follow(run, client, change).await?.failure() {
+            let help = format!(
+                "the masters have kept or brought back its earlier definition with its data, unless somebody has removed it. \
+                 `mesostack apps show {}` shows its tasks",
+                plan.id
+            );
+            return Err(UserError::new(
+                format!("{} has not got the new definition: {failure}", plan.id),
+                help,
+            )
+            .into());
+        }
+    }
+    Ok(())
+}
+
+/// Waits until a change is finished, or for Ctrl-C. Returns the last report.
+async fn follow(run: &Run, client: &mut Client, mut change: VolumeReport) -> miette::Result<VolumeReport> {
+    let limit = run.options.deadline.map(|given| run.deadline(given));
+    let mut patience = Patience::default();
+    let mut shown = String::new();
+    let check = async || -> miette::Result<_> {
+        match client.volume_changes().await {
+            Ok(all) => {
+                let own = all.into_iter().find(|one| one.run == change.run);
+                change = own.ok_or_else(|| replaced(&change.id))?;
+            }
+            Err(_) => client.reconnect().await,
+        }
+        if change.phase.is_finished() {
+            return Ok(Check::Done(change.clone()));
+        }
+        let line = format!("{}: {change}", change.id);
+        if line != shown {
+            print_deploying(run, &line)?;
+            shown = line;
+        }
+        let late = UserError::new(format!("the change has not ended in time: {shown}"), CONTINUES);
+        let time = limit.unwrap_or(patience.after(&change));
+        Ok(Check::Again {
+            pause: INTERVAL,
+            waits_for: String::new(),
+            deadline: Deadline::At { time, result: Err(late.into()) },
+        })
+    };
+    let followed = run.stop.run_until_cancelled(try_poll(check)).await;
+    followed.ok_or_else(|| Interrupted::with_advice(CONTINUES))?
+}
+
+fn replaced(id: &str) -> UserError {
+    UserError::new(
+        format!("somebody else has changed the persistent volumes of {id} meanwhile"),
+        "run the command again",
+    )
+}
