@@ -12,11 +12,11 @@ postgres_command='export PATH=$(echo /usr/lib/postgresql/*/bin):$PATH PGDATA=$PW
 write_postgres() {
     [ -e postgres.json ] || jq -n --arg command "$postgres_command" --argjson port "$postgres_port" '{id: "/db", user: "db", cmd: $command,
         cpus: 0.2, mem: 128, requirePorts: true, portDefinitions: [{port: $port}], taskKillGracePeriodSeconds: 60,
-        healthChecks: [{protocol: "MESOS_TCP", intervalSeconds: 2, delaySeconds: 0, maxConsecutiveFailures: 0}],
+        healthChecks: [{protocol: "MESOS_TCP", portIndex: 0, intervalSeconds: 2, delaySeconds: 0, maxConsecutiveFailures: 0}],
         container: {type: "MESOS", volumes: [{containerPath: "data", mode: "RW", persistent: {size: 600}}]}}' >postgres.json
     jq "${1:-.}" postgres.json >postgres.new && mv postgres.new postgres.json
 }
-deploy_postgres() { write_postgres "$1" && mesostack apps deploy postgres.json "${@:2}"; }
+change_postgres() { write_postgres "$1" && mesostack apps deploy postgres.json "${@:2}"; }
 agents_with() { mesostack apps show "$1" --json | jq -r '[.volumes[].agent | ltrimstr("mesos-")] | sort | join(" ")'; }
 only_on() { echo ".constraints = [[\"hostname\", \"IS\", \"mesos-$1\"]]"; }
 other_agent() { if [ "$(agents_with "$1")" = agent-1 ]; then echo agent-2; else echo agent-1; fi; }
@@ -62,20 +62,20 @@ refuses_postgres() {
 }
 
 grows_postgres() {
-    keeps_postgres "more memory" ends_with 0 "stays on mesos-$(agents_with /db)" deploy_postgres '.mem = 192'
+    keeps_postgres "more memory" ends_with 0 "stays on mesos-$(agents_with /db)" change_postgres '.mem = 192'
     check "the same file changes nothing" ends_with 0 "no changes" mesostack apps deploy postgres.json
-    keeps_postgres "more processors, a larger volume and another port" deploy_postgres \
-        '.cpus = 0.3 | .container.volumes[0].persistent.size = 700 | .portDefinitions += [{port: 31501}] | .healthChecks[0].portIndex = 0'
-    keeps_postgres "a second volume" deploy_postgres '.container.volumes += [{containerPath: "logs", mode: "RW", persistent: {size: 10}}]'
+    keeps_postgres "more processors, a larger volume and another port" change_postgres \
+        '.cpus = 0.3 | .container.volumes[0].persistent.size = 700 | .portDefinitions += [{port: 31501}]'
+    keeps_postgres "a second volume" change_postgres '.container.volumes += [{containerPath: "logs", mode: "RW", persistent: {size: 10}}]'
     check "a dropped volume is refused" refuses_postgres "would be destroyed" 'del(.container.volumes[1])'
-    keeps_postgres "and goes with --destroy-volumes" deploy_postgres 'del(.container.volumes[1])' --destroy-volumes
+    keeps_postgres "and goes with --destroy-volumes" change_postgres 'del(.container.volumes[1])' --destroy-volumes
     check "a volume that is too small is refused" refuses_postgres "more than its new size of 20 MB" '.container.volumes[0].persistent.size = 20'
     check "more than any agent has is refused" refuses_postgres "has room for it" '.mem = 100000'
     check "a constraint that no agent meets is refused" refuses_postgres "has room for it" "$(only_on agent-9)"
     check "apps show lists no placeholder" says_not mesostack-placeholder mesostack apps show /db
     jq '.mem = 256 | .cmd = "exit 1"' postgres.json >failing.json
     keeps_postgres "a failing definition is rolled back" ends_with 3 "runs again for /db" mesostack apps deploy failing.json --rollback-on-failure
-    keeps_postgres "a new constraint moves the data" ends_with 0 "moves from" deploy_postgres "$(only_on "$(other_agent /db)")"
+    keeps_postgres "a new constraint moves the data" ends_with 0 "moves from" change_postgres "$(only_on "$(other_agent /db)")"
     keeps_postgres "apps rollback leaves the data where it fits" mesostack apps rollback /db
     check "the earlier agent has deleted its data" within 60 has_no_leftovers
 }
@@ -85,8 +85,8 @@ moves_for_room() {
     local own
     own=$(agents_with /db)
     write_small neighbour 'exec sleep infinity' "{mem: 1500} | $(only_on "$own")"
-    mesostack apps deploy neighbour.json && deploy_postgres 'del(.constraints) | .mem = 700' && [ "$(agents_with /db)" != "$own" ] &&
-        mesostack apps remove /neighbour --yes && deploy_postgres '.mem = 192'
+    mesostack apps deploy neighbour.json && change_postgres 'del(.constraints) | .mem = 700' && [ "$(agents_with /db)" != "$own" ] &&
+        mesostack apps remove /neighbour --yes && change_postgres '.mem = 192'
 }
 
 # The room vanishes after the plan: the test takes it while the data is copied.
@@ -204,21 +204,21 @@ survives_fault() {
 
 create_cluster_for_volumes() {
     write_file "$1" 3 "agent_data_disk = \"$2\"" '[mesos.agent]' 'resources = { cpus = 2, mem = "2GB" }' '[tasks]' 'limits = false' \
-        'docker = false' 'users = ["db"]' '[teams.shop]' 'mem = "512MB"'
+        'docker = false' 'users = ["db"]' '[teams.shop]' 'memory_mb = 512'
     add_to_image 'install = ["postgresql", "python3-psycopg2", "rsync"]'
     need "image build" build_image "$program"
     need "apply" mesostack apply --yes
     log_in
     need "a team's login" mesostack credentials add shop --kind deploy --group /shop --login-file shop.login --curl shop.curl --yes
-    need "PostgreSQL" deploy_postgres .
+    need "PostgreSQL" change_postgres .
 }
 
 removes_agent_with_databases() {
-    need "PostgreSQL moves to the last agent" deploy_postgres "$(only_on agent-3)"
+    need "PostgreSQL moves to the last agent" change_postgres "$(only_on agent-3)"
     need "so does SQLite" deploy_notes "$(only_on agent-3)"
     sed -i 's/^agents = 3$/agents = 2/' mesostack.toml
     check "a constraint keeps the agent" ends_with 1 "cannot move to another agent" mesostack apply --yes
-    need "PostgreSQL may run anywhere" ends_with 0 "new tasks replace all tasks" deploy_postgres 'del(.constraints)'
+    need "PostgreSQL may run anywhere" ends_with 0 "new tasks replace all tasks" change_postgres 'del(.constraints)'
     need "so may SQLite" deploy_notes
     check "the plan names the volumes" ends_with 2 "of /db on mesos-agent-3: is copied to another agent" mesostack plan
     in_machine agent-3 cat /var/tmp/empty-starts 2>/dev/null | mesostack zone exec --name "$zone" mesos-agent-1 -- tee -a /var/tmp/empty-starts

@@ -20,7 +20,7 @@ system. The package is compiled into mesostack, and its tests are in `../tests`.
 | `shared_network` | on every node in a shared network | keeps the node's firewall and address in place |
 | `scheduler` | on masters, each minute and for requests | runs the schedules, grants tickets, and removes forgotten jobs |
 | `upkeep` | on masters, each minute | deletes Marathon's old versions and expired tickets, and renews certificates |
-| `volume_changes` | on masters whose Marathon has a role | gives an application with volumes a new reservation, and keeps its data |
+| `volume_changes` | on masters whose Marathon has a role | gives an application new volumes with the same data |
 | `volume_folders` | on agents, for each request of `volume_changes` | takes data out of volumes, copies it, and fills volumes |
 | `old_sandboxes` | on agents, each minute | deletes the sandboxes of old jobs |
 | `own_znodes` | on a master, as `mesostack-znode` | gives a user's program a znode and a login |

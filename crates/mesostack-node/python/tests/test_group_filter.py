@@ -57,6 +57,13 @@ class Paths(unittest.TestCase):
         self.assertFalse(is_allowed("POST /mesostack/schedules", both))
         self.assertFalse(is_allowed("GET /mesostack/schedules/shop/dump"))
 
+    def test_a_login_sees_and_changes_only_its_own_volumes(self) -> None:
+        both = [{"id": "/shop/db"}, {"id": "/bank/db"}]
+        self.assertEqual(shown("GET /mesostack/volumes", {"changes": both}), {"changes": both[:1]})
+        for method in ("GET", "POST", "DELETE"):
+            self.assertTrue(is_allowed(f"{method} /mesostack/volumes/shop/db"))
+            self.assertFalse(is_allowed(f"{method} /mesostack/volumes/bank/db"))
+
     def test_a_word_of_a_route_is_no_name_of_an_application(self) -> None:
         for request in (
             "DELETE /v2/apps/shop/tasks",

@@ -236,6 +236,30 @@ class Updates(unittest.TestCase):
         self.assertEqual(own.refused_field("PATCH /v2/apps/shop/db", {"instances": 5}), "/instances")
         self.assertEqual(Marathon(database).refused_field("PATCH /v2/apps/shop/db", {"cmd": "new"}), "/user")
 
+    def test_a_change_of_volumes_is_judged_like_an_update(self) -> None:
+        database = app("db", user="shop", role="shop", container={"type": "MESOS", "volumes": [VOLUME]})
+        cluster = Marathon(database, MONITOR)
+
+        def sent(id: str, definition: Any) -> Any:
+            body = {"version": "1", "moves": {}, "definition": definition, "other": "field"}
+            return cluster.gets(f"POST /mesostack/volumes{id}", body).body
+
+        larger = sent("/shop/db", app("other", mem=512, container=database["container"]))
+        self.assertEqual(larger.keys(), {"version", "moves", "definition"})
+        self.assertEqual(
+            [larger["definition"][name] for name in ("id", "user", "role", "mem")], ["/shop/db", "shop", "shop", 512]
+        )
+        refused = [
+            ("/shop/db", database | {"mem": 2048}),
+            ("/shop/db", database | {"user": "root"}),
+            ("/shop/db", None),
+            ("/shop/monitor", MONITOR),
+            ("/bank/db", database),
+        ]
+        for id, definition in refused:
+            with self.assertRaises(RefusedError, msg=(id, definition)):
+                sent(id, definition)
+
     def test_a_route_of_earlier_limits_is_scaled_and_not_deployed_again(self) -> None:
         routed = WEB | {"labels": {"HAPROXY_0_VHOST": "old.example"}}
         server = Marathon(routed)

@@ -84,6 +84,3 @@ impl<'a> Relocation<'a> {
         Ok(places)
     }
 }
-
-#[cfg(test)]
-mod tests;

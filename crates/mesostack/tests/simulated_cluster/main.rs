@@ -111,6 +111,7 @@ mod upgrade_model;
 mod upgrade_tags;
 mod upgrades_at_random;
 mod versions;
+mod volume_moves;
 mod volumes;
 mod voters;
 mod year;

@@ -21,6 +21,7 @@ use crate::{
     scheduler::Application,
     test_cluster::{TestCluster, file},
     upgrade::OPTIONS,
+    volume_moves::Mover,
 };
 
 pub(crate) const DATABASE: &str = "shop_db#data#95feff6a-005a-11f2-ba20-0200000002ab";
@@ -30,7 +31,7 @@ const NAMED: &str = "  - persistent volume data of /shop/db on mesos-agent-2, wi
 #[derive(Debug, Default)]
 pub(crate) struct Volumes {
     /// Each volume's agent, its address, and the volume's id.
-    all: Vec<(String, Ipv4Addr, &'static str)>,
+    pub(crate) all: Vec<(String, Ipv4Addr, &'static str)>,
     /// Agents that the leading master does not list.
     unregistered: BTreeSet<String>,
     pub(crate) marathon_is_silent: bool,
@@ -43,6 +44,8 @@ pub(crate) struct Volumes {
     created_during_drain: Option<(String, Ipv4Addr, &'static str)>,
     /// Set for `upgrade --destroy-volumes`.
     pub(crate) upgrade_may_destroy: bool,
+    /// The masters' moves of volumes. `None` stands for masters that tell nothing of them.
+    pub(crate) mover: Option<Mover>,
 }
 
 impl Volumes {
@@ -110,7 +113,7 @@ impl TestCluster {
         (cluster, file)
     }
 
-    fn volumes(&self) -> MutexGuard<'_, Volumes> {
+    pub(crate) fn volumes(&self) -> MutexGuard<'_, Volumes> {
         self.nodes.volumes.lock().expect("no panic")
     }
 
@@ -170,7 +173,7 @@ impl TestCluster {
         assert_refused(ended);
     }
 
-    fn drained_agents(&self) -> Vec<String> {
+    pub(crate) fn drained_agents(&self) -> Vec<String> {
         self.nodes.drained.lock().expect("no panic").clone()
     }
 }

@@ -16,6 +16,8 @@ database.execute("insert or ignore into notes values (1, ?)", [uuid.uuid4().hex]
 while sys.argv[1] == "write":
     database.execute("insert into notes (text) values (randomblob(200))")
     time.sleep(0.05)
-name, count, highest = database.execute("select (select text from notes where number = 1), count(*), max(number) from notes").fetchone()
+name, count, highest = database.execute(
+    "select (select text from notes where number = 1), count(*), max(number) from notes"
+).fetchone()
 print(name, count)
 sys.exit(count != highest or database.execute("pragma integrity_check").fetchone() != ("ok",))

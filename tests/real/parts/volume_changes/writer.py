@@ -27,7 +27,9 @@ for address in itertools.cycle(addresses):
             (accounts,) = cursor.fetchone()
             while True:
                 cursor.execute("insert into numbered values (%s) on conflict do nothing", [confirmed + 1])
-                cursor.execute("update pgbench_accounts set abalance = abalance + 1 where aid = %s", [random.randint(1, accounts)])
+                cursor.execute(
+                    "update pgbench_accounts set abalance = abalance + 1 where aid = %s", [random.randint(1, accounts)]
+                )
                 connection.commit()
                 confirmed += 1
                 (folder / "next").write_text(f"{confirmed}\n")

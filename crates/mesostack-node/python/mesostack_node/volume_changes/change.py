@@ -9,21 +9,22 @@ from dataclasses import replace
 from . import definitions, marathon, records
 from .agents import AgentError, MissingError
 from .cluster import ERRORS, Cluster
-from .marathon import Placed, State
+from .marathon import State
 from .records import Agent, Data, Goal, Instance, Phase, Record
+from .reservation import Miss, Reservation
 from .store import Stored
 from .work import LostError, Work
 
 # The failures of an agent after which a step gives the wanted definition up, and the pause after each failure.
-MAX_FAILURES = 5
-RETRY_SECONDS = 2.0
-# The time in which Marathon has to find the planned agents.
-RESERVING_SECONDS = 45.0
+_MAX_FAILURES = 5
+_RETRY_SECONDS = 2.0
+# The number of placeholders after which another spread of the instances will do, and after which the goal is given up.
+_SPREADS, _MAX_SPREADS = 4, 10
 # The time for which the new tasks have to run before the earlier data is deleted.
-STABLE_SECONDS = 10.0
+_STABLE_SECONDS = 10.0
 # The time for which an absent agent is asked to delete its folder, and the pause between the requests.
-CLEANING_SECONDS = 30 * 24 * 3600
-CLEANING_PAUSE = 30.0
+_CLEANING_SECONDS = 30 * 24 * 3600
+_CLEANING_PAUSE = 30.0
 # The passes while the application runs end when one has sent less than this, or not much less than the previous one.
 _SMALL_PASS = 32 * 1024 * 1024
 _MAX_PASSES = 10
@@ -35,6 +36,8 @@ class Change:
         self._cluster = cluster
         self._marathon = cluster.own_marathon
         self._work = Work(cluster, stored)
+        self._reservation: Reservation | None = None
+        self._other_spreads = 0
 
     @property
     def _record(self) -> Record:
@@ -66,13 +69,13 @@ class Change:
                 return
             except (AgentError, marathon.RefusedError) as error:
                 failures += 1
-                if failures >= MAX_FAILURES and (otherwise := self._after_failure(str(error))):
+                if failures >= _MAX_FAILURES and (otherwise := self._after_failure(str(error))):
                     self._work.save(otherwise)
                     return
                 self._work.note(f"tries again, since {error}")
             except ERRORS as error:
                 self._work.note(f"tries again, since a daemon has no usable answer: {error}")
-            time.sleep(RETRY_SECONDS)
+            time.sleep(_RETRY_SECONDS)
 
     def _after_failure(self, reason: str) -> Record | None:
         """Returns the record that gives the present goal up. Returns None if only the same step can go on."""
@@ -155,6 +158,7 @@ class Change:
     def _stop(self) -> Record:
         """Ends the tasks, takes the data out of the volumes, and removes the definition."""
         record = self._record
+        self._reservation = None
         state = self._stopped()
         try:
             for instance, data in self._all_data():
@@ -170,7 +174,7 @@ class Change:
                 return self._record
             self._work.save(replace(self._record, spent=sorted({*record.spent, *state.volumes()})))
             self._marathon.remove(record.kind, record.id)
-        return replace(self._record, phase=Phase.RESERVING, placeholder=self._record.step)
+        return replace(self._record, phase=Phase.RESERVING)
 
     def _stopped(self) -> State | None:
         """Scales the definition to 0, and waits for the end of its tasks. Returns None if there is no definition."""
@@ -182,7 +186,7 @@ class Change:
             state = self._read()
             if state and state.wanted > 0:
                 self._work.check()
-                self._marathon.stop(self._record.kind, state.definition)
+                self._marathon.scale(self._record.kind, state.definition, 0)
                 return False
             return not is_deploying and (state is None or all(one.has_ended() for one in state.instances))
 
@@ -200,22 +204,8 @@ class Change:
                 self._work.ask(listed.agent, "prepare")
                 self._work.ask(listed.agent, "set aside", volume=volume)
 
-    def _label(self) -> str:
-        return f"{self._record.run}.{self._record.placeholder}"
-
-    def _is_placeholder(self, state: State, label: str | None = None) -> bool:
-        present = state.definition.get("labels", {}).get(self._cluster.settings.placeholder_label)
-        return present is not None and label in (None, present)
-
-    def _placeholder(self) -> definitions.Json:
-        record, settings = self._record, self._cluster.settings
-        labels = {settings.placeholder_label: self._label()}
-        hosts = []
-        if record.goal is not Goal.EARLIER_ANYWHERE:
-            hosts = [record.place_of(instance).host for instance in record.instances]
-            # A volume may stay on the root disk that it has.
-            labels |= settings.root_disk_label
-        return definitions.placeholder(record.kind, record.definition(), len(record.instances), hosts, labels)
+    def _is_placeholder(self, state: State) -> bool:
+        return definitions.is_placeholder(state.definition, self._cluster.settings.placeholder_label)
 
     def _needs_volumes(self) -> bool:
         names = definitions.volume_sizes(self._record.kind, self._record.definition())
@@ -226,38 +216,34 @@ class Change:
         record = self._record
         # A new definition could otherwise get the stopped instances of the removed one.
         self._work.wait("the removal", lambda: not self._marathon.deployed_with(record.id) or self._read() is not None)
-        state = self._read()
-        if state and not self._is_placeholder(state, self._label()):
-            return self._again()
         if not self._needs_volumes():
-            return replace(self._record, phase=Phase.STARTING)
-        if state is None:
-            self._work.check()
-            self._marathon.create(record.kind, self._placeholder())
+            return self._again() if self._read() else replace(self._record, phase=Phase.STARTING)
+        reservation = self._reservation = self._reservation or Reservation(self._cluster, self._work)
+        if not reservation.begin():
+            return self._again()
         # Marathon looks for the agents meanwhile.
         self._complete_planned_copies()
-        seconds = None if record.goal is Goal.EARLIER_ANYWHERE else RESERVING_SECONDS
-        if not self._work.wait("an agent with room", self._has_reserved, seconds):
-            goal = Goal.EARLIER if record.goal is Goal.WANTED else Goal.EARLIER_ANYWHERE
-            failure = record.failure or "Marathon has found no room for the new definition on the planned agents"
-            return replace(self._again(), goal=goal, failure=failure)
-        state = self._stopped()
-        if state is None or not self._is_placeholder(state, self._label()) or len(self._new(state)) < len(record.instances):
+        reserved = reservation.finish()
+        if reserved is Miss.CHANGED:
             return self._again()
+        if reserved is Miss.NO_ROOM:
+            return self._with_next_goal()
+        if not reservation.is_as_planned(reserved):
+            # A placeholder cannot say which agent gets how many instances. Another spread needs copies during the stop.
+            self._other_spreads += 1
+            if self._other_spreads < _SPREADS or not reservation.meets_constraints(reserved):
+                return self._again() if self._other_spreads < _MAX_SPREADS else self._with_next_goal()
         listed = self._cluster.agents.listed()
-        created = [(listed[one.host].agent, one.volumes) for one in self._new(state)]
+        created = [(listed[one.host].agent, one.volumes) for one in reservation.instances(reserved)]
         placed = self._record.with_folder_on([agent for agent, _ in created])
-        return replace(placed, phase=Phase.FILLING, instances=records.assigned(record, created))
+        return replace(placed, phase=Phase.FILLING, version=reserved.version, instances=records.assigned(record, created))
 
-    def _new(self, state: State) -> list[Placed]:
-        return [one for one in state.instances if one.volumes and set(one.volumes.values()).isdisjoint(self._record.spent)]
-
-    def _has_reserved(self) -> bool:
-        """Also ends the wait if somebody has changed the placeholder."""
-        state, wanted = self._read(), len(self._record.instances)
-        if state is None or not self._is_placeholder(state, self._label()) or state.wanted != wanted:
-            return True
-        return len(self._new(state)) >= wanted
+    def _with_next_goal(self) -> Record:
+        record = self._record
+        self._other_spreads = 0
+        goal = Goal.EARLIER if record.goal is Goal.WANTED else Goal.EARLIER_ANYWHERE
+        failure = record.failure or "Marathon has found no room for the new definition on the planned agents"
+        return replace(self._again(), goal=goal, failure=failure)
 
     def _complete_planned_copies(self) -> None:
         names = definitions.volume_sizes(self._record.kind, self._record.definition())
@@ -272,7 +258,7 @@ class Change:
 
     def _has_own_volumes(self, state: State | None) -> bool:
         wanted = {data.next_volume for _, data in self._all_data() if data.next_volume}
-        return state is not None and self._is_placeholder(state, self._label()) and wanted <= state.volumes()
+        return state is not None and state.version == self._record.version and wanted <= state.volumes()
 
     def _fill(self) -> Record:
         """Puts the data into the new volumes."""
@@ -305,9 +291,7 @@ class Change:
             self._work.check()
             self._marathon.create(record.kind, record.definition())
         elif self._is_placeholder(state):
-            # Somebody can have scaled the placeholder, or have wiped one of its instances.
-            state = state if state.wanted == 0 else self._stopped()
-            if state is None or not self._has_own_volumes(state) or len(self._new(state)) > len(record.instances):
+            if not self._has_own_volumes(state):
                 return self._again()
             self._work.check()
             self._marathon.replace(record.kind, record.definition())
@@ -318,8 +302,8 @@ class Change:
         has_earlier_data = any(one.placed != one.source or not data.next_volume for one, data in self._all_data())
         if has_earlier_data or any(folder.run != self._record.run for folder in self._record.folders):
             healthy_since = time.monotonic()
-            while time.monotonic() < healthy_since + STABLE_SECONDS:
-                time.sleep(STABLE_SECONDS / 5)
+            while time.monotonic() < healthy_since + _STABLE_SECONDS:
+                time.sleep(_STABLE_SECONDS / 5)
                 self._work.check()
                 state = self._read()
                 if state and (self._marathon.deployed_with(self._record.id) or not state.runs_all_instances()):
@@ -339,11 +323,11 @@ class Change:
                 self._cluster.agents.ask(folder.agent, {"do": "discard", "run": folder.run})
             except AgentError:
                 left.append(folder)
-        if not left or time.time() > self._record.since + CLEANING_SECONDS:
+        if not left or time.time() > self._record.since + _CLEANING_SECONDS:
             return replace(self._record, phase=Phase.ENDED, folders=[])
         self._work.save(replace(self._record, folders=left))
         # A new change of the application has to wait for this thread.
-        for _ in range(int(CLEANING_PAUSE / RETRY_SECONDS)):
+        for _ in range(int(_CLEANING_PAUSE / _RETRY_SECONDS)):
             self._work.note(f"waits for {left[0].agent.host}, which has a folder to delete")
-            time.sleep(RETRY_SECONDS)
+            time.sleep(_RETRY_SECONDS)
         return self._record

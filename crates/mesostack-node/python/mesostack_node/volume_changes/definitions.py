@@ -8,7 +8,7 @@ from typing import Any
 Json = dict[str, Any]
 
 # Mesos fails a launch of this user before it creates a container. The command is for agents that do not switch users.
-_NO_USER = "mesostack-placeholder"
+NO_USER = "mesostack-placeholder"
 _COMMAND = "exit 1"
 # The fields that tell where an instance fits, at any depth.
 _PLACING = {
@@ -40,20 +40,25 @@ def volume_sizes(kind: Kind, definition: Json) -> dict[str, int]:
 
 def placeholder(kind: Kind, definition: Json, number: int, hosts: list[str], labels: dict[str, str]) -> Json:
     """Returns a definition that reserves the same resources, and runs nothing. `hosts` has the agent of each instance, if any."""
-    common = with_instances(kind, definition, number) | {"user": _NO_USER, "labels": definition.get("labels", {}) | labels}
+    common = with_instances(kind, definition, number) | {"user": NO_USER, "labels": definition.get("labels", {}) | labels}
     constraints = _pinning(hosts)
     if kind is Kind.APP:
         common.pop("args", None)
-        # A longer delay would hold back the launches of the other instances.
-        delay = {"backoffSeconds": 1, "backoffFactor": 1}
+        # A delay would hold back the launches of the other instances.
+        delay = {"backoffSeconds": 0, "backoffFactor": 1}
         return common | delay | {"cmd": _COMMAND, "constraints": definition.get("constraints", []) + constraints}
-    containers = [one | {"user": _NO_USER, "exec": {"command": {"shell": _COMMAND}}} for one in definition["containers"]]
+    containers = [one | {"user": NO_USER, "exec": {"command": {"shell": _COMMAND}}} for one in definition["containers"]]
     scheduling = definition.get("scheduling", {})
     placement = scheduling.get("placement", {})
     named = [{"fieldName": field, "operator": operator, "value": value} for field, operator, value in constraints]
     placement = placement | {"constraints": placement.get("constraints", []) + named}
-    scheduling = scheduling | {"placement": placement, "backoff": {"backoff": 1, "backoffFactor": 1}}
+    scheduling = scheduling | {"placement": placement, "backoff": {"backoff": 0, "backoffFactor": 1}}
     return common | {"containers": containers, "scheduling": scheduling}
+
+
+def is_placeholder(definition: Json, label: str) -> bool:
+    """A team can copy the label, and cannot name the user."""
+    return label in definition.get("labels", {}) and definition.get("user") == NO_USER
 
 
 def _pinning(hosts: list[str]) -> list[list[str]]:

@@ -117,13 +117,13 @@ class Marathon:
         whole = "&partialUpdate=false" if kind is Kind.APP else ""
         self._change("PUT", f"{_PATHS[kind]}{definition['id']}?force=true{whole}", definition)
 
-    def stop(self, kind: Kind, present: Json) -> None:
-        """Changes only the number of instances. With another change, Marathon would not end the tasks."""
+    def scale(self, kind: Kind, present: Json, instances: int) -> None:
+        """Changes only the number of instances. With another change and no instances, Marathon would not end the tasks."""
         if kind is Kind.POD:
-            self.replace(kind, definitions.with_instances(kind, present, 0))
+            self.replace(kind, definitions.with_instances(kind, present, instances))
         else:
             kept = {name: present[name] for name in _ERASED if name in present}
-            self._change("PATCH", f"/v2/apps{present['id']}?force=true", kept | {"instances": 0})
+            self._change("PATCH", f"/v2/apps{present['id']}?force=true", kept | {"instances": instances})
 
     def remove(self, kind: Kind, id: str) -> None:
         self._change("DELETE", f"{_PATHS[kind]}{id}?force=true")

@@ -79,9 +79,9 @@ class Record:
     run: str
     id: str
     kind: Kind
-    # The definitions, and Marathon's version of the earlier one.
     earlier: Json
     wanted: Json
+    # Marathon's version of the earlier definition. From the phase `filling` on, it is that of the stopped placeholder.
     version: str
     instances: list[Instance]
     # The folders to delete at the end. Those of a previous change can be among them.
@@ -90,9 +90,8 @@ class Record:
     since: int
     phase: Phase = Phase.COPYING
     goal: Goal = Goal.WANTED
-    # A number that grows with each write, and its value when the present placeholder was chosen.
+    # A number that grows with each write.
     step: int = 0
-    placeholder: int = 0
     # The volumes of removed definitions. Marathon lists them until it has destroyed them.
     spent: list[str] = field(default_factory=list)
     # What the phase waits for, and why the application has not got the wanted definition.

@@ -57,7 +57,7 @@ class Work:
             self._stored = saved
 
     def wait(self, waits_for: str, is_done: Callable[[], bool], seconds: float | None = None) -> bool:
-        """Returns false after these seconds. Without them, nothing else could bring the data back, and `status` shows the wait."""
+        """Returns false after these seconds. A wait without them is the only way to the data, and `status` shows it."""
         began = time.monotonic()
         while not is_done():
             waited = time.monotonic() - began

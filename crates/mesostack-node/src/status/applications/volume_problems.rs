@@ -30,3 +30,28 @@ pub(super) fn add_volume_changes(
     }
     problems.sort_by_key(|one| one.cause == ApplicationCause::Starting);
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_change_that_waits_is_reported_in_place_of_its_placeholder() {
+        let change = json!({
+            "id": "/db", "kind": "application", "run": "1", "phase": "stopping", "since": 0, "instances": 1, "volumes": [],
+            "note": "waits for the end of the tasks",
+        });
+        let changes = [serde_json::from_value::<VolumeReport>(change).unwrap()];
+        let mut problems = Vec::new();
+        add_volume_changes(&mut problems, &changes, Timestamp::from_second(5).unwrap());
+        assert_eq!(problems[0].cause, ApplicationCause::Starting);
+        add_volume_changes(&mut problems, &changes, Timestamp::from_second(100).unwrap());
+        assert_eq!(
+            Vec::from_iter(problems.iter().map(ToString::to_string)),
+            ["application /db (0 of 1 running): it is stopped for a change of its persistent volumes: its tasks stop; \
+              the change waits for the end of the tasks"]
+        );
+    }
+}

@@ -1,5 +1,7 @@
 //! The calls on the fake nodes that concern applications: their routes, tasks, volumes, roles and limits.
 
+use mesostack_node::volume_changes::{VolumePlan, VolumeRefusal, VolumeReport};
+
 use super::*;
 
 #[async_trait]
@@ -77,6 +79,25 @@ impl PersistentVolumes for FakeNodes {
 
     async fn framework_volumes(&self, _: &[NodeEndpoint]) -> FrameworkVolumes {
         self.volumes.lock().expect("no panic").of_frameworks()
+    }
+
+    async fn volume_changes(&self, _: &[NodeEndpoint]) -> Option<Vec<VolumeReport>> {
+        self.volumes.lock().expect("no panic").changes()
+    }
+
+    async fn plan_volume_moves(
+        &self,
+        _: &[NodeEndpoint],
+        ids: &[&str],
+        leaving: &[String],
+    ) -> Option<Vec<Result<VolumePlan, VolumeRefusal>>> {
+        self.volumes.lock().expect("no panic").plan_moves(ids, leaving)
+    }
+
+    async fn begin_volume_change(&self, _: &[NodeEndpoint], plan: &VolumePlan) -> Result<VolumeReport, VolumeRefusal> {
+        let deactivated = self.scheduler.lock().expect("no panic").deactivated_agents().len();
+        assert_eq!(deactivated, 0, "Marathon needs the offers of the agent that a volume leaves");
+        Ok(self.volumes.lock().expect("no panic").begin_move(plan))
     }
 }
 
