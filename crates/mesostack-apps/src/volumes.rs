@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use mesos::{Conflict, DefinitionKind, WayOut};
+use mesos::{Conflict, DefinitionKind, QueueEntry, RunSpec, WayOut};
 use mesostack_messages::{ErrorContext, UserError};
-use mesostack_node::volume_changes::{self, Reason, VolumePlan, VolumeRefusal, VolumeReport, Wish};
+use mesostack_node::volume_changes::{self, GivenUp, Reason, VolumePlan, VolumeRefusal, VolumeReport, Wish};
 use miette::Result;
 
 use super::{
@@ -70,14 +70,13 @@ impl Client {
         if planned.changes_with_volumes().next().is_none() {
             return Ok(());
         }
-        let queue = self.gateway.marathon.queue(soon()).await.context("could not read Marathon's queue")?;
-        let waiting = queue.into_iter().flat_map(|queue| queue.entries).map(|entry| entry.id).collect();
+        let waiting = self.waiting_for_agents().await?;
         let wishes = planned.wishes(&waiting);
         if wishes.is_empty() {
             return Ok(());
         }
         let mut plans = Vec::new();
-        for result in volume_changes::plan(&self.gateway, &wishes, &[], soon()).await {
+        for result in volume_changes::plan(&self.gateway, &wishes, &[]).await {
             match result {
                 Ok(plan) => plans.push(plan),
                 // Marathon takes such an update, as it does from other clients.
@@ -93,6 +92,16 @@ impl Client {
             }
         }
         Ok(())
+    }
+
+    /// Lists the ids with an instance that has never had an agent, or that waits for its first launch with the present definition.
+    async fn waiting_for_agents(&self) -> Result<BTreeSet<String>> {
+        let queue = self.gateway.marathon.queue(soon()).await.context("could not read Marathon's queue")?;
+        let entries = queue.map(|queue| queue.entries).unwrap_or_default();
+        let all = if entries.is_empty() { Vec::new() } else { self.list().await? };
+        let waits =
+            |entry: &QueueEntry| all.iter().any(|spec| spec.id == entry.id && waits_for_agent(spec, entry));
+        Ok(entries.into_iter().filter(waits).map(|entry| entry.id).collect())
     }
 
     /// Lists the changes of volumes that the masters know.
@@ -122,11 +131,82 @@ impl Client {
         Ok(volume_changes::begin(&self.gateway.marathon, plan, soon()).await?)
     }
 
-    /// Ends a change that still copies. With `wipes`, ends it in any phase, and removes the application with its data.
+    /// Ends a change, or lets it go on without something.
     ///
     /// # Errors
     /// The masters do not answer.
-    pub async fn give_up_volume_change(&self, id: &str, wipes: bool) -> Result<VolumeReport> {
-        Ok(volume_changes::give_up(&self.gateway.marathon, id, wipes, soon()).await?)
+    pub async fn give_up_volume_change(&self, id: &str, what: GivenUp) -> Result<VolumeReport> {
+        Ok(volume_changes::give_up(&self.gateway.marathon, id, what, soon()).await?)
+    }
+}
+
+/// Returns false if the instance is in the queue only because its tasks keep ending. Marathon's own update serves for that.
+fn waits_for_agent(spec: &RunSpec, entry: &QueueEntry) -> bool {
+    spec.instances.len() < spec.wanted as usize || entry.delay.is_zero() && spec.last_failure.is_none()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use jiff::Timestamp;
+    use mesos::{Instance, StoredDefinitions, TaskFailure};
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::{Definition, requests::MarathonCall};
+
+    fn database() -> Value {
+        let volume = json!({ "containerPath": "data", "mode": "RW", "persistent": { "size": 10 } });
+        json!({ "id": "/db", "cmd": "serve", "role": "apps", "portDefinitions": [{ "port": 10000 }], "container": { "volumes": [volume] } })
+    }
+
+    #[test]
+    fn the_masters_are_asked_only_for_what_marathon_may_be_unable_to_do() {
+        let stored = StoredDefinitions::of(
+            &json!({ "mesos_role": "apps" }),
+            &json!({ "id": "/" }),
+            &[database()],
+            &[],
+        );
+        let wished = |field: &str, value: Value, waiting: &[&str]| {
+            let mut json = database();
+            json["portDefinitions"][0]["port"] = 0.into();
+            json[field] = value;
+            let request =
+                MarathonCall::Put(Definition { kind: DefinitionKind::App, id: "/db".to_owned(), json });
+            let planned = PlannedCalls::of(&stored, vec![request]);
+            let wishes = planned.wishes(&waiting.iter().map(|id| (*id).to_owned()).collect());
+            wishes
+                .first()
+                .map(|wish| (wish.may_update, wish.next.unwrap()["portDefinitions"][0]["port"].clone()))
+        };
+        assert_eq!(wished("mem", json!(500), &[]), Some((false, json!(10000))));
+        assert_eq!(wished("constraints", json!([["hostname", "UNIQUE"]]), &[]), Some((true, json!(10000))));
+        assert_eq!(wished("cmd", json!("other"), &["/db"]), Some((false, json!(10000))));
+        assert_eq!(wished("cmd", json!("other"), &["/web"]), None);
+        assert_eq!(wished("instances", json!(2), &["/db"]), None);
+    }
+
+    #[test]
+    fn an_instance_whose_tasks_fail_does_not_wait_for_an_agent() {
+        let waits = |placed, delay, has_failed: bool| {
+            let mut spec = RunSpec::of_definition(DefinitionKind::App, &json!({ "instances": 1 })).unwrap();
+            spec.instances = vec![Instance::default(); placed];
+            spec.last_failure =
+                has_failed.then(|| TaskFailure { at: Timestamp::MIN, host: None, message: String::new() });
+            let entry = QueueEntry {
+                id: String::new(),
+                constraints: Vec::new(),
+                waits_since: Timestamp::MIN,
+                delay: Duration::from_secs(delay),
+                declined: Vec::new(),
+            };
+            waits_for_agent(&spec, &entry)
+        };
+        assert_eq!(
+            [waits(0, 5, true), waits(1, 0, false), waits(1, 0, true), waits(1, 5, false)],
+            [true, true, false, false]
+        );
     }
 }

@@ -36,7 +36,7 @@ const ATTEMPTS: u32 = 3;
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// Time limit for the end of a change that has stopped an application with volumes.
-const VOLUME_CHANGE_TIMEOUT: Duration = Duration::from_mins(5);
+const VOLUME_CHANGE_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// Source of a backup.
 #[derive(Clone, Debug)]
@@ -212,13 +212,13 @@ impl BackupSource<'_> {
     ) -> Result<Copied, Error> {
         let read =
             async || Definitions::read(marathon?, Instant::now() + lengthened(ANSWER_TIMEOUT)).await.ok();
-        let mut changes = self.await_volume_changes().await?;
+        let mut changes = self.await_volume_changes().await;
         let mut before = read().await;
         for attempt in 1.. {
             let stage = stage(folder)?;
             let mut copied = self.copy_data(leader, stage.path()).await;
             let after = read().await;
-            let earlier_changes = std::mem::replace(&mut changes, self.await_volume_changes().await?);
+            let earlier_changes = std::mem::replace(&mut changes, self.await_volume_changes().await);
             if !changes.is_subset(&earlier_changes) {
                 copied = Err(Error::Incomplete(
                     "an application has got new persistent volumes meanwhile".to_owned(),
@@ -239,18 +239,16 @@ impl BackupSource<'_> {
     }
 
     /// Waits until no application is stopped for a change of its volumes, since Marathon then lacks its definition.
-    /// Returns the ids of the finished changes.
-    async fn await_volume_changes(&self) -> Result<BTreeSet<String>, Error> {
-        let waited = lengthened(VOLUME_CHANGE_TIMEOUT);
-        let time = Instant::now() + waited;
+    /// An overdue change does not hold the other applications' backup up. Returns the ids of the finished changes.
+    async fn await_volume_changes(&self) -> BTreeSet<String> {
+        let deadline = Instant::now() + lengthened(VOLUME_CHANGE_TIMEOUT);
         let check = async || {
             let changes = self.nodes.volume_changes(self.masters).await.unwrap_or_default();
-            let Some(switching) = changes.iter().find(|change| change.phase.is_switching()) else {
-                let finished = changes.into_iter().filter(|change| change.phase.is_finished());
-                return Check::Done(Ok(finished.map(|change| change.run).collect()));
-            };
-            let what = format!("the change of the persistent volumes of {}", switching.id);
-            Check::again_until(PAUSE, time, Err(Error::Late { what, waited }))
+            let ends_soon =
+                changes.iter().any(|one| one.phase.is_switching() && !one.is_overdue(Timestamp::now()));
+            let finished =
+                changes.into_iter().filter(|one| one.phase.is_finished()).map(|one| one.run).collect();
+            if ends_soon { Check::again_until(PAUSE, deadline, finished) } else { Check::Done(finished) }
         };
         poll(check).await
     }

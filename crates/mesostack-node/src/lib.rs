@@ -163,7 +163,7 @@ pub mod schedules {
 pub mod volume_changes {
     pub use crate::{
         actions::volume_changes::{
-            begin, give_up,
+            GivenUp, begin, give_up,
             plan::{PlannedVolume, VolumePlan, Wish, plan},
             read_reports,
             refusal::{Reason, VolumeRefusal},

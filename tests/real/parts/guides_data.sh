@@ -95,6 +95,8 @@ guides_data_disks() {
     check "an application with a volume" guide data-disks deploy
     check "its data outlasts the machine" guide data-disks replace --replace agent-1 "$(agent_of /notes)"
     check "a snapshot saves its volume" guide data-disks saved
+    check "it grows" guide growing-data grow
+    check "it moves" guide growing-data move --replace agent-1 "$(agent_of /notes)"
 }
 
 guides_data_troubleshooting() {

@@ -17,7 +17,7 @@ write_postgres() {
     jq "${1:-.}" postgres.json >postgres.new && mv postgres.new postgres.json
 }
 change_postgres() { write_postgres "$1" && mesostack apps deploy postgres.json "${@:2}"; }
-agents_with() { mesostack apps show "$1" --json | jq -r '[.volumes[].agent | ltrimstr("mesos-")] | sort | join(" ")'; }
+agents_with() { mesostack apps show "$1" --json | jq -r '[.volumes[].agent | ltrimstr("mesos-")] | unique | join(" ")'; }
 only_on() { echo ".constraints = [[\"hostname\", \"IS\", \"mesos-$1\"]]"; }
 other_agent() { if [ "$(agents_with "$1")" = agent-1 ]; then echo agent-2; else echo agent-1; fi; }
 
@@ -25,12 +25,12 @@ other_agent() { if [ "$(agents_with "$1")" = agent-1 ]; then echo agent-2; else 
 on_postgres() { in_machine master-1 env PGHOST="$(address_of "$(agents_with /db)")" PGPORT="$postgres_port" PGUSER=db PGDATABASE=postgres "$@"; }
 postgres_says() { on_postgres psql -XAtq -v ON_ERROR_STOP=1 -c "$1"; }
 
-# fill_postgres SCALE: gives the database pgbench's tables, with 15 MB for each step of the scale, and starts the writer.
+# fill_postgres SCALE [OPTION…]: gives the database pgbench's tables, with 15 MB for each step of the scale, and starts the writer.
 fill_postgres() {
     local addresses
     mapfile -t addresses < <(mesostack output --json | jq -r '.agents[].address')
     in_machine master-1 systemctl stop writer 2>/dev/null
-    on_postgres pgbench -iq -I dtGvp -s "$1" && postgres_says 'drop table if exists numbered; create table numbered (number int primary key); checkpoint' &&
+    on_postgres pgbench -iq -I dtGvp -s "$1" "${@:2}" && postgres_says 'drop table if exists numbered; create table numbered (number int primary key); checkpoint' &&
         in_machine master-1 rm -f /run/confirmed &&
         in_machine master-1 systemd-run --quiet --collect --unit writer python3 -c "$(<"$here/parts/volume_changes/writer.py")" "$postgres_port" /run "${addresses[@]}" &&
         within 20 in_machine master-1 test -s /run/confirmed
@@ -160,8 +160,8 @@ changes_with_team_login() {
     check "the team gives it more memory" keeps_notes deploy_notes '.mem = 128'
     check "and moves it" keeps_notes ends_with 0 "moves from" deploy_notes ".mem = 128 | $(only_on "$(other_agent /shop/notes)")"
     check "more than its share is refused" ends_with 1 "the gateway refuses" deploy_notes '.mem = 1024'
-    check "also for curl" ends_with 22 "/mem" sent_by shop /mesostack/volumes/shop/notes -d "$(jq '{definition: ., moves: {}}' notes.json)"
-    check "and so is root" ends_with 22 "/user" sent_by shop /mesostack/volumes/shop/notes -d "$(jq '{definition: (.mem = 64 | .user = "root"), moves: {}}' notes.json)"
+    check "also for curl" ends_with 22 "share is 512" sent_by shop /mesostack/volumes/shop/notes -d "$(jq '{definition: ., moves: {}}' notes.json)"
+    check "and so is root" ends_with 22 "no user of the team" sent_by shop /mesostack/volumes/shop/notes -d "$(jq '{definition: (.mem = 64 | .user = "root"), moves: {}}' notes.json)"
     check "another's application is refused" ends_with 22 "" sent_by shop /mesostack/volumes/db
     check "and is not listed" says_not /db sent_by shop /mesostack/volumes
     check "a task gets no answer of an agent" ends_with 0 "only a master may ask" in_machine agent-1 runuser -u db -- bash -c \

@@ -129,7 +129,8 @@ pub enum StepError {
     },
     /// The persistent volumes of an application have not left their agent.
     #[error(
-        "{node} stays in service, since the persistent volumes of {id} have not moved: {why}. Run the command again"
+        "{node} stays in service, since the move of the persistent volumes of {id} has not succeeded: {why}. Remove the cause, and \
+         run the command again. With --allow-outage, no volume moves"
     )]
     VolumesNotMoved {
         /// The agent, by its short name.

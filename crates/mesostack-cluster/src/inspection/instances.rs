@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use mesos::{AgentCapacity, Amounts, RunSpec};
 use mesostack_config::{Node, Role};
 use mesostack_node::{
     nodes::{RunningTasks, Workloads},
@@ -14,7 +15,7 @@ use crate::{
     moves::{Jobs, Layout, LossCause, address_of, empty_copy, settled_workloads, take_back},
     plan::{Plan, Remark},
     planner::new_id_reason,
-    state::{Observed, Obstacle, join_first_few},
+    state::{Observed, Obstacle, VolumeMoves, join_first_few},
     steps::Action,
 };
 
@@ -64,6 +65,7 @@ pub(super) async fn inspect_service(
     let offered = capacity.agents.iter().filter(|agent| agent.agent.takes_tasks());
     let offered = offered.filter_map(address_of).collect::<BTreeSet<_>>();
     let mut agents = capacity.agents;
+    take_room_of_volumes(&mut agents, &run_specs, &plan.volume_loss.moves);
     let full = if needing_room.is_empty() {
         Default::default()
     } else {
@@ -99,6 +101,18 @@ pub(super) async fn inspect_service(
             .collect();
         let can_add_surge = !replaced.is_empty() && !desired.moves.surge && desired.has_surge_option();
         plan.add_obstacle(RoomObstacle::NoRoom { unmovable, can_add_surge });
+    }
+}
+
+/// Takes the room of the instances whose volumes move. They move before all other tasks.
+fn take_room_of_volumes(agents: &mut [AgentCapacity], run_specs: &[RunSpec], moves: &VolumeMoves) {
+    for spec in run_specs {
+        let sizes = spec.needs.volumes.iter().map(|volume| Amounts::of("disk", volume.size as f64));
+        let needed = spec.needs.amounts + sizes.sum();
+        for host in moves.arrivals.get(&spec.id).into_iter().flatten() {
+            let own = agents.iter_mut().filter(|one| one.agent.hostname == *host);
+            own.filter_map(|one| one.unused.get_mut("*")).for_each(|unused| *unused = *unused - needed);
+        }
     }
 }
 

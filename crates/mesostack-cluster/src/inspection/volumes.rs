@@ -48,11 +48,12 @@ pub(super) async fn inspect_volumes(
     }
 }
 
-/// Returns true for `apply`, `replace` and `upgrade`. Repairs and automatic scaling stop no database.
+/// Returns true for `apply`, `replace` and `upgrade` without `--allow-outage`. Repairs and automatic scaling stop no database.
 fn moves_volumes(desired: &Desired, later: &[String]) -> bool {
     use ClusterChange::{Apply, Replace};
-    matches!(desired.request(), Request::Change(Apply | Replace) | Request::MatchFileAndRanges)
-        || !later.is_empty()
+    let is_of_file =
+        matches!(desired.request(), Request::Change(Apply | Replace) | Request::MatchFileAndRanges);
+    (is_of_file || !later.is_empty()) && !desired.moves.allows_outage
 }
 
 /// Takes the volumes that can move out of the plan's loss. The `stranded` volumes would stay on disks that no agent has.
@@ -72,6 +73,11 @@ async fn add_moves(
     let masters = desired.running_masters(observed);
     let ids = Vec::from_iter(ids.iter().map(String::as_str));
     let Some(planned) = nodes.plan_volume_moves(&masters, &ids, &leaving).await else { return };
+    let arrivals = planned
+        .iter()
+        .flatten()
+        .map(|one| (one.id.clone(), one.arrivals().map(str::to_owned).collect()))
+        .collect();
     let changes = nodes.volume_changes(&masters).await.unwrap_or_default();
     let adds_agents = adds_agents(plan, observed);
     for refusal in planned.into_iter().filter_map(Result::err) {
@@ -82,7 +88,12 @@ async fn add_moves(
         }
         let is_own = |volume: &PersistentVolume| volume.application.as_ref() == Some(&refusal.id);
         volumes.retain(|volume| !is_own(volume));
-        if stranded.iter().any(is_own) && !desired.moves.allows_outage {
+        // `--destroy-volumes` can be meant for another volume, so no passing reason makes a volume lost.
+        let passes = matches!(
+            refusal.reason,
+            Reason::NoAnswer(_) | Reason::Restore | Reason::NoPlace(NoPlace::Competitor)
+        );
+        if passes || stranded.iter().any(is_own) {
             plan.add_obstacle(stranding(&refusal));
         } else {
             plan.add_worded_remarks([unmovable(&refusal)]);
@@ -90,7 +101,7 @@ async fn add_moves(
     }
     volumes.retain(|volume| volume.application.is_some());
     plan.volume_loss.volumes.retain(|volume| !volumes.contains(volume));
-    plan.volume_loss.moves = VolumeMoves { volumes, leaving };
+    plan.volume_loss.moves = VolumeMoves { volumes, leaving, arrivals };
 }
 
 fn adds_agents(plan: &Plan, observed: &Observed) -> bool {
@@ -112,10 +123,8 @@ fn stranding(refusal: &VolumeRefusal) -> Obstacle {
         }
         _ => refusal.next_step(),
     };
-    Obstacle::new("cluster.agents", unmovable(refusal)).with_help(format!(
-        "{next_step}. --allow-outage removes the agent all the same, and {} is then down until an agent gets the kept disk",
-        refusal.id
-    ))
+    Obstacle::new("cluster.agents", unmovable(refusal))
+        .with_help(format!("{next_step}. With --allow-outage, no volume moves"))
 }
 
 /// Returns true if the plan deletes the data disk that the agent mounts.

@@ -1,6 +1,6 @@
 //! Persistent volumes that a command would destroy.
 
-use std::fmt;
+use std::{collections::BTreeMap, fmt};
 
 use jiff::Timestamp;
 use serde::Serialize;
@@ -93,6 +93,9 @@ pub struct VolumeMoves {
     /// The host names of the agents that are removed or lose their volumes, so that no volume may move to them.
     #[serde(skip)]
     pub leaving: Vec<String>,
+    /// For each application, the host names of the agents that its moving instances are expected on.
+    #[serde(skip)]
+    pub(crate) arrivals: BTreeMap<String, Vec<String>>,
 }
 
 impl VolumeLoss {

@@ -8,7 +8,11 @@ use std::{fmt, sync::Arc, time::Duration};
 use futures::{StreamExt, stream};
 use mesos::AgentVolumes;
 use mesostack_config::Role;
-use mesostack_node::{self as node, FrameworkVolumes, NodeEndpoint, nodes::Nodes};
+use mesostack_node::{
+    self as node, FrameworkVolumes, NodeEndpoint,
+    nodes::Nodes,
+    volume_changes::{Phase, ReportedVolume},
+};
 use tokio::{sync::Mutex, time::Instant};
 
 use crate::{
@@ -106,19 +110,23 @@ impl<'a> VolumeSearch<'a> {
         found
     }
 
-    /// Lists the volumes whose data the masters have taken out for a change. Mesos and Marathon can lack them.
+    /// Lists the volumes whose data the masters have taken out for a change, or keep until the tasks are healthy. Mesos can lack them.
     async fn changing(&self, masters: &[NodeEndpoint]) -> Vec<PersistentVolume> {
         let Some(nodes) = self.nodes.filter(|_| node::has_role(&self.desired.spec)) else {
             return Vec::new();
         };
         let changes = nodes.volume_changes(masters).await.unwrap_or_default();
-        let volumes = changes
-            .into_iter()
-            .filter(|change| change.phase.is_switching())
-            .flat_map(|change| change.volumes);
+        let mut volumes = Vec::new();
+        for change in changes {
+            for ReportedVolume { id, agent, to } in &change.volumes {
+                if change.phase.is_switching() {
+                    volumes.extend([agent, to].map(|host| PersistentVolume::new(host, id)));
+                } else if change.phase == Phase::Keeping && agent != to {
+                    volumes.push(PersistentVolume::new(agent, id));
+                }
+            }
+        }
         volumes
-            .flat_map(|one| [&one.agent, &one.to].map(|host| PersistentVolume::new(host, &one.id)))
-            .collect()
     }
 
     /// Returns the agents that the leading master lists. There are none without a leader.

@@ -15,7 +15,7 @@ from unittest import mock
 
 import volume_agents
 from mesostack_node import znodes
-from mesostack_node.volume_changes import change, definitions, keeper, records, server
+from mesostack_node.volume_changes import change, definitions, keeper, marathon, records, server
 from mesostack_node.volume_changes.cluster import Cluster
 from mesostack_node.volume_changes.definitions import Json, Kind
 from mesostack_node.volume_changes.records import Phase, Record
@@ -79,8 +79,8 @@ class Changes(unittest.TestCase):
         if stored := self.store.read("/db"):
             self.store.delete(stored)
         self.world = World(self.folder, kind)
-        marathon = SimulatedMarathon(self.world)
-        self.cluster = Cluster(self.settings, self.store, RealAgents(self.settings, self.world), marathon, marathon)
+        simulated = SimulatedMarathon(self.world)
+        self.cluster = Cluster(self.settings, self.store, RealAgents(self.settings, self.world), simulated, simulated)
         self.world.put(definition)
         self.world.settle()
         for number, instance in enumerate(self.world.instances):
@@ -180,6 +180,59 @@ class Changes(unittest.TestCase):
                 self.world.away.clear()
                 expected = (app(), ["agent-3"]) if self.work().failure else (app(128), ["agent-1"])
                 self.assert_runs(*expected, (host, point))
+
+    def test_the_application_returns_if_the_next_agent_is_lost_for_good_before_its_start(self) -> None:
+        def start() -> None:
+            self.deploy(app())
+            self.begin(app(128), "agent-1")
+
+        def lose_target() -> None:
+            if self.record().phase in (Phase.COPYING, Phase.STOPPING, Phase.RESERVING):
+                self.world.away.add("agent-1")
+
+        for point in self.at_each_request(start, lose_target):
+            if self.world.away:
+                self.world.settle()
+                (instance,) = self.world.instances
+                self.assertEqual(
+                    (self.world.definition, instance.host, instance.state), (app(), "agent-3", "TASK_RUNNING"), point
+                )
+                self.assertEqual((self.world.path(instance, "data") / "rows").read_text().count("x"), self.written, point)
+
+    def test_only_the_instances_of_a_lost_agent_are_given_up(self) -> None:
+        def start() -> None:
+            self.deploy(app(instances=2, constraints=[["hostname", "MAX_PER", "1"]]))
+            self.begin(app(128, instances=2))
+
+        def lose_agent() -> None:
+            if self.record().phase in (Phase.STOPPING, Phase.RESERVING):
+                self.world.away.add("agent-2")
+
+        for point in self.at_each_request(start, lose_agent):
+            if self.world.away:
+                self.assertTrue(self.record().phase.is_switching(), point)
+                self.ask("DELETE", "/db?force=true")
+                self.assertTrue(self.work().phase.is_finished(), point)
+                self.world.settle()
+                rows = sorted((launch.rows["data"] or "empty").partition(":")[0] for launch in self.world.launches)
+                self.assertEqual(rows, ["data of 0", "empty"], point)
+
+    def test_failing_definitions_keep_one_earlier_copy(self) -> None:
+        self.deploy(app())
+        for memory, target in [(65, "agent-1"), (66, "agent-2"), (67, "agent-3"), (68, "agent-3")]:
+            self.begin(app(memory), target)
+            with mock.patch.object(marathon.State, "runs_all_instances", return_value=False):
+                self.assertEqual(self.work().phase, Phase.KEEPING)
+            self.assertEqual(len(list(self.folder.glob("agent-*/mesostack-volumes/*/*/whole"))), 1, memory)
+        self.work()
+        self.assert_runs(app(68), ["agent-3"])
+
+    def test_data_that_has_outgrown_its_next_volume_stops_no_task(self) -> None:
+        self.deploy(app())
+        self.begin(app(container={"volumes": [{"containerPath": "data", "persistent": {"size": 1}}]}))
+        (self.world.path(self.world.instances[0], "data") / "table").write_bytes(b"x" * 2_000_000)
+        self.assertIn("more data than its new size", self.work().failure or "")
+        self.assertEqual(self.world.launches, [])
 
     def test_a_scaling_at_any_point_starts_no_task_on_an_empty_volume(self) -> None:
         def start() -> None:
@@ -281,7 +334,7 @@ class Changes(unittest.TestCase):
         self.begin(app(128), "agent-1")
         with self.assertRaisesRegex(server._RefusedError, "has not finished"):
             self.begin(app(256))
-        self.assertEqual(self.work(lambda: self.ask("DELETE")).phase, Phase.CLEANING)
+        self.assertEqual(self.work(lambda: self.ask("DELETE")).phase, Phase.KEEPING)
         self.assertIn("cancelled", self.work().failure or "")
         self.assert_runs(app(), ["agent-3"])
         self.assertEqual(self.world.launches, [])

@@ -47,6 +47,7 @@ class Instance:
     volumes: dict[str, str]
     # None until the first launch.
     state: str | None = None
+    state_before: str | None = None
     is_wanted: bool = True
     # True from a new wish for a stopped instance until its launch. Marathon never uses an instance that is stopped meanwhile.
     is_rescheduled: bool = False
@@ -104,6 +105,13 @@ class World:
             self.step()
 
     def step(self) -> None:
+        for one in self.instances:
+            # Mesos offers a lost agent for a while, so a placeholder gets another launch there.
+            is_launched = one.state in ("TASK_RUNNING", "TASK_KILLING") or (one.state == "TASK_DROPPED" and one.is_wanted)
+            if one.host in self.away and is_launched:
+                one.state, one.state_before = "TASK_UNREACHABLE", one.state
+            elif one.host not in self.away and one.state == "TASK_UNREACHABLE":
+                one.state = "TASK_KILLING" if one.state_before == "TASK_RUNNING" and not one.is_wanted else one.state_before
         present = [one for one in self.instances if one.host not in self.away]
         if stopping := next((one for one in present if one.state == "TASK_KILLING"), None):
             stopping.state = "TASK_KILLED"

@@ -20,8 +20,8 @@ use crate::{
     ssh::{clients::Gateway, endpoint::NodeEndpoint, reach::SshNodes},
 };
 
-/// Time limit for the requests about changes of volumes. An agent counts a volume's files for up to 25 s.
-const CHANGES_TIMEOUT: Duration = Duration::from_secs(45);
+/// Time limit for a request about changes of volumes.
+const CHANGES_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The persistent volumes that the masters, the agents' disks and the frameworks know.
 #[async_trait]
@@ -95,7 +95,7 @@ impl PersistentVolumes for SshNodes {
     ) -> Option<Vec<Result<VolumePlan, VolumeRefusal>>> {
         let gateway = Gateway::new(self.gateway(masters, soon()).await?);
         let wishes = Vec::from_iter(ids.iter().map(|id| Wish { id, next: None, may_update: false }));
-        Some(plan(&gateway, &wishes, leaving, soon()).await)
+        Some(plan(&gateway, &wishes, leaving).await)
     }
 
     async fn begin_volume_change(

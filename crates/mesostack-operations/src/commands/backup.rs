@@ -337,6 +337,17 @@ async fn write(
             ),
         );
     }
+    let changes = source.nodes.volume_changes(source.masters).await.unwrap_or_default();
+    for change in changes.iter().filter(|change| change.phase.is_switching()) {
+        let reason = format!("a change of its persistent volumes has stopped it: {change}");
+        warn(
+            operation,
+            format!(
+                "the backup can lack {}, since {reason}; take another backup after that change",
+                change.id
+            ),
+        );
+    }
     for part in &missing {
         warn(operation, part.to_string());
     }

@@ -5,27 +5,28 @@ use std::{net::Ipv4Addr, time::Duration};
 
 use devcloud::ZoneConfig;
 use mesos::DefinitionKind;
-use mesostack_operations::operation::Operation;
-use mesostack_cluster::PersistentVolume;
+use mesostack_cluster::{MoveOptions, PersistentVolume};
 use mesostack_node::{
     placement::NoPlace,
     volume_changes::{Phase, PlannedVolume, Reason, ReportedVolume, VolumePlan, VolumeRefusal, VolumeReport},
 };
+use mesostack_operations::operation::Operation;
 use tokio::time::{Instant, sleep};
 
 use crate::{
-    data_disks::file_with_disks,
     command::TestCommand,
+    data_disks::file_with_disks,
     request::Request,
-    runs::preview,
-    upgrade::OPTIONS,
+    runs::{apply_or_replace, preview},
     test_cluster::{TestCluster, file},
+    upgrade::OPTIONS,
     volumes::{DATABASE, Volumes},
 };
 
 const MOVED: &str = "  ~ persistent volume data of /shop/db on mesos-agent-2: is copied to another agent";
 /// The seconds after its beginning at which a move has each phase.
-const PHASES: [(u64, Phase); 4] = [(0, Phase::Copying), (3000, Phase::Reserving), (3010, Phase::Keeping), (3030, Phase::Ended)];
+const PHASES: [(u64, Phase); 4] =
+    [(0, Phase::Copying), (3000, Phase::Reserving), (3010, Phase::Keeping), (3030, Phase::Ended)];
 
 const ROLE: &str = "[marathon]\nmesos_role = 'apps'\n";
 
@@ -63,25 +64,46 @@ impl Volumes {
         Some(vec![report.clone()])
     }
 
-    pub(crate) fn plan_moves(&self, ids: &[&str], leaving: &[String]) -> Option<Vec<Result<VolumePlan, VolumeRefusal>>> {
+    pub(crate) fn plan_moves(
+        &self,
+        ids: &[&str],
+        leaving: &[String],
+    ) -> Option<Vec<Result<VolumePlan, VolumeRefusal>>> {
         let mover = self.mover.as_ref()?;
         let plan = |id: &&str| {
             if mover.last.as_ref().is_some_and(|(_, report)| report.phase.is_switching()) {
                 return Err(Reason::OfMasters("Marathon does not have it".to_owned()).about(id));
             }
             let prefix = PersistentVolume::id_prefix(id);
-            let (agent, _, volume) = self.all.iter().find(|(.., volume)| volume.starts_with(&prefix)).expect("a volume");
-            let to = mover.with_room.iter().map(|(name, _)| format!("mesos-{name}")).find(|host| !leaving.contains(host));
+            let (agent, _, volume) =
+                self.all.iter().find(|(.., volume)| volume.starts_with(&prefix)).expect("a volume");
+            let to = mover
+                .with_room
+                .iter()
+                .map(|(name, _)| format!("mesos-{name}"))
+                .find(|host| !leaving.contains(host));
             let to = Some(to.ok_or_else(|| Reason::NoPlace(NoPlace::NoRoom).about(id))?);
             let agent = format!("mesos-{agent}");
-            Ok(VolumePlan::of_move(id, vec![PlannedVolume { id: (*volume).to_owned(), name: "data".to_owned(), bytes: None, agent, to }]))
+            Ok(VolumePlan::of_move(
+                id,
+                vec![PlannedVolume {
+                    id: (*volume).to_owned(),
+                    name: "data".to_owned(),
+                    bytes: None,
+                    agent,
+                    to,
+                }],
+            ))
         };
         Some(ids.iter().map(plan).collect())
     }
 
     pub(crate) fn begin_move(&mut self, plan: &VolumePlan) -> VolumeReport {
         let mover = self.mover.as_mut().expect("masters that have made the plan");
-        assert!(mover.last.as_ref().is_none_or(|(_, last)| last.phase.is_finished()), "a second move at the same time");
+        assert!(
+            mover.last.as_ref().is_none_or(|(_, last)| last.phase.is_finished()),
+            "a second move at the same time"
+        );
         mover.begun += 1;
         let failure = (mover.failures > 0).then(|| "the disk is full".to_owned());
         mover.failures = mover.failures.saturating_sub(1);
@@ -105,11 +127,12 @@ impl Volumes {
 impl TestCluster {
     /// Creates two agents, with a database on the second one. The agents with these numbers have room for it.
     async fn with_database_on_second_agent(file: &str, with_room: &[usize], failures: usize) -> Self {
-        let cluster = Self::for_operations(ZoneConfig::default()).await;
+        let cluster = Self::for_operations(ZoneConfig::simulated_time()).await;
         cluster.apply(file).await;
         cluster.create_volume(DATABASE);
         let agents = cluster.desired(crate::test_cluster::file(1, 3)).spec().agents();
-        let with_room = with_room.iter().map(|number| (agents[number - 1].name(), agents[number - 1].address)).collect();
+        let with_room =
+            with_room.iter().map(|number| (agents[number - 1].name(), agents[number - 1].address)).collect();
         cluster.volumes().mover = Some(Mover { with_room, failures, ..Mover::default() });
         cluster
     }
@@ -125,7 +148,10 @@ impl TestCluster {
     /// Returns the text of the plan, with its obstacles.
     async fn preview_of(&self, request: &Request) -> String {
         let command = TestCommand::of(self);
-        let operation = Operation { desired: self.desired(request), ..command.operation(self, self.client(), &request.file) };
+        let operation = Operation {
+            desired: self.desired(request),
+            ..command.operation(self, self.client(), &request.file)
+        };
         let planned = preview(&operation).await.expect("a plan");
         format!("{}{:?}", planned.plan(), planned.plan().obstacles())
     }
@@ -173,14 +199,27 @@ async fn an_agent_stays_if_its_volume_has_no_other_place() {
     let on_root_disks = file(1, 2) + ROLE;
     let cluster = TestCluster::with_database_on_second_agent(&on_root_disks, &[], 0).await;
     let plan = cluster.preview_of(&Request::replacing(on_root_disks, "agent-2")).await;
-    assert!(plan.contains("cannot move to another agent") && plan.contains("needs --destroy-volumes"), "{plan}");
+    assert!(
+        plan.contains("cannot move to another agent") && plan.contains("needs --destroy-volumes"),
+        "{plan}"
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn with_allow_outage_a_volume_stays_on_its_kept_disk() {
+    let cluster = TestCluster::with_database_on_second_agent(&with_disks(2), &[1], 9).await;
+    let command = TestCommand::of(&cluster);
+    let mut operation = command.operation(&cluster, cluster.client(), &with_disks(1));
+    operation.desired.set_moves(MoveOptions::new(false, true));
+    Box::pin(apply_or_replace(&operation)).await.expect("a removal");
+    assert_eq!((cluster.begun_moves(), cluster.drained_agents()), (0, vec!["agent-2".to_owned()]));
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_failed_move_is_tried_once_more_and_then_keeps_its_agent() {
     let cluster = TestCluster::with_database_on_second_agent(&with_disks(2), &[1], 3).await;
     let error = cluster.run_command(with_disks(1)).await.expect_err("two failures");
-    assert!(error.contains("have not moved: the disk is full"), "{error}");
+    assert!(error.contains("has not succeeded: the disk is full"), "{error}");
     assert_eq!((cluster.agent_of_database(), cluster.drained_agents()), ("agent-2".to_owned(), Vec::new()));
     cluster.assert_complete(with_disks(2)).await;
     cluster.run_command(with_disks(1)).await.expect("a failure, and then a move");
@@ -203,9 +242,14 @@ async fn the_next_run_waits_for_the_move_of_a_killed_run() {
         // The masters stay in this phase until the lease of the killed run has expired.
         let paused_at = Instant::now();
         sleep(Duration::from_hours(1)).await;
-        cluster.volumes().mover.as_mut().and_then(|mover| mover.last.as_mut()).expect("a move").0 += paused_at.elapsed();
+        cluster.volumes().mover.as_mut().and_then(|mover| mover.last.as_mut()).expect("a move").0 +=
+            paused_at.elapsed();
         cluster.run_command(with_disks(1)).await.expect("the next run");
-        assert_eq!((cluster.agent_of_database(), cluster.begun_moves()), ("agent-1".to_owned(), 1), "{phase:?}");
+        assert_eq!(
+            (cluster.agent_of_database(), cluster.begun_moves()),
+            ("agent-1".to_owned(), 1),
+            "{phase:?}"
+        );
     }
 }
 

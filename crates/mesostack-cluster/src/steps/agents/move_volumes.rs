@@ -129,7 +129,9 @@ impl RunContext<'_> {
         let leaving = &self.volume_loss.moves.leaving;
         let is_from_leaving =
             change.volumes.iter().any(|one| one.agent != one.to && leaving.contains(&one.agent));
-        !change.phase.is_finished() || change.phase == Phase::Keeping && is_from_leaving
+        // A note in this phase names an agent that is away.
+        let is_deleted = change.phase == Phase::Cleaning && change.note.is_none();
+        !change.phase.is_finished() || is_from_leaving && (change.phase == Phase::Keeping || is_deleted)
     }
 
     /// Returns true for an agent that has got a new machine with a data disk since the plan.

@@ -9,8 +9,8 @@ from dataclasses import replace
 from . import definitions, marathon, records
 from .agents import AgentError, MissingError
 from .cluster import ERRORS, Cluster
-from .marathon import State
-from .records import Agent, Data, Goal, Instance, Phase, Record
+from .marathon import Placed, State
+from .records import Agent, Data, Folder, Goal, Instance, Phase, Record
 from .reservation import Miss, Reservation
 from .store import Stored
 from .work import LostError, Work
@@ -81,24 +81,11 @@ class Change:
         """Returns the record that gives the present goal up. Returns None if only the same step can go on."""
         record = self._record
         if record.phase is Phase.COPYING:
-            return replace(record, phase=Phase.CLEANING, failure=reason)
+            return replace(record, phase=Phase.KEEPING, failure=reason)
         is_elsewhere = any(one.placed != one.source for one in record.instances) and record.phase is Phase.FILLING
         if record.phase in (Phase.RESERVING, Phase.FILLING, Phase.STARTING) and (record.goal is Goal.WANTED or is_elsewhere):
-            return replace(self._again(), goal=Goal.EARLIER, failure=record.failure or reason)
+            return replace(self._record.again(), goal=Goal.EARLIER, failure=record.failure or reason)
         return None
-
-    def _again(self) -> Record:
-        """Returns the record that takes the data out of the volumes again."""
-
-        def with_present_volume(instance: Instance, data: Data) -> Data:
-            volume = data.next_volume if instance.placed == instance.source else None
-            return replace(data, volume=volume or data.volume, next_volume=None)
-
-        instances = [
-            replace(one, placed=None, data=[with_present_volume(one, data) for data in one.data])
-            for one in self._record.instances
-        ]
-        return replace(self._record, phase=Phase.STOPPING, instances=instances)
 
     def _read(self) -> State | None:
         return self._marathon.read(self._record.kind, self._record.id)
@@ -115,7 +102,7 @@ class Change:
         names = definitions.volume_sizes(record.kind, record.wanted)
         moving = [(one, data) for one, data in self._all_data() if one.source != one.target and data.name in names]
         if reason := self._lack_of_room(moving):
-            return replace(self._record, phase=Phase.CLEANING, failure=reason)
+            return replace(self._record, phase=Phase.KEEPING, failure=reason)
         previous = None
         for _ in range(_MAX_PASSES):
             sent = sum(self._copy_once(one, data, one.target, is_last=False)["sent_bytes"] for one, data in moving)
@@ -123,14 +110,13 @@ class Change:
                 break
             previous = sent
         if reason := self._reason_against_stop():
-            return replace(self._record, phase=Phase.CLEANING, failure=reason)
+            return replace(self._record, phase=Phase.KEEPING, failure=reason)
         return replace(self._record, phase=Phase.STOPPING)
 
     def _lack_of_room(self, moving: list[tuple[Instance, Data]]) -> str | None:
         needed: Counter[Agent] = Counter()
         for instance, data in moving:
-            measured = self._work.ask(instance.source, "measure", volumes=[data.volume])["volumes"]
-            needed[instance.target] += measured[data.volume]["bytes"] or 0
+            needed[instance.target] += self._bytes_of(instance, data)
         for agent, size in needed.items():
             room = max(self._work.ask(agent, "room")["bytes"], 0)
             if room < size:
@@ -153,13 +139,30 @@ class Change:
         for agent in [agent for one in record.instances for agent in (one.source, one.target)]:
             if agent.host not in listed or not listed[agent.host].takes_tasks:
                 return f"{agent.host} takes no tasks"
+        return self._outgrown_volume()
+
+    def _outgrown_volume(self) -> str | None:
+        """Checks the volumes that get smaller again, since their data can have grown after the plan."""
+        earlier, wanted = (
+            definitions.volume_sizes(self._record.kind, one) for one in (self._record.earlier, self._record.wanted)
+        )
+        for instance, data in self._all_data():
+            size = wanted.get(data.name, earlier[data.name])
+            if size < earlier[data.name] and self._bytes_of(instance, data) > size * _MEGABYTE:
+                return f"the volume {data.name} on {instance.source.host} has more data than its new size of {size} MB"
         return None
+
+    def _bytes_of(self, instance: Instance, data: Data) -> int:
+        return int(self._work.ask(instance.source, "measure", volumes=[data.volume])["volumes"][data.volume]["bytes"] or 0)
 
     def _stop(self) -> Record:
         """Ends the tasks, takes the data out of the volumes, and removes the definition."""
         record = self._record
         self._reservation = None
         state = self._stopped()
+        if record.gives_up_lost:
+            reached = [instance for instance in record.instances if self._has_data(instance)]
+            self._work.save(replace(self._record, instances=reached, gives_up_lost=False))
         try:
             for instance, data in self._all_data():
                 self._work.ask(instance.source, "take", key=data.key, volume=data.volume)
@@ -176,9 +179,25 @@ class Change:
             self._marathon.remove(record.kind, record.id)
         return replace(self._record, phase=Phase.RESERVING)
 
+    def _has_data(self, instance: Instance) -> bool:
+        for _ in range(_MAX_FAILURES):
+            with suppress(AgentError):
+                for data in instance.data:
+                    self._work.ask(instance.source, "take", key=data.key, volume=data.volume)
+                return True
+            time.sleep(_RETRY_SECONDS)
+        return False
+
     def _stopped(self) -> State | None:
         """Scales the definition to 0, and waits for the end of its tasks. Returns None if there is no definition."""
         state: State | None = None
+
+        def has_ended(instance: Placed) -> bool:
+            if not instance.is_unreachable():
+                return instance.has_ended()
+            # Only a real task on a volume whose data is still wanted can do harm.
+            has_data = any(data.volume in instance.volumes.values() for _, data in self._all_data())
+            return self._record.gives_up_lost or not has_data or (state is not None and self._is_placeholder(state))
 
         def has_stopped() -> bool:
             nonlocal state
@@ -188,7 +207,7 @@ class Change:
                 self._work.check()
                 self._marathon.scale(self._record.kind, state.definition, 0)
                 return False
-            return not is_deploying and (state is None or all(one.has_ended() for one in state.instances))
+            return not is_deploying and (state is None or all(map(has_ended, state.instances)))
 
         self._work.wait("the end of the tasks, which needs their agents", has_stopped)
         return state
@@ -198,7 +217,7 @@ class Change:
         record = self._record
         known = {*record.spent, *(data.volume for _, data in self._all_data())}
         prefix = f"{record.id[1:].replace('/', '_')}#"
-        for listed in self._cluster.agents.listed().values():
+        for listed in [one for one in self._cluster.agents.listed().values() if one.takes_tasks]:
             for volume in [one for one in listed.volumes if one.startswith(prefix) and one not in known]:
                 self._work.save(self._record.with_folder_on([listed.agent]))
                 self._work.ask(listed.agent, "prepare")
@@ -217,22 +236,22 @@ class Change:
         # A new definition could otherwise get the stopped instances of the removed one.
         self._work.wait("the removal", lambda: not self._marathon.deployed_with(record.id) or self._read() is not None)
         if not self._needs_volumes():
-            return self._again() if self._read() else replace(self._record, phase=Phase.STARTING)
+            return self._record.again() if self._read() else replace(self._record, phase=Phase.STARTING)
         reservation = self._reservation = self._reservation or Reservation(self._cluster, self._work)
         if not reservation.begin():
-            return self._again()
+            return self._record.again()
         # Marathon looks for the agents meanwhile.
         self._complete_planned_copies()
         reserved = reservation.finish()
         if reserved is Miss.CHANGED:
-            return self._again()
-        if reserved is Miss.NO_ROOM:
+            return self._record.again()
+        if reserved is Miss.NO_AGENT:
             return self._with_next_goal()
         if not reservation.is_as_planned(reserved):
             # A placeholder cannot say which agent gets how many instances. Another spread needs copies during the stop.
             self._other_spreads += 1
             if self._other_spreads < _SPREADS or not reservation.meets_constraints(reserved):
-                return self._again() if self._other_spreads < _MAX_SPREADS else self._with_next_goal()
+                return self._record.again() if self._other_spreads < _MAX_SPREADS else self._with_next_goal()
         listed = self._cluster.agents.listed()
         created = [(listed[one.host].agent, one.volumes) for one in reservation.instances(reserved)]
         placed = self._record.with_folder_on([agent for agent, _ in created])
@@ -242,8 +261,10 @@ class Change:
         record = self._record
         self._other_spreads = 0
         goal = Goal.EARLIER if record.goal is Goal.WANTED else Goal.EARLIER_ANYWHERE
-        failure = record.failure or "Marathon has found no room for the new definition on the planned agents"
-        return replace(self._again(), goal=goal, failure=failure)
+        failure = (
+            record.failure or "Marathon has found no room for the new definition on the planned agents, or one of them is away"
+        )
+        return replace(self._record.again(), goal=goal, failure=failure)
 
     def _complete_planned_copies(self) -> None:
         names = definitions.volume_sizes(self._record.kind, self._record.definition())
@@ -263,11 +284,11 @@ class Change:
     def _fill(self) -> Record:
         """Puts the data into the new volumes."""
         if not self._has_own_volumes(self._read()):
-            return self._again()
+            return self._record.again()
         for instance, data in self._all_data():
             if instance.placed and data.next_volume:
                 self._fill_volume(instance, instance.placed, data)
-        return replace(self._record, phase=Phase.STARTING) if self._has_own_volumes(self._read()) else self._again()
+        return replace(self._record, phase=Phase.STARTING) if self._has_own_volumes(self._read()) else self._record.again()
 
     def _fill_volume(self, instance: Instance, agent: Agent, data: Data) -> None:
         def fill() -> bool:
@@ -286,21 +307,22 @@ class Change:
         """Gives Marathon the real definition."""
         record, state = self._record, self._read()
         if state is None and self._needs_volumes():
-            return self._again()
+            return self._record.again()
         if state is None:
             self._work.check()
             self._marathon.create(record.kind, record.definition())
         elif self._is_placeholder(state):
             if not self._has_own_volumes(state):
-                return self._again()
+                return self._record.again()
             self._work.check()
             self._marathon.replace(record.kind, record.definition())
         return replace(self._record, phase=Phase.KEEPING)
 
     def _keep(self) -> Record:
-        """Waits until the tasks are healthy, if an agent still has earlier data."""
-        has_earlier_data = any(one.placed != one.source or not data.next_volume for one, data in self._all_data())
-        if has_earlier_data or any(folder.run != self._record.run for folder in self._record.folders):
+        """Keeps the latest earlier data until the tasks are healthy. So failing definitions add no further copies."""
+        kept = self._record.kept_run()
+        if kept is not None:
+            self._discard([folder for folder in self._record.folders if folder.run != kept])
             healthy_since = time.monotonic()
             while time.monotonic() < healthy_since + _STABLE_SECONDS:
                 time.sleep(_STABLE_SECONDS / 5)
@@ -315,17 +337,22 @@ class Change:
             self._marathon.remove(self._record.kind, self._record.id)
         return replace(self._record, phase=Phase.CLEANING)
 
+    def _discard(self, folders: list[Folder]) -> None:
+        """Deletes those of the folders whose agents answer."""
+        deleted = []
+        for folder in folders:
+            with suppress(AgentError):
+                self._cluster.agents.ask(folder.agent, {"do": "discard", "run": folder.run})
+                deleted.append(folder)
+        if deleted:
+            self._work.save(replace(self._record, folders=[one for one in self._record.folders if one not in deleted]))
+
     def _clean(self) -> Record:
         """Deletes the folders on the agents."""
-        left = []
-        for folder in self._record.folders:
-            try:
-                self._cluster.agents.ask(folder.agent, {"do": "discard", "run": folder.run})
-            except AgentError:
-                left.append(folder)
+        self._discard(self._record.folders)
+        left = self._record.folders
         if not left or time.time() > self._record.since + _CLEANING_SECONDS:
             return replace(self._record, phase=Phase.ENDED, folders=[])
-        self._work.save(replace(self._record, folders=left))
         # A new change of the application has to wait for this thread.
         for _ in range(int(_CLEANING_PAUSE / _RETRY_SECONDS)):
             self._work.note(f"waits for {left[0].agent.host}, which has a folder to delete")

@@ -13,8 +13,7 @@ from .definitions import Json, Kind
 
 _SECONDS = 20
 _PATHS = {Kind.APP: "/v2/apps", Kind.POD: "/v2/pods"}
-# The states of a task that may have processes.
-_LIVING = ("TASK_STAGING", "TASK_STARTING", "TASK_RUNNING", "TASK_KILLING", "TASK_UNREACHABLE")
+_LIVING = ("TASK_STAGING", "TASK_STARTING", "TASK_RUNNING", "TASK_KILLING")
 # The fields that a running Marathon adds.
 _ADDED = ("version", "deployments", "readinessCheckResults", "lastTaskFailure")
 # The fields that a partial update removes unless it has them.
@@ -36,8 +35,11 @@ class Placed:
     volumes: dict[str, str]
     states: list[str]
 
+    def is_unreachable(self) -> bool:
+        return "TASK_UNREACHABLE" in self.states
+
     def has_ended(self) -> bool:
-        return not any(state in _LIVING for state in self.states)
+        return not self.is_unreachable() and not any(state in _LIVING for state in self.states)
 
 
 @dataclass(frozen=True)

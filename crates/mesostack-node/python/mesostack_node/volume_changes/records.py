@@ -28,6 +28,10 @@ class Phase(str, Enum):
         """Returns true if the change no longer touches the definition or a volume."""
         return self in (Phase.KEEPING, Phase.CLEANING, Phase.ENDED)
 
+    def is_switching(self) -> bool:
+        """Returns true if Marathon can lack the definition, and the volumes can lack their data."""
+        return self is not Phase.COPYING and not self.is_finished()
+
 
 class Goal(str, Enum):
     WANTED = "wanted"
@@ -86,7 +90,7 @@ class Record:
     instances: list[Instance]
     # The folders to delete at the end. Those of a previous change can be among them.
     folders: list[Folder]
-    # The time of the last change of the phase, in seconds since 1970.
+    # The beginning of the phase in seconds since 1970. From `stopping` to `starting`, it is the time of the first stop.
     since: int
     phase: Phase = Phase.COPYING
     goal: Goal = Goal.WANTED
@@ -94,6 +98,8 @@ class Record:
     step: int = 0
     # The volumes of removed definitions. Marathon lists them until it has destroyed them.
     spent: list[str] = field(default_factory=list)
+    # True if the user has given up the instances whose data is out of reach, until the next `stopping` has done that.
+    gives_up_lost: bool = False
     # What the phase waits for, and why the application has not got the wanted definition.
     note: str | None = None
     failure: str | None = None
@@ -107,6 +113,25 @@ class Record:
     def with_folder_on(self, agents: list[Agent]) -> "Record":
         added = [Folder(self.run, agent) for agent in agents]
         return replace(self, folders=list(dict.fromkeys(self.folders + added)))
+
+    def again(self) -> "Record":
+        """Returns the record that takes the data out of the volumes again."""
+
+        def with_present_volume(instance: Instance, data: Data) -> Data:
+            volume = data.next_volume if instance.placed == instance.source else None
+            return replace(data, volume=volume or data.volume, next_volume=None)
+
+        instances = [
+            replace(one, placed=None, data=[with_present_volume(one, data) for data in one.data]) for one in self.instances
+        ]
+        return replace(self, phase=Phase.STOPPING, instances=instances)
+
+    def kept_run(self) -> str | None:
+        """Returns the latest change whose folders can have earlier data that no volume has got by a rename."""
+        filled = [one for one in self.instances if one.placed or self.failure is None]
+        if any(one.placed != one.source or not data.next_volume for one in filled for data in one.data):
+            return self.run
+        return max({folder.run for folder in self.folders} - {self.run}, default=None)
 
     def report(self) -> Json:
         """Returns what clients see. It lacks the definitions, which can have passwords."""

@@ -21,7 +21,8 @@ _SECONDS = 45
 class Miss(Enum):
     # Somebody has changed the placeholder, or it is an earlier master's.
     CHANGED = auto()
-    NO_ROOM = auto()
+    # A planned agent has no room, or is away.
+    NO_AGENT = auto()
 
 
 class Reservation:
@@ -53,7 +54,7 @@ class Reservation:
         seconds = _SECONDS if self._hosts else None
         while True:
             if not self._work.wait("an agent with room", self._has_launched, seconds):
-                return Miss.NO_ROOM
+                return Miss.NO_AGENT
             state = self._own()
             if state is None:
                 return Miss.CHANGED
@@ -64,7 +65,8 @@ class Reservation:
             self._marathon.scale(self._work.record.kind, state.definition, wanted)
             if not self._adopt(wanted):
                 return Miss.CHANGED
-        self._work.wait("the end of the placeholder's launches, which needs their agents", self._has_ended)
+        if not self._work.wait("the end of the placeholder's launches", self._has_ended, _SECONDS):
+            return Miss.NO_AGENT
         state = self._own()
         return state if state and len(self.instances(state)) == len(self._work.record.instances) else Miss.CHANGED
 
@@ -101,4 +103,4 @@ class Reservation:
     def _has_ended(self) -> bool:
         is_deploying = bool(self._marathon.deployed_with(self._work.record.id))
         state = self._own()
-        return state is None or (not is_deploying and all(one.has_ended() for one in state.instances))
+        return state is None or (not is_deploying and all(one.has_ended() for one in self.instances(state)))

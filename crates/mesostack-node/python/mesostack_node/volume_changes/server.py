@@ -5,7 +5,9 @@
 | `GET PATH` | the reports of all changes |
 | `GET PATH/ID` | what a client needs for its plan: the instances with their volumes, and what competes for their room |
 | `POST PATH/ID` with `version`, `definition` and `moves` | the report of a new change |
-| `DELETE PATH/ID` | cancels a change that still copies. With `?wipe=true`, removes the application and its data in any phase |
+| `DELETE PATH/ID` | cancels a change that still copies |
+| `DELETE PATH/ID?force=true` | does the same, and lets a later phase go on without the instances whose data is out of reach |
+| `DELETE PATH/ID?wipe=true` | removes the application and its data, in any phase |
 
 Without a `definition`, the present one stays. `moves` has the next agent by the id of any volume of an instance.
 The answer to a request that cannot succeed as it is has a `refusal`.
@@ -77,7 +79,7 @@ def _answer(cluster: Cluster, method: str, target: str, body: bytes) -> Json:
         return {"done": _survey(cluster, id)}
     if method == "POST":
         return {"done": _begin(cluster, id, json.loads(body)).report()}
-    return {"done": _give_up(cluster, id, ("wipe", "true") in parse_qsl(url.query)).report()}
+    return {"done": _give_up(cluster, id, {name for name, value in parse_qsl(url.query) if value == "true"}).report()}
 
 
 def _read(cluster: Cluster, id: str) -> tuple[Kind, State]:
@@ -136,7 +138,9 @@ def _begin(cluster: Cluster, id: str, request: Json) -> Record:
         return Instance(_agent_of(listed, placed.host), _agent_of(listed, hosts[0] if hosts else placed.host), data)
 
     instances = [planned(one) for one in state.instances if one.volumes]
-    run = f"{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}-{os.urandom(4).hex()}"
+    now = time.time_ns()
+    # The names of two changes sort by their times.
+    run = f"{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime(now // 10**9))}-{now % 10**9:08x}"
     folders = before.record.folders if before else []
     record = Record(run, id, kind, state.definition, wanted, state.version, instances, folders, int(time.time()))
     record = record.with_folder_on([agent for one in instances for agent in (one.source, one.target)])
@@ -147,19 +151,19 @@ def _begin(cluster: Cluster, id: str, request: Json) -> Record:
     return record
 
 
-def _give_up(cluster: Cluster, id: str, wipes: bool) -> Record:
+def _give_up(cluster: Cluster, id: str, options: set[str]) -> Record:
     # A write fails only if the leader has just changed the record.
     for _ in range(10):
         before = cluster.store.read(id)
         if before is None:
             raise _RefusedError("it has no change of its volumes")
         record = before.record
-        if record.phase.is_finished():
-            return record
-        if record.phase is Phase.COPYING:
-            record = replace(record, phase=Phase.CLEANING, failure="somebody has cancelled the change")
-        elif wipes:
+        if "wipe" in options:
             record = replace(record, phase=Phase.REMOVING, failure="somebody has removed it")
+        elif record.phase is Phase.COPYING:
+            record = replace(record, phase=Phase.KEEPING, failure="somebody has cancelled the change")
+        elif "force" in options and record.phase in (Phase.STOPPING, Phase.RESERVING, Phase.FILLING):
+            record = replace(record.again(), gives_up_lost=True)
         else:
             return record
         if cluster.store.save(before, replace(record, since=int(time.time()), note=None)):

@@ -33,7 +33,8 @@ class Work:
     def save(self, record: Record) -> None:
         before = self.record
         if record.phase is not before.phase:
-            record = replace(record, since=int(time.time()), note=None)
+            stays_stopped = before.phase.is_switching() and record.phase.is_switching()
+            record = replace(record, since=before.since if stays_stopped else int(time.time()), note=None)
             print(f"{record.id}: {record.phase.value}{f', since {record.failure}' if record.failure else ''}", flush=True)
         saved = self._cluster.store.save(self._stored, replace(record, step=before.step + 1))
         if saved is None:

@@ -9,6 +9,8 @@ mod survey;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
+
 use mesos::{Error, Marathon};
 use serde::Deserialize;
 use serde_json::json;
@@ -68,23 +70,39 @@ pub async fn begin(
     deadline: Instant,
 ) -> Result<VolumeReport, VolumeRefusal> {
     let moves = plan.volumes.iter().filter_map(|volume| Some((&volume.id, volume.moves_to()?)));
-    let moves = moves.collect::<std::collections::BTreeMap<_, _>>();
+    let moves = moves.collect::<BTreeMap<_, _>>();
     let body = json!({ "version": plan.version, "definition": plan.definition.0, "moves": moves });
     let answer = gateway.post_to_page(&format!("{VOLUMES_PATH}{}", plan.id), &body, deadline).await;
     answered(&plan.id, answer)
 }
 
-/// Ends a change that still copies. With `wipes`, ends a change in any other phase too, and removes the application with its data.
+/// What a user gives up to end a change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum GivenUp {
+    /// The change, if it still copies.
+    Copy,
+    /// The same, and in a later phase the instances whose data is out of reach.
+    LostInstances,
+    /// The application with all its data.
+    Application,
+}
+
+/// Ends a change, or lets it go on without something.
 ///
 /// # Errors
 /// The masters have no such change, or do not answer.
 pub async fn give_up(
     gateway: &Marathon,
     id: &str,
-    wipes: bool,
+    what: GivenUp,
     deadline: Instant,
 ) -> Result<VolumeReport, VolumeRefusal> {
-    answered(id, gateway.delete_at_page(&format!("{VOLUMES_PATH}{id}?wipe={wipes}"), deadline).await)
+    let query = match what {
+        GivenUp::Copy => "",
+        GivenUp::LostInstances => "?force=true",
+        GivenUp::Application => "?wipe=true",
+    };
+    answered(id, gateway.delete_at_page(&format!("{VOLUMES_PATH}{id}{query}"), deadline).await)
 }
 
 fn answered<T>(id: &str, answer: Result<Answer<T>, Error>) -> Result<T, VolumeRefusal> {

@@ -1,8 +1,9 @@
 //! The plan of a change: where the data of each volume goes, or why the change is refused.
 
-use std::{cmp::Reverse, collections::BTreeMap, fmt};
+use std::{cmp::Reverse, collections::BTreeMap, fmt, time::Duration};
 
 use mesos::{AgentCapacity, DiskKind, RoleQuotas, RunSpec, StoredDefinitions};
+use mesostack_config::lengthened;
 use serde::Serialize;
 use serde_json::Value;
 use tokio::time::Instant;
@@ -18,6 +19,8 @@ use crate::{
 };
 
 const MEGABYTE: u64 = 1024 * 1024;
+/// Time limit for the answers about one application. An agent counts a volume's files for up to 25 s.
+const TIMEOUT: Duration = Duration::from_secs(45);
 
 /// A wish for one application or pod with persistent volumes.
 #[derive(Clone, Copy, Debug)]
@@ -69,6 +72,15 @@ impl VolumePlan {
         self.volumes.iter().any(|volume| volume.to.is_none())
     }
 
+    /// Lists the next agent of each instance that moves.
+    pub fn arrivals(&self) -> impl Iterator<Item = &str> {
+        let first_name = self.volumes.iter().find(|volume| volume.to.is_some()).map(|volume| &volume.name);
+        self.volumes
+            .iter()
+            .filter(move |volume| Some(&volume.name) == first_name)
+            .filter_map(PlannedVolume::moves_to)
+    }
+
     pub fn moves_volumes(&self) -> bool {
         self.volumes.iter().any(|volume| volume.moves_to().is_some())
     }
@@ -115,9 +127,9 @@ pub async fn plan(
     gateway: &Gateway,
     wishes: &[Wish<'_>],
     leaving: &[String],
-    deadline: Instant,
 ) -> Vec<Result<VolumePlan, VolumeRefusal>> {
-    let (capacity, quotas) = tokio::join!(gateway.master.capacity(deadline), gateway.master.quotas(deadline));
+    let soon = || Instant::now() + lengthened(TIMEOUT);
+    let (capacity, quotas) = tokio::join!(gateway.master.capacity(soon()), gateway.master.quotas(soon()));
     let Some(capacity) = capacity.ok().and_then(mesos::Reply::leading) else {
         let no_leader =
             |wish: &Wish<'_>| Err(Reason::NoAnswer("no Mesos master leads".to_owned()).about(wish.id));
@@ -128,7 +140,7 @@ pub async fn plan(
     let mut subjects = Vec::new();
     let mut results = Vec::new();
     for wish in wishes {
-        match Subject::read(gateway, *wish, deadline).await {
+        match Subject::read(gateway, *wish, soon()).await {
             Ok(subject) => subjects.push(subject),
             Err(reason) => results.push(Err(reason.about(wish.id))),
         }

@@ -25,7 +25,7 @@ pub struct VolumeReport {
     /// The id of the change.
     pub run: String,
     pub phase: Phase,
-    /// The beginning of the phase, in seconds since 1970.
+    /// The beginning of the phase in seconds since 1970, or that of the stop while the application is stopped.
     pub since: i64,
     /// What the phase does or waits for.
     pub note: Option<String>,

@@ -85,10 +85,15 @@ impl Cluster {
     }
 
     fn page(&self, path: &str) -> Option<Value> {
-        let quota = json!({ "limit": { "mem": self.limit }, "consumed": { "mem": 100 * self.instances.len() } });
+        let quota =
+            json!({ "limit": { "mem": self.limit }, "consumed": { "mem": 100 * self.instances.len() } });
         Some(match path {
-            "/slaves" => json!({ "slaves": Vec::from_iter((1..=self.free.len()).map(|number| self.agent(number))) }),
-            "/roles" => json!({ "roles": Vec::from_iter(self.limit.map(|_| json!({ "name": "apps", "quota": quota }))) }),
+            "/slaves" => {
+                json!({ "slaves": Vec::from_iter((1..=self.free.len()).map(|number| self.agent(number))) })
+            }
+            "/roles" => {
+                json!({ "roles": Vec::from_iter(self.limit.map(|_| json!({ "name": "apps", "quota": quota }))) })
+            }
             "/v2/apps/db" => json!({ "app": definition(100, 50, self.instances.len()) }),
             "/mesostack/version" => json!({ "version": self.nodes_version }),
             "/mesostack/volumes/db" if self.nodes_version > 1 => self.survey(),
@@ -106,10 +111,11 @@ impl Cluster {
 
     /// Returns the next agent of each volume, or the refusal.
     async fn decides(&self, wish: Wish<'_>, leaving: &[String]) -> String {
-        let deadline = Instant::now() + Duration::from_secs(5);
-        match plan(&self.gateway(), &[wish], leaving, deadline).await.pop() {
+        match plan(&self.gateway(), &[wish], leaving).await.pop() {
             None => "an update".to_owned(),
-            Some(Ok(plan)) => Vec::from_iter(plan.volumes.iter().map(|one| one.to.as_deref().unwrap_or("-"))).join(" "),
+            Some(Ok(plan)) => {
+                Vec::from_iter(plan.volumes.iter().map(|one| one.to.as_deref().unwrap_or("-"))).join(" ")
+            }
             Some(Err(refusal)) => refusal.reason.to_string(),
         }
     }
@@ -150,7 +156,10 @@ async fn marathon_updates_a_definition_whose_agents_meet_its_new_constraints() {
     let cluster = Cluster::new(&[0, 500], &[1]);
     for (host, expected) in [("a1|a2", "an update"), ("a2", "a2")] {
         let next = with_field(definition(100, 50, 1), "constraints", json!([["hostname", "LIKE", host]]));
-        assert_eq!(cluster.decides(Wish { id: "/db", next: Some(&next), may_update: true }, &[]).await, expected);
+        assert_eq!(
+            cluster.decides(Wish { id: "/db", next: Some(&next), may_update: true }, &[]).await,
+            expected
+        );
     }
 }
 
@@ -167,7 +176,8 @@ async fn a_volume_may_stay_on_a_root_disk_and_moves_only_to_a_data_disk() {
 
 #[tokio::test(start_paused = true)]
 async fn an_application_does_not_stop_if_a_waiting_one_would_take_its_room() {
-    let waiting = |memory| json!([{ "kind": "application", "needs": { "role": "apps", "mem": memory }, "count": 1 }]);
+    let waiting =
+        |memory| json!([{ "kind": "application", "needs": { "role": "apps", "mem": memory }, "count": 1 }]);
     let beside = |memory| Cluster { waiting: waiting(memory), ..Cluster::new(&[50], &[1]) };
     assert_has(&beside(120).deploys(definition(110, 50, 1)).await, "another application waits");
     for harmless in [40, 151] {

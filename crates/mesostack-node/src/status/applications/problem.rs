@@ -149,8 +149,9 @@ impl ApplicationCause {
             }
             Self::Schedule(problem) => problem.next_step(id),
             Self::VolumeChange(_) => format!(
-                "the data is kept, and the masters finish the change when its agents answer and have room: `mesostack heal` brings an \
-                 agent back. `mesostack apps remove {id} --destroy-volumes` gives the application and its data up"
+                "the masters finish the change when the agents with the data answer, and one has room: `mesostack heal` brings an agent \
+                 back. If an agent's data is lost, `mesostack apps deploy --force --destroy-volumes` with the definition of {id} gives \
+                 only that agent's instances empty volumes"
             ),
             Self::Starting => "wait a moment; `mesostack apps` shows the healthy instances".to_owned(),
         }

@@ -50,8 +50,10 @@ mod tests {
         add_volume_changes(&mut problems, &changes, Timestamp::from_second(100).unwrap());
         assert_eq!(
             Vec::from_iter(problems.iter().map(ToString::to_string)),
-            ["application /db (0 of 1 running): it is stopped for a change of its persistent volumes: its tasks stop; \
-              the change waits for the end of the tasks"]
+            [
+                "application /db (0 of 1 running): it is stopped for a change of its persistent volumes: its tasks stop; \
+              the change waits for the end of the tasks"
+            ]
         );
     }
 }

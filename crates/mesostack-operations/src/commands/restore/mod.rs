@@ -172,6 +172,15 @@ impl<'a> Prepared<'a> {
             let target =
                 RestoreTarget { nodes: &*nodes, masters: &masters, listener: operation.listener.clone() };
             let readiness = target.prepare().await?;
+            let changes = nodes.volume_changes(&masters).await.unwrap_or_default();
+            if let Some(change) = changes.iter().find(|change| !change.phase.is_finished()) {
+                let message = format!(
+                    "the restore would erase the record of where the data of {} is: {change}",
+                    change.id
+                );
+                let help = "wait until its persistent volumes have changed. `mesostack status` says what to do if that does not end";
+                return Err(UserError::new(message, help).into());
+            }
             let present = present_definitions(&*nodes, &masters).await;
             let role = nodes.stored_roles(&masters).await.ok().and_then(|stored| stored.role);
             let role = role.unwrap_or_else(|| marathon_role(operation.desired.spec()).to_owned());

@@ -94,7 +94,11 @@ impl PersistentVolumes for FakeNodes {
         self.volumes.lock().expect("no panic").plan_moves(ids, leaving)
     }
 
-    async fn begin_volume_change(&self, _: &[NodeEndpoint], plan: &VolumePlan) -> Result<VolumeReport, VolumeRefusal> {
+    async fn begin_volume_change(
+        &self,
+        _: &[NodeEndpoint],
+        plan: &VolumePlan,
+    ) -> Result<VolumeReport, VolumeRefusal> {
         let deactivated = self.scheduler.lock().expect("no panic").deactivated_agents().len();
         assert_eq!(deactivated, 0, "Marathon needs the offers of the agent that a volume leaves");
         Ok(self.volumes.lock().expect("no panic").begin_move(plan))

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use mesostack_apps::{Client, PlannedCalls};
 use mesostack_messages::wait::{Check, Deadline, try_poll};
-use mesostack_node::volume_changes::{Patience, Phase, VolumeReport};
+use mesostack_node::volume_changes::{GivenUp, Patience, Phase, VolumeReport};
 
 use super::{TIMEOUT, print_deploying};
 use crate::cli::{
@@ -16,19 +16,19 @@ const INTERVAL: Duration = Duration::from_millis(300);
 const CONTINUES: &str =
     "the masters continue the change of the persistent volumes, and the same command waits for it again";
 
-/// Waits for the changes that earlier commands have begun for these ids. `cancels` ends those that only copy.
+/// Waits for the changes that earlier commands have begun for these ids. `given_up` is what the user lets go for their end.
 pub(super) async fn await_earlier(
     run: &Run,
     client: &mut Client,
     ids: &[String],
-    cancels: bool,
+    given_up: Option<GivenUp>,
 ) -> miette::Result<()> {
     for mut change in run.until_interrupted(client.unfinished_volume_changes(ids)).await? {
         if change.phase == Phase::Copying && run.is_dry_run {
             continue;
         }
-        if cancels && !run.is_dry_run {
-            change = run.within(TIMEOUT, client.give_up_volume_change(&change.id, false)).await?;
+        if let Some(what) = given_up.filter(|_| !run.is_dry_run) {
+            change = run.within(TIMEOUT, client.give_up_volume_change(&change.id, what)).await?;
         }
         if !change.phase.is_finished() {
             run.print_note(&format!("an earlier command changes the persistent volumes of {}", change.id));
@@ -41,7 +41,7 @@ pub(super) async fn await_earlier(
 /// Carries out the part of a plan that is the masters' work, one application after another.
 pub(super) async fn carry_out(run: &Run, client: &mut Client, planned: &PlannedCalls) -> miette::Result<()> {
     for id in &planned.given_up {
-        let change = run.run_to_completion(client.give_up_volume_change(id, true)).await??;
+        let change = run.run_to_completion(client.give_up_volume_change(id, GivenUp::Application)).await??;
         follow(run, client, change).await?;
     }
     for plan in planned.new_reservations() {

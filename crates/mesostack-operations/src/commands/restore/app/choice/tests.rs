@@ -231,7 +231,7 @@ fn applications_and_pods_have_the_sizes_of_their_persistent_volumes() {
     let app = json!({ "container": { "volumes": volumes } });
     let pod = json!({ "volumes": [{ "name": "data", "persistent": { "size": 5 } }, { "name": "tmp" }] });
     for definition in [app, pod] {
-        assert_eq!(mesos::StoredDefinitions::volume_sizes(&definition), BTreeMap::from([("data", 5)]));
+        assert_eq!(mesos::StoredDefinitions::volume_sizes(&definition), [("data", 5)].into());
     }
 }
 
