@@ -240,6 +240,7 @@ part_volume_changes() {
 # Each fault meets a move and a growth, in phases that the seed chooses.
 part_volume_faults() {
     local fault phase filter phases=(stopping reserving reserving filling starting) memory=192
+    log_in
     RANDOM=${SEED:=$RANDOM}
     note "seed $SEED"
     for fault in ${VOLUME_FAULTS:-client service marathon mesos zookeeper sender receiver source target scale}; do
@@ -253,6 +254,7 @@ part_volume_faults() {
 }
 
 part_volume_removal() {
+    log_in
     removes_agent_with_databases
     check "PostgreSQL passes its own check" passes_own_check
     check "status --strict" within 60 mesostack status --strict

@@ -1,6 +1,6 @@
 use super::*;
 
-const CLOSED: VersionPage = VersionPage { version: 1, user: None, no_volumes: true };
+const CLOSED: VersionPage = VersionPage { version: 1, user: None, no_volumes: true, changes_volumes: true };
 
 fn database() -> Value {
     let volume = json!({ "containerPath": "data", "mode": "RW", "persistent": { "size": 10 } });

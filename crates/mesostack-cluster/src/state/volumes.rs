@@ -126,6 +126,15 @@ impl VolumeLoss {
         if later.is_empty() { Ok(()) } else { Err(VolumesAtRisk(later)) }
     }
 
+    /// Checks the same before the moves, so the volumes that will move do not count.
+    ///
+    /// # Errors
+    /// The part of `later` that is not allowed.
+    pub fn check_covers_before_moves(&self, mut later: Self) -> Result<(), VolumesAtRisk> {
+        later.volumes.retain(|volume| self.moves.volumes.iter().all(|moved| moved.application != volume.application));
+        self.check_covers(later)
+    }
+
     fn includes(&self, volume: &PersistentVolume) -> bool {
         let is_same = |named: &PersistentVolume| {
             named == volume || named.application.is_some() && named.application == volume.application

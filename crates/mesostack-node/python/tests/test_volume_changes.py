@@ -381,6 +381,7 @@ class Changes(unittest.TestCase):
     def test_a_record_of_format_1_opens_and_a_newer_one_does_not(self) -> None:
         data = Path(__file__).with_name("volume-change-1.json").read_bytes()
         self.assertEqual(json.loads(records.encode(records.decode(data))), json.loads(data))
+        self.assertEqual(records.decode(json.dumps(json.loads(data) | {"later": 1}).encode()), records.decode(data))
         self.deploy(app())
         with self.store._session() as (session, access):
             znodes.create(session, SETTINGS.records_node, b"", access)

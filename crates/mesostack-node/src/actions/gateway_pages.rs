@@ -28,20 +28,10 @@ pub async fn read_page<T: DeserializeOwned>(
     path: &str,
     deadline: Instant,
 ) -> Result<T, PageError> {
-    read_page_since(VERSION_WITH_PAGES, gateway, path, deadline).await
-}
-
-/// Reads a page that the gateways have since this version of the nodes.
-pub(super) async fn read_page_since<T: DeserializeOwned>(
-    version: u32,
-    gateway: &Marathon,
-    path: &str,
-    deadline: Instant,
-) -> Result<T, PageError> {
     match gateway.page(path, deadline).await {
         Err(error)
             if may_be_unknown_path(&error)
-                && read_version_page(gateway, deadline).await?.version < version =>
+                && read_version_page(gateway, deadline).await?.version < VERSION_WITH_PAGES =>
         {
             Err(PageError::OutdatedNodes)
         }

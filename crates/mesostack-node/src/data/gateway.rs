@@ -6,7 +6,7 @@ use mesostack_config::{SafeDefault, Spec, UNPRIVILEGED_USER};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    roles::{has_principal, marathon_user},
+    roles::{has_principal, has_role, marathon_user},
     volume_placement::has_no_place_for_volumes,
 };
 use crate::protection::Protection;
@@ -14,7 +14,7 @@ use crate::protection::Protection;
 /// Version of the pages and the programs that nodes offer to `apps`. Raise it when `apps` begins to need something new of the nodes.
 ///
 /// It is not the version of mesostack, since a change of this number restarts the gateways.
-pub(crate) const NODES_VERSION: u32 = 2;
+pub(crate) const NODES_VERSION: u32 = 1;
 
 /// Path of the [`VersionPage`] at the gateway's port for Marathon.
 pub(crate) const VERSION_PATH: &str = "/mesostack/version";
@@ -30,6 +30,9 @@ pub struct VersionPage {
     /// True if no agent may get a new persistent volume that is no cache.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub no_volumes: bool,
+    /// True if the masters change persistent volumes. Without a role, Marathon has none.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub changes_volumes: bool,
 }
 
 impl VersionPage {
@@ -40,6 +43,7 @@ impl VersionPage {
             version: NODES_VERSION,
             user: names_user.then(|| UNPRIVILEGED_USER.to_owned()),
             no_volumes: has_principal(spec, protection) && has_no_place_for_volumes(spec),
+            changes_volumes: has_role(spec),
         }
     }
 }

@@ -49,13 +49,13 @@ fn an_agent_takes_its_launcher_from_the_image_and_own_flags_from_the_file() {
 }
 
 #[test]
-fn taking_the_section_on_restarts_only_marathon() {
+fn taking_the_section_on_restarts_only_marathon_and_the_gateway() {
     let before = nodes("");
     let after = nodes("[tasks]\nuser = 'web'");
     let restarts = |unit: &Unit| {
         before.iter().zip(&after).any(|(a, b)| a.restart_digest(*unit) != b.restart_digest(*unit))
     };
-    assert_eq!(Unit::ALL.into_iter().filter(restarts).collect::<Vec<_>>(), [Unit::Marathon]);
+    assert_eq!(Unit::ALL.into_iter().filter(restarts).collect::<Vec<_>>(), [Unit::Marathon, Unit::Gateway]);
     assert!(apply_script(&after[1]).contains("systemd-sysusers"));
 }
 

@@ -20,6 +20,7 @@ use crate::{
     runs::{apply_or_replace, preview},
     test_cluster::{TestCluster, file},
     upgrade::OPTIONS,
+    upgrade_model::UpgradeModel,
     volumes::{DATABASE, Volumes},
 };
 
@@ -219,7 +220,7 @@ async fn with_allow_outage_a_volume_stays_on_its_kept_disk() {
 async fn a_failed_move_is_tried_once_more_and_then_keeps_its_agent() {
     let cluster = TestCluster::with_database_on_second_agent(&with_disks(2), &[1], 3).await;
     let error = cluster.run_command(with_disks(1)).await.expect_err("two failures");
-    assert!(error.contains("has not succeeded: the disk is full"), "{error}");
+    assert!(error.contains("VolumesNotMoved") && error.contains("the disk is full"), "{error}");
     assert_eq!((cluster.agent_of_database(), cluster.drained_agents()), ("agent-2".to_owned(), Vec::new()));
     cluster.assert_complete(with_disks(2)).await;
     cluster.run_command(with_disks(1)).await.expect("a failure, and then a move");
@@ -260,6 +261,7 @@ async fn an_upgrade_moves_a_volume_from_a_root_disk_to_a_data_disk() {
     let after = with_disks(2).replace("masters = 1", "masters = 3");
     cluster.run_command(Request::replacing(after.clone(), "agent-1")).await.expect("a data disk");
     cluster.run_command(after.as_str()).await.expect("an agent that takes volumes");
+    *cluster.nodes.upgrade.lock().expect("no panic") = Some(UpgradeModel::with_max_away(2));
     cluster.build_newer_image("mesos-agent-1", "1.11.24").await;
     cluster.upgrade(&after, &OPTIONS).await;
     assert_eq!((cluster.agent_of_database(), cluster.begun_moves()), ("agent-1".to_owned(), 1));

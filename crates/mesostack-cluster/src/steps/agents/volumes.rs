@@ -17,10 +17,8 @@ impl RunContext<'_> {
     /// Checks the same before the moves, so the volumes that the plan moves do not count.
     pub(super) async fn check_unmoved_volumes(&self, mut host_names: Vec<&str>) -> Result<(), StepError> {
         host_names.retain(|name| !self.keeps_volumes(name));
-        let mut loss = self.volume_search.on(host_names).await.loss;
-        let moving = &self.volume_loss.moves.volumes;
-        loss.volumes.retain(|volume| moving.iter().all(|moved| moved.application != volume.application));
-        self.volume_loss.check_covers(loss).map_err(StepError::Volumes)
+        let found = self.volume_search.on(host_names).await;
+        self.volume_loss.check_covers_before_moves(found.loss).map_err(StepError::Volumes)
     }
 
     /// Checks the volumes of an agent that is not drained yet. If the check fails, the agent takes tasks again.

@@ -37,7 +37,7 @@ class Keeper:
         leads = self._cluster.own_marathon.answers()
         for id in due:
             # A record of a newer release does not hold the others back.
-            with suppress(ValueError):
+            with suppress(ValueError, TypeError, LookupError):
                 self._start(id, versions[id], leads)
 
     def _start(self, id: str, version: object, leads: bool) -> None:

@@ -150,7 +150,7 @@ def encode(record: Record) -> bytes:
 
 def decode(data: bytes) -> Record:
     fields = json.loads(data)
-    if fields.pop("format") != FORMAT:
+    if fields["format"] != FORMAT:
         raise ValueError(f"a newer mesostack has written the record of {fields['id']}")
     typed = {
         "kind": Kind(fields["kind"]),
@@ -159,7 +159,8 @@ def decode(data: bytes) -> Record:
         "instances": [_instance(**one) for one in fields["instances"]],
         "folders": [Folder(one["run"], Agent(**one["agent"])) for one in fields["folders"]],
     }
-    return Record(**fields | typed)
+    # A later release can add fields without a new format.
+    return Record(**{name: value for name, value in fields.items() if name in Record.__dataclass_fields__} | typed)
 
 
 def _instance(source: Json, target: Json, data: list[Json], placed: Json | None) -> Instance:

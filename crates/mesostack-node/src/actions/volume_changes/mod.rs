@@ -21,11 +21,8 @@ use self::{
     refusal::{Reason, VolumeRefusal},
     report::VolumeReport,
 };
-use super::gateway_pages::{PageError, read_page_since};
+use super::gateway_pages::read_version_page;
 use crate::data::volume_changes::VOLUMES_PATH;
-
-/// The first version of the nodes that changes volumes.
-const FIRST_VERSION: u32 = 2;
 
 /// The masters' answer to a request about one application.
 #[derive(Deserialize)]
@@ -53,11 +50,10 @@ pub async fn read_reports(gateway: &Marathon, deadline: Instant) -> Result<Vec<V
     struct Page {
         changes: Vec<VolumeReport>,
     }
-    match read_page_since::<Page>(FIRST_VERSION, gateway, VOLUMES_PATH, deadline).await {
-        Ok(page) => Ok(page.changes),
-        Err(PageError::OutdatedNodes) => Ok(Vec::new()),
-        Err(PageError::Request(error)) => Err(error),
+    if !read_version_page(gateway, deadline).await?.changes_volumes {
+        return Ok(Vec::new());
     }
+    Ok(gateway.page::<Page>(VOLUMES_PATH, deadline).await?.changes)
 }
 
 /// Lets the masters carry a plan out. They continue without the client.

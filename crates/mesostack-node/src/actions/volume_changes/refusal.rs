@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 use miette::Diagnostic;
 
-use crate::{actions::gateway_pages::PageError, data::one_line::one_line, placement::NoPlace};
+use crate::{data::one_line::one_line, placement::NoPlace};
 
 /// A change that was refused before it has begun.
 #[derive(Debug, thiserror::Error)]
@@ -53,15 +53,6 @@ impl From<mesos::Error> for Reason {
         match error {
             mesos::Error::Status { status: 403, text, .. } => Self::OfMasters(text),
             other => Self::NoAnswer(other.to_string()),
-        }
-    }
-}
-
-impl From<PageError> for Reason {
-    fn from(error: PageError) -> Self {
-        match error {
-            PageError::OutdatedNodes => Self::OutdatedNodes,
-            PageError::Request(error) => error.into(),
         }
     }
 }

@@ -5,9 +5,9 @@ use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::{Answer, FIRST_VERSION, refusal::Reason, report::kind_of};
+use super::{Answer, refusal::Reason, report::kind_of};
 use crate::{
-    actions::gateway_pages::read_page_since, data::volume_changes::VOLUMES_PATH, placement::SharedRules,
+    actions::gateway_pages::read_version_page, data::volume_changes::VOLUMES_PATH, placement::SharedRules,
 };
 
 #[derive(Debug, Deserialize)]
@@ -51,8 +51,10 @@ struct Waiting {
 
 impl Survey {
     pub(super) async fn read(gateway: &Marathon, id: &str, deadline: Instant) -> Result<Self, Reason> {
-        let path = format!("{VOLUMES_PATH}{id}");
-        read_page_since::<Answer<Self>>(FIRST_VERSION, gateway, &path, deadline).await?.into_result()
+        if !read_version_page(gateway, deadline).await?.changes_volumes {
+            return Err(Reason::OutdatedNodes);
+        }
+        gateway.page::<Answer<Self>>(&format!("{VOLUMES_PATH}{id}"), deadline).await?.into_result()
     }
 
     pub(super) fn waiting(&self) -> Vec<RunSpec> {

@@ -29,7 +29,7 @@ struct Cluster {
     waiting: Value,
     rules: SharedRules,
     limit: Option<u32>,
-    nodes_version: u32,
+    changes_volumes: bool,
 }
 
 fn definition(memory: u32, size: u32, instances: usize) -> Value {
@@ -54,7 +54,7 @@ impl Cluster {
             waiting: json!([]),
             rules: SharedRules::default(),
             limit: None,
-            nodes_version: 2,
+            changes_volumes: true,
         }
     }
 
@@ -95,8 +95,8 @@ impl Cluster {
                 json!({ "roles": Vec::from_iter(self.limit.map(|_| json!({ "name": "apps", "quota": quota }))) })
             }
             "/v2/apps/db" => json!({ "app": definition(100, 50, self.instances.len()) }),
-            "/mesostack/version" => json!({ "version": self.nodes_version }),
-            "/mesostack/volumes/db" if self.nodes_version > 1 => self.survey(),
+            "/mesostack/version" => json!({ "version": 1, "changes_volumes": self.changes_volumes }),
+            "/mesostack/volumes/db" if self.changes_volumes => self.survey(),
             _ => return None,
         })
     }
@@ -216,7 +216,7 @@ async fn data_that_could_be_lost_or_mixed_up_refuses_the_change() {
 
 #[tokio::test(start_paused = true)]
 async fn masters_of_an_earlier_release_have_no_changes_and_make_none() {
-    let cluster = Cluster { nodes_version: 1, ..Cluster::new(&[500], &[1]) };
+    let cluster = Cluster { changes_volumes: false, ..Cluster::new(&[500], &[1]) };
     assert_has(&cluster.deploys(definition(200, 50, 1)).await, "earlier release");
     let deadline = Instant::now() + Duration::from_secs(5);
     assert_eq!(read_reports(&cluster.gateway().marathon, deadline).await.unwrap(), []);

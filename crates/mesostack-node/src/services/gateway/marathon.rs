@@ -3,7 +3,7 @@
 //! During an election, the gateway lets requests wait for Marathon's next leader. When three masters each lead one of
 //! ZooKeeper, Mesos and Marathon, no order of replacements avoids several elections.
 
-use mesostack_config::{Node, Spec};
+use mesostack_config::Node;
 use serde_json::{Value, json};
 
 use super::{group_filter, guard::PortGuard, leader_backend};
@@ -11,7 +11,6 @@ use crate::{
     data::{
         gateway::{ROUTES_PATH, SCHEDULES_PATH, TEAMS_PATH, VERSION_PATH, VersionPage},
         ports::{GATEWAY_MARATHON_PORT, MARATHON_PORT},
-        roles::has_role,
         volume_changes::VOLUMES_PATH,
     },
     services::{scheduler::SCHEDULES_SOCKET, volume_changes},
@@ -36,9 +35,8 @@ pub(super) fn frontend(version: &VersionPage, guard: &PortGuard) -> String {
          \x20   http-request use-service lua.too_large if {{ req.hdr(Content-Length) -m reg [0-9]{{8}} }}\n\
          \x20   http-request use-service lua.too_large if {{ req.body_len ge {LARGEST_UNMEASURED_BODY} }} \
          !{{ req.hdr(Content-Length) -m found }}\n\
-         {}{}{}\
+         {}{}{}{}\
          \x20   use_backend schedules if {{ path_beg {SCHEDULES_PATH} }}\n\
-         \x20   use_backend volumes if {{ path_beg {VOLUMES_PATH} }}\n\
          \x20   default_backend leading-marathon\n",
         guard.bind("marathon", GATEWAY_MARATHON_PORT),
         own_pages(version, guard),
@@ -46,6 +44,7 @@ pub(super) fn frontend(version: &VersionPage, guard: &PortGuard) -> String {
             + &guard.with_hidden_variables(group_filter::variables_rule)
             + &guard.with_teams(group_filter::teams_rule),
         guard.with_secrets(&format!("    use_backend routes if {{ path {ROUTES_PATH} }}\n")),
+        if version.changes_volumes { format!("    use_backend volumes if {{ path_beg {VOLUMES_PATH} }}\n") } else { String::new() },
     )
 }
 
@@ -113,16 +112,7 @@ pub(super) fn schedules_backend() -> String {
     )
 }
 
-/// Backend for the requests about changes of volumes. Without a role, Marathon has no volumes, and the master lacks the service.
-pub(super) fn volumes_backend(spec: &Spec) -> String {
-    let lines = if has_role(spec) {
-        format!(
-            "http-request del-header Authorization\n    server own unix@{} maxconn 16",
-            volume_changes::SOCKET
-        )
-    } else {
-        let page = json!({ "changes": [], "refusal": "Marathon has no role, which persistent volumes need" });
-        format!("http-request return content-type application/json string '{page}'")
-    };
-    format!("backend volumes\n    {lines}\n")
+/// Backend for the requests about changes of volumes.
+pub(super) fn volumes_backend() -> String {
+    format!("backend volumes\n    http-request del-header Authorization\n    server own unix@{} maxconn 16\n", volume_changes::SOCKET)
 }

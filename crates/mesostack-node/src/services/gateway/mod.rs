@@ -160,6 +160,7 @@ fn files(spec: &Spec, masters: &[Node], facts: &Facts) -> Vec<File> {
 /// Creates the text of `gateway.cfg`, without its secrets.
 fn configuration(spec: &Spec, masters: &[Node], facts: &Facts, guard: &PortGuard) -> String {
     let public_host = spec.public_names.first().cloned().unwrap_or_else(|| facts.public_address.to_string());
+    let version = VersionPage::of(spec, facts.protection);
     let mut sections = vec![
         guard.settings(SETTINGS),
         mesos::frontend(guard),
@@ -167,11 +168,13 @@ fn configuration(spec: &Spec, masters: &[Node], facts: &Facts, guard: &PortGuard
         agents::backend(spec, masters, guard),
         metrics::backend(spec, masters),
         marathon_defaults(),
-        marathon::frontend(&VersionPage::of(spec, facts.protection), guard),
+        marathon::frontend(&version, guard),
         marathon::backend(masters, guard),
         marathon::schedules_backend(),
-        marathon::volumes_backend(spec),
     ];
+    if version.changes_volumes {
+        sections.push(marathon::volumes_backend());
+    }
     if facts.protection.has_secrets() {
         sections.push(ingress::routes_backend(spec, masters) + &guard.with_logins(group_filter::backend));
     }

@@ -7,7 +7,7 @@ use crate::{
     data::{
         gateway::public_url,
         ports::{MARATHON_LIBPROCESS_PORT, MARATHON_PORT},
-        roles::marathon_user,
+        roles::{has_role, marathon_user},
         unit::Unit,
         zookeeper_servers::{zookeeper_servers, zookeeper_url},
     },
@@ -29,8 +29,8 @@ const MARATHON_HEAP_PERCENT: u8 = 30;
 /// the stored versions. No later leader continues any deployment then.
 const MARATHON_COLLECTOR_PAUSE: &str = "20000000";
 
-/// Least time between two requests of Marathon for new offers, in milliseconds. With Marathon's own 5 s, each launch can wait
-/// that long, and an application with volumes waits three times for a new reservation.
+/// Least time between two requests of Marathon for new offers, in milliseconds. An application with volumes waits three times
+/// for offers when it gets a new reservation, and Marathon's own interval is 5 s.
 const MARATHON_REVIVE_INTERVAL: &str = "200";
 
 /// Environment of Marathon. Mesos masters connect to `LIBPROCESS_*`, other instances to its host name.
@@ -49,7 +49,6 @@ pub(super) fn file(Inputs { spec, own, facts, .. }: Inputs<'_>) -> File {
         // In milliseconds. ZooKeeper serves only when most masters are running, and waiting is faster
         // than restarting Marathon.
         ("MARATHON_ZK_CONNECTION_TIMEOUT", "60000".to_owned()),
-        ("MARATHON_MIN_REVIVE_OFFERS_INTERVAL", MARATHON_REVIVE_INTERVAL.to_owned()),
         ("MARATHON_HOSTNAME", own.clone()),
         ("MARATHON_HTTP_ADDRESS", own.clone()),
         ("MARATHON_HTTP_PORT", MARATHON_PORT.to_string()),
@@ -65,6 +64,9 @@ pub(super) fn file(Inputs { spec, own, facts, .. }: Inputs<'_>) -> File {
         ("JAVA_TOOL_OPTIONS", format!("-Dlogback.configurationFile={LOGBACK_CONFIG_PATH}")),
     ];
     variables.extend(spec.tasks.as_ref().map(|tasks| ("MARATHON_MESOS_ROLE", tasks.role.clone())));
+    if has_role(spec) {
+        variables.push(("MARATHON_MIN_REVIVE_OFFERS_INTERVAL", MARATHON_REVIVE_INTERVAL.to_owned()));
+    }
     // With this feature, Marathon knows that a task is being stopped, and the ingress takes it out at once.
     if spec.ingress.is_some() {
         variables.push(("MARATHON_ENABLE_FEATURES", "task_killing".to_owned()));

@@ -110,8 +110,7 @@ pub enum Remedy<'a> {
     FinishAppRestore { application: &'a str },
 
     #[error(
-        "`mesostack replace` for that agent first moves the volume to an agent with a data disk, and so does a constraint \
-         for such an agent in `mesostack apps deploy`. \
+        "deploy the definition with a constraint for an agent that has a data disk, which moves the volume there. \
          If the data needs no copy, add the label \"{VOLUMES_LABEL}\": \"{CACHE}\""
     )]
     MoveVolume,
