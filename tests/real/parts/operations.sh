@@ -35,7 +35,7 @@ part_operations() {
     with_volume=$(addresses volume | sed 's/^mesos-//; s/[.:].*//')
     other=$(printf '%s\n' agent-{1,2,3} | grep -vx "$with_volume" | head -n 1)
     operation "verify fails on agents without curl" verify_fails_without_curl
-    operation "replace keeps a volume" ends_with 1 --destroy-volumes mesostack replace --yes "$with_volume"
+    operation "replace keeps a volume" ends_with 1 --destroy-volumes mesostack replace --yes --allow-outage "$with_volume"
     operation "replace $other" mesostack replace --yes "$other"
     operation "rotate leaves a pod running" rotate_keeps_pod
     operation "rotate --all" mesostack rotate --all --yes
@@ -45,5 +45,6 @@ part_operations() {
     operation "recover after two masters were destroyed" recover_without master-2 master-3
     operation "3 to 5 masters" change_masters 5
     operation "5 to 3 masters" change_masters 3
-    check "replace --destroy-volumes" mesostack replace --yes --destroy-volumes "$with_volume"
+    operation "replace moves a volume" mesostack replace --yes "$with_volume"
+    check "replace --destroy-volumes" mesostack replace --yes --allow-outage --destroy-volumes "$(agent_of volume)"
 }

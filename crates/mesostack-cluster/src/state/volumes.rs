@@ -131,7 +131,9 @@ impl VolumeLoss {
     /// # Errors
     /// The part of `later` that is not allowed.
     pub fn check_covers_before_moves(&self, mut later: Self) -> Result<(), VolumesAtRisk> {
-        later.volumes.retain(|volume| self.moves.volumes.iter().all(|moved| moved.application != volume.application));
+        later
+            .volumes
+            .retain(|volume| self.moves.volumes.iter().all(|moved| moved.application != volume.application));
         self.check_covers(later)
     }
 

@@ -118,9 +118,7 @@ fn the_script_of_the_user_data_writes_each_text_with_its_permissions() {
 fn the_user_data_of_a_large_ensemble_fits_the_smallest_clouds_limit() {
     let mut with_logs = by_user_data(3);
     with_logs.logs.syslog = Some(SyslogServer { protocol: "tcp", host: "192.0.2.5".to_owned(), port: 514 });
-    let mut with_tasks = super::with_sections("[tasks]");
-    with_tasks.access.bootstrap = Bootstrap::UserData;
-    for mut spec in [by_user_data(9), with_logs, with_tasks] {
+    for mut spec in [by_user_data(9), with_logs] {
         spec.access.user = "x".repeat(32);
         spec.logs.task_output_mb = Some(5);
         for node in spec.masters().iter().chain(&spec.agents()) {

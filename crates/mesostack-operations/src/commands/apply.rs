@@ -148,7 +148,10 @@ async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned) -> Result<Ap
         let mut inspected_again = planned.clone();
         inspected_again.draft().inspect(operation, Volumes::MustStay).await?;
         check_obstacles(&inspected_again.plan().obstacles(), &operation.source)?;
-        planned.plan().volume_loss().check_covers_before_moves(inspected_again.plan().volume_loss().clone())?;
+        planned
+            .plan()
+            .volume_loss()
+            .check_covers_before_moves(inspected_again.plan().volume_loss().clone())?;
     }
     provide_key(operation, &mut planned).await?;
     let applied = confirmed.apply_with_extra_agents(planned.clone()).await?;

@@ -3,7 +3,6 @@
 
 use std::{net::Ipv4Addr, time::Duration};
 
-use devcloud::ZoneConfig;
 use mesos::DefinitionKind;
 use mesostack_cluster::{MoveOptions, PersistentVolume};
 use mesostack_node::{
@@ -20,7 +19,6 @@ use crate::{
     runs::{apply_or_replace, preview},
     test_cluster::{TestCluster, file},
     upgrade::OPTIONS,
-    upgrade_model::UpgradeModel,
     volumes::{DATABASE, Volumes},
 };
 
@@ -128,8 +126,7 @@ impl Volumes {
 impl TestCluster {
     /// Creates two agents, with a database on the second one. The agents with these numbers have room for it.
     async fn with_database_on_second_agent(file: &str, with_room: &[usize], failures: usize) -> Self {
-        let cluster = Self::for_operations(ZoneConfig::simulated_time()).await;
-        cluster.apply(file).await;
+        let cluster = Self::with_upgrade_model(file).await;
         cluster.create_volume(DATABASE);
         let agents = cluster.desired(crate::test_cluster::file(1, 3)).spec().agents();
         let with_room =
@@ -222,7 +219,8 @@ async fn a_failed_move_is_tried_once_more_and_then_keeps_its_agent() {
     let error = cluster.run_command(with_disks(1)).await.expect_err("two failures");
     assert!(error.contains("VolumesNotMoved") && error.contains("the disk is full"), "{error}");
     assert_eq!((cluster.agent_of_database(), cluster.drained_agents()), ("agent-2".to_owned(), Vec::new()));
-    cluster.assert_complete(with_disks(2)).await;
+    let unchanged = cluster.preview_of(&with_disks(2).into()).await;
+    assert!(!unchanged.contains("drain"), "the removal is still pending: {unchanged}");
     cluster.run_command(with_disks(1)).await.expect("a failure, and then a move");
     assert_eq!((cluster.agent_of_database(), cluster.begun_moves()), ("agent-1".to_owned(), 4));
 }
@@ -261,7 +259,6 @@ async fn an_upgrade_moves_a_volume_from_a_root_disk_to_a_data_disk() {
     let after = with_disks(2).replace("masters = 1", "masters = 3");
     cluster.run_command(Request::replacing(after.clone(), "agent-1")).await.expect("a data disk");
     cluster.run_command(after.as_str()).await.expect("an agent that takes volumes");
-    *cluster.nodes.upgrade.lock().expect("no panic") = Some(UpgradeModel::with_max_away(2));
     cluster.build_newer_image("mesos-agent-1", "1.11.24").await;
     cluster.upgrade(&after, &OPTIONS).await;
     assert_eq!((cluster.agent_of_database(), cluster.begun_moves()), ("agent-1".to_owned(), 1));

@@ -44,7 +44,11 @@ pub(super) fn frontend(version: &VersionPage, guard: &PortGuard) -> String {
             + &guard.with_hidden_variables(group_filter::variables_rule)
             + &guard.with_teams(group_filter::teams_rule),
         guard.with_secrets(&format!("    use_backend routes if {{ path {ROUTES_PATH} }}\n")),
-        if version.changes_volumes { format!("    use_backend volumes if {{ path_beg {VOLUMES_PATH} }}\n") } else { String::new() },
+        if version.changes_volumes {
+            format!("    use_backend volumes if {{ path_beg {VOLUMES_PATH} }}\n")
+        } else {
+            String::new()
+        },
     )
 }
 
@@ -114,5 +118,8 @@ pub(super) fn schedules_backend() -> String {
 
 /// Backend for the requests about changes of volumes.
 pub(super) fn volumes_backend() -> String {
-    format!("backend volumes\n    http-request del-header Authorization\n    server own unix@{} maxconn 16\n", volume_changes::SOCKET)
+    format!(
+        "backend volumes\n    http-request del-header Authorization\n    server own unix@{} maxconn 16\n",
+        volume_changes::SOCKET
+    )
 }
