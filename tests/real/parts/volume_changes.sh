@@ -221,7 +221,7 @@ removes_agent_with_databases() {
     need "PostgreSQL may run anywhere" ends_with 0 "new tasks replace all tasks" change_postgres 'del(.constraints)'
     need "so may SQLite" deploy_notes
     check "the plan names the volumes" ends_with 2 "of /db on mesos-agent-3: is copied to another agent" mesostack plan
-    in_machine agent-3 cat /var/tmp/empty-starts 2>/dev/null | mesostack zone exec --name "$zone" mesos-agent-1 -- tee -a /var/tmp/empty-starts
+    in_machine agent-3 sh -c 'cat /var/tmp/empty-starts 2>/dev/null; true' | mesostack zone exec --name "$zone" mesos-agent-1 -- tee -a /var/tmp/empty-starts
     keeps_postgres "apply removes the agent, and both databases keep their rows" keeps_notes mesostack apply --yes
     check "nothing is left to do" mesostack plan
 }

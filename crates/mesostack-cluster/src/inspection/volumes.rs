@@ -79,6 +79,9 @@ async fn add_moves(
         .map(|one| (one.id.clone(), one.arrivals().map(str::to_owned).collect()))
         .collect();
     let changes = nodes.volume_changes(&masters).await.unwrap_or_default();
+    let registered = nodes.registered_volumes(&masters).await.unwrap_or_default();
+    let serves =
+        |host: &str| registered.iter().any(|one| one.agent.hostname == host && one.agent.takes_tasks());
     let adds_agents = adds_agents(plan, observed);
     for refusal in planned.into_iter().filter_map(Result::err) {
         let is_changing = changes.iter().any(|change| change.id == refusal.id && !change.phase.is_finished());
@@ -89,10 +92,14 @@ async fn add_moves(
         let is_own = |volume: &PersistentVolume| volume.application.as_ref() == Some(&refusal.id);
         volumes.retain(|volume| !is_own(volume));
         // `--destroy-volumes` can be meant for another volume, so no passing reason makes a volume lost.
-        let passes = matches!(
-            refusal.reason,
-            Reason::NoAnswer(_) | Reason::Restore | Reason::NoPlace(NoPlace::Competitor)
-        );
+        let passes = match refusal.reason {
+            Reason::NoAnswer(_) | Reason::Restore | Reason::NoPlace(NoPlace::Competitor) => true,
+            // The masters also refuse for the agent of another instance.
+            Reason::OfMasters(_) => {
+                plan.volume_loss.volumes.iter().any(|volume| is_own(volume) && serves(&volume.agent))
+            }
+            _ => false,
+        };
         if passes || stranded.iter().any(is_own) {
             plan.add_obstacle(stranding(&refusal));
         } else {
@@ -101,7 +108,7 @@ async fn add_moves(
     }
     volumes.retain(|volume| volume.application.is_some());
     plan.volume_loss.volumes.retain(|volume| !volumes.contains(volume));
-    plan.volume_loss.moves = VolumeMoves { volumes, leaving, arrivals };
+    *plan.volume_loss.moves = VolumeMoves { volumes, leaving, arrivals };
 }
 
 fn adds_agents(plan: &Plan, observed: &Observed) -> bool {

@@ -79,7 +79,7 @@ pub struct VolumeLoss {
     pub unchecked_agents: Vec<String>,
     /// The volumes that are not lost, since they move to other agents first.
     #[serde(flatten)]
-    pub moves: VolumeMoves,
+    pub moves: Box<VolumeMoves>,
     /// True if the user has given `--destroy-volumes`.
     #[serde(skip)]
     pub is_allowed: bool,

@@ -2,6 +2,7 @@
 
 import itertools
 import json
+import os
 import shutil
 import tempfile
 import time
@@ -178,7 +179,9 @@ class Changes(unittest.TestCase):
         for host in ("agent-1", "agent-3"):
             for point in self.at_each_request(start, lambda: self.world.away.add(host)):  # noqa: B023 - as above
                 self.world.away.clear()
-                expected = (app(), ["agent-3"]) if self.work().failure else (app(128), ["agent-1"])
+                record = self.work()
+                (instance,) = record.instances
+                expected = (app(), [instance.source.host]) if record.failure else (app(128), ["agent-1"])
                 self.assert_runs(*expected, (host, point))
 
     def test_the_application_returns_if_the_next_agent_is_lost_for_good_before_its_start(self) -> None:
@@ -216,6 +219,43 @@ class Changes(unittest.TestCase):
                 self.world.settle()
                 rows = sorted((launch.rows["data"] or "empty").partition(":")[0] for launch in self.world.launches)
                 self.assertEqual(rows, ["data of 0", "empty"], point)
+                self.work()
+                self.assertEqual(
+                    len(self.ask("GET")["done"]["instances"]), 2, "the next change finds no instance of the lost agent"
+                )
+
+    def test_a_complete_copy_serves_if_the_earlier_agent_is_lost_for_good(self) -> None:
+        def start() -> None:
+            self.deploy(app())
+            self.begin(app(128), "agent-1")
+
+        def lose_source_and_placeholder() -> None:
+            if list(self.folder.glob("agent-1/mesostack-volumes/*/*/whole")) or self.record().phase is Phase.FILLING:
+                self.world.away.add("agent-3")
+                self.world.version += 1
+
+        for point in self.at_each_request(start, lose_source_and_placeholder):
+            self.world.settle()
+            (instance,) = self.world.instances
+            self.assertEqual((self.world.definition, instance.host, instance.state), (app(128), "agent-1", "TASK_RUNNING"), point)
+            self.assertEqual((self.world.path(instance, "data") / "rows").read_text().count("x"), self.written, point)
+
+    def test_a_role_that_no_new_definition_gets_is_refused_before_the_stop(self) -> None:
+        self.deploy(app(role="earlier"))
+        with self.assertRaisesRegex(server._RefusedError, "needs the role apps"):
+            self.begin(None, "agent-1")
+        self.begin(app(128, role="apps", cmd="invalid"))
+        self.work()
+        self.assert_runs(app(role="apps"), ["agent-3"])
+
+    def test_a_restored_record_stops_no_task(self) -> None:
+        self.deploy(app())
+        self.begin(app(128))
+        (self.folder / "restored").touch()
+        os.utime(self.folder / "restored", (0, time.time() + 5))
+        self.cluster = replace(self.cluster, settings=replace(self.settings, restored_file=str(self.folder / "restored")))
+        self.assertIn("a restore", self.work().failure or "")
+        self.assertEqual(self.world.launches, [])
 
     def test_failing_definitions_keep_one_earlier_copy(self) -> None:
         self.deploy(app())

@@ -38,6 +38,7 @@ SETTINGS = Settings(
     zookeeper_login_file="",
     gateway_login_file="",
     restoring_file="/nonexistent",
+    restored_file="/nonexistent",
 )
 
 
@@ -92,6 +93,9 @@ class World:
             instance.is_wanted = position < wanted
             instance.state = "TASK_KILLING" if instance.state == "TASK_RUNNING" else instance.state
         return Reply(200, b"{}")
+
+    def id_of(self, instance: Instance) -> str:
+        return min(instance.volumes.values(), default="none").rpartition("#")[2]
 
     def _usable(self) -> list[Instance]:
         return [one for one in self.instances if one.is_wanted or not one.is_rescheduled]
@@ -183,18 +187,30 @@ class World:
         ]
         if self.kind is Kind.APP:
             return {
-                "app": stored | {"tasks": [{"host": one.host, "state": one.state, "localVolumes": ids} for one, ids in listed]}
+                "app": stored
+                | {
+                    "tasks": [
+                        {"id": self.id_of(one), "host": one.host, "state": one.state, "localVolumes": ids} for one, ids in listed
+                    ]
+                }
             }
         instances = [
-            {"agentHostname": one.host, "containers": [{"status": one.state}], "localVolumes": ids} for one, ids in listed
+            {"id": self.id_of(one), "agentHostname": one.host, "containers": [{"status": one.state}], "localVolumes": ids}
+            for one, ids in listed
         ]
         return {"spec": stored, "instances": instances}
 
     def answer(self, method: str, path: str, body: Any) -> Reply:
         is_deploying = any(one.state == "TASK_KILLING" for one in self.instances)
         pages = {"/ping": "pong", "/v2/queue": {"queue": []}, "/v2/deployments": [{"affectedApps": ["/db"]}] * is_deploying}
+        pages["/v2/info"] = {"marathon_config": {"mesos_role": "apps"}}
+        if path.endswith("?wipe=true"):
+            self.removed = [one for one in self.removed if self.id_of(one) not in path]
+            return Reply(200, b"{}")
         if path in pages:
             return Reply(200, json.dumps(pages[path]).encode())
+        if method == "POST" and body.get("role", "apps") != "apps":
+            return Reply(422, b"/role")
         if method == "POST":
             return Reply(409, b"exists") if self.definition else self.put(body)
         if self.definition is None or path.startswith("/v2/apps") != (self.kind is Kind.APP):

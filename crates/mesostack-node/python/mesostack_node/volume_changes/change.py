@@ -5,6 +5,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import replace
+from pathlib import Path
 
 from . import definitions, marathon, records
 from .agents import AgentError, MissingError
@@ -96,6 +97,9 @@ class Change:
     def _copy(self) -> Record:
         """Copies the data that moves, while the application runs."""
         record = self._record
+        restored = Path(self._cluster.settings.restored_file)
+        if restored.exists() and restored.stat().st_mtime > record.since:
+            return replace(record, phase=Phase.KEEPING, failure="a restore has brought its record back")
         for instance in record.instances:
             for agent in {instance.source, instance.target}:
                 self._work.ask(agent, "prepare")
@@ -161,15 +165,16 @@ class Change:
         self._reservation = None
         state = self._stopped()
         if record.gives_up_lost:
-            reached = [instance for instance in record.instances if self._has_data(instance)]
+            reached = [taken for instance in record.instances if (taken := self._take_patiently(instance))]
             self._work.save(replace(self._record, instances=reached, gives_up_lost=False))
         try:
-            for instance, data in self._all_data():
-                self._work.ask(instance.source, "take", key=data.key, volume=data.volume)
+            instances = [self._take(instance) for instance in self._record.instances]
         except MissingError:
             if state:
                 raise
             return replace(self._record, phase=Phase.REMOVING, failure="somebody has removed it meanwhile")
+        if instances != self._record.instances:
+            self._work.save(replace(self._record, instances=instances))
         if state:
             if not self._is_placeholder(state):
                 self._set_other_volumes_aside()
@@ -179,14 +184,28 @@ class Change:
             self._marathon.remove(record.kind, record.id)
         return replace(self._record, phase=Phase.RESERVING)
 
-    def _has_data(self, instance: Instance) -> bool:
+    def _take(self, instance: Instance) -> Instance:
+        """Takes the data out of an instance's volumes. If its agent fails, a complete copy on the next agent serves."""
+
+        def take_on(agent: Agent) -> Instance:
+            for data in instance.data:
+                self._work.ask(agent, "take", key=data.key, volume=data.volume)
+            return replace(instance, source=agent)
+
+        try:
+            return take_on(instance.source)
+        except AgentError:
+            if instance.target != instance.source:
+                with suppress(AgentError):
+                    return take_on(instance.target)
+            raise
+
+    def _take_patiently(self, instance: Instance) -> Instance | None:
         for _ in range(_MAX_FAILURES):
             with suppress(AgentError):
-                for data in instance.data:
-                    self._work.ask(instance.source, "take", key=data.key, volume=data.volume)
-                return True
+                return self._take(instance)
             time.sleep(_RETRY_SECONDS)
-        return False
+        return None
 
     def _stopped(self) -> State | None:
         """Scales the definition to 0, and waits for the end of its tasks. Returns None if there is no definition."""
@@ -327,10 +346,25 @@ class Change:
             while time.monotonic() < healthy_since + _STABLE_SECONDS:
                 time.sleep(_STABLE_SECONDS / 5)
                 self._work.check()
-                state = self._read()
-                if state and (self._marathon.deployed_with(self._record.id) or not state.runs_all_instances()):
+                if not self._is_healthy():
                     healthy_since = time.monotonic()
         return replace(self._record, phase=Phase.CLEANING)
+
+    def _is_healthy(self) -> bool:
+        """Returns true if the application no longer needs earlier data. A later scaling to 0 does not show that."""
+        record, state = self._record, self._read()
+        if state is None:
+            return True
+        is_suspended = state.wanted == 0 and definitions.instances(record.kind, record.definition()) > 0
+        return not is_suspended and state.runs_all_instances() and not self._marathon.deployed_with(record.id)
+
+    def _wipe_on_absent_agents(self) -> None:
+        """Lets Marathon forget the instances of removed definitions, which it would list until their agents return."""
+        record, state = self._record, self._read()
+        spent = [one for one in state.instances if not set(one.volumes.values()).isdisjoint(record.spent)] if state else []
+        listed = self._cluster.agents.listed() if spent else {}
+        for instance in [one for one in spent if one.host not in listed or not listed[one.host].takes_tasks]:
+            self._marathon.wipe(record.kind, record.id, instance)
 
     def _remove(self) -> Record:
         if self._read():
@@ -351,6 +385,8 @@ class Change:
         """Deletes the folders on the agents."""
         self._discard(self._record.folders)
         left = self._record.folders
+        if left:
+            self._wipe_on_absent_agents()
         if not left or time.time() > self._record.since + _CLEANING_SECONDS:
             return replace(self._record, phase=Phase.ENDED, folders=[])
         # A new change of the application has to wait for this thread.

@@ -30,6 +30,8 @@ class RefusedError(Exception):
 class Placed:
     """An instance for which Marathon has launched a task."""
 
+    # The id of an application's task, or of a pod's instance.
+    id: str
     host: str
     # The ids of the persistent volumes by their names.
     volumes: dict[str, str]
@@ -112,6 +114,17 @@ class Marathon:
     def queue(self) -> Any:
         return self._ask("GET", "/v2/queue").json()["queue"]
 
+    def roles_for(self, id: str) -> list[str]:
+        """Returns the roles that a new definition can have. An existing one can also keep an earlier role."""
+        own = str(self._ask("GET", "/v2/info").json()["marathon_config"]["mesos_role"])
+        top, _, rest = id[1:].partition("/")
+        if not rest:
+            return [own]
+        return [top] if self._ask("GET", f"/v2/groups/{top}?embed=group.groups").json().get("enforceRole") else [own, top]
+
+    def wipe(self, kind: Kind, id: str, instance: Placed) -> None:
+        self._change("DELETE", f"{_PATHS[kind]}{id}{'/tasks' if kind is Kind.APP else '::instances'}/{instance.id}?wipe=true")
+
     def create(self, kind: Kind, definition: Json) -> None:
         self._change("POST", _PATHS[kind], definition)
 
@@ -132,4 +145,6 @@ class Marathon:
 
 
 def _placed(host: str, listed: Json, states: list[str]) -> Placed:
-    return Placed(host, {one["containerPath"]: one["persistenceId"] for one in listed.get("localVolumes", [])}, states)
+    return Placed(
+        listed["id"], host, {one["containerPath"]: one["persistenceId"] for one in listed.get("localVolumes", [])}, states
+    )

@@ -152,7 +152,7 @@ def decode(data: bytes) -> Record:
     fields = json.loads(data)
     if fields["format"] != FORMAT:
         raise ValueError(f"a newer mesostack has written the record of {fields['id']}")
-    typed = {
+    typed: Json = {
         "kind": Kind(fields["kind"]),
         "phase": Phase(fields["phase"]),
         "goal": Goal(fields["goal"]),

@@ -130,6 +130,10 @@ def _begin(cluster: Cluster, id: str, request: Json) -> Record:
         raise _RefusedError("somebody has changed it since the plan")
     if cluster.settings.placeholder_label in wanted.get("labels", {}) | state.definition.get("labels", {}):
         raise _RefusedError(f"only a placeholder has the label {cluster.settings.placeholder_label}")
+    roles = cluster.marathon.roles_for(id)
+    if (role := wanted.get("role", roles[0])) not in roles:
+        raise _RefusedError(f"Marathon gives no new reservation the role {role}, so its definition needs the role {roles[0]}")
+    earlier = state.definition if state.definition.get("role", role) in roles else state.definition | {"role": role}
     listed = cluster.agents.listed()
 
     def planned(placed: Placed) -> Instance:
@@ -142,7 +146,7 @@ def _begin(cluster: Cluster, id: str, request: Json) -> Record:
     # The names of two changes sort by their times.
     run = f"{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime(now // 10**9))}-{now % 10**9:08x}"
     folders = before.record.folders if before else []
-    record = Record(run, id, kind, state.definition, wanted, state.version, instances, folders, int(time.time()))
+    record = Record(run, id, kind, earlier, wanted, state.version, instances, folders, int(time.time()))
     record = record.with_folder_on([agent for one in instances for agent in (one.source, one.target)])
     if len(records.encode(record)) > store.MAX_BYTES:
         raise _RefusedError(f"its present and its next definition have more than {store.MAX_BYTES} bytes together")

@@ -28,3 +28,5 @@ class Settings:
     gateway_login_file: str
     # A file that exists during a restore of ZooKeeper's data.
     restoring_file: str
+    # A file that has the time of the last restore as its time of modification.
+    restored_file: str

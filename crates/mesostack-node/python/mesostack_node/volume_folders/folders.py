@@ -122,12 +122,13 @@ class Run:
         return self._folder / key
 
     def take(self, key: str, volume: str) -> None:
-        """Takes the data out of a volume. The volume has no folder afterwards, so Mesos cannot start a task on it."""
+        """Takes the data out of this volume, or of the one that was filled with it. No task can then start on that volume."""
         whole = self.of(key) / "whole"
         if whole.exists():
             self.set_aside(volume)
             return
-        folder = find_volume(self._work, volume)
+        filled = self.of(key) / "filled"
+        folder = find_volume(self._work, volume) or (find_volume(self._work, filled.read_text()) if filled.exists() else None)
         if folder is None:
             raise MissingError(f"the volume {volume} is gone")
         sync_files(self._folder)

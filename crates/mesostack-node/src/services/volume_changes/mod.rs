@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, net::Ipv4Addr};
 use mesostack_config::Role;
 use serde::Serialize;
 
-use super::zookeeper::restoring_file;
+use super::{scheduler::RESTORED_FILE, zookeeper::restoring_file};
 use crate::{
     data::{
         paths::{OPERATOR_FILE, ZOOKEEPER_URL_FILE, agent_work_directory},
@@ -86,6 +86,7 @@ struct MastersSettings {
     zookeeper_login_file: &'static str,
     gateway_login_file: &'static str,
     restoring_file: String,
+    restored_file: &'static str,
 }
 
 /// Settings of `volume_folders`, as in its `settings.py`.
@@ -118,6 +119,7 @@ fn masters_files(node: Inputs<'_>) -> Vec<File> {
         zookeeper_login_file: ZOOKEEPER_URL_FILE,
         gateway_login_file: OPERATOR_FILE,
         restoring_file: restoring_file(),
+        restored_file: RESTORED_FILE,
     };
     MASTERS_PROGRAM.with_unit(&settings, MASTERS_UNIT, &ON_MASTERS, "Type=notify\nNoNewPrivileges=yes\n")
 }

@@ -69,9 +69,7 @@ impl<'a> Cluster<'a> {
         else {
             return Ok(());
         };
-        let help = format!(
-            "wait for its end. If its data is lost, `mesostack apps remove {application} --destroy-volumes` ends the change"
-        );
+        let help = "wait for its end. `mesostack status` says what to do if the change does not end";
         Err(UserError::new(format!("{application} gets new persistent volumes: {change}"), help).into())
     }
 

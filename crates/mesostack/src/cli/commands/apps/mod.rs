@@ -24,7 +24,6 @@ use mesostack_apps::{
     Activity, Client, DefinitionFiles, FileError, GatewayLogin, Job, PlannedCalls, Task, Variables,
 };
 use mesostack_cluster::Observed;
-use mesostack_node::volume_changes::GivenUp;
 use serde_json::json;
 
 use self::{
@@ -135,9 +134,10 @@ pub(super) async fn apps(
         command,
         Apps::Remove { destroy_volumes: true, .. } | Apps::Deploy { destroy_volumes: true, .. }
     );
-    if !ids.is_empty() {
-        let given_up = if destroy_volumes { GivenUp::LostInstances } else { GivenUp::Copy };
-        volumes::await_earlier(run, &mut opened.client, &ids, options.force.then_some(given_up)).await?;
+    if !ids.is_empty()
+        && !volumes::await_earlier(run, &mut opened.client, &ids, options, destroy_volumes).await?
+    {
+        return Ok(run.unconfirmed());
     }
     let rolls_back = matches!(command, Apps::Deploy { rollback_on_failure: true, .. });
     change::carry_out(run, &mut opened, plan, options, Allowed { destroy_volumes, rolls_back }).await

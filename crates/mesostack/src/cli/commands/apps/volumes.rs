@@ -2,40 +2,54 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
 use mesostack_apps::{Client, PlannedCalls};
 use mesostack_messages::wait::{Check, Deadline, try_poll};
 use mesostack_node::volume_changes::{GivenUp, Patience, Phase, VolumeReport};
 
 use super::{TIMEOUT, print_deploying};
 use crate::cli::{
+    arguments::ChangeOptions,
     run::Run,
     terminal::report::{Interrupted, UserError},
 };
 
 const INTERVAL: Duration = Duration::from_millis(300);
-const CONTINUES: &str =
-    "the masters continue the change of the persistent volumes, and the same command waits for it again";
+const CONTINUES: &str = "the masters continue the change of the persistent volumes, and `mesostack status` says if it needs your help";
 
-/// Waits for the changes that earlier commands have begun for these ids. `given_up` is what the user lets go for their end.
+/// Waits for the changes that earlier commands have begun for these ids. Returns false if the user has declined a question.
+///
+/// `--force` cancels a change that still copies. With `destroy_volumes`, it offers to give up the data that an overdue change waits for.
 pub(super) async fn await_earlier(
     run: &Run,
     client: &mut Client,
     ids: &[String],
-    given_up: Option<GivenUp>,
-) -> miette::Result<()> {
+    options: ChangeOptions,
+    destroy_volumes: bool,
+) -> miette::Result<bool> {
     for mut change in run.until_interrupted(client.unfinished_volume_changes(ids)).await? {
         if change.phase == Phase::Copying && run.is_dry_run {
             continue;
         }
-        if let Some(what) = given_up.filter(|_| !run.is_dry_run) {
+        run.print_note(&format!(
+            "an earlier command changes the persistent volumes of {}: {change}",
+            change.id
+        ));
+        if options.force && !run.is_dry_run {
+            let gives_up_data = destroy_volumes && change.is_overdue(Timestamp::now());
+            let question = format!(
+                "Give each instance of {} whose agent does not answer with its data empty volumes?",
+                change.id
+            );
+            if gives_up_data && !options.confirmation.confirm(run, &question).await? {
+                return Ok(false);
+            }
+            let what = if gives_up_data { GivenUp::LostInstances } else { GivenUp::Copy };
             change = run.within(TIMEOUT, client.give_up_volume_change(&change.id, what)).await?;
         }
-        if !change.phase.is_finished() {
-            run.print_note(&format!("an earlier command changes the persistent volumes of {}", change.id));
-            follow(run, client, change).await?;
-        }
+        follow(run, client, change).await?;
     }
-    Ok(())
+    Ok(true)
 }
 
 /// Carries out the part of a plan that is the masters' work, one application after another.
