@@ -103,14 +103,14 @@ node_programs() {
     if ! has haproxy nsd dnsmasq dig openssl lego pebble || ! has_zookeeper; then
         record_skips ingress "no HAProxy, NSD, dnsmasq, dig, lego, pebble or ZooKeeper; scripts/host-setup.sh test installs them" \
             <<<"mesostack_node test_certificates, test_changes, test_clients, test_host_names, test_old_versions, test_programs, test_renewal and test_with_zookeeper"
-        only=(test_confinement test_cron test_decisions test_encryption test_enter_task test_group_filter test_http_server test_jobs test_labels test_marathon_heap test_mesos_filter test_old_sandboxes test_overload test_releases test_rotation test_schedules test_team_secrets test_teams test_traffic test_watch)
+        only=(test_confinement test_cron test_decisions test_encryption test_enter_task test_group_filter test_http_server test_jobs test_labels test_marathon_heap test_mesos_filter test_old_sandboxes test_overload test_releases test_rotation test_schedules test_team_secrets test_teams test_traffic test_volume_copies test_watch)
     fi
     git cat-file -e 94ed5e00 2>/dev/null || left_out "the programs on nodes beside those of 94ed5e00, which this clone lacks"
     if ! "$python" -c 'import cronsim' 2>/dev/null; then
         python=python3
         left_out "the comparison of schedules with cronsim; scripts/host-setup.sh test installs it"
     fi
-    recorded timeout 600 "${only_loopback[@]}" "$python" crates/mesostack-node/python/tests/run.py "${only[@]}"
+    recorded timeout 900 "${only_loopback[@]}" "$python" crates/mesostack-node/python/tests/run.py "${only[@]}"
 }
 
 oldest_rust() {
