@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use mesos::AgentVolumes;
 use mesostack_config::Role;
 use mesostack_node::{
     nodes::Nodes,
@@ -79,9 +80,12 @@ async fn add_moves(
         .map(|one| (one.id.clone(), one.arrivals().map(str::to_owned).collect()))
         .collect();
     let changes = nodes.volume_changes(&masters).await.unwrap_or_default();
-    let registered = nodes.registered_volumes(&masters).await.unwrap_or_default();
-    let serves =
-        |host: &str| registered.iter().any(|one| one.agent.hostname == host && one.agent.takes_tasks());
+    let registered = nodes.registered_volumes(&masters).await;
+    // Without the masters' list, no agent counts as lost.
+    let serves = |host: &str| {
+        let is_serving = |one: &AgentVolumes| one.agent.hostname == host && one.agent.takes_tasks();
+        registered.as_ref().is_none_or(|all| all.iter().any(is_serving))
+    };
     let adds_agents = adds_agents(plan, observed);
     for refusal in planned.into_iter().filter_map(Result::err) {
         let is_changing = changes.iter().any(|change| change.id == refusal.id && !change.phase.is_finished());

@@ -151,6 +151,14 @@ class Changes(unittest.TestCase):
     def kill(self) -> None:
         raise KilledError
 
+    def run_until(self, phase: Phase) -> None:
+        self.assertEqual(self.work(lambda: self.kill() if self.record().phase is phase else None).phase, phase)
+
+    def mark_as_restored(self) -> None:
+        (self.folder / "restored").touch()
+        os.utime(self.folder / "restored", (0, time.time() + 5))
+        self.cluster = replace(self.cluster, settings=replace(self.settings, restored_file=str(self.folder / "restored")))
+
     def test_a_growth_that_is_killed_at_any_point_ends_with_all_rows(self) -> None:
         def start() -> None:
             self.deploy(app(constraints=ON_FIRST))
@@ -240,6 +248,80 @@ class Changes(unittest.TestCase):
             self.assertEqual((self.world.definition, instance.host, instance.state), (app(128), "agent-1", "TASK_RUNNING"), point)
             self.assertEqual((self.world.path(instance, "data") / "rows").read_text().count("x"), self.written, point)
 
+    def test_a_filled_volume_that_mesos_is_deleting_does_not_serve(self) -> None:
+        self.deploy(app())
+        self.begin(app(128, cmd="invalid"), "agent-1")
+        self.run_until(Phase.STARTING)
+        filled = self.world.path(self.world.instances[0], "data")
+        self.run_until(Phase.RESERVING)
+        self.world.settle()
+        filled.mkdir()
+        self.world.away.add("agent-3")
+        self.work()
+        self.assertEqual(self.world.launches, [])
+        self.world.away.clear()
+        self.work()
+        self.assert_runs(app(), ["agent-3"])
+
+    def test_the_earlier_agent_serves_again_if_the_one_with_the_copy_goes_away(self) -> None:
+        self.deploy(app())
+        self.begin(app(128), "agent-1")
+        self.run_until(Phase.STARTING)
+        self.world.version += 1
+        self.world.away = {"agent-3"}
+        self.run_until(Phase.RESERVING)
+        self.world.away = {"agent-1"}
+        self.work()
+        self.world.away.clear()
+        self.work()
+        self.assert_runs(app(), ["agent-3"])
+
+    def test_the_earlier_data_is_kept_until_the_tasks_run_on_a_copy_that_has_served(self) -> None:
+        self.deploy(app())
+        self.begin(app(128), "agent-1")
+        self.run_until(Phase.STARTING)
+        self.world.version += 1
+        self.world.away.add("agent-3")
+        self.run_until(Phase.RESERVING)
+        self.world.away.clear()
+        with mock.patch.object(marathon.State, "runs_all_instances", return_value=False):
+            self.assertEqual(self.work().phase, Phase.KEEPING)
+        self.assertEqual(len(list(self.folder.glob("agent-3/mesostack-volumes/*/*/whole"))), 1)
+
+    def test_a_rollback_is_possible_while_the_earlier_agent_is_lost_and_the_tasks_fail(self) -> None:
+        self.deploy(app())
+        (earlier,) = self.world.instances
+        self.begin(app(128), "agent-1")
+        self.run_until(Phase.STARTING)
+        self.world.away.add("agent-3")
+        self.world.removed.append(earlier)
+        with mock.patch.object(marathon.State, "runs_all_instances", return_value=False):
+            self.assertEqual(self.work().phase, Phase.KEEPING)
+        self.assertEqual([one["agent"] for one in self.ask("GET")["done"]["instances"]], ["agent-1"])
+
+    def test_a_copy_serves_if_only_a_dropped_volume_is_lost(self) -> None:
+        self.deploy(app(64, "data", "logs"))
+        self.begin(app(), "agent-1")
+        self.run_until(Phase.STARTING)
+        self.world.version += 1
+        self.world.away.add("agent-3")
+        self.assertEqual(self.work().phase, Phase.STOPPING)
+        self.ask("DELETE", "/db?force=true")
+        self.work()
+        self.world.away.clear()
+        self.work()
+        self.assert_runs(app(), ["agent-1"])
+
+    def test_a_restored_record_deletes_no_data_that_its_change_has_taken_out(self) -> None:
+        self.deploy(app())
+        self.begin(app(128))
+        saved = self.record()
+        self.run_until(Phase.RESERVING)
+        self.store.save(self.store.read("/db"), saved)
+        self.mark_as_restored()
+        self.assertIn(f"mesostack-volumes/{saved.run}", self.work().failure or "")
+        self.assertEqual(len(list(self.folder.glob("agent-3/mesostack-volumes/*/*/whole/rows"))), 1)
+
     def test_a_role_that_no_new_definition_gets_is_refused_before_the_stop(self) -> None:
         self.deploy(app(role="earlier"))
         with self.assertRaisesRegex(server._RefusedError, "needs the role apps"):
@@ -251,9 +333,7 @@ class Changes(unittest.TestCase):
     def test_a_restored_record_stops_no_task(self) -> None:
         self.deploy(app())
         self.begin(app(128))
-        (self.folder / "restored").touch()
-        os.utime(self.folder / "restored", (0, time.time() + 5))
-        self.cluster = replace(self.cluster, settings=replace(self.settings, restored_file=str(self.folder / "restored")))
+        self.mark_as_restored()
         self.assertIn("a restore", self.work().failure or "")
         self.assertEqual(self.world.launches, [])
 

@@ -99,7 +99,12 @@ class Change:
         record = self._record
         restored = Path(self._cluster.settings.restored_file)
         if restored.exists() and restored.stat().st_mtime > record.since:
-            return replace(record, phase=Phase.KEEPING, failure="a restore has brought its record back")
+            # The change can have gone on after the backup, and then its folders have the only data.
+            failure = (
+                f"a restore has brought its record back; an agent that has the folder mesostack-volumes/{record.run} keeps it"
+            )
+            folders = [folder for folder in record.folders if folder.run != record.run]
+            return replace(record, phase=Phase.KEEPING, failure=failure, folders=folders)
         for instance in record.instances:
             for agent in {instance.source, instance.target}:
                 self._work.ask(agent, "prepare")
@@ -165,16 +170,16 @@ class Change:
         self._reservation = None
         state = self._stopped()
         if record.gives_up_lost:
-            reached = [taken for instance in record.instances if (taken := self._take_patiently(instance))]
-            self._work.save(replace(self._record, instances=reached, gives_up_lost=False))
+            reached = [taken for instance in record.instances if (taken := self._take_what_is_left(instance, state))]
+            self._work.save(replace(self._record.with_taken(reached), gives_up_lost=False))
         try:
-            instances = [self._take(instance) for instance in self._record.instances]
+            instances = [self._take(instance, state) for instance in self._record.instances]
         except MissingError:
             if state:
                 raise
             return replace(self._record, phase=Phase.REMOVING, failure="somebody has removed it meanwhile")
         if instances != self._record.instances:
-            self._work.save(replace(self._record, instances=instances))
+            self._work.save(self._record.with_taken(instances))
         if state:
             if not self._is_placeholder(state):
                 self._set_other_volumes_aside()
@@ -184,27 +189,37 @@ class Change:
             self._marathon.remove(record.kind, record.id)
         return replace(self._record, phase=Phase.RESERVING)
 
-    def _take(self, instance: Instance) -> Instance:
-        """Takes the data out of an instance's volumes. If its agent fails, a complete copy on the next agent serves."""
+    def _take(self, instance: Instance, state: State | None) -> Instance:
+        """Takes the data out of an instance's volumes. If its agent fails, a complete copy on another agent serves."""
+        record = self._record
 
         def take_on(agent: Agent) -> Instance:
+            # Mesos deletes the volumes of a removed definition file by file, so only the present ones are whole.
+            placed = [one for one in state.instances if one.host == agent.host] if state else []
+            present = [volume for one in placed for volume in one.volumes.values() if volume not in record.spent]
             for data in instance.data:
-                self._work.ask(agent, "take", key=data.key, volume=data.volume)
+                self._work.ask(agent, "take", key=data.key, volume=data.volume, present=present)
             return replace(instance, source=agent)
 
         try:
             return take_on(instance.source)
         except AgentError:
-            if instance.target != instance.source:
+            others = [folder.agent for folder in record.folders if folder.run == record.run and folder.agent != instance.source]
+            for agent in others:
                 with suppress(AgentError):
-                    return take_on(instance.target)
+                    return take_on(agent)
             raise
 
-    def _take_patiently(self, instance: Instance) -> Instance | None:
+    def _take_what_is_left(self, instance: Instance, state: State | None) -> Instance | None:
+        """Takes all data of the instance, or else the data that the definition needs. Returns None if that is out of reach."""
         for _ in range(_MAX_FAILURES):
             with suppress(AgentError):
-                return self._take(instance)
+                return self._take(instance, state)
             time.sleep(_RETRY_SECONDS)
+        names = definitions.volume_sizes(self._record.kind, self._record.wanted)
+        if needed := [data for data in instance.data if data.name in names]:
+            with suppress(AgentError):
+                return self._take(replace(instance, data=needed), state)
         return None
 
     def _stopped(self) -> State | None:
@@ -346,6 +361,7 @@ class Change:
             while time.monotonic() < healthy_since + _STABLE_SECONDS:
                 time.sleep(_STABLE_SECONDS / 5)
                 self._work.check()
+                self._wipe_on_absent_agents()
                 if not self._is_healthy():
                     healthy_since = time.monotonic()
         return replace(self._record, phase=Phase.CLEANING)

@@ -100,6 +100,8 @@ class Record:
     spent: list[str] = field(default_factory=list)
     # True if the user has given up the instances whose data is out of reach, until the next `stopping` has done that.
     gives_up_lost: bool = False
+    # True if a copy has served in place of an agent that failed. That agent can still have the earlier data.
+    uses_copy: bool = False
     # What the phase waits for, and why the application has not got the wanted definition.
     note: str | None = None
     failure: str | None = None
@@ -113,6 +115,12 @@ class Record:
     def with_folder_on(self, agents: list[Agent]) -> "Record":
         added = [Folder(self.run, agent) for agent in agents]
         return replace(self, folders=list(dict.fromkeys(self.folders + added)))
+
+    def with_taken(self, instances: list[Instance]) -> "Record":
+        """Returns the record with these instances, whose data their agents have taken out of the volumes."""
+        sources = {data.key: one.source for one in self.instances for data in one.data}
+        uses_copy = any(sources[data.key] != one.source for one in instances for data in one.data)
+        return replace(self, instances=instances, uses_copy=self.uses_copy or uses_copy)
 
     def again(self) -> "Record":
         """Returns the record that takes the data out of the volumes again."""
@@ -129,7 +137,7 @@ class Record:
     def kept_run(self) -> str | None:
         """Returns the latest change whose folders can have earlier data that no volume has got by a rename."""
         filled = [one for one in self.instances if one.placed or self.failure is None]
-        if any(one.placed != one.source or not data.next_volume for one in filled for data in one.data):
+        if self.uses_copy or any(one.placed != one.source or not data.next_volume for one in filled for data in one.data):
             return self.run
         return max({folder.run for folder in self.folders} - {self.run}, default=None)
 

@@ -121,14 +121,19 @@ class Run:
         """Returns the same folder, and creates nothing."""
         return self._folder / key
 
-    def take(self, key: str, volume: str) -> None:
-        """Takes the data out of this volume, or of the one that was filled with it. No task can then start on that volume."""
+    def take(self, key: str, volume: str, present: list[str]) -> None:
+        """Takes the data out of this volume, or of the one among `present` that was filled with it.
+
+        No task can then start on that volume.
+        """
         whole = self.of(key) / "whole"
         if whole.exists():
             self.set_aside(volume)
             return
         filled = self.of(key) / "filled"
-        folder = find_volume(self._work, volume) or (find_volume(self._work, filled.read_text()) if filled.exists() else None)
+        folder = find_volume(self._work, volume)
+        if folder is None and filled.exists() and filled.read_text() in present:
+            folder = find_volume(self._work, filled.read_text())
         if folder is None:
             raise MissingError(f"the volume {volume} is gone")
         sync_files(self._folder)

@@ -91,7 +91,7 @@ def _answer_master(settings: Settings, request: dict[str, Any], progress: _Progr
             case "room":
                 return {"bytes": run.room()}
             case "take":
-                run.take(_key(request), _volume(request["volume"]))
+                run.take(_key(request), _volume(request["volume"]), request.get("present", []))
                 return {}
             case "fill":
                 return {"is_filled": run.fill(_key(request), _volume(request["volume"]))}
