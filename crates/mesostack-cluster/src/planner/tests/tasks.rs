@@ -17,7 +17,7 @@ fn with_tasks(mut wanted: Desired) -> Desired {
 fn the_plan_says_which_services_of_masters_restart() {
     let observed = complete_cluster(&desired(3, 1));
     let text = plan(&with_tasks(desired(3, 1)), &observed).to_string();
-    assert!(text.contains("its configuration changed; marathon restarts"), "{text}");
+    assert!(text.contains("its configuration changed; marathon and mesos-gateway restart"), "{text}");
     let mut wanted = desired(3, 1);
     wanted.spec.daemons.zookeeper_heap = Some(512);
     let text = plan(&wanted, &observed).to_string();

@@ -73,7 +73,8 @@ impl RunContext<'_> {
         id: &str,
         progress: &mut Progress,
     ) -> Result<Check<Result<(), String>>, StepError> {
-        let (nodes, masters) = (self.nodes()?, self.reachable_masters());
+        let nodes = self.nodes()?;
+        let masters = self.reachable_masters();
         let Some(changes) = nodes.volume_changes(&masters).await else {
             return Ok(self.refused(progress, id, "the masters do not answer".to_owned()));
         };

@@ -224,7 +224,8 @@ impl<'a> Subject<'a> {
         if self.volumes().next().is_some() && needs.any(|volume| volume.kind != DiskKind::Root) {
             return Err(Reason::OtherDisk);
         }
-        let (with_volumes, wanted) = (self.survey.instances.len(), self.next.wanted);
+        let with_volumes = self.survey.instances.len();
+        let wanted = self.next.wanted;
         if self.keeps_data() && wanted > 0 && with_volumes > wanted as usize {
             return Err(Reason::SpareVolumes { with_volumes, wanted });
         }

@@ -82,6 +82,7 @@ mod tests {
                 "scheduler" => {
                     " --unit 'mesostack-scheduler@*' --unit 'mesostack-tickets@*' --unit 'mesostack-job-cleaner*'"
                 }
+                "volume-folders" => " --unit 'mesostack-volume-folders@*'",
                 _ => "",
             };
             let command = command_for(&["--service", service.name]);
