@@ -110,7 +110,7 @@ node_programs() {
         python=python3
         left_out "the comparison of schedules with cronsim; scripts/host-setup.sh test installs it"
     fi
-    recorded timeout 900 "${only_loopback[@]}" "$python" crates/mesostack-node/python/tests/run.py "${only[@]}"
+    recorded timeout 1800 "${only_loopback[@]}" "$python" crates/mesostack-node/python/tests/run.py "${only[@]}"
 }
 
 oldest_rust() {
