@@ -233,7 +233,8 @@ impl<'a> Subject<'a> {
     }
 
     fn check_volume(&self, agent: &str, volume: &SurveyedVolume) -> Result<(), Reason> {
-        let (name, agent) = (volume.name.clone(), agent.to_owned());
+        let name = volume.name.clone();
+        let agent = agent.to_owned();
         if volume.is_being_restored {
             return Err(Reason::Restore);
         }
