@@ -47,6 +47,7 @@ finish() {
     local status=$?
     trap - EXIT
     stop_servers
+    stop_store
     if [ -z "${KEEP:-}" ]; then
         "$program" zone down --name "$zone" || status=1
         rm -rf "$work"

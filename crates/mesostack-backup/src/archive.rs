@@ -66,7 +66,7 @@ impl Backup {
 }
 
 /// A file to put into an archive.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) enum NewFile {
     Stored { name: String, path: PathBuf },
     Text { path: &'static str, text: Vec<u8> },

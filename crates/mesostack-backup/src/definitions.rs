@@ -26,7 +26,7 @@ impl Definitions {
         Ok(Self::of(&groups, apps, pods))
     }
 
-    fn of(root: &Value, apps: Vec<Value>, pods: Vec<Value>) -> Self {
+    pub(super) fn of(root: &Value, apps: Vec<Value>, pods: Vec<Value>) -> Self {
         let mut groups = Vec::new();
         add_groups(root, 1, &mut groups);
         let clean = |definitions: Vec<Value>| {
@@ -45,6 +45,11 @@ impl Definitions {
             (DefinitionKind::Pod, &self.pods),
         ];
         kinds.into_iter().flat_map(|(kind, all)| all.iter().map(move |definition| (kind, definition)))
+    }
+
+    /// Returns the definition of an application or a pod.
+    pub fn find(&self, id: &str) -> Option<&Value> {
+        self.apps.iter().chain(&self.pods).find(|definition| definition["id"] == id)
     }
 
     /// Returns a definition whose id Marathon would not accept.

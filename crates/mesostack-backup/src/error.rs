@@ -72,6 +72,10 @@ pub enum Error {
     #[error("the copy of ZooKeeper's data is incomplete: {0}")]
     #[diagnostic(help("run the command again; `mesostack logs master-1 --service zookeeper` may say more"))]
     Incomplete(String),
+    /// The repository cannot be read, or lacks the wanted copy.
+    #[error(transparent)]
+    #[diagnostic(transparent)]
+    Repository(#[from] super::repository::Refusal),
     /// A node refused, or could not do, a part of the work.
     #[error(transparent)]
     #[diagnostic(transparent)]

@@ -3,8 +3,9 @@
 //! A backup has the last snapshot of the leading ZooKeeper server and the transactions after it, which together are an exact
 //! copy. [`zookeeper`] reads both, so that a backup is known to be complete when it is written and when it is used.
 //! [`restore`] gives all servers the same data, and [`merge`] finds what Marathon's API has to change.
+//! [`repository`] reads the copies that a cluster has saved outside of its zone.
 //!
-//! This crate needs only connections to masters. It knows neither CloudStack's API nor plans.
+//! This crate needs only connections to masters, and restic. It knows neither CloudStack's API nor plans.
 
 mod archive;
 pub mod connections;
@@ -13,11 +14,13 @@ mod encryption;
 mod error;
 mod file;
 mod format;
+pub mod held;
 mod json_budget;
 mod layers;
 mod manifest;
 mod merge;
 mod new_masters;
+pub mod repository;
 pub mod restore;
 mod saved_secrets;
 mod servers;

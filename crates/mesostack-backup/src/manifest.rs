@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::SecretsPart;
+use super::{Contents, SecretsPart};
 
 /// Version of the format. Newer ones are refused.
 pub(super) const VERSION: u64 = 1;
@@ -46,6 +46,9 @@ pub struct ClusterPart {
     /// The user of the tasks that name none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub task_user: Option<String>,
+    /// The id of the cluster's zone.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub zone_id: Option<String>,
 }
 
 /// An agent at the time of a backup.
@@ -70,6 +73,17 @@ pub struct ZooKeeperPart {
     pub nodes: u64,
     /// Number of nodes that end with the session that created them.
     pub ephemeral_nodes: u64,
+}
+
+impl ZooKeeperPart {
+    pub(super) fn of(contents: &Contents, version: Option<String>) -> Self {
+        Self {
+            version,
+            last_transaction: format!("{:x}", contents.last_transaction),
+            nodes: contents.nodes,
+            ephemeral_nodes: contents.ephemeral_nodes,
+        }
+    }
 }
 
 /// Marathon's part of a backup.

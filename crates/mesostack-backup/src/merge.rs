@@ -37,7 +37,7 @@ pub struct Change {
     pub id: String,
     /// True if Marathon has another definition with this id.
     pub replaces: bool,
-    definition: Value,
+    pub definition: Value,
 }
 
 /// Additions of a backup to a Marathon.

@@ -169,6 +169,7 @@ pub(super) async fn list(nodes: &dyn Masters, at: &NodeEndpoint) -> Result<Vec<D
 }
 
 /// The data of a ZooKeeper server, copied to this machine.
+#[derive(Debug)]
 pub(super) struct Fetched {
     pub(super) files: Vec<NewFile>,
     pub(super) contents: Contents,
@@ -199,45 +200,83 @@ pub(super) async fn fetch(
 }
 
 fn unpack(from: impl io::Read, folder: &Path) -> Result<Fetched, Error> {
-    let incomplete = |error: io::Error| Error::Incomplete(error.to_string());
     let mut archive = tar::Archive::new(GzDecoder::new(from));
-    let mut replay = None;
-    let mut files = Vec::new();
+    let mut arriving = Arriving::in_folder(folder);
     for entry in archive.entries().map_err(incomplete)?.raw(true) {
-        let mut entry = entry.map_err(incomplete)?;
-        let name = String::from_utf8_lossy(&entry.path_bytes()).into_owned();
+        let entry = entry.map_err(incomplete)?;
+        arriving.add(String::from_utf8_lossy(&entry.path_bytes()).into_owned(), entry)?;
+    }
+    // An archive has zeros after its end, which the node wants to send too.
+    io::copy(&mut archive.into_inner(), &mut io::sink()).map_err(incomplete)?;
+    arriving.finish()
+}
+
+#[expect(clippy::needless_pass_by_value, reason = "`map_err` passes the error by value")]
+fn incomplete(error: io::Error) -> Error {
+    Error::Incomplete(error.to_string())
+}
+
+/// The files of a server, which are checked and written to a folder one after another.
+pub(super) struct Arriving<'a> {
+    folder: &'a Path,
+    replay: Option<Replay>,
+    files: Vec<NewFile>,
+}
+
+impl<'a> Arriving<'a> {
+    pub(super) fn in_folder(folder: &'a Path) -> Self {
+        Self { folder, replay: None, files: Vec::new() }
+    }
+
+    pub(super) fn add(&mut self, name: String, data: impl io::Read) -> Result<(), Error> {
         let snapshot = transaction_in(&name, "snapshot");
         if snapshot.or(transaction_in(&name, "log")).is_none() {
             return Err(Error::Incomplete(format!("{name:?} is not a file of ZooKeeper")));
         }
-        if snapshot.is_none() && replay.is_none() {
+        if snapshot.is_none() && self.replay.is_none() {
             let name = "snapshot.0".to_owned();
             let bytes = empty_snapshot();
-            let path = folder.join(&name);
+            let path = self.folder.join(&name);
             std::fs::write(&path, &bytes).map_err(local(&path))?;
-            replay = Some(Replay::of_snapshot(0, &bytes[..], io::sink()).map_err(incomplete)?);
-            files.push(NewFile::Stored { name, path });
+            self.replay = Some(Replay::of_snapshot(0, &bytes[..], io::sink()).map_err(incomplete)?);
+            self.files.push(NewFile::Stored { name, path });
         }
-        let path = folder.join(&name);
+        let path = self.folder.join(&name);
         let file = io::BufWriter::new(std::fs::File::create_new(&path).map_err(local(&path))?);
         let in_file = |error: io::Error| Error::Incomplete(format!("{name}: {error}"));
-        let is_needed = match (snapshot, &mut replay) {
+        let is_needed = match (snapshot, &mut self.replay) {
             (Some(transaction), None) => {
-                replay = Some(Replay::of_snapshot(transaction, &mut entry, file).map_err(in_file)?);
+                self.replay = Some(Replay::of_snapshot(transaction, data, file).map_err(in_file)?);
                 true
             }
             // A log that was just begun can have no record yet.
-            (None, Some(replay)) => replay.log(&mut entry, file).map_err(in_file)? > 0,
+            (None, Some(replay)) => replay.log(data, file).map_err(in_file)? > 0,
             _ => return Err(Error::Incomplete(format!("{name} came in the wrong order"))),
         };
         if is_needed {
-            files.push(NewFile::Stored { name, path });
+            self.files.push(NewFile::Stored { name, path });
+            Ok(())
+        } else {
+            std::fs::remove_file(&path).map_err(local(path))
         }
     }
-    // An archive has zeros after its end, which the node wants to send too.
-    io::copy(&mut archive.into_inner(), &mut io::sink()).map_err(incomplete)?;
-    let replay = replay.ok_or_else(|| Error::Incomplete("the server sent no file".to_owned()))?;
-    Ok(Fetched { files, contents: replay.finish().map_err(Error::Incomplete)? })
+
+    /// Adds a log that deletes all nodes below the `emptied` nodes, and creates the node `added`.
+    pub(super) fn change_nodes(&mut self, emptied: &[&str], added: &str) -> Result<(), Error> {
+        let replay = self.replay.as_mut().ok_or_else(no_file)?;
+        replay.accept_unfinished_end();
+        let (name, bytes) = replay.next_log(emptied, added).map_err(incomplete)?;
+        self.add(name, &bytes[..])
+    }
+
+    pub(super) fn finish(self) -> Result<Fetched, Error> {
+        let contents = self.replay.ok_or_else(no_file)?.finish().map_err(Error::Incomplete)?;
+        Ok(Fetched { files: self.files, contents })
+    }
+}
+
+fn no_file() -> Error {
+    Error::Incomplete("the server sent no file".to_owned())
 }
 
 #[cfg(test)]

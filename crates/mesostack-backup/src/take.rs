@@ -80,16 +80,6 @@ impl Copied {
     fn last_transaction(&self) -> u64 {
         self.zookeeper.contents.last_transaction
     }
-
-    fn zookeeper_part(&self, version: Option<String>) -> ZooKeeperPart {
-        let contents = &self.zookeeper.contents;
-        ZooKeeperPart {
-            version,
-            last_transaction: format!("{:x}", contents.last_transaction),
-            nodes: contents.nodes,
-            ephemeral_nodes: contents.ephemeral_nodes,
-        }
-    }
 }
 
 /// Returns the name of a new backup, such as `mesos-20261218T134500Z.tar.gz.age`.
@@ -133,7 +123,7 @@ impl BackupSource<'_> {
             (Some(marathon), Some(definitions)) => marathon_part(marathon, definitions).await.ok(),
             _ => None,
         };
-        let zookeeper = copied.zookeeper_part(leader.version);
+        let zookeeper = ZooKeeperPart::of(&copied.zookeeper.contents, leader.version);
         let mut manifest = Manifest::new(self.cluster, Timestamp::now(), zookeeper, marathon);
         manifest.of_cluster = part;
         write(&steps, target, manifest, copied, recipients.to_vec()).await
@@ -155,7 +145,12 @@ impl BackupSource<'_> {
         let copying = self.copy_newest(folder).boxed_local();
         let step = "copy the newest data of the remaining masters";
         let copied = steps.run(step, copying, |copied| Some(copied.describe())).await?;
-        let mut manifest = Manifest::new(self.cluster, Timestamp::now(), copied.zookeeper_part(None), None);
+        let mut manifest = Manifest::new(
+            self.cluster,
+            Timestamp::now(),
+            ZooKeeperPart::of(&copied.zookeeper.contents, None),
+            None,
+        );
         manifest.of_cluster = part;
         write(&steps, target, manifest, copied, recipients.to_vec()).await
     }

@@ -100,7 +100,7 @@ impl Document {
         problems
     }
 
-    /// Reads the files of flags and the logins for registries, and returns their problems.
+    /// Reads the files of flags and the logins for registries and for the store, and returns their problems.
     fn load_files_of_programs(&mut self) -> Vec<Mistake> {
         let Self { spec, warnings, source } = self;
         let unusable = spec.program_flags.load_files().into_iter().chain(spec.cluster.load_files());
@@ -113,6 +113,9 @@ impl Document {
         match logins.map(RegistryLogins::load).transpose() {
             Ok(found) => warnings.extend(found.into_iter().flatten().map(warning)),
             Err(reason) => problems.push(source.problem("tasks.registry_logins", reason)),
+        }
+        if let Some(Err(reason)) = spec.repository.as_mut().map(super::Repository::load) {
+            problems.push(source.problem("repository.login", reason));
         }
         problems
     }
@@ -246,6 +249,7 @@ pub(super) fn read_spec(table: &DeTable<'_>, found: &mut Findings, base_path: &B
     ingress::check(&spec, found);
     super::network::check(&spec, found);
     super::proxy::check(&spec, found);
+    super::repository::check(&spec, found);
     super::unreachable_servers::check(&spec, found);
     // A flag that was refused would be missing in these checks.
     if found.problems.is_empty() {
@@ -297,7 +301,8 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
     let snapshots = written_snapshots.unwrap_or_else(|| super::snapshots::default_for(&cluster));
     let mut teams = teams::read(root.section("teams"), tasks.as_ref());
     teams::read_clients(root.section("clients"), &mut teams);
-    let expected_routines = super::monitoring::read(root.section("monitoring"));
+    let repository = super::Repository::read(root.section("repository"), base_path);
+    let expected_routines = super::monitoring::read(root.section("monitoring"), repository.as_ref());
     root.reject_unknown_keys();
     let mut spec = Spec {
         cloud,
@@ -318,6 +323,7 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
         ingress,
         snapshots,
         has_default_snapshots,
+        repository,
         proxy,
         installs_updates,
         build_logins,

@@ -52,6 +52,7 @@ mod ports;
 mod program_flags;
 mod proxy;
 mod public_keys;
+mod repository;
 mod risks;
 mod safe_defaults;
 mod schema;
@@ -117,6 +118,7 @@ pub use self::{
     program_flags::{FlagValue, FlagValues, MesosValue, ProgramFlags, entries},
     proxy::Proxy,
     public_keys::{parse as parse_public_keys, public_key_format_problem},
+    repository::{Repository, Store},
     risks::Risk,
     safe_defaults::{AwaitedDisks, SafeDefault, UNPRIVILEGED_USER},
     security::{Measures, Security},
@@ -182,6 +184,8 @@ pub struct Spec {
     pub snapshots: BTreeMap<SnapshotInterval, u32>,
     /// True if `[snapshots]` has no key. Data disks then get daily snapshots, as far as the account has room.
     pub has_default_snapshots: bool,
+    /// `[repository]`: the store outside of the zone. `None` if the file has no such section.
+    pub repository: Option<Repository>,
     /// `network.proxy`, with its login and its exceptions.
     pub proxy: Option<Proxy>,
     /// `image.updates`: true if a build installs the distribution's updates.
@@ -198,7 +202,7 @@ pub struct Spec {
     pub team_labels: TeamLabels,
     /// True if the file has teams, or if the record says that the cluster has had some.
     pub has_had_teams: bool,
-    /// `[monitoring]`: how often a backup and a watcher are expected.
+    /// `[monitoring]`: how often a backup and a watcher are expected. `repository.every` is among them.
     pub expected_routines: ExpectedRoutines,
     /// `network.public_names`: the user's DNS names and balancers for the cluster, which its certificates have.
     pub public_names: Vec<String>,

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, fmt, time::Duration};
 
 use serde::Serialize;
 
-use super::{durations::readable, mistake::Mistake, section::Section};
+use super::{Repository, durations::readable, mistake::Mistake, section::Section};
 
 /// The shortest interval. A watcher records its time once a minute, and a master turns that time into a metric once a minute.
 const SHORTEST: Duration = Duration::from_secs(2 * 60);
@@ -12,7 +12,7 @@ const LONGEST: Duration = Duration::from_secs(366 * 24 * 60 * 60);
 /// The shortest time by which a routine may be late.
 const SHORTEST_DELAY: Duration = Duration::from_secs(30);
 
-/// Work that a computer outside of the cluster repeats. The cluster records the last time of each routine.
+/// Work that has to be repeated. The cluster records the last time of each routine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Routine {
@@ -20,6 +20,8 @@ pub enum Routine {
     Backup,
     /// A reading of the cluster by `heal --watch`.
     Watcher,
+    /// A run in which the masters save the cluster in the repository.
+    Repository,
 }
 
 /// The time within which a routine is expected again.
@@ -32,30 +34,37 @@ pub struct RoutineInterval {
 pub type ExpectedRoutines = BTreeMap<Routine, RoutineInterval>;
 
 impl Routine {
-    pub const ALL: [Self; 2] = [Self::Backup, Self::Watcher];
+    pub const ALL: [Self; 3] = [Self::Backup, Self::Watcher, Self::Repository];
 
     /// Returns the word in tags, znodes and metrics.
     pub fn name(self) -> &'static str {
         match self {
             Self::Backup => "backup",
             Self::Watcher => "watcher",
+            Self::Repository => "repository",
         }
     }
 
-    /// Returns the key in the section.
+    /// Returns the path of the key with the interval.
     pub fn key(self) -> &'static str {
         match self {
-            Self::Backup => "backup_every",
-            Self::Watcher => "watcher_every",
+            Self::Backup => "monitoring.backup_every",
+            Self::Watcher => "monitoring.watcher_every",
+            Self::Repository => "repository.every",
         }
+    }
+
+    /// Returns the age from which the routine is overdue. Runs differ in length, so one may be late by a tenth of its interval.
+    /// The masters repeat a failed run by themselves, and so get a whole further interval.
+    pub fn longest_age(self, interval: RoutineInterval) -> Duration {
+        let interval = Duration::from_secs(interval.seconds.into());
+        interval + if self == Self::Repository { interval } else { SHORTEST_DELAY.max(interval / 10) }
     }
 }
 
-impl RoutineInterval {
-    /// Returns the age from which a routine is overdue. It may be late by a tenth of its interval, since its runs differ in length.
-    pub fn longest_age(self) -> Duration {
-        let interval = Duration::from_secs(self.seconds.into());
-        interval + SHORTEST_DELAY.max(interval / 10)
+impl From<Duration> for RoutineInterval {
+    fn from(interval: Duration) -> Self {
+        Self { seconds: u32::try_from(interval.as_secs()).unwrap_or(u32::MAX) }
     }
 }
 
@@ -65,18 +74,19 @@ impl fmt::Display for RoutineInterval {
     }
 }
 
-pub(super) fn read(mut keys: Section<'_, '_>) -> ExpectedRoutines {
+pub(super) fn read(mut keys: Section<'_, '_>, repository: Option<&Repository>) -> ExpectedRoutines {
     let mut expected = ExpectedRoutines::new();
+    expected.extend(repository.map(|repository| (Routine::Repository, repository.every.into())));
     for routine in Routine::ALL {
-        let Some(interval) = keys.optional_duration(routine.key(), LONGEST) else { continue };
+        let Some(key) = routine.key().strip_prefix("monitoring.") else { continue };
+        let Some(interval) = keys.optional_duration(key, LONGEST) else { continue };
         if interval < SHORTEST {
-            let path = keys.path_of(routine.key());
+            let path = keys.path_of(key);
             let message = format!("`{path}` must be at least {}", readable(SHORTEST));
             let help = "write a longer time, such as \"5m\": the masters update these times once a minute";
             keys.found.add_problem(Mistake::new(keys.found.spans.of(&path), message).help(help));
         }
-        let seconds = u32::try_from(interval.as_secs()).unwrap_or(u32::MAX);
-        expected.insert(routine, RoutineInterval { seconds });
+        expected.insert(routine, interval.into());
     }
     keys.reject_unknown_keys();
     expected
@@ -98,8 +108,9 @@ mod tests {
         assert_eq!(parse(""), Ok(ExpectedRoutines::new()));
         let expected = parse("backup_every = '1d'").unwrap();
         assert_eq!(expected, [(Routine::Backup, RoutineInterval { seconds: 86_400 })].into());
-        assert_eq!(expected[&Routine::Backup].longest_age().as_secs(), 95_040);
-        assert_eq!(parse("watcher_every = '2m'").unwrap()[&Routine::Watcher].longest_age().as_secs(), 150);
+        assert_eq!(Routine::Backup.longest_age(expected[&Routine::Backup]).as_secs(), 95_040);
+        let expected = parse("watcher_every = '2m'").unwrap();
+        assert_eq!(Routine::Watcher.longest_age(expected[&Routine::Watcher]).as_secs(), 150);
     }
 
     #[test]

@@ -103,6 +103,20 @@ impl Packages {
         if let Some(PackageSource::Folder(path)) = source { Some(path) } else { None }
     }
 
+    /// Returns the same kind of packages, with all files from a folder.
+    #[must_use]
+    pub fn from_folder(&self, folder: &Path) -> Self {
+        let source = PackageSource::Folder(folder.to_owned());
+        match self {
+            Self::ClusterD { marathon, .. } => Self::ClusterD {
+                marathon: marathon.clone(),
+                archive: Archive { package: Some(Box::new(source)), ..Archive::default() },
+            },
+            Self::Debs(_) => Self::Debs(vec![source]),
+            Self::StandIn => Self::StandIn,
+        }
+    }
+
     /// Reads `packages` of the section `[image]`.
     pub(super) fn read(image: &mut Section<'_, '_>, base_path: &BasePath) -> Self {
         image.set_default("packages", "clusterd");

@@ -37,9 +37,13 @@ pub fn unreachable_servers(spec: &Spec) -> Vec<UnreachableServer> {
     // Unlike the proxy, these servers can be tasks of the cluster.
     let is_node =
         |host: &str| spec.masters().iter().chain(&spec.agents()).any(|node| host.parse() == Ok(node.address));
-    let others = [("logs.syslog", syslog), ("ingress.acme_directory", acme.as_ref().and_then(Url::host_str))]
-        .into_iter()
-        .filter_map(|(path, host)| unreachable(spec, path, host.filter(|host| !is_node(host))?));
+    let others = [
+        ("logs.syslog", syslog),
+        ("repository.url", spec.repository.as_ref().map(super::Repository::host)),
+        ("ingress.acme_directory", acme.as_ref().and_then(Url::host_str)),
+    ]
+    .into_iter()
+    .filter_map(|(path, host)| unreachable(spec, path, host.filter(|host| !is_node(host))?));
     others.chain(spec.unreachable_proxy()).collect()
 }
 

@@ -34,6 +34,9 @@ pub(super) fn of_cluster(cluster: &ExportedCluster) -> String {
         all.extend(ingress_rules(cluster.wanted_masters));
     }
     all.extend(cluster.routines.iter().map(|(routine, interval)| routine_rule(*routine, *interval)));
+    if cluster.routines.contains_key(&Routine::Repository) {
+        all.extend(repository_rules());
+    }
     text(&cluster.name, all)
 }
 
@@ -237,14 +240,34 @@ fn routine_rule(routine: Routine, interval: RoutineInterval) -> Rule {
     let (name, summary) = match routine {
         Routine::Backup => ("BackupOverdue", format!("no backup has finished within {interval}")),
         Routine::Watcher => ("WatcherOverdue", format!("no watcher has read the cluster within {interval}")),
+        Routine::Repository => {
+            ("RepositoryOverdue", format!("the masters have missed a run, which is due every {interval}"))
+        }
     };
     let expression = format!(
         "time() - (max(mesostack_last_{}_timestamp_seconds{{CLUSTER}}) or 0 * count(up{{CLUSTER}} == 1)) > {}",
         routine.name(),
-        interval.longest_age().as_secs()
+        routine.longest_age(interval).as_secs()
     );
     // A master updates the metric once a minute.
     warning(name, "90s", &expression, &summary)
+}
+
+fn repository_rules() -> [Rule; 2] {
+    [
+        warning(
+            "VolumeCopyOverdue",
+            "90s",
+            "max(mesostack_repository_overdue_volumes{CLUSTER}) > 0",
+            "the volumes of {{ $value }} instances have missed their copy in the repository",
+        ),
+        warning(
+            "RepositoryFails",
+            "15m",
+            "max(mesostack_repository_failures{CLUSTER}) > 0",
+            "the repository's store is away, is full, refuses the login, or has damaged data",
+        ),
+    ]
 }
 
 fn ingress_rules(masters: u16) -> [Rule; 9] {

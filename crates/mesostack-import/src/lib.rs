@@ -128,9 +128,11 @@ impl Proposal {
 
     /// Changes paths so that they start at the folder of `mesostack.toml`.
     pub fn move_paths(&mut self, folder: &Path) {
-        if let Some(path) = self.text("access.private_key") {
-            let path = paths::relative(path, folder);
-            self.change("access.private_key", path);
+        for key in ["access.private_key", "repository.login"] {
+            if let Some(path) = self.text(key) {
+                let path = paths::relative(path, folder);
+                self.change(key, path);
+            }
         }
     }
 }

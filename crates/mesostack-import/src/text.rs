@@ -47,12 +47,19 @@ pub fn to_toml(proposal: &Proposal) -> String {
     let mut text = String::new();
     let mut section = "";
     for line in EXAMPLE.lines() {
-        if let Some(name) = line.strip_prefix('[').and_then(|line| line.strip_suffix(']')) {
+        let heading = line.trim_start_matches("# ");
+        if let Some(name) = heading
+            .strip_prefix('[')
+            .and_then(|line| line.strip_suffix(']'))
+            .filter(|name| !name.starts_with('['))
+        {
             write_rest(&mut text, section, &mut left);
             section = name;
-            // This heading opens ports, and needs `allow`.
-            if name == "ingress" && !left.keys().any(|key| key.starts_with("ingress.")) {
-                text.push_str("# ");
+            // These headings turn something on, and need keys.
+            if ["ingress", "repository"].contains(&name) {
+                let has_keys = left.keys().any(|key| key.starts_with(&format!("{name}.")));
+                text.push_str(&format!("{}{heading}\n", if has_keys { "" } else { "# " }));
+                continue;
             }
         }
         let known = KeyLine::parse(line);

@@ -169,7 +169,24 @@ pub mod volume_changes {
             refusal::{Reason, VolumeRefusal},
             report::{Patience, Phase, ReportedVolume, VolumeReport},
         },
-        data::volume_changes::is_placeholder,
+        data::volume_changes::{PLACEHOLDER_LABEL, RECORDS_NODE, is_placeholder},
+    };
+}
+
+/// The copies in the repository.
+pub mod repository {
+    pub use crate::{
+        actions::{
+            repository::{
+                InstanceCopy, OpenFolder, RepositoryReport, RepositoryRequest, SavedInstance, SavedVolume,
+            },
+            secrets::{parse_certificates, parse_team_secrets},
+        },
+        data::repository::{
+            KEYS_FOLDER, KEYS_PASSWORD, PACKAGES_FOLDER, RESTORING_NODE, SAVED_CERTIFICATES, SAVED_SECRETS,
+            SAVED_TEAM_SECRETS,
+        },
+        status::repository::repository_problems,
     };
 }
 

@@ -23,6 +23,7 @@ mod node_images;
 pub mod node_requests;
 pub mod operation;
 mod repairs;
+mod repository;
 mod root_logins;
 mod routines;
 mod saved_volumes;

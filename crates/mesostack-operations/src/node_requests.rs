@@ -5,8 +5,10 @@ use jiff::Timestamp;
 use mesostack_backup::{Error, connections::Masters};
 use mesostack_config::Routine;
 use mesostack_node::{
-    self as node, Condition, Findings, NodeEndpoint, RoutineTimes, SshNodes, nodes::VolumeFiles,
+    self as node, Condition, Findings, NodeEndpoint, RoutineTimes, SshNodes,
+    nodes::VolumeFiles,
     protection::DataAccess,
+    repository::{RepositoryReport, RepositoryRequest},
 };
 use tokio::time::Instant;
 
@@ -78,6 +80,31 @@ pub trait Services: Masters {
     async fn routine_times(&self, _master: &NodeEndpoint, _deadline: Instant) -> Option<RoutineTimes> {
         None
     }
+
+    /// Returns the state of the copies in the repository, if a master tells it.
+    async fn repository_report(
+        &self,
+        _master: &NodeEndpoint,
+        _deadline: Instant,
+    ) -> Option<RepositoryReport> {
+        None
+    }
+
+    /// Sends a request about the repository to a master, and returns the text of the answer.
+    ///
+    /// # Errors
+    /// The master is not reached by the deadline, or refuses.
+    async fn ask_about_repository(
+        &self,
+        _master: &NodeEndpoint,
+        _: &RepositoryRequest<'_>,
+        _deadline: Instant,
+    ) -> Result<String, node::Error> {
+        Err(node::Error::NotImplemented("ask_about_repository"))
+    }
+
+    /// Lets a master look at once whether a run is due. Callers go on whether or not that has worked.
+    async fn start_repository_run(&self, _master: &NodeEndpoint, _deadline: Instant) {}
 }
 
 #[async_trait(?Send)]
@@ -118,6 +145,23 @@ impl Services for SshNodes {
 
     async fn routine_times(&self, master: &NodeEndpoint, deadline: Instant) -> Option<RoutineTimes> {
         self.zookeeper_data(master, deadline).await.ok()?.routine_times(deadline).await.ok()
+    }
+
+    async fn repository_report(&self, master: &NodeEndpoint, deadline: Instant) -> Option<RepositoryReport> {
+        self.read_repository_report(master, deadline).await
+    }
+
+    async fn ask_about_repository(
+        &self,
+        master: &NodeEndpoint,
+        request: &RepositoryRequest<'_>,
+        deadline: Instant,
+    ) -> Result<String, node::Error> {
+        self.send_repository_request(master, request, deadline).await
+    }
+
+    async fn start_repository_run(&self, master: &NodeEndpoint, deadline: Instant) {
+        self.start_repository_service(master, deadline).await;
     }
 
     async fn last_change_of_secrets(&self, agent: &NodeEndpoint, deadline: Instant) -> Option<u32> {

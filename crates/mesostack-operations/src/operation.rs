@@ -144,7 +144,11 @@ impl Operation<'_> {
         self.cancellable(OBSERVE_TIMEOUT, observe_existing(&self.client, &self.desired, &self.source)).await
     }
 
-    pub(crate) fn show(&self, event: &str, fields: &impl Serialize, text: &str) -> Result<()> {
+    /// Shows an event.
+    ///
+    /// # Errors
+    /// The output cannot be written.
+    pub fn show(&self, event: &str, fields: &impl Serialize, text: &str) -> Result<()> {
         self.command.show(event, &serde_json::to_value(fields).into_diagnostic()?, text)
     }
 }

@@ -36,15 +36,23 @@ pub(crate) async fn record(
 impl Inventory<'_> {
     /// Reads the last times of the routines from the first master that answers.
     pub async fn routine_times(self, nodes: &dyn Services, deadline: Instant) -> Option<RoutineTimes> {
+        self.first_answer(deadline, async |at, deadline| nodes.routine_times(at, deadline).await).await
+    }
+
+    /// Asks all masters at once, and returns the first answer.
+    pub(crate) async fn first_answer<T>(
+        self,
+        deadline: Instant,
+        ask: impl AsyncFn(&NodeEndpoint, Instant) -> Option<T>,
+    ) -> Option<T> {
         let masters = self.masters_in_service();
         if masters.is_empty() {
             return None;
         }
         let deadline = deadline.min(Instant::now() + lengthened(TIMEOUT));
-        let asking =
-            masters.iter().map(|at| Box::pin(async { nodes.routine_times(at, deadline).await.ok_or(()) }));
-        let (times, _) = timeout_at(deadline, select_ok(asking)).await.ok()?.ok()?;
-        Some(times)
+        let asking = masters.iter().map(|at| Box::pin(async { ask(at, deadline).await.ok_or(()) }));
+        let (answer, _) = timeout_at(deadline, select_ok(asking)).await.ok()?.ok()?;
+        Some(answer)
     }
 
     /// Lists the expected routines that are overdue. They do not make the cluster unhealthy.
@@ -59,7 +67,7 @@ fn overdue(expected: &ExpectedRoutines, times: &RoutineTimes, now: Timestamp) ->
         let last = times.get(&routine).copied();
         // A time far ahead is from a wrong clock, and would hide all missed runs until then.
         let is_recent =
-            last.is_some_and(|last| now.duration_since(last).unsigned_abs() <= interval.longest_age());
+            last.is_some_and(|last| now.duration_since(last).unsigned_abs() <= routine.longest_age(interval));
         let cause = Cause::RoutineOverdue { routine, interval, last: last.map(time_text) };
         (!is_recent).then_some(Problem { node: None, cause })
     });

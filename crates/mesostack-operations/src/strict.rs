@@ -40,6 +40,8 @@ pub enum Unchecked {
     },
     /// A backup or a watcher is expected, and no master has told its last time.
     Routines,
+    /// The copies in the repository.
+    Repository,
     /// The last reading of the cloud has failed, so an earlier reading was judged.
     Cloud,
 }
@@ -83,6 +85,7 @@ pub enum ReasonKind {
     Machine,
     Backup,
     Watcher,
+    Repository,
 }
 
 impl Verdict {
@@ -139,6 +142,10 @@ fn kind_of(cause: &Cause) -> Option<ReasonKind> {
         Cause::LeasesEnd { days_left: ..LEASE_WARNING_DAYS, .. } => Some(ReasonKind::Machine),
         Cause::RoutineOverdue { routine: Routine::Backup, .. } => Some(ReasonKind::Backup),
         Cause::RoutineOverdue { routine: Routine::Watcher, .. } => Some(ReasonKind::Watcher),
+        Cause::RoutineOverdue { routine: Routine::Repository, .. }
+        | Cause::RepositoryFails(_)
+        | Cause::RepositoryCheckFailed(_)
+        | Cause::CopyOverdue { .. } => Some(ReasonKind::Repository),
         _ => None,
     }
 }
@@ -193,6 +200,7 @@ impl fmt::Display for Unchecked {
                 write!(f, "the disks of {node} were not checked, since no answer came in time; try `mesostack ssh {node}`")
             }
             Self::Routines => f.write_str("the last backup and the watcher were not checked, since no master's ZooKeeper has answered; try again"),
+            Self::Repository => f.write_str("the copies in the repository were not checked, since no master's ZooKeeper has answered; try again"),
             Self::Cloud => f.write_str("machines and snapshots were not checked again, since the cloud has not answered; try `mesostack doctor`"),
         }
     }
@@ -240,6 +248,9 @@ mod tests {
         for (cause, kind) in [
             (overdue(Routine::Backup), Some(ReasonKind::Backup)),
             (overdue(Routine::Watcher), Some(ReasonKind::Watcher)),
+            (overdue(Routine::Repository), Some(ReasonKind::Repository)),
+            (Cause::RepositoryFails(String::new()), Some(ReasonKind::Repository)),
+            (Cause::RepositoryCheckFailed(String::new()), Some(ReasonKind::Repository)),
             (lease(29), Some(ReasonKind::Machine)),
             (lease(30), None),
             (Cause::SnapshotOverdue(None), Some(ReasonKind::Snapshot)),

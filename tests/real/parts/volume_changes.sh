@@ -22,7 +22,7 @@ only_on() { echo ".constraints = [[\"hostname\", \"IS\", \"mesos-$1\"]]"; }
 other_agent() { if [ "$(agents_with "$1")" = agent-1 ]; then echo agent-2; else echo agent-1; fi; }
 
 # on_postgres PROGRAM ARGUMENT…: runs a client of PostgreSQL on a master.
-on_postgres() { in_machine master-1 env PGHOST="$(address_of "$(agents_with /db)")" PGPORT="$postgres_port" PGUSER=db PGDATABASE=postgres "$@"; }
+on_postgres() { in_machine master-1 env PGHOST="$(address_of "$(agents_with "${postgres_id:-/db}")")" PGPORT="$postgres_port" PGUSER=db PGDATABASE=postgres "$@"; }
 postgres_says() { on_postgres psql -XAtq -v ON_ERROR_STOP=1 -c "$1"; }
 
 # fill_postgres SCALE [OPTION…]: gives the database pgbench's tables, with 15 MB for each step of the scale, and starts the writer.
@@ -202,10 +202,12 @@ survives_fault() {
         mesostack status --wait-healthy 5m >/dev/null && has_confirmed_rows
 }
 
+# create_cluster_for_volumes MASTERS DISK [COMMAND…]: the command can add to the file.
 create_cluster_for_volumes() {
     write_file "$1" 3 "agent_data_disk = \"$2\"" '[mesos.agent]' 'resources = { cpus = 2, mem = "2GB" }' '[tasks]' 'limits = false' \
         'docker = false' 'users = ["db"]' '[teams.shop]' 'memory_mb = 512'
     add_to_image 'install = ["postgresql", "python3-psycopg2", "rsync"]'
+    "${@:3}"
     need "image build" build_image "$program"
     need "apply" mesostack apply --yes
     log_in

@@ -1,4 +1,4 @@
-# A host beside the zone, with two registries and a web server. The zone's machines cannot reach this host itself.
+# A host beside the zone, with two registries and a web server. The zone's machines reach this host itself only at the store's port.
 # shellcheck shell=bash disable=SC2154 # the other files set the variables
 
 servers=198.18.$number.250

@@ -6,7 +6,7 @@ mesostack() { "$program" "$@"; }
 start_zone() {
     local shared=()
     [ -z "${SHARED_NETWORK:-}" ] || shared=(--shared-network --shared-range "198.19.$number.0/24")
-    mesostack zone up --name "$zone" --port $((8800 + number)) --public-range "198.18.$number.0/24" "${shared[@]}" "$@"
+    mesostack zone up --name "$zone" --port $((8800 + number)) --public-range "198.18.$number.0/24" --host-port "$store_port" "${shared[@]}" "$@"
 }
 
 # cloud COMMAND [NAME=VALUE…]: calls the zone's API. Of the characters that need escapes, the values may have only slashes.

@@ -58,6 +58,8 @@ pub struct Options {
     pub simulator: bool,
     /// Fault file of a simulated zone.
     pub faults: Option<FaultsFile>,
+    /// TCP ports of the host's first address that the machines may connect to.
+    pub host_ports: Vec<u16>,
 }
 
 /// Settings of a zone, stored before anything is created.
@@ -74,6 +76,8 @@ struct Settings {
     faults: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     shared_network: Option<SharedNetwork>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    host_ports: Vec<u16>,
 }
 
 impl Options {
@@ -81,6 +85,7 @@ impl Options {
         Settings {
             cloudstack: variant.cloudstack,
             shared_network: variant.shared_network,
+            host_ports: self.host_ports.clone(),
             port: self.port,
             public_range: self.public_range,
             simulator: self.simulator,

@@ -142,11 +142,13 @@ async fn driver(places: &ZoneDirectories, place: &ZoneFiles, options: &Options) 
     crate::machines::join_zone(&options.name)?;
     let (cache, name) = (places.cache.clone(), options.name.clone());
     let (range, state) = (options.public_range, place.directory.clone());
+    let host_ports = options.host_ports.clone();
     let driver = tokio::task::spawn_blocking(move || {
         let mut config = MachinesConfig::new(name, state, range);
         let base = crate::base::prepare(&cache, &config.layers(), &|step| tracing::info!("{step}"))?;
         config.base_templates = vec![base];
         config.reachable = crate::base::reachable();
+        config.host_ports = host_ports;
         Ok::<_, Error>(Machines::new(config)?)
     });
     Ok(Arc::new(driver.await??))

@@ -133,6 +133,7 @@ fn options(name: &ZoneName, settings: Settings) -> Result<Options> {
     let faults = settings.faults.as_deref().map(FaultsFile::parse).transpose();
     Ok(Options {
         name: name.clone(),
+        host_ports: settings.host_ports,
         port: settings.port,
         public_range: settings.public_range,
         simulator: settings.simulator,

@@ -86,6 +86,7 @@ pub(super) async fn start_serving(
         .args(["zone", "serve", "--name", options.name.as_str(), "--port", &options.port.to_string()])
         .args(["--public-range", &options.public_range.to_string()])
         .args(["--cloudstack", &cloudstack.to_string()])
+        .args(options.host_ports.iter().map(|port| format!("--host-port={port}")))
         .args(options.simulator.then_some("--simulator"))
         // The log then shows answered calls, and failed jobs with their reasons.
         .arg("--verbose")

@@ -24,6 +24,8 @@ pub struct MachinesConfig {
     /// Addresses and TCP ports that guests may reach in ranges that are otherwise closed to them, such as
     /// proxies and package mirrors on a closed network.
     pub reachable: Vec<(Ipv4Addr, u16)>,
+    /// TCP ports that guests may reach at the host's address in the public range.
+    pub host_ports: Vec<u16>,
     /// Templates whose layers are in the driver's directory of layers.
     pub base_templates: Vec<BaseTemplate>,
 }
@@ -37,6 +39,7 @@ impl MachinesConfig {
             public_range,
             stop_grace: Duration::from_secs(30),
             reachable: Vec::new(),
+            host_ports: Vec::new(),
             base_templates: Vec::new(),
         }
     }

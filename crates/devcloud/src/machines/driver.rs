@@ -57,6 +57,7 @@ impl Machines {
             zone: config.zone.clone(),
             range: config.public_range,
             reachable: config.reachable.clone(),
+            host_ports: config.host_ports.clone(),
         };
         let host = Host {
             group,

@@ -33,6 +33,7 @@ impl Router<'_> {
         let public = uplink.range.trunc();
         let bridge = self.zone.public_bridge();
         let script = firewall::host_script(&table, link, range, host, &uplink.reachable)
+            + &uplink.host_port_rules(&table, link)
             + &format!(
                 "insert rule ip {table} input iifname {link} ip daddr {gateway} icmp type echo-request accept\n\
                  insert rule ip {table} forward iifname {link} ip saddr {range} ip daddr {public} accept\n\

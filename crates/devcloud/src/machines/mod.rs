@@ -78,7 +78,7 @@ pub(crate) fn join_zone(zone: &ZoneName) -> Result<(), HostError> {
 /// # Errors
 /// Returns an error that names the user of the range, or says why the host's routes cannot be read.
 pub(crate) fn check_public_range(zone: &ZoneName, range: Ipv4Net) -> Result<(), HostError> {
-    Uplink { zone: zone.clone(), range, reachable: Vec::new() }.check_free()
+    Uplink { zone: zone.clone(), range, reachable: Vec::new(), host_ports: Vec::new() }.check_free()
 }
 
 /// Checks that this host can run a zone's shared network.

@@ -29,6 +29,8 @@ pub(crate) struct Uplink {
     pub(crate) range: Ipv4Net,
     /// Addresses and ports that guests may reach in closed ranges, such as the host's proxies.
     pub(crate) reachable: Vec<(Ipv4Addr, u16)>,
+    /// TCP ports that guests may reach at the host's own address.
+    pub(crate) host_ports: Vec<u16>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -46,6 +48,15 @@ impl Uplink {
     /// Returns the host's own address, the first one in the public range.
     pub(crate) fn host_address(&self) -> Ipv4Addr {
         Ipv4Addr::from(u32::from(self.range.network()) + 1)
+    }
+
+    /// Returns the rules of a table that open the host's ports to the guests behind a link.
+    pub(super) fn host_port_rules(&self, table: &str, link: &str) -> String {
+        let host = self.host_address();
+        let rule = |port| {
+            format!("insert rule ip {table} input iifname {link} ip daddr {host} tcp dport {port} accept\n")
+        };
+        self.host_ports.iter().map(rule).collect()
     }
 
     /// Checks that nothing else on the host uses the range.
@@ -75,6 +86,7 @@ impl Uplink {
         let range = self.range.trunc();
         // The public range and the zone's shared networks reach each other. The names of their links begin like the bridge's.
         let script = firewall::host_script(&table, &bridge, self.range, self.host_address(), &self.reachable)
+            + &self.host_port_rules(&table, &bridge)
             + &format!(
                 "insert rule ip {table} forward iifname \"{bridge}*\" oifname {bridge} accept\n\
                  insert rule ip {table} forward iifname {bridge} oifname \"{bridge}*\" ip saddr {range} accept\n\

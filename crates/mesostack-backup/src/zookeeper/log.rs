@@ -4,7 +4,7 @@ use std::io::{self, BufReader, ErrorKind, Read, Write};
 
 use super::{
     input::{Adler32, Input, invalid},
-    tree::kind::CLOSE_SESSION,
+    tree::kind,
 };
 
 /// Last byte of a record.
@@ -83,19 +83,43 @@ pub(super) fn read(
     Ok(Copied { bytes, end })
 }
 
-/// Writes a log whose transactions end these sessions. The first transaction has the number `first`.
-pub(super) fn write_ends_of_sessions(mut to: impl Write, sessions: &[i64], first: u64) -> io::Result<()> {
+/// A transaction that mesostack adds to a copy.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Transaction<'a> {
+    /// Ends a session. Without a list of nodes, ZooKeeper deletes all nodes of the session.
+    EndSession(i64),
+    Delete(&'a str),
+    /// Creates an empty node that everybody may read.
+    Create(&'a str),
+}
+
+/// Writes a log with these transactions. The first transaction has the number `first`.
+pub(super) fn write<'a>(
+    mut to: impl Write,
+    transactions: impl IntoIterator<Item = Transaction<'a>>,
+    first: u64,
+) -> io::Result<()> {
+    let text = |text: &str| [&(text.len() as u32).to_be_bytes(), text.as_bytes()].concat();
     to.write_all(&[*MAGIC, [0; 8]].concat())?;
-    for (session, transaction) in sessions.iter().zip(first..) {
-        // The zeros are the request's number and the time. Without a list of nodes, ZooKeeper deletes all nodes of the session.
-        let record = [
-            &session.to_be_bytes()[..],
-            &[0; 4],
-            &transaction.to_be_bytes(),
-            &[0; 8],
-            &CLOSE_SESSION.to_be_bytes(),
-        ]
-        .concat();
+    for (transaction, number) in transactions.into_iter().zip(first..) {
+        let (session, kind, body) = match transaction {
+            Transaction::EndSession(session) => (session, kind::CLOSE_SESSION, Vec::new()),
+            Transaction::Delete(path) => (0, kind::DELETE, text(path)),
+            Transaction::Create(path) => {
+                let one_right_to_read = [1_i32, 1].map(i32::to_be_bytes).concat();
+                let access = [one_right_to_read, text("world"), text("anyone")].concat();
+                // The node is not ephemeral, and ZooKeeper counts the changes of its parent by itself.
+                (
+                    0,
+                    kind::CREATE,
+                    [text(path), text(""), access, vec![0], (-1_i32).to_be_bytes().into()].concat(),
+                )
+            }
+        };
+        // The zeros are the request's number and the time.
+        let record =
+            [&session.to_be_bytes()[..], &[0; 4], &number.to_be_bytes(), &[0; 8], &kind.to_be_bytes(), &body]
+                .concat();
         let mut checksum = Adler32::NEW;
         checksum.update(&record);
         write_record(&mut to, checksum.value(), &record)?;

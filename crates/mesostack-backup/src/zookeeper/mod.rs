@@ -18,7 +18,10 @@ use std::{
 
 use mesos::zookeeper::NodeCounts;
 
-use self::{log::End, tree::Tree};
+use self::{
+    log::{End, Transaction},
+    tree::Tree,
+};
 pub(super) use self::{
     selection::{DataFile, select, transaction_in},
     snapshot::empty_snapshot,
@@ -53,11 +56,8 @@ impl Contents {
         if self.sessions.is_empty() {
             return Ok(());
         }
-        log::write_ends_of_sessions(
-            File::create(folder.join(format!("log.{first:x}")))?,
-            &self.sessions,
-            first,
-        )
+        let ends = self.sessions.iter().copied().map(Transaction::EndSession);
+        log::write(File::create(folder.join(format!("log.{first:x}")))?, ends, first)
     }
 
     /// Returns true if a server has all nodes of this copy and no others. Ephemeral ones are left out.
@@ -106,6 +106,30 @@ impl Replay {
         self.last = last;
         self.is_broken = end == End::WrongChecksum;
         Ok(bytes)
+    }
+
+    /// Lets a further log follow one whose last record was read while ZooKeeper wrote it. The copy lacks that record.
+    pub(super) fn accept_unfinished_end(&mut self) {
+        self.is_broken = false;
+    }
+
+    /// Makes the next log, which deletes all nodes below the `emptied` nodes, and creates the node `added`. Returns its name and its bytes.
+    pub(super) fn next_log(&self, emptied: &[&str], added: &str) -> io::Result<(String, Vec<u8>)> {
+        if self.last < self.newest_seen {
+            return Err(input::invalid("the logs end before a transaction of the snapshot"));
+        }
+        let is_below = |path: &&str| {
+            emptied.iter().any(|top| path.strip_prefix(top).is_some_and(|rest| rest.starts_with('/')))
+        };
+        let mut deleted = Vec::from_iter(self.tree.nodes().map(|node| node.path).filter(is_below));
+        // Children come before their parents.
+        deleted.sort_unstable_by(|one, other| other.cmp(one));
+        let parents = added.match_indices('/').skip(1).map(|(end, _)| &added[..end]);
+        let created = parents.chain([added]).filter(|path| !self.tree.has(path)).map(Transaction::Create);
+        let first = self.last + 1;
+        let mut bytes = Vec::new();
+        log::write(&mut bytes, deleted.into_iter().map(Transaction::Delete).chain(created), first)?;
+        Ok((format!("log.{first:x}"), bytes))
     }
 
     /// Checks that the logs reach far enough, and counts the nodes.

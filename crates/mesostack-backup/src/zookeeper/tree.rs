@@ -12,8 +12,8 @@ type Session = i64;
 
 /// Types of transactions that create or delete nodes.
 pub(super) mod kind {
-    pub(super) const CREATE: i32 = 1;
-    pub(super) const DELETE: i32 = 2;
+    pub(in super::super) const CREATE: i32 = 1;
+    pub(in super::super) const DELETE: i32 = 2;
     pub(super) const MULTI: i32 = 14;
     pub(super) const CREATE_2: i32 = 15;
     pub(super) const CREATE_CONTAINER: i32 = 19;

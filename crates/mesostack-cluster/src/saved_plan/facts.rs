@@ -6,7 +6,8 @@
 
 use cloudstack::Id;
 use mesostack_config::{
-    AgentAccess, AgentGroup, AntiAffinity, Bootstrap, BuildAccess, Measures, Operator, Spec, Tasks,
+    AgentAccess, AgentGroup, AntiAffinity, Bootstrap, BuildAccess, Measures, Operator, Repository, Spec,
+    Tasks,
 };
 use mesostack_node::Service;
 use secrecy::ExposeSecret;
@@ -184,6 +185,7 @@ fn digest(spec: &Spec) -> String {
         // `disk_settings` lists the snapshots.
         snapshots: _,
         has_default_snapshots: _,
+        repository,
         proxy,
         installs_updates: _,
         build_logins: _,
@@ -300,6 +302,9 @@ fn digest(spec: &Spec) -> String {
     text.extend(cloud_settings(spec).into_iter().map(|(what, value)| format!("\n{what}={value:?}")));
     text.extend(ingress.iter().map(|ingress| ingress.text_for_saved_plans(sha256)));
     text.extend(proxy.iter().map(|proxy| format!("\nproxy: {proxy:?} {}", proxy.url().expose_secret())));
+    if let Some(Repository { store, every, keep, longest_pause, .. }) = repository {
+        text += &format!("\nrepository: {} {every:?} {keep:?} {longest_pause:?}", serde_json::json!(store));
+    }
     text.extend(teams.iter().map(|team| format!("\nteam: {}", serde_json::json!(team))));
     sha256(text.as_bytes())
 }

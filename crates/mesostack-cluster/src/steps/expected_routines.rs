@@ -1,4 +1,4 @@
-//! The tags of `[monitoring]`.
+//! The tags of `[monitoring]` and of `repository.every`.
 
 use mesostack_config::{Routine, RoutineInterval};
 use mesostack_messages::events::Work;
@@ -20,12 +20,14 @@ impl StepKind for ExpectRoutine {
     const EFFECT: Effect = Effect::WritesTags;
 
     fn name(&self) -> String {
-        format!("record monitoring.{}", self.routine.key())
+        format!("record {}", self.routine.key())
     }
 
     fn line(&self) -> Option<Line> {
-        let check =
-            format!("check for an overdue {} (monitoring.{})", self.routine.name(), self.routine.key());
+        let check = match self.routine {
+            Routine::Repository => format!("copies in the repository ({})", self.routine.key()),
+            other => format!("check for an overdue {} ({})", other.name(), other.key()),
+        };
         Some(match (self.from, self.to) {
             (Some(from), Some(to)) => Line::change(format!("{check}: {from} → {to}")),
             (None, Some(to)) => Line::add(format!("{check}: {to}")),

@@ -21,6 +21,6 @@ pub use folder::{Folder, FolderProblem};
 pub(crate) use source_key::{SourceKey, SourceKind};
 
 /// Path of the folder in an image.
-pub(crate) const IN_IMAGE: &str = "/usr/share/mesostack/packages";
+pub(crate) const IN_IMAGE: &str = mesostack_node::repository::PACKAGES_FOLDER;
 /// Path at which the build machine gets the folder of an earlier image or of the user.
 pub(crate) const ARRIVED: &str = "/var/lib/mesostack-build/arrived";

@@ -96,7 +96,7 @@ impl From<&node::File> for File {
 }
 
 impl Recipe {
-    /// Loads the recipe for a file's image, with our units and what `[tasks]` and `[ingress]` need. `standin` is the path of the program
+    /// Loads the recipe for a file's image, with our units and what `[tasks]`, `[repository]` and `[ingress]` need. `standin` is the path of the program
     /// that makes the stand-in packages, if it is not beside this executable.
     ///
     /// # Errors
@@ -110,6 +110,10 @@ impl Recipe {
         if !spec.installs_updates {
             recipe.steps.retain(|step| step.kind != UPDATES_KIND);
             recipe.digest = digest_of(&recipe.steps, &recipe.files);
+        }
+        if spec.repository.is_some() {
+            recipe =
+                recipe.with_step("install restic", "install_restic", include_str!("scripts/repository.sh"));
         }
         let Some(ingress) = &spec.ingress else { return Ok(recipe) };
         let recipe = recipe.with_name_servers();

@@ -21,16 +21,17 @@ system. The package is compiled into mesostack, and its tests are in `../tests`.
 | `scheduler` | on masters, each minute and for requests | runs the schedules, grants tickets, and removes forgotten jobs |
 | `upkeep` | on masters, each minute | deletes Marathon's old versions and expired tickets, and renews certificates |
 | `volume_changes` | on masters whose Marathon has a role | gives an application new volumes with the same data |
-| `volume_folders` | on agents, for each request of `volume_changes` | takes data out of volumes, copies it, and fills volumes |
+| `volume_folders` | on agents, for each request of a master | takes data out of volumes, copies and saves it, and fills volumes |
+| `repository` | on masters with a repository, each minute | saves the cluster outside of its zone |
 | `old_sandboxes` | on agents, each minute | deletes the sandboxes of old jobs |
 | `own_znodes` | on a master, as `mesostack-znode` | gives a user's program a znode and a login |
 | `acme` | on masters whose ingress has an ACME authority | orders certificates with lego, and shares them through ZooKeeper |
 | `enter_task` | on an agent, sent with each `apps exec` | runs a command in a task's container |
 
-The programs share the remaining modules, and no program imports another program. `files/programs/mod.rs` in the Rust
-crate lists the modules. It gives each program but `enter_task` a folder on the node, with the program's own modules,
-the shared modules that the program imports, and its settings. A program restarts only when one of these files or its
-unit changes.
+The programs share the remaining modules. No program imports another one, except that `repository` has modules of
+`volume_changes`. `files/programs/mod.rs` in the Rust crate lists the modules. It gives each program but `enter_task` a folder
+on the node, with the program's own modules, the shared modules that the program imports, and its settings. A program restarts
+only when one of these files or its unit changes.
 
 Settings are a struct in Rust and a dataclass in Python, and `programs/tests.rs` checks that both agree. Messages
 between nodes have a version: see docs/formats.md.

@@ -57,7 +57,7 @@ class Changes(unittest.TestCase):
         cls.settings = replace(SETTINGS, zookeeper_port=zookeeper_port, agents_port=free_ports(1)[0])
         cls.stack.enter_context(volume_agents.running(cls.folder, cls.settings.agents_port))
         cls.store = Store(cls.settings)
-        cls.stack.callback(cls.store._close)
+        cls.stack.callback(cls.store.close)
 
     def setUp(self) -> None:
         """Lets each pause pass at once, and ends a master that has waited for an hour."""
@@ -503,7 +503,7 @@ class Changes(unittest.TestCase):
         self.assertEqual(json.loads(records.encode(records.decode(data))), json.loads(data))
         self.assertEqual(records.decode(json.dumps(json.loads(data) | {"later": 1}).encode()), records.decode(data))
         self.deploy(app())
-        with self.store._session() as (session, access):
+        with self.store.session() as (session, access):
             znodes.create(session, SETTINGS.records_node, b"", access)
             znodes.create(session, f"{SETTINGS.records_node}/_new", b'{"format": 2, "id": "/new"}', access)
             self.addCleanup(znodes.delete, session, f"{SETTINGS.records_node}/_new")

@@ -13,6 +13,7 @@ import time
 import unittest
 from contextlib import ExitStack, suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 from unittest import mock
@@ -103,7 +104,7 @@ class Passes(InFolders):
         # The times of files come from a clock with steps of up to 10 ms.
         time.sleep(0.011)
         stream = io.BytesIO()
-        sending = sender.Sender(stream, time.time_ns() - 10_500_000)
+        sending = sender.Sender(partial(frames.write, stream), time.time_ns() - 10_500_000)
         self.known = sending.send(str(self.root), self.known)
         stream.seek(0)
         Receiver(self.copy, {}, {}).receive(stream)
@@ -166,7 +167,7 @@ class Passes(InFolders):
         try:
             for _ in range(1500):
                 stream = io.BytesIO()
-                sender.Sender(stream, 0).send(str(self.root), None)
+                sender.Sender(partial(frames.write, stream), 0).send(str(self.root), None)
                 self.assertNotIn(b"of root", stream.getvalue())
         finally:
             is_done.set()
@@ -197,7 +198,7 @@ class Passes(InFolders):
     def test_a_changed_bit_fails_the_pass(self) -> None:
         (self.root / "table").write_bytes(b"row" * 100)
         stream = io.BytesIO()
-        sender.Sender(stream, 0).send(str(self.root), None)
+        sender.Sender(partial(frames.write, stream), 0).send(str(self.root), None)
         with self.assertRaisesRegex(ConnectionError, "has changed the data"):
             Receiver(self.copy, {}, {}).receive(io.BytesIO(stream.getvalue().replace(b"rowrow", b"rowrov", 1)))
 
@@ -220,7 +221,7 @@ class Passes(InFolders):
             (self.root / str(user)).touch()
             os.chown(self.root / str(user), user, user)
         stream = io.BytesIO()
-        sender.Sender(stream, 0).send(str(self.root), None)
+        sender.Sender(partial(frames.write, stream), 0).send(str(self.root), None)
         Receiver(self.copy, {990: 991}, {990: 992}).receive(io.BytesIO(stream.getvalue()))
         owners = [(path.stat().st_uid, path.stat().st_gid) for path in sorted(self.copy.iterdir())]
         self.assertEqual(owners, [(2001, 2001), (991, 992)])

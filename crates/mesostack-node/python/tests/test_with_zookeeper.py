@@ -126,6 +126,7 @@ class WithZooKeeper(unittest.TestCase):
             znodes.create(session, "/marathon", b"", znodes.EVERYONE)
             znodes.create(session, "/marathon/mesostack-last-watcher", b"1800000000", znodes.OWN_LOGIN)
             wanted = {"last_backup_timestamp_seconds": 0, "last_watcher_timestamp_seconds": 1_800_000_000}
+            wanted["last_repository_timestamp_seconds"] = 0
             self.assertEqual(routines.metrics(session), wanted)
 
     def test_the_keeper_of_certificates_waits_quietly_for_zookeeper_and_then_logs_plain_words(self) -> None:

@@ -25,7 +25,10 @@ AGENTS = [Agent(f"agent-{number}", f"127.0.0.1{number}") for number in (1, 2, 3)
 @contextmanager
 def running(folder: Path, port: int) -> Iterator[None]:
     """Gives each agent the work directory `folder/HOST`."""
-    settings = [Settings(agent.address, [MASTER], port, str(folder / agent.host), None) for agent in AGENTS]
+    settings = [
+        Settings(agent.address, [MASTER], port, str(folder / agent.host), None, str(folder / f"{agent.host}.paused"))
+        for agent in AGENTS
+    ]
     for agent in AGENTS:
         (folder / agent.host / "meta").mkdir(parents=True)
     with process(sys.executable, __file__, *(json.dumps(asdict(one)) for one in settings)):

@@ -39,6 +39,7 @@ SETTINGS = Settings(
     gateway_login_file="",
     restoring_file="/nonexistent",
     restored_file="/nonexistent",
+    store_file="",
 )
 
 

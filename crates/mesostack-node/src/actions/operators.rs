@@ -31,7 +31,7 @@ impl SshNodes {
 }
 
 /// File with the operators' keys, in the format of `authorized_keys`.
-pub(crate) const LIST: &str = "/etc/ssh/mesostack-operators";
+pub(crate) const LIST: &str = crate::data::paths::OPERATORS_LIST;
 /// File with sshd's settings. sshd reads the files of its folder in the order of their names.
 const SETTINGS: &str = "/etc/ssh/sshd_config.d/00-mesostack.conf";
 

@@ -12,17 +12,16 @@ use tokio::time::Instant;
 
 use super::zookeeper_data::ZooKeeperData;
 use crate::{
-    data::{shell::quote, znodes::MARATHON_ROOT},
+    data::{
+        shell::quote,
+        znodes::{MARATHON_ROOT, routine_node},
+    },
     services::zookeeper::restoring_file,
     ssh::{endpoint::NodeEndpoint, error::Error, reach::SshNodes},
 };
 
 /// The last time of each routine that has one.
 pub type RoutineTimes = BTreeMap<Routine, Timestamp>;
-
-fn path(routine: Routine) -> String {
-    format!("{MARATHON_ROOT}/mesostack-last-{}", routine.name())
-}
 
 fn read_time(data: &[u8]) -> Option<Timestamp> {
     Timestamp::from_second(str::from_utf8(data).ok()?.parse().ok()?).ok()
@@ -41,8 +40,8 @@ impl ZooKeeperData {
     ) -> Result<(), SessionError> {
         let mut session = self.server(&self.address).open(self.login.as_ref(), deadline).await?;
         let acl = session.acl(MARATHON_ROOT).await?;
-        session.create(&path(routine), &acl).await?;
-        session.set_data(&path(routine), time.as_second().to_string().as_bytes()).await?;
+        session.create(&routine_node(routine), &acl).await?;
+        session.set_data(&routine_node(routine), time.as_second().to_string().as_bytes()).await?;
         session.close().await;
         Ok(())
     }
@@ -53,9 +52,9 @@ impl ZooKeeperData {
     /// The server refuses, or does not serve.
     pub async fn routine_times(&self, deadline: Instant) -> Result<RoutineTimes, SessionError> {
         let mut session = self.server(&self.address).open(self.login.as_ref(), deadline).await?;
-        let found = BTreeMap::from_iter(session.data(&Routine::ALL.map(path)).await?);
+        let found = BTreeMap::from_iter(session.data(&Routine::ALL.map(routine_node)).await?);
         session.close().await;
-        let time_of = |routine| Some((routine, read_time(found.get(&path(routine))?)?));
+        let time_of = |routine| Some((routine, read_time(found.get(&routine_node(routine))?)?));
         Ok(Routine::ALL.into_iter().filter_map(time_of).collect())
     }
 }

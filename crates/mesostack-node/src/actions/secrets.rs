@@ -12,10 +12,9 @@ use crate::{
     data::{paths::SECRETS_FILE, shell::Script},
     protection::TeamSecrets,
     services::{
-        gateway::CERTIFICATE_PATH,
-        ingress::CERTIFICATES_FOLDER,
+        repository::certificates_script,
         task_secrets::{self, CHANGE_FILE},
-        team_secrets::PROGRAM,
+        team_secrets,
     },
     ssh::{commands::read_file_command, endpoint::NodeEndpoint, error::Error, reach::SshNodes},
 };
@@ -27,6 +26,18 @@ struct Reply {
     values: BTreeMap<String, Option<String>>,
     #[serde(default)]
     silent_agents: Vec<String>,
+}
+
+/// Reads the output of a master's script for the user's certificates.
+pub fn parse_certificates(text: &SecretString) -> CertificateCopies {
+    let mut files = text.expose_secret().split_terminator('\0');
+    let gateway = files.next().filter(|text| !text.is_empty()).map(SecretString::from);
+    CertificateCopies::new(gateway, files.map(SecretString::from).collect())
+}
+
+/// Reads a master's reply with the secrets of teams.
+pub fn parse_team_secrets(text: &SecretString) -> Option<TeamSecrets> {
+    TeamSecrets::of(serde_json::from_str::<Reply>(text.expose_secret()).ok()?.values)
 }
 
 impl SshNodes {
@@ -48,7 +59,7 @@ impl SshNodes {
         Ok(self.ask_team_secrets(at, changes.request().expose_secret(), deadline).await?.silent_agents)
     }
 
-    /// Sends a request to the service. A master that an interrupted `apply` has left without it has no such secrets.
+    /// Sends a request to the service.
     async fn ask_team_secrets(
         &self,
         at: &NodeEndpoint,
@@ -56,9 +67,7 @@ impl SshNodes {
         deadline: Instant,
     ) -> Result<Reply, Error> {
         let session = self.reach(at, deadline).await?;
-        let ask = PROGRAM.command("settings.json ask");
-        let script = format!("if cd {} 2>/dev/null; then {ask}; else echo {{}}; fi", PROGRAM.folder);
-        let command = Command::new(script).as_root().stdin(request);
+        let command = Command::new(team_secrets::request_script()).as_root().stdin(request);
         let output =
             session.run_checked("asking for the secrets of teams", &command, deadline, |_, _| ()).await;
         self.release(at).await;
@@ -109,14 +118,9 @@ impl SshNodes {
         at: &NodeEndpoint,
         deadline: Instant,
     ) -> Result<CertificateCopies, Error> {
-        let script = Script::default()
-            .variables(&[("GATEWAY_FILE", CERTIFICATE_PATH), ("INGRESS_FOLDER", CERTIFICATES_FOLDER)])
-            .text(include_str!("scripts/read-certificates.sh"));
-        let text = self.output_as_root(at, "reading the certificates", &script.into_text(), deadline).await?;
-        let text = SecretString::from(text);
-        let mut files = text.expose_secret().split_terminator('\0');
-        let gateway = files.next().filter(|text| !text.is_empty()).map(SecretString::from);
-        Ok(CertificateCopies::new(gateway, files.map(SecretString::from).collect()))
+        let text =
+            self.output_as_root(at, "reading the certificates", &certificates_script(), deadline).await?;
+        Ok(parse_certificates(&text.into()))
     }
 
     pub async fn read_last_change_of_secrets(&self, agent: &NodeEndpoint, deadline: Instant) -> Option<u32> {

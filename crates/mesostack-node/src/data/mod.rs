@@ -9,6 +9,7 @@ pub(crate) mod one_line;
 pub(crate) mod paths;
 pub(crate) mod peers;
 pub(crate) mod ports;
+pub(crate) mod repository;
 pub(crate) mod roles;
 pub(crate) mod schedules;
 pub(crate) mod shell;

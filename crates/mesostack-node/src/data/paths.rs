@@ -32,3 +32,6 @@ pub(crate) const ZOOKEEPER_URL_FILE: &str = "/etc/mesostack/mesos-zookeeper";
 
 /// Folder with cloud-init's folder for the machine, which has a copy of the user-data.
 pub(crate) const CLOUD_INIT_INSTANCES: &str = "/var/lib/cloud/instances";
+
+/// File with the operators' public keys, if the cluster has a list of operators.
+pub(crate) const OPERATORS_LIST: &str = "/etc/ssh/mesostack-operators";

@@ -5,9 +5,9 @@ use serde_json::Value;
 /// Path of the requests about changes of volumes, at the gateway's port for Marathon.
 pub(crate) const VOLUMES_PATH: &str = "/mesostack/volumes";
 /// The node in ZooKeeper whose children are the records of changes. Below Marathon's node, its rights follow a change of the password.
-pub(crate) const RECORDS_NODE: &str = "/marathon/mesostack-volumes";
+pub const RECORDS_NODE: &str = "/marathon/mesostack-volumes";
 /// Label of a definition that only reserves new volumes.
-pub(crate) const PLACEHOLDER_LABEL: &str = "MESOSTACK_PLACEHOLDER";
+pub const PLACEHOLDER_LABEL: &str = "MESOSTACK_PLACEHOLDER";
 
 /// Returns true for a definition that only reserves new volumes.
 pub fn is_placeholder(definition: &Value) -> bool {

@@ -24,3 +24,8 @@ pub(crate) fn owner_id(password: &SecretString) -> String {
     let digest = Sha1::digest(format!("{OWNER}:{}", password.expose_secret()));
     format!("{OWNER}:{}", BASE64_STANDARD.encode(digest))
 }
+
+/// Returns the node with the last time of a routine.
+pub(crate) fn routine_node(routine: mesostack_config::Routine) -> String {
+    format!("{MARATHON_ROOT}/mesostack-last-{}", routine.name())
+}

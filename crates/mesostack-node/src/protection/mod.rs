@@ -5,7 +5,7 @@
 
 mod authority;
 mod logins;
-mod secret_text;
+pub(crate) mod secret_text;
 mod secrets;
 mod task_secrets;
 mod team_secrets;

@@ -74,7 +74,7 @@ pub fn user_data(
         config.insert("bootcmd".to_owned(), json!([command]));
     }
     if let Some(disk) = disk {
-        write_files(&mut config, &disk.files());
+        write_files(&mut config, &disk.files(spec));
     }
     let whole = match facts {
         Some(facts) if spec.access.bootstrap == Bootstrap::UserData && !has_secrets(spec) => {

@@ -25,6 +25,7 @@ pub(crate) mod mesos_filter;
 pub(crate) mod own_znodes;
 pub(crate) mod proxy;
 mod relay;
+pub(crate) mod repository;
 mod rotation;
 pub(crate) mod scheduler;
 pub(crate) mod shared_network;
@@ -73,6 +74,7 @@ pub(crate) const ADDED: &[Service] = &[
     team_secrets::SERVICE,
     volume_changes::ON_MASTERS,
     volume_changes::ON_AGENTS,
+    repository::SERVICE,
 ];
 
 impl Service {

@@ -15,6 +15,7 @@ pub(crate) mod masters;
 pub(crate) mod node_outputs;
 pub(crate) mod problem;
 mod refused_logins;
+pub(crate) mod repository;
 pub(crate) mod restarts;
 pub(crate) mod storage;
 pub(crate) mod usage;

@@ -248,6 +248,7 @@ pub(super) fn part_with_defaults(desired: &Desired, observed: &Observed) -> Clus
     ClusterPart {
         safe_defaults: desired.spec().safe_defaults.iter().map(|default| default.name().to_owned()).collect(),
         task_user: Some(marathon_user(desired.spec()).to_owned()),
+        zone_id: observed.catalogue.zone.as_ref().map(|zone| zone.id.to_string()),
         ..ClusterPart::default()
     }
 }

@@ -106,6 +106,12 @@ fn not_renewed(spec: &Spec, secrets: &Secrets) -> Vec<String> {
     if spec.tasks.as_ref().is_some_and(|tasks| tasks.registry_logins.is_some()) {
         lines.push("the passwords in tasks.registry_logins");
     }
+    if spec.repository.is_some() {
+        lines.push(
+            "the login of the repository's store: make a new one there, write it into the file of `repository.login`, and run \
+             `mesostack apply`. New copies get a new key and a new folder, and the earlier key still reads the earlier folder",
+        );
+    }
     if spec.proxy.as_ref().is_some_and(mesostack_config::Proxy::has_login) {
         lines.push(
             "the password of the proxy: change it at the proxy and in network.proxy_login or network.proxy, and run `mesostack apply`",

@@ -13,7 +13,8 @@ use mesostack_operations::commands::{
     backup::{BackupRequest, DiskSnapshots, take_backup},
     logins::{LoginChange, change_logins},
     restore::{
-        DiskChoice, RestoreRequest, needs_creation, restore_cluster, restore_secrets, restore_zookeeper,
+        Applications, DiskChoice, RestoreRequest, needs_creation, restore_cluster, restore_secrets,
+        restore_zookeeper,
     },
     task_secrets::{SecretChange, change_secret},
 };
@@ -95,6 +96,7 @@ impl Saved {
             self.request(),
             self.keys.clone(),
             choice,
+            Applications::Start,
         ))
         .await;
         ended.map(|_| command.shown.take()).map_err(|error| all_text(error.as_ref()))

@@ -254,7 +254,15 @@ async fn a_lost_cluster_of_each_release_returns_from_a_backup_that_is_read_once(
         let operation = command.operation(&cluster, cluster.client(), &file);
         let request =
             RestoreRequest { file: &path, backup: &backup, folder: stored.0.path(), destroy_volumes: false };
-        Box::pin(restore_cluster(&operation, request, keys, &DiskChoice::default())).await.expect(release);
+        Box::pin(restore_cluster(
+            &operation,
+            request,
+            keys,
+            &DiskChoice::default(),
+            mesostack_operations::commands::restore::Applications::Hold,
+        ))
+        .await
+        .expect(release);
         cluster.assert_complete(&file).await;
         let snapshot = backup.manifest.of_cluster.agents[0].snapshot.as_deref().expect(release);
         assert_eq!(

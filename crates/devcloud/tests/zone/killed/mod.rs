@@ -94,6 +94,7 @@ impl Victim {
 
     fn options(&self, port: u16) -> Options {
         Options {
+            host_ports: Vec::new(),
             name: self.name.parse().expect("a name"),
             port,
             public_range: self.public_range.parse().expect("a range"),

@@ -1,9 +1,9 @@
-"""The metrics of the last backup and of the watcher's last reading. `routines.rs` writes these times to ZooKeeper."""
+"""The metrics of the routines' last times. `routines.rs` and the program `repository` write these times to ZooKeeper."""
 
 from .. import znodes
 from ..zookeeper import Session
 
-_ROUTINES = ("backup", "watcher")
+_ROUTINES = ("backup", "watcher", "repository")
 
 
 def metrics(session: Session) -> dict[str, int]:

@@ -83,10 +83,17 @@ class Change:
         record = self._record
         if record.phase is Phase.COPYING:
             return replace(record, phase=Phase.KEEPING, failure=reason)
+        if record.repository:
+            # No earlier definition exists, and the repository still has the data.
+            return replace(record, phase=Phase.REMOVING, failure=reason) if self._has_only_placeholder() else None
         is_elsewhere = any(one.placed != one.source for one in record.instances) and record.phase is Phase.FILLING
         if record.phase in (Phase.RESERVING, Phase.FILLING, Phase.STARTING) and (record.goal is Goal.WANTED or is_elsewhere):
             return replace(self._record.again(), goal=Goal.EARLIER, failure=record.failure or reason)
         return None
+
+    def _has_only_placeholder(self) -> bool:
+        state = self._read()
+        return state is None or self._is_placeholder(state)
 
     def _read(self) -> State | None:
         return self._marathon.read(self._record.kind, self._record.id)
@@ -192,6 +199,8 @@ class Change:
     def _take(self, instance: Instance, state: State | None) -> Instance:
         """Takes the data out of an instance's volumes. If its agent fails, a complete copy on another agent serves."""
         record = self._record
+        if record.repository:
+            return instance
 
         def take_on(agent: Agent) -> Instance:
             # Mesos deletes the volumes of a removed definition file by file, so only the present ones are whole.
@@ -332,7 +341,9 @@ class Change:
             self._work.ask(agent, "prepare")
         if fill():
             return
-        if agent != instance.source:
+        if data.saved:
+            self._work.fetch(data, agent)
+        elif agent != instance.source:
             self._complete_copy(instance, data, agent)
         if not fill():
             raise AgentError(f"{agent.host} lacks the data of {data.name}")

@@ -111,6 +111,15 @@ class Marathon:
         affected = [{*one["affectedApps"], *one.get("affectedPods", [])} for one in listed]
         return {other for ids in affected if id in ids for other in ids}
 
+    def read_all(self) -> Json:
+        """Returns the root group without its applications and pods, and the lists of those."""
+        groups = self._ask("GET", "/v2/groups?embed=group.groups").json()
+        return {
+            "groups": groups,
+            "apps": self._ask("GET", "/v2/apps").json()["apps"],
+            "pods": self._ask("GET", "/v2/pods").json(),
+        }
+
     def queue(self) -> Any:
         return self._ask("GET", "/v2/queue").json()["queue"]
 

@@ -1,6 +1,7 @@
 """The record of a change, as docs/formats.md describes it."""
 
 import json
+import time
 from dataclasses import asdict, dataclass, field, replace
 from enum import Enum
 
@@ -58,6 +59,8 @@ class Data:
     volume: str
     # The volume that gets the data.
     next_volume: str | None = None
+    # The snapshot, the bytes and the owner of data that is in the repository, and on no agent.
+    saved: Json | None = None
 
 
 @dataclass(frozen=True)
@@ -105,6 +108,8 @@ class Record:
     # What the phase waits for, and why the application has not got the wanted definition.
     note: str | None = None
     failure: str | None = None
+    # The folder and the key of the saved data, if the change creates the application from the repository.
+    repository: Json | None = field(default=None, repr=False)
 
     def definition(self) -> Json:
         return self.wanted if self.goal is Goal.WANTED else self.earlier
@@ -136,6 +141,8 @@ class Record:
 
     def kept_run(self) -> str | None:
         """Returns the latest change whose folders can have earlier data that no volume has got by a rename."""
+        if self.repository:
+            return None
         filled = [one for one in self.instances if one.placed or self.failure is None]
         if self.uses_copy or any(one.placed != one.source or not data.next_volume for one in filled for data in one.data):
             return self.run
@@ -150,6 +157,12 @@ class Record:
         ]
         shown = {name: getattr(self, name) for name in ("id", "kind", "run", "phase", "since", "note", "failure")}
         return shown | {"instances": definitions.instances(self.kind, self.definition()), "volumes": volumes}
+
+
+def new_run() -> str:
+    """Returns the name of a change. The names of two changes sort by their times."""
+    now = time.time_ns()
+    return f"{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime(now // 10**9))}-{now % 10**9:08x}"
 
 
 def encode(record: Record) -> bytes:

@@ -142,11 +142,8 @@ def _begin(cluster: Cluster, id: str, request: Json) -> Record:
         return Instance(_agent_of(listed, placed.host), _agent_of(listed, hosts[0] if hosts else placed.host), data)
 
     instances = [planned(one) for one in state.instances if one.volumes]
-    now = time.time_ns()
-    # The names of two changes sort by their times.
-    run = f"{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime(now // 10**9))}-{now % 10**9:08x}"
     folders = before.record.folders if before else []
-    record = Record(run, id, kind, earlier, wanted, state.version, instances, folders, int(time.time()))
+    record = Record(records.new_run(), id, kind, earlier, wanted, state.version, instances, folders, int(time.time()))
     record = record.with_folder_on([agent for one in instances for agent in (one.source, one.target)])
     if len(records.encode(record)) > store.MAX_BYTES:
         raise _RefusedError(f"its present and its next definition have more than {store.MAX_BYTES} bytes together")

@@ -30,3 +30,5 @@ class Settings:
     restoring_file: str
     # A file that has the time of the last restore as its time of modification.
     restored_file: str
+    # The file with the address and the login of the repository's store, if the cluster has a repository.
+    store_file: str

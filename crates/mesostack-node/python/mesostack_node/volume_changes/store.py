@@ -30,23 +30,23 @@ class Store:
         self._opened: tuple[zookeeper.Session, bytes] | None = None
 
     @contextmanager
-    def _session(self) -> Iterator[tuple[zookeeper.Session, tuple[bytes, bytes]]]:
+    def session(self) -> Iterator[tuple[zookeeper.Session, tuple[bytes, bytes]]]:
         """Yields the session, and the access rights of new nodes."""
         settings = self._settings
         with self._lock:
             # A rotation replaces the file.
             login = zookeeper.read_login(settings.zookeeper_login_file)
             if self._opened is None or self._opened[1] != login:
-                self._close()
+                self.close()
                 opening = znodes.session(settings.masters, settings.zookeeper_port, login, _SESSION_SECONDS)
                 self._opened = self._stack.enter_context(opening), login
             try:
                 yield self._opened[0], znodes.OWN_LOGIN if login else znodes.EVERYONE
             except zookeeper.ERRORS:
-                self._close()
+                self.close()
                 raise
 
-    def _close(self) -> None:
+    def close(self) -> None:
         self._opened = None
         self._stack.close()
 
@@ -57,28 +57,28 @@ class Store:
     def versions(self) -> dict[str, tuple[int, int]]:
         """Returns a value for each record that changes with each write, by the id of the application."""
         node = self._settings.records_node
-        with self._session() as (session, _):
+        with self.session() as (session, _):
             found = znodes.stats(session, [f"{node}/{name}" for name in znodes.children(session, node)])
         return {one.path.removeprefix(f"{node}/").replace("_", "/"): (one.written, one.version) for one in found}
 
     def read(self, id: str) -> Stored | None:
-        with self._session() as (session, _):
+        with self.session() as (session, _):
             found = znodes.read(session, self._path(id))
         return Stored(records.decode(found[0]), found[1]) if found else None
 
     def is_current(self, stored: Stored) -> bool:
-        with self._session() as (session, _):
+        with self.session() as (session, _):
             return [one.version for one in znodes.stats(session, [self._path(stored.record.id)])] == [stored.version]
 
     def save(self, before: Stored | None, record: Record) -> Stored | None:
         """Returns None if somebody has changed the record since it was read."""
         path, data = self._path(record.id), records.encode(record)
-        with self._session() as (session, access):
+        with self.session() as (session, access):
             if before:
                 return Stored(record, before.version + 1) if znodes.write(session, path, data, before.version) else None
             znodes.create(session, self._settings.records_node, b"", access)
             return Stored(record, 0) if znodes.create(session, path, data, access) else None
 
     def delete(self, stored: Stored) -> None:
-        with self._session() as (session, _):
+        with self.session() as (session, _):
             znodes.delete(session, self._path(stored.record.id), stored.version)

@@ -1,9 +1,11 @@
 """A master's hold on one record: its writes, its waits, and its requests to agents."""
 
+import json
 import os
 import time
 from collections.abc import Callable
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 from .cluster import Cluster
@@ -80,3 +82,12 @@ class Work:
             return {"sent_bytes": 0, "is_whole": True}
         wanted = {"key": data.key, "volume": data.volume, "to": target.address, "ticket": ticket, "is_last": is_last}
         return self.ask(source, "send", on_progress, **wanted)
+
+    def fetch(self, data: Data, target: Agent) -> None:
+        """Lets an agent fetch the data from the repository."""
+
+        def on_progress(read: int) -> None:
+            self.note(f"has fetched {read >> 20} MB of {data.name} to {target.host}")
+
+        access = {"store": json.loads(Path(self._cluster.settings.store_file).read_text())} | (self.record.repository or {})
+        self.ask(target, "fetch", on_progress, key=data.key, name=data.name, access=access, **(data.saved or {}))

@@ -1,4 +1,4 @@
-"""The command line: python3 -m volume_folders SETTINGS. The standard input is a connection."""
+"""The command line: python3 -m volume_folders SETTINGS [clean-up]. Without that word, the standard input is a connection."""
 
 import json
 import os
@@ -7,8 +7,12 @@ import sys
 from pathlib import Path
 
 from .. import typed_json
-from . import requests
+from . import requests, saving
 from .settings import Settings
 
 os.umask(0o077)
-requests.answer(typed_json.read(Settings, json.loads(Path(sys.argv[1]).read_text())), socket.socket(fileno=sys.stdin.fileno()))
+settings = typed_json.read(Settings, json.loads(Path(sys.argv[1]).read_text()))
+if sys.argv[2:] == ["clean-up"]:
+    saving.clean_up(settings)
+else:
+    requests.answer(settings, socket.socket(fileno=sys.stdin.fileno()))

@@ -14,6 +14,7 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any, BinaryIO, cast
 
@@ -23,8 +24,6 @@ from .folders import RefusedError
 from .receiver import Receiver
 from .settings import Settings
 
-# A write sets the time of a file's change before it copies the data. No write takes longer than this.
-_LONGEST_WRITE_NS = 10 * 10**9
 # The other side can be silent while it reads unchanged files, or writes to its disk. TCP notices earlier that it is gone.
 _SILENT_SECONDS = 3600
 _CONNECTING_SECONDS = 10
@@ -62,9 +61,9 @@ def send(settings: Settings, own: Path, root: Path, wanted: Pass, on_start: Call
             notice_loss(connection)
             stream = cast(BinaryIO, connection.makefile("rwb", _BUFFER))
             first = {"do": "receive", "run": wanted.run, "key": wanted.key, "ticket": wanted.ticket, "token": token}
-            stream.write(json.dumps(first | {"owner": _owner(settings, root)}).encode() + b"\n")
+            stream.write(json.dumps(first | {"owner": owner(settings, root)}).encode() + b"\n")
             continues = _reply(stream)["continues"]
-            sending = sender.Sender(stream, began - _LONGEST_WRITE_NS)
+            sending = sender.Sender(partial(frames.write, stream), began - sender.LONGEST_WRITE_NS)
             on_start(sending)
             token = os.urandom(16).hex()
             try:
@@ -96,7 +95,7 @@ def receive(settings: Settings, own: Path, first: dict[str, Any], stream: Binary
         folders.sync_files(own)
         stream.write(json.dumps({"continues": continues}).encode() + b"\n")
         stream.flush()
-        Receiver(copy, *_own_ids(settings, first["owner"])).receive(stream)
+        Receiver(copy, *own_ids(settings, first["owner"])).receive(stream)
         (_, token, is_whole), _ = frames.read(stream)
         folders.sync_disk(copy)
         if is_whole:
@@ -135,12 +134,12 @@ def _ids_of_user(settings: Settings) -> list[int] | None:
     return None
 
 
-def _owner(settings: Settings, root: Path) -> list[int] | None:
+def owner(settings: Settings, root: Path) -> list[int] | None:
     """Returns the ids of the user without a fixed id, if the volume is that user's. In a container, an id can be anybody's."""
     ids = _ids_of_user(settings)
     return ids if ids and ids[0] == root.stat().st_uid else None
 
 
-def _own_ids(settings: Settings, of_sender: list[int] | None) -> tuple[dict[int, int], dict[int, int]]:
+def own_ids(settings: Settings, of_sender: list[int] | None) -> tuple[dict[int, int], dict[int, int]]:
     own = _ids_of_user(settings)
     return ({of_sender[0]: own[0]}, {of_sender[1]: own[1]}) if own and of_sender else ({}, {})

@@ -24,7 +24,9 @@ _OWN = "mesostack-volumes"
 _RESTORE_COPIES = "mesostack-restore/copies"
 _REPLACED = "mesostack-restore/replaced"
 _MEASURING_SECONDS = 25
-_LONGEST_SECONDS = 3600
+LONGEST_SECONDS = 3600
+# The priority of work during which the application runs.
+NICENESS = 10
 
 
 class RefusedError(Exception):
@@ -56,6 +58,17 @@ def is_being_restored(work: Path, volume: str) -> bool:
     return any((role / volume).exists() for role in (work / _RESTORE_COPIES).glob("*/*"))
 
 
+def copy_of_restore(work: Path, run: str, volume: str) -> Path:
+    """Returns the path of the data that `restore --app` will put into a volume, and creates the folders above that path."""
+    folder = find_volume(work, volume)
+    if folder is None:
+        raise MissingError(f"the volume {volume} is gone")
+    copy = work / _RESTORE_COPIES / run / folder.parent.name / volume
+    copy.parent.mkdir(parents=True, exist_ok=True)
+    remove(copy)
+    return copy
+
+
 def spare_bytes(work: Path) -> int:
     """Returns the room that a copy may take. The last twentieth of the disk stays free for the other tasks."""
     disk = os.statvfs(work)
@@ -63,11 +76,11 @@ def spare_bytes(work: Path) -> int:
 
 
 def sync_disk(folder: Path) -> None:
-    subprocess.run(["sync", "-f", folder], check=True, timeout=_LONGEST_SECONDS)
+    subprocess.run(["sync", "-f", folder], check=True, timeout=LONGEST_SECONDS)
 
 
 def remove(folder: Path) -> None:
-    subprocess.run(["rm", "-rf", "--one-file-system", folder], check=True, timeout=_LONGEST_SECONDS)
+    subprocess.run(["rm", "-rf", "--one-file-system", folder], check=True, timeout=LONGEST_SECONDS)
 
 
 def rename(old: Path, new: Path) -> None:

@@ -34,7 +34,7 @@ class Attributes:
 
 
 def write(stream: BinaryIO, message: list[Any], data: bytes | memoryview = b"") -> None:
-    text = json.dumps(message, default=vars).encode()
+    text = json.dumps(message).encode()
     stream.write(_HEADER.pack(len(text), len(data), zlib.crc32(data, zlib.crc32(text))) + text)
     stream.write(data)
 

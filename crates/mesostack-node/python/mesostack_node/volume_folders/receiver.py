@@ -27,18 +27,25 @@ class Receiver:
     def receive(self, stream: BinaryIO) -> None:
         """Carries the messages out, until the sender leaves the root."""
         while self._folders:
-            message, data = frames.read(stream)
-            self._check_room(len(data) or _FILE_BYTES)
-            self._carry_out(message, data)
+            self.take(*frames.read(stream))
+
+    def take(self, message: list[Any], data: bytes | memoryview = b"") -> None:
+        self._check_room(len(data) or _FILE_BYTES)
+        self._carry_out(message, data)
+
+    def close(self) -> None:
+        """Closes what a pass that has failed has left open."""
+        for descriptor in {*self._folders, self._file} - {-1}:
+            os.close(descriptor)
 
     def _check_room(self, further_bytes: int) -> None:
         self._unchecked_bytes += further_bytes
         if self._unchecked_bytes > _CHECKED_BYTES:
             self._unchecked_bytes = 0
             if folders.spare_bytes(self._root) < 0:
-                raise RefusedError("the copy would fill the disk of the other agent")
+                raise RefusedError("the copy would fill the disk that gets it")
 
-    def _carry_out(self, message: list[Any], data: bytes) -> None:
+    def _carry_out(self, message: list[Any], data: bytes | memoryview) -> None:
         folder = self._folders[-1]
         match message:
             case ["enter", name]:
@@ -54,7 +61,7 @@ class Receiver:
                 self._file = _open_regular(folder, _checked(name))
             case ["data", offset]:
                 if os.pwrite(self._file, data, offset) < len(data):
-                    raise RefusedError("the disk of the other agent is full")
+                    raise RefusedError("the disk that gets the copy is full")
             case ["close", size, attributes]:
                 os.ftruncate(self._file, size)
                 self._set_attributes(self._file, Attributes(**attributes))

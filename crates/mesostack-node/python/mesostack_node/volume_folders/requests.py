@@ -14,8 +14,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, BinaryIO, cast
 
-from .. import files
-from . import copies, folders
+from .. import files, typed_json
+from ..restic import StoreError
+from . import copies, folders, saving
 from .folders import MissingError, RefusedError, Run
 from .sender import Sender
 from .settings import Settings
@@ -24,9 +25,7 @@ _FIRST_LINE_SECONDS = 5
 _MAX_LINE = 100_000
 _SILENT_SECONDS = 3600
 _BUFFER = 256 * 1024
-# The priority of work during which the application runs.
-_NICENESS = 10
-_ERRORS = (RefusedError, OSError, subprocess.SubprocessError, ValueError, LookupError, TypeError, AttributeError)
+_ERRORS = (RefusedError, StoreError, OSError, subprocess.SubprocessError, ValueError, LookupError, TypeError, AttributeError)
 
 
 class _Progress(threading.Thread):
@@ -35,15 +34,19 @@ class _Progress(threading.Thread):
         self.is_done = threading.Event()
         self._connection = connection
         self._sender: Sender | None = None
+        self._bytes = 0
 
     def follow(self, sender: Sender) -> None:
         self._sender = sender
+
+    def note(self, done_bytes: int) -> None:
+        self._bytes = done_bytes
 
     def run(self) -> None:
         self._connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, 30_000)
         while not self.is_done.wait(1):
             try:
-                self._connection.sendall(_line({"progress": self._sender.sent_bytes if self._sender else 0}))
+                self._connection.sendall(_line({"progress": self._sender.sent_bytes if self._sender else self._bytes}))
             except OSError:
                 os._exit(1)
 
@@ -77,9 +80,19 @@ def _answer_master(settings: Settings, request: dict[str, Any], progress: _Progr
     work = Path(settings.work_directory)
     if request["do"] == "measure":
         return {"volumes": {volume: _measure(work, _volume(volume)) for volume in request["volumes"]}}
+    if request["do"] == "save":
+        saved = _typed(saving.Save, request)
+        for volume in saved.volumes.values():
+            _volume(volume)
+        return saving.save(settings, saved, progress.note)
+    if request["do"] == "fetch for restore":
+        copy = folders.copy_of_restore(work, _matching(r"[0-9TZ]+", request["run"]), _volume(request["volume"]))
+        os.nice(folders.NICENESS)
+        saving.fetch(settings, _typed(saving.Fetch, request), copy, progress.note)
+        return {}
     run = _run(settings, request)
     if request["do"] == "discard":
-        os.nice(_NICENESS)
+        os.nice(folders.NICENESS)
         run.discard()
         return {}
     if request["do"] == "prepare":
@@ -102,15 +115,18 @@ def _answer_master(settings: Settings, request: dict[str, Any], progress: _Progr
                 own = run.of(_key(request))
                 files.write(own / "ticket", request["ticket"])
                 return {"is_whole": (own / "whole").exists()}
-            case "send":
+            case "send" | "fetch":
                 own = run.of(_key(request))
             case unknown:
                 raise RefusedError(f"it does not know the request {unknown}: `mesostack apply` gives it the present programs")
+    if request["do"] == "fetch":
+        saving.fetch(settings, _typed(saving.Fetch, request), own / "whole", progress.note)
+        return {}
     wanted = copies.Pass(request["run"], request["key"], request["to"], request["ticket"], request["is_last"])
     root = own / "whole" if wanted.is_last else folders.find_volume(work, _volume(request["volume"]))
     if root is None:
         raise MissingError(f"the volume {request['volume']} is gone")
-    os.nice(0 if wanted.is_last else _NICENESS)
+    os.nice(0 if wanted.is_last else folders.NICENESS)
     return copies.send(settings, own, root, wanted, progress.follow)
 
 
@@ -121,6 +137,14 @@ def _measure(work: Path, volume: str) -> dict[str, Any]:
         "bytes": folder and folders.used_bytes(folder),
         "is_being_restored": folders.is_being_restored(work, volume),
     }
+
+
+def _typed(kind: type[typed_json.T], request: dict[str, Any]) -> typed_json.T:
+    try:
+        return typed_json.read(kind, request)
+    except TypeError:
+        # The error can quote the login.
+        raise RefusedError("the request has another form: `mesostack apply` gives all nodes the same programs") from None
 
 
 def _run(settings: Settings, request: dict[str, Any]) -> Run:

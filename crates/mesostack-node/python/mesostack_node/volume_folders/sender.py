@@ -12,12 +12,14 @@ from collections import deque
 from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
-from typing import Any, BinaryIO
+from typing import Any, Protocol
 
 from . import frames
 from .folders import RefusedError
 from .frames import Attributes
 
+# A write sets the time of a file's change before it copies the data. No write takes longer than this.
+LONGEST_WRITE_NS = 10 * 10**9
 _BLOCK = 64 * 1024
 _CHUNK = 64 * _BLOCK
 _DIGEST_SIZE = 12
@@ -32,7 +34,7 @@ MAX_DEPTH = 200
 _VANISHED = (errno.ENOENT, errno.ELOOP, errno.ENXIO, errno.EINVAL, errno.ENODATA)
 _FILE_FLAGS = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_NOCTTY
 # The kind of a further name of a file. All other kinds are those of `stat`.
-_LINK = -1
+LINK = -1
 
 # What the receiver has of a file: its kind, its inode, the time of its change, whether a later change would show in that time,
 # and its contents. Those of a folder are entries by names, and those of a regular file are digests by the numbers of chunks.
@@ -40,11 +42,17 @@ _LINK = -1
 Entry = tuple[int, int, int, bool, dict[Any, Any]]
 
 
+class Emit(Protocol):
+    """The way of a message to the receiver."""
+
+    def __call__(self, message: list[Any], data: bytes | memoryview = b"", /) -> None: ...
+
+
 class Sender:
-    def __init__(self, stream: BinaryIO, trusted_before_ns: int) -> None:
+    def __init__(self, emit: Emit, trusted_before_ns: int) -> None:
         """A file that has changed since `trusted_before_ns` can change again without getting a new time."""
         self.sent_bytes = 0
-        self._stream = stream
+        self._emit = emit
         self._trusted_before_ns = trusted_before_ns
         self._first_names: dict[int, list[str]] = {}
         self._files = 0
@@ -63,14 +71,14 @@ class Sender:
         if self._files > MAX_FILES:
             raise RefusedError(f"the volume has more than {MAX_FILES} files")
         for name in known.keys() - names:
-            frames.write(self._stream, ["remove", name])
+            self._emit(["remove", name])
         entries = {}
         for name in names:
             if entry := self._child(folder, [*path, name], known.get(name)):
                 entries[name] = entry
             else:
-                frames.write(self._stream, ["remove", name])
-        frames.write(self._stream, ["leave", _attributes(status, folder)])
+                self._emit(["remove", name])
+        self._emit(["leave", _attributes(status, folder)])
         return self._entry(stat.S_IFDIR, status, entries)
 
     def _child(self, folder: int, path: list[str], known: Entry | None) -> Entry | None:
@@ -84,10 +92,10 @@ class Sender:
         kind = stat.S_IFMT(status.st_mode)
         has_other_names = kind != stat.S_IFDIR and status.st_nlink > 1
         if has_other_names and status.st_ino in self._first_names:
-            frames.write(self._stream, ["link", name, self._first_names[status.st_ino]])
-            return self._entry(_LINK, status, {})
+            self._emit(["link", name, self._first_names[status.st_ino]])
+            return self._entry(LINK, status, {})
         if known and known[:2] != (kind, status.st_ino):
-            frames.write(self._stream, ["remove", name])
+            self._emit(["remove", name])
             known = None
         if known and kind != stat.S_IFDIR and known[2:4] == (status.st_ctime_ns, True):
             entry: Entry | None = known
@@ -110,11 +118,11 @@ class Sender:
             if (status.st_ino, stat.S_IFMT(status.st_mode)) != (listed.st_ino, stat.S_IFMT(listed.st_mode)):
                 return None
             if stat.S_ISDIR(status.st_mode):
-                frames.write(self._stream, ["enter", path[-1]])
+                self._emit(["enter", path[-1]])
                 return self._folder(opened, path, known)
-            frames.write(self._stream, ["open", path[-1]])
+            self._emit(["open", path[-1]])
             digests = self._contents(opened, status.st_size, known)
-            frames.write(self._stream, ["close", status.st_size, _attributes(status, opened)])
+            self._emit(["close", status.st_size, _attributes(status, opened)])
             return self._entry(stat.S_IFREG, status, digests)
 
     def _other(self, folder: int, name: str, status: os.stat_result) -> Entry | None:
@@ -124,9 +132,9 @@ class Sender:
                 target = os.readlink(name, dir_fd=folder)
             if target is None:
                 return None
-            frames.write(self._stream, ["symlink", name, target, _attributes(status, None)])
+            self._emit(["symlink", name, target, _attributes(status, None)])
         else:
-            frames.write(self._stream, ["special", name, status.st_rdev, _attributes(status, None)])
+            self._emit(["special", name, status.st_rdev, _attributes(status, None)])
         return self._entry(stat.S_IFMT(status.st_mode), status, {})
 
     def _entry(self, kind: int, status: os.stat_result, contents: dict[Any, Any]) -> Entry:
@@ -138,7 +146,7 @@ class Sender:
         digests = {}
         for number, (data, present) in zip(numbers, self._read_chunks(file, size, numbers), strict=True):
             for start, end in _changed_ranges(known.get(number, b""), present):
-                frames.write(self._stream, ["data", number * _CHUNK + start], data[start:end])
+                self._emit(["data", number * _CHUNK + start], data[start:end])
                 self.sent_bytes += len(data[start:end])
             digests[number] = present
         return digests
@@ -194,13 +202,13 @@ def _unless_vanished() -> Iterator[None]:
             raise
 
 
-def _attributes(status: os.stat_result, opened: int | None) -> Attributes:
+def _attributes(status: os.stat_result, opened: int | None) -> dict[str, Any]:
     extended = {}
     if opened is not None:
         for name in os.listxattr(opened):
             with _unless_vanished():
                 extended[name] = os.getxattr(opened, name).hex()
-    return Attributes(status.st_mode, status.st_uid, status.st_gid, status.st_atime_ns, status.st_mtime_ns, extended)
+    return vars(Attributes(status.st_mode, status.st_uid, status.st_gid, status.st_atime_ns, status.st_mtime_ns, extended))
 
 
 def _chunks_with_data(file: int, size: int) -> Iterator[int]:

@@ -12,3 +12,5 @@ class Settings:
     work_directory: str
     # The user of tasks whose id each agent chooses itself, if there is one.
     user_without_id: str | None
+    # The file with the processes that a backup has paused. It is in memory, so that no full disk can delay a pause.
+    paused_file: str

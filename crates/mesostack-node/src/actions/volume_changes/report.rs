@@ -130,7 +130,9 @@ impl Patience {
     pub fn after(&mut self, report: &VolumeReport) -> Instant {
         // A change that begins its steps again and again makes no progress.
         let is_progress = |last: &VolumeReport| {
-            report.phase > last.phase || report.phase == Phase::Copying && report != last
+            let is_copying =
+                matches!(report.phase, Phase::Copying | Phase::Filling) && report.phase == last.phase;
+            report.phase > last.phase || is_copying && report != last
         };
         if self.last.as_ref().is_none_or(is_progress) {
             *self = Self { last: Some(report.clone()), ..Self::default() };

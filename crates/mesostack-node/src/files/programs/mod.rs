@@ -25,7 +25,7 @@ macro_rules! modules {
 #[rustfmt::skip]
 const SOURCES: &[(&str, &str)] = modules![
     "__init__", "certificates", "daemons", "enter_task", "files", "http_client", "http_server", "ingress_state", "locks",
-    "mesos_api", "pod_executor", "sockets", "systemd", "teams", "tickets", "typed_json", "unix_requests", "user_files",
+    "mesos_api", "pod_executor", "restic", "sockets", "systemd", "teams", "tickets", "typed_json", "unix_requests", "user_files",
     "znodes", "zookeeper",
     "acme/__init__", "acme/__main__", "acme/keeper", "acme/lego", "acme/records", "acme/settings",
     "confinement/__init__", "confinement/__main__", "confinement/agent", "confinement/hardware_address",
@@ -50,6 +50,9 @@ const SOURCES: &[(&str, &str)] = modules![
     "mesos_filter/requests", "mesos_filter/rules", "mesos_filter/senders", "mesos_filter/server", "mesos_filter/settings",
     "old_sandboxes/__init__", "old_sandboxes/__main__", "old_sandboxes/deletion", "old_sandboxes/settings",
     "own_znodes/__init__", "own_znodes/__main__", "own_znodes/access", "own_znodes/settings",
+    "repository/__init__", "repository/__main__", "repository/cluster_files", "repository/folder", "repository/instances",
+    "repository/record", "repository/report", "repository/requests", "repository/run", "repository/settings",
+    "repository/thinning", "repository/upkeep",
     "rotation/__init__", "rotation/__main__", "rotation/job_output", "rotation/offsets", "rotation/output",
     "rotation/sandboxes", "rotation/settings",
     "scheduler/__init__", "scheduler/__main__", "scheduler/cron", "scheduler/daemons", "scheduler/jobs", "scheduler/left_behind",
@@ -70,7 +73,7 @@ const SOURCES: &[(&str, &str)] = modules![
     "volume_changes/store", "volume_changes/work",
     "volume_folders/__init__", "volume_folders/__main__", "volume_folders/copies", "volume_folders/folders",
     "volume_folders/frames", "volume_folders/receiver", "volume_folders/requests", "volume_folders/sender",
-    "volume_folders/settings",
+    "volume_folders/moment", "volume_folders/pause", "volume_folders/saving", "volume_folders/settings",
     "watch/__init__", "watch/__main__", "watch/decision", "watch/exchange", "watch/hangs", "watch/master", "watch/messages",
     "watch/settings",
 ];

@@ -107,6 +107,7 @@ assert dataclasses.asdict(read) == written, (read, written)
                 "shares",
                 "team_secrets",
                 "volume_changes",
+                "repository",
                 "own_znodes",
             ][..],
         ),
@@ -129,7 +130,8 @@ assert dataclasses.asdict(read) == written, (read, written)
         let files = node_files(
             is_master,
             "ports = [10000]\nacme_directory = 'https://a.example'\nacme_mail = 'a@a.example'\n[logs]\ntask_output_mb = 5\n\
-             [tasks]\n[teams.shop]\ncpus = 2\n[clients]\n'/shop' = ['outside of teams']\n'/cache' = ['shop']",
+             [tasks]\n[teams.shop]\ncpus = 2\n[clients]\n'/shop' = ['outside of teams']\n'/cache' = ['shop']\n\
+             [repository]\nurl = 's3:a.example/bucket'\nlogin = 'login'",
         );
         write(root.path(), &files);
         let starters = files.iter().filter(|file| file.contents.starts_with("import mesostack_node."));

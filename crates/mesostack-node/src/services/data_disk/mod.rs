@@ -3,6 +3,8 @@
 //! They belong to the machine and come with its user-data. So a change of the configuration never mounts a disk over an agent's
 //! data, and never removes the mount.
 
+use mesostack_config::Spec;
+
 use crate::{
     data::{paths::CONFIG_DIRECTORY, shell::Script, unit::Unit},
     files::file::File,
@@ -27,9 +29,13 @@ pub struct DataDiskMount<'a> {
 
 impl DataDiskMount<'_> {
     /// Creates the script, and the drop-in that runs it before each start of the agent. The agent does not start if it fails.
-    pub(crate) fn files(self) -> [File; 2] {
+    ///
+    /// A cluster with a repository formats a new disk with XFS, whose copies of files share their blocks with the originals.
+    pub(crate) fn files(self, spec: &Spec) -> [File; 2] {
         let path = format!("{CONFIG_DIRECTORY}/mount-data-disk");
-        let script = self.add_calls(self.functions("/dev", CONFIG_DIRECTORY), CONFIG_DIRECTORY);
+        let file_system = if spec.repository.is_some() { "xfs" } else { "ext4" };
+        let functions = self.functions("/dev", CONFIG_DIRECTORY).variable("FILE_SYSTEM", file_system);
+        let script = self.add_calls(functions, CONFIG_DIRECTORY);
         let script = format!("#!/bin/bash\n{}", script.into_code());
         let drop_in = format!("/etc/systemd/system/{}.d/mesostack-data-disk.conf", Unit::MesosAgent.name());
         [

@@ -32,10 +32,11 @@ find_device() {
 file_system_of() { if [ -e "${1}1" ] && [ ! -e "${1}2" ]; then echo "${1}1"; else echo "$1"; fi; }
 
 # Succeeds if the device is the volume, and nobody has written to it. IS_NEW says that no machine had used the volume before this one.
-# It stays true when others reinstall the machine, so the spare superblock of an earlier file system counts too.
+# It stays true when others reinstall the machine, so the spare superblock of an earlier ext4 or XFS counts too.
 is_new() {
     [ "$IS_NEW" = true ] && [ "$(named_device)" = "$1" ] && [ ! -e "$STATE/data-disk.uuid" ] &&
-        ! dumpe2fs -h -o superblock=32768 -o blocksize=4096 "$1" 2>/dev/null | grep -q '^Filesystem UUID'
+        ! dumpe2fs -h -o superblock=32768 -o blocksize=4096 "$1" 2>/dev/null | grep -q '^Filesystem UUID' &&
+        ! cmp -s -n 4 -i "$(($(blockdev --getsize64 "$1" 2>/dev/null || stat -Lc %s "$1") / 4)):0" "$1" <(echo XFSB)
 }
 
 # Succeeds if nothing is lost when the device is formatted. A new volume can have any bytes if it is encrypted or on CLVM.
@@ -55,15 +56,23 @@ mount_data_disk() {
     device=$(file_system_of "$device")
     if [ -z "$(property TYPE "$device")" ]; then
         is_empty "$device" || fail "($device) has data, but no file system, and is not formatted: repair it, or run mkfs.ext4 on it"
-        mkfs.ext4 -q -m 0 -E nodiscard -L mesos-data -U "$VOLUME" "$device"
+        # An image from before the cluster's repository lacks the program.
+        if [ "${FILE_SYSTEM-}" = xfs ] && command -v mkfs.xfs >/dev/null; then
+            mkfs.xfs -q -K -L mesos-data -d agcount=4 -m "reflink=1,uuid=$VOLUME" "$device"
+        else
+            mkfs.ext4 -q -m 0 -E nodiscard -L mesos-data -U "$VOLUME" "$device"
+        fi
     fi
     property UUID "$device" >"$STATE/data-disk.uuid"
     mkdir -p "$work_dir"
     if [ "$(mountpoint -d "$work_dir" 2>/dev/null)" != "$(mountpoint -x "$device")" ]; then
         [ -z "$(ls -A "$work_dir")" ] || fail "would hide the files in $work_dir: move them away"
-        mount "$device" "$work_dir"
-        # The volume may have been enlarged.
-        if [ "$(property TYPE "$device")" = ext4 ]; then resize2fs "$device" >/dev/null 2>&1 || true; fi
+        # The volume may have been enlarged. A restored disk has the UUID of its original, which the same kernel may have mounted.
+        case $(property TYPE "$device") in
+        xfs) mount -o nouuid "$device" "$work_dir" && { xfs_growfs "$work_dir" >/dev/null 2>&1 || true; } ;;
+        ext4) mount "$device" "$work_dir" && { resize2fs "$device" >/dev/null 2>&1 || true; } ;;
+        *) mount "$device" "$work_dir" ;;
+        esac || fail "($device) cannot be mounted"
     fi
     [ "$(cat "$STATE/data-disk.used" 2>/dev/null)" != "$work_dir" ] || return 0
     # The masters of another cluster do not know the agent's tasks.

@@ -25,7 +25,7 @@ use crate::{
 
 const UNIT: &str = "mesostack-team-secrets.service";
 const PORT: u16 = 509;
-pub(crate) const PROGRAM: Program = Program {
+const PROGRAM: Program = Program {
     name: "team_secrets",
     folder: "/etc/mesostack/team-secrets",
     shared: &[
@@ -115,6 +115,15 @@ fn files(node: Inputs<'_>) -> Vec<File> {
         }),
     };
     PROGRAM.with_unit(&settings, UNIT, &SERVICE, "Type=notify\nNoNewPrivileges=yes\n")
+}
+
+/// Returns the command that passes its input to a master's service. A master that lacks the service has no such secrets.
+pub(crate) fn request_script() -> String {
+    format!(
+        "if cd {} 2>/dev/null; then {}; else echo {{}}; fi",
+        PROGRAM.folder,
+        PROGRAM.command("settings.json ask")
+    )
 }
 
 /// Returns the part of the set-up script. The tasks of an agent that is in service wait for no call, since the masters can still

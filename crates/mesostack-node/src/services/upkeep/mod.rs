@@ -180,9 +180,14 @@ pub(crate) fn copy_changes_script() -> String {
     format!("cd {FOLDER} || exit\n{check}\n{}", ON_MASTERS.command("settings.json changes"))
 }
 
+/// Returns true for the files of a master, unless they are those of its user-data.
+pub(super) fn is_on_master(files: &[File]) -> bool {
+    ON_MASTERS.is_in(files)
+}
+
 /// Part of the set-up script that starts the timer. A master's user-data lacks the service.
 fn script(files: &[File]) -> Script {
-    if ON_MASTERS.is_in(files) {
+    if is_on_master(files) {
         let timer = ON_MASTERS.script(SERVICE.name, &[TIMER]);
         timer.variable("UPKEEP", UNIT).text(include_str!("start-upkeep.sh"))
     } else {

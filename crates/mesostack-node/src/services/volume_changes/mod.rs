@@ -11,6 +11,7 @@ use crate::{
     data::{
         paths::{OPERATOR_FILE, ZOOKEEPER_URL_FILE, agent_work_directory},
         ports::{GATEWAY_MESOS_PORT, MARATHON_PORT, ZOOKEEPER_PORT},
+        repository::STORE_FILE,
         roles::has_role,
         volume_changes::{PLACEHOLDER_LABEL, RECORDS_NODE, VOLUMES_PATH},
         volume_placement::{CACHE, VOLUMES_LABEL},
@@ -38,7 +39,7 @@ const AGENTS_UNIT: &str = "mesostack-volume-folders.socket";
 const AGENTS_PROGRAM: Program = Program {
     name: "volume_folders",
     folder: "/etc/mesostack/volume-folders",
-    shared: &["files", "locks", "typed_json"],
+    shared: &["files", "locks", "restic", "typed_json"],
 };
 const AGENTS_PORT: u16 = 508;
 
@@ -70,7 +71,7 @@ pub(super) const ON_AGENTS: Service = Service {
 
 /// Settings of `volume_changes`, as in its `settings.py`.
 #[derive(Serialize)]
-struct MastersSettings {
+pub(super) struct MastersSettings {
     masters: Vec<Ipv4Addr>,
     marathon_port: u16,
     zookeeper_port: u16,
@@ -87,6 +88,7 @@ struct MastersSettings {
     gateway_login_file: &'static str,
     restoring_file: String,
     restored_file: &'static str,
+    store_file: &'static str,
 }
 
 /// Settings of `volume_folders`, as in its `settings.py`.
@@ -97,31 +99,43 @@ struct AgentsSettings<'a> {
     port: u16,
     work_directory: String,
     user_without_id: Option<&'a str>,
+    paused_file: &'static str,
+}
+
+impl MastersSettings {
+    pub(super) fn of(node: Inputs<'_>) -> Self {
+        Self {
+            masters: node.master_addresses_from_own(),
+            marathon_port: MARATHON_PORT,
+            zookeeper_port: ZOOKEEPER_PORT,
+            gateway_port: GATEWAY_MESOS_PORT,
+            agents_port: AGENTS_PORT,
+            socket: SOCKET,
+            socket_group: "haproxy",
+            path: VOLUMES_PATH,
+            records_node: RECORDS_NODE,
+            placeholder_label: PLACEHOLDER_LABEL,
+            root_disk_label: [(VOLUMES_LABEL, CACHE)].into(),
+            placement: SharedRules::of(node.spec),
+            zookeeper_login_file: ZOOKEEPER_URL_FILE,
+            gateway_login_file: OPERATOR_FILE,
+            restoring_file: restoring_file(),
+            restored_file: RESTORED_FILE,
+            store_file: STORE_FILE,
+        }
+    }
 }
 
 fn masters_files(node: Inputs<'_>) -> Vec<File> {
     if !has_role(node.spec) {
         return Vec::new();
     }
-    let settings = MastersSettings {
-        masters: node.master_addresses_from_own(),
-        marathon_port: MARATHON_PORT,
-        zookeeper_port: ZOOKEEPER_PORT,
-        gateway_port: GATEWAY_MESOS_PORT,
-        agents_port: AGENTS_PORT,
-        socket: SOCKET,
-        socket_group: "haproxy",
-        path: VOLUMES_PATH,
-        records_node: RECORDS_NODE,
-        placeholder_label: PLACEHOLDER_LABEL,
-        root_disk_label: [(VOLUMES_LABEL, CACHE)].into(),
-        placement: SharedRules::of(node.spec),
-        zookeeper_login_file: ZOOKEEPER_URL_FILE,
-        gateway_login_file: OPERATOR_FILE,
-        restoring_file: restoring_file(),
-        restored_file: RESTORED_FILE,
-    };
-    MASTERS_PROGRAM.with_unit(&settings, MASTERS_UNIT, &ON_MASTERS, "Type=notify\nNoNewPrivileges=yes\n")
+    MASTERS_PROGRAM.with_unit(
+        &MastersSettings::of(node),
+        MASTERS_UNIT,
+        &ON_MASTERS,
+        "Type=notify\nNoNewPrivileges=yes\n",
+    )
 }
 
 fn agents_files(node: Inputs<'_>) -> Vec<File> {
@@ -136,6 +150,7 @@ fn agents_files(node: Inputs<'_>) -> Vec<File> {
         port: AGENTS_PORT,
         work_directory: agent_work_directory(spec, own),
         user_without_id: without_id,
+        paused_file: "/run/mesostack-paused",
     };
     // Each connection takes a process, and the tasks of one agent cannot take all connections.
     let socket = format!(
@@ -145,8 +160,13 @@ fn agents_files(node: Inputs<'_>) -> Vec<File> {
     );
     let service = format!(
         "CollectMode=inactive-or-failed\n[Service]\nNoNewPrivileges=yes\nLogLevelMax=notice\nSyslogLevel=notice\n{}\
-         StandardInput=socket\nStandardOutput=journal\n",
-        AGENTS_PROGRAM.unit_lines("settings.json")
+         StandardInput=socket\nStandardOutput=journal\nExecStopPost={}\nTimeoutStopSec=10min\n",
+        AGENTS_PROGRAM.unit_lines("settings.json"),
+        // Only a backup that was killed leaves work, and Python needs time to start.
+        format_args!(
+            "/bin/sh -c '[ $$SERVICE_RESULT = success ] || exec {}'",
+            AGENTS_PROGRAM.command("settings.json clean-up")
+        )
     );
     let units = [
         unit_file(&AGENTS_UNIT.replace(".socket", "@.service"), &ON_AGENTS, &service),

@@ -55,6 +55,7 @@ pub enum AdvisedCommand<'a> {
         node: &'a str,
     },
     Rotate,
+    RotateAll,
     Revoke,
     Backup,
     Watch,
@@ -109,6 +110,7 @@ impl<'a> AdvisedCommand<'a> {
             }
             Self::RestoreHostKey { node } => vec!["ssh", node, "--restore-host-key", "SHA256:…"],
             Self::Rotate => vec!["rotate"],
+            Self::RotateAll => vec!["rotate", "--all"],
             Self::Revoke => vec!["rotate", "--revoke"],
             Self::Backup => vec!["backup"],
             Self::Watch => vec!["heal", "--watch"],

@@ -215,6 +215,17 @@ pub enum Cause {
         interval: RoutineInterval,
         last: Option<String>,
     },
+    /// The reason why the last run has not saved the cluster in the repository.
+    RepositoryFails(String),
+    /// The reason why the masters could not read a part of the repository back.
+    RepositoryCheckFailed(String),
+    /// The volumes of an instance have missed a whole run. `last` is the time of their newest copy.
+    CopyOverdue {
+        application: String,
+        agent: String,
+        last: Option<String>,
+        failure: Option<String>,
+    },
     /// `mesostack rotate --revoke` has begun, and has not finished.
     RevocationUnfinished,
     /// Images with their nodes.
@@ -295,6 +306,7 @@ impl Cause {
             OperatorsOutdated | OperatorsUnapplied(_) | KeyRefused | HostKeyChanged => "access",
             ChangeMissed(_) | ChangeInterrupted(_) | RevocationUnfinished => "access",
             RoutineOverdue { routine, .. } => routine.name(),
+            RepositoryFails(_) | RepositoryCheckFailed(_) | CopyOverdue { .. } => "repository",
             ServiceStopped(_) | KeepsExiting(_) => "service",
             DiskNearlyFull { .. }
             | DataDiskNearlyFull { .. }

@@ -270,11 +270,28 @@ impl fmt::Display for Problem {
                 let (expected, last_one) = match routine {
                     Routine::Backup => ("a backup", "the last one has finished"),
                     Routine::Watcher => ("a reading by the watcher", "the last one was"),
+                    Routine::Repository => ("a copy in the repository", "the last one has finished"),
                 };
                 let last = last
                     .as_ref()
                     .map_or("none is recorded".to_owned(), |time| format!("{last_one} at {time}"));
                 write!(f, "{expected} is expected every {interval}, and {last}")
+            }
+            Cause::RepositoryFails(reason) => {
+                write!(f, "the last run has not saved the cluster in the repository: {reason}")
+            }
+            Cause::RepositoryCheckFailed(reason) => {
+                write!(f, "the repository has failed its daily check: {reason}")
+            }
+            Cause::CopyOverdue { application, agent, last, failure } => {
+                match last {
+                    Some(time) => write!(
+                        f,
+                        "the newest copy of {application} on {agent} in the repository is from {time}"
+                    )?,
+                    None => write!(f, "{application} on {agent} has no copy in the repository")?,
+                }
+                failure.iter().try_for_each(|reason| write!(f, ": {reason}"))
             }
             Cause::RevocationUnfinished => f.write_str(
                 "a revocation has not finished, so the old passwords, logins and keys may still work",

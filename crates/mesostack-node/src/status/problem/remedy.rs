@@ -37,6 +37,16 @@ pub enum Remedy<'a> {
     #[error("check the service that runs `mesostack heal --watch`, and its computer")]
     CheckWatcher,
 
+    #[error(
+        "remove the cause. The masters try again by themselves, and `mesostack backup` makes them try now"
+    )]
+    CheckRepository,
+
+    #[error(
+        "if the store has lost or changed files, run `mesostack rotate --all`, after which the masters save everything in a new folder"
+    )]
+    BeginNewFolder,
+
     #[error("if it was interrupted, run `mesostack rotate --revoke` again")]
     RepeatRevocation,
 

@@ -85,6 +85,10 @@ impl<'a> Remedy<'a> {
             Cause::ManyVersions { .. } | Cause::UpkeepStopped { .. } => Self::CheckUpkeep,
             Cause::RoutineOverdue { routine: Routine::Backup, .. } => Self::CheckCron,
             Cause::RoutineOverdue { routine: Routine::Watcher, .. } => Self::CheckWatcher,
+            Cause::RoutineOverdue { routine: Routine::Repository, .. }
+            | Cause::RepositoryFails(_)
+            | Cause::CopyOverdue { .. } => Self::CheckRepository,
+            Cause::RepositoryCheckFailed(_) => Self::BeginNewFolder,
             Cause::RevocationUnfinished => Self::RepeatRevocation,
             Cause::NoUpkeep { .. } => Self::DeleteOldVersions,
             Cause::KeepsExiting(exits) => match exits.reason {

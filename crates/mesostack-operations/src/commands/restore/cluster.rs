@@ -22,7 +22,12 @@ use serde::Serialize;
 
 use super::{
     DiskChoice, LONGEST, Prepared, RestoreRequest, Restored, all_masters, checked_plan,
-    disk_choice::state_text, end_recovery, present_definitions, role_change, show_with_plan, volumes,
+    disk_choice::state_text,
+    end_recovery,
+    from_repository::{Applications, RunOverview, RunRequest},
+    present_definitions, role_change, show_with_plan,
+    start::start_without_data,
+    volumes,
 };
 use crate::{
     change::{Confirmed, Planned, Proposal, permit},
@@ -40,6 +45,9 @@ const UNFINISHED: &str =
 #[derive(Debug, Serialize)]
 struct Overview<'a> {
     backup: Summary<'a>,
+    /// The contents of the run, if the backup is made of one in the repository.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    run: Option<RunOverview<'a>>,
     /// The sources of the data disks, by the host names of their agents.
     disks: &'a BTreeMap<String, DiskSource>,
     /// Texts on what the new cluster lacks.
@@ -65,6 +73,27 @@ pub async fn restore_cluster(
     request: RestoreRequest<'_>,
     keys: Keys,
     choice: &DiskChoice,
+    applications: Applications,
+) -> Result<Option<Restored>> {
+    restore_from(operation, request, keys, Origin::Zone { choice, applications }).await
+}
+
+/// The place of the volumes' data.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Origin<'a> {
+    /// Snapshots and kept disks. Marathon's state names their volumes, and Marathon starts its tasks at once.
+    Zone {
+        choice: &'a DiskChoice,
+        applications: Applications,
+    },
+    Repository(RunRequest<'a>),
+}
+
+pub(super) async fn restore_from(
+    operation: &Operation<'_>,
+    request: RestoreRequest<'_>,
+    keys: Keys,
+    origin: Origin<'_>,
 ) -> Result<Option<Restored>> {
     let manifest = &request.backup.manifest;
     let mut operation = operation.clone();
@@ -83,7 +112,7 @@ pub async fn restore_cluster(
     let secrets = if protection.has_secrets() { saved.map(|saved| saved.secrets) } else { None };
     let restoring = operation.run(&permit::RESTORE_CLUSTER, async |operation| {
         let Proposed { planned, has_only_copies, has_all_data } =
-            Box::pin(propose(operation, request.backup, secrets.as_ref(), choice)).await?;
+            Box::pin(propose(operation, request.backup, secrets.as_ref(), origin)).await?;
         // Marathon destroys the volumes that the backup does not know. On a new copy of a snapshot, that loses nothing.
         let request =
             RestoreRequest { destroy_volumes: request.destroy_volumes || has_only_copies, ..request };
@@ -94,8 +123,24 @@ pub async fn restore_cluster(
             let creating = Box::pin(create(confirmed, planned, request, secrets.as_ref(), keys));
             let Created { restored, observed } =
                 creating.await.inspect_err(|_| operation.command.note(UNFINISHED))?;
-            let awaited_ids = if has_all_data { application_ids(request.backup) } else { BTreeSet::new() };
-            let awaited = volumes::await_applications(confirmed, &observed, &awaited_ids, None).await;
+            let awaited = match origin {
+                Origin::Zone { choice, .. } => {
+                    if choice.empty {
+                        Box::pin(start_without_data(confirmed, &observed))
+                            .await
+                            .inspect_err(|_| operation.command.note(UNFINISHED))?;
+                    }
+                    let awaited_ids =
+                        if has_all_data { application_ids(request.backup) } else { BTreeSet::new() };
+                    volumes::await_applications(confirmed, &observed, &awaited_ids, None).await
+                }
+                Origin::Repository(run) => {
+                    Box::pin(run.fill(confirmed, &observed))
+                        .await
+                        .inspect_err(|_| operation.command.note(UNFINISHED))?;
+                    Box::pin(run.start_if_wanted(confirmed, &observed)).await
+                }
+            };
             // After an interruption the tag stays, so that the same command only waits again.
             if !operation.stop.is_cancelled() {
                 end_recovery(confirmed, observed).await?;
@@ -126,7 +171,7 @@ async fn propose(
     operation: &Operation<'_>,
     backup: &Backup,
     secrets: Option<&Secrets>,
-    choice: &DiskChoice,
+    origin: Origin<'_>,
 ) -> Result<Proposed> {
     let manifest = &backup.manifest;
     let mut observed = operation.observe(&operation.desired).await?;
@@ -138,13 +183,26 @@ async fn propose(
     operation.read(observed.read_snapshots(&operation.client)).await?;
     let desired = with_backup(operation.desired.clone(), manifest, secrets);
     super::check_default_user(backup, &desired, &observed)?;
-    let disks = choice.for_cluster(&desired, &observed, manifest)?;
+    let (disks, run) = match origin {
+        Origin::Zone { choice, applications } => {
+            let disks = choice.for_cluster(&desired, &observed, manifest)?;
+            if applications == Applications::Hold && !choice.empty {
+                check_original_is_gone(&desired, &observed, manifest)?;
+            }
+            (disks, None)
+        }
+        Origin::Repository(request) => {
+            request.check(operation, &observed)?;
+            (BTreeMap::new(), Some(request.overview()))
+        }
+    };
 
     let has_secrets = secrets.is_some();
     let overview = Overview {
         backup: Summary::of(manifest),
         disks: &disks,
-        not_returned: not_returned(&desired.with_existing_agents(&observed), backup, has_secrets),
+        not_returned: not_returned(&desired.with_existing_agents(&observed), backup, has_secrets, origin),
+        run,
         continues: observed.record().interrupted_restore.is_some(),
         has_secrets,
     };
@@ -162,6 +220,28 @@ async fn propose(
     check_obstacles(&planned.plan().obstacles(), &operation.source)?;
     show_with_plan(operation, "restore_cluster", &planned, &overview, &text)?;
     Ok(Proposed { planned, has_only_copies, has_all_data })
+}
+
+/// Refuses a copy whose original may still run. No zone has two clusters of one name, so only then is the original known to be gone.
+fn check_original_is_gone(
+    desired: &Desired,
+    observed: &Observed,
+    manifest: &Manifest,
+) -> Result<(), UserError> {
+    let zones = manifest.of_cluster.zone_id.as_ref().zip(observed.catalogue.zone.as_ref());
+    let is_same_zone = zones.is_none_or(|(earlier, present)| earlier == present.id.as_str());
+    if (is_same_zone && manifest.cluster == desired.cluster())
+        || observed.record().interrupted_restore.is_some()
+    {
+        return Ok(());
+    }
+    Err(UserError::new(
+        format!(
+            "cluster {} may still run, and the copies of its applications would start at once, with its secrets",
+            manifest.cluster.escape_debug()
+        ),
+        "nothing was changed. Add --start if these copies may run. A restore with --repository starts nothing unless you say so",
+    ))
 }
 
 /// Adds the backup's agents, and the numbers of changes of its secrets, to the file's cluster.
@@ -273,7 +353,7 @@ async fn finish_first_start(
     .into())
 }
 
-fn not_returned(desired: &Desired, backup: &Backup, has_secrets: bool) -> Vec<String> {
+fn not_returned(desired: &Desired, backup: &Backup, has_secrets: bool, origin: Origin<'_>) -> Vec<String> {
     let part = &backup.manifest.of_cluster;
     let mut texts = Vec::new();
     if desired.spec().shared_network.is_some() {
@@ -290,7 +370,12 @@ fn not_returned(desired: &Desired, backup: &Backup, has_secrets: bool) -> Vec<St
     if !has_secrets {
         texts.push("the secrets of applications, the named logins and the certificate authority".to_owned());
     }
-    if part.agents.is_empty() {
+    if matches!(origin, Origin::Repository(_)) {
+        texts.push(
+            "the earlier versions of definitions, and the volumes of caches and of other frameworks"
+                .to_owned(),
+        );
+    } else if part.agents.is_empty() {
         texts.push(
             "deleted data disks, since the backup names no agents. `mesostack restore --disk` can follow"
                 .to_owned(),
@@ -305,7 +390,7 @@ fn not_returned(desired: &Desired, backup: &Backup, has_secrets: bool) -> Vec<St
 
 impl Overview<'_> {
     fn text(&self, observed: &Observed, original: &str, cluster: &str) -> String {
-        let mut text = self.backup.text();
+        let mut text = self.run.as_ref().map_or_else(|| self.backup.text(), RunOverview::text);
         let _ = writeln!(
             text,
             "{} cluster {cluster} from this backup",
@@ -326,7 +411,7 @@ impl Overview<'_> {
             text.push_str("! the named logins, the secrets and the authority return as the backup has them, even if they were removed or revoked \
                  since. Whoever has known these values can use them again, until you remove them or run `mesostack rotate --revoke`\n");
         }
-        if original != cluster {
+        if original != cluster && self.run.is_none() {
             let _ = writeln!(
                 text,
                 "! cluster {} is not changed, but the copies of its applications reach the same outside services, with the same secrets",

@@ -5,11 +5,14 @@ mod agents;
 mod app;
 mod applications;
 mod cluster;
+mod definitions;
 mod disk;
 mod disk_choice;
+mod from_repository;
 mod named_snapshot;
 mod overview;
 mod secrets;
+mod start;
 mod unknown_volumes;
 mod volumes;
 
@@ -56,7 +59,9 @@ pub use self::{
     cluster::{needs_creation, restore_cluster},
     disk::{RestoredDisk, restore_data_disk},
     disk_choice::DiskChoice,
+    from_repository::{Applications, RunRequest, lacks_image, restore_run, time_of_interrupted_restore},
     secrets::restore_secrets,
+    start::{Started, start_held},
     unknown_volumes::UnknownVolumes,
 };
 

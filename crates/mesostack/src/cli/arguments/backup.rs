@@ -2,7 +2,9 @@
 
 use std::path::PathBuf;
 
-use clap::Args;
+use clap::{ArgGroup, Args};
+use jiff::Timestamp;
+use mesostack_config::parse_time;
 
 use super::{LeaseOptions, OperationOptions, names, restore_app::AppOptions};
 
@@ -37,12 +39,28 @@ pub(crate) struct Backup {
     pub(crate) lease_options: LeaseOptions,
 }
 
+/// The options of `mesostack restore` that name other data than that of the repository.
+const NOT_FROM_REPOSITORY: [&str; 8] =
+    ["backup", "disk", "snapshot", "kept_disk", "allow_outage", "part", "volume", "instead"];
+
 /// `mesostack restore`
 #[derive(Args, Debug)]
+#[command(group = ArgGroup::new("dated").multiple(true))]
 pub(crate) struct Restore {
     /// The backup
-    #[arg(value_name = "FILE", group = "earlier_state", required_unless_present_any = ["disk", "app"])]
+    #[arg(value_name = "FILE", group = "earlier_state", required_unless_present_any = ["disk", "app", "repository", "start"])]
     pub(crate) backup: Option<PathBuf>,
+    /// Take the data from the repository: for a new cluster, or with --app for one application. SOURCE is the name of
+    /// another cluster, or one folder of a cluster
+    #[arg(long, value_name = "SOURCE", num_args = 0..=1, group = "dated", conflicts_with_all = NOT_FROM_REPOSITORY)]
+    pub(crate) repository: Option<Option<String>>,
+    /// With --app or --repository: use the newest data that is not later than this time, such as "2027-01-31 14:30", in UTC unless it has an offset
+    #[arg(long, value_name = "TIME", value_parser = parse_time, requires = "dated", conflicts_with_all = ["snapshot", "disk", "part"])]
+    pub(crate) before: Option<Timestamp>,
+    /// Let the applications and schedules of a new cluster run, although its original may still run. Without other
+    /// options, start those that an earlier restore holds
+    #[arg(long, conflicts_with_all = ["app", "disk", "part", "kept_disk"])]
+    pub(crate) start: bool,
     #[command(flatten)]
     pub(crate) of_app: AppOptions,
     /// Only give this agent its data disk back, from its newest snapshot. The agent gets a new machine, so its tasks move or stop.
@@ -55,7 +73,7 @@ pub(crate) struct Restore {
     /// With --disk: undo a restore, with the disk that the restore has kept
     #[arg(long, value_name = "ID", group = "earlier_state", conflicts_with_all = ["backup", "snapshot", "empty"])]
     pub(crate) kept_disk: Option<String>,
-    /// Use an empty disk: with --disk in place of a lost disk, and for a whole cluster in place of each missing snapshot
+    /// Use an empty disk: with --disk in place of a lost disk, and for a whole cluster in place of each missing snapshot or copy
     #[arg(long, conflicts_with = "part")]
     pub(crate) empty: bool,
     /// With --disk: end the agent's other tasks without moving them first, if the other agents have no room

@@ -1,8 +1,6 @@
 //! The options of `mesostack restore --app`.
 
 use clap::Args;
-use jiff::Timestamp;
-use mesostack_config::parse_time;
 
 /// The options that restore something else than the volumes of one application.
 const OTHER_RESTORES: [&str; 7] =
@@ -15,11 +13,8 @@ const CHOICES: [&str; 6] = ["backup", "identity", "snapshot", "before", "volume"
 pub(crate) struct AppOptions {
     /// Only return the persistent volumes of this application or pod to the newest snapshot. No other application stops, and the
     /// replaced data is kept. With FILE, the data is that of the backup, and an application that was removed is deployed again
-    #[arg(long, value_name = "ID")]
+    #[arg(long, value_name = "ID", group = "dated")]
     pub(crate) app: Option<String>,
-    /// With --app: use the newest snapshot that is not later than this time, such as "2027-01-31 14:30", in UTC unless it has an offset
-    #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with = "snapshot")]
-    pub(crate) before: Option<Timestamp>,
     /// With --app: put the data into the volumes of this other application, and leave the original running
     #[arg(long, value_name = "ID")]
     pub(crate) into: Option<String>,

@@ -178,6 +178,9 @@ pub(crate) struct ZoneUp {
     /// File with speed, limits and faults of the simulated zone
     #[arg(long, value_name = "FILE", requires = "simulator")]
     pub(crate) faults: Option<PathBuf>,
+    /// Let the machines connect to this TCP port of this host, at the first address of the public range; can be used several times
+    #[arg(long, value_name = "PORT", conflicts_with = "simulator", value_parser = clap::value_parser!(u16).range(1..))]
+    pub(crate) host_port: Vec<u16>,
     #[command(flatten)]
     pub(crate) shared: ZoneShared,
 }

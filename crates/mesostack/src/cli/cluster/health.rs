@@ -10,7 +10,9 @@ use mesostack_cluster::{
 use mesostack_config::lengthened;
 use mesostack_node::{
     self as node, ApplicationProblem, Cause, Condition, FailingService, Findings, NodeEndpoint, Problem,
-    RefusedLogin, RoutineTimes, SshNodes, Status, Usage, condition_problems, nodes::stopped_services,
+    RefusedLogin, RoutineTimes, SshNodes, Status, Usage, condition_problems,
+    nodes::stopped_services,
+    repository::{RepositoryReport, repository_problems},
     transfer::NodeSelection,
 };
 use mesostack_operations::{
@@ -57,6 +59,9 @@ pub(crate) struct HealthReport {
     pub(crate) advice: Vec<Problem>,
     /// The times of the last backup and of the watcher's last reading. `None` if no master has told them.
     pub(crate) last_times: Option<RoutineTimes>,
+    /// The copies in the repository. `None` without a repository, or if no master has told them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) repository: Option<RepositoryReport>,
     /// Remarks without a next step of their own.
     #[serde(skip)]
     pub(crate) notes: Vec<String>,
@@ -72,7 +77,7 @@ impl HealthReport {
     fn new(status: Status, failing: Vec<FailingService>, warnings: Vec<Problem>, notes: Vec<String>) -> Self {
         let remarks = warnings.iter().map(ToString::to_string).chain(notes.iter().cloned()).collect();
         let advice = status.problems.iter().cloned().chain(warnings.clone()).collect();
-        Self { status, failing, remarks, advice, notes, warnings, last_times: None, unchecked: Vec::new() }
+        Self { status, failing, remarks, advice, notes, warnings, ..Self::default() }
     }
 }
 
@@ -109,6 +114,7 @@ struct KnownConditions {
     /// `None` if Mesos or Marathon has not listed the persistent volumes.
     volumes: Option<Vec<JudgedVolume>>,
     last_times: Option<RoutineTimes>,
+    repository: Option<RepositoryReport>,
     read_at: Instant,
 }
 
@@ -280,6 +286,9 @@ impl<'a> HealthReader<'a> {
         warnings.extend(
             last_times.iter().flat_map(|times| inventory.overdue_routines(times, cluster.client.now())),
         );
+        let repository = conditions.repository.clone();
+        warnings
+            .extend(repository.iter().flat_map(|report| repository_problems(report, cluster.client.now())));
         let mut notes = observed.masters_on_one_host(name);
         notes.extend(conditions.volumes.as_deref().and_then(no_snapshots_note));
         notes.extend(inventory.note_on_volume_placement());
@@ -298,6 +307,9 @@ impl<'a> HealthReader<'a> {
             }
             if last_times.is_none() && !observed.expected_routines(cluster.spec()).is_empty() {
                 unchecked.push(Unchecked::Routines);
+            }
+            if repository.is_none() && inventory.has_repository() {
+                unchecked.push(Unchecked::Repository);
             }
             unchecked.extend(exiting.silent.iter().map(|node| Unchecked::Exits { node: node.clone() }));
         }
@@ -320,11 +332,16 @@ impl<'a> HealthReader<'a> {
                     | Unchecked::Storage { .. }
                     | Unchecked::Volumes
                     | Unchecked::Routines
+                    | Unchecked::Repository
             )
         });
         self.conditions = is_complete.then_some(conditions);
-        let mut report =
-            HealthReport { last_times, unchecked, ..HealthReport::new(status, failing, warnings, notes) };
+        let mut report = HealthReport {
+            last_times,
+            repository,
+            unchecked,
+            ..HealthReport::new(status, failing, warnings, notes)
+        };
         inventory.explain_refused_remedies(&mut report.advice);
         Ok(report)
     }
@@ -402,12 +419,13 @@ async fn read_conditions(
     let volumes_timeout =
         if inventory.expects_saved_volumes() { APPLICATIONS_TIMEOUT } else { REMARK_TIMEOUT };
     let desired = inventory.desired.clone().with_safe_defaults(inventory.observed);
-    let (all, storage, stopped, missed, last_times, volumes) = tokio::join!(
+    let (all, storage, stopped, missed, last_times, repository, volumes) = tokio::join!(
         node::conditions(nodes, endpoints, deadline),
         node::storage(nodes, desired.spec(), endpoints, deadline),
         stopped_services(nodes, endpoints, deadline),
         inventory.outdated_secrets(nodes, deadline),
         Box::pin(inventory.routine_times(nodes, deadline)),
+        Box::pin(inventory.repository_report(nodes, deadline)),
         timeout_at(
             deadline.min(Instant::now() + lengthened(volumes_timeout)),
             inventory.saved_volumes(nodes)
@@ -416,6 +434,7 @@ async fn read_conditions(
     let is_silent = |at: &&NodeEndpoint| !all.iter().any(|one| one.node == at.node.name());
     let silent = endpoints.iter().filter(is_silent).map(|at| at.node.name()).collect();
     KnownConditions {
+        repository,
         all,
         silent,
         storage,

@@ -8,12 +8,14 @@ use std::{
 
 use jiff::Timestamp;
 use mesostack_backup::{self as backup, Summary};
+use mesostack_node::{one_line, repository::RepositoryReport};
 use mesostack_operations::{
     backup_keys::own_cannot_decrypt,
     commands::backup::{BackupRequest, DiskSnapshots, MissingPart, Written, take_backup},
 };
 use serde::Serialize;
 
+use super::status::repository_text;
 use crate::cli::{
     arguments::{Backup, Confirmation, OperationOptions},
     cluster::{backup_keys, backup_path, backup_recipients},
@@ -28,6 +30,8 @@ struct Answer<'a> {
     file: &'a Path,
     bytes: u64,
     missing: &'a [MissingPart],
+    #[serde(skip_serializing_if = "Option::is_none")]
+    repository: Option<&'a RepositoryReport>,
     #[serde(flatten)]
     summary: Summary<'a>,
 }
@@ -71,10 +75,18 @@ pub(super) async fn backup(run: &Run, arguments: Backup) -> miette::Result<Exit>
     } else {
         DiskSnapshots::Omit { observed: &observed }
     };
-    match Box::pin(take_backup(&operation, request, snapshots)).await? {
-        Some(written) => print_taken(run, &written),
-        None => Ok(run.unconfirmed()),
+    let Some(written) = Box::pin(take_backup(&operation, request, snapshots)).await? else {
+        return Ok(run.unconfirmed());
+    };
+    if !terminal.cluster.inventory(&observed).has_repository() {
+        return print_taken(run, &written, None);
     }
+    let report = Box::pin(operation.save_in_repository(&observed)).await;
+    let file = written.taken.file.display();
+    let report = report.map_err(|error| {
+        error.wrap_err(format!("{file} is written, but the repository may lack this run"))
+    })?;
+    print_taken(run, &written, Some(&report))
 }
 
 /// Returns the file to write: `name` in a folder, or the given file. A path that ends with a slash names a folder, which is
@@ -91,12 +103,45 @@ fn target(file: Option<PathBuf>, name: &str) -> miette::Result<PathBuf> {
     })
 }
 
-fn print_taken(run: &Run, Written { taken, missing, .. }: &Written) -> miette::Result<Exit> {
+fn print_taken(
+    run: &Run,
+    Written { taken, missing, .. }: &Written,
+    repository: Option<&RepositoryReport>,
+) -> miette::Result<Exit> {
     let summary = Summary::of(&taken.manifest);
+    let failures = repository.map(failures_of_run).unwrap_or_default();
+    for failure in &failures {
+        run.warn(failure);
+    }
+    let copies = repository
+        .filter(|report| report.failure.is_none())
+        .map(|report| repository_text(report, Timestamp::now()));
+    let text = format!(
+        "{}{}file       {} ({})",
+        summary.text(),
+        copies.unwrap_or_default(),
+        taken.file.display(),
+        size(taken.bytes)
+    );
+    run.print_result(
+        &Answer { file: &taken.file, bytes: taken.bytes, missing, repository, summary },
+        || text,
+    )?;
+    Ok(if missing.is_empty() && failures.is_empty() { Exit::Done } else { Exit::Unhealthy })
+}
 
-    let text = format!("{}file       {} ({})", summary.text(), taken.file.display(), size(taken.bytes));
-    run.print_result(&Answer { file: &taken.file, bytes: taken.bytes, missing, summary }, || text)?;
-    Ok(if missing.is_empty() { Exit::Done } else { Exit::Unhealthy })
+fn failures_of_run(report: &RepositoryReport) -> Vec<String> {
+    if let Some(reason) = &report.failure {
+        return vec![format!("the cluster is not saved in the repository: {}", one_line(reason))];
+    }
+    let failures = report.instances.iter().filter_map(|instance| {
+        Some(one_line(&format!(
+            "{} has got no new copy in the repository: {}",
+            instance.application,
+            instance.failure.as_ref()?
+        )))
+    });
+    failures.collect()
 }
 
 async fn check(run: &Run, file: &Path, identity: Option<&Path>) -> miette::Result<Exit> {

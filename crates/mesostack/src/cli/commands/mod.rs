@@ -28,6 +28,7 @@ mod protection;
 mod recover;
 mod restore;
 mod restore_app;
+mod restore_repository;
 mod schemas;
 mod secrets;
 mod ssh;

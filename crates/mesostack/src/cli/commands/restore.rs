@@ -6,7 +6,7 @@ use mesostack_backup::{Backup, Keys, SavedSecrets};
 use mesostack_cluster::MoveOptions;
 use mesostack_messages::counted;
 use mesostack_operations::{
-    commands::restore::{self, DiskChoice, RestoreRequest, Restored, UnknownVolumes},
+    commands::restore::{self, Applications, DiskChoice, RestoreRequest, Restored, UnknownVolumes},
     operation::Operation,
 };
 use serde_json::json;
@@ -19,9 +19,19 @@ use crate::cli::{
     usage::exit::Exit,
 };
 
+pub(super) const NEW_ACCESS: &str =
+    "`mesostack output` prints the public address, and `mesostack credentials` the new password";
+
+pub(super) fn applications(arguments: &Restore) -> Applications {
+    if arguments.start { Applications::Start } else { Applications::Hold }
+}
+
 pub(super) async fn restore(run: &Run, arguments: Restore) -> miette::Result<Exit> {
     if let Some(application) = &arguments.of_app.app {
         return Box::pin(super::restore_app::restore(run, application, &arguments)).await;
+    }
+    if arguments.repository.is_some() {
+        return Box::pin(super::restore_repository::restore_cluster(run, &arguments)).await;
     }
     let choice = DiskChoice {
         snapshots: arguments.snapshot.clone(),
@@ -30,6 +40,9 @@ pub(super) async fn restore(run: &Run, arguments: Restore) -> miette::Result<Exi
     };
     match &arguments.backup {
         Some(file) => Box::pin(from_backup(run, file, &arguments, &choice)).await,
+        None if arguments.start => {
+            Box::pin(super::restore_repository::start(&Terminal::open(run, arguments.options).await?)).await
+        }
         None => Box::pin(disk(run, &arguments, &choice)).await,
     }
 }
@@ -96,11 +109,11 @@ async fn from_backup(
         } else {
             keys.unwrap_or_default()
         };
-        let restored = Box::pin(restore::restore_cluster(&operation, request, keys, choice)).await?;
+        let restored =
+            Box::pin(restore::restore_cluster(&operation, request, keys, choice, applications(arguments)))
+                .await?;
         if restored.is_some() {
-            run.print_note(
-                "`mesostack output` prints the public address, and `mesostack credentials` the new password",
-            );
+            run.print_note(NEW_ACCESS);
         }
         restored
     } else if choice.empty || !choice.snapshots.is_empty() {
@@ -117,7 +130,7 @@ async fn from_backup(
 }
 
 /// Returns the keys that were `loaded` for the file, or else the operator's key. A passphrase is not asked for twice.
-async fn keys_for_secrets(terminal: &Terminal<'_>, loaded: Option<Keys>) -> miette::Result<Keys> {
+pub(super) async fn keys_for_secrets(terminal: &Terminal<'_>, loaded: Option<Keys>) -> miette::Result<Keys> {
     match loaded.or_else(|| Some(Keys::parse(&terminal.cluster.identity.get()?.private_openssh()?))) {
         Some(keys) => Ok(keys),
         None => backup_keys::load(terminal.run, None).await,

@@ -1,5 +1,6 @@
 //! `mesostack restore --app`: turns the options into a request, and prints the result.
 
+use mesostack_backup::repository::{SavedRun, WantedRun};
 use mesostack_messages::counted;
 use mesostack_operations::commands::restore::{
     AppAction, AppRequest, BackupData, NotReady, RestoredApp, SavedData, restore_app,
@@ -7,7 +8,10 @@ use mesostack_operations::commands::restore::{
 use miette::Diagnostic;
 use serde_json::json;
 
-use super::apps::failed_task::{Explanation, explain_application};
+use super::{
+    apps::failed_task::{Explanation, explain_application},
+    restore_repository,
+};
 use crate::cli::{arguments::Restore, cluster::backup_keys, run::Run, terminal::Terminal, usage::exit::Exit};
 
 pub(super) async fn restore(run: &Run, application: &str, arguments: &Restore) -> miette::Result<Exit> {
@@ -16,7 +20,15 @@ pub(super) async fn restore(run: &Run, application: &str, arguments: &Restore) -
         None => None,
     };
     let options = &arguments.of_app;
-    let action = if let Some(undone) = &options.undo {
+    let original = mesostack_apps::absolute(application);
+    let terminal = Terminal::open(run, arguments.options).await?;
+    let saved_run = match &arguments.repository {
+        Some(source) => Some(Box::pin(open_run(&terminal, arguments, source.clone(), &original)).await?),
+        None => None,
+    };
+    let action = if let Some(run) = &saved_run {
+        AppAction::FromRepository { original, run }
+    } else if let Some(undone) = &options.undo {
         AppAction::Undo { run: undone.clone() }
     } else if options.cancel {
         AppAction::Cancel
@@ -24,8 +36,8 @@ pub(super) async fn restore(run: &Run, application: &str, arguments: &Restore) -
         AppAction::DeleteReplaced
     } else {
         AppAction::Restore(SavedData {
-            application: mesostack_apps::absolute(application),
-            before: options.before,
+            application: original,
+            before: arguments.before,
             snapshots: arguments.snapshot.clone(),
             volumes: options.volume.clone(),
             definitions: backup.as_ref().map(|backup| &backup.definitions),
@@ -34,7 +46,6 @@ pub(super) async fn restore(run: &Run, application: &str, arguments: &Restore) -
     };
     let target = mesostack_apps::absolute(options.into.as_deref().unwrap_or(application));
     let request = AppRequest { target, action };
-    let terminal = Terminal::open(run, arguments.options).await?;
     let restored = match restore_app(&terminal.operation("restore"), &request).await {
         Ok(Some(restored)) => restored,
         Ok(None) => return Ok(run.unconfirmed()),
@@ -42,6 +53,27 @@ pub(super) async fn restore(run: &Run, application: &str, arguments: &Restore) -
     };
     run.print_result(&restored, || text(&request.action, &restored))?;
     Ok(Exit::Done)
+}
+
+/// Opens the newest run with the application, by default among the cluster's own runs.
+async fn open_run<'a>(
+    terminal: &'a Terminal<'_>,
+    arguments: &Restore,
+    source: Option<String>,
+    application: &str,
+) -> miette::Result<SavedRun<'a>> {
+    restore_repository::store_of(terminal)?;
+    let source = match source {
+        Some(named) => Some(named),
+        None => terminal.operation("restore").own_repository_folder().await?,
+    };
+    let source = source.as_deref().unwrap_or(terminal.cluster.desired.cluster());
+    restore_repository::open(
+        terminal,
+        arguments,
+        WantedRun { source, before: arguments.before, application: Some(application) },
+    )
+    .await
 }
 
 /// Prints why the application does not run on the restored data, and the undo.
@@ -73,6 +105,9 @@ fn text(action: &AppAction<'_>, restored: &RestoredApp) -> String {
         );
     }
     match action {
+        AppAction::FromRepository { .. } => {
+            format!("{application} runs again, with {}", counted(volumes.len(), "volume"))
+        }
         AppAction::Cancel => "no restore of an application is unfinished".to_owned(),
         _ => format!("{} with replaced data of {application} deleted", counted(deleted.len(), "folder")),
     }

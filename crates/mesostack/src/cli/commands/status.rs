@@ -1,5 +1,6 @@
 //! `mesostack status`: shows the health of the cluster.
 
+mod repository;
 mod text;
 mod usage;
 
@@ -15,6 +16,7 @@ use serde::Serialize;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
+pub(super) use self::repository::repository_text;
 use self::text::{strict_text, text};
 use crate::cli::{
     arguments,
@@ -141,7 +143,7 @@ async fn recent(
 struct WatchedStatus {
     text: String,
     json: String,
-    /// The text without the times of the routines. The watcher's time changes each minute, and is no reason to print a reading.
+    /// The text without the times of the routines and the ages of copies. The watcher's time changes each minute, and is no reason to print a reading.
     compared: String,
 }
 
@@ -150,6 +152,7 @@ impl WatchedStatus {
         let json = serde_json::to_string(&report).into_diagnostic()?;
         let whole = text(&report);
         report.health.last_times = None;
+        report.health.repository = None;
         Ok(Self { text: whole, json, compared: text(&report) })
     }
 
@@ -230,6 +233,7 @@ mod tests {
             | RestoreEmptyDisk { .. }
             | RestoreHostKey { .. }
             | Rotate
+            | RotateAll
             | Revoke
             | Backup
             | Watch
@@ -271,6 +275,7 @@ mod tests {
             RestoreEmptyDisk { node },
             RestoreHostKey { node },
             Rotate,
+            RotateAll,
             Revoke,
             Backup,
             Watch,

@@ -236,7 +236,9 @@ impl Program<'_> {
             let saved = backup.manifest.of_cluster.secrets.as_ref().expect("secrets").open(&keys(), file)?;
             restore::restore_secrets(operation, &saved.secrets, run.has("--replace")).boxed_local().await?;
         } else if restore::needs_creation(&self.observe().await?) {
-            restore::restore_cluster(operation, request, keys(), &choice).boxed_local().await?;
+            restore::restore_cluster(operation, request, keys(), &choice, restore::Applications::Hold)
+                .boxed_local()
+                .await?;
         } else {
             restore::restore_zookeeper(operation, request, keys()).boxed_local().await?;
         }

@@ -11,6 +11,7 @@
 mod choice;
 mod cluster;
 mod copy;
+mod fetch;
 mod marathon;
 mod overview;
 mod refusal;
@@ -23,13 +24,14 @@ use std::collections::BTreeSet;
 
 use futures::FutureExt;
 use mesostack_cluster::{AppRestore, PersistentVolume, Plan, VolumeSwitch};
-use mesostack_node::VolumeChange;
+use mesostack_node::{VolumeChange, volume_changes::PLACEHOLDER_LABEL};
 use miette::Result;
 use serde::Serialize;
 
 use self::{
     cluster::{Cluster, with_steps},
     copy::CopyPlan,
+    fetch::{Creation, FetchPlan},
     overview::Overview,
     refusal::Refused,
 };
@@ -61,6 +63,7 @@ pub struct RestoredApp {
 /// The work that a request means in the present state of the cluster.
 enum Task<'a> {
     Begin(NextData<'a>),
+    Create(Creation<'a>),
     /// Finishes an interrupted restore whose copies are complete.
     Finish {
         restore: AppRestore,
@@ -73,6 +76,7 @@ enum Task<'a> {
 /// The origin of the data that the volumes get.
 enum NextData<'a> {
     Snapshots(CopyPlan<'a>),
+    Repository(FetchPlan<'a>),
     Replaced(Vec<ReplacedData>),
 }
 
@@ -106,13 +110,13 @@ pub async fn restore_app(operation: &Operation<'_>, request: &AppRequest<'_>) ->
         overview.show(operation)?;
         let question = overview.question();
         let policies_pause = match &task {
-Task::Begin(NextData::Snapshots(plan)) => Plan::clone(&plan.policies_pause),
-_ => Plan::default(),
-};
-if !policies_pause.is_empty() {
-operation.command.note("a snapshot policy would soon delete a needed snapshot, so that policy is paused until the data is copied");
-}
-let planned = Planned::new(&cluster.desired, cluster.observed, policies_pause);
+            Task::Begin(NextData::Snapshots(plan)) => Plan::clone(&plan.policies_pause),
+            _ => Plan::default(),
+        };
+        if !policies_pause.is_empty() {
+            operation.command.note("a snapshot policy would soon delete a needed snapshot, so that policy is paused until the data is copied");
+        }
+        let planned = Planned::new(&cluster.desired, cluster.observed, policies_pause);
         Ok(Proposal::ask(question, planned, async move |confirmed, _| task.run(confirmed, request).await))
     });
     Ok(restoring.await?.flatten())
@@ -143,6 +147,16 @@ impl<'a> Task<'a> {
                 check_obstacles(&plan.obstacles(cluster), &cluster.operation.source)?;
                 Self::Begin(NextData::Snapshots(plan))
             }
+            AppAction::FromRepository { original, run } => match cluster.find_application(target).await? {
+                // The masters go on with an interrupted creation, which has a placeholder in Marathon.
+                Some(application) if !application.spec.labels.contains_key(PLACEHOLDER_LABEL) => {
+                    cluster.check_no_volume_change(target).await?;
+                    Self::Begin(NextData::Repository(
+                        FetchPlan::new(cluster, &application, target, original, run).await?,
+                    ))
+                }
+                _ => Self::Create(Creation::new(cluster, target, original, run).await?),
+            },
             AppAction::Undo { run } => {
                 Self::Begin(NextData::Replaced(cluster.data_for_undo(target, run).await?))
             }
@@ -157,6 +171,8 @@ impl<'a> Task<'a> {
         let common = Overview { application, removes_leftovers, ..Overview::default() };
         match self {
             Self::Begin(NextData::Snapshots(plan)) => Overview { removes_leftovers, ..plan.overview() },
+            Self::Begin(NextData::Repository(plan)) => Overview { removes_leftovers, ..plan.overview() },
+            Self::Create(creation) => creation.overview(),
             Self::Begin(NextData::Replaced(returned)) => Overview { returned, ..common },
             Self::Finish { restore, .. } => {
                 Overview { finishes: Some(&restore.run), removes_leftovers: false, ..common }
@@ -169,6 +185,14 @@ impl<'a> Task<'a> {
         let cluster = &mut Cluster::read(confirmed.operation).await?;
         match self {
             Self::Begin(data) => begin(cluster, confirmed, request, &data).boxed_local().await,
+            Self::Create(creation) => {
+                let volumes = creation.create(cluster, confirmed).boxed_local().await?;
+                Ok(Some(RestoredApp {
+                    application: request.target.clone(),
+                    volumes,
+                    ..RestoredApp::default()
+                }))
+            }
             Self::Finish { restore, switch } => {
                 let restored = finish(cluster, confirmed, restore, switch).boxed_local().await?;
                 Ok(Some(RestoredApp { was_interrupted: true, ..restored }))
@@ -229,7 +253,7 @@ async fn prepare(
     if cluster.has_leftovers() {
         let needed = match data {
             NextData::Snapshots(plan) => plan.snapshot_ids(),
-            NextData::Replaced(_) => BTreeSet::new(),
+            NextData::Repository(_) | NextData::Replaced(_) => BTreeSet::new(),
         };
         cluster.remove_leftovers(confirmed, &needed).await?;
     }
@@ -240,6 +264,7 @@ async fn prepare(
             Some(transfers) => transfers.into_iter().map(|transfer| transfer.to).collect(),
             None => return Ok(None),
         },
+        NextData::Repository(plan) => plan.fetch(cluster, confirmed, run).boxed_local().await?,
         NextData::Replaced(replaced) => {
             for ReplacedData { restore: earlier_run, volume } in replaced {
                 let change = VolumeChange::ChooseReplaced { run, volume: &volume.id, earlier_run };

@@ -2,12 +2,15 @@
 
 use std::fmt;
 
+use jiff::Timestamp;
 use mesostack_cluster::PersistentVolume;
+use mesostack_messages::time_text;
 use miette::Result;
 use serde::Serialize;
 
 use super::{
     choice::{AgentSnapshot, Transfer, printable_id},
+    fetch::Fetch,
     replaced::ReplacedData,
 };
 use crate::operation::Operation;
@@ -23,6 +26,12 @@ pub(super) struct Overview<'a> {
     /// True if a backup was named, but Marathon still has the application.
     pub(super) keeps_definition: bool,
     pub(super) transfers: &'a [Transfer],
+    /// The volumes that get a copy from the repository.
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    pub(super) fetches: &'a [Fetch<'a>],
+    /// The time of each instance's copy, if the application is created from the repository.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) created_from: Vec<Timestamp>,
     pub(super) owner_changes: &'a [OwnerChange],
     /// The application's volumes that keep their data.
     pub(super) unchanged: Vec<&'a PersistentVolume>,
@@ -51,7 +60,7 @@ impl Overview<'_> {
     }
 
     pub(super) fn question(&self) -> &'static str {
-        if self.changes_volumes() {
+        if self.changes_volumes() || !self.created_from.is_empty() {
             "Restore these volumes?"
         } else if self.deploys {
             "Search these snapshots, and deploy the application if they have its data?"
@@ -63,7 +72,10 @@ impl Overview<'_> {
     }
 
     fn changes_volumes(&self) -> bool {
-        !self.transfers.is_empty() || !self.returned.is_empty() || self.finishes.is_some()
+        !self.transfers.is_empty()
+            || !self.fetches.is_empty()
+            || !self.returned.is_empty()
+            || self.finishes.is_some()
     }
 }
 
@@ -103,6 +115,16 @@ impl fmt::Display for Overview<'_> {
                 writeln!(f, "  ~ the {to} gets the data that the {from} had at {}", snapshot.time())?;
                 writeln!(f, "      from {} to {}", printable_id(from), printable_id(to))?;
             }
+        }
+        for Fetch { to, time, .. } in self.fetches {
+            writeln!(f, "  ~ the {to} gets the copy of {} from the repository", time_text(*time))?;
+        }
+        for time in &self.created_from {
+            writeln!(
+                f,
+                "  + an instance of {application}, with the definition and the data of {}",
+                time_text(*time)
+            )?;
         }
         for OwnerChange { volume, from, to } in self.owner_changes {
             writeln!(

@@ -1,7 +1,7 @@
 //! The user's request for one application, and the checks that need neither the cloud nor the cluster.
 
 use jiff::Timestamp;
-use mesostack_backup::{Definitions, Manifest};
+use mesostack_backup::{Definitions, Manifest, repository::SavedRun};
 use mesostack_cluster::{AppRestore, Observed};
 use mesostack_node::marathon_definition::is_id;
 use serde::Serialize;
@@ -21,6 +21,11 @@ pub struct AppRequest<'a> {
 #[derive(Clone, Debug)]
 pub enum AppAction<'a> {
     Restore(SavedData<'a>),
+    /// Gives the volumes the copies that the application `original` has in a run of the repository.
+    FromRepository {
+        original: String,
+        run: &'a SavedRun<'a>,
+    },
     /// Puts back the data that the restore with this id has replaced.
     Undo {
         run: String,
@@ -69,8 +74,7 @@ impl From<&Manifest> for BackupData {
 impl SavedData<'_> {
     /// Returns the backup's definition of an application or a pod.
     pub(super) fn definition(&self, id: &str) -> Option<&serde_json::Value> {
-        let backup = self.definitions?;
-        backup.apps.iter().chain(&backup.pods).find(|definition| definition["id"] == id)
+        self.definitions?.find(id)
     }
 
     /// Returns true if the user has named the data, and so may leave instances out.
@@ -84,6 +88,7 @@ impl AppRequest<'_> {
         check_id(&self.target)?;
         match &self.action {
             AppAction::Restore(saved) => check_id(&saved.application),
+            AppAction::FromRepository { original, .. } => check_id(original),
             AppAction::Undo { .. } | AppAction::Cancel | AppAction::DeleteReplaced => Ok(()),
         }
     }
@@ -91,7 +96,10 @@ impl AppRequest<'_> {
     /// Returns true if the request is that of an interrupted restore, or only names the application of that restore.
     pub(super) fn finishes(&self, restore: &AppRestore) -> bool {
         let has_no_options = matches!(&self.action, AppAction::Restore(saved) if saved.application == self.target && saved.before.is_none() && saved.backup.is_none() && !saved.is_named());
-        self.target == restore.application && (has_no_options || self.digest() == restore.request)
+        // The repository can have a newer run by now, and the copies of the interrupted restore are complete.
+        let is_from_repository = matches!(self.action, AppAction::FromRepository { .. });
+        self.target == restore.application
+            && (has_no_options || is_from_repository || self.digest() == restore.request)
     }
 
     /// Returns the interrupted restore that had the same request.
@@ -117,6 +125,9 @@ impl AppRequest<'_> {
                 Some(backup) => serde_json::json!([application, before, snapshots, volumes, backup]),
                 None => serde_json::json!([application, before, snapshots, volumes]),
             },
+            AppAction::FromRepository { original, run } => {
+                serde_json::json!([original, run.source.folder, run.time])
+            }
             AppAction::Undo { run } => serde_json::json!(run),
             AppAction::Cancel | AppAction::DeleteReplaced => serde_json::Value::Null,
         };

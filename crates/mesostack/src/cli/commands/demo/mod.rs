@@ -137,6 +137,7 @@ async fn timed<T>(times: &mut Times, stage: &str, work: impl Future<Output = T>)
 
 fn zone_of(arguments: &Demo) -> arguments::ZoneUp {
     arguments::ZoneUp {
+        host_port: Vec::new(),
         zone: arguments::ZoneName { name: arguments.zone.clone() },
         port: arguments.port,
         public_range: arguments.public_range,

@@ -1,6 +1,6 @@
 //! `mesostack image build`: builds an image.
 
-use std::{fmt::Write, sync::Arc};
+use std::{fmt::Write, path::Path, sync::Arc};
 
 use async_trait::async_trait;
 use cloudstack::Client;
@@ -17,7 +17,7 @@ use mesostack_image::{
     recipe::Recipe,
 };
 use mesostack_operations::{OBSERVE_TIMEOUT, check_obstacles, lacks_tls, operation::observe_existing};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{differences, key_directory};
 use crate::cli::{
@@ -69,7 +69,31 @@ pub(in crate::cli) async fn build(
     rebuild: Rebuild,
     origin: PackagesFrom,
 ) -> miette::Result<()> {
-    let document = run.read_file()?;
+    let (result, text) = Box::pin(build_of_file(run, run.read_file()?, on_error, rebuild, origin)).await?;
+    run.print_result(&result, || text)
+}
+
+/// Builds the file's image for a restore. The packages are those of the `folder`, if there is one.
+pub(in crate::cli) async fn build_from_folder(run: &Run, folder: Option<&Path>) -> miette::Result<()> {
+    let mut document = run.read_file()?;
+    if let Some(folder) = folder {
+        document.spec.image.packages = document.spec.image.packages.from_folder(folder);
+    }
+    let building =
+        build_of_file(run, document, arguments::OnError::Cleanup, Rebuild::Always, PackagesFrom::Sources);
+    let (_, text) = Box::pin(building).await?;
+    run.print_note(text.trim_end());
+    Ok(())
+}
+
+/// Returns the result for programs, and its text.
+async fn build_of_file(
+    run: &Run,
+    document: Document,
+    on_error: arguments::OnError,
+    rebuild: Rebuild,
+    origin: PackagesFrom,
+) -> miette::Result<(Value, String)> {
     let spec = &document.spec;
     let recipe = Recipe::of_spec(spec, None).await.context("the build recipe cannot be created")?;
     let recipe = if origin == PackagesFrom::Sources { recipe.downloading() } else { recipe };
@@ -92,9 +116,10 @@ pub(in crate::cli) async fn build(
     };
     if let Err(unchanged @ Error::Unchanged { template }) = &built {
         journal.finish(&Ok::<_, ()>(()), &run.stop);
-        return run.print_result(&json!({ "template": template, "changed": false }), || {
-            format!("{unchanged}, so no template was made")
-        });
+        return Ok((
+            json!({ "template": template, "changed": false }),
+            format!("{unchanged}, so no template was made"),
+        ));
     }
     journal.finish(&built, &run.stop);
     let cleans_up = matches!(on_error, arguments::OnError::Cleanup | arguments::OnError::Ask);
@@ -115,7 +140,7 @@ pub(in crate::cli) async fn build(
         "seconds": built.took.as_secs_f64(),
         "left": built.leftovers,
     });
-    run.print_result(&result, || text(&built) + &differences::text(&differences))
+    Ok((result, text(&built) + &differences::text(&differences)))
 }
 
 /// Adds the file's lines or the next step to the error of a build.

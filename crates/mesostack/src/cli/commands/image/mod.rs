@@ -23,6 +23,8 @@ use crate::cli::{
     usage::exit::Exit,
 };
 
+pub(super) use self::build::build_from_folder;
+
 /// Time limit for commands that only read.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(120);
 /// Time limit for removals.

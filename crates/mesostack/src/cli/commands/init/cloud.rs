@@ -87,6 +87,7 @@ pub(super) async fn complete(interview: &mut Interview<'_>, path: &Path) -> miet
     interview.ask_number("cluster.agents", "Number of agents", 3).await?;
     allow(interview, own).await?;
     data_disks::choose(interview, client.as_ref().map(|(client, _)| client), path).await?;
+    super::repository::ask(interview).await?;
     Ok(own)
 }
 

@@ -10,6 +10,7 @@ mod interview;
 mod network;
 mod own_address;
 mod profile;
+mod repository;
 mod risks;
 
 use std::{io::ErrorKind, path::Path};

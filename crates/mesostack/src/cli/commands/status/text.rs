@@ -35,6 +35,13 @@ pub(super) fn text(report: &Report) -> String {
     }
     text.push_str(&usage::resources_text(&report.usage));
     text.extend(report.health.last_times.as_ref().map(routines_text));
+    text.extend(
+        report
+            .health
+            .repository
+            .as_ref()
+            .map(|copies| super::repository_text(copies, jiff::Timestamp::now())),
+    );
     text.push_str(&advice_text(&status.causes(advice)));
     for note in notes {
         let _ = writeln!(text, "! {note}");

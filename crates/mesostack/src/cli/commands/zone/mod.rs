@@ -275,6 +275,7 @@ fn options(up: &ZoneUp) -> miette::Result<Options> {
     Ok(Options {
         name: up.zone.name.clone(),
         port: up.port,
+        host_ports: up.host_port.clone(),
         public_range: up.public_range,
         simulator: up.simulator,
         faults: up.faults.as_deref().map(faults::read).transpose()?,

@@ -1,0 +1,162 @@
+//! Gives a running Marathon definitions, and lets the masters fill the volumes of new applications from the repository.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use futures::FutureExt;
+use mesos::Marathon;
+use mesostack_backup::{self as backup, Change, Definitions, compare, merge, repository::SavedRun};
+use mesostack_cluster::Observed;
+use mesostack_config::lengthened;
+use mesostack_messages::{
+    ErrorContext, UserError,
+    events::Steps,
+    wait::{Check, Deadline, until},
+};
+use mesostack_node::{
+    MARATHON_TIMEOUT, NodeEndpoint,
+    repository::RepositoryRequest,
+    volume_changes::{Patience, VolumeReport, is_placeholder},
+};
+use miette::Result;
+use tokio::time::Instant;
+
+use crate::{OBSERVE_TIMEOUT, node_requests::Services, operation::Operation, repository::LONGEST_RUN};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+const FILLING: &str = "fill the volumes from the repository";
+
+/// The leading Marathon, with what it has now.
+pub(super) struct RunningMarathon {
+    pub(super) marathon: Marathon,
+    role: Option<String>,
+    pub(super) present: Definitions,
+    pub(super) nodes: Arc<dyn Services>,
+    pub(super) masters: Vec<NodeEndpoint>,
+}
+
+impl RunningMarathon {
+    pub(super) async fn read(operation: &Operation<'_>, observed: &Observed) -> Result<Self> {
+        let masters = operation.inventory(observed).masters()?;
+        let nodes = operation.nodes()?;
+        let reading = async {
+            let soon = Instant::now() + lengthened(MARATHON_TIMEOUT);
+            let marathon = nodes.marathon(&masters, soon).await;
+            let help = "`mesostack status` shows what is wrong";
+            let marathon = marathon.ok_or_else(|| UserError::new("Marathon does not answer", help))?;
+            let present = Definitions::read(&marathon, soon).await;
+            let role = marathon.role(soon).await.context("could not read Marathon's role")?;
+            Ok((marathon, role, present.context("could not read Marathon's applications")?))
+        };
+        let (marathon, role, present) = operation.cancellable(OBSERVE_TIMEOUT, reading).await?;
+        Ok(Self { marathon, role, present, nodes, masters })
+    }
+
+    /// Returns saved definitions with roles that this Marathon accepts.
+    pub(super) fn accepted(&self, saved: &Definitions) -> Definitions {
+        self.role.as_ref().map_or_else(|| saved.clone(), |role| saved.accepted_by(role, &self.present))
+    }
+
+    /// Lists the changes that add the `wanted` definitions. A placeholder of an interrupted restore counts as missing.
+    pub(super) fn additions(&self, wanted: &Definitions) -> Vec<Change> {
+        let mut present = self.present.clone();
+        present.apps.retain(|definition| !is_placeholder(definition));
+        present.pods.retain(|definition| !is_placeholder(definition));
+        merge(&present, wanted, false).changes
+    }
+
+    /// Lists the changes that replace present definitions by the `wanted` ones.
+    pub(super) fn replacements(&self, wanted: &Definitions) -> Vec<Change> {
+        merge(&self.present, wanted, true).changes
+    }
+
+    pub(super) async fn send(&self, steps: &Steps, changes: &[Change]) -> Result<()> {
+        for change in changes {
+            let step = format!("send {}", change.id);
+            let sent = steps.run(&step, backup::send(&self.marathon, change).boxed_local(), |()| None).await;
+            sent.context(format!("Marathon did not take {}; the same command continues", change.id))?;
+        }
+        Ok(())
+    }
+
+    /// Checks that Marathon has all `wanted` definitions.
+    pub(super) async fn check_has(&self, wanted: &Definitions) -> Result<()> {
+        let present = Definitions::read(&self.marathon, Instant::now() + lengthened(MARATHON_TIMEOUT)).await;
+        let missing = compare(&present.context("could not read Marathon's applications")?, wanted).missing;
+        if missing.is_empty() {
+            return Ok(());
+        }
+        let message = format!("Marathon accepted the applications, and still lacks {}", missing.join(", "));
+        Err(UserError::new(message, "run the same command again").into())
+    }
+
+    /// Adds these definitions. One with copies in the run becomes Marathon's only after its volumes have all their data.
+    pub(super) async fn add_with_data(
+        &self,
+        operation: &Operation<'_>,
+        steps: &Steps,
+        changes: Vec<Change>,
+        run: &SavedRun<'_>,
+    ) -> Result<()> {
+        let (plain, with_data): (Vec<_>, Vec<_>) =
+            changes.into_iter().partition(|change| run.copies_of(&change.id).is_empty());
+        // The groups are among these, and have the roles of the others.
+        operation.cancellable(LONGEST_RUN, self.send(steps, &plain)).await?;
+        if with_data.is_empty() {
+            return Ok(());
+        }
+        let filling = async {
+            let mut begun = BTreeMap::new();
+            for Change { id, definition, .. } in &with_data {
+                let request =
+                    RepositoryRequest::Create { source: &run.source, definition, copies: &run.copies_of(id) };
+                let report: VolumeReport = operation
+                    .ask_about_repository(&*self.nodes, &self.masters, &request, OBSERVE_TIMEOUT)
+                    .await?;
+                begun.insert(id.clone(), report);
+            }
+            operation.cancellable(LONGEST_RUN, self.await_changes(operation, steps, begun)).await
+        };
+        steps.run(FILLING, filling.boxed_local(), |()| None).await
+    }
+
+    /// Waits until the masters have finished these changes.
+    async fn await_changes(
+        &self,
+        operation: &Operation<'_>,
+        steps: &Steps,
+        mut open: BTreeMap<String, VolumeReport>,
+    ) -> Result<()> {
+        let mut patience = BTreeMap::<String, Patience>::new();
+        let check = async || {
+            let mut deadline = None;
+            for report in self.nodes.volume_changes(&self.masters).await.unwrap_or_default() {
+                let Some(known) = open.get_mut(&report.id).filter(|known| known.run == report.run) else {
+                    continue;
+                };
+                if let Some(failure) = report.failure().filter(|_| report.phase.is_finished()) {
+                    let message = format!("{} has not got its data: {failure}", report.id);
+                    return Err(
+                        UserError::new(message, "remove the cause, and run the same command again").into()
+                    );
+                }
+                if report != *known {
+                    steps.waiting(FILLING, &format!("{}: {report}", report.id), &mut false);
+                    *known = report;
+                }
+            }
+            open.retain(|_, report| !report.phase.is_finished());
+            for (id, report) in &open {
+                deadline = deadline.max(Some(patience.entry(id.clone()).or_default().after(report)));
+            }
+            let Some((time, late)) = deadline.zip(open.values().next()) else { return Ok(Check::Done(())) };
+            let help = "the masters go on. Give the agents room for it if they lack some, and run the same command again";
+            let late = UserError::new(format!("{} has not got its data yet: {late}", late.id), help);
+            Ok(Check::Again {
+                pause: POLL_INTERVAL,
+                waits_for: String::new(),
+                deadline: Deadline::At { time, result: Err(late.into()) },
+            })
+        };
+        until(operation, check).await
+    }
+}
