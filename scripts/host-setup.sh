@@ -21,10 +21,10 @@ site) packages=(python3-venv) ;;
 zone-packages) printf '%s\n' "${zone_packages[@]}" && exit ;;
 # For tests: the library of ZooKeeper without a daemon, podman and skopeo for the image's scripts, Python,
 # linters, the interpreters of completions and of the web interface, the ingress' name server with a client, and an ACME client with an authority.
-# age makes encrypted backups and their keys. tomlkit adds the guides' keys to a file. Only the long tests start a guest under QEMU.
+# age makes encrypted backups and their keys, and restic and XFS are for repositories. tomlkit adds the guides' keys to a file. Only the long tests start a guest under QEMU.
 test | test-long)
     packages+=(git openssh-server libzookeeper-java default-jre-headless python3-venv shellcheck lua-check jq
-        gnupg podman skopeo procps zsh fish nodejs nsd bind9-dnsutils lego pebble age tzdata python3-tomlkit)
+        gnupg podman skopeo procps zsh fish nodejs nsd bind9-dnsutils lego pebble age tzdata python3-tomlkit restic xfsprogs)
     [ "$purpose" != test-long ] || packages+=(qemu-system-x86)
     ;;
 # For tests with real Mesos: registries, images, an archive of packages and an ACME authority. QEMU gives an agent its own kernel.
@@ -32,7 +32,7 @@ test | test-long)
 # libnss3-tools gives the browser a certificate.
 real)
     packages+=(age apt-utils docker-registry dosfstools fdisk gnupg jq libnss3-tools openssl pebble perl prometheus python3 qemu-system-x86
-        qemu-utils skopeo python3-tomlkit tcpdump time tinyproxy-bin umoci wrk xz-utils)
+        qemu-utils openssh-server restic skopeo python3-tomlkit tcpdump time tinyproxy-bin umoci wrk xz-utils)
     ;;
 *) echo "usage: $0 demo|test|test-long|real|site|zone-packages" >&2 && exit 64 ;;
 esac

@@ -100,9 +100,9 @@ clients() {
 node_programs() {
     local only=() python=target/linters/bin/python3
     has python3 || { record_skips python "no Python" <<<"the tests of the programs on nodes" && return; }
-    if ! has haproxy nsd dnsmasq dig openssl lego pebble || ! has_zookeeper; then
-        record_skips ingress "no HAProxy, NSD, dnsmasq, dig, lego, pebble or ZooKeeper; scripts/host-setup.sh test installs them" \
-            <<<"mesostack_node test_certificates, test_changes, test_clients, test_host_names, test_old_versions, test_programs, test_renewal and test_with_zookeeper"
+    if ! has haproxy nsd dnsmasq dig openssl lego pebble restic age || ! has_zookeeper; then
+        record_skips ingress "no HAProxy, NSD, dnsmasq, dig, lego, pebble, restic, age or ZooKeeper; scripts/host-setup.sh test installs them" \
+            <<<"mesostack_node test_certificates, test_changes, test_clients, test_host_names, test_old_versions, test_programs, test_renewal, test_repository, test_saved_volumes and test_with_zookeeper"
         only=(test_confinement test_cron test_decisions test_encryption test_enter_task test_group_filter test_http_server test_jobs test_labels test_marathon_heap test_mesos_filter test_old_sandboxes test_overload test_releases test_rotation test_schedules test_team_secrets test_teams test_traffic test_volume_copies test_watch)
     fi
     git cat-file -e 94ed5e00 2>/dev/null || left_out "the programs on nodes beside those of 94ed5e00, which this clone lacks"

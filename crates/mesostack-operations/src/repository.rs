@@ -115,7 +115,7 @@ impl Operation<'_> {
                 }
                 if report != last {
                     deadline = Instant::now() + lengthened(PATIENCE);
-                    if let Some(note) = &report.note {
+                    if let Some(note) = report.note.as_ref().filter(|_| report.note != last.note) {
                         steps.waiting(STEP, &format!("the run, which {}", one_line(note)), &mut false);
                     }
                     last = report;

@@ -115,8 +115,8 @@ rehearses() {
     rm -f stop
     send_requests >requests.txt &
     requests=$!
-    check "a killed rehearsal" with_requests "its start" 0 killed_at "check the nodes' health" --file rehearsal.toml restore shop.tar.gz
-    check "a rehearsal beside the cluster" with_requests rehearsal 0 mesostack --file rehearsal.toml restore shop.tar.gz --yes --wait=3m
+    check "a killed rehearsal" with_requests "its start" 0 killed_at "check the nodes' health" --file rehearsal.toml restore shop.tar.gz --start
+    check "a rehearsal beside the cluster" with_requests rehearsal 0 mesostack --file rehearsal.toml restore shop.tar.gz --start --yes --wait=3m
     cluster=rehearsal public=$(mesostack --file rehearsal.toml output --json | jq -r .public_ip) check_shop "the rehearsal"
     check "the rehearsal is destroyed" with_requests "its end" 0 ends_with 0 "1 named login, 1 secret" \
         mesostack --file rehearsal.toml destroy --yes --delete-data-disks --destroy-volumes --delete-snapshots

@@ -29,7 +29,7 @@ deploy_saved_applications() {
     write_small tidy 'true' '{labels: {MESOSTACK_SCHEDULE: "15 3 * * *"}}'
     need "a pod, an application without volumes, and a schedule" mesostack apps deploy pod.json web.json tidy.json
     need "an operator's secret" sh -c 'echo of-operator | "$0" secrets set token --user db --yes' "$program"
-    need "a team's secret" sh -c 'echo of-team | "$0" secrets set token --login-file shop.login --yes' "$program"
+    need "a team's secret" sh -c 'echo of-team | "$0" secrets set token --user shop --login-file shop.login --yes' "$program"
     need "a node of a user's program" in_machine master-1 mesostack-znode /own --open
 }
 
@@ -65,14 +65,17 @@ backs_up_under_load() {
 
 restores_one_application() {
     local saved time
-    saved=$(notes_of /shop/notes) && back_up && sleep 2 && time=$(date -u +%FT%TZ) && sleep 2
+    saved=$(notes_of /shop/notes)
+    need "a backup" back_up
+    time=$(date -u +%FT%TZ)
     need "a table is emptied" mesostack apps exec /shop/notes -- python3 -c 'import sqlite3; sqlite3.connect("data/notes.db", 20, isolation_level=None).execute("delete from notes")'
     need "a backup with the damage" back_up
     check "the restore of an earlier time" ends_with 0 "1 volume of /shop/notes restored" mesostack restore --app /shop/notes --repository --before "$time" --yes
     check "has the rows" has_notes /shop/notes "$saved"
     need "the replaced data is deleted" mesostack restore --app /shop/notes --delete-replaced --yes
     check "a time before the first copy is refused" ends_with 1 "the oldest copy is from" mesostack restore --app /shop/notes --repository --before 2020-01-01 --yes
-    saved=$(notes_of /bank/notes) && back_up
+    saved=$(notes_of /bank/notes)
+    need "a backup" back_up
     need "an application is removed" mesostack apps remove /bank/notes --destroy-volumes --yes
     need "a backup without it" back_up
     check "it returns" ends_with 0 "/bank/notes runs again" mesostack restore --app /bank/notes --repository --yes
@@ -88,7 +91,9 @@ part_repository() {
     check "backup" ends_with 0 "/db on mesos-agent" back_up
     check "status --strict" mesostack status --strict
     check "restic and age read the copies" reads_without_mesostack
-    check "no file of an agent has the login" in_agents sh -c '! grep -rlsF "$0" /etc /run /var/lib/mesostack* /var/cache/mesostack*' "$(sed -n 3p store-login)"
+    # systemd keeps each command in a file, so the command has the text backwards.
+    check "no file of an agent has the login" in_agents sh -c '! grep -rlsF "$(echo "$0" | rev)" /etc /run /var/lib/mesostack* /var/cache/mesostack*' \
+        "$(sed -n 3p store-login | rev)"
     backs_up_under_load
     restores_one_application
     keeps_postgres "the database moves" change_postgres "$(only_on "$(other_agent /db)")"

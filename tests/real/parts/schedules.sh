@@ -68,7 +68,7 @@ copy_is_paused() {
     local rows
     rows=$(written_rows | wc -l)
     sed 's/^\[cluster\]$/&\nname = "copy"/' mesostack.toml >copy.toml
-    mesostack --file copy.toml restore schedules.tar.gz --yes && sleep 65 &&
+    mesostack --file copy.toml restore schedules.tar.gz --start --yes && sleep 65 &&
         schedule_is rows .paused --file copy.toml && [ "$(written_rows | wc -l)" = "$rows" ]
 }
 

@@ -11,6 +11,7 @@ start_store() {
     mkdir -p "$work/store"
     "start_${store}_store" "$address" "$@" &
     echo $! >"$work/store.pid"
+    disown
     within 60 bash -c "exec 3<>/dev/tcp/$address/$store_port" 2>/dev/null
 }
 

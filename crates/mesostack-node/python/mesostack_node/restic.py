@@ -16,6 +16,7 @@ from typing import Any
 _STALLED_SECONDS = 600
 _PROGRESS_BYTES = 256 * 1024
 _PAUSE = 1
+_SUMMARY = '"message_type":"summary"'
 _CACHE = "/var/cache/mesostack-restic"
 # The words with which restic, S3 servers and ssh name the causes of a failure.
 _CAUSES = {
@@ -23,6 +24,7 @@ _CAUSES = {
     "the store has another host key than `repository.host_key`": "host key verification failed",
     "the store is full": "no space left|quota|storage ?full|free (drive|disk) threshold|insufficient storage",
     "the store does not answer": "connection (refused|reset|closed|lost)|timed? ?out|no such host|resolve|no route|unreachable",
+    "the store has ended the connection": "sftp session",
 }
 
 
@@ -84,24 +86,30 @@ class Restic:
                 raise StoreError("the node's image lacks restic: run `mesostack image build` and `mesostack upgrade`") from None
             stack.enter_context(process)
             stack.callback(_end, process)
-            output, errors = (text.decode(errors="replace") for text in self._follow(process, stalled_seconds))
+            return self._follow(process, stalled_seconds)
+
+    def _follow(self, process: subprocess.Popen[bytes], stalled_seconds: int) -> str:
+        counted, counted_at = 0, time.monotonic()
+        while True:
+            try:
+                output, errors = map(_text, process.communicate(timeout=_PAUSE))
+                break
+            except subprocess.TimeoutExpired as waiting:
+                output, errors = _text(waiting.stdout), _text(waiting.stderr)
+            if _SUMMARY in output and errors and all("Remove(<lock/" in line for line in errors.splitlines()):
+                # The backup is complete. restic would repeat the deletion of its lock for minutes, although the store forbids it.
+                process.kill()
+                return output
+            read, written = _transferred(process.pid)
+            self._on_progress(read)
+            if read + written > counted + _PROGRESS_BYTES:
+                counted, counted_at = read + written, time.monotonic()
+            if time.monotonic() > counted_at + stalled_seconds:
+                raise failure(errors or "restic has timed out")
         # restic 0.12 ends with 0 if it cannot restore a file.
         if process.returncode != 0 or "ignoring error" in errors:
             raise failure(errors)
         return output
-
-    def _follow(self, process: subprocess.Popen[bytes], stalled_seconds: int) -> tuple[bytes, bytes]:
-        counted, counted_at = 0, time.monotonic()
-        while True:
-            try:
-                return process.communicate(timeout=_PAUSE)
-            except subprocess.TimeoutExpired as waiting:
-                read, written = _transferred(process.pid)
-                self._on_progress(read)
-                if read + written > counted + _PROGRESS_BYTES:
-                    counted, counted_at = read + written, time.monotonic()
-                if time.monotonic() > counted_at + stalled_seconds:
-                    raise failure((waiting.stderr or b"").decode(errors="replace") or "restic has timed out") from None
 
     def exists(self) -> bool:
         try:
@@ -123,7 +131,7 @@ class Restic:
         """Stores these paths of a folder. Returns the beginning of the snapshot's id."""
         tagging = [f"--tag={tag}" for tag in tags]
         output = self.run("backup", "--json", "--quiet", "--host=mesostack", *tagging, *options, "--", *paths, folder=folder)
-        summary = next(line for line in output.splitlines() if '"summary"' in line)
+        summary = next(line for line in output.splitlines() if _SUMMARY in line)
         return str(json.loads(summary)["snapshot_id"])[:8]
 
 
@@ -139,6 +147,10 @@ def failure(errors: str) -> StoreError:
                 return StoreError(f"{cause} ({line})")
     fatal = [line for line in lines if line.startswith("Fatal")]
     return StoreError(f"restic has failed ({'; '.join(dict.fromkeys(lines[:1] + fatal[:1]))})")
+
+
+def _text(output: bytes | None) -> str:
+    return (output or b"").decode(errors="replace")
 
 
 def _tag_values(tags: list[str]) -> dict[str, list[str]]:

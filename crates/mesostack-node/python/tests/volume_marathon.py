@@ -205,6 +205,10 @@ class World:
         is_deploying = any(one.state == "TASK_KILLING" for one in self.instances)
         pages = {"/ping": "pong", "/v2/queue": {"queue": []}, "/v2/deployments": [{"affectedApps": ["/db"]}] * is_deploying}
         pages["/v2/info"] = {"marathon_config": {"mesos_role": "apps"}}
+        listed = [self.definition] if self.definition else []
+        pages["/v2/groups?embed=group.groups"] = {"id": "/", "groups": []}
+        if method == "GET":
+            pages |= {"/v2/apps": {"apps": listed * (self.kind is Kind.APP)}, "/v2/pods": listed * (self.kind is Kind.POD)}
         if path.endswith("?wipe=true"):
             self.removed = [one for one in self.removed if self.id_of(one) not in path]
             return Reply(200, b"{}")

@@ -36,11 +36,7 @@ def save_while_due() -> None:
     """Looks again after each run, since a request can have come meanwhile."""
     while cluster.own_marathon.answers() and not Path(settings.changes.restoring_file).exists():
         record = Record(settings, cluster.store)
-        if (
-            record.is_restoring()
-            or not Saver(settings, cluster, record).run_if_due()
-            or record.requests() <= record.report.answered
-        ):
+        if not Saver(settings, cluster, record).run_if_due() or record.requests() <= record.report.answered:
             return
 
 

@@ -28,6 +28,8 @@ class Saver:
 
     def run_if_due(self) -> bool:
         """Returns false if no run was due."""
+        if self._record.is_restoring():
+            return False
         now, requests = int(time.time()), self._record.requests()
         access = folder.own_access(self._settings)
         self._set(every_seconds=self._settings.every_seconds)
@@ -135,7 +137,7 @@ class Saver:
         }
 
         def on_progress(read: int) -> None:
-            self._note(f"has read {read >> 20} MB of {instance.application} on {instance.agent} in the run {run}")
+            self._note(f"has read {read >> 20} MB of {instance.application} on {instance.agent}")
 
         return typed_json.read(Copy, self._cluster.agents.ask(listed.agent, request, on_progress))
 

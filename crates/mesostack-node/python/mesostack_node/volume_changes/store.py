@@ -1,6 +1,7 @@
 """The records in ZooKeeper. All threads share one session, since each new session is a transaction on all masters."""
 
 import threading
+import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
@@ -28,6 +29,7 @@ class Store:
         self._lock = threading.Lock()
         self._stack = ExitStack()
         self._opened: tuple[zookeeper.Session, bytes] | None = None
+        self._used_at = 0.0
 
     @contextmanager
     def session(self) -> Iterator[tuple[zookeeper.Session, tuple[bytes, bytes]]]:
@@ -36,7 +38,10 @@ class Store:
         with self._lock:
             # A rotation replaces the file.
             login = zookeeper.read_login(settings.zookeeper_login_file)
-            if self._opened is None or self._opened[1] != login:
+            # ZooKeeper ends a session that is silent.
+            is_old = time.monotonic() > self._used_at + _SESSION_SECONDS / 2
+            self._used_at = time.monotonic()
+            if self._opened is None or self._opened[1] != login or is_old:
                 self.close()
                 opening = znodes.session(settings.masters, settings.zookeeper_port, login, _SESSION_SECONDS)
                 self._opened = self._stack.enter_context(opening), login
