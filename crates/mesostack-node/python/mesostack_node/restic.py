@@ -14,7 +14,8 @@ from typing import Any
 
 # The time for which restic may read and write almost nothing, and the bytes that count as progress.
 _STALLED_SECONDS = 600
-_PROGRESS_BYTES = 256 * 1024
+_LISTING_SECONDS = 45
+_PROGRESS_BYTES = 64 * 1024
 _PAUSE = 1
 _SUMMARY = '"message_type":"summary"'
 _CACHE = "/var/cache/mesostack-restic"
@@ -111,21 +112,17 @@ class Restic:
             raise failure(errors)
         return output
 
-    def exists(self) -> bool:
-        try:
-            self.run("cat", "config", "--no-lock", stalled_seconds=45)
-        except AbsentError:
-            return False
-        return True
-
-    def create_unless_exists(self) -> None:
-        # After an error of the network, `init` of restic 0.14 would replace the repository in S3.
-        if not self.exists():
-            self.run("init")
-
     def snapshots(self) -> list[Snapshot]:
-        listed: Any = json.loads(self.run("snapshots", "--json", "--no-lock")) or []
+        listed: Any = json.loads(self.run("snapshots", "--json", "--no-lock", stalled_seconds=_LISTING_SECONDS)) or []
         return [Snapshot(one["id"], _tag_values(one.get("tags", []))) for one in listed]
+
+    def snapshots_after_creation(self) -> list[Snapshot]:
+        """Creates the repository only if the store says that it lacks one. After another error, restic 0.14 would replace it."""
+        try:
+            return self.snapshots()
+        except AbsentError:
+            self.run("init")
+            return []
 
     def back_up(self, folder: Path, paths: list[str], tags: list[str], *options: str) -> str:
         """Stores these paths of a folder. Returns the beginning of the snapshot's id."""

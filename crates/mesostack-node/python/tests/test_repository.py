@@ -219,6 +219,9 @@ class Runs(unittest.TestCase):
         body = json.dumps({"version": str(self.world.version), "definition": app(128, "data", "log"), "moves": {}}).encode()
         server._answer(self.cluster, "POST", f"{SETTINGS.path}/db", body)
         self.assertEqual(self.save().instances, [replace(first, failure="it gets new volumes")])
+        change.Change(self.cluster, self.store.read("/db") or self.fail()).run()
+        self.world.settle()
+        self.assertIsNone(self.save().instances[0].failure)
 
     def test_the_thinning_deletes_old_runs_and_the_check_finds_damage(self) -> None:
         (self.world.path(self.world.instances[0], "data") / "large").write_bytes(os.urandom(1_000_000))

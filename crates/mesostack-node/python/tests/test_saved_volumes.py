@@ -198,7 +198,7 @@ class Snapshots(WithAgent):
         return target
 
     def test_each_volume_returns_and_no_change_hides_behind_its_time_and_size(self) -> None:
-        restic.Restic(self.access).create_unless_exists()
+        restic.Restic(self.access).snapshots_after_creation()
         file = self.volumes["data"] / "file"
         file.write_text("text 0")
         (self.volumes["-w*l"] / "link").symlink_to("../nowhere")

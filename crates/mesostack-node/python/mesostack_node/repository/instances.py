@@ -20,6 +20,8 @@ class Found:
     # The part that the ids of the instance's executor and tasks share.
     id: str
     longest_pause: float
+    # The application's last change of volumes, if it has a record.
+    last_change: str | None
 
 
 @dataclass(frozen=True)
@@ -42,7 +44,8 @@ def survey(cluster: Cluster, longest_pause: float, now: int) -> Survey:
                 state = cluster.own_marathon.read(kind, definition["id"])
                 for placed in [one for one in state.instances if one.volumes] if state else []:
                     instance = Instance(definition["id"], placed.host, placed.volumes, now)
-                    found.append(Found(instance, _instance_id(placed.id), pause_limit(kind, definition, longest_pause)))
+                    limit, change = pause_limit(kind, definition, longest_pause), before.get(definition["id"])
+                    found.append(Found(instance, _instance_id(placed.id), limit, change.run if change else None))
     # A change can have begun or finished while Marathon has answered.
     changing = {
         id: record
@@ -58,10 +61,10 @@ def survey(cluster: Cluster, longest_pause: float, now: int) -> Survey:
     return Survey(marathon, [one for one in found if one.instance.application not in changing], set(changing))
 
 
-def has_changed_since(cluster: Cluster, application: str, time: int) -> bool:
-    """Returns true if a change can have taken the data out of the application's volumes since this time."""
-    stored = cluster.store.read(application)
-    return stored is not None and (not stored.record.phase.is_finished() or stored.record.since >= time)
+def has_changed(cluster: Cluster, found: Found) -> bool:
+    """Returns true if a change can have taken the data out of the application's volumes since the survey."""
+    stored = cluster.store.read(found.instance.application)
+    return stored is not None and stored.record.run != found.last_change
 
 
 def pause_limit(kind: Kind, definition: Json, longest: float) -> float:

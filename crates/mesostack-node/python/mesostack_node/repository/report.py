@@ -54,6 +54,8 @@ class Report:
     # What an unfinished run does, and why the last run has not saved the cluster's data.
     note: str | None = None
     failure: str | None = None
+    # The digest of the operators' keys for which the store has the folder's key.
+    operators: str | None = None
     # The time of the last thinning and check, and their failures.
     upkept: int = 0
     thinning_failure: str | None = None

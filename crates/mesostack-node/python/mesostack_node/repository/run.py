@@ -42,7 +42,7 @@ class Saver:
         is_whole = is_requested or known.is_whole_due(now)
         self._set(tried=now, note="opens the repository")
         try:
-            self._save(access, survey, now, is_whole)
+            self._save(access, survey, now, is_whole, may_be_locked=bool(known.note or known.failure or known.thinning_failure))
         except (StoreError, subprocess.SubprocessError, *ERRORS) as error:
             print(f"the run has failed: {error}", flush=True)
             self._set(failure=str(error), note=None, answered=requests)
@@ -50,7 +50,7 @@ class Saver:
         self._record.write_time(int(time.time()))
         self._set(failure=None, note=None, answered=requests, whole=now if is_whole else known.whole)
         if upkeep.is_due(known, now):
-            self._set(upkept=now)
+            self._set(upkept=now, note="thins and checks the copies")
             restic = Restic(access, lambda read: self._note(f"has read {read >> 20} MB to thin and to check the copies"))
             self._set(note=None, **upkeep.thin_and_check(restic, self._settings.keep_seconds, now))
         return True
@@ -73,13 +73,16 @@ class Saver:
         self._set(instances=present + [one for one in changing if one.application in survey.changing])
         return survey
 
-    def _save(self, access: Access, survey: Survey, now: int, is_whole: bool) -> None:
+    def _save(self, access: Access, survey: Survey, now: int, is_whole: bool, may_be_locked: bool) -> None:
         restic = Restic(access, lambda read: self._note(f"has read {read >> 20} MB of the cluster's own data"))
         operators = folder.Operators(self._settings)
-        folder.share_key(self._settings, access, self._record.report.follows, operators)
-        restic.create_unless_exists()
-        upkeep.remove_stale_locks(restic)
-        stored = {one.id[:8] for one in restic.snapshots()}
+        stored = {one.id[:8] for one in restic.snapshots_after_creation()}
+        # Each command of restic takes most of a second. So the key is looked for only daily, and if the folder or its readers are new.
+        if not stored or operators.digest != self._record.report.operators or upkeep.is_due(self._record.report, now):
+            folder.share_key(self._settings, access, self._record.report.follows, operators)
+            self._set(operators=operators.digest)
+        if may_be_locked:
+            upkeep.remove_stale_locks(restic)
         known = [
             one if one.copy and one.copy.snapshot in stored else replace(one, copy=None) for one in self._record.report.instances
         ]
@@ -93,14 +96,14 @@ class Saver:
 
         def save_one_after_another(of_agent: list[Found]) -> None:
             for one in of_agent:
-                self._save_instance(access, one, run, now)
+                self._save_instance(access, one, run)
 
         with ThreadPoolExecutor(_MAX_AGENTS) as pool:
             list(pool.map(save_one_after_another, by_agent.values()))
         described = {"run": run, "time": int(time.time())} | survey.marathon
         cluster_files.save(self._settings, restic, operators, described, self._record.report.instances)
 
-    def _save_instance(self, access: Access, found: Found, run: str, began: int) -> None:
+    def _save_instance(self, access: Access, found: Found, run: str) -> None:
         application, volumes = found.instance.application, found.instance.volumes
 
         def change(**fields: object) -> None:
@@ -112,7 +115,7 @@ class Saver:
         try:
             copy = self._copy(access, found, run)
             # Mesos creates an empty folder in place of a volume whose data a change has taken out.
-            if instances.has_changed_since(self._cluster, application, began):
+            if instances.has_changed(self._cluster, found):
                 raise AgentError(_CHANGING)
         except AgentError as error:
             print(f"{application} has got no copy: {error}", flush=True)

@@ -17,7 +17,7 @@ def is_due(known: Report, now: int) -> bool:
 
 
 def remove_stale_locks(restic: Restic) -> None:
-    """Removes the lock of a thinning that was killed. A store that forbids deletions has only locks that hold no backup up."""
+    """Removes the locks of commands that were killed. A store that forbids deletions has only locks that hold no backup up."""
     with suppress(StoreError):
         restic.run("unlock", stalled_seconds=5)
 
@@ -40,6 +40,7 @@ def _thin(restic: Restic, keep_seconds: int, now: int) -> None:
     unneeded = thinning.unneeded(restic.snapshots(), keep_seconds, now)
     if not unneeded:
         return
+    remove_stale_locks(restic)
     # A thinning locks all backups out, so it begins only if the store has deleted the locks of this run.
     if restic.run("list", "locks", "--no-lock").strip():
         raise StoreError("the folder has locks, which the store does not delete, or which another program holds")
