@@ -72,7 +72,7 @@ pub async fn begin(
     answered(&plan.id, answer)
 }
 
-/// What a user gives up to end a change.
+/// The thing that a user gives up to end a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum GivenUp {
     /// The change, if it still copies.

@@ -111,7 +111,7 @@ impl fmt::Debug for NextDefinition {
     }
 }
 
-/// All that is known of one wish.
+/// The known facts about one wish.
 pub(super) struct Subject<'a> {
     wish: Wish<'a>,
     survey: Survey,

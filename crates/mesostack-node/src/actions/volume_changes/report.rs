@@ -27,7 +27,7 @@ pub struct VolumeReport {
     pub phase: Phase,
     /// The beginning of the phase in seconds since 1970, or that of the stop while the application is stopped.
     pub since: i64,
-    /// What the phase does or waits for.
+    /// The present work or wait of the phase.
     pub note: Option<String>,
     /// The reason why the application has not got the wanted definition or agents.
     pub failure: Option<String>,
