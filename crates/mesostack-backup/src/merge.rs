@@ -33,7 +33,7 @@ pub struct Comparison {
 /// A definition to send to Marathon.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Change {
-    kind: DefinitionKind,
+    pub kind: DefinitionKind,
     pub id: String,
     /// True if Marathon has another definition with this id.
     pub replaces: bool,

@@ -177,9 +177,8 @@ pub mod volume_changes {
 pub mod repository {
     pub use crate::{
         actions::{
-            repository::{
-                InstanceCopy, OpenFolder, RepositoryReport, RepositoryRequest, SavedInstance, SavedVolume,
-            },
+            masters_request::MastersRequest,
+            repository::{InstanceCopy, OpenFolder, RepositoryReport, SavedInstance, SavedVolume},
             secrets::{parse_certificates, parse_team_secrets},
         },
         data::repository::{

@@ -8,7 +8,7 @@ use mesostack_node::{
     self as node, Condition, Findings, NodeEndpoint, RoutineTimes, SshNodes,
     nodes::VolumeFiles,
     protection::DataAccess,
-    repository::{RepositoryReport, RepositoryRequest},
+    repository::{MastersRequest, RepositoryReport},
 };
 use tokio::time::Instant;
 
@@ -90,17 +90,17 @@ pub trait Services: Masters {
         None
     }
 
-    /// Sends a request about the repository to a master, and returns the text of the answer.
+    /// Sends a request of a backup or a restore to a master, and returns the text of the answer.
     ///
     /// # Errors
     /// The master is not reached by the deadline, or refuses.
-    async fn ask_about_repository(
+    async fn ask_masters(
         &self,
         _master: &NodeEndpoint,
-        _: &RepositoryRequest<'_>,
+        _: &MastersRequest<'_>,
         _deadline: Instant,
     ) -> Result<String, node::Error> {
-        Err(node::Error::NotImplemented("ask_about_repository"))
+        Err(node::Error::NotImplemented("ask_masters"))
     }
 
     /// Lets a master look at once whether a run is due. Callers go on whether or not that has worked.
@@ -151,13 +151,13 @@ impl Services for SshNodes {
         self.read_repository_report(master, deadline).await
     }
 
-    async fn ask_about_repository(
+    async fn ask_masters(
         &self,
         master: &NodeEndpoint,
-        request: &RepositoryRequest<'_>,
+        request: &MastersRequest<'_>,
         deadline: Instant,
     ) -> Result<String, node::Error> {
-        self.send_repository_request(master, request, deadline).await
+        self.send_masters_request(master, request, deadline).await
     }
 
     async fn start_repository_run(&self, master: &NodeEndpoint, deadline: Instant) {

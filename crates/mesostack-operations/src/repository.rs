@@ -12,7 +12,7 @@ use mesostack_messages::{
 };
 use mesostack_node::{
     NodeEndpoint, one_line,
-    repository::{RepositoryReport, RepositoryRequest},
+    repository::{MastersRequest, RepositoryReport},
 };
 use miette::Result;
 use serde::de::DeserializeOwned;
@@ -64,22 +64,19 @@ impl Operation<'_> {
     }
 
     /// Sends a request to the first master that can be reached. `limit` is its time limit in a run without a deadline.
-    pub(crate) async fn ask_about_repository<T: DeserializeOwned>(
+    pub(crate) async fn ask_masters<T: DeserializeOwned>(
         &self,
         nodes: &dyn Services,
         masters: &[NodeEndpoint],
-        request: &RepositoryRequest<'_>,
+        request: &MastersRequest<'_>,
         limit: Duration,
     ) -> Result<T> {
         let asking = async {
             for at in masters {
                 if nodes.wait_until_reachable(at, Instant::now() + lengthened(HEALTH_TIMEOUT)).await.is_ok() {
-                    let answer =
-                        nodes.ask_about_repository(at, request, self.time_budget.step_deadline(limit)).await;
-                    let answer =
-                        answer.context("the masters have not carried out a request about the repository")?;
-                    return serde_json::from_str(&answer)
-                        .context("a master's answer about the repository has another form");
+                    let answer = nodes.ask_masters(at, request, self.time_budget.step_deadline(limit)).await;
+                    let answer = answer.context("the masters have not carried out a request")?;
+                    return serde_json::from_str(&answer).context("a master's answer has another form");
                 }
             }
             Err(UserError::new("no master answers", "`mesostack status` shows why").into())
@@ -97,9 +94,8 @@ impl Operation<'_> {
         let masters = inventory.masters_in_service();
         let steps = Steps { phase: "backup", listener: self.listener.clone() };
         let saving = async {
-            let number: u64 = self
-                .ask_about_repository(&*nodes, &masters, &RepositoryRequest::Run, OBSERVE_TIMEOUT)
-                .await?;
+            let number: u64 =
+                self.ask_masters(&*nodes, &masters, &MastersRequest::Run, OBSERVE_TIMEOUT).await?;
             let mut last = RepositoryReport::default();
             let mut deadline = Instant::now() + lengthened(PATIENCE);
             let mut start_at = Instant::now();

@@ -183,6 +183,7 @@ restores_removed_database() {
     check "a restore needs the definition" ends_with 1 "has no application or pod" restore_one db
     need "restore FILE --app" restore_one db one.tar.gz
     check "the rows of the removed database are back" holds_rows db saved.rows
+    check "it has the backup's labels" says_not AWAITS marathon /v2/apps/one/db
 }
 
 restores_pod() {

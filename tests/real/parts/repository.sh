@@ -1,8 +1,9 @@
 # A cluster that saves itself outside of its zone: backups under load, faults, one application, and the loss of the zone.
 # shellcheck shell=bash disable=SC2154,SC2034,SC2016 # the other files set and read the variables, and jq and the tasks expand their own
 
-list_znodes='from mesostack_node import znodes
-with znodes.session(["127.0.0.1"], 2181, b"", 10) as session: print(znodes.children(session, "/"))'
+list_znodes='import json
+from mesostack_node import znodes
+with znodes.session(json.load(open("settings.json"))["changes"]["masters"], 2181, b"", 10) as session: print(znodes.children(session, "/"))'
 
 copies() { mesostack status --json | jq -e ".repository | ${1:-.}"; }
 has_all_copies() { copies '.note == null and .failure == null and all(.instances[]; .copy and .failure == null)' >/dev/null; }

@@ -9,7 +9,7 @@ use crate::{
     steps::{Action, ExpectRoutine},
 };
 
-/// Adds the steps that record the file's intervals. Only the plan of `apply` gets them, so an outdated file ends no check.
+/// Adds the steps that record the file's intervals. Only `apply` and a restored cluster get them, so an outdated file ends no check.
 pub(super) fn add_steps(desired: &Desired, observed: &Observed, plan: &mut Plan) {
     if !plan.obstacles.is_empty() {
         return;

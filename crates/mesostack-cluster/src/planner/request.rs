@@ -16,8 +16,12 @@ pub fn plan_request(desired: &Desired, observed: &mut Observed) -> Plan {
         Request::MatchFile
         | Request::MatchFileAndRanges
         | Request::Scale(_)
-        | Request::SetUpRestoredCluster(_)
         | Request::RecordZooKeeperLogins => plan_with_same_marathon(desired, observed),
+        Request::SetUpRestoredCluster(_) => {
+            let mut plan = plan_with_same_marathon(desired, observed);
+            expected_routines::add_steps(desired, observed, &mut plan);
+            plan
+        }
         Request::Upgrade => super::plan(desired, observed),
         Request::StartMachines => plan_with_same_marathon(desired, observed).infrastructure_only(),
         Request::Change(ClusterChange::Apply) => {

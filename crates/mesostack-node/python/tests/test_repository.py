@@ -3,6 +3,7 @@
 import io
 import json
 import os
+import pwd
 import random
 import shutil
 import subprocess
@@ -24,7 +25,7 @@ from mesostack_node.repository.report import Copy, Instance, Report
 from mesostack_node.repository.run import Saver
 from mesostack_node.repository.settings import Settings
 from mesostack_node.restic import Restic, Snapshot
-from mesostack_node.volume_changes import change, server
+from mesostack_node.volume_changes import change, creation, server
 from mesostack_node.volume_changes.cluster import Cluster
 from mesostack_node.volume_changes.definitions import Kind
 from mesostack_node.volume_changes.records import Phase
@@ -251,25 +252,36 @@ class Runs(unittest.TestCase):
         copy = asdict(self.save())["instances"][0]["copy"]
         access = folder.own_access(self.settings)
         request = {
-            "do": "create",
             "definition": app(64, "data", "log"),
             "copies": [copy],
             "source": {"folder": access.folder, "key": access.key},
         }
-        with self.assertRaisesRegex(restic.StoreError, "has it already"):
-            requests.answer(self.settings, self.cluster, request)
+        with self.assertRaisesRegex(creation.CreationError, "has it already"):
+            creation.begin(self.cluster, request)
         for fatal in range(1, 200, 2):
             self.world.on_request = lambda: None
             self.world.remove()
             self.world.settle()
             self.world.launches.clear()
-            self.assertNotIn(access.key, json.dumps(requests.answer(self.settings, self.cluster, request)))
+            self.assertNotIn(access.key, json.dumps(creation.begin(self.cluster, request).report()))
             self.world.on_request = mock.Mock(side_effect=[None] * fatal + [KilledError] + [None] * 999)
             with suppress(KilledError):
                 self.finish_change()
                 break
             self.finish_change()
         self.assertGreater(fatal, 15)
+
+    def test_no_task_starts_on_the_volumes_that_a_restore_from_snapshots_will_fill(self) -> None:
+        self.world.remove()
+        self.world.settle()
+        self.world.launches.clear()
+        user = pwd.getpwuid(os.getuid()).pw_name
+        creation.begin(self.cluster, {"definition": app(64, "data", "log") | {"instances": 0}, "instances": 2, "user": user})
+        stored: Any = self.store.read("/db")
+        change.Change(self.cluster, stored).run()
+        self.world.settle()
+        state: Any = self.cluster.marathon.read(Kind.APP, "/db")
+        self.assertEqual((state.wanted, len(state.volumes()), self.world.launches), (0, 4, []))
 
     def finish_change(self) -> None:
         stored: Any = self.store.read("/db")

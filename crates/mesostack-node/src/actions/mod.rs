@@ -12,6 +12,7 @@ mod host_key;
 pub(crate) mod ingress;
 pub(crate) mod load;
 pub(crate) mod lost_agent;
+pub(crate) mod masters_request;
 mod network;
 pub(crate) mod new_id;
 pub mod operators;

@@ -1,18 +1,16 @@
-//! The masters' report about the copies in the repository, and the requests to their program `repository`.
+//! The masters' report about the copies in the repository.
 
 use std::collections::BTreeMap;
 
 use jiff::{SignedDuration, Timestamp, fmt::serde::timestamp::second::required as in_seconds};
-use remote::Command;
-use secrecy::{ExposeSecret, SecretString};
+use secrecy::SecretString;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use tokio::time::Instant;
 
 use crate::{
     data::repository::REPOSITORY_NODE,
-    services::repository::{PROGRAM, UNIT},
-    ssh::{endpoint::NodeEndpoint, error::Error, reach::SshNodes},
+    services::repository::UNIT,
+    ssh::{endpoint::NodeEndpoint, reach::SshNodes},
 };
 
 /// The state of a cluster's copies, as `repository/report.py` writes it.
@@ -91,28 +89,6 @@ pub struct OpenFolder {
     pub key: SecretString,
 }
 
-/// A request to a master, as `repository/requests.py` reads it.
-#[derive(Clone, Debug, Serialize)]
-#[serde(tag = "do", rename_all = "snake_case")]
-pub enum RepositoryRequest<'a> {
-    /// Asks for a run. The answer is the number that the report has after that run.
-    Run,
-    /// Lets the masters of a restored cluster begin to save it.
-    EndRestore,
-    /// Creates an application whose instances get these copies. The answer is the report of that change.
-    Create { source: &'a OpenFolder, definition: &'a Value, copies: &'a [&'a InstanceCopy] },
-    /// Puts a saved volume beside a present volume, as a copy of the restore `run`.
-    Fetch {
-        source: &'a OpenFolder,
-        snapshot: &'a str,
-        name: &'a str,
-        #[serde(flatten)]
-        saved: &'a SavedVolume,
-        run: &'a str,
-        volume: &'a str,
-    },
-}
-
 impl SshNodes {
     /// Reads the report from a master's ZooKeeper. It is empty until the masters have first looked at the repository.
     pub async fn read_repository_report(
@@ -128,30 +104,6 @@ impl SshNodes {
             .into_iter()
             .next()
             .map_or(Some(RepositoryReport::default()), |(_, text)| serde_json::from_slice(&text).ok())
-    }
-
-    /// Sends a request to a master, and returns the text of the answer.
-    ///
-    /// # Errors
-    /// The master is not reached, lacks the service, or refuses.
-    pub async fn send_repository_request(
-        &self,
-        at: &NodeEndpoint,
-        request: &RepositoryRequest<'_>,
-        deadline: Instant,
-    ) -> Result<String, Error> {
-        let missing = "the master has no repository: `mesostack apply` gives it that of mesostack.toml";
-        let script = format!(
-            "[ -e /etc/systemd/system/{UNIT} ] || {{ echo '{missing}' >&2; exit 1; }}\ncd {} && {}",
-            PROGRAM.folder,
-            PROGRAM.command("settings.json ask")
-        );
-        let input = SecretString::from(serde_json::json!(request).to_string());
-        let command = Command::new(script).as_root().stdin(input.expose_secret());
-        let session = self.reach(at, deadline).await?;
-        let output =
-            session.run_checked("the request about the repository", &command, deadline, |_, _| ()).await;
-        Ok(output.map_err(at.error())?.stdout_text())
     }
 
     /// Lets a master look at once whether a run is due. Its timer does the same each minute.

@@ -20,6 +20,7 @@ use mesostack_node::{
     Absence, AgentState, AgentStatus, Cause, Condition, Members, NodeEndpoint, Problem, Status,
     nodes::{NodeHealth, NodeSetUp, VolumeFiles},
     protection::DataAccess,
+    repository::MastersRequest,
 };
 use mesostack_operations::node_requests::Services;
 use serde_json::{Value, json};
@@ -250,6 +251,23 @@ impl Masters for FakeNodes {
 impl Services for FakeNodes {
     fn volume_files(&self) -> Option<Box<dyn VolumeFiles + '_>> {
         Some(Box::new(self))
+    }
+
+    async fn ask_masters(
+        &self,
+        _: &NodeEndpoint,
+        request: &MastersRequest<'_>,
+        _: Instant,
+    ) -> Result<String, mesostack_node::Error> {
+        let MastersRequest::Reserve { definition, instances, .. } = request else {
+            return Err(mesostack_node::Error::NotImplemented("the repository"));
+        };
+        self.residents().reserve(definition, *instances);
+        sleep(Duration::from_secs(2)).await;
+        let report = json!({
+            "id": definition["id"], "kind": "application", "run": "1", "phase": "ended", "since": 0, "instances": 0, "volumes": [],
+        });
+        Ok(report.to_string())
     }
 
     async fn public_groups(&self, master: &NodeEndpoint, _: Instant) -> Option<Vec<String>> {

@@ -51,7 +51,9 @@ class Operators:
 def share_key(settings: Settings, access: Access, follows: str | None, operators: Operators) -> None:
     """Stores the folder's key for the operators, unless the store has it for exactly these operators."""
     keys = Restic(Access(access.store, settings.keys_folder, settings.keys_password))
-    if any((one.tag("folder"), one.tag("operators")) == (access.folder, operators.digest) for one in keys.snapshots_after_creation()):
+    if any(
+        (one.tag("folder"), one.tag("operators")) == (access.folder, operators.digest) for one in keys.snapshots_after_creation()
+    ):
         return
     runtime = Path(settings.runtime_folder)
     subprocess.run(operators.encrypting(runtime / "key.age"), input=access.key.encode(), check=True, timeout=_SCRIPT_SECONDS)

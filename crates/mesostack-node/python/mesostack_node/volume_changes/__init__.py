@@ -15,7 +15,8 @@ no agent has. Its failed launch also ends the time limit after which Marathon de
 The program runs on every master, and the one whose Marathon leads does the work. Each step is in a record in ZooKeeper before it
 begins, and can be repeated. So a change ends without the command that has asked for it, and after a change of the leader.
 
-A change can also create an application from the repository. It then begins at `reserving`, and `filling` fetches the data.
+A change can also create a restored application. `creation` then begins it at `reserving`, and `filling` fetches the data from the
+repository. For a restore from snapshots, the volumes stay empty, and the definition has no instances.
 
 `definitions` and `records` are pure. `marathon`, `agents` and `store` make the requests. `change` has the steps,
 `reservation` those of the placeholder, and `work` their writes and waits. `keeper` starts the steps, and `server` answers

@@ -83,8 +83,8 @@ class Change:
         record = self._record
         if record.phase is Phase.COPYING:
             return replace(record, phase=Phase.KEEPING, failure=reason)
-        if record.repository:
-            # No earlier definition exists, and the repository still has the data.
+        if record.creates():
+            # No earlier definition exists, and the backup still has the data.
             return replace(record, phase=Phase.REMOVING, failure=reason) if self._has_only_placeholder() else None
         is_elsewhere = any(one.placed != one.source for one in record.instances) and record.phase is Phase.FILLING
         if record.phase in (Phase.RESERVING, Phase.FILLING, Phase.STARTING) and (record.goal is Goal.WANTED or is_elsewhere):
@@ -199,7 +199,7 @@ class Change:
     def _take(self, instance: Instance, state: State | None) -> Instance:
         """Takes the data out of an instance's volumes. If its agent fails, a complete copy on another agent serves."""
         record = self._record
-        if record.repository:
+        if record.creates():
             return instance
 
         def take_on(agent: Agent) -> Instance:
@@ -339,6 +339,9 @@ class Change:
 
         if agent not in (instance.source, instance.target):
             self._work.ask(agent, "prepare")
+        if data.user:
+            self._work.ask(agent, "give", volume=data.next_volume, user=data.user)
+            return
         if fill():
             return
         if data.saved:

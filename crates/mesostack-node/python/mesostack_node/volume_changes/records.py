@@ -47,6 +47,10 @@ class Agent:
     address: str
 
 
+# The source of the instances that a change creates.
+NO_AGENT = Agent("a backup", "")
+
+
 @dataclass(frozen=True)
 class Data:
     """The contents of one volume."""
@@ -61,6 +65,8 @@ class Data:
     next_volume: str | None = None
     # The snapshot, the bytes and the owner of data that is in the repository, and on no agent.
     saved: Json | None = None
+    # The tasks' user, if the volume stays empty until a restore from snapshots fills it.
+    user: str | None = None
 
 
 @dataclass(frozen=True)
@@ -114,6 +120,10 @@ class Record:
     def definition(self) -> Json:
         return self.wanted if self.goal is Goal.WANTED else self.earlier
 
+    def creates(self) -> bool:
+        """Returns true if the change creates a restored application, whose data is on no agent."""
+        return any(instance.source == NO_AGENT for instance in self.instances)
+
     def place_of(self, instance: Instance) -> Agent:
         return instance.target if self.goal is Goal.WANTED else instance.source
 
@@ -141,7 +151,7 @@ class Record:
 
     def kept_run(self) -> str | None:
         """Returns the latest change whose folders can have earlier data that no volume has got by a rename."""
-        if self.repository:
+        if self.creates():
             return None
         filled = [one for one in self.instances if one.placed or self.failure is None]
         if self.uses_copy or any(one.placed != one.source or not data.next_volume for one in filled for data in one.data):

@@ -12,6 +12,7 @@ Data enters and leaves a volume by one rename, so it is never in two halves.
 """
 
 import os
+import pwd
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -155,15 +156,26 @@ class Run:
     def fill(self, key: str, volume: str) -> bool:
         """Puts the data into a new volume. Returns false if this agent does not have all data."""
         whole, filled = self.of(key) / "whole", self.of(key) / "filled"
-        folder = find_volume(self._work, volume)
-        if folder is None:
-            raise RefusedError(f"Mesos has not created the volume {volume}")
+        folder = self._created(volume)
         if not whole.exists():
             return filled.exists() and filled.read_text() == volume
         files.write(filled, volume)
         self.set_aside(volume)
         rename(whole, folder)
         return True
+
+    def give(self, volume: str, user: str) -> None:
+        """Gives a new volume to the user, as Mesos does when a task starts. An image can have users that the agent lacks."""
+        folder = self._created(volume)
+        with suppress(KeyError):
+            entry = pwd.getpwnam(user)
+            os.chown(folder, entry.pw_uid, entry.pw_gid)
+
+    def _created(self, volume: str) -> Path:
+        folder = find_volume(self._work, volume)
+        if folder is None:
+            raise RefusedError(f"Mesos has not created the volume {volume}")
+        return folder
 
     def set_aside(self, volume: str) -> None:
         """Keeps what a task has written to a volume that the change does not know, as data that a restore has replaced."""

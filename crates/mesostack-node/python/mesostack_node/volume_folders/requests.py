@@ -108,6 +108,9 @@ def _answer_master(settings: Settings, request: dict[str, Any], progress: _Progr
                 return {}
             case "fill":
                 return {"is_filled": run.fill(_key(request), _volume(request["volume"]))}
+            case "give":
+                run.give(_volume(request["volume"]), request["user"])
+                return {}
             case "set aside":
                 run.set_aside(_volume(request["volume"]))
                 return {}

@@ -68,7 +68,7 @@ const SOURCES: &[(&str, &str)] = modules![
     "upkeep/marathon_heap", "upkeep/old_versions", "upkeep/own_marathon", "upkeep/renewal", "upkeep/retention",
     "upkeep/routines", "upkeep/settings", "upkeep/size",
     "volume_changes/__init__", "volume_changes/__main__", "volume_changes/agents", "volume_changes/change",
-    "volume_changes/cluster", "volume_changes/definitions", "volume_changes/keeper", "volume_changes/marathon",
+    "volume_changes/cluster", "volume_changes/creation", "volume_changes/definitions", "volume_changes/keeper", "volume_changes/marathon",
     "volume_changes/records", "volume_changes/reservation", "volume_changes/server", "volume_changes/settings",
     "volume_changes/store", "volume_changes/work",
     "volume_folders/__init__", "volume_folders/__main__", "volume_folders/copies", "volume_folders/folders",

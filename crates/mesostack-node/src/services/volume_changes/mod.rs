@@ -26,7 +26,7 @@ use crate::{
 };
 
 const MASTERS_UNIT: &str = "mesostack-volume-changes.service";
-const MASTERS_PROGRAM: Program = Program {
+pub(crate) const MASTERS_PROGRAM: Program = Program {
     name: "volume_changes",
     folder: "/etc/mesostack/volume-changes",
     shared: &["http_client", "http_server", "systemd", "typed_json", "znodes", "zookeeper"],

@@ -1,4 +1,4 @@
-//! Gives a running Marathon definitions, and lets the masters fill the volumes of new applications from the repository.
+//! Gives a running Marathon definitions, and lets the masters create the applications whose volumes need data first.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -14,7 +14,7 @@ use mesostack_messages::{
 };
 use mesostack_node::{
     MARATHON_TIMEOUT, NodeEndpoint,
-    repository::RepositoryRequest,
+    repository::MastersRequest,
     volume_changes::{Patience, VolumeReport, is_placeholder},
 };
 use miette::Result;
@@ -23,7 +23,6 @@ use tokio::time::Instant;
 use crate::{OBSERVE_TIMEOUT, node_requests::Services, operation::Operation, repository::LONGEST_RUN};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-const FILLING: &str = "fill the volumes from the repository";
 
 /// The leading Marathon, with what it has now.
 pub(super) struct RunningMarathon {
@@ -101,22 +100,34 @@ impl RunningMarathon {
             changes.into_iter().partition(|change| run.copies_of(&change.id).is_empty());
         // The groups are among these, and have the roles of the others.
         operation.cancellable(LONGEST_RUN, self.send(steps, &plain)).await?;
-        if with_data.is_empty() {
+        let copies = Vec::from_iter(with_data.iter().map(|change| run.copies_of(&change.id)));
+        let requests = with_data.iter().zip(&copies).map(|(Change { definition, .. }, copies)| {
+            MastersRequest::Create { source: &run.source, definition, copies }
+        });
+        self.create(operation, steps, "fill the volumes from the repository", &Vec::from_iter(requests)).await
+    }
+
+    /// Lets the masters create applications on new volumes, and waits until they have finished.
+    pub(super) async fn create(
+        &self,
+        operation: &Operation<'_>,
+        steps: &Steps,
+        step: &str,
+        requests: &[MastersRequest<'_>],
+    ) -> Result<()> {
+        if requests.is_empty() {
             return Ok(());
         }
-        let filling = async {
+        let creating = async {
             let mut begun = BTreeMap::new();
-            for Change { id, definition, .. } in &with_data {
-                let request =
-                    RepositoryRequest::Create { source: &run.source, definition, copies: &run.copies_of(id) };
-                let report: VolumeReport = operation
-                    .ask_about_repository(&*self.nodes, &self.masters, &request, OBSERVE_TIMEOUT)
-                    .await?;
-                begun.insert(id.clone(), report);
+            for request in requests {
+                let report: VolumeReport =
+                    operation.ask_masters(&*self.nodes, &self.masters, request, OBSERVE_TIMEOUT).await?;
+                begun.insert(report.id.clone(), report);
             }
-            operation.cancellable(LONGEST_RUN, self.await_changes(operation, steps, begun)).await
+            operation.cancellable(LONGEST_RUN, self.await_changes(operation, steps, step, begun)).await
         };
-        steps.run(FILLING, filling.boxed_local(), |()| None).await
+        steps.run(step, creating.boxed_local(), |()| None).await
     }
 
     /// Waits until the masters have finished these changes.
@@ -124,6 +135,7 @@ impl RunningMarathon {
         &self,
         operation: &Operation<'_>,
         steps: &Steps,
+        step: &str,
         mut open: BTreeMap<String, VolumeReport>,
     ) -> Result<()> {
         let mut patience = BTreeMap::<String, Patience>::new();
@@ -140,7 +152,7 @@ impl RunningMarathon {
                     );
                 }
                 if report != *known {
-                    steps.waiting(FILLING, &format!("{}: {report}", report.id), &mut false);
+                    steps.waiting(step, &format!("{}: {report}", report.id), &mut false);
                     *known = report;
                 }
             }

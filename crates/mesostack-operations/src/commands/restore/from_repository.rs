@@ -12,7 +12,7 @@ use mesostack_cluster::Observed;
 use mesostack_messages::{UserError, counted, events::Steps, first_few, time_text};
 use mesostack_node::{
     has_role, one_line,
-    repository::{RepositoryRequest, SavedInstance},
+    repository::{MastersRequest, SavedInstance},
 };
 use miette::Result;
 use serde::Serialize;
@@ -154,10 +154,10 @@ impl<'a> RunRequest<'a> {
             marathon.add_with_data(operation, &steps, marathon.additions(&wanted), self.run).await?;
             operation.cancellable(LONGEST, marathon.check_has(&wanted)).await?;
             operation
-                .ask_about_repository::<()>(
+                .ask_masters::<()>(
                     &*marathon.nodes,
                     &marathon.masters,
-                    &RepositoryRequest::EndRestore,
+                    &MastersRequest::EndRestore,
                     OBSERVE_TIMEOUT,
                 )
                 .await

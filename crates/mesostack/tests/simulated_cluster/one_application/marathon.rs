@@ -39,7 +39,7 @@ struct Clock {
 
 #[derive(Clone, Debug)]
 pub(super) struct Resident {
-    definition: Value,
+    pub(super) definition: Value,
     instances: Vec<Vec<PersistentVolume>>,
     deployment_ends: Instant,
     pub(super) stops: usize,
@@ -107,7 +107,7 @@ impl Residents {
             let names = volumes.iter().filter_map(|volume| volume["containerPath"].as_str());
             instances.push(names.map(|name| self.create_volume(host, &id, name)).collect());
         }
-        assert_eq!(definition["instances"], hosts.len());
+        assert!(definition["instances"] == hosts.len() || definition["instances"] == 0);
         let resident = Resident {
             definition,
             instances,
@@ -116,6 +116,12 @@ impl Residents {
             keeps_exiting: false,
         };
         assert!(self.applications.insert(id, resident).is_none(), "an application is deployed twice");
+    }
+
+    /// Does what the masters' placeholder does for a removed application.
+    pub(crate) fn reserve(&mut self, definition: &Value, instances: u64) {
+        assert_eq!(definition["instances"], 0, "tasks start on empty volumes");
+        self.deploy(definition.clone(), &Vec::from_iter((0..instances).map(|_| "mesos-agent-1")));
     }
 
     fn create_volume(&mut self, host: &str, application: &str, name: &str) -> PersistentVolume {
@@ -170,8 +176,11 @@ impl Residents {
                     .map(|(id, _)| json!({ "id": id, "affectedApps": [id], "affectedPods": [] }))
                     .collect()
             }
-            "/v2/apps" if sent["container"]["volumes"].is_array() => {
-                self.deploy(sent, &["mesos-agent-1"]);
+            "/v2/apps" if sent["container"]["volumes"].is_array() => panic!("tasks start on empty volumes"),
+            path if request.method() == Method::PUT && sent["container"]["volumes"].is_array() => {
+                let id = path.strip_prefix("/v2/apps")?;
+                self.scale(id, &sent["instances"], false);
+                self.applications.get_mut(id)?.definition = sent;
                 json!({})
             }
             path if request.method() == Method::PATCH => {

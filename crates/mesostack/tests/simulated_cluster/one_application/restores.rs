@@ -75,6 +75,7 @@ async fn a_removed_application_returns_on_another_agent_with_the_definition_of_a
     assert_db_has(&cluster, "saved").await;
     let residents = cluster.nodes.residents();
     assert_eq!(residents.volumes(DB)[0].agent, OTHER_AGENT);
+    assert_eq!(residents.applications[DB].definition["labels"], serde_json::json!({}));
     assert_eq!(Vec::from_iter(residents.applications.keys()), [DB, NEIGHBOUR]);
 }
 

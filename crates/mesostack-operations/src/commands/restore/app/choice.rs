@@ -211,12 +211,12 @@ pub(super) fn transfers(
     Ok(transfers)
 }
 
-/// Checks that a definition that is not deployed yet asks for one instance for each candidate.
+/// Checks that a definition that is not deployed yet asks for one instance for each candidate, and returns their number.
 pub(super) fn check_instances(
     saved: &SavedData<'_>,
     candidates: &[SavedInstance],
     definition: &serde_json::Value,
-) -> Result<(), Refused> {
+) -> Result<u64, Refused> {
     let candidates = named_candidates(saved, candidates)?;
     let wanted =
         definition["instances"].as_u64().or(definition["scaling"]["instances"].as_u64()).unwrap_or(1);
@@ -227,7 +227,7 @@ pub(super) fn check_instances(
     if found > wanted {
         return Err(several(&candidates));
     }
-    Ok(())
+    Ok(wanted)
 }
 
 /// Returns the candidates that `--volume` names, or all candidates without that option, the oldest first.

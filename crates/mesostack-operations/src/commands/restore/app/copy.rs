@@ -14,15 +14,15 @@ use mesostack_cluster::{
     Obstacle, PersistentVolume, Plan, planner::plan_policies_pause, read_snapshot_policies,
     temporary_disk_obstacles,
 };
-use mesostack_messages::{
-    UserError,
-    events::{Event, Steps, Work},
+use mesostack_messages::events::{Event, Steps, Work};
+use mesostack_node::{
+    RestoreFolder, VolumeChange, marathon_user, nodes::SavedFolder, repository::MastersRequest,
 };
-use mesostack_node::{RestoreFolder, VolumeChange, nodes::SavedFolder};
 use miette::Result;
 use tokio::time::sleep;
 
 use super::{
+    awaiting::awaiting,
     choice::{self, AgentSnapshot, SavedInstance, Transfer, by_instance},
     cluster::{Cluster, agents_of, with_steps},
     marathon::Application,
@@ -30,7 +30,7 @@ use super::{
     refusal::Refused,
     request::SavedData,
 };
-use crate::{CONFIRMATION_TIMEOUT, change::Confirmed};
+use crate::{CONFIRMATION_TIMEOUT, change::Confirmed, commands::restore::definitions::RunningMarathon};
 
 const MIB: u64 = 1 << 20;
 /// The share of an agent's disk that a copy leaves free for the other applications.
@@ -161,12 +161,9 @@ impl<'a> CopyPlan<'a> {
         if !self.deployment.is_empty()
             && let Some(definition) = self.saved.definition(self.target)
         {
-            choice::check_instances(self.saved, &found.instances, definition)?;
-            let step = format!("deploy {}", self.target);
-            with_steps(confirmed, async |steps| {
-                steps.run(&step, self.deploy(cluster).boxed_local(), |()| None).await
-            })
-            .await?;
+            let instances = choice::check_instances(self.saved, &found.instances, definition)?;
+            with_steps(confirmed, async |steps| self.deploy(cluster, steps, instances).boxed_local().await)
+                .await?;
         }
         let application = cluster.application(self.target).await?;
         application.check()?;
@@ -248,19 +245,21 @@ impl<'a> CopyPlan<'a> {
         Err(failure)
     }
 
-    /// Deploys the backup's definition, and waits until Marathon has created the volumes.
-    async fn deploy(&self, cluster: &Cluster<'_>) -> Result<()> {
+    /// Deploys the backup's definition without instances, with new volumes for this number of them.
+    async fn deploy(&self, cluster: &Cluster<'_>, steps: &Steps, instances: u64) -> Result<()> {
+        let operation = cluster.operation;
+        let marathon = RunningMarathon::read(operation, &cluster.observed).await?;
         for change in &self.deployment {
-            cluster.send(change).await?;
-        }
-        if cluster.await_application(self.target, Application::has_all_volumes).await?.is_none() {
-            let message =
-                format!("{} is deployed, but not all of its instances have got volumes", self.target);
-            return Err(UserError::new(
-                message,
-                "`mesostack status` says why. Then run the same command again",
-            )
-            .into());
+            if change.id != self.target {
+                cluster.send(change).await?;
+                continue;
+            }
+            let definition = &awaiting(change.kind, &change.definition, instances);
+            let user = definition["user"].as_str().unwrap_or(marathon_user(cluster.desired.spec()));
+            let request = MastersRequest::Reserve { definition, instances, user };
+            marathon
+                .create(operation, steps, &format!("reserve volumes for {}", self.target), &[request])
+                .await?;
         }
         Ok(())
     }

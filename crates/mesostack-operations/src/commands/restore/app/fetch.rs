@@ -8,7 +8,7 @@ use mesostack_cluster::PersistentVolume;
 use mesostack_messages::{UserError, counted};
 use mesostack_node::{
     RestoreFolder, one_line,
-    repository::{InstanceCopy, RepositoryRequest, SavedInstance},
+    repository::{InstanceCopy, MastersRequest, SavedInstance},
 };
 use miette::Result;
 use serde::Serialize;
@@ -108,7 +108,7 @@ impl<'a> FetchPlan<'a> {
         let masters = cluster.inventory().masters_in_service();
         for Fetch { to, name, copy, .. } in &self.fetches {
             let saved = &copy.volumes[*name];
-            let request = RepositoryRequest::Fetch {
+            let request = MastersRequest::Fetch {
                 source: &self.run.source,
                 snapshot: &copy.snapshot,
                 name,
@@ -118,10 +118,7 @@ impl<'a> FetchPlan<'a> {
             };
             let folder = RestoreFolder { run: run.to_owned(), volume: to.id.clone() };
             let fetching = async {
-                cluster
-                    .operation
-                    .ask_about_repository::<()>(&*cluster.nodes, &masters, &request, LONGEST_RUN)
-                    .await?;
+                cluster.operation.ask_masters::<()>(&*cluster.nodes, &masters, &request, LONGEST_RUN).await?;
                 // The task can have another user by now.
                 cluster
                     .ask_agent(&to.agent, async |files, at, deadline| {

@@ -84,7 +84,7 @@ impl Application {
         self.spec.instances.iter().map(|instance| instance.launches as usize).sum()
     }
 
-    pub(super) fn has_all_volumes(&self) -> bool {
+    fn has_all_volumes(&self) -> bool {
         by_instance(&self.volumes).len() >= self.spec.wanted as usize
     }
 }

@@ -8,6 +8,7 @@
 //! A run that ends before the second record has changed no volume, and the next run begins again. After the second record, all
 //! copies are complete, and the next run finishes the restore. So an application never gets half-copied data.
 
+mod awaiting;
 mod choice;
 mod cluster;
 mod copy;
@@ -233,7 +234,9 @@ async fn begin(
     if matches!(data, NextData::Snapshots(plan) if plan.overview().deploys)
         && matches!(cluster.find_application(target).await, Ok(Some(_)))
     {
-        operation.command.note(&format!("{target} stays deployed, and does not have its earlier data"));
+        operation.command.note(&format!(
+            "{target} stays deployed without instances, until the same command gives it its data"
+        ));
     }
     if cancel(cluster, confirmed).boxed_local().await.is_err() {
         operation.command.note(&format!(
@@ -281,7 +284,8 @@ async fn prepare(
     if volumes.iter().any(|volume| !application.volumes.contains(volume)) {
         return Err(Refused::VolumesChanged { application: application.spec.id }.into());
     }
-    Ok(Some(VolumeSwitch { instances: application.spec.wanted, volumes: volumes.len() }))
+    let instances = awaiting::awaited_instances(&application.spec).unwrap_or(application.spec.wanted);
+    Ok(Some(VolumeSwitch { instances, volumes: volumes.len() }))
 }
 
 /// Records that the copies are complete, and gives them to the application.

@@ -102,7 +102,7 @@ impl fmt::Display for Overview<'_> {
         if self.deploys {
             writeln!(
                 f,
-                "  + {application}, with the backup's definition. It runs with empty volumes until the data is copied"
+                "  + {application}, with the backup's definition. It starts once its volumes have the data"
             )?;
         }
         if self.keeps_definition {

@@ -3,13 +3,17 @@
 //! This half needs only the record and the folders on the agents, so any later run can finish it.
 
 use futures::{FutureExt, future::try_join_all};
+use mesos::RunSpec;
+use mesostack_backup::Change;
 use mesostack_cluster::{AppRestore, PersistentVolume, VolumeSwitch};
 use mesostack_messages::events::Steps;
+use mesostack_node::marathon_definition::cleaned;
 use mesostack_node::{MAX_TASK_FAILURES, Stability, VolumeChange};
 use miette::{Diagnostic, Result};
 use tokio::time::Instant;
 
 use super::{
+    awaiting,
     cluster::{Cluster, agents_of, with_steps},
     marathon::Application,
 };
@@ -124,7 +128,12 @@ async fn stop(cluster: &Cluster<'_>, id: &str) -> Result<()> {
 /// Gives the application its instances back, unless it has some. Returns `None` if the tasks do not stay ready.
 async fn start(cluster: &Cluster<'_>, id: &str, instances: u32) -> Result<Option<Application>> {
     let application = cluster.application(id).await?;
-    if application.spec.wanted == 0 {
+    if awaiting::awaited_instances(&application.spec).is_some() {
+        let RunSpec { kind, id, .. } = application.spec.clone();
+        let present = cleaned(cluster.definition(&application.spec).await?);
+        let definition = awaiting::started(kind, &present, instances);
+        cluster.send(&Change { kind, id, replaces: true, definition }).await?;
+    } else if application.spec.wanted == 0 {
         cluster.scale(&application, instances).await?;
     }
     let too_many_launches = application.launches() + instances as usize + MAX_TASK_FAILURES;

@@ -1,0 +1,81 @@
+"""Begins the change that creates a restored application. mesostack runs it as root, and the gateway does not offer it.
+
+The command line: python3 -m mesostack_node.volume_changes.creation SETTINGS
+"""
+
+import json
+import sys
+import time
+import uuid
+from contextlib import closing
+from pathlib import Path
+
+from .. import typed_json
+from . import definitions, records
+from .cluster import Cluster
+from .definitions import Json, Kind
+from .records import NO_AGENT, Data, Goal, Instance, Phase, Record
+from .settings import Settings
+from .store import MAX_BYTES
+
+
+class CreationError(Exception):
+    """The reason why the application is not created."""
+
+
+def begin(cluster: Cluster, request: Json) -> Record:
+    """Returns the record of the change. A repeated request gets the record of the unfinished change."""
+    definition = request["definition"]
+    id, kind = definition["id"], Kind.POD if "containers" in definition else Kind.APP
+    before = cluster.store.read(id)
+    if before and not before.record.phase.is_finished():
+        if before.record.creates():
+            return before.record
+        raise CreationError("another change of its volumes has not finished")
+    if any(cluster.marathon.read(one, id) for one in Kind):
+        raise CreationError("Marathon has it already")
+    record = Record(
+        run=records.new_run(),
+        id=id,
+        kind=kind,
+        earlier=definition,
+        wanted=definition,
+        version="",
+        instances=_instances(sorted(definitions.volume_sizes(kind, definition)), request),
+        folders=before.record.folders if before else [],
+        since=int(time.time()),
+        phase=Phase.RESERVING,
+        goal=Goal.EARLIER_ANYWHERE,
+        repository=request.get("source"),
+    )
+    if len(records.encode(record)) > MAX_BYTES:
+        raise CreationError(f"its definition has more than {MAX_BYTES // 2} bytes")
+    if not cluster.store.save(before, record):
+        raise CreationError("another change of its volumes has just begun or ended")
+    return record
+
+
+def _instances(names: list[str], request: Json) -> list[Instance]:
+    def data(name: str, saved: Json | None = None) -> Data:
+        key = str(uuid.uuid4())
+        return Data(name, key, key, saved=saved, user=request.get("user"))
+
+    def saved(copy: Json) -> list[Data]:
+        return [data(name, copy["volumes"][name] | {"snapshot": copy["snapshot"]}) for name in names if name in copy["volumes"]]
+
+    if "copies" in request:
+        return [Instance(NO_AGENT, NO_AGENT, saved(copy)) for copy in request["copies"]]
+    return [Instance(NO_AGENT, NO_AGENT, list(map(data, names))) for _ in range(request["instances"])]
+
+
+def _main() -> None:
+    cluster = Cluster.of(typed_json.read(Settings, json.loads(Path(sys.argv[1]).read_text())))
+    with closing(cluster.store):
+        try:
+            print(json.dumps(begin(cluster, json.load(sys.stdin)).report()))
+        except CreationError as error:
+            sys.exit(str(error))
+
+
+if __name__ == "__main__":
+    _main()

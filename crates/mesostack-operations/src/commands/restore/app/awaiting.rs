@@ -1,0 +1,39 @@
+//! The definition of a removed application between its return and its data. It has volumes, and no instances.
+
+use mesos::{DefinitionKind, RunSpec};
+use serde_json::{Value, json};
+
+/// The label with the number of instances that the application gets with its data.
+const LABEL: &str = "MESOSTACK_AWAITS_DATA";
+
+/// Returns the definition that starts no task, and remembers its instances.
+pub(super) fn awaiting(kind: DefinitionKind, definition: &Value, instances: u64) -> Value {
+    let mut awaiting = with_instances(kind, definition, 0);
+    awaiting["labels"][LABEL] = instances.to_string().into();
+    awaiting
+}
+
+/// Returns the definition that starts the tasks on their data.
+pub(super) fn started(kind: DefinitionKind, definition: &Value, instances: u32) -> Value {
+    let mut started = with_instances(kind, definition, instances);
+    if let Some(labels) = started["labels"].as_object_mut() {
+        labels.remove(LABEL);
+    }
+    started
+}
+
+/// Returns the number of instances that an application gets with its data, if it waits for that data.
+pub(super) fn awaited_instances(spec: &RunSpec) -> Option<u32> {
+    let remembered = spec.labels.get(LABEL)?.parse().ok()?;
+    Some(if spec.wanted > 0 { spec.wanted } else { remembered })
+}
+
+fn with_instances(kind: DefinitionKind, definition: &Value, instances: u32) -> Value {
+    let mut changed = definition.clone();
+    if kind == DefinitionKind::Pod {
+        changed["scaling"] = json!({ "kind": "fixed", "instances": instances });
+    } else {
+        changed["instances"] = instances.into();
+    }
+    changed
+}
