@@ -70,7 +70,8 @@ fn instances(definition: &Value) -> u64 {
     scaled["instances"].as_u64().unwrap_or(1)
 }
 
-fn set_instances(definition: &mut Value, instances: u64) {
+/// Sets the number of instances of an application or a pod.
+pub fn set_instances(definition: &mut Value, instances: u64) {
     if kind_of(definition) == DefinitionKind::Pod {
         definition["scaling"] = json!({ "kind": "fixed", "instances": instances });
     } else {

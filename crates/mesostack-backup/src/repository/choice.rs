@@ -5,17 +5,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use mesostack_messages::{first_few, time_text};
 use mesostack_node::{one_line, repository::OpenFolder};
 
 use super::{Refusal, WantedRun, restic::Snapshot};
+
+/// The time without a run after which a cluster counts as gone, if a restored copy of it still saves itself.
+const LONGEST_SILENCE: SignedDuration = SignedDuration::from_hours(7 * 24);
 
 /// A cluster's folder.
 #[derive(Debug)]
 pub(super) struct Folder {
     pub(super) name: String,
     pub(super) follows: Option<String>,
+    /// True if the folder's cluster has its data from a restore, and so can be a rehearsal.
+    pub(super) is_restored: bool,
     /// `None` if no key fits.
     pub(super) open: Option<OpenFolder>,
     pub(super) snapshots: Vec<Snapshot>,
@@ -37,7 +42,10 @@ impl Folder {
 
     /// Returns true if this folder has taken over from the other one, which has got no run since.
     fn continues(&self, earlier: &Self) -> bool {
-        self.follows.as_ref() == Some(&earlier.name) && self.first_time() > earlier.last_time()
+        let mut last_times = self.last_time().zip(earlier.last_time()).into_iter();
+        let has_outlived = last_times.any(|(own, other)| own.duration_since(other) > LONGEST_SILENCE);
+        let is_next = self.follows.as_ref() == Some(&earlier.name) && self.first_time() > earlier.last_time();
+        is_next && (!self.is_restored || has_outlived)
     }
 
     /// Returns the times of an application's copies, by the beginnings of their ids.

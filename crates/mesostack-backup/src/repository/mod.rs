@@ -45,7 +45,7 @@ pub async fn open_run<'a>(
 ) -> Result<SavedRun<'a>, Error> {
     let of_keys = OpenFolder { folder: KEYS_FOLDER.to_owned(), key: KEYS_PASSWORD.into() };
     let restic = Restic { store, folder: &of_keys };
-    let shared_keys = restic.snapshots().await?;
+    let shared_keys = restic.few_snapshots().await?;
     let names = choice::folders_to_read(&shared_keys, wanted.source)?;
     let folders =
         try_join_all(names.into_iter().map(|name| read_folder(restic, &shared_keys, name, keys))).await?;
@@ -63,6 +63,7 @@ async fn read_folder(
     let mut own = Vec::from_iter(shared_keys.iter().filter(|one| one.tag("folder") == Some(name)));
     own.sort_by_key(|one| std::cmp::Reverse(one.time));
     let follows = own.iter().find_map(|one| one.tag("follows")).map(str::to_owned);
+    let is_restored = own.iter().any(|one| one.tag("begins") == Some("restore"));
     for shared in own {
         let encrypted = of_keys.output(&["dump", "--", &shared.id, "/key.age"]).await?;
         let mut key = String::new();
@@ -75,8 +76,8 @@ async fn read_folder(
                 Err(Refusal::Empty { .. }) => Vec::new(),
                 listed => listed?,
             };
-            return Ok(Folder { name: name.to_owned(), follows, open: Some(open), snapshots });
+            return Ok(Folder { name: name.to_owned(), follows, is_restored, open: Some(open), snapshots });
         }
     }
-    Ok(Folder { name: name.to_owned(), follows, open: None, snapshots: Vec::new() })
+    Ok(Folder { name: name.to_owned(), follows, is_restored, open: None, snapshots: Vec::new() })
 }

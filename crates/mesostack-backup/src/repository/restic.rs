@@ -12,7 +12,7 @@ use tokio::{process::Command, time::timeout};
 
 use super::Refusal;
 
-/// Time limit for a list. restic repeats a request to a store that is away for up to a quarter of an hour.
+/// Time limit for the first, short list. restic repeats a request to a store that is away for up to a quarter of an hour.
 const LIST_TIMEOUT: Duration = Duration::from_mins(2);
 
 #[derive(Clone, Copy, Debug)]
@@ -42,9 +42,14 @@ impl Snapshot {
 }
 
 impl Restic<'_> {
+    /// Lists a folder with few snapshots, which shows whether the store answers.
+    pub(super) async fn few_snapshots(self) -> Result<Vec<Snapshot>, Refusal> {
+        let listing = timeout(lengthened(LIST_TIMEOUT), self.snapshots());
+        listing.await.map_err(|_| self.failed("the store does not answer"))?
+    }
+
     pub(super) async fn snapshots(self) -> Result<Vec<Snapshot>, Refusal> {
-        let listing = timeout(lengthened(LIST_TIMEOUT), self.output(&["snapshots", "--json"]));
-        let listed = listing.await.map_err(|_| self.failed("the store does not answer"))??;
+        let listed = self.output(&["snapshots", "--json"]).await?;
         let parsed = serde_json::from_slice::<Option<_>>(&listed);
         Ok(parsed.map_err(|error| self.failed(&error.to_string()))?.unwrap_or_default())
     }
@@ -73,8 +78,7 @@ impl Restic<'_> {
             return Ok(output.stdout);
         }
         let errors = String::from_utf8_lossy(&output.stderr);
-        let is_absent = |line: &str| line.contains("does not exist") || line.contains("no such file");
-        if errors.lines().any(|line| line.contains("unable to open config file") && is_absent(line)) {
+        if says_absent(&errors) {
             return Err(Refusal::Empty { url: self.store.url.clone() });
         }
         Err(self.failed(&Vec::from_iter(errors.lines().take(2)).join("; ")))
@@ -87,6 +91,13 @@ impl Restic<'_> {
     fn failed(self, reason: &str) -> Refusal {
         Refusal::Store { url: one_line(&self.url()), reason: one_line(reason) }
     }
+}
+
+/// Returns true if restic's messages say that the folder has no repository. S3 also says that a wrong login "does not exist".
+pub(super) fn says_absent(errors: &str) -> bool {
+    let absent = ["key does not exist", "bucket does not exist", "file does not exist", "no such file"];
+    let mut of_config = errors.lines().filter(|line| line.contains("unable to open config file"));
+    of_config.any(|line| absent.iter().any(|words| line.contains(words)))
 }
 
 /// Writes a file that only its owner can read, and that ends with the value.

@@ -30,6 +30,7 @@ use crate::{
     ZooKeeperPart,
     archive::{self, NewFile},
     error::{local, unreadable},
+    held::wanted_instances,
     layers::MAX_LAYER,
     servers::{Arriving, Fetched},
 };
@@ -53,7 +54,9 @@ pub struct SavedRun<'a> {
     pub cluster: String,
     pub zone: String,
     pub definitions: Definitions,
+    /// The instances that a restore creates, and the stopped ones beyond their definitions' numbers.
     pub instances: Vec<SavedInstance>,
+    pub spare_instances: Vec<SavedInstance>,
     part: ClusterPart,
     secrets: SavedSecrets,
     zookeeper: Fetched,
@@ -110,6 +113,7 @@ impl<'a> SavedRun<'a> {
                 reason: format!("{} is no id of Marathon", wrong["id"]),
             });
         }
+        let (instances, spare_instances) = split_off_spare(instances, &definitions);
         Ok(Self {
             store,
             source: source.clone(),
@@ -119,6 +123,7 @@ impl<'a> SavedRun<'a> {
             zone,
             definitions,
             instances,
+            spare_instances,
             part: facts,
             secrets,
             zookeeper,
@@ -163,6 +168,20 @@ impl<'a> SavedRun<'a> {
         archive::write(&path, manifest, &files, &[])?;
         Backup::of(&BackupFile::open(&path)?, keys)
     }
+}
+
+/// Leaves each definition its first instances, which are those that ran. With more volumes, Marathon could start a task on stale data.
+pub(super) fn split_off_spare(
+    instances: Vec<SavedInstance>,
+    definitions: &Definitions,
+) -> (Vec<SavedInstance>, Vec<SavedInstance>) {
+    let mut counts = BTreeMap::<String, u64>::new();
+    instances.into_iter().partition(|instance| {
+        let count = counts.entry(instance.application.clone()).or_default();
+        *count += 1;
+        let wanted = definitions.find(&instance.application).map_or(0, wanted_instances);
+        wanted == 0 || *count <= wanted
+    })
 }
 
 fn restrict(folder: &Path) -> Result<(), Error> {

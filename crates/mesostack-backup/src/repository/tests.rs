@@ -1,4 +1,7 @@
+use serde_json::json;
+
 use super::*;
+use crate::Definitions;
 
 fn snapshot(id: &str, second: i64, tags: &[&str]) -> Snapshot {
     let time = Timestamp::from_second(second).unwrap();
@@ -18,6 +21,7 @@ fn folder(name: &str, follows: Option<&str>, times: &[i64]) -> Folder {
     Folder {
         name: name.to_owned(),
         follows: follows.map(str::to_owned),
+        is_restored: false,
         open,
         snapshots: snapshots.collect(),
     }
@@ -79,4 +83,41 @@ fn folders_that_follow_each_other_in_a_circle_end_the_search() {
     ];
     assert_eq!(choice::folders_to_read(&keys, "mesos-a").unwrap(), ["mesos-a", "mesos-b"].into());
     assert!(matches!(choice::folders_to_read(&keys, "other"), Err(Refusal::UnknownSource { .. })));
+}
+
+#[test]
+fn a_restored_cluster_replaces_its_original_only_after_a_week_without_a_run_of_that() {
+    for (last, expected) in [(40, "several clusters"), (700_000, "mesos-b 700000")] {
+        let restored = Folder { is_restored: true, ..folder("mesos-b", Some("mesos-a"), &[30, last]) };
+        let said = chosen(&[folder("mesos-a", None, &[10, 20]), restored], "mesos", None, None);
+        assert!(said.starts_with(expected), "{said}");
+    }
+}
+
+#[test]
+fn a_wrong_login_is_no_empty_store() {
+    for (reason, is_absent) in [
+        ("Stat: The specified key does not exist.", true),
+        ("Lstat: file does not exist", true),
+        ("Stat: The AWS Access Key Id you provided does not exist in our records.", false),
+    ] {
+        assert_eq!(restic::says_absent(&format!("Fatal: unable to open config file: {reason}")), is_absent);
+    }
+}
+
+#[test]
+fn an_application_that_was_scaled_down_gets_only_the_volumes_of_its_running_instances() {
+    let apps = vec![
+        json!({ "id": "/one", "instances": 1 }),
+        json!({ "id": "/held", "instances": 0, "labels": { "MESOSTACK_HELD": "1" } }),
+        json!({ "id": "/suspended", "instances": 0 }),
+    ];
+    let instances = apps.iter().flat_map(|app| {
+        ["ran", "stopped"]
+            .map(|agent| json!({ "application": app["id"], "agent": agent, "volumes": {}, "since": 0 }))
+    });
+    let instances = serde_json::from_value(instances.collect()).unwrap();
+    let (_, spare) = saved_run::split_off_spare(instances, &Definitions { apps, ..Definitions::default() });
+    let spare = Vec::from_iter(spare.iter().map(|one| format!("{} {}", one.application, one.agent)));
+    assert_eq!(spare, ["/one stopped", "/held stopped"]);
 }

@@ -21,6 +21,7 @@ _SUMMARY = '"message_type":"summary"'
 _CACHE = "/var/cache/mesostack-restic"
 # The words with which restic, S3 servers and ssh name the causes of a failure.
 _CAUSES = {
+    "a long backup needs the right to delete in the store's folders named locks": "failed to refresh lock",
     "the store refuses the login": "access ?denied|permission denied|access key|signature|forbidden",
     "the store has another host key than `repository.host_key`": "host key verification failed",
     "the store is full": "no space left|quota|storage ?full|free (drive|disk) threshold|insufficient storage",
@@ -136,7 +137,7 @@ def failure(errors: str) -> StoreError:
     """Names the cause in restic's messages, and quotes the line that shows it."""
     lines = [" ".join(line.split())[:300] for line in errors.splitlines() if line.strip()]
     for line in lines:
-        if re.search("unable to open config file.*(does not exist|no such file)", line):
+        if re.search("unable to open config file.*((key|bucket|file) does not exist|no such file)", line):
             return AbsentError(f"the store lacks the repository ({line})")
     for cause, pattern in _CAUSES.items():
         for line in lines:

@@ -52,8 +52,21 @@ class Decisions(unittest.TestCase):
             (replace(done, note="was killed"), 0),
             (replace(done, instances=[replace(saved, failure="away")]), 600),
             (replace(done, failure="away", whole=0), 600),
+            (replace(done, failure="full", whole=0, failed_runs=3), 2400),
+            (replace(done, instances=[replace(saved, failure="too slow")], failed_runs=10**6), 6 * HOUR),
         ]:
             self.assertEqual(next(age for age in range(0, DAY, 60) if known.is_due(DAY + age)), first_due)
+
+    def test_a_new_folder_names_its_origin_and_whether_a_restore_has_begun_it(self) -> None:
+        in_first_run = Report("b", "a", HOUR, tried=100)
+        for known, restored_at, origin in [
+            (replace(in_first_run, whole=100), 50, ("b", False)),
+            (in_first_run, 0, ("a", False)),
+            (replace(in_first_run, is_restored=True), 50, ("a", True)),
+            (in_first_run, 200, ("b", True)),
+        ]:
+            begun = known.in_folder("c", 300, restored_at)
+            self.assertEqual((begun.follows, begun.is_restored), origin)
 
     def test_an_instance_with_new_volumes_has_its_earlier_copy_until_it_gets_one(self) -> None:
         def instance(application: str, volume: str, snapshot: str | None = None) -> Instance:
@@ -62,6 +75,8 @@ class Decisions(unittest.TestCase):
         known = [instance("/db", "a", "of a"), instance("/db", "b", "of b"), instance("/gone", "c", "of c")]
         present = [instance("/db", "moved"), instance("/db", "a"), instance("/db", "added"), instance("/new", "d")]
         self.assertEqual([one.copy and one.copy.snapshot for one in report.merged(known, present)], ["of b", "of a", None, None])
+        skipped = replace(known[0], failure="it gets new volumes")
+        self.assertEqual(report.merged([skipped], present[:1])[0].failure, skipped.failure)
 
     def test_a_pause_takes_at_most_half_of_the_time_in_which_a_health_check_kills(self) -> None:
         strict = {"maxConsecutiveFailures": 2, "intervalSeconds": 3, "timeoutSeconds": 1}
@@ -106,6 +121,7 @@ class Decisions(unittest.TestCase):
         for errors, cause in [
             ("subprocess ssh: ada@a.example: Permission denied (publickey).\nFatal: unable to open repo", "refuses the login"),
             ("Fatal: unable to open config file: Stat: Access Denied.", "refuses the login"),
+            ("Fatal: unable to open config file: Stat: The AWS Access Key Id you provided does not exist", "refuses the login"),
             ("subprocess ssh: Host key verification failed.", "another host key"),
             ("subprocess ssh: ssh: connect to host a.example port 22: Connection refused", "does not answer"),
             ('Head "https://a.example/": dial tcp: lookup a.example: no such host', "does not answer"),
@@ -148,7 +164,7 @@ class Runs(unittest.TestCase):
             facts={},
             zookeeper_folder=str(next(self.folder.rglob("version-2"))),
             packages_folder="/nonexistent",
-            runtime_folder=str(self.folder / "run"),
+            archive_folder=str(self.folder / "run"),
             metrics_file="",
         )
         self.store = Store(changes)
@@ -215,6 +231,21 @@ class Runs(unittest.TestCase):
         self.serve_store("--unknown")
         self.assertIn("has ended the connection", self.save().failure or "")
 
+    def test_an_attempt_without_a_new_copy_stores_nothing(self) -> None:
+        self.world.away = {self.world.instances[0].host}
+        self.save()
+        record = Record(self.settings, self.store)
+        record.change(lambda known: replace(known, tried=known.tried - 600))
+        self.assertTrue(Saver(self.settings, self.cluster, record).run_if_due())
+        self.assertEqual((record.report.failed_runs, len(Restic(folder.own_access(self.settings)).snapshots())), (2, 1))
+
+    def test_a_huge_sparse_file_fails_its_own_instance_at_once(self) -> None:
+        with (self.world.path(self.world.instances[0], "data") / "sparse").open("wb") as file:
+            file.truncate(1 << 40)
+        saved = self.save()
+        self.assertIn("sparse files would take 1048576 MB", saved.instances[0].failure or "")
+        self.assertIsNone(saved.failure)
+
     def test_no_copy_is_made_during_a_change_of_volumes(self) -> None:
         first = self.save().instances[0]
         body = json.dumps({"version": str(self.world.version), "definition": app(128, "data", "log"), "moves": {}}).encode()
@@ -230,13 +261,13 @@ class Runs(unittest.TestCase):
         time.sleep(1)
         last = self.save()
         own = Restic(folder.own_access(self.settings))
-        self.assertEqual(set(upkeep.thin_and_check(own, 0, int(time.time())).values()), {None})
+        self.assertEqual(set(upkeep.thin_and_check(own, 0, int(time.time()), 0).values()), {None})
         self.assertEqual(
             [one.id[:8] for one in own.snapshots() if one.tag("part") == "volumes"],
             [asdict(last)["instances"][0]["copy"]["snapshot"]],
         )
         max((self.folder / "store" / last.folder / "data").rglob("*"), key=lambda path: path.stat().st_size).unlink()
-        self.assertIsNotNone(upkeep.thin_and_check(own, 0, int(time.time()))["check_failure"])
+        self.assertIsNotNone(upkeep.thin_and_check(own, 0, int(time.time()), 0)["check_failure"])
 
     def test_a_store_that_forbids_deletions_keeps_all_runs(self) -> None:
         self.serve_store("-P remove,rmdir")
@@ -244,7 +275,7 @@ class Runs(unittest.TestCase):
             saved = self.save()
             self.assertEqual((saved.failure, saved.instances[0].failure), (None, None))
         own = Restic(folder.own_access(self.settings))
-        failures = upkeep.thin_and_check(own, 0, int(time.time()))
+        failures = upkeep.thin_and_check(own, 0, int(time.time()), 0)
         self.assertEqual((failures["check_failure"], len(own.snapshots())), (None, 4))
         self.assertIn("does not delete", failures["thinning_failure"] or "")
 
@@ -258,6 +289,11 @@ class Runs(unittest.TestCase):
         }
         with self.assertRaisesRegex(creation.CreationError, "has it already"):
             creation.begin(self.cluster, request)
+        self.world.remove()
+        self.world.settle()
+        creation.begin(self.cluster, request)
+        with self.assertRaisesRegex(creation.CreationError, "has not finished"):
+            creation.begin(self.cluster, request | {"copies": [copy | {"snapshot": "another"}]})
         for fatal in range(1, 200, 2):
             self.world.on_request = lambda: None
             self.world.remove()

@@ -186,7 +186,7 @@ class Snapshots(WithAgent):
     def setUp(self) -> None:
         super().setUp()
         self.access = restic.Access(restic.Store(str(self.folder / "store"), {}, {}, []), "mesos-1", "key")
-        self.wanted = saving.Save(self.access, INSTANCE, VOLUMES, 20, [], None)
+        self.wanted = saving.Save(self.access, INSTANCE, VOLUMES, 20, dict.fromkeys(VOLUMES, 1024), [], None)
 
     def save(self, parent: str | None = None) -> dict[str, Any]:
         return saving.save(self.settings, replace(self.wanted, parent=parent), lambda _: None)

@@ -22,11 +22,11 @@ _ENCRYPTING_SECONDS = 600
 
 def save(settings: Settings, restic: Restic, operators: folder.Operators, run: Json, instances: list[Instance]) -> None:
     """`run` has the run's name, its time, and Marathon's answers."""
-    runtime = Path(settings.runtime_folder)
+    own = Path(settings.archive_folder)
     head = {"format": FORMAT, "cluster": settings.cluster, "zone": settings.zone, "facts": settings.facts}
     texts = {"cluster.json": json.dumps(head | run | {"instances": list(map(asdict, instances))}, indent=1).encode()}
     texts |= {name: folder.output_of(script) for name, script in settings.secrets_scripts.items()}
-    with subprocess.Popen(operators.encrypting(runtime / _ARCHIVE), stdin=subprocess.PIPE) as age:
+    with subprocess.Popen(operators.encrypting(own / _ARCHIVE), stdin=subprocess.PIPE) as age:
         with (
             gzip.GzipFile("", "wb", 1, age.stdin) as packed,
             tarfile.open(None, "w|", packed, format=tarfile.USTAR_FORMAT) as archive,
@@ -39,7 +39,8 @@ def save(settings: Settings, restic: Restic, operators: folder.Operators, run: J
         raise StoreError("age has not encrypted the cluster's data")
     packages = [settings.packages_folder] if Path(settings.packages_folder, "SHA256SUMS").exists() else []
     uses = [f"uses={one.copy.snapshot}" for one in instances if one.copy]
-    restic.back_up(runtime, [_ARCHIVE, *packages], ["part=cluster", f"run={run['run']}", *uses])
+    restic.back_up(own, [_ARCHIVE, *packages], ["part=cluster", f"run={run['run']}", *uses])
+    (own / _ARCHIVE).unlink()
 
 
 def _add_zookeeper(archive: tarfile.TarFile, data: Path) -> None:

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from .. import typed_json, zookeeper
 from ..restic import Access, Restic, Store, StoreError
+from .report import Report
 from .settings import Settings
 
 _SCRIPT_SECONDS = 120
@@ -48,17 +49,18 @@ class Operators:
         return ["age", *self._recipients, f"--output={target}"]
 
 
-def share_key(settings: Settings, access: Access, follows: str | None, operators: Operators) -> None:
+def share_key(settings: Settings, access: Access, known: Report, operators: Operators) -> None:
     """Stores the folder's key for the operators, unless the store has it for exactly these operators."""
     keys = Restic(Access(access.store, settings.keys_folder, settings.keys_password))
     if any(
         (one.tag("folder"), one.tag("operators")) == (access.folder, operators.digest) for one in keys.snapshots_after_creation()
     ):
         return
-    runtime = Path(settings.runtime_folder)
-    subprocess.run(operators.encrypting(runtime / "key.age"), input=access.key.encode(), check=True, timeout=_SCRIPT_SECONDS)
-    tags = {"cluster": settings.cluster, "folder": access.folder, "operators": operators.digest, "follows": follows}
-    keys.back_up(runtime, ["key.age"], [f"{name}={value}" for name, value in tags.items() if value], "--force")
+    own = Path(settings.archive_folder)
+    subprocess.run(operators.encrypting(own / "key.age"), input=access.key.encode(), check=True, timeout=_SCRIPT_SECONDS)
+    tags = {"cluster": settings.cluster, "folder": access.folder, "operators": operators.digest}
+    tags |= {"follows": known.follows or "", "begins": "restore" if known.is_restored else ""}
+    keys.back_up(own, ["key.age"], [f"{name}={value}" for name, value in tags.items() if value], "--force")
 
 
 def _can_encrypt_to(key: str) -> bool:

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from ..volume_changes import definitions
 from ..volume_changes.cluster import Cluster
 from ..volume_changes.definitions import Json, Kind
+from ..volume_changes.marathon import Placed
 from ..volume_changes.records import Record
 from .report import Instance
 
@@ -20,6 +21,7 @@ class Found:
     # The part that the ids of the instance's executor and tasks share.
     id: str
     longest_pause: float
+    sizes_mb: dict[str, int]
     # The application's last change of volumes, if it has a record.
     last_change: str | None
 
@@ -40,12 +42,14 @@ def survey(cluster: Cluster, longest_pause: float, now: int) -> Survey:
     for kind, name in _LISTS.items():
         for definition in marathon[name]:
             is_cache = cluster.settings.root_disk_label.items() <= definition.get("labels", {}).items()
-            if definitions.volume_sizes(kind, definition) and not is_cache:
+            if (sizes := definitions.volume_sizes(kind, definition)) and not is_cache:
                 state = cluster.own_marathon.read(kind, definition["id"])
-                for placed in [one for one in state.instances if one.volumes] if state else []:
+                with_volumes = [one for one in state.instances if one.volumes] if state else []
+                # A restore creates only as many instances as the definition has, and takes the first.
+                for placed in sorted(with_volumes, key=Placed.has_ended):
                     instance = Instance(definition["id"], placed.host, placed.volumes, now)
                     limit, change = pause_limit(kind, definition, longest_pause), before.get(definition["id"])
-                    found.append(Found(instance, _instance_id(placed.id), limit, change.run if change else None))
+                    found.append(Found(instance, _instance_id(placed.id), limit, sizes, change.run if change else None))
     # A change can have begun or finished while Marathon has answered.
     changing = {
         id: record
@@ -57,7 +61,7 @@ def survey(cluster: Cluster, longest_pause: float, now: int) -> Survey:
     }
     for id, record in changing.items():
         others = [one for one in marathon[_LISTS[record.kind]] if one["id"] != id]
-        marathon[_LISTS[record.kind]] = others if record.repository else [*others, record.earlier]
+        marathon[_LISTS[record.kind]] = others if record.creates() else [*others, record.earlier]
     return Survey(marathon, [one for one in found if one.instance.application not in changing], set(changing))
 
 

@@ -18,13 +18,14 @@ class Record:
         with store.session() as (session, _):
             found = znodes.read(session, self._path)
         self.report = report.decode(found[0]) if found else Report("", None, settings.every_seconds)
-        self._version = found[1] if found else None
+        self._written, self._version = self.report, found[1] if found else None
 
     def change(self, change: Callable[[Report], Report]) -> None:
         """Raises `LostError` if another master has written the report."""
         with self._lock, self._store.session() as (session, access):
             changed = change(self.report)
-            if changed == self.report:
+            if changed == self._written:
+                self.report = changed
                 return
             if self._version is None:
                 znodes.create(session, self._settings.node, b"", access)
@@ -33,7 +34,13 @@ class Record:
                 is_written = znodes.write(session, self._path, report.encode(changed), self._version)
             if not is_written:
                 raise LostError
-            self.report, self._version = changed, 0 if self._version is None else self._version + 1
+            self.report = self._written = changed
+            self._version = 0 if self._version is None else self._version + 1
+
+    def change_later(self, change: Callable[[Report], Report]) -> None:
+        """Leaves the write to the next `change`. Each write adds the whole report to ZooKeeper's log."""
+        with self._lock:
+            self.report = change(self.report)
 
     def write_time(self, time: int) -> None:
         with self._store.session() as (session, access):

@@ -4,6 +4,7 @@ import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import asdict, replace
+from pathlib import Path
 
 from .. import typed_json
 from ..restic import Access, Restic, StoreError
@@ -25,6 +26,8 @@ class Saver:
     def __init__(self, settings: Settings, cluster: Cluster, record: Record) -> None:
         self._settings, self._cluster, self._record = settings, cluster, record
         self._noted_at = 0.0
+        # True once the store has listed the folder's snapshots.
+        self._is_open = False
 
     def run_if_due(self) -> bool:
         """Returns false if no run was due."""
@@ -33,7 +36,9 @@ class Saver:
         now, requests = int(time.time()), self._record.requests()
         access = folder.own_access(self._settings)
         self._set(every_seconds=self._settings.every_seconds)
-        self._record.change(lambda known: known.in_folder(access.folder, now))
+        restored = Path(self._settings.changes.restored_file)
+        restored_at = restored.stat().st_mtime if restored.exists() else 0
+        self._record.change(lambda known: known.in_folder(access.folder, now, restored_at))
         survey = self._survey()
         known = self._record.report
         is_requested = requests > known.answered
@@ -42,17 +47,19 @@ class Saver:
         is_whole = is_requested or known.is_whole_due(now)
         self._set(tried=now, note="opens the repository")
         try:
-            self._save(access, survey, now, is_whole, may_be_locked=bool(known.note or known.failure or known.thinning_failure))
+            self._save(access, survey, now, is_whole, known)
         except (StoreError, subprocess.SubprocessError, *ERRORS) as error:
             print(f"the run has failed: {error}", flush=True)
             self._set(failure=str(error), note=None, answered=requests)
-            return True
-        self._record.write_time(int(time.time()))
-        self._set(failure=None, note=None, answered=requests, whole=now if is_whole else known.whole)
-        if upkeep.is_due(known, now):
-            self._set(upkept=now, note="thins and checks the copies")
+        else:
+            has_failures = any(one.failure for one in self._record.report.instances)
+            failed_runs = self._record.report.failed_runs if has_failures else 0
+            self._set(failure=None, note=None, answered=requests, whole=now if is_whole else known.whole, failed_runs=failed_runs)
+        # A full store needs the thinning most.
+        if self._is_open and upkeep.is_due(known, now):
+            self._set(upkept=now, checks=known.checks + 1, note="thins and checks the copies")
             restic = Restic(access, lambda read: self._note(f"has read {read >> 20} MB to thin and to check the copies"))
-            self._set(note=None, **upkeep.thin_and_check(restic, self._settings.keep_seconds, now))
+            self._set(note=None, **upkeep.thin_and_check(restic, self._settings.keep_seconds, now, known.checks))
         return True
 
     def _set(self, **fields: object) -> None:
@@ -73,15 +80,16 @@ class Saver:
         self._set(instances=present + [one for one in changing if one.application in survey.changing])
         return survey
 
-    def _save(self, access: Access, survey: Survey, now: int, is_whole: bool, may_be_locked: bool) -> None:
+    def _save(self, access: Access, survey: Survey, now: int, is_whole: bool, before: Report) -> None:
         restic = Restic(access, lambda read: self._note(f"has read {read >> 20} MB of the cluster's own data"))
         operators = folder.Operators(self._settings)
         stored = {one.id[:8] for one in restic.snapshots_after_creation()}
-        # Each command of restic takes most of a second. So the key is looked for only daily, and if the folder or its readers are new.
+        self._is_open = True
+        # Each command of restic takes most of a second. So the key is looked for only daily, and for a new folder or new readers.
         if not stored or operators.digest != self._record.report.operators or upkeep.is_due(self._record.report, now):
-            folder.share_key(self._settings, access, self._record.report.follows, operators)
+            folder.share_key(self._settings, access, self._record.report, operators)
             self._set(operators=operators.digest)
-        if may_be_locked:
+        if before.note or before.failure or before.thinning_failure:
             upkeep.remove_stale_locks(restic)
         known = [
             one if one.copy and one.copy.snapshot in stored else replace(one, copy=None) for one in self._record.report.instances
@@ -98,10 +106,15 @@ class Saver:
             for one in of_agent:
                 self._save_instance(access, one, run)
 
+        self._set(failed_runs=before.failed_runs + 1)
         with ThreadPoolExecutor(_MAX_AGENTS) as pool:
             list(pool.map(save_one_after_another, by_agent.values()))
+        has_news = [one.copy for one in self._record.report.instances] != [one.copy for one in before.instances]
+        if not (is_whole or has_news or before.note or before.failure):
+            return
         described = {"run": run, "time": int(time.time())} | survey.marathon
         cluster_files.save(self._settings, restic, operators, described, self._record.report.instances)
+        self._record.write_time(int(time.time()))
 
     def _save_instance(self, access: Access, found: Found, run: str) -> None:
         application, volumes = found.instance.application, found.instance.volumes
@@ -110,7 +123,8 @@ class Saver:
             def changed(one: Instance) -> Instance:
                 return replace(one, **fields) if one.volumes == volumes else one  # type: ignore[arg-type]
 
-            self._record.change(lambda known: replace(known, instances=list(map(changed, known.instances))))
+            self._record.change_later(lambda known: replace(known, instances=list(map(changed, known.instances))))
+            self._note(f"has saved the volumes of {application}" if "copy" in fields else f"has got no copy of {application}")
 
         try:
             copy = self._copy(access, found, run)
@@ -135,6 +149,7 @@ class Saver:
             "instance": found.id,
             "volumes": instance.volumes,
             "longest_pause": found.longest_pause,
+            "sizes_mb": found.sizes_mb,
             "tags": ["part=volumes", f"run={run}", f"application={instance.application}"],
             "parent": earlier and earlier.snapshot,
         }

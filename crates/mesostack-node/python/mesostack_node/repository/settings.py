@@ -29,5 +29,5 @@ class Settings:
     zookeeper_folder: str
     packages_folder: str
     # A folder for temporary files, which systemd removes.
-    runtime_folder: str
+    archive_folder: str
     metrics_file: str

@@ -7,7 +7,7 @@ from . import thinning
 from .report import Report
 
 _DAY = 24 * 3600
-# The number of days in which the checks read all data.
+# The number of checks that read all data.
 _PARTS = 30
 _IDS_OF_COMMAND = 1000
 
@@ -22,7 +22,7 @@ def remove_stale_locks(restic: Restic) -> None:
         restic.run("unlock", stalled_seconds=5)
 
 
-def thin_and_check(restic: Restic, keep_seconds: int, now: int) -> dict[str, str | None]:
+def thin_and_check(restic: Restic, keep_seconds: int, now: int, earlier_checks: int) -> dict[str, str | None]:
     """Returns the report's fields for the failures."""
     failures: dict[str, str | None] = dict.fromkeys(("thinning_failure", "check_failure"))
     try:
@@ -30,7 +30,7 @@ def thin_and_check(restic: Restic, keep_seconds: int, now: int) -> dict[str, str
     except StoreError as error:
         failures["thinning_failure"] = str(error)
     try:
-        restic.run("check", "--no-lock", f"--read-data-subset={now // _DAY % _PARTS + 1}/{_PARTS}")
+        restic.run("check", "--no-lock", f"--read-data-subset={earlier_checks % _PARTS + 1}/{_PARTS}")
     except StoreError as error:
         failures["check_failure"] = str(error)
     return failures

@@ -28,10 +28,13 @@ def begin(cluster: Cluster, request: Json) -> Record:
     definition = request["definition"]
     id, kind = definition["id"], Kind.POD if "containers" in definition else Kind.APP
     before = cluster.store.read(id)
+    instances = _instances(sorted(definitions.volume_sizes(kind, definition)), request)
     if before and not before.record.phase.is_finished():
-        if before.record.creates():
+        if before.record.wanted == definition and _contents(before.record.instances) == _contents(instances):
             return before.record
-        raise CreationError("another change of its volumes has not finished")
+        raise CreationError(
+            f"another change or restore of {id} has not finished: wait for it, or end it with `mesostack apps remove`"
+        )
     if any(cluster.marathon.read(one, id) for one in Kind):
         raise CreationError("Marathon has it already")
     record = Record(
@@ -41,7 +44,7 @@ def begin(cluster: Cluster, request: Json) -> Record:
         earlier=definition,
         wanted=definition,
         version="",
-        instances=_instances(sorted(definitions.volume_sizes(kind, definition)), request),
+        instances=instances,
         folders=before.record.folders if before else [],
         since=int(time.time()),
         phase=Phase.RESERVING,
@@ -66,6 +69,10 @@ def _instances(names: list[str], request: Json) -> list[Instance]:
     if "copies" in request:
         return [Instance(NO_AGENT, NO_AGENT, saved(copy)) for copy in request["copies"]]
     return [Instance(NO_AGENT, NO_AGENT, list(map(data, names))) for _ in range(request["instances"])]
+
+
+def _contents(instances: list[Instance]) -> list[object]:
+    return [(instance.source, data.name, data.saved) for instance in instances for data in instance.data]
 
 
 def _main() -> None:

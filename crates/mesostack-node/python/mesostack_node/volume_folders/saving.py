@@ -37,6 +37,7 @@ class Save:
     instance: str
     volumes: dict[str, str]
     longest_pause: float
+    sizes_mb: dict[str, int]
     tags: list[str]
     # The instance's last snapshot, if the repository has one.
     parent: str | None
@@ -66,6 +67,7 @@ def save(settings: Settings, wanted: Save, on_progress: Callable[[int], None]) -
         parent, before = marshal.loads(saved_file.read_bytes()) if saved_file.exists() else ("", {})
         has_parent = parent == wanted.parent
         known, sizes = _mark_changes(target, taken, before if has_parent else {})
+        _check_holes(wanted, target, sizes)
         options = ["--ignore-inode", f"--parent={parent}"] if has_parent else ["--force"]
         snapshot = Restic(wanted.access, _with_room(work, on_progress)).back_up(target, sorted(volumes), wanted.tags, *options)
         (own / "saved.new").write_bytes(marshal.dumps((snapshot, known)))
@@ -150,6 +152,14 @@ def _with_room(work: Path, on_progress: Callable[[int], None]) -> Callable[[int]
         on_progress(read)
 
     return check
+
+
+def _check_holes(wanted: Save, target: Path, sizes: dict[str, int]) -> None:
+    """restic reads the holes of sparse files, which can take days, and a restore fills them with zeros."""
+    for name in wanted.volumes:
+        size = sizes[_in_snapshot(name)]
+        if size > wanted.sizes_mb.get(name, 0) << 20 and size > 2 * (folders.used_bytes(target / _in_snapshot(name)) or size):
+            raise RefusedError(f"its sparse files would take {size >> 20} MB after a restore: give {name} at least that size")
 
 
 def _mark_changes(target: Path, taken: moment.Moment, before: _Known) -> tuple[_Known, dict[str, int]]:

@@ -1,4 +1,4 @@
-//! What the masters and the agents know of one application's volumes.
+//! The masters' and the agents' knowledge of one application's volumes.
 
 use mesos::{DefinitionKind, Marathon, RunSpec};
 use serde::Deserialize;

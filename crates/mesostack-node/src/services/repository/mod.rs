@@ -30,7 +30,7 @@ use crate::{
 
 const TIMER: &str = "mesostack-repository.timer";
 pub(crate) const UNIT: &str = "mesostack-repository.service";
-const RUNTIME_FOLDER: &str = "mesostack-repository";
+const ARCHIVE_FOLDER: &str = "mesostack-repository";
 const METRICS_FILE: &str = "/var/lib/prometheus/node-exporter/mesostack-repository.prom";
 #[rustfmt::skip]
 pub(crate) const PROGRAM: Program = Program {
@@ -73,7 +73,7 @@ struct Settings<'a> {
     facts: Value,
     zookeeper_folder: String,
     packages_folder: &'static str,
-    runtime_folder: String,
+    archive_folder: String,
     metrics_file: &'static str,
 }
 
@@ -101,15 +101,15 @@ fn files(node: Inputs<'_>) -> Vec<File> {
         facts: facts(spec),
         zookeeper_folder: format!("{ZOOKEEPER_DATA}/version-2"),
         packages_folder: PACKAGES_FOLDER,
-        runtime_folder: format!("/run/{RUNTIME_FOLDER}"),
+        archive_folder: format!("/var/cache/{ARCHIVE_FOLDER}"),
         metrics_file: METRICS_FILE,
     };
     let mut store = repository.store.clone();
     store.environment.extend(proxy::variables(spec));
     // Each command of the program has its own time limit.
     let service = format!(
-        "[Service]\nType=oneshot\nNice=10\nNoNewPrivileges=yes\nRuntimeDirectory={RUNTIME_FOLDER}\n\
-         RuntimeDirectoryMode=0700\nLogLevelMax=notice\nSyslogLevel=notice\n{}",
+        "[Service]\nType=oneshot\nNice=10\nNoNewPrivileges=yes\nCacheDirectory={ARCHIVE_FOLDER}\n\
+         CacheDirectoryMode=0700\nLogLevelMax=notice\nSyslogLevel=notice\n{}",
         PROGRAM.unit_lines("settings.json")
     );
     let others = [
@@ -140,5 +140,7 @@ fn script(files: &[File]) -> Script {
     if !super::upkeep::is_on_master(files) {
         return Script::default();
     }
-    PROGRAM.removal_script(SERVICE.name, SERVICE.units).text(&format!("rm -f {STORE_FILE} {METRICS_FILE}\n"))
+    PROGRAM.removal_script(SERVICE.name, SERVICE.units).text(&format!(
+        "rm -rf {STORE_FILE} {METRICS_FILE} /var/cache/{ARCHIVE_FOLDER} /var/cache/mesostack-restic\n"
+    ))
 }

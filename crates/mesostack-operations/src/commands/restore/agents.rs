@@ -6,13 +6,15 @@
 use std::{sync::Arc, time::Duration};
 
 use futures::FutureExt;
+use mesos::AgentVolumes;
 use mesostack_cluster::Observed;
-use mesostack_config::lengthened;
+use mesostack_config::{Role, lengthened};
 use mesostack_messages::{
+    UserError,
     events::{Listener, Steps},
-    wait::{Check, until},
+    wait::{Check, Deadline, until},
 };
-use mesostack_node::{AgentState, AgentStatus};
+use mesostack_node::{AgentState, AgentStatus, NodeEndpoint};
 use miette::Result;
 use tokio::time::Instant;
 
@@ -66,4 +68,33 @@ pub(super) async fn await_registration(
         ));
     }
     Ok(())
+}
+
+/// Waits until the leading master lists each agent with its volumes. The disk of an absent agent can have the only data of a volume.
+pub(super) async fn volumes_of_all_agents(
+    operation: &Operation<'_>,
+    observed: &Observed,
+    nodes: &dyn Services,
+    masters: &[NodeEndpoint],
+) -> Result<Vec<AgentVolumes>> {
+    let desired = operation.desired.with_existing_agents(observed);
+    let agents = Vec::from_iter(desired.machines().iter().filter(|wanted| wanted.node.role == Role::Agent));
+    let time = Instant::now() + lengthened(REGISTRATION_TIMEOUT);
+    let check = async || {
+        let listed = nodes.registered_volumes(masters).await.unwrap_or_default();
+        let is_listed = |host: &str| listed.iter().any(|one| one.agent.active && one.agent.hostname == host);
+        let Some(absent) = agents.iter().find(|agent| !is_listed(&agent.host_name)) else {
+            return Ok(Check::Done(listed));
+        };
+        let late = UserError::new(
+            format!(
+                "no volume was given up, since {} has not registered, and its disk can have some",
+                absent.host_name
+            ),
+            "`mesostack status` names the cause. Then run the same command again",
+        );
+        let deadline = Deadline::At { time, result: Err(late.into()) };
+        Ok(Check::Again { pause: POLL_INTERVAL, waits_for: String::new(), deadline })
+    };
+    until(operation, check).await
 }

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use futures::FutureExt;
+use futures::{FutureExt, StreamExt, TryStreamExt, stream};
 use mesos::Marathon;
 use mesostack_backup::{self as backup, Change, Definitions, compare, merge, repository::SavedRun};
 use mesostack_cluster::Observed;
@@ -23,6 +23,8 @@ use tokio::time::Instant;
 use crate::{OBSERVE_TIMEOUT, node_requests::Services, operation::Operation, repository::LONGEST_RUN};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// The number of applications that are created at the same time. One agent can get them all, and takes 16 connections of a master.
+const MAX_CREATIONS: usize = 8;
 
 /// The leading Marathon, with what it has now.
 pub(super) struct RunningMarathon {
@@ -95,7 +97,7 @@ impl RunningMarathon {
         steps: &Steps,
         changes: Vec<Change>,
         run: &SavedRun<'_>,
-    ) -> Result<()> {
+    ) -> Result<Failures> {
         let (plain, with_data): (Vec<_>, Vec<_>) =
             changes.into_iter().partition(|change| run.copies_of(&change.id).is_empty());
         // The groups are among these, and have the roles of the others.
@@ -114,61 +116,68 @@ impl RunningMarathon {
         steps: &Steps,
         step: &str,
         requests: &[MastersRequest<'_>],
-    ) -> Result<()> {
+    ) -> Result<Failures> {
         if requests.is_empty() {
-            return Ok(());
+            return Ok(Failures::default());
         }
-        let creating = async {
-            let mut begun = BTreeMap::new();
-            for request in requests {
-                let report: VolumeReport =
-                    operation.ask_masters(&*self.nodes, &self.masters, request, OBSERVE_TIMEOUT).await?;
-                begun.insert(report.id.clone(), report);
-            }
-            operation.cancellable(LONGEST_RUN, self.await_changes(operation, steps, step, begun)).await
+        let create_one = async |request| {
+            let begun = operation.ask_masters(&*self.nodes, &self.masters, request, OBSERVE_TIMEOUT).await?;
+            self.await_change(operation, steps, step, begun).await
         };
-        steps.run(step, creating.boxed_local(), |()| None).await
+        let creating = stream::iter(requests).map(create_one).buffer_unordered(MAX_CREATIONS).try_collect();
+        let ended: Vec<VolumeReport> =
+            steps.run(step, operation.cancellable(LONGEST_RUN, creating).boxed_local(), |_| None).await?;
+        Ok(Failures(
+            ended.into_iter().filter_map(|report| Some((report.id.clone(), report.failure()?))).collect(),
+        ))
     }
 
-    /// Waits until the masters have finished these changes.
-    async fn await_changes(
+    /// Waits until the masters have finished a change, and returns its last report.
+    async fn await_change(
         &self,
         operation: &Operation<'_>,
         steps: &Steps,
         step: &str,
-        mut open: BTreeMap<String, VolumeReport>,
-    ) -> Result<()> {
-        let mut patience = BTreeMap::<String, Patience>::new();
+        mut known: VolumeReport,
+    ) -> Result<VolumeReport> {
+        let mut patience = Patience::default();
         let check = async || {
-            let mut deadline = None;
-            for report in self.nodes.volume_changes(&self.masters).await.unwrap_or_default() {
-                let Some(known) = open.get_mut(&report.id).filter(|known| known.run == report.run) else {
-                    continue;
-                };
-                if let Some(failure) = report.failure().filter(|_| report.phase.is_finished()) {
-                    let message = format!("{} has not got its data: {failure}", report.id);
-                    return Err(
-                        UserError::new(message, "remove the cause, and run the same command again").into()
-                    );
-                }
-                if report != *known {
-                    steps.waiting(step, &format!("{}: {report}", report.id), &mut false);
-                    *known = report;
-                }
+            let reports = self.nodes.volume_changes(&self.masters).await.unwrap_or_default();
+            let own = reports.into_iter().find(|report| report.id == known.id && report.run == known.run);
+            if let Some(report) = own.filter(|report| *report != known) {
+                steps.waiting(step, &format!("{}: {report}", report.id), &mut false);
+                known = report;
             }
-            open.retain(|_, report| !report.phase.is_finished());
-            for (id, report) in &open {
-                deadline = deadline.max(Some(patience.entry(id.clone()).or_default().after(report)));
+            if known.phase.is_finished() {
+                return Ok(Check::Done(known.clone()));
             }
-            let Some((time, late)) = deadline.zip(open.values().next()) else { return Ok(Check::Done(())) };
             let help = "the masters go on. Give the agents room for it if they lack some, and run the same command again";
-            let late = UserError::new(format!("{} has not got its data yet: {late}", late.id), help);
-            Ok(Check::Again {
-                pause: POLL_INTERVAL,
-                waits_for: String::new(),
-                deadline: Deadline::At { time, result: Err(late.into()) },
-            })
+            let late = UserError::new(format!("{} has not got its data yet: {known}", known.id), help);
+            let deadline = Deadline::At { time: patience.after(&known), result: Err(late.into()) };
+            Ok(Check::Again { pause: POLL_INTERVAL, waits_for: String::new(), deadline })
         };
         until(operation, check).await
+    }
+}
+
+/// The reasons why applications were not created, by their ids.
+#[derive(Debug, Default)]
+#[must_use]
+pub(super) struct Failures(pub(super) BTreeMap<String, String>);
+
+impl Failures {
+    pub(super) fn lines(&self) -> Vec<String> {
+        self.0.iter().map(|(id, failure)| format!("{id} has not got its data: {failure}")).collect()
+    }
+
+    /// `otherwise` is the advice for a cause that stays.
+    pub(super) fn check(&self, otherwise: &str) -> Result<(), UserError> {
+        if self.0.is_empty() {
+            return Ok(());
+        }
+        Err(UserError::new(
+            self.lines().join("\n"),
+            format!("remove the cause, and run the same command again. {otherwise}"),
+        ))
     }
 }

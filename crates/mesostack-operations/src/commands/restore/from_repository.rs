@@ -16,6 +16,7 @@ use mesostack_node::{
 };
 use miette::Result;
 use serde::Serialize;
+use serde_json::Value;
 
 use super::{
     LONGEST, RestoreRequest, Restored,
@@ -38,7 +39,7 @@ pub enum Applications {
 pub struct RunRequest<'a> {
     pub run: &'a SavedRun<'a>,
     pub applications: Applications,
-    /// True if an instance without a copy may start on empty volumes.
+    /// True if an instance without a copy may start on empty volumes, and an application whose copy cannot be fetched may be left out.
     pub allows_empty: bool,
 }
 
@@ -51,6 +52,7 @@ pub struct RunOverview<'a> {
     time: Timestamp,
     definitions: usize,
     instances: &'a [SavedInstance],
+    spare_instances: &'a [SavedInstance],
     applications: Applications,
     #[serde(skip)]
     secrets: String,
@@ -139,6 +141,7 @@ impl<'a> RunRequest<'a> {
             time: run.time,
             definitions: run.definitions.apps.len() + run.definitions.pods.len(),
             instances: &run.instances,
+            spare_instances: &run.spare_instances,
             applications: self.applications,
             secrets: run.secrets().secrets.totals().to_string(),
         }
@@ -148,10 +151,20 @@ impl<'a> RunRequest<'a> {
     pub(super) async fn fill(self, confirmed: &Confirmed<'_>, observed: &Observed) -> Result<()> {
         let operation = confirmed.operation;
         let marathon = RunningMarathon::read(operation, observed).await?;
-        let wanted = marathon.accepted(&held::held(&self.run.definitions, &self.run.cluster));
+        let mut wanted = marathon.accepted(&held::held(&self.run.definitions, &self.run.cluster));
         let adding = async |listener| {
             let steps = Steps { phase: "restore", listener };
-            marathon.add_with_data(operation, &steps, marathon.additions(&wanted), self.run).await?;
+            let failures =
+                marathon.add_with_data(operation, &steps, marathon.additions(&wanted), self.run).await?;
+            if !self.allows_empty {
+                failures.check("With --empty, the restore ends without these applications")?;
+            }
+            for line in failures.lines() {
+                operation.command.note(&format!("{line}. It is left out, and `mesostack restore --app` with --repository and --before can follow"));
+            }
+            let is_created = |one: &Value| one["id"].as_str().is_some_and(|id| !failures.0.contains_key(id));
+            wanted.apps.retain(is_created);
+            wanted.pods.retain(is_created);
             operation.cancellable(LONGEST, marathon.check_has(&wanted)).await?;
             operation
                 .ask_masters::<()>(
@@ -195,6 +208,13 @@ impl RunOverview<'_> {
                     writeln!(text, "  ! an instance of {application} has no copy, and gets empty volumes")
                 }
             };
+        }
+        for SavedInstance { application, .. } in self.spare_instances {
+            let _ = writeln!(
+                text,
+                "  ! the volumes that {} has kept after a scaling stay in the repository",
+                one_line(application)
+            );
         }
         text + match self.applications {
             Applications::Start => {

@@ -6,14 +6,16 @@ use futures::FutureExt;
 use mesostack_backup::{Change, held};
 use mesostack_cluster::{Observed, Plan};
 use mesostack_config::lengthened;
-use mesostack_messages::{ErrorContext, UserError, events::Steps};
+use mesostack_messages::{ErrorContext, events::Steps};
 use mesostack_node::MARATHON_TIMEOUT;
 use miette::Result;
 use serde::Serialize;
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::{LONGEST, definitions::RunningMarathon, volumes::await_applications};
+use super::{
+    LONGEST, agents::volumes_of_all_agents, definitions::RunningMarathon, volumes::await_applications,
+};
 use crate::{
     change::{Confirmed, Planned, Proposal, permit},
     operation::Operation,
@@ -88,9 +90,7 @@ pub(super) async fn start_without_data(confirmed: &Confirmed<'_>, observed: &Obs
     let giving_up = async {
         let expected =
             marathon.instance_volumes(soon()).await.context("could not read Marathon's volumes")?;
-        let unknown =
-            || UserError::new("Mesos has not listed the agents' volumes", "run the same command again");
-        let agents = nodes.registered_volumes(masters).await.ok_or_else(unknown)?;
+        let agents = volumes_of_all_agents(operation, observed, &**nodes, masters).await?;
         let present = BTreeSet::from_iter(agents.iter().flat_map(|agent| &agent.volumes));
         let (kept, lost): (Vec<_>, Vec<_>) =
             expected.into_iter().partition(|volume| present.contains(&volume.id));

@@ -2,7 +2,7 @@
 
 use mesostack_backup::repository::{SavedRun, WantedRun, open_run};
 use mesostack_config::Store;
-use mesostack_messages::counted;
+use mesostack_messages::{counted, time_text};
 use mesostack_operations::commands::restore::{
     LONGEST, RunRequest, lacks_image, needs_creation, restore_run, start_held, time_of_interrupted_restore,
 };
@@ -58,7 +58,19 @@ pub(super) async fn restore_cluster(run: &Run, arguments: &Restore) -> miette::R
         .and_then(Option::as_deref)
         .unwrap_or(terminal.cluster.desired.cluster());
     // The original can have saved newer runs since the restore has begun.
-    let before = time_of_interrupted_restore(&observed).or(arguments.before);
+    let begun_with = time_of_interrupted_restore(&observed);
+    if let Some(time) = begun_with.filter(|time| arguments.before.is_some_and(|before| before < *time)) {
+        let message = format!(
+            "an unfinished restore has begun with the run of {}, which is after --before",
+            time_text(time)
+        );
+        return Err(UserError::new(
+            message,
+            "finish that restore without --before, or first run `mesostack destroy --delete-data-disks`",
+        )
+        .into());
+    }
+    let before = begun_with.or(arguments.before);
     let saved = open(&terminal, arguments, WantedRun { source, before, application: None }).await?;
     let request =
         RunRequest { run: &saved, applications: applications(arguments), allows_empty: arguments.empty };

@@ -1,21 +1,24 @@
 //! The definition of a removed application between its return and its data. It has volumes, and no instances.
 
-use mesos::{DefinitionKind, RunSpec};
-use serde_json::{Value, json};
+use mesos::RunSpec;
+use mesostack_backup::held::set_instances;
+use serde_json::Value;
 
 /// The label with the number of instances that the application gets with its data.
 const LABEL: &str = "MESOSTACK_AWAITS_DATA";
 
 /// Returns the definition that starts no task, and remembers its instances.
-pub(super) fn awaiting(kind: DefinitionKind, definition: &Value, instances: u64) -> Value {
-    let mut awaiting = with_instances(kind, definition, 0);
+pub(super) fn awaiting(definition: &Value, instances: u64) -> Value {
+    let mut awaiting = definition.clone();
+    set_instances(&mut awaiting, 0);
     awaiting["labels"][LABEL] = instances.to_string().into();
     awaiting
 }
 
 /// Returns the definition that starts the tasks on their data.
-pub(super) fn started(kind: DefinitionKind, definition: &Value, instances: u32) -> Value {
-    let mut started = with_instances(kind, definition, instances);
+pub(super) fn started(definition: &Value, instances: u32) -> Value {
+    let mut started = definition.clone();
+    set_instances(&mut started, instances.into());
     if let Some(labels) = started["labels"].as_object_mut() {
         labels.remove(LABEL);
     }
@@ -26,14 +29,4 @@ pub(super) fn started(kind: DefinitionKind, definition: &Value, instances: u32) 
 pub(super) fn awaited_instances(spec: &RunSpec) -> Option<u32> {
     let remembered = spec.labels.get(LABEL)?.parse().ok()?;
     Some(if spec.wanted > 0 { spec.wanted } else { remembered })
-}
-
-fn with_instances(kind: DefinitionKind, definition: &Value, instances: u32) -> Value {
-    let mut changed = definition.clone();
-    if kind == DefinitionKind::Pod {
-        changed["scaling"] = json!({ "kind": "fixed", "instances": instances });
-    } else {
-        changed["instances"] = instances.into();
-    }
-    changed
 }

@@ -254,12 +254,13 @@ impl<'a> CopyPlan<'a> {
                 cluster.send(change).await?;
                 continue;
             }
-            let definition = &awaiting(change.kind, &change.definition, instances);
+            let definition = &awaiting(&change.definition, instances);
             let user = definition["user"].as_str().unwrap_or(marathon_user(cluster.desired.spec()));
             let request = MastersRequest::Reserve { definition, instances, user };
             marathon
                 .create(operation, steps, &format!("reserve volumes for {}", self.target), &[request])
-                .await?;
+                .await?
+                .check("`mesostack status` shows the agents")?;
         }
         Ok(())
     }

@@ -64,9 +64,10 @@ impl<'a> FetchPlan<'a> {
         for agent in agents_of(&application.volumes) {
             cluster.work_directory(&agent, target).await?;
         }
-        let saved = Vec::from_iter(
-            run.instances.iter().filter(|one| one.application == original && one.copy.is_some()),
-        );
+        let all = run.instances.iter().chain(&run.spare_instances);
+        let mut saved = Vec::from_iter(all.filter(|one| one.application == original && one.copy.is_some()));
+        // The stopped instances come last, and only an application that has been scaled up again needs them.
+        saved.truncate(run.copies_of(original).len().max(by_instance(&application.volumes).len()));
         let fetches = fetches(target, saved, &application.volumes)?;
         let definition = cluster.definition(&application.spec).await?;
         let sizes = StoredDefinitions::volume_sizes(&definition);
@@ -210,7 +211,8 @@ impl<'a> Creation<'a> {
         with_steps(confirmed, async |steps| {
             marathon.add_with_data(operation, steps, self.changes, self.run).await
         })
-        .await?;
+        .await?
+        .check("--before chooses an earlier copy")?;
         let ready = cluster.await_application(self.target, Application::is_ready).await?;
         let message = format!("{} has got its data, but its tasks are not ready", self.target);
         let late =

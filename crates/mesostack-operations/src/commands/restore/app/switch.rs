@@ -131,7 +131,7 @@ async fn start(cluster: &Cluster<'_>, id: &str, instances: u32) -> Result<Option
     if awaiting::awaited_instances(&application.spec).is_some() {
         let RunSpec { kind, id, .. } = application.spec.clone();
         let present = cleaned(cluster.definition(&application.spec).await?);
-        let definition = awaiting::started(kind, &present, instances);
+        let definition = awaiting::started(&present, instances);
         cluster.send(&Change { kind, id, replaces: true, definition }).await?;
     } else if application.spec.wanted == 0 {
         cluster.scale(&application, instances).await?;
