@@ -27,8 +27,9 @@ times_of_size() {
     local size=$1 round agent rows=$(($1 * 750000))
     agent=$(agents_with /db)
     need "$size GB of rows" fill_postgres $((size * 15 / 2)) --fillfactor 10
-    need "a first backup" back_up
-    need "a first backup of restic" plain_backup "$agent"
+    need "a backup of the new rows" timed "new-$size" back_up
+    need "restic's backup of them" timed "new-restic-$size" plain_backup "$agent"
+    note "$size GB of new rows: $(cat "new-$size") s, and $(cat "new-restic-$size") s for restic"
     for round in 1 2 3; do
         check "backup $round" timed "backup-$size" back_up
         copies '.instances[0].copy.pause_seconds' >>"pause-$size"

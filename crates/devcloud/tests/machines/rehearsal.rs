@@ -34,6 +34,15 @@ pub(crate) struct Zone {
     down: bool,
 }
 
+/// The only port of this host that guests reach.
+pub(crate) const HOST_PORT: u16 = 7100;
+
+fn config_of(name: &ZoneName, directory: &Path, range: Ipv4Net) -> MachinesConfig {
+    let mut config = MachinesConfig::new(name.clone(), directory.to_owned(), range);
+    config.host_ports = vec![HOST_PORT];
+    config
+}
+
 impl Zone {
     /// Creates a zone with this name and the public range 198.19.`third`.0/24.
     pub(crate) fn raise(name: &str, third: u8) -> Self {
@@ -43,7 +52,7 @@ impl Zone {
         // Removes the remains of an earlier run that was killed.
         remove_everything(&name, &directory, Some(range)).expect("a clean start");
         let before = seen(&name, range);
-        let config = MachinesConfig::new(name.clone(), directory.clone(), range);
+        let config = config_of(&name, &directory, range);
         let cache = Path::new("/var/cache/mesostack");
         let base =
             devcloud::base::prepare(cache, &config.layers(), &|step| println!("{step}")).expect("a base");
@@ -53,7 +62,7 @@ impl Zone {
 
     /// Replaces the driver, as after a restart of the daemon.
     pub(crate) fn restart(&mut self) {
-        let config = MachinesConfig::new(self.name.clone(), self.directory.clone(), self.range);
+        let config = config_of(&self.name, &self.directory, self.range);
         self.driver = Machines::new(config).expect("a driver");
     }
 

@@ -1,10 +1,12 @@
 //! Rules on a real router: ingress, egress, traffic between networks, and access to the network's own public address.
 
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, TcpListener};
 
 use devcloud::driver::{Driver, EgressDefault, EgressRule, PortForwardingRule, Ports, Protocol};
 
-use crate::rehearsal::{ExternalHost, Keys, Zone, add_machine, answers, forward, network, open, start};
+use crate::rehearsal::{
+    ExternalHost, HOST_PORT, Keys, Zone, add_machine, answers, forward, network, open, start,
+};
 
 /// Shell command that returns the source address the server sees. It uses the sockets of bash, so it needs no other
 /// program.
@@ -87,6 +89,16 @@ async fn only_what_a_rule_lets_through_passes() {
         "another network's guest"
     );
     assert_eq!(other_guest(&seen_as(zone.public(1), 22)), "unreachable", "the host itself");
+    let _listeners =
+        [HOST_PORT, HOST_PORT + 1].map(|port| TcpListener::bind((zone.public(1), port)).expect("a port"));
+    let connects = |port| {
+        format!(
+            "timeout 3 bash -c ': < /dev/tcp/{}/{port}' 2>/dev/null && echo yes || echo no",
+            zone.public(1)
+        )
+    };
+    assert_eq!(other_guest(&connects(HOST_PORT)), "yes", "the port of --host-port");
+    assert_eq!(other_guest(&connects(HOST_PORT + 1)), "no", "another port of the host");
 
     // Access to the network's own public address.
     assert!(first(&seen_as(public, 1223)).starts_with("SSH-2.0"), "the own network's forward");

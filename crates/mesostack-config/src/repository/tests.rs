@@ -37,7 +37,7 @@ fn each_usual_file_of_access_keys_gives_the_same_store_and_no_key_is_printed() {
 
 #[test]
 fn ssh_gets_the_user_the_port_and_only_the_given_host_key() {
-    let key = remote::HostKeyPair::generate().unwrap().private_openssh;
+    let key = remote::HostKeyPair::generate().private_openssh;
     let key = secrecy::ExposeSecret::expose_secret(&key);
     for (url, end) in [
         ("sftp:ada@example.org:/srv/copies", "-p 22 -l ada example.org -s sftp"),

@@ -231,6 +231,12 @@ class Runs(unittest.TestCase):
         self.serve_store("--unknown")
         self.assertIn("has ended the connection", self.save().failure or "")
 
+    def test_notes_without_news_do_not_let_the_session_seem_alive(self) -> None:
+        record = Record(self.settings, self.store)
+        with mock.patch.object(self.store, "session") as session:
+            record.change(lambda known: known)
+        session.assert_not_called()
+
     def test_an_attempt_without_a_new_copy_stores_nothing(self) -> None:
         self.world.away = {self.world.instances[0].host}
         self.save()

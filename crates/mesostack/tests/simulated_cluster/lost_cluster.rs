@@ -34,6 +34,7 @@ use crate::{
     scheduler::Application,
     snapshots::file_with_snapshots,
     test_cluster::TestCluster,
+    volumes::DATABASE,
 };
 
 /// A wholly encrypted backup, and the key of a second person.
@@ -42,6 +43,7 @@ struct Saved {
     file: PathBuf,
     backup: Backup,
     keys: Keys,
+    applications: Applications,
 }
 
 fn keys_of(identity: &Identity) -> Keys {
@@ -66,7 +68,12 @@ impl Saved {
             DiskSnapshots::Take { keep: Some(1) },
         ))
         .await?;
-        Ok(Self { backup: read_backup(&file, &keys_of(&identity))?, keys: keys_of(&identity), file })
+        Ok(Self {
+            backup: read_backup(&file, &keys_of(&identity))?,
+            keys: keys_of(&identity),
+            file,
+            applications: Applications::Start,
+        })
     }
 
     fn request(&self) -> RestoreRequest<'_> {
@@ -96,7 +103,7 @@ impl Saved {
             self.request(),
             self.keys.clone(),
             choice,
-            Applications::Start,
+            self.applications,
         ))
         .await;
         ended.map(|_| command.shown.take()).map_err(|error| all_text(error.as_ref()))
@@ -164,6 +171,17 @@ async fn a_lost_cluster_returns_with_its_agents_disks_and_secrets_also_after_a_k
         assert_eq!(cluster.data_volumes().await.len(), 1, "{at}");
     };
     kill_operation("a restored cluster", &prepared, 6, &run, finish).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_copy_beside_its_original_needs_the_word_that_its_applications_may_start() {
+    let (cluster, saved) = saved_cluster().await;
+    let file = file_with_snapshots(1).replace("[cluster]\n", "[cluster]\nname = 'copy'\n");
+    let held = Saved { applications: Applications::Hold, ..saved };
+    let client = cluster.client();
+    let said =
+        held.restore(&cluster, client.clone(), &file, &DiskChoice::default()).await.expect_err("no word");
+    assert!(said.contains("Add --start") && changes(&client).is_empty(), "{said}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -279,10 +297,11 @@ async fn a_wrong_key_a_low_limit_a_smaller_file_and_a_missing_snapshot_change_no
         .await
         .expect("deleted");
     is_refused(&cluster, &saved, file, "has no finished snapshot").await;
-    saved
-        .restore(&cluster, cluster.client(), file, &DiskChoice { empty: true, ..DiskChoice::default() })
-        .await
-        .expect("a restore");
+    let empty = DiskChoice { empty: true, ..DiskChoice::default() };
+    let said = saved.restore(&cluster, cluster.client(), file, &empty).await.expect_err("an absent agent");
+    assert!(said.contains("no volume was given up, since mesos-agent-2 has not registered"), "{said}");
+    cluster.nodes.volumes.lock().expect("no panic").add("agent-2", [10, 0, 0, 2].into(), DATABASE);
+    saved.restore(&cluster, cluster.client(), file, &empty).await.expect("a restore");
     assert_eq!(cluster.disk_of("mesos-agent-2").await.name, "mesos-agent-2-data");
 }
 

@@ -22,20 +22,23 @@ class Record:
 
     def change(self, change: Callable[[Report], Report]) -> None:
         """Raises `LostError` if another master has written the report."""
-        with self._lock, self._store.session() as (session, access):
-            changed = change(self.report)
-            if changed == self._written:
-                self.report = changed
-                return
+        with self._lock:
+            self.report = change(self.report)
+            # A use of the session without a request would not keep it open.
+            if self.report != self._written:
+                self._write(report.encode(self.report))
+                self._written = self.report
+
+    def _write(self, data: bytes) -> None:
+        with self._store.session() as (session, access):
             if self._version is None:
                 znodes.create(session, self._settings.node, b"", access)
-                is_written = znodes.create(session, self._path, report.encode(changed), access)
+                is_written = znodes.create(session, self._path, data, access)
             else:
-                is_written = znodes.write(session, self._path, report.encode(changed), self._version)
-            if not is_written:
-                raise LostError
-            self.report = self._written = changed
-            self._version = 0 if self._version is None else self._version + 1
+                is_written = znodes.write(session, self._path, data, self._version)
+        if not is_written:
+            raise LostError
+        self._version = 0 if self._version is None else self._version + 1
 
     def change_later(self, change: Callable[[Report], Report]) -> None:
         """Leaves the write to the next `change`. Each write adds the whole report to ZooKeeper's log."""

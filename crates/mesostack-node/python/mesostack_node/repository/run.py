@@ -50,7 +50,8 @@ class Saver:
             self._save(access, survey, now, is_whole, known)
         except (StoreError, subprocess.SubprocessError, *ERRORS) as error:
             print(f"the run has failed: {error}", flush=True)
-            self._set(failure=str(error), note=None, answered=requests)
+            cause = str(error) if isinstance(error, StoreError) else f"a program of the master has no usable answer ({error})"
+            self._set(failure=cause, note=None, answered=requests)
         else:
             has_failures = any(one.failure for one in self._record.report.instances)
             failed_runs = self._record.report.failed_runs if has_failures else 0

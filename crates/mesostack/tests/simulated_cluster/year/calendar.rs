@@ -45,6 +45,7 @@ pub(super) const WORK: &[&[&str]] = &[
     &["restore BACKUP --yes"],
     &["restore BACKUP --yes --apps-only"],
     &["restore BACKUP --yes --secrets-only --replace"],
+    &["restore --start --yes"],
     &["restore --app /db --yes", "restore --app /db --yes --undo RESTORE"],
     &["restore --app /db --yes --before NOW", "restore --app /db --yes --delete-replaced"],
     &["restore --app /db --yes --snapshot SNAPSHOT", "restore --app /db --yes --cancel"],
@@ -130,12 +131,13 @@ impl Calendar {
 
     fn add_edits(&mut self) {
         for _ in 0..2 {
-            let edit = match self.random.random_range(0..6) {
+            let edit = match self.random.random_range(0..7) {
                 0 => Edit::Agents(self.random.random_range(1..=2)),
                 1 => Edit::DbAgents(self.random.random_range(0..=1)),
                 2 => Edit::Daily(self.random.random_range(0..=2)),
                 3 => Edit::AllowOffice(self.random.random_bool(0.3)),
                 4 => Edit::ListEve(self.random.random_bool(0.4)),
+                5 => Edit::Repository(self.random.random_bool(0.7)),
                 _ => Edit::PreventDestroy(self.random.random_bool(0.4)),
             };
             self.events.push(Event::Edit(edit));

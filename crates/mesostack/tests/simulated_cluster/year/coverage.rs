@@ -15,7 +15,7 @@ const OTHER_OPTIONS: &[(&str, &str)] = &[
     ),
     ("heal", "--plan --unit"),
     ("recover", "--identity"),
-    ("restore", "--allow-outage --identity --destroy-volumes"),
+    ("restore", "--allow-outage --identity --destroy-volumes --repository"),
     ("secrets set", "--from"),
     ("upgrade", "--image --back --only --plan --max-unavailable --canary --soak"),
 ];

@@ -13,6 +13,12 @@ use crate::{
 pub(super) static EVE: LazyLock<OperatorKey> = LazyLock::new(new_key);
 /// The range that is added to `access.allow` and removed.
 pub(super) const OFFICE: &str = "10.0.0.0/8";
+/// The masters' runs are not simulated. `test_repository.py` has years of them.
+const REPOSITORY: &str = concat!(
+    "[repository]\nurl = 's3:https://s3.example.org/copies'\nlogin = '",
+    env!("CARGO_MANIFEST_DIR"),
+    "/tests/simulated_cluster/year/store-login'\n"
+);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct File {
@@ -25,6 +31,7 @@ pub(super) struct File {
     pub(super) allows_office: bool,
     pub(super) lists_eve: bool,
     pub(super) prevents_destroy: bool,
+    pub(super) has_repository: bool,
     pub(super) has_shared_network: bool,
 }
 
@@ -37,6 +44,7 @@ pub(super) enum Edit {
     AllowOffice(bool),
     ListEve(bool),
     PreventDestroy(bool),
+    Repository(bool),
 }
 
 impl File {
@@ -48,6 +56,7 @@ impl File {
         allows_office: true,
         lists_eve: true,
         prevents_destroy: false,
+        has_repository: false,
         has_shared_network: false,
     };
 
@@ -60,6 +69,7 @@ impl File {
             Edit::AllowOffice(value) => self.allows_office = value,
             Edit::ListEve(value) => self.lists_eve = value,
             Edit::PreventDestroy(value) => self.prevents_destroy = value,
+            Edit::Repository(value) => self.has_repository = value,
         }
     }
 
@@ -98,6 +108,9 @@ impl File {
             text += &format!("[[cluster.group]]\nname = 'db'\nagents = {}\n", self.db_agents);
         }
         text += &format!("[snapshots]\ndaily = {}\n", self.daily);
+        if self.has_repository {
+            text += REPOSITORY;
+        }
         if self.has_shared_network {
             text += SHARED_NETWORK;
         }

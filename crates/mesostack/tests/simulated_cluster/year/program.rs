@@ -101,6 +101,7 @@ impl Program<'_> {
             }
             "repair-tags" => drop(recover_tags(operation).boxed_local().await?),
             "restore" if run.has("--app") => self.restore_app().boxed_local().await?,
+            "restore" if run.has("--start") => drop(restore::start_held(operation).boxed_local().await?),
             "restore" => self.restore().boxed_local().await?,
             "rotate" if run.has("--revoke") => drop(revoke(operation).boxed_local().await?),
             "rotate" => {
