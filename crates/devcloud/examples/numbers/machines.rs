@@ -42,6 +42,7 @@ fn places() -> ZoneDirectories {
 /// Serves the zone in its own process.
 pub(super) async fn serve(port: u16) -> Outcome {
     let options = Options {
+        host_ports: Vec::new(),
         name: "numbers".parse()?,
         port,
         public_range: "198.19.18.0/24".parse()?,

@@ -66,6 +66,7 @@ fn main() -> Outcome {
     match arguments.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
         ["serve", directory, port, range] => {
             let options = Options {
+                host_ports: Vec::new(),
                 name: "numbers".parse()?,
                 port: port.parse()?,
                 public_range: range.parse()?,

@@ -237,6 +237,7 @@ mod tests {
     #[test]
     fn two_zones_cannot_share_a_port_or_a_range() {
         let settings = |port, range: &str, simulator| Settings {
+            host_ports: Vec::new(),
             port,
             public_range: range.parse().expect("a range"),
             simulator,

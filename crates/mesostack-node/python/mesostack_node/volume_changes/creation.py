@@ -22,6 +22,8 @@ from .store import MAX_BYTES
 class CreationError(Exception):
     """The reason why the application is not created."""
 
+    pass
+
 
 def begin(cluster: Cluster, request: Json) -> Record:
     """Returns the record of the change. A repeated request gets the record of the unfinished change."""
