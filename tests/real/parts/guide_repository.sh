@@ -21,7 +21,7 @@ task_of_shop_has() {
     prints "$1 products" in_machine master-1 wget -q -T 10 -t 1 -O - "http://$task/"
 }
 
-deploys_the_shop() {
+deploys_saved_shop() {
     need "the database" guide web-application database
     need "the code" guide web-application code
     cp shop-1.tar.gz served/ && cp shop-1.tar.gz served/shop-2.tar.gz
@@ -48,7 +48,7 @@ part_guide_repository() {
     write_small_shop_file 1 2
     need "image build" build_image "$program"
     need "apply" mesostack apply --yes
-    deploys_the_shop
+    deploys_saved_shop
     rm -f store-key* sftp-server-key*
     need "the key" guide repository key
     start_sftp_server

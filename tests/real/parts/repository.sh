@@ -8,7 +8,7 @@ with znodes.session(json.load(open("settings.json"))["changes"]["masters"], 2181
 copies() { mesostack status --json | jq -e ".repository | ${1:-.}"; }
 has_all_copies() { copies '.note == null and .failure == null and all(.instances[]; .copy and .failure == null)' >/dev/null; }
 confirmed_rows() { in_machine master-1 cat /run/confirmed; }
-back_up() { mesostack backup backups/ "$@"; }
+back_up() { mesostack backup backups/; }
 has_no_backup_leftovers() { in_agents sh -c '! ls -d /var/lib/mesos/agent/mesostack-backup/copy /run/mesostack-paused 2>/dev/null && ! ps -eo state= | grep T'; }
 
 add_second_team() { printf '%s\n' '[teams.bank]' 'memory_mb = 512' >>mesostack.toml && add_repository; }
