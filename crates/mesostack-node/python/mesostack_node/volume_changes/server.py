@@ -116,8 +116,8 @@ def _survey(cluster: Cluster, id: str) -> Json:
         for one in cluster.marathon.queue()
         if (definition := one.get("app") or one["pod"])["id"] != id
     ]
-    placement = cluster.settings.placement
-    return {"kind": kind, "version": state.version, "instances": instances, "waiting": waiting, "placement": placement}
+    rules = {"placement": cluster.settings.placement, "roles": cluster.marathon.roles_for(id)}
+    return {"kind": kind, "version": state.version, "instances": instances, "waiting": waiting} | rules
 
 
 def _begin(cluster: Cluster, id: str, request: Json) -> Record:

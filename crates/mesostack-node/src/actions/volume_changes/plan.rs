@@ -224,6 +224,11 @@ impl<'a> Subject<'a> {
         if self.volumes().next().is_some() && needs.any(|volume| volume.kind != DiskKind::Root) {
             return Err(Reason::OtherDisk);
         }
+        if let Some((role, possible)) = self.next.needs.role.as_ref().zip(self.survey.roles.first())
+            && !self.survey.roles.contains(role)
+        {
+            return Err(Reason::Role { role: role.clone(), possible: possible.clone() });
+        }
         let with_volumes = self.survey.instances.len();
         let wanted = self.next.wanted;
         if self.keeps_data() && wanted > 0 && with_volumes > wanted as usize {

@@ -30,6 +30,8 @@ pub enum Reason {
     Missing { name: String, agent: String },
     #[error("only volumes of the type `root` can get other volumes' data")]
     OtherDisk,
+    #[error("Marathon gives no new reservation the role {}", one_line(.role))]
+    Role { role: String, possible: String },
     #[error("a restore of its volumes has not finished")]
     Restore,
     #[error("{with_volumes} instances have volumes, and Marathon would choose any {wanted} of them")]
@@ -72,6 +74,7 @@ impl VolumeRefusal {
                 format!("`mesostack apps show {id}` says whether the volume is lost, and how to go on then")
             }
             Reason::OtherDisk => "give the changed definition a new id, and copy the data".to_owned(),
+            Reason::Role { possible, .. } => format!("deploy it with the role {}", one_line(possible)),
             Reason::Restore => {
                 format!("finish it with `mesostack restore --app {id}`, or give it up with --cancel")
             }

@@ -19,6 +19,9 @@ pub(super) struct Survey {
     pub(super) instances: Vec<SurveyedInstance>,
     waiting: Vec<Waiting>,
     pub(super) placement: SharedRules,
+    /// The roles that a new reservation can have.
+    #[serde(default)]
+    pub(super) roles: Vec<String>,
 }
 
 #[derive(Debug, Deserialize)]

@@ -80,7 +80,7 @@ impl Cluster {
         });
         json!({ "done": {
             "kind": "application", "version": "1", "instances": Vec::from_iter(instances),
-            "waiting": self.waiting, "placement": self.rules,
+            "waiting": self.waiting, "placement": self.rules, "roles": ["apps"],
         } })
     }
 
@@ -142,6 +142,12 @@ async fn an_instance_stays_while_its_own_room_and_its_own_port_suffice() {
     assert_eq!(cluster.deploys(definition(151, 50, 1)).await, "a2");
     assert_eq!(cluster.deploys(definition(100, 1002, 1)).await, "a2");
     assert_has(&cluster.deploys(definition(501, 50, 1)).await, "has room for it");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_plan_refuses_a_role_that_a_new_reservation_cannot_have() {
+    let next = with_field(definition(150, 50, 1), "role", json!("earlier"));
+    assert_has(&Cluster::new(&[500], &[1]).deploys(next).await, "no new reservation the role earlier");
 }
 
 #[tokio::test(start_paused = true)]
