@@ -45,7 +45,7 @@ rehearses_beside_original() {
 
 part_guide_repository() {
     local time
-    write_small_shop_file 1 2
+    write_small_shop_file 3 2
     need "image build" build_image "$program"
     need "apply" mesostack apply --yes
     deploys_saved_shop

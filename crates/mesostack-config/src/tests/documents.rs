@@ -55,7 +55,7 @@ fn the_comments_of_the_example_show_the_defaults() {
     let mut section = "";
     let mut differences = Vec::new();
     for (line, text) in (1..).zip(EXAMPLE.lines()) {
-        if let Some(heading) = text.strip_prefix('[') {
+        if let Some(heading) = text.trim_start_matches("# ").strip_prefix('[') {
             section = heading.trim_end_matches(']');
         }
         let Some((written, commented)) = key_line(text) else { continue };

@@ -76,6 +76,7 @@ fn with_value(path: &str, value: &str) -> String {
         ("cluster.group", _) => (&["name = 'a'", "agents = 1"], true),
         ("image.files", _) => (&["source = 'a'", "path = '/a'"], true),
         ("ingress.certificates", _) => (&["certificate = 'a'"], true),
+        ("repository", _) => (&["url = 's3:https://a.example/a'", "login = 'a'"], false),
         ("cloud.ini", _) => (&["file = 'a'"], false),
         (_, "url" | "sha256") if is_source => {
             (&["url = 'https://a.example'", &sha256], table.ends_with("debs"))

@@ -19,6 +19,7 @@ const COLUMNS: usize = 60;
 /// Time after which a wait for output has failed.
 const TIMEOUT: Duration = Duration::from_secs(90);
 const CTRL_C: &str = "\u{3}";
+const NO_REPOSITORY: &str = "/FOLDER [none]: ";
 /// A command that writes `new.toml`, and asks nothing about nodes and who reaches them.
 const INIT: &str = "init --force --out new.toml --set cluster.masters=1 --set cluster.agents=1 \
                     --set cluster.master_offering=t1.medium --set cluster.agent_offering=t1.medium \
@@ -155,6 +156,7 @@ fn init_asks_for_missing_keys_until_the_cloud_accepts_them() {
     );
     assert!(!zone.path(".cmk/config").exists());
     shown += &terminal.answer("Secret key: ", &secret);
+    shown += &terminal.answer(NO_REPOSITORY, "");
     shown += &terminal.end(0);
     assert!(!shown.contains(&key) && !shown.contains(&secret), "{shown}");
     let text = fs::read_to_string(zone.path("new.toml")).unwrap();
@@ -167,6 +169,7 @@ fn init_asks_again_for_a_wrong_address_of_the_environment() {
     let zone = TestZone::with(Limits::CLOUDSTACK);
     let mut terminal = Terminal::start(zone.folder.path(), &keys_and_address(&zone, zone.origin()), INIT);
     terminal.answer(&format!("Address of the API [{}]: ", zone.url), "");
+    terminal.answer(NO_REPOSITORY, "");
     terminal.end(0);
     let text = fs::read_to_string(zone.path("new.toml")).unwrap();
     assert!(text.contains(&format!("api_url = \"{}\"", zone.url)), "{text}");
@@ -183,11 +186,26 @@ fn init_asks_about_the_ingress_after_it_has_asked_who_reaches_the_cluster() {
         assert!(shown.contains("with the keys from variable CLOUDSTACK_API_KEY"), "{shown}");
         terminal.answer("or 0.0.0.0/0 for all: ", "192.0.2.0/24");
         terminal.answer("[no ingress]: ", answer);
+        terminal.answer(NO_REPOSITORY, "");
         terminal.end(0);
         let file = fs::read_to_string(zone.path("new.toml")).unwrap().parse::<toml::Table>().unwrap();
         let expected = expected.map(|keys| keys.parse::<toml::Table>().unwrap());
         assert_eq!(file.get("ingress").and_then(toml::Value::as_table), expected.as_ref());
     }
+}
+
+#[test]
+fn init_asks_for_the_repository_until_its_address_is_valid() {
+    let zone = TestZone::with(Limits::CLOUDSTACK);
+    fs::write(zone.path("login"), "aws_access_key_id = a\naws_secret_access_key = b\n").unwrap();
+    let mut terminal = Terminal::start(zone.folder.path(), &keys_and_address(&zone, &zone.url), INIT);
+    for url in ["ftp://a.example", "s3:https://a.example/copies"] {
+        terminal.answer(NO_REPOSITORY, url);
+        terminal.answer("credentials: ", "login");
+    }
+    terminal.end(0);
+    let text = fs::read_to_string(zone.path("new.toml")).unwrap();
+    assert!(text.contains("url = \"s3:https://a.example/copies\""), "{text}");
 }
 
 /// Gives the account the VPC `shop`, and the isolated network `office` with the range 10.8.1.0/24.
@@ -227,6 +245,7 @@ fn init_offers_the_vpcs_and_the_networks_of_the_account() {
             "{shown}"
         );
         terminal.answer("is not in the list. Number [1]: ", number);
+        terminal.answer(NO_REPOSITORY, "");
         terminal.end(0);
         let file = fs::read_to_string(zone.path("new.toml")).unwrap().parse::<toml::Table>().unwrap();
         assert_eq!(file["network"].as_table(), Some(&expected.parse::<toml::Table>().unwrap()), "{number}");

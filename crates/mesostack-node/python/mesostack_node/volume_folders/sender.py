@@ -45,7 +45,8 @@ Entry = tuple[int, int, int, bool, dict[Any, Any]]
 class Emit(Protocol):
     """The way of a message to the receiver."""
 
-    def __call__(self, message: list[Any], data: bytes | memoryview = b"", /) -> None: ...
+    def __call__(self, message: list[Any], data: bytes | memoryview = b"", /) -> None:
+        pass
 
 
 class Sender:
