@@ -223,3 +223,13 @@ part_repository_zone() {
     check "status --strict" within 120 mesostack status --strict
     check "nothing is left to do" mesostack plan
 }
+
+# Needs the cluster of the part `repository`, and ends its data.
+part_empty_restore() {
+    need "a backup" mesostack backup lost.tar.gz.age
+    need "the cluster and its disks are lost" destroy_with_data
+    need "restore --empty" mesostack restore lost.tar.gz.age --empty --yes
+    log_in
+    check "the database starts" within 120 prints 1 postgres_says 'select 1'
+    check "the schedule is paused" prints '""' eval "marathon /v2/apps/tidy | jq .app.labels.MESOSTACK_RUNS_IN"
+}

@@ -9,6 +9,8 @@ from . import definitions
 from .definitions import Json, Kind
 
 FORMAT = 1
+# The fields that only the creation of a restored application has.
+_OF_CREATIONS = ("repository", "saved", "user")
 
 
 class Phase(str, Enum):
@@ -176,7 +178,10 @@ def new_run() -> str:
 
 
 def encode(record: Record) -> bytes:
-    return json.dumps({"format": FORMAT} | asdict(record), separators=(",", ":")).encode()
+    def without_unused(fields: list[tuple[str, object]]) -> Json:
+        return {name: value for name, value in fields if value is not None or name not in _OF_CREATIONS}
+
+    return json.dumps({"format": FORMAT} | asdict(record, dict_factory=without_unused), separators=(",", ":")).encode()
 
 
 def decode(data: bytes) -> Record:
