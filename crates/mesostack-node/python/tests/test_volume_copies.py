@@ -174,7 +174,7 @@ class Passes(InFolders):
             task.join()
 
     def test_no_message_makes_the_receiver_write_outside_of_its_folder(self) -> None:
-        attributes = frames.Attributes(0o777, os.getuid(), os.getgid(), 0, 0, {})
+        attributes = vars(frames.Attributes(0o777, os.getuid(), os.getgid(), 0, 0, {}))
         link = ["symlink", "link", str(self.root), attributes]
         (self.root / "file").touch()
         before = contents(self.root)
