@@ -169,7 +169,7 @@ pub mod volume_changes {
             refusal::{Reason, VolumeRefusal},
             report::{Patience, Phase, ReportedVolume, VolumeReport},
         },
-        data::volume_changes::{PLACEHOLDER_LABEL, RECORDS_NODE, is_placeholder},
+        data::volume_changes::{AWAITING_LABEL, PLACEHOLDER_LABEL, RECORDS_NODE, is_placeholder},
     };
 }
 

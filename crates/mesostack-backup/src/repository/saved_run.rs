@@ -43,7 +43,7 @@ const MAX_TEXT: u64 = 256 << 20;
 /// Marathon's state names agents and volumes that a new cluster lacks. The restore sends the definitions in its place.
 const EMPTIED_NODES: [&str; 2] = ["/marathon/state", RECORDS_NODE];
 
-/// One run of a cluster.
+/// A run of a cluster.
 #[derive(Debug)]
 pub struct SavedRun<'a> {
     store: &'a Store,

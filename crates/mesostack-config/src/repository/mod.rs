@@ -38,7 +38,7 @@ pub struct Repository {
     pub longest_pause: Duration,
 }
 
-/// All that restic needs to reach a store. [`Debug`](fmt::Debug) prints only the address.
+/// The address and the login with which restic reaches a store. [`Debug`](fmt::Debug) prints only the address.
 #[derive(Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Store {
     /// The address of the folder above those of the clusters.

@@ -155,6 +155,7 @@ class Runs(unittest.TestCase):
             every_seconds=HOUR,
             keep_seconds=DAY,
             longest_pause_seconds=30,
+            awaiting_label="AWAITS",
             node="/repository",
             time_node="/last",
             keys_folder="keys",
@@ -317,13 +318,15 @@ class Runs(unittest.TestCase):
         self.world.remove()
         self.world.settle()
         self.world.launches.clear()
+        waiting = app(64, "data", "log") | {"instances": 0, "labels": {"AWAITS": "2"}}
         user = pwd.getpwuid(os.getuid()).pw_name
-        creation.begin(self.cluster, {"definition": app(64, "data", "log") | {"instances": 0}, "instances": 2, "user": user})
+        creation.begin(self.cluster, {"definition": waiting, "instances": 2, "user": user})
         stored: Any = self.store.read("/db")
         change.Change(self.cluster, stored).run()
         self.world.settle()
         state: Any = self.cluster.marathon.read(Kind.APP, "/db")
         self.assertEqual((state.wanted, len(state.volumes()), self.world.launches), (0, 4, []))
+        self.assertEqual(self.save().instances, [])
 
     def finish_change(self) -> None:
         stored: Any = self.store.read("/db")

@@ -8,6 +8,8 @@ pub(crate) const VOLUMES_PATH: &str = "/mesostack/volumes";
 pub const RECORDS_NODE: &str = "/marathon/mesostack-volumes";
 /// Label of a definition that only reserves new volumes.
 pub const PLACEHOLDER_LABEL: &str = "MESOSTACK_PLACEHOLDER";
+/// Label of a removed application whose new volumes wait for a restore. It has the number of instances that the application then gets.
+pub const AWAITING_LABEL: &str = "MESOSTACK_AWAITS_DATA";
 
 /// Returns true for a definition that only reserves new volumes.
 pub fn is_placeholder(definition: &Value) -> bool {

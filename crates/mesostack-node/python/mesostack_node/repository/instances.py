@@ -9,6 +9,7 @@ from ..volume_changes.definitions import Json, Kind
 from ..volume_changes.marathon import Placed
 from ..volume_changes.records import Record
 from .report import Instance
+from .settings import Settings
 
 _LISTS = {Kind.APP: "apps", Kind.POD: "pods"}
 # Marathon's defaults for a health check.
@@ -28,18 +29,24 @@ class Found:
 
 @dataclass(frozen=True)
 class Survey:
-    # Marathon's answers. An application that gets new volumes has its earlier definition in place of the placeholder.
+    # Marathon's answers, without the definitions that wait for their data.
+    # An application that gets new volumes has its earlier definition in place of the placeholder.
     marathon: Json
     found: list[Found]
     # The applications that get new volumes.
     changing: set[str]
 
 
-def survey(cluster: Cluster, longest_pause: float, now: int) -> Survey:
+def survey(cluster: Cluster, settings: Settings, now: int) -> Survey:
     before = _changes(cluster)
     marathon = cluster.own_marathon.read_all()
     found = []
     for kind, name in _LISTS.items():
+        marathon[name] = [
+            one
+            for one in marathon[name]
+            if settings.awaiting_label not in one.get("labels", {}) or definitions.instances(kind, one)
+        ]
         for definition in marathon[name]:
             is_cache = cluster.settings.root_disk_label.items() <= definition.get("labels", {}).items()
             if (sizes := definitions.volume_sizes(kind, definition)) and not is_cache:
@@ -48,7 +55,7 @@ def survey(cluster: Cluster, longest_pause: float, now: int) -> Survey:
                 # A restore creates only as many instances as the definition has, and takes the first.
                 for placed in sorted(with_volumes, key=Placed.has_ended):
                     instance = Instance(definition["id"], placed.host, placed.volumes, now)
-                    limit, change = pause_limit(kind, definition, longest_pause), before.get(definition["id"])
+                    limit, change = pause_limit(kind, definition, settings.longest_pause_seconds), before.get(definition["id"])
                     found.append(Found(instance, _instance_id(placed.id), limit, sizes, change.run if change else None))
     # A change can have begun or finished while Marathon has answered.
     changing = {

@@ -74,7 +74,7 @@ class Saver:
 
     def _survey(self) -> Survey:
         """Reads Marathon, and gives the report the present instances."""
-        survey = instances.survey(self._cluster, self._settings.longest_pause_seconds, int(time.time()))
+        survey = instances.survey(self._cluster, self._settings, int(time.time()))
         known = self._record.report.instances
         changing = [replace(one, failure=one.failure or (None if one.copy else _CHANGING)) for one in known]
         present = report.merged(known, [one.instance for one in survey.found])

@@ -14,6 +14,8 @@ class Settings:
     every_seconds: int
     keep_seconds: int
     longest_pause_seconds: int
+    # The label of a definition whose volumes are empty until a restore has filled them.
+    awaiting_label: str
     # The node in ZooKeeper whose children are the report and the requests, and the node with the time of the last run.
     node: str
     time_node: str

@@ -303,6 +303,8 @@ class Change:
     def _with_next_goal(self) -> Record:
         record = self._record
         self._other_spreads = 0
+        if record.creates():
+            return record.again()
         goal = Goal.EARLIER if record.goal is Goal.WANTED else Goal.EARLIER_ANYWHERE
         failure = (
             record.failure or "Marathon has found no room for the new definition on the planned agents, or one of them is away"

@@ -158,7 +158,10 @@ def _check_holes(wanted: Save, target: Path, sizes: dict[str, int]) -> None:
     """restic reads the holes of sparse files, which can take days, and a restore fills them with zeros."""
     for name in wanted.volumes:
         size = sizes[_in_snapshot(name)]
-        if size > wanted.sizes_mb.get(name, 0) << 20 and size > 2 * (folders.used_bytes(target / _in_snapshot(name)) or size):
+        if size <= wanted.sizes_mb.get(name, 0) << 20:
+            continue
+        used = folders.used_bytes(target / _in_snapshot(name))
+        if used is not None and size > 2 * used:
             raise RefusedError(f"its sparse files would take {size >> 20} MB after a restore: give {name} at least that size")
 
 

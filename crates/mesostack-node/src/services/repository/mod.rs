@@ -18,6 +18,7 @@ use crate::{
         },
         roles::marathon_user,
         shell::Script,
+        volume_changes::AWAITING_LABEL,
         znodes::routine_node,
     },
     files::{
@@ -64,6 +65,7 @@ struct Settings<'a> {
     every_seconds: u64,
     keep_seconds: u64,
     longest_pause_seconds: u64,
+    awaiting_label: &'static str,
     node: &'static str,
     time_node: String,
     keys_folder: &'static str,
@@ -88,6 +90,7 @@ fn files(node: Inputs<'_>) -> Vec<File> {
         every_seconds: repository.every.as_secs(),
         keep_seconds: repository.keep.as_secs(),
         longest_pause_seconds: repository.longest_pause.as_secs(),
+        awaiting_label: AWAITING_LABEL,
         node: REPOSITORY_NODE,
         time_node: routine_node(Routine::Repository),
         keys_folder: KEYS_FOLDER,

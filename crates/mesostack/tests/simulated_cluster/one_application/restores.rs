@@ -80,6 +80,18 @@ async fn a_removed_application_returns_on_another_agent_with_the_definition_of_a
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_application_that_waits_for_its_data_does_not_start_on_a_snapshot_of_its_empty_volumes() {
+    let cluster = shop().await;
+    cluster.nodes.residents().remove(DB);
+    let mut waiting = definition(DB, 0, &["data"]);
+    waiting["labels"] = serde_json::json!({ "MESOSTACK_AWAITS_DATA": "1" });
+    cluster.deploy_resident(waiting, &[AGENT]).await;
+    save(&cluster, AGENT, "newer").await;
+    let said = try_run(&cluster, &newest(DB)).await.expect_err("empty volumes");
+    assert!(said.contains("only the empty volumes"), "{said}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn without_a_backup_a_removed_application_has_to_be_deployed_first() {
     let cluster = shop().await;
     cluster.nodes.residents().remove(DB);

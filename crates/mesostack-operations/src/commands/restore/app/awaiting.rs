@@ -2,16 +2,14 @@
 
 use mesos::RunSpec;
 use mesostack_backup::held::set_instances;
+use mesostack_node::volume_changes::AWAITING_LABEL;
 use serde_json::Value;
-
-/// The label with the number of instances that the application gets with its data.
-const LABEL: &str = "MESOSTACK_AWAITS_DATA";
 
 /// Returns the definition that starts no task, and remembers its instances.
 pub(super) fn awaiting(definition: &Value, instances: u64) -> Value {
     let mut awaiting = definition.clone();
     set_instances(&mut awaiting, 0);
-    awaiting["labels"][LABEL] = instances.to_string().into();
+    awaiting["labels"][AWAITING_LABEL] = instances.to_string().into();
     awaiting
 }
 
@@ -20,13 +18,13 @@ pub(super) fn started(definition: &Value, instances: u32) -> Value {
     let mut started = definition.clone();
     set_instances(&mut started, instances.into());
     if let Some(labels) = started["labels"].as_object_mut() {
-        labels.remove(LABEL);
+        labels.remove(AWAITING_LABEL);
     }
     started
 }
 
 /// Returns the number of instances that an application gets with its data, if it waits for that data.
 pub(super) fn awaited_instances(spec: &RunSpec) -> Option<u32> {
-    let remembered = spec.labels.get(LABEL)?.parse().ok()?;
+    let remembered = spec.labels.get(AWAITING_LABEL)?.parse().ok()?;
     Some(if spec.wanted > 0 { spec.wanted } else { remembered })
 }

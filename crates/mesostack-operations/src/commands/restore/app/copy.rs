@@ -22,7 +22,7 @@ use miette::Result;
 use tokio::time::sleep;
 
 use super::{
-    awaiting::awaiting,
+    awaiting::{awaited_instances, awaiting},
     choice::{self, AgentSnapshot, SavedInstance, Transfer, by_instance},
     cluster::{Cluster, agents_of, with_steps},
     marathon::Application,
@@ -168,6 +168,11 @@ impl<'a> CopyPlan<'a> {
         let application = cluster.application(self.target).await?;
         application.check()?;
         let transfers = choice::transfers(self.saved, &found.instances, &application.volumes)?;
+        let is_reserved =
+            |transfer: &Transfer| application.volumes.iter().any(|own| own.id == transfer.from.id);
+        if awaited_instances(&application.spec).is_some() && transfers.iter().any(is_reserved) {
+            return Err(Refused::StillEmpty { application: application.spec.id }.into());
+        }
         if transfers != self.expected {
             cluster.check_targets(self.target, &targets_of(&transfers)).await?;
         }

@@ -10,6 +10,14 @@ use crate::commands::restore::named_snapshot::AmbiguousName;
 #[derive(Debug, PartialEq, Eq, thiserror::Error, Diagnostic)]
 pub(super) enum Refused {
     #[error(
+        "the chosen snapshots have only the empty volumes that an unfinished restore has given {application}"
+    )]
+    #[diagnostic(help(
+        "name the backup as in that restore, or the time of the application's removal with --before"
+    ))]
+    StillEmpty { application: String },
+
+    #[error(
         "{id:?} is not the id of an application, or has more than {} characters",
         AppRestore::LONGEST_APPLICATION
     )]
