@@ -58,7 +58,7 @@ part_repository_times() {
     local size
     need "the store" start_store
     create_cluster_for_volumes 1 30GB add_repository
-    need "a large volume" change_postgres '.container.volumes[0].persistent.size = 13000'
+    need "a large volume" change_postgres '.container.volumes[0].persistent.size = 16000'
     need "restic's own folder" restic_on_agent agent-1 init
     for size in ${GIGABYTES:-1 10}; do times_of_size "$size"; done
     times_of_restore
