@@ -5,7 +5,7 @@
 //! [`restore`] gives all servers the same data, and [`merge`] finds what Marathon's API has to change.
 //! [`repository`] reads the copies that a cluster has saved outside of its zone.
 //!
-//! This crate needs only connections to masters, and restic. It knows neither CloudStack's API nor plans.
+//! Needs only connections to masters, and restic. The crate knows neither CloudStack's API nor plans.
 
 mod archive;
 pub mod connections;
