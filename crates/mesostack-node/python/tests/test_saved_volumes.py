@@ -1,7 +1,6 @@
 """An agent's copies of one moment, with real processes, restic, and XFS if the tests may mount a disk."""
 
 import os
-import shutil
 import signal
 import subprocess
 import sys
@@ -20,7 +19,7 @@ from mesostack_node.volume_folders import folders, moment, pause, saving, sender
 from mesostack_node.volume_folders.folders import RefusedError
 from mesostack_node.volume_folders.settings import Settings
 from servers import until
-from volume_agents import contents
+from volume_agents import contents, xfs_disk
 
 INSTANCE = "27162e03-0628-11f2-b895-020000000266"
 VOLUMES = {"data": "db#data#1", "-w*l": "db#-w*l#2"}
@@ -126,15 +125,7 @@ class Moments(WithAgent):
 
 class MomentsOnXfs(Moments):
     def work_directory(self) -> Path:
-        disk, work = self.folder / "disk", self.folder / "work"
-        work.mkdir()
-        if os.geteuid() != 0 or not shutil.which("mkfs.xfs"):
-            self.skipTest("XFS needs root and xfsprogs")
-        subprocess.run(["mkfs.xfs", "-q", "-d", f"file,name={disk},size=400m"], check=True)
-        if subprocess.run(["mount", "-o", "loop", disk, work]).returncode != 0:
-            self.skipTest("the kernel lacks XFS or loop devices")
-        self.stack.callback(subprocess.check_call, ["umount", str(work)])
-        return work
+        return self.stack.enter_context(xfs_disk(self.folder))
 
     def test_a_copy_needs_no_room_for_the_data(self) -> None:
         (self.volumes["data"] / "large").write_bytes(os.urandom(1_000_000) * 220)

@@ -7,10 +7,12 @@ import os
 import random
 import shutil
 import socket
+import subprocess
 import tempfile
 import threading
 import time
 import unittest
+from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from dataclasses import replace
 from functools import partial
@@ -20,11 +22,11 @@ from unittest import mock
 
 import volume_agents
 from mesostack_node.volume_changes.agents import AgentError, Agents, MissingError
-from mesostack_node.volume_folders import folders, frames, sender
+from mesostack_node.volume_folders import clones, folders, frames, sender
 from mesostack_node.volume_folders.folders import RefusedError
 from mesostack_node.volume_folders.receiver import Receiver
 from servers import free_ports
-from volume_agents import AGENTS, contents
+from volume_agents import AGENTS, contents, xfs_disk
 from volume_marathon import SETTINGS
 
 RUN, KEY, VOLUME = "20270109T120000Z-ab", "1-a", "db#data#1-a"
@@ -79,6 +81,26 @@ def change_at_random(root: Path, chance: random.Random) -> None:
                 write_at(file, 0, chance.randbytes(min(before.st_size, 5)))
                 file.chmod(chance.choice([0o600, 0o4755]))
                 os.utime(file, ns=(before.st_atime_ns, before.st_mtime_ns))
+
+
+def change_contents(file: Path, chance: random.Random) -> None:
+    """Changes a file in one of the ways that decide which blocks of the disk it has."""
+    offset = chance.choice([0, 4095, 2 * MEGABYTE, 4 * MEGABYTE - 7, 5 * MEGABYTE, 9 * MEGABYTE]) + chance.randrange(3)
+    length = chance.choice([1, 5000, 200_000])
+    write_at(file, offset, b"")
+    match chance.randrange(8):
+        case 0:
+            os.truncate(file, offset)
+        case 1:
+            option = chance.choice(["--punch-hole", "--zero-range", "--keep-size", "--posix"])
+            subprocess.run(["fallocate", option, f"--offset={offset}", f"--length={length}", file], check=True)
+        case 2:
+            subprocess.run(["cp", "--reflink=always", file, file.with_name("b" if file.name == "a" else "a")], check=True)
+        case 3 if file.stat().st_size > 0:
+            with file.open("r+b") as opened, mmap.mmap(opened.fileno(), 0) as mapping:
+                mapping[offset % len(mapping)] = chance.randrange(256)
+        case _:
+            write_at(file, offset, chance.choice([chance.randbytes(length), bytes(length)]))
 
 
 class InFolders(unittest.TestCase):
@@ -225,6 +247,71 @@ class Passes(InFolders):
         Receiver(self.copy, {990: 991}, {990: 992}).receive(io.BytesIO(stream.getvalue()))
         owners = [(path.stat().st_uid, path.stat().st_gid) for path in sorted(self.copy.iterdir())]
         self.assertEqual(owners, [(2001, 2001), (991, 992)])
+
+
+class PassesWithClones(InFolders):
+    def setUp(self) -> None:
+        super().setUp()
+        self.disk = self.stack.enter_context(xfs_disk(self.folder))
+        self.root, self.own, self.copy = self.disk / "volume", self.disk / "changes" / RUN / KEY, self.folder / "copy"
+        self.begin()
+
+    def begin(self) -> None:
+        for folder in (self.root, self.own, self.copy):
+            shutil.rmtree(folder, ignore_errors=True)
+            folder.mkdir(parents=True)
+        self.known: sender.Entry | None = None
+
+    def one_pass(self, is_last: bool = False, on_message: Callable[[], None] = lambda: None) -> int:
+        """Returns the bytes that the pass has read."""
+        receiver = Receiver(self.copy, {}, {})
+
+        def emit(message: list[Any], data: bytes | memoryview = b"") -> None:
+            on_message()
+            receiver.take(message, data)
+
+        with mock.patch.object(receiver, "_check_room"), mock.patch.object(os, "pread", wraps=os.pread) as reading:
+            self.known = clones.CloningSender(emit, 0, self.own, is_last).send(str(self.root), self.known)
+        return sum(call.args[1] for call in reading.call_args_list)
+
+    def test_a_pass_reads_only_the_written_pages_of_a_large_file(self) -> None:
+        (self.root / "table").write_bytes(os.urandom(40 * MEGABYTE))
+        self.assertEqual(self.one_pass(), 40 * MEGABYTE)
+        for is_last in (False, True):
+            # The kernel lists the extents in several replies.
+            for page in range(0, 10_000, 4):
+                write_at(self.root / "table", page * 4096, os.urandom(3))
+            self.assertEqual(self.one_pass(is_last), 2500 * 4096)
+            self.assertTrue(contents(self.root) == contents(self.copy))
+        self.assertEqual(len(list((self.own / "clones").iterdir())), 1)
+
+    def test_a_copy_equals_its_volume_after_any_changes_during_and_between_passes(self) -> None:
+        for seed in range(8):
+            self.begin()
+            chance = random.Random(seed)
+            (self.root / "a").write_bytes(chance.randbytes(5 * MEGABYTE + 9))
+
+            def change_sometimes(chance: random.Random = chance) -> None:
+                if chance.random() < 0.1:
+                    change_contents(chance.choice([self.root / "a", self.root / "b"]), chance)
+
+            for number in range(8):
+                for _ in range(chance.randrange(1, 6)):
+                    change_contents(chance.choice([self.root / "a", self.root / "b"]), chance)
+                self.one_pass(on_message=change_sometimes)
+                self.one_pass(is_last=chance.random() < 0.3)
+                self.assertTrue(contents(self.root) == contents(self.copy), f"seed {seed}, pass {number}")
+
+    def test_no_clone_is_kept_that_could_fill_the_disk(self) -> None:
+        for name in ("a", "b"):
+            (self.root / name).write_bytes(os.urandom(MEGABYTE) * 100)
+        self.one_pass()
+        write_at(self.root / "a", 0, os.urandom(MEGABYTE) * 100)
+        write_at(self.root / "b", 0, os.urandom(MEGABYTE) * 100)
+        os.sync()
+        self.assertGreater(folders.spare_bytes(self.disk), 0)
+        self.one_pass(is_last=True)
+        self.assertTrue(contents(self.root) == contents(self.copy))
 
 
 class BetweenAgents(InFolders):

@@ -3,15 +3,18 @@
 import json
 import os
 import selectors
+import shutil
 import signal
 import socket
 import stat
+import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any
+from unittest import SkipTest
 
 from mesostack_node.volume_changes.records import Agent
 from mesostack_node.volume_folders import requests
@@ -20,6 +23,22 @@ from servers import process, until
 
 MASTER = "127.0.0.1"
 AGENTS = [Agent(f"agent-{number}", f"127.0.0.1{number}") for number in (1, 2, 3)]
+
+
+@contextmanager
+def xfs_disk(folder: Path) -> Iterator[Path]:
+    """Mounts a new disk of 400 MB in the folder."""
+    disk, mounted = folder / "disk", folder / "work"
+    mounted.mkdir()
+    if os.geteuid() != 0 or not shutil.which("mkfs.xfs"):
+        raise SkipTest("XFS needs root and xfsprogs")
+    subprocess.run(["mkfs.xfs", "-q", "-d", f"file,name={disk},size=400m"], check=True)
+    if subprocess.run(["mount", "-o", "loop", disk, mounted]).returncode != 0:
+        raise SkipTest("the kernel lacks XFS or loop devices")
+    try:
+        yield mounted
+    finally:
+        subprocess.run(["umount", mounted], check=True)
 
 
 @contextmanager

@@ -7,6 +7,7 @@ systemd starts the program for each connection. A master sends the requests, and
 | `folders` | the folders in the work directory, and the renames between them |
 | `copies` | a pass of a copy between two agents |
 | `sender`, `receiver` | the files of one pass, in the messages of `frames` |
+| `clones` | the changed parts of a large file, on XFS and Btrfs |
 | `saving` | the way to the repository and back |
 | `moment`, `pause` | a copy of one moment, and the pause of the tasks that it needs |
 | `requests` | the answers to a master and to another agent |

@@ -20,6 +20,7 @@ from typing import Any, BinaryIO, cast
 
 from .. import files, locks
 from . import folders, frames, sender
+from .clones import CloningSender
 from .folders import RefusedError
 from .receiver import Receiver
 from .settings import Settings
@@ -63,7 +64,7 @@ def send(settings: Settings, own: Path, root: Path, wanted: Pass, on_start: Call
             first = {"do": "receive", "run": wanted.run, "key": wanted.key, "ticket": wanted.ticket, "token": token}
             stream.write(json.dumps(first | {"owner": owner(settings, root)}).encode() + b"\n")
             continues = _reply(stream)["continues"]
-            sending = sender.Sender(partial(frames.write, stream), began - sender.LONGEST_WRITE_NS)
+            sending = CloningSender(partial(frames.write, stream), began - sender.LONGEST_WRITE_NS, own, wanted.is_last)
             on_start(sending)
             token = os.urandom(16).hex()
             try:

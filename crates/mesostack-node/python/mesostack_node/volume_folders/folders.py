@@ -6,6 +6,7 @@
 | `mesostack-volumes/RUN/step` | the highest step of the change RUN that a master has named |
 | `mesostack-volumes/RUN/KEY/whole` | all data of one volume, which no task can reach |
 | `mesostack-volumes/RUN/KEY/copy` | a copy that another agent has not completed |
+| `mesostack-volumes/RUN/KEY/clones` | large files as the last pass has sent them |
 | `mesostack-volumes/RUN/KEY/filled` | the id of the volume that has got the data |
 
 Data enters and leaves a volume by one rename, so it is never in two halves.
@@ -112,7 +113,9 @@ class Run:
 
     def room(self) -> int:
         """Returns the bytes that the copies of this change may take, including what they have taken."""
-        return spare_bytes(self._work) + (used_bytes(self._folder) or 0)
+        return spare_bytes(self._work) + sum(
+            used_bytes(path) or 0 for name in ("copy", "whole") for path in self._folder.glob(f"*/{name}")
+        )
 
     @contextmanager
     def at_step(self, step: int) -> Iterator[None]:

@@ -5,7 +5,6 @@ Btrfs, a copy shares its blocks with the original, so no pass reads any data. A 
 the last pass, whichever processes were paused.
 """
 
-import fcntl
 import os
 import stat
 import tempfile
@@ -16,12 +15,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from . import folders, pause, sender
+from . import clones, folders, pause, sender
 from .folders import RefusedError
 from .receiver import Receiver
 from .sender import Entry
 
-_FICLONE = 0x40049409
 # The time after which the kernel gives a change a later time than the previous change.
 _TICK_SECONDS = 0.02
 # The part of the pause's limit below which a pass needs no further pass beside the tasks.
@@ -49,7 +47,7 @@ class _CloneReceiver(Receiver):
         if message[0] == "clone":
             # The kernel refuses to clone a file into the middle of a longer one.
             os.ftruncate(self._file, 0)
-            fcntl.ioctl(self._file, _FICLONE, message[1])
+            clones.clone(message[1], self._file)
         else:
             super()._carry_out(message, data)
 
@@ -111,7 +109,7 @@ def regular_files(folder: Entry, path: str = "") -> Iterator[tuple[str, Entry]]:
 def _can_clone(folder: Path) -> bool:
     with tempfile.TemporaryFile(dir=folder) as original, tempfile.TemporaryFile(dir=folder) as clone:
         try:
-            fcntl.ioctl(clone, _FICLONE, original.fileno())
+            clones.clone(original.fileno(), clone.fileno())
         except OSError:
             return False
     return True

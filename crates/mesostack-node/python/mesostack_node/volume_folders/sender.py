@@ -152,6 +152,20 @@ class Sender:
             digests[number] = present
         return digests
 
+    def _ranges(self, file: int, size: int, known: dict[int, bytes], ranges: Iterator[tuple[int, int]]) -> dict[int, bytes]:
+        """Sends these ranges, outside of which the file is as `known` says. Their chunks get digests that no data has."""
+        unknown = os.urandom(_DIGEST_SIZE) * (_CHUNK // _BLOCK)
+        digests = {number: of_chunk for number, of_chunk in known.items() if number * _CHUNK < size}
+        digests[(size - 1) // _CHUNK] = unknown
+        for start, end in ranges:
+            for number in range(start // _CHUNK, (end - 1) // _CHUNK + 1):
+                offset = max(start, number * _CHUNK)
+                data = os.pread(file, min(end, (number + 1) * _CHUNK) - offset, offset)
+                self._emit(["data", offset], data)
+                self.sent_bytes += len(data)
+                digests[number] = unknown
+        return digests
+
     def _read_chunks(self, file: int, size: int, numbers: list[int]) -> Iterator[tuple[memoryview, bytes]]:
         if len(numbers) < 2:
             yield from (_read_chunk(file, size, number) for number in numbers)

@@ -73,7 +73,8 @@ const SOURCES: &[(&str, &str)] = modules![
     "volume_changes/store", "volume_changes/work",
     "volume_folders/__init__", "volume_folders/__main__", "volume_folders/copies", "volume_folders/folders",
     "volume_folders/frames", "volume_folders/receiver", "volume_folders/requests", "volume_folders/sender",
-    "volume_folders/moment", "volume_folders/pause", "volume_folders/saving", "volume_folders/settings",
+    "volume_folders/moment", "volume_folders/pause", "volume_folders/saving", "volume_folders/clones",
+    "volume_folders/settings",
     "watch/__init__", "watch/__main__", "watch/decision", "watch/exchange", "watch/hangs", "watch/master", "watch/messages",
     "watch/settings",
 ];
