@@ -253,7 +253,7 @@ class PassesWithClones(InFolders):
     def setUp(self) -> None:
         super().setUp()
         self.disk = self.stack.enter_context(xfs_disk(self.folder))
-        self.root, self.own, self.copy = self.disk / "volume", self.disk / "changes" / RUN / KEY, self.folder / "copy"
+        self.root, self.own, self.copy = self.disk / "volume", self.disk / "mesostack-volumes" / RUN / KEY, self.folder / "copy"
         self.begin()
 
     def begin(self) -> None:
@@ -262,7 +262,7 @@ class PassesWithClones(InFolders):
             folder.mkdir(parents=True)
         self.known: sender.Entry | None = None
 
-    def one_pass(self, is_last: bool = False, on_message: Callable[[], None] = lambda: None) -> int:
+    def one_pass(self, on_message: Callable[[], None] = lambda: None) -> int:
         """Returns the bytes that the pass has read."""
         receiver = Receiver(self.copy, {}, {})
 
@@ -271,17 +271,17 @@ class PassesWithClones(InFolders):
             receiver.take(message, data)
 
         with mock.patch.object(receiver, "_check_room"), mock.patch.object(os, "pread", wraps=os.pread) as reading:
-            self.known = clones.CloningSender(emit, 0, self.own, is_last).send(str(self.root), self.known)
+            self.known = clones.CloningSender(emit, 0, self.disk, self.own).send(str(self.root), self.known)
         return sum(call.args[1] for call in reading.call_args_list)
 
     def test_a_pass_reads_only_the_written_pages_of_a_large_file(self) -> None:
         (self.root / "table").write_bytes(os.urandom(40 * MEGABYTE))
         self.assertEqual(self.one_pass(), 40 * MEGABYTE)
-        for is_last in (False, True):
+        for _ in range(2):
             # The kernel lists the extents in several replies.
             for page in range(0, 10_000, 4):
                 write_at(self.root / "table", page * 4096, os.urandom(3))
-            self.assertEqual(self.one_pass(is_last), 2500 * 4096)
+            self.assertEqual(self.one_pass(), 2500 * 4096)
             self.assertTrue(contents(self.root) == contents(self.copy))
         self.assertEqual(len(list((self.own / "clones").iterdir())), 1)
 
@@ -299,19 +299,23 @@ class PassesWithClones(InFolders):
                 for _ in range(chance.randrange(1, 6)):
                     change_contents(chance.choice([self.root / "a", self.root / "b"]), chance)
                 self.one_pass(on_message=change_sometimes)
-                self.one_pass(is_last=chance.random() < 0.3)
+                self.one_pass()
                 self.assertTrue(contents(self.root) == contents(self.copy), f"seed {seed}, pass {number}")
 
     def test_no_clone_is_kept_that_could_fill_the_disk(self) -> None:
-        for name in ("a", "b"):
-            (self.root / name).write_bytes(os.urandom(MEGABYTE) * 100)
-        self.one_pass()
-        write_at(self.root / "a", 0, os.urandom(MEGABYTE) * 100)
-        write_at(self.root / "b", 0, os.urandom(MEGABYTE) * 100)
+        volumes = [self.disk / name for name in ("a", "b")]
+        for volume in volumes:
+            volume.mkdir()
+            (volume / "table").write_bytes(os.urandom(MEGABYTE) * 100)
+            self.own.with_name(volume.name).mkdir()
+        senders = [clones.CloningSender(lambda *_: None, 0, self.disk, self.own.with_name(one.name)) for one in volumes]
+        for volume, sending in zip(volumes, senders, strict=True):
+            sending.send(str(volume), None)
+        self.assertLess(folders.Run(self.disk, RUN).room(), 100 * MEGABYTE)
+        for volume in volumes:
+            write_at(volume / "table", 0, os.urandom(MEGABYTE) * 100)
         os.sync()
         self.assertGreater(folders.spare_bytes(self.disk), 0)
-        self.one_pass(is_last=True)
-        self.assertTrue(contents(self.root) == contents(self.copy))
 
 
 class BetweenAgents(InFolders):

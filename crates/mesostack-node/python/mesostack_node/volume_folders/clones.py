@@ -14,7 +14,6 @@ from pathlib import Path
 
 from . import folders, sender
 
-FOLDER = "clones"
 _FICLONE, _FIEMAP = 0x40049409, 0xC020660B
 # The kernel's `fiemap` and `fiemap_extent`, and the flag that first writes the file to the disk.
 _REQUEST, _EXTENT = struct.Struct("=QQIII4x"), struct.Struct("=QQQ16xI12x")
@@ -33,24 +32,25 @@ def clone(original: int, target: int) -> None:
 
 
 class CloningSender(sender.Sender):
-    def __init__(self, emit: sender.Emit, trusted_before_ns: int, own: Path, is_last: bool) -> None:
-        """`own` is the folder for this volume's data. `is_last` is true if no task runs."""
+    def __init__(self, emit: sender.Emit, trusted_before_ns: int, work: Path, own: Path) -> None:
+        """`own` is the folder for this volume's data in the work directory."""
         super().__init__(emit, trusted_before_ns)
-        self._clones, self._is_last = own / FOLDER, is_last
+        self._work, self._own, self._clones = work, own, own / "clones"
         self._clones.mkdir(exist_ok=True)
-        # A task can write all blocks again, and each clone on the disk then takes room of its own.
-        self._room = folders.spare_bytes(own) - sum(map(_allocated_bytes, own.parents[1].glob(f"*/*/{FOLDER}/*")))
+        self._cloned_bytes = sum(map(_allocated_bytes, self._clones.iterdir()))
 
     def _contents(self, file: int, size: int, known: dict[int, bytes]) -> dict[int, bytes]:
         if size < _SMALLEST_BYTES:
             return super()._contents(file, size, known)
         earlier, new = self._path_of(known), self._clones / "new"
-        if self._is_last:
-            return self._changes(file, size, known, earlier)
-        self._room += _allocated_bytes(earlier)
+        self._cloned_bytes -= _allocated_bytes(earlier)
         with new.open("w+b") as copy:
             is_cloned = self._try_clone(file, size, copy.fileno())
-            digests = self._changes(copy.fileno(), size, known, earlier) if is_cloned else super()._contents(file, size, known)
+            if is_cloned and earlier.exists():
+                with earlier.open("rb") as before:
+                    digests = self._ranges(copy.fileno(), size, known, _differences(before.fileno(), copy.fileno(), size))
+            else:
+                digests = super()._contents(copy.fileno() if is_cloned else file, size, known)
         earlier.unlink(missing_ok=True)
         if is_cloned:
             new.rename(self._path_of(digests))
@@ -65,22 +65,19 @@ class CloningSender(sender.Sender):
 
     def _try_clone(self, file: int, size: int, target: int) -> bool:
         status = os.fstat(file)
-        if status.st_ctime < time.time() - _RECENT_SECONDS or status.st_blocks * 512 > self._room:
+        cloned_bytes = self._cloned_bytes + status.st_blocks * 512
+        if status.st_ctime < time.time() - _RECENT_SECONDS:
             return False
         try:
             clone(file, target)
         except OSError:
             return False
-        os.ftruncate(target, size)
-        self._room -= status.st_blocks * 512
-        return True
-
-    def _changes(self, file: int, size: int, known: dict[int, bytes], earlier: Path) -> dict[int, bytes]:
-        """Sends the changes of a file to which no process writes."""
-        if not earlier.exists():
-            return super()._contents(file, size, known)
-        with earlier.open("rb") as before:
-            return self._ranges(file, size, known, _differences(before.fileno(), file, size))
+        # A task can write all blocks again, and the clone then takes room of its own.
+        has_room = folders.claim_room(self._work, self._own, cloned_bytes)
+        os.ftruncate(target, size if has_room else 0)
+        if has_room:
+            self._cloned_bytes = cloned_bytes
+        return has_room
 
 
 def _allocated_bytes(path: Path) -> int:

@@ -64,7 +64,9 @@ def send(settings: Settings, own: Path, root: Path, wanted: Pass, on_start: Call
             first = {"do": "receive", "run": wanted.run, "key": wanted.key, "ticket": wanted.ticket, "token": token}
             stream.write(json.dumps(first | {"owner": owner(settings, root)}).encode() + b"\n")
             continues = _reply(stream)["continues"]
-            sending = CloningSender(partial(frames.write, stream), began - sender.LONGEST_WRITE_NS, own, wanted.is_last)
+            sending = CloningSender(
+                partial(frames.write, stream), began - sender.LONGEST_WRITE_NS, Path(settings.work_directory), own
+            )
             on_start(sending)
             token = os.urandom(16).hex()
             try:

@@ -7,6 +7,7 @@
 | `mesostack-volumes/RUN/KEY/whole` | all data of one volume, which no task can reach |
 | `mesostack-volumes/RUN/KEY/copy` | a copy that another agent has not completed |
 | `mesostack-volumes/RUN/KEY/clones` | large files as the last pass has sent them |
+| `mesostack-volumes/RUN/KEY/claimed` | the bytes that these clones can come to take |
 | `mesostack-volumes/RUN/KEY/filled` | the id of the volume that has got the data |
 
 Data enters and leaves a volume by one rename, so it is never in two halves.
@@ -77,6 +78,27 @@ def spare_bytes(work: Path) -> int:
     return (disk.f_bavail - disk.f_blocks // 20) * disk.f_frsize
 
 
+def claim_room(work: Path, own: Path, size: int) -> bool:
+    """Sets the room that the clones in the folder `own` can come to take. Returns false if the disk lacks it."""
+    earlier = _claimed_bytes(own / "claimed")
+    # The claim precedes the check, so that two processes cannot get the same room.
+    files.write(own / "claimed", str(size))
+    has_room = _unclaimed_bytes(work) >= 0
+    if not has_room:
+        files.write(own / "claimed", str(earlier))
+    return has_room
+
+
+def _unclaimed_bytes(work: Path) -> int:
+    return spare_bytes(work) - sum(map(_claimed_bytes, (work / _OWN).glob("*/*/claimed")))
+
+
+def _claimed_bytes(file: Path) -> int:
+    with suppress(FileNotFoundError):
+        return int(file.read_text())
+    return 0
+
+
 def sync_disk(folder: Path) -> None:
     subprocess.run(["sync", "-f", folder], check=True, timeout=LONGEST_SECONDS)
 
@@ -113,7 +135,7 @@ class Run:
 
     def room(self) -> int:
         """Returns the bytes that the copies of this change may take, including what they have taken."""
-        return spare_bytes(self._work) + sum(
+        return _unclaimed_bytes(self._work) + sum(
             used_bytes(path) or 0 for name in ("copy", "whole") for path in self._folder.glob(f"*/{name}")
         )
 
