@@ -29,7 +29,8 @@ from mesostack_node.volume_changes import change, creation, server
 from mesostack_node.volume_changes.cluster import Cluster
 from mesostack_node.volume_changes.definitions import Kind
 from mesostack_node.volume_changes.records import Phase
-from mesostack_node.volume_changes.store import Store
+from mesostack_node.volume_changes.reservation import Miss, Reservation
+from mesostack_node.volume_changes.store import RefusedError, Store
 from servers import free_ports, zookeeper_server
 from test_volume_changes import KilledError, app
 from volume_marathon import SETTINGS, RealAgents, SimulatedMarathon, World
@@ -276,6 +277,12 @@ class Runs(unittest.TestCase):
         max((self.folder / "store" / last.folder / "data").rglob("*"), key=lambda path: path.stat().st_size).unlink()
         self.assertIsNotNone(upkeep.thin_and_check(own, 0, int(time.time()), 0)["check_failure"])
 
+    def test_the_thinning_follows_a_failed_run_too(self) -> None:
+        self.settings = replace(self.settings, secrets_scripts={"secrets.json": "exit 1"})
+        with mock.patch.object(upkeep, "thin_and_check", wraps=upkeep.thin_and_check) as thin_and_check:
+            self.assertIn("cannot read its own data", self.save().failure or "")
+        thin_and_check.assert_called_once()
+
     def test_a_store_that_forbids_deletions_keeps_all_runs(self) -> None:
         self.serve_store("-P remove,rmdir")
         for _ in range(2):
@@ -294,12 +301,12 @@ class Runs(unittest.TestCase):
             "copies": [copy],
             "source": {"folder": access.folder, "key": access.key},
         }
-        with self.assertRaisesRegex(creation.CreationError, "has it already"):
+        with self.assertRaisesRegex(RefusedError, "has it already"):
             creation.begin(self.cluster, request)
         self.world.remove()
         self.world.settle()
         creation.begin(self.cluster, request)
-        with self.assertRaisesRegex(creation.CreationError, "has not finished"):
+        with self.assertRaisesRegex(RefusedError, "has not finished"):
             creation.begin(self.cluster, request | {"copies": [copy | {"snapshot": "another"}]})
         for fatal in range(1, 200, 2):
             self.world.on_request = lambda: None
@@ -313,6 +320,18 @@ class Runs(unittest.TestCase):
                 break
             self.finish_change()
         self.assertGreater(fatal, 15)
+
+    def test_a_creation_keeps_its_goal_after_a_placeholder_that_has_not_ended(self) -> None:
+        copy, access = asdict(self.save())["instances"][0]["copy"], folder.own_access(self.settings)
+        self.world.remove()
+        self.world.settle()
+        self.world.launches.clear()
+        source = {"folder": access.folder, "key": access.key}
+        creation.begin(self.cluster, {"definition": app(64, "data", "log"), "copies": [copy], "source": source})
+        misses, finish = [Miss.NO_AGENT], Reservation.finish
+        with mock.patch.object(Reservation, "finish", lambda one: misses.pop() if misses else finish(one)):
+            self.finish_change()
+        self.assertEqual(misses, [])
 
     def test_no_task_starts_on_the_volumes_that_a_restore_from_snapshots_will_fill(self) -> None:
         self.world.remove()

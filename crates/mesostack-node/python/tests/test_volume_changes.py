@@ -20,7 +20,7 @@ from mesostack_node.volume_changes import change, definitions, keeper, marathon,
 from mesostack_node.volume_changes.cluster import Cluster
 from mesostack_node.volume_changes.definitions import Json, Kind
 from mesostack_node.volume_changes.records import Phase, Record
-from mesostack_node.volume_changes.store import Store
+from mesostack_node.volume_changes.store import RefusedError, Store
 from servers import free_ports, until, zookeeper_server
 from volume_agents import AGENTS
 from volume_marathon import SETTINGS, RealAgents, SimulatedMarathon, World
@@ -324,7 +324,7 @@ class Changes(unittest.TestCase):
 
     def test_a_role_that_no_new_definition_gets_is_refused_before_the_stop(self) -> None:
         self.deploy(app(role="earlier"))
-        with self.assertRaisesRegex(server._RefusedError, "needs the role apps"):
+        with self.assertRaisesRegex(RefusedError, "needs the role apps"):
             self.begin(None, "agent-1")
         self.begin(app(128, role="apps", cmd="invalid"))
         self.work()
@@ -452,7 +452,7 @@ class Changes(unittest.TestCase):
     def test_a_cancelled_copy_stops_no_task(self) -> None:
         self.deploy(app())
         self.begin(app(128), "agent-1")
-        with self.assertRaisesRegex(server._RefusedError, "has not finished"):
+        with self.assertRaisesRegex(RefusedError, "has not finished"):
             self.begin(app(256))
         self.assertEqual(self.work(lambda: self.ask("DELETE")).phase, Phase.KEEPING)
         self.assertIn("cancelled", self.work().failure or "")
@@ -476,9 +476,9 @@ class Changes(unittest.TestCase):
 
     def test_a_request_for_another_version_or_a_large_definition_is_refused(self) -> None:
         self.deploy(app())
-        with self.assertRaisesRegex(server._RefusedError, "since the plan"):
+        with self.assertRaisesRegex(RefusedError, "since the plan"):
             self.ask("POST", body={"version": "earlier", "definition": app(128), "moves": {}})
-        with self.assertRaisesRegex(server._RefusedError, "more than 900000 bytes"):
+        with self.assertRaisesRegex(RefusedError, "more than 900000 bytes"):
             self.begin(app(128, cmd="x" * 900_000))
         self.assertIsNone(self.store.read("/db"))
 

@@ -16,13 +16,7 @@ from .cluster import Cluster
 from .definitions import Json, Kind
 from .records import NO_AGENT, Data, Goal, Instance, Phase, Record
 from .settings import Settings
-from .store import MAX_BYTES
-
-
-class CreationError(Exception):
-    """The reason why the application is not created."""
-
-    pass
+from .store import RefusedError
 
 
 def begin(cluster: Cluster, request: Json) -> Record:
@@ -34,11 +28,11 @@ def begin(cluster: Cluster, request: Json) -> Record:
     if before and not before.record.phase.is_finished():
         if before.record.wanted == definition and _contents(before.record.instances) == _contents(instances):
             return before.record
-        raise CreationError(
+        raise RefusedError(
             f"another change or restore of {id} has not finished: wait for it, or end it with `mesostack apps remove`"
         )
     if any(cluster.marathon.read(one, id) for one in Kind):
-        raise CreationError("Marathon has it already")
+        raise RefusedError("Marathon has it already")
     record = Record(
         run=records.new_run(),
         id=id,
@@ -53,11 +47,7 @@ def begin(cluster: Cluster, request: Json) -> Record:
         goal=Goal.EARLIER_ANYWHERE,
         repository=request.get("source"),
     )
-    if len(records.encode(record)) > MAX_BYTES:
-        raise CreationError(f"its definition has more than {MAX_BYTES // 2} bytes")
-    if not cluster.store.save(before, record):
-        raise CreationError("another change of its volumes has just begun or ended")
-    return record
+    return cluster.store.begin(before, record)
 
 
 def _instances(names: list[str], request: Json) -> list[Instance]:
@@ -82,7 +72,7 @@ def _main() -> None:
     with closing(cluster.store):
         try:
             print(json.dumps(begin(cluster, json.load(sys.stdin)).report()))
-        except CreationError as error:
+        except RefusedError as error:
             sys.exit(str(error))
 
 

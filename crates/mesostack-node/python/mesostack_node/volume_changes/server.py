@@ -26,18 +26,15 @@ from pathlib import Path
 from urllib.parse import parse_qsl, urlsplit
 
 from .. import http_server
-from . import definitions, records, store
+from . import definitions, records
 from .agents import AgentError, Listed
 from .cluster import ERRORS, Cluster
 from .definitions import Json, Kind
 from .marathon import Placed, State
 from .records import Data, Instance, Phase, Record
+from .store import RefusedError
 
 _MAX_AGENTS = 16
-
-
-class _RefusedError(Exception):
-    pass
 
 
 def create(cluster: Cluster) -> socketserver.BaseServer:
@@ -46,7 +43,7 @@ def create(cluster: Cluster) -> socketserver.BaseServer:
             status = HTTPStatus.OK
             try:
                 reply = _answer(cluster, self.command, self.path, self.rfile.read(int(self.headers["Content-Length"] or 0)))
-            except (_RefusedError, AgentError) as error:
+            except (RefusedError, AgentError) as error:
                 reply = {"refusal": str(error)}
             except (AttributeError, *ERRORS) as error:
                 status, reply = HTTPStatus.SERVICE_UNAVAILABLE, {"message": f"{type(error).__name__}: {error}"}
@@ -74,7 +71,7 @@ def _answer(cluster: Cluster, method: str, target: str, body: bytes) -> Json:
         found = map(cluster.store.read, sorted(cluster.store.versions()))
         return {"changes": [one.record.report() for one in found if one]}
     if not re.fullmatch(r"(/[a-z0-9][a-z0-9.-]*)+", id):
-        raise _RefusedError("the path has no id of an application or a pod")
+        raise RefusedError("the path has no id of an application or a pod")
     if method == "GET":
         return {"done": _survey(cluster, id)}
     if method == "POST":
@@ -88,12 +85,12 @@ def _read(cluster: Cluster, id: str) -> tuple[Kind, State]:
         # Marathon reads the end of some paths, such as /tasks, as no part of an id.
         if state and state.definition["id"] == id:
             return kind, state
-    raise _RefusedError("Marathon does not have it")
+    raise RefusedError("Marathon does not have it")
 
 
 def _agent_of(listed: dict[str, Listed], host: str) -> records.Agent:
     if host not in listed or not listed[host].takes_tasks:
-        raise _RefusedError(f"{host} is away, or takes no tasks")
+        raise RefusedError(f"{host} is away, or takes no tasks")
     return listed[host].agent
 
 
@@ -123,16 +120,16 @@ def _survey(cluster: Cluster, id: str) -> Json:
 def _begin(cluster: Cluster, id: str, request: Json) -> Record:
     before = cluster.store.read(id)
     if before and not before.record.phase.is_finished():
-        raise _RefusedError("another change of its volumes has not finished")
+        raise RefusedError("another change of its volumes has not finished")
     kind, state = _read(cluster, id)
     wanted = request.get("definition") or state.definition
     if (request["version"], wanted["id"], "containers" in wanted) != (state.version, id, kind is Kind.POD):
-        raise _RefusedError("somebody has changed it since the plan")
+        raise RefusedError("somebody has changed it since the plan")
     if cluster.settings.placeholder_label in wanted.get("labels", {}) | state.definition.get("labels", {}):
-        raise _RefusedError(f"only a placeholder has the label {cluster.settings.placeholder_label}")
+        raise RefusedError(f"only a placeholder has the label {cluster.settings.placeholder_label}")
     roles = cluster.marathon.roles_for(id)
     if (role := wanted.get("role", roles[0])) not in roles:
-        raise _RefusedError(f"Marathon gives no new reservation the role {role}, so its definition needs the role {roles[0]}")
+        raise RefusedError(f"Marathon gives no new reservation the role {role}, so its definition needs the role {roles[0]}")
     earlier = state.definition if state.definition.get("role", role) in roles else state.definition | {"role": role}
     listed = cluster.agents.listed()
 
@@ -145,11 +142,7 @@ def _begin(cluster: Cluster, id: str, request: Json) -> Record:
     folders = before.record.folders if before else []
     record = Record(records.new_run(), id, kind, earlier, wanted, state.version, instances, folders, int(time.time()))
     record = record.with_folder_on([agent for one in instances for agent in (one.source, one.target)])
-    if len(records.encode(record)) > store.MAX_BYTES:
-        raise _RefusedError(f"its present and its next definition have more than {store.MAX_BYTES} bytes together")
-    if not cluster.store.save(before, record):
-        raise _RefusedError("another change of its volumes has just begun or ended")
-    return record
+    return cluster.store.begin(before, record)
 
 
 def _give_up(cluster: Cluster, id: str, options: set[str]) -> Record:
@@ -157,7 +150,7 @@ def _give_up(cluster: Cluster, id: str, options: set[str]) -> Record:
     for _ in range(10):
         before = cluster.store.read(id)
         if before is None:
-            raise _RefusedError("it has no change of its volumes")
+            raise RefusedError("it has no change of its volumes")
         record = before.record
         if "wipe" in options:
             record = replace(record, phase=Phase.REMOVING, failure="somebody has removed it")
@@ -169,4 +162,4 @@ def _give_up(cluster: Cluster, id: str, options: set[str]) -> Record:
             return record
         if cluster.store.save(before, replace(record, since=int(time.time()), note=None)):
             return record
-    raise _RefusedError("its change keeps writing its record")
+    raise RefusedError("its change keeps writing its record")

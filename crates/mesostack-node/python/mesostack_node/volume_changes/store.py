@@ -16,6 +16,12 @@ _SESSION_SECONDS = 30
 MAX_BYTES = 900_000
 
 
+class RefusedError(Exception):
+    """The reason why a request about a change cannot succeed as it is."""
+
+    pass
+
+
 @dataclass(frozen=True)
 class Stored:
     record: Record
@@ -83,6 +89,14 @@ class Store:
                 return Stored(record, before.version + 1) if znodes.write(session, path, data, before.version) else None
             znodes.create(session, self._settings.records_node, b"", access)
             return Stored(record, 0) if znodes.create(session, path, data, access) else None
+
+    def begin(self, before: Stored | None, record: Record) -> Record:
+        """Saves the first record of a change, in place of the application's finished one."""
+        if len(records.encode(record)) > MAX_BYTES:
+            raise RefusedError(f"its record, which has two definitions, would have more than {MAX_BYTES} bytes")
+        if not self.save(before, record):
+            raise RefusedError("another change of its volumes has just begun or ended")
+        return record
 
     def delete(self, stored: Stored) -> None:
         with self.session() as (session, _):

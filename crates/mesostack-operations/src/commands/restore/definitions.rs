@@ -65,6 +65,13 @@ impl RunningMarathon {
         merge(&present, wanted, false).changes
     }
 
+    /// Lists the changes that add one of the `saved` definitions, with the groups above that definition.
+    pub(super) fn addition_of(&self, id: &str, saved: &Definitions) -> Vec<Change> {
+        let mut changes = self.additions(&self.accepted(saved));
+        changes.retain(|change| change.id == id || id.starts_with(&format!("{}/", change.id)));
+        changes
+    }
+
     /// Lists the changes that replace present definitions by the `wanted` ones.
     pub(super) fn replacements(&self, wanted: &Definitions) -> Vec<Change> {
         merge(&self.present, wanted, true).changes

@@ -83,7 +83,8 @@ impl<'a> CopyPlan<'a> {
             if StoredDefinitions::volume_sizes(definition).is_empty() {
                 return Err(Refused::NoVolumes { application: target.to_owned() }.into());
             }
-            deployment = cluster.deployment_of(target, definitions).await?;
+            deployment =
+                RunningMarathon::read(operation, &cluster.observed).await?.addition_of(target, definitions);
         } else {
             return Err(Refused::NotDeployed { application: target.to_owned() }.into());
         }
@@ -170,7 +171,8 @@ impl<'a> CopyPlan<'a> {
         let transfers = choice::transfers(self.saved, &found.instances, &application.volumes)?;
         let is_reserved =
             |transfer: &Transfer| application.volumes.iter().any(|own| own.id == transfer.from.id);
-        if awaited_instances(&application.spec).is_some() && transfers.iter().any(is_reserved) {
+        let is_waiting = application.spec.wanted == 0 && awaited_instances(&application.spec).is_some();
+        if is_waiting && transfers.iter().any(is_reserved) {
             return Err(Refused::StillEmpty { application: application.spec.id }.into());
         }
         if transfers != self.expected {

@@ -190,9 +190,7 @@ impl<'a> Creation<'a> {
             );
         }
         let marathon = RunningMarathon::read(cluster.operation, &cluster.observed).await?;
-        let mut changes = marathon.additions(&marathon.accepted(&run.definitions));
-        changes.retain(|change| change.id == target || target.starts_with(&format!("{}/", change.id)));
-        Ok(Self { target, run, changes })
+        Ok(Self { target, run, changes: marathon.addition_of(target, &run.definitions) })
     }
 
     pub(super) fn overview(&self) -> Overview<'_> {

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use mesos::{ChangeReply, DefinitionKind, Marathon, RunSpec};
-use mesostack_backup::{Change, Definitions, merge};
+use mesostack_backup::Change;
 use mesostack_cluster::PersistentVolume;
 use mesostack_config::lengthened;
 use mesostack_messages::{
@@ -187,21 +187,6 @@ impl Cluster<'_> {
             Ok(Check::Again { pause: POLL_INTERVAL, waits_for: String::new(), deadline })
         };
         until(self.operation, check).await
-    }
-
-    /// Returns the changes that deploy a backup's definition again, with the groups above that definition.
-    pub(super) async fn deployment_of(&self, id: &str, backup: &Definitions) -> Result<Vec<Change>> {
-        self.ask_marathon("read Marathon's applications", async |marathon, deadline| {
-            let present = Definitions::read(marathon, deadline).await?;
-            let wanted = match marathon.role(deadline).await? {
-                Some(role) => backup.accepted_by(&role, &present),
-                None => backup.clone(),
-            };
-            let mut changes = merge(&present, &wanted, false).changes;
-            changes.retain(|change| change.id == id || id.starts_with(&format!("{}/", change.id)));
-            Ok(changes)
-        })
-        .await
     }
 
     pub(super) async fn send(&self, change: &Change) -> Result<()> {
