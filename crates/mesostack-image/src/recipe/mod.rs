@@ -13,6 +13,7 @@ mod digest;
 mod download;
 mod package_steps;
 mod packages;
+mod set_up_steps;
 mod sources;
 mod step;
 
@@ -27,13 +28,13 @@ pub use mesostack_config::CLUSTERD_KEY_FINGERPRINT;
 use mesostack_config::{ContainerImage, Proxy, Spec, TaskFeatures};
 pub use mesostack_node::quote;
 use mesostack_node::{self as node, Script};
-use package_steps::package_steps;
 pub(crate) use package_steps::{INSTEAD_OF_KEPT, LOGINS, TAKE_KEPT_KIND};
 use packages::Source;
 pub use packages::{ResolvedPackages, STANDIN_VARIABLE};
 use secrecy::{ExposeSecret as _, SecretString};
+use set_up_steps::set_up_steps;
+use sources::uploaded;
 pub(crate) use sources::{EXPIRED_KEY, marathon_key};
-use sources::{base_packages, install, uploaded};
 pub use step::Step;
 
 use super::manifest::Head;
@@ -175,7 +176,7 @@ impl Recipe {
             contents: file.contents.clone(),
         }));
         files.extend_from_slice(additions.uploads());
-        let steps = steps(material, ours, &our_units, additions, features);
+        let steps = set_up_steps(material, ours, &our_units, additions, features);
         let digest = digest_of(&steps, &files);
         let wanted = material.wanted();
         let is_from_folder = wanted.folder_name().is_some();
@@ -337,9 +338,6 @@ pub(super) const SUDO_MARK: &str = "# mesostack-build";
 /// Name and kind of the step that removes the build's own files and data.
 const SEAL: &str = "seal";
 
-/// Path of the class data archive of Marathon.
-const MARATHON_ARCHIVE: &str = "/usr/lib/mesostack/marathon.jsa";
-
 const PRELUDE: &str = include_str!("scripts/prelude.sh");
 const REFRESH_LISTS: &str = include_str!("scripts/lists.sh");
 const UNNEEDED_SOURCES: &str = include_str!("scripts/unneeded_sources.sh");
@@ -384,82 +382,6 @@ fn script(variables: &[(&str, &str)], bodies: &[&str]) -> String {
     script.into_text()
 }
 
-fn steps(
-    material: &ResolvedPackages,
-    ours: &[File],
-    our_units: &str,
-    additions: &Additions,
-    features: TaskFeatures,
-) -> Vec<Step> {
-    let marathon_image = marathon_name(material);
-    let marathon = ("MARATHON_IMAGE", marathon_image.as_str());
-    let units = [("OUR_UNITS", our_units), ("FOREIGN_UNITS", FOREIGN_UNITS)];
-    let mut steps = vec![
-        Step { name: "prepare", kind: "prepare", script: script(&[], &[include_str!("scripts/prepare.sh")]) },
-        Step {
-            name: "refresh package lists",
-            kind: "refresh_package_lists",
-            script: script(&[], &[REFRESH_LISTS, UNNEEDED_SOURCES, include_str!("scripts/index.sh")]),
-        },
-        Step {
-            name: "install updates",
-            kind: UPDATES_KIND,
-            script: script(&[], &[include_str!("scripts/updates.sh")]),
-        },
-        Step {
-            name: "install ZooKeeper, HAProxy and Java",
-            kind: "install_zookeeper,_haproxy_and_java",
-            script: script(
-                &[
-                    ("METRICS_PROGRAM", node::UPDATE_METRICS_PROGRAM),
-                    (
-                        "METRICS_SCRIPT",
-                        &[
-                            node::WAITING_UPDATES_SCRIPT,
-                            UNNEEDED_SOURCES,
-                            include_str!("scripts/update-metrics.sh"),
-                        ]
-                        .concat(),
-                    ),
-                ],
-                &[
-                    &install(&base_packages(material)),
-                    SUPPORT,
-                    include_str!("scripts/release.sh"),
-                    include_str!("scripts/syslog.sh"),
-                    include_str!("scripts/time_servers.sh"),
-                    include_str!("scripts/collectors.sh"),
-                ],
-            ),
-        },
-    ];
-    // A proxy that decrypts HTTPS needs its certificate for the first download.
-    steps.splice(1..1, additions.certificates_step());
-    steps.extend(package_steps(material));
-    if !features.is_empty() {
-        let name = if features.docker { "set up cgroups and Docker" } else { "set up cgroups" };
-        let docker = if features.docker { "yes" } else { "" };
-        let script = script(
-            &[("DOCKER", docker), ("UNIT_OF_AGENT", node::Unit::MesosAgent.name())],
-            &[include_str!("scripts/tasks.sh")],
-        );
-        steps.push(Step { name, kind: "set_up_tasks", script });
-    }
-    let bodies = [include_str!("scripts/layout.sh"), &install_files(ours), include_str!("scripts/units.sh")];
-    steps.push(Step { name: "install units", kind: "install_units", script: script(&units, &bodies) });
-    steps.extend(additions.steps());
-    let check = [units[0], units[1], marathon, ("ZOOKEEPER_CLASSES", node::ZOOKEEPER_CLASSES)];
-    steps.push(Step { name: "check", kind: "check", script: script(&check, CHECK) });
-    // The Java of Marathon's container image has no such archives. The user's steps can have changed the image's Java.
-    if material.label == "debs" {
-        let archive =
-            [check[3], ("ARCHIVE", MARATHON_ARCHIVE), ("ARCHIVE_VARIABLES", node::MARATHON_JAVA_VARIABLES)];
-        let script = script(&archive, &[include_str!("scripts/marathon_archive.sh")]);
-        steps.push(Step { name: "archive Marathon's classes", kind: "archive_marathon_classes", script });
-    }
-    steps
-}
-
 /// Marathon's container image, if it is not installed from a package.
 fn marathon_image(material: &ResolvedPackages) -> Option<&ContainerImage> {
     material.sources.iter().find_map(|source| match source {
@@ -471,17 +393,6 @@ fn marathon_image(material: &ResolvedPackages) -> Option<&ContainerImage> {
 /// Name of Marathon's container image for the scripts. Empty if there is none.
 fn marathon_name(material: &ResolvedPackages) -> String {
     marathon_image(material).map(ContainerImage::local_name).unwrap_or_default()
-}
-
-fn install_files(ours: &[File]) -> String {
-    let mut text = String::from("install_files() {\n    :\n");
-    for file in ours {
-        let from = quote(&staging_path(&file.path));
-        let to = quote(&file.path);
-        text.push_str(&format!("    install -D -m {:04o} -o root -g root {from} {to}\n", file.mode));
-    }
-    text.push_str("}\n");
-    text
 }
 
 fn unit_names(ours: &[File]) -> String {
