@@ -44,6 +44,7 @@ select_tests() {
     need zookeeper "no Java or no ZooKeeper; $setup" 'binary(=zookeeper) or binary(=rehearsal)' has_zookeeper
     need python "no Python; $setup" 'test(/ingress/) or test(/^actions::volume_files::tests::as_root::/) or test(/^job_output::/) or test(/^pages::/) or test(/^three_masters_survive/) or binary(=end_to_end)' has python3
     need age "no age; $setup" 'test(/^backup_inputs::/) or binary(=end_to_end)' has age ssh-keygen
+    need restic "no restic; $setup" 'test(/^from_repository::/)' has restic
     need gpg "no gpg; $setup" 'test(/^recipe::tests::(clusterd::|kept_packages::|only_a_single_valid_key)/) or test(/^package_source::/)' has gpg
     need sandbox "image scripts need root on Debian or Ubuntu" 'test(/^recipe::tests::(clusterd|kept_packages|old_bases|seal|sshd|tasks|updates_and_proxy)::/)' has_sandbox
     need podman "no podman; $setup" 'test(/::a_missing_container_image_is_reported_with_advice$/)' has podman

@@ -85,12 +85,13 @@ impl Operation<'_> {
     }
 
     /// Lets the masters save the cluster now, and returns their report after that run. The run goes on without this command.
-    ///
-    /// # Errors
-    /// The masters do not answer, or the run makes no progress.
-    pub async fn save_in_repository(&self, observed: &Observed) -> Result<RepositoryReport> {
-        let nodes = self.nodes()?;
+    /// Returns `None` if the cluster has no repository.
+    pub(crate) async fn save_in_repository(&self, observed: &Observed) -> Result<Option<RepositoryReport>> {
         let inventory = self.inventory(observed);
+        if !inventory.has_repository() {
+            return Ok(None);
+        }
+        let nodes = self.nodes()?;
         let masters = inventory.masters_in_service();
         let steps = Steps { phase: "backup", listener: self.listener.clone() };
         let saving = async {
@@ -123,7 +124,7 @@ impl Operation<'_> {
             };
             self.cancellable(LONGEST_RUN, until(self, check)).await
         };
-        steps.run(STEP, saving.boxed_local(), |_| None).await
+        steps.run(STEP, saving.boxed_local(), |_| None).await.map(Some)
     }
 }
 

@@ -1,10 +1,11 @@
 //! Takes a backup of the whole cluster: ZooKeeper's data, the secrets, and on request snapshots of the data disks.
+//! A cluster with a repository also saves itself there.
 //!
 //! Only snapshots change the cloud, so a backup without snapshots takes no lease.
 
 use std::{fmt, path::Path, time::Duration};
 
-use futures::{StreamExt, stream};
+use futures::{FutureExt, StreamExt, future::try_join, stream};
 use mesostack_backup::{
     ClusterPart, Recipient, SavedAgent, SavedSecrets, SecretsPart, Taken, take::BackupSource,
 };
@@ -14,7 +15,7 @@ use mesostack_cluster::{
 };
 use mesostack_config::{Routine, lengthened};
 use mesostack_messages::{ErrorContext, UserError, events::Event};
-use mesostack_node::{host_name, marathon_user};
+use mesostack_node::{host_name, marathon_user, repository::RepositoryReport};
 use miette::Result;
 use serde::Serialize;
 use tokio::time::Instant;
@@ -60,6 +61,8 @@ pub struct Written {
     pub taken: Taken,
     /// The parts that the backup should have, and lacks.
     pub missing: Vec<MissingPart>,
+    /// The masters' report after their run, if the cluster has a repository.
+    pub repository: Option<RepositoryReport>,
 }
 
 impl Written {
@@ -113,18 +116,34 @@ struct Parts {
 /// Writes a backup. Returns `None` in a dry run with snapshots.
 ///
 /// # Errors
-/// The cluster is not in service, a snapshot was refused or has failed, ZooKeeper has no leader, or the file cannot be written.
+/// The cluster is not in service, a snapshot was refused or has failed, ZooKeeper has no leader, the file cannot be written,
+/// or the masters' run does not end.
 pub async fn take_backup(
     operation: &Operation<'_>,
     request: BackupRequest<'_>,
     snapshots: DiskSnapshots<'_>,
 ) -> Result<Option<Written>> {
-    match snapshots {
+    BackupSource::check_target(request.file)?;
+    let (written, report) = match snapshots {
         DiskSnapshots::Omit { observed } => {
-            Box::pin(write_only_file(operation, observed, request)).await.map(Some)
+            let writing = Box::pin(write_only_file(operation, observed, request));
+            try_join(writing, Box::pin(operation.save_in_repository(observed)).map(Ok)).await?
         }
-        DiskSnapshots::Take { keep } => Box::pin(take_snapshots_and_write(operation, request, keep)).await,
-    }
+        DiskSnapshots::Take { keep } => {
+            let Some((written, observed)) =
+                Box::pin(take_snapshots_and_write(operation, request, keep)).await?
+            else {
+                return Ok(None);
+            };
+            // The run comes second, since a snapshot would have the copy that a run makes on the disk.
+            (written, Box::pin(operation.save_in_repository(&observed)).await)
+        }
+    };
+    let file = written.taken.file.display();
+    let repository = report.map_err(|error| {
+        error.wrap_err(format!("{file} is written, but the repository may lack this run"))
+    })?;
+    Ok(Some(Written { repository, ..written }))
 }
 
 /// Writes a backup without snapshots.
@@ -171,8 +190,7 @@ async fn take_snapshots_and_write(
     operation: &Operation<'_>,
     request: BackupRequest<'_>,
     keep: Option<usize>,
-) -> Result<Option<Written>> {
-    BackupSource::check_target(request.file)?;
+) -> Result<Option<(Written, Observed)>> {
     let taking = operation.run(&permit::BACKUP, async |operation| {
         let mut observed = operation.observe(&operation.desired).await?;
         permit::BACKUP.check_state(&observed, &operation.source)?;
@@ -206,7 +224,7 @@ async fn carry_out(
     request: BackupRequest<'_>,
     plans: BackupPlans,
     mut parts: Parts,
-) -> Result<Written> {
+) -> Result<(Written, Observed)> {
     let operation = &with_existing_nodes(confirmed.operation, observed);
     let apply = async |observed: &Observed, plan: Plan| {
         if plan.is_empty() {
@@ -239,7 +257,7 @@ async fn carry_out(
             format!("{} is written, but the clean-up of snapshots has failed", written.taken.file.display()),
         );
     }
-    cleaned_up.map(|()| written)
+    cleaned_up.map(|()| (written, observed))
 }
 
 /// Returns the part that each backup has: the defaults on which its applications rely.
@@ -352,7 +370,7 @@ async fn write(
     for part in &missing {
         warn(operation, part.to_string());
     }
-    let written = Written { taken, missing };
+    let written = Written { taken, missing, repository: None };
     if written.is_finished() {
         let running = operation.inventory(observed).masters_in_service();
         let recording = routines::record(&*nodes, &running, Routine::Backup, operation.client.now());

@@ -20,7 +20,7 @@ use mesostack_node::{
     Absence, AgentState, AgentStatus, Cause, Condition, Members, NodeEndpoint, Problem, Status,
     nodes::{NodeHealth, NodeSetUp, VolumeFiles},
     protection::DataAccess,
-    repository::MastersRequest,
+    repository::{MastersRequest, RepositoryReport},
 };
 use mesostack_operations::node_requests::Services;
 use serde_json::{Value, json};
@@ -100,21 +100,37 @@ impl Machines {
 #[derive(Debug, Default)]
 pub(crate) struct Applications {
     pub(crate) all: Vec<Value>,
+    pub(crate) pods: Vec<Value>,
+    /// The groups directly below the root.
+    pub(crate) groups: Vec<Value>,
     /// The number of requests after which Marathon restarts, and answers no more.
     pub(crate) answers_left: Option<usize>,
 }
 
 impl Applications {
+    fn put(&mut self, definition: Value) {
+        let list = if definition.get("containers").is_some() { &mut self.pods } else { &mut self.all };
+        list.retain(|other| other["id"] != definition["id"]);
+        list.push(definition);
+    }
+
     fn answer(&mut self, request: &Request<Bytes>) -> Response<String> {
         let is_away = self.answers_left == Some(0);
         self.answers_left = self.answers_left.map(|left| left.saturating_sub(1));
         let (status, body) = match request.uri().path() {
             _ if is_away => (503, json!({})),
-            "/v2/apps" if request.method() == Method::POST => {
-                self.all.push(serde_json::from_slice(request.body()).expect("JSON"));
+            _ if matches!(*request.method(), Method::POST | Method::PUT) => {
+                let definition = serde_json::from_slice(request.body()).expect("JSON");
+                if request.uri().path() == "/v2/groups" {
+                    self.groups.push(definition);
+                } else {
+                    self.put(definition);
+                }
                 (201, json!({}))
             }
             "/v2/apps" => (200, json!({ "apps": self.all })),
+            "/v2/pods" => (200, json!(self.pods)),
+            "/v2/groups" => (200, json!({ "id": "/", "groups": self.groups })),
             "/v2/info" => (200, json!({ "version": "1.11.24" })),
             _ => (404, json!({})),
         };
@@ -259,15 +275,43 @@ impl Services for FakeNodes {
         request: &MastersRequest<'_>,
         _: Instant,
     ) -> Result<String, mesostack_node::Error> {
-        let MastersRequest::Reserve { definition, instances, .. } = request else {
-            return Err(mesostack_node::Error::NotImplemented("the repository"));
+        let runs = || self.runs.lock().expect("no panic");
+        let (definition, failure) = match request {
+            MastersRequest::Run => return Ok(runs().request().to_string()),
+            MastersRequest::EndRestore => {
+                runs().has_ended_restore = true;
+                return Ok("null".to_owned());
+            }
+            MastersRequest::Reserve { definition, instances, .. } => {
+                self.residents().reserve(definition, *instances);
+                (definition, None)
+            }
+            MastersRequest::Create { definition, copies, .. } => {
+                let is_created = runs().fill(definition, copies);
+                if is_created {
+                    self.applications.lock().expect("no panic").put((*definition).clone());
+                }
+                (definition, (!is_created).then_some("the store lacks a pack"))
+            }
+            MastersRequest::Fetch { .. } => return Err(mesostack_node::Error::NotImplemented("fetch")),
         };
-        self.residents().reserve(definition, *instances);
         sleep(Duration::from_secs(2)).await;
         let report = json!({
             "id": definition["id"], "kind": "application", "run": "1", "phase": "ended", "since": 0, "instances": 0, "volumes": [],
+            "failure": failure,
         });
         Ok(report.to_string())
+    }
+
+    async fn start_repository_run(&self, master: &NodeEndpoint, deadline: Instant) {
+        if self.wait_until_reachable(master, deadline).await.is_ok() && self.disk(master).runs("marathon") {
+            self.runs.lock().expect("no panic").start_if_due();
+        }
+    }
+
+    async fn repository_report(&self, master: &NodeEndpoint, deadline: Instant) -> Option<RepositoryReport> {
+        self.wait_until_reachable(master, deadline).await.ok()?;
+        Some(self.runs.lock().expect("no panic").report())
     }
 
     async fn public_groups(&self, master: &NodeEndpoint, _: Instant) -> Option<Vec<String>> {

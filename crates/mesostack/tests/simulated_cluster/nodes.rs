@@ -37,6 +37,8 @@ pub(crate) struct FakeNodes {
     pub(crate) time_for_teams: Mutex<Duration>,
     /// The last times of the routines.
     pub(crate) routine_times: Mutex<node::RoutineTimes>,
+    /// The runs in the repository.
+    pub(crate) runs: Mutex<crate::masters_runs::MastersRuns>,
     /// Masters whose ingress does not serve.
     pub(crate) without_routes: Mutex<BTreeSet<String>>,
     /// Nodes that do not become healthy.

@@ -78,15 +78,7 @@ pub(super) async fn backup(run: &Run, arguments: Backup) -> miette::Result<Exit>
     let Some(written) = Box::pin(take_backup(&operation, request, snapshots)).await? else {
         return Ok(run.unconfirmed());
     };
-    if !terminal.cluster.inventory(&observed).has_repository() {
-        return print_taken(run, &written, None);
-    }
-    let report = Box::pin(operation.save_in_repository(&observed)).await;
-    let file = written.taken.file.display();
-    let report = report.map_err(|error| {
-        error.wrap_err(format!("{file} is written, but the repository may lack this run"))
-    })?;
-    print_taken(run, &written, Some(&report))
+    print_taken(run, &written)
 }
 
 /// Returns the file to write: `name` in a folder, or the given file. A path that ends with a slash names a folder, which is
@@ -103,11 +95,8 @@ fn target(file: Option<PathBuf>, name: &str) -> miette::Result<PathBuf> {
     })
 }
 
-fn print_taken(
-    run: &Run,
-    Written { taken, missing, .. }: &Written,
-    repository: Option<&RepositoryReport>,
-) -> miette::Result<Exit> {
+fn print_taken(run: &Run, Written { taken, missing, repository }: &Written) -> miette::Result<Exit> {
+    let repository = repository.as_ref();
     let summary = Summary::of(&taken.manifest);
     let failures = repository.map(failures_of_run).unwrap_or_default();
     for failure in &failures {

@@ -13,7 +13,7 @@ use crate::{
 pub(super) static EVE: LazyLock<OperatorKey> = LazyLock::new(new_key);
 /// The range that is added to `access.allow` and removed.
 pub(super) const OFFICE: &str = "10.0.0.0/8";
-/// The masters' runs are not simulated. `test_repository.py` has years of them.
+/// `backup` asks the simulated masters for runs. `test_repository.py` has years of their own schedule.
 const REPOSITORY: &str = concat!(
     "[repository]\nurl = 's3:https://s3.example.org/copies'\nlogin = '",
     env!("CARGO_MANIFEST_DIR"),

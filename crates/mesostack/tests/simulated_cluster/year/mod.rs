@@ -40,6 +40,7 @@ enum Rule {
     RestoreBringsChosenData,
     RestoreLeavesNothingBehind,
     BackupIsWhole,
+    BackupAwaitsRunInRepository,
     NoVolumeIsUnsavedWithoutFinding,
     NoTaskEndsDuringSnapshot,
     KeptSnapshotsStay,

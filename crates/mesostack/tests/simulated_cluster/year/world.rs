@@ -8,7 +8,7 @@ use mesostack_operations::{TimeBudget, operation::Operation};
 use tokio::time::sleep;
 
 use super::{
-    Checked, Violation,
+    Checked, Rule, Violation,
     access::Agreed,
     advice::Goal,
     applications::AGENT,
@@ -226,6 +226,7 @@ impl World {
         self.commands += 1;
         self.log += &run.to_string();
         let folders = self.folders();
+        let earlier_requests = self.cluster.nodes.runs.lock().expect("no panic").requests();
         let output = self.run_disturbed(run).boxed_local().await;
         let error = output.text.lines().next().unwrap_or_default();
         self.log += &format!("  # {:?} {error:.150}\n", output.exit);
@@ -241,8 +242,23 @@ impl World {
         finished.check_kept_snapshots()?;
         finished.check_size(self.file_of(run))?;
         self.data.check(&finished, &self.new_backup())?;
+        self.check_run_in_repository(&finished, earlier_requests)?;
         self.let_applications_write();
         Ok(output)
+    }
+
+    fn check_run_in_repository(
+        &self,
+        Finished { run, output, before, .. }: &Finished<'_>,
+        earlier_requests: u64,
+    ) -> Checked {
+        let has_repository = before.tags.contains_key("mesostack.expects.repository");
+        let has_saved =
+            self.cluster.nodes.runs.lock().expect("no panic").report().answered > earlier_requests;
+        if run.word(0) == "backup" && output.exit == Exit::Done && has_repository && !has_saved {
+            return Rule::BackupAwaitsRunInRepository.broken("no run has ended since its request");
+        }
+        Ok(())
     }
 
     /// Replaces the placeholders of a command line.
