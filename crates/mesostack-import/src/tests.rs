@@ -237,6 +237,18 @@ fn terraform_in_json_is_the_same() {
 }
 
 #[test]
+fn a_build_of_packer_with_security_groups_keeps_the_access_that_has_a_group() {
+    for option in [r#""create_security_group": true"#, r#""security_groups": ["ssh"]"#] {
+        let template = format!(
+            r#"{{ "builders": [{{ "type": "cloudstack", "network": "shared", "use_local_ip_address": true, {option} }}] }}"#
+        );
+        let proposal = packer(&[("image.json", &template)]);
+        assert_eq!((proposal.text("image.network"), proposal.text("image.access")), (Some("shared"), None));
+        assert_remark(&proposal, "the build has a temporary security group");
+    }
+}
+
+#[test]
 fn packer_in_json_is_read_with_its_variables() {
     let template = r#"{
         "variables": { "zone": null, "key": "", "os": "debian" },

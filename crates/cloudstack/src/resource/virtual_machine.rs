@@ -130,6 +130,8 @@ reply_struct! {
         "networkid" network_id: Id,
         /// Name of the network.
         "networkname" network_name: String,
+        /// Type of the network, such as `Isolated` or `Shared`.
+        "type" type_: String,
         /// Address of the interface.
         "ipaddress" ip_address: Option<Ipv4Addr>,
         /// Netmask of the network.

@@ -115,6 +115,7 @@ pub async fn discover_existing(client: &Client, desired: &Desired) -> Result<Obs
         )?;
         observed.affinity_group = find_affinity_group(client, desired, &machines).await?;
         observed.add_addresses(addresses);
+        observed.find_renamed_machines(client, &machines).await?;
         observed.add_machines(machines, &mut forwards);
         observed.separate_load_balancer_rules(&balancers);
         observed.find_moved_machines(client).await?;

@@ -42,6 +42,7 @@ impl Observed {
         )?;
         self.affinity_group = find_affinity_group(client, desired, &machines).await?;
         self.add_addresses(addresses);
+        self.find_renamed_machines(client, &machines).await?;
         self.add_machines(machines.clone(), &mut forwards);
         self.note_other_default_networks(&machines);
         self.read_root_disks(client, desired, &machines).await?;

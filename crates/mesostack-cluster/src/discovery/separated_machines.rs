@@ -1,6 +1,8 @@
 //! Finds machines of the cluster that its network or its record no longer leads to. A plan would create such a node a second time,
 //! and a destruction would leave its machine running.
 
+use std::collections::BTreeSet;
+
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use cloudstack::{
     Client, Error, Id,
@@ -13,7 +15,7 @@ use zeroize::Zeroizing;
 use crate::{
     desired::Desired,
     record,
-    state::{MachineState, Observed, Obstacle, identity, join_first_few},
+    state::{GroupUse, MachineState, Observed, Obstacle, identity, join_first_few},
 };
 
 /// The most machines with the names of nodes whose user-data is read.
@@ -23,6 +25,37 @@ const NO_COPY_HELP: &str = "the nodes keep running, but mesostack has no copy of
     saved plan lists them, and so does the output of the tool that deleted them. To give the cluster up";
 
 impl Observed {
+    /// Finds the machines whose name or display name somebody has edited before their set-up, by the host key in their user-data.
+    /// Makes a call only if a node lacks its machine, and another machine has one of its two names.
+    pub(super) async fn find_renamed_machines(
+        &mut self,
+        client: &Client,
+        machines: &[VirtualMachine],
+    ) -> Result<(), Error> {
+        let Some(network) = &mut self.network else { return Ok(()) };
+        let marked = network.record.marked_host_names();
+        let machines =
+            Vec::from_iter(machines.iter().filter(|machine| exists(machine) && !record::is_retired(machine)));
+        let mut present = BTreeSet::from_iter(machines.iter().map(|machine| {
+            marked.get(machine.id.as_str()).copied().unwrap_or_else(|| record::host_name_of(machine))
+        }));
+        let mut renamed = Vec::new();
+        for machine in machines.iter().filter(|machine| !marked.contains_key(machine.id.as_str())) {
+            for host_name in record::other_host_names(machine) {
+                // A user's copy of a machine has the same user-data.
+                if let Some(key) = &network.record.node(host_name).host_key
+                    && !present.contains(host_name)
+                    && read_user_data(client, &machine.id).await?.contains(key)
+                {
+                    present.insert(host_name);
+                    renamed.push((machine.id.to_string(), host_name.to_owned()));
+                }
+            }
+        }
+        network.record.renamed_machines.extend(renamed);
+        Ok(())
+    }
+
     /// Reports the machines that were set up as nodes, and are now in other networks only. Makes a call only if the network lacks
     /// such a machine.
     pub(super) async fn find_moved_machines(&mut self, client: &Client) -> Result<(), Error> {
@@ -91,7 +124,12 @@ impl Observed {
             if node::is_user_data_of_node(&read_user_data(client, &machine.id).await?) {
                 let names = machines.iter().map(|machine| &machine.name).collect();
                 let network = machine.nic.first().map(|nic| nic.network_name.as_str()).unwrap_or_default();
-                let obstacle = SeparationObstacle::MachinesWithoutRecord { network, machines: names };
+                let obstacle = if machine.nic.iter().any(|nic| nic.type_.eq_ignore_ascii_case("Shared")) {
+                    let groups = format!("{}{cluster}-", GroupUse::PREFIX);
+                    SeparationObstacle::MachinesWithoutGroups { groups, machines: names }
+                } else {
+                    SeparationObstacle::MachinesWithoutRecord { network, machines: names }
+                };
                 self.changes_of_others.separated_machines.push(obstacle.into());
                 break;
             }
@@ -126,6 +164,12 @@ enum SeparationObstacle<'a> {
         join_first_few(.machines)
     )]
     MachinesWithoutRecord { network: &'a str, machines: Vec<&'a String> },
+    #[error(
+        "somebody has deleted the security groups {groups}…-record and {groups}…-copy, or the cluster's tags on them, and the \
+         cluster's virtual machines still exist: {}",
+        join_first_few(.machines)
+    )]
+    MachinesWithoutGroups { groups: String, machines: Vec<&'a String> },
 }
 
 impl SeparationObstacle<'_> {
@@ -134,7 +178,8 @@ impl SeparationObstacle<'_> {
             Self::MachineMoved { .. } => "cluster",
             Self::TagsDeleted { .. }
             | Self::TagsDeletedAndDestructionBlocked { .. }
-            | Self::MachinesWithoutRecord { .. } => "network.name",
+            | Self::MachinesWithoutRecord { .. }
+            | Self::MachinesWithoutGroups { .. } => "network.name",
         }
     }
 
@@ -153,6 +198,11 @@ impl SeparationObstacle<'_> {
             ),
             Self::MachinesWithoutRecord { .. } => {
                 format!("{NO_COPY_HELP}, destroy its machines and release its public address in CloudStack")
+            }
+            Self::MachinesWithoutGroups { .. } => {
+                "the nodes keep running, but mesostack has no copy of the tags, and can no longer change the cluster. To give it up, \
+                 destroy these machines in CloudStack, and run `mesostack destroy`. `mesostack restore` then creates it from a backup"
+                    .to_owned()
             }
         }
     }

@@ -119,6 +119,7 @@ impl Observed {
             id: listed.id.clone(),
             name: listed.name.clone(),
             lets_neighbours_pose_as_nodes: lets_neighbours_pose_as_nodes(listed),
+            is_full: listed.can_use_for_deploy == Some(false),
             range,
             has_security_groups: has_security_groups(listed),
             groups: GroupUse::ALL.into_iter().filter_map(|of| Some((of, group(of)?.id.clone()))).collect(),
@@ -142,6 +143,7 @@ impl Observed {
             _ => machines_in(client, desired, network).await?,
         };
         self.affinity_group = find_affinity_group(client, desired, &machines).await?;
+        self.find_renamed_machines(client, &machines).await?;
         self.add_machines(machines.clone(), &mut Vec::new());
         self.separate_machine_addresses();
         self.note_other_groups(&machines);

@@ -105,8 +105,12 @@ pub async fn choose(client: &Client, spec: &Spec) -> Chosen {
             |network: &&Network| network.zone_id.is_empty() || convert::is_in_zone(network, &spec.cloud.zone);
         let here = networks.iter().filter(is_here);
         let named = NamedResource { path: "image.network", kind: "network", wanted: name.as_str() };
-        return match find_suitable(named, here, |network| resource_ref(&network.id, &network.name), |_| None)
-        {
+        return match find_suitable(
+            named,
+            here,
+            |network| resource_ref(&network.id, &network.name),
+            super::suitable::lack_of_user_data,
+        ) {
             Ok(network) => in_existing(client, spec, network).await,
             Err(problem) => Ok(Err(problem)),
         };

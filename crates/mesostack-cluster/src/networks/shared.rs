@@ -21,7 +21,7 @@ use mesostack_node::TUNNEL_PORTS;
 use super::{Firewall, ListedRule, NetworkKind};
 use crate::{
     convert,
-    desired::{Desired, admitted_sources},
+    desired::{Desired, WantedMachine, admitted_sources},
     engine::{Engine, accept_not_found},
     record::Entry,
     state::{
@@ -337,6 +337,18 @@ impl Observed {
         })
     }
 
+    /// Reports the nodes that a full shared network has no address for. A node with a machine, also a retired one, has an address.
+    pub(crate) fn lack_of_addresses(&self, to_create: &[&WantedMachine]) -> Option<Obstacle> {
+        // The choice of the network reports that for a new cluster.
+        let shared =
+            self.shared_network.as_ref().filter(|shared| shared.is_full && self.network.is_some())?;
+        let lacks_machine =
+            |name: &String| self.machine(name).is_none() && !self.removed.retired.contains_key(name);
+        let nodes =
+            Vec::from_iter(to_create.iter().map(|wanted| wanted.host_name.clone()).filter(lacks_machine));
+        (!nodes.is_empty()).then(|| SharedObstacle::Full { network: shared.name.clone(), nodes }.into())
+    }
+
     /// Reports the settings of the file that a shared network does not allow.
     pub(crate) fn shared_network_obstacles(&self, desired: &Desired) -> Vec<Obstacle> {
         let Some(shared) = &self.shared_network else { return Vec::new() };
@@ -408,6 +420,8 @@ enum SharedObstacle {
          more than {LONGEST_HOST_NAME}"
     )]
     LongName,
+    #[error("the shared network {network} has no free address for {}", join_first_few(.nodes))]
+    Full { network: String, nodes: Vec<String> },
 }
 
 impl From<SharedObstacle> for Obstacle {
@@ -430,6 +444,10 @@ impl From<SharedObstacle> for Obstacle {
             }
             SharedObstacle::RangeOfSources { free: None, .. } => Self::new("access.allow", message)
                 .with_help("remove these sources from `access.allow` and `ingress.allow`"),
+            SharedObstacle::Full { .. } => Self::new("network.name", message).with_help(
+                "ask the cloud's administrator to add a range to the network, or to expunge destroyed machines, which keep their \
+                 addresses",
+            ),
             SharedObstacle::LongName => {
                 Self::new("cluster.name", message).with_help("choose a shorter name for the cluster")
             }

@@ -143,6 +143,9 @@ pub fn network_problem(network: &Network) -> Option<String> {
     if network.can_use_for_deploy == Some(false) {
         return Some("takes no machines of this account, or has no free address".to_owned());
     }
+    if network.service.is_empty() {
+        return lack_of_user_data(network);
+    }
     if convert::is_shared(network) {
         let lacking = lacking_services(&network.service, SHARED_SERVICES);
         return (!lacking.is_empty()).then(|| format!("lacks {}. {ASK_FOR_NETWORK}", lacking.join(", ")));
@@ -155,6 +158,12 @@ pub fn network_problem(network: &Network) -> Option<String> {
     };
     let needed = if offering.for_vpc { TIER_SERVICES } else { ISOLATED_SERVICES };
     network_offering_problem(&offering, needed)
+}
+
+/// Returns the reason if no machine in a network gets its user-data.
+pub(super) fn lack_of_user_data(network: &Network) -> Option<String> {
+    let lacks_it = network.service.is_empty() || !lacking_services(&network.service, &[USER_DATA]).is_empty();
+    lacks_it.then(|| format!("lacks user-data. {ASK_FOR_NETWORK}"))
 }
 
 /// Describes the kind of a network if no cluster can be in any network of that kind.

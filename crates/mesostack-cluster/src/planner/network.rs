@@ -82,6 +82,7 @@ pub(super) fn check_taken(
     if !names.is_empty() {
         obstacles.push(NetworkObstacle::TakenHostNames { host_names: names }.into());
     }
+    obstacles.extend(observed.lack_of_addresses(&machines.to_create));
     let is_needed =
         |port: &u16| desired.open_ports.iter().any(|open| (open.first..=open.last).contains(port));
     obstacles.extend(taken_ports(observed, is_needed));

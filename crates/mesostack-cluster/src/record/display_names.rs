@@ -48,6 +48,14 @@ pub(crate) fn host_name_of(machine: &resource::VirtualMachine) -> &str {
     }
 }
 
+/// Lists the host names besides that of [`host_name_of`] which a machine can have stood for before somebody has edited one of its names.
+pub(crate) fn other_host_names(machine: &resource::VirtualMachine) -> BTreeSet<&str> {
+    let of_name = machine.name.rsplit_once(SUBSTITUTE).map(|(host_name, _)| host_name);
+    let of_name = of_name.filter(|host_name| is_substitute(machine, host_name));
+    let names = of_name.into_iter().chain([machine.display_name.as_str()]);
+    names.filter(|name| *name != host_name_of(machine)).collect()
+}
+
 /// Returns the display text of a network that a destroyed cluster has left.
 pub(crate) fn left_network_description(cluster: &str) -> String {
     format!("{LEFT_BY}{cluster}{MADE_BY}")
@@ -64,14 +72,16 @@ pub(crate) fn is_left_network(network: &resource::Network, cluster: &str) -> boo
 
 impl Record {
     /// Returns the host names of the nodes that were set up, by the ids of their machines. A machine can have another name: others
-    /// have created it, or have renamed it.
+    /// have created it, or have renamed it. The result also has the renamed machines of nodes that are not set up.
     pub(crate) fn marked_host_names(&self) -> BTreeMap<&str, &str> {
         let marked = self.nodes.iter().filter_map(|(host_name, node)| {
             // An interrupted adoption leaves marks, which count only when the network is adopted.
             let mark = node.set_up_mark.as_ref().filter(|mark| self.is_adopted || !mark.is_adopted())?;
             Some((mark.machine()?.as_str(), host_name.as_str()))
         });
-        marked.collect()
+        marked
+            .chain(self.renamed_machines.iter().map(|(id, host_name)| (id.as_str(), host_name.as_str())))
+            .collect()
     }
 }
 

@@ -46,8 +46,8 @@ pub(crate) use self::{
 };
 pub(super) use self::{
     display_names::{
-        is_left_network, is_retired, is_substitute, left_network_description, retired_display_name,
-        substitute_name, with_node_names,
+        is_left_network, is_retired, is_substitute, left_network_description, other_host_names,
+        retired_display_name, substitute_name, with_node_names,
     },
     entry::{Entry, Tag, digest},
     host_keys::HostKeyTags,

@@ -49,6 +49,9 @@ pub struct Record {
 
     /// The nodes by their host names.
     pub(crate) nodes: BTreeMap<String, NodeRecord>,
+    /// The host names of nodes that are not set up, by the ids of their machines, if only the user-data shows a machine's node.
+    /// No tag has these.
+    pub(crate) renamed_machines: BTreeMap<String, String>,
     /// The numbers of masters. An interrupted run can leave several.
     pub(crate) master_counts: BTreeSet<u16>,
     /// The machines with which masters initialize the registry, by the masters' host names.

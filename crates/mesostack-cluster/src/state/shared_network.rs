@@ -16,6 +16,8 @@ pub(crate) struct SharedNetwork {
     pub(crate) has_security_groups: bool,
     /// True if a neighbour can read the user-data of a new machine, which has its first host key.
     pub(crate) lets_neighbours_pose_as_nodes: bool,
+    /// True if the network has no free address, or takes no machines of this account.
+    pub(crate) is_full: bool,
     /// The cluster's security groups that exist.
     pub(crate) groups: BTreeMap<GroupUse, Id>,
     /// True if the group of the nodes has the rule for WireGuard between its members.

@@ -57,14 +57,14 @@ const COVERED: &[&str] = &[
 
 /// Options that are not carried over, and why.
 const REASONS: &[(&str, &str)] = &[
-    ("create_security_group", "mesostack uses isolated networks, which have no security groups"),
+    ("create_security_group", GROUP),
     ("disk_offering", DISK),
     ("disk_offering_id", DISK),
     ("http_get_only", "keys and user-data are always sent in the body of a request"),
     ("prevent_firewall_changes", "the build opens SSH for `access.allow` only, and closes it again"),
     ("public_ip_address", ADDRESS),
     ("public_port", ADDRESS),
-    ("security_groups", "mesostack uses isolated networks, which have no security groups"),
+    ("security_groups", GROUP),
     ("source_iso", "images are built from a template with cloud-init: `image.base`"),
     ("ssh_password", "SSH uses keys only: `access.private_key`"),
     ("ssl_no_verify", "the certificate of the API is checked: name its authority in `cloud.ca_file`"),
@@ -77,6 +77,7 @@ const REASONS: &[(&str, &str)] = &[
 ];
 const ADDRESS: &str = "the build has a temporary address and port";
 const DISK: &str = "the build machine has only a root disk, of the size in `image.root_disk`";
+const GROUP: &str = "the build has a temporary security group, which admits SSH from `access.allow`";
 const SHARING: &str = "the image belongs to your account; share it in the user interface of CloudStack";
 const USER_DATA: &str = "mesostack writes the user-data of the build machine itself";
 
@@ -90,7 +91,12 @@ pub(super) fn propose(builder: &Record, environment: Environment<'_>, proposal: 
     if let Some(size) = builder.setting(&["disk_size"]).and_then(as_disk_size) {
         propose_text(&size, "image.root_disk", proposal);
     }
-    if let Some(local) = builder.setting(&["use_local_ip_address"]).filter(|local| local.is_true()) {
+    // With the default access, a build in a shared network uses the machine's own address, and has its own security group.
+    let has_groups = builder.setting(&["security_groups"]).is_some()
+        || builder.setting(&["create_security_group"]).is_some_and(|creates| creates.is_true());
+    if let Some(local) =
+        builder.setting(&["use_local_ip_address"]).filter(|local| local.is_true() && !has_groups)
+    {
         proposal.add("image.access", "guest", &local.place);
     }
     if let Some(setting) = builder.setting(&["ssh_private_key_file"])

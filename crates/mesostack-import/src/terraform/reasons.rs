@@ -33,8 +33,8 @@ const MACHINE_REASONS: &[(&str, &str)] = &[
         "override_disk_offering",
         "`cluster.master_root_disk` and `cluster.agent_root_disk` set the size of root disks",
     ),
-    ("security_group_ids", "an isolated network has no security groups"),
-    ("security_group_names", "an isolated network has no security groups"),
+    ("security_group_ids", "in a shared network with security groups, the cluster has a group of its own"),
+    ("security_group_names", "in a shared network with security groups, the cluster has a group of its own"),
     ("tags", "mesostack has its own tags on what it makes"),
     ("user_data", "mesostack writes the user-data of the nodes itself"),
 ];

@@ -144,6 +144,7 @@ fn shared_network() -> SharedNetwork {
         name: "shared".to_owned(),
         has_security_groups: false,
         lets_neighbours_pose_as_nodes: false,
+        is_full: false,
         groups: Default::default(),
         admits_members: false,
         machine_addresses: Default::default(),

@@ -1,11 +1,14 @@
 //! The SSH key pair that the machines are created with.
 
+use std::collections::BTreeSet;
+
 use cloudstack::resource::*;
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
 use super::{Effect, Line, Phase, RunContext, StepKind, StepResult};
 use crate::engine::{StepError, absent_as_found, accept_not_found};
+use crate::state::MachineState;
 #[cfg(test)]
 use crate::test_model::TestCloud;
 
@@ -125,9 +128,14 @@ impl RunContext<'_> {
             }
         }
         let users = client.list(&ListVirtualMachines::new().key_pair(name)).await?;
-        let is_elsewhere =
-            |machine: &&VirtualMachine| machine.nic.iter().all(|nic| nic.network_id != network);
-        if let Some(user) = users.iter().find(is_elsewhere) {
+        let own = self.observed.machines.iter().chain(self.observed.removed.retired.values());
+        let own = BTreeSet::from_iter(own.map(|machine| &machine.reference.id));
+        // An existing network has machines of others too. Administrators also see the machines that earlier runs have destroyed.
+        let is_of_others = |machine: &&VirtualMachine| {
+            machine.nic.iter().all(|nic| nic.network_id != network)
+                || MachineState::of(machine.state.as_str()).is_usable() && !own.contains(&machine.id)
+        };
+        if let Some(user) = users.iter().find(is_of_others) {
             return Ok(Some(format!("kept: {} uses it", user.name)));
         }
         let find = async || {

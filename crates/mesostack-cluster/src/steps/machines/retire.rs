@@ -61,10 +61,12 @@ impl RunContext<'_> {
         let Some(machine) = self.find_machine(work, id).await? else { return Ok(()) };
         if MachineState::of(machine.state.as_str()).is_usable() {
             let network = self.network_id()?;
-            let mut update = UpdateVirtualMachine::new(id).name(format!("removed-{id}"));
+            let update = UpdateVirtualMachine::new(id).name(format!("removed-{id}"));
             if self.network_kind().chooses_addresses() {
-                update = update.security_group_ids(self.leave_shared_network(work, &machine).await?);
-            } else if let Some(nic) = machine.nic.iter().find(|nic| nic.network_id == network)
+                self.leave_shared_network(work, &machine, update).await?;
+                return self.destroy(work, id).await;
+            }
+            if let Some(nic) = machine.nic.iter().find(|nic| nic.network_id == network)
                 && !self.move_to_spare_address(work, &nic.id).await?
                 && self.desired.masters().any(|master| Some(master.node.address) == nic.ip_address)
             {

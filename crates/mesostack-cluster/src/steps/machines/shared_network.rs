@@ -6,7 +6,7 @@
 
 use std::net::Ipv4Addr;
 
-use cloudstack::{Id, JobLength, resource::*};
+use cloudstack::{JobLength, resource::*};
 use mesostack_messages::events::{Event, Work};
 use sha2::{Digest, Sha256};
 
@@ -62,12 +62,13 @@ impl RunContext<'_> {
     }
 
     /// Makes a stopped machine give up what it would keep until it is expunged: a master's address, and the cluster's security
-    /// group, which could not be deleted. Returns the groups that the machine is to have instead.
+    /// group, which could not be deleted. `update` has the machine's new name.
     pub(super) async fn leave_shared_network(
         &self,
         work: &Work,
         machine: &VirtualMachine,
-    ) -> Result<Vec<Id>, StepError> {
+        update: UpdateVirtualMachine,
+    ) -> Result<(), StepError> {
         let is_of_master = |nic: &&Nic| {
             nic.ip_address.is_some()
                 && self
@@ -81,8 +82,20 @@ impl RunContext<'_> {
             self.wait(work, None).check_not_stopped()?;
         }
         if machine.security_groups.is_empty() {
-            return Ok(Vec::new());
+            return self.update_machine(work, &update).await;
         }
-        Ok(Vec::from_iter(self.find_group(DEFAULT_SECURITY_GROUP).await?.map(|group| group.id)))
+        let default = self.find_group(DEFAULT_SECURITY_GROUP).await?.map(|group| group.id);
+        match self.update_machine(work, &update.clone().security_group_ids(default)).await {
+            // CloudStack 4.20.0 refuses each change of the groups.
+            Err(StepError::Cloud(error)) if error.code().is_some() => {
+                let name = &machine.name;
+                let message = format!(
+                    "the machine {name} keeps its security groups until the cloud expunges it: {error}"
+                );
+                self.engine.emit(Event::Warning { message });
+                self.update_machine(work, &update).await
+            }
+            updated => updated,
+        }
     }
 }

@@ -128,3 +128,80 @@ async fn a_data_disk_tells_a_repaired_record_from_a_later_cluster_of_the_same_na
     let third = id_on_disk().await;
     assert!(third != second && third.bytes().all(|byte| byte.is_ascii_hexdigit()), "{third}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_machine_that_somebody_renames_before_its_set_up_is_still_the_node() {
+    for edits_display_name in [true, false] {
+        let cluster = TestCluster::shared(Filtering::SecurityGroups, true).await;
+        let client = cluster.client();
+        let file = &shared_file(1, 1);
+        cluster.nodes.unreachable.lock().expect("no panic").insert("agent-1".to_owned());
+        cluster.apply_over(cluster.client(), file).await.expect_err("an agent without a set-up");
+        cluster.nodes.unreachable.lock().expect("no panic").clear();
+        let agent =
+            client.list(&ListVirtualMachines::new().keyword("agent-1")).await.expect("a list").remove(0);
+        client.run(&StopVirtualMachine::new(&agent.id), JobLength::Long, soon()).await.expect("stopped");
+        let update = UpdateVirtualMachine::new(&agent.id);
+        let update =
+            if edits_display_name { update.display_name("database") } else { update.name("database") };
+        client.call(&update).await.expect("updated");
+
+        let given_up = cluster.fork().await;
+        given_up.destroy(file).await;
+        given_up.assert_empty().await;
+        cluster.apply(file).await;
+        let machines = client.list(&ListVirtualMachines::new()).await.expect("a list");
+        assert!(machines.len() == 2 && machines.iter().any(|machine| machine.id == agent.id));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_advice_after_the_loss_of_both_groups_of_the_record_leads_to_an_empty_account() {
+    let cluster = TestCluster::shared(Filtering::SecurityGroups, true).await;
+    let client = cluster.client();
+    let file = &shared_file(1, 1);
+    cluster.apply(file).await;
+    let mut names = Vec::new();
+    for word in ["-record", "-copy"] {
+        let group = client.list(&ListSecurityGroups::new().keyword(word)).await.expect("a list").remove(0);
+        client.call(&DeleteSecurityGroup::new(&group.id)).await.expect("deleted");
+        names.push(group.name);
+    }
+    let obstacle = cluster.plan(&client, file).await.0.obstacles().remove(0);
+    assert!(obstacle.message.contains("groups mesostack-mesos-…-record and"), "{names:?}: {obstacle:?}");
+    assert!(
+        obstacle
+            .help
+            .expect("advice")
+            .contains("destroy these machines in CloudStack, and run `mesostack destroy`")
+    );
+    for machine in client.list(&ListVirtualMachines::new()).await.expect("a list") {
+        client
+            .run(&DestroyVirtualMachine::new(&machine.id).expunge(true), JobLength::Long, soon())
+            .await
+            .expect("gone");
+    }
+    cluster.destroy(file).await;
+    assert_eq!(client.list(&ListSecurityGroups::new()).await.expect("a list").len(), 1);
+    cluster.with_other_nodes().apply(file).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_copy_of_a_node_with_its_display_name_and_its_user_data_is_not_destroyed() {
+    let cluster = TestCluster::shared(Filtering::None, true).await;
+    let client = cluster.client();
+    let file = &shared_file(1, 1);
+    cluster.apply(file).await;
+    let agent = client.list(&ListVirtualMachines::new().keyword("agent-1")).await.expect("a list").remove(0);
+    let user_data = client.call(&GetVirtualMachineUserData::new(&agent.id)).await.expect("a reply").user_data;
+    let copy = DeployVirtualMachine::new(&agent.zone_id, &agent.service_offering_id)
+        .template_id(&agent.template_id)
+        .network_ids([&agent.nic[0].network_id])
+        .name("mesos-agent-1-rescue")
+        .display_name("mesos-agent-1")
+        .user_data(user_data.expect("user-data").0);
+    client.run(&copy, JobLength::Long, soon()).await.expect("a copy");
+    cluster.destroy(file).await;
+    let left = client.list(&ListVirtualMachines::new()).await.expect("a list");
+    assert_eq!(Vec::from_iter(left.iter().map(|machine| machine.name.as_str())), ["mesos-agent-1-rescue"]);
+}

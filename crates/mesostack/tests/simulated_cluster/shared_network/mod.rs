@@ -1,6 +1,7 @@
 //! Clusters in a shared network, beside the machines of other accounts.
 
 mod changes_of_others;
+mod facts_of_network;
 mod masters;
 mod refusals;
 mod speed;
@@ -151,5 +152,20 @@ async fn clusters_of_one_account_of_a_project_and_of_a_neighbour_share_the_netwo
         let groups = client.list(&ListSecurityGroups::new()).await.expect("a list");
         assert_eq!(Vec::from_iter(groups.iter().map(|group| group.name.as_str())), [DEFAULT_SECURITY_GROUP]);
         assert!(client.list(&ListVirtualMachines::new()).await.expect("a list").is_empty());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_key_pair_stays_while_another_cluster_in_the_network_uses_it() {
+    for may_expunge in [false, true] {
+        let cluster = TestCluster::shared(Filtering::None, may_expunge).await;
+        let first = &shared_file(1, 1).replace("[access]", "[access]\nkey_pair = 'team'");
+        let second = &first.replace("[cluster]", "[cluster]\nname = 'second'");
+        let of_second = cluster.with_other_nodes();
+        cluster.apply(first).await;
+        of_second.apply(second).await;
+        cluster.destroy(first).await;
+        assert_eq!(cluster.client().list(&ListSshKeyPairs::new()).await.expect("a list").len(), 1);
+        of_second.assert_unchanged(&cluster.client(), second).await;
     }
 }
