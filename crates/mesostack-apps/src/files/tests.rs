@@ -197,7 +197,15 @@ fn a_file_of_variables_in_another_form_is_named() {
 
 #[test]
 fn a_doubtful_value_gets_a_warning() {
-    let cases: [(&str, &[&str], &str); 16] = [
+    let cases: [(&str, &[&str], &str); 20] = [
+        ("id: a\nargs: [postgres, -c, port=$PORT0]", &[], "no shell fills in"),
+        ("id: a\nargs: [server, --port, $PORT0]", &[], "no shell fills in"),
+        ("id: a\nargs: [server, '--listen=0.0.0.0:${PORT0}']", &[], "no shell fills in"),
+        (
+            "id: a\ncontainers: [{ name: b, exec: { command: { argv: [server, $PORT0] } } }]",
+            &[],
+            "no shell fills in",
+        ),
         ("id: a\nfetch: [{ uri: \"https://a.example/$VERSION.tgz\" }]", &[], "${var.VERSION}"),
         ("id: a\nlabels: { HAPROXY_0_VHOST: $BRANCH.example }", &[], "${var.BRANCH}"),
         ("id: a\nenv: { A: $DB_PASSWORD }", &[], "${var.NAME}"),
@@ -221,6 +229,20 @@ fn a_doubtful_value_gets_a_warning() {
         assert!(!warnings[0].contains("sesame") && !warnings[0].contains("S3_SECRET"), "{warnings:?}");
     }
     assert_eq!(read("id: a\ncmd: echo $HOME\nenv: { A: pa$SWORD1 }", &[]).unwrap().warnings, [""; 0]);
+    assert_eq!(read("id: a\nargs: [sh, -ec, $START]", &[]).unwrap().warnings, [""; 0]);
+}
+
+#[test]
+fn a_field_for_anchors_is_not_sent() {
+    let text = "x-env: &env { x-a: b }\nid: a\nenv: *env\ncontainer: { x-image: &image web, docker: { image: *image } }";
+    let expected = serde_json::json!({ "id": "/a", "env": { "x-a": "b" }, "container": { "docker": { "image": "web" } } });
+    assert_eq!(read(text, &[]).unwrap().definitions[0].json, expected);
+}
+
+#[test]
+fn a_password_that_begins_a_comment_needs_quotes() {
+    let error = printed(of_file("password: #sesame", &[]).unwrap_err());
+    assert!(error.contains("in quotes") && !error.contains("sesame"), "{error}");
 }
 
 #[test]

@@ -17,12 +17,19 @@ use super::{
 pub(super) static PLACEHOLDER: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r"(?<escape>\$)?\$\{ *var\.(?:(?<name>[\w-]+) *\})?").expect("a valid pattern")
 });
+/// The beginning of arguments with which a shell runs a command. An image can name the shell itself.
+static SHELL_COMMAND: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"(^|\b(a|ba|da|k|z)?sh (-\S+ )*)-[a-z]*c[a-z]* ").expect("a valid pattern"));
 /// Fields that can have a shell's command, in which `${NAME}` is no placeholder of another tool.
 const COMMANDS: [&str; 5] = ["args", "argv", "cmd", "shell", "value"];
+/// Those of them whose entries are a program's arguments.
+const ARGUMENTS: [&str; 2] = ["args", "argv"];
 /// Fields that Mesos and the ingress take as they are, and in which a `$` before capitals is hardly meant as a text.
 const PLAIN_NAMES: [&str; 5] = ["containerPath", "hostPath", "uri", "uris", "user"];
 /// Objects whose keys are the user's own, and whose values are texts.
 const TEXT_MAPS: [&str; 3] = ["env", "environment", "labels"];
+/// The other objects whose keys are the user's own.
+const NAMED_BY_USER: [&str; 2] = ["options", "secrets"];
 const MAX_WARNINGS: usize = 10;
 
 /// The conversion of one file.
@@ -49,6 +56,9 @@ impl<'a> Values<'a> {
             Content::List(entries) => {
                 if let Some(entry) = entries.iter().find(|entry| entry.is_omitted()) {
                     return Err(missing_value(&format!("an entry of `{}`", one_line(name)), &entry.span));
+                }
+                if ARGUMENTS.contains(&name) {
+                    self.warn_of_unfilled_arguments(name, entries);
                 }
                 entries.iter().map(|entry| self.value(entry, name, shape.entry())).collect()
             }
@@ -80,6 +90,25 @@ impl<'a> Values<'a> {
         }
     }
 
+    /// Warns of each shell's variable among arguments, unless they let a shell run a command.
+    fn warn_of_unfilled_arguments(&mut self, name: &str, entries: &[Node]) {
+        let texts = Vec::from_iter(entries.iter().filter_map(|entry| match &*entry.content {
+            Content::Scalar(text, _) => Some((text, &entry.span)),
+            _ => None,
+        }));
+        if SHELL_COMMAND.is_match(&Vec::from_iter(texts.iter().map(|(text, _)| text.as_str())).join(" ")) {
+            return;
+        }
+        let is_variable = |part: &str| foreign::is_shell_variable(&part.replace(['{', '}'], ""));
+        for (_, span) in texts.into_iter().filter(|(text, _)| text.split(['=', ':']).any(is_variable)) {
+            let field = if name == "args" { "cmd" } else { "shell" };
+            let help = format!(
+                "no shell fills in a variable here: write the command into `{field}`, or use \"${{var.NAME}}\" and --var NAME=VALUE"
+            );
+            self.warn(Mistake::new(span.clone(), format!("an entry of `{name}` is sent as it is"), help));
+        }
+    }
+
     /// Returns true if empty variables have removed the last or the first part of an id, which then names another definition.
     fn has_empty_part(&self, written: &str, id: &str) -> bool {
         let first = PLACEHOLDER
@@ -108,6 +137,10 @@ impl<'a> Values<'a> {
                 ));
             }
             let json = self.value(value, name, shape.field(name))?;
+            // Such a field only holds YAML's anchors, as in Docker Compose.
+            if name.starts_with("x-") && !TEXT_MAPS.contains(&parent) && !NAMED_BY_USER.contains(&parent) {
+                continue;
+            }
             if object.insert(name.clone(), json).is_some_and(|earlier| earlier != object[name]) {
                 repeated.push(Mistake::new(
                     name_span.clone(),

@@ -79,7 +79,8 @@ impl Variables {
                         return wrong("this is no name of a variable".to_owned(), NAME_HELP);
                     }
                     _ if value.is_null() => {
-                        return wrong(format!("`{name}` has no value"), "write \"\" for an empty text");
+                        let help = "write a value that begins with `#` in quotes, and \"\" for an empty text";
+                        return wrong(format!("`{name}` has no value"), help);
                     }
                     Content::Scalar(text, _)
                         if own.insert(name, text).is_some_and(|earlier| earlier != text) =>

@@ -54,6 +54,12 @@ pub(crate) fn check(spec: &Spec, found: &mut Findings) {
             report(&format!("teams.{}{key}", team.name), message, help);
         }
     }
+    for ((later, earlier), host) in shared_hosts(&spec.teams) {
+        let name = &spec.teams[later].name;
+        let message =
+            format!("the teams {} and {name} both have the host name {host}", spec.teams[earlier].name);
+        report(&format!("teams.{name}.hosts"), message, "give it to one team only");
+    }
     let mut by_id = BTreeMap::new();
     for (name, id) in &tasks.users {
         if let Some(other) = by_id.insert(id, name) {
@@ -67,6 +73,28 @@ pub(crate) fn check(spec: &Spec, found: &mut Findings) {
             "without `tasks.limits`, a team's task can use more processors, memory and disk than it asks for",
         );
     }
+}
+
+/// Finds a host name for each two teams that have one in common, by the positions of the later and of the earlier team.
+fn shared_hosts(teams: &[Team]) -> BTreeMap<(usize, usize), &str> {
+    let hosts = || {
+        teams.iter().enumerate().flat_map(|(at, team)| team.hosts.iter().map(move |host| (at, host.as_str())))
+    };
+    // A wildcard is listed without its star.
+    let mut owners = BTreeMap::<&str, Vec<usize>>::new();
+    for (at, host) in hosts() {
+        owners.entry(host.trim_start_matches('*')).or_default().push(at);
+    }
+    let mut shared = BTreeMap::new();
+    for (at, host) in hosts() {
+        let ends = host.match_indices('.').map(|(start, _)| &host[start..]);
+        for other in
+            ends.chain([host]).filter_map(|name| owners.get(name)).flatten().filter(|other| **other != at)
+        {
+            shared.entry((at.max(*other), at.min(*other))).or_insert(host);
+        }
+    }
+    shared
 }
 
 /// Lists the flags of agents with which the limits would not hold, each with its problem and with the advice.
@@ -127,9 +155,6 @@ fn conflicts(
         };
         let user = team.users.iter().find(|user| other.users.contains(user));
         shared(".users", user.map(|user| format!("the user {}", user.name)));
-        let mut hosts = team.hosts.iter().chain(&other.hosts);
-        let host = hosts.find(|host| team.has_host(host) && other.has_host(host));
-        shared(".hosts", host.map(|host| format!("the host name {host}")));
         shared(".ports", team.ports.intersection(&other.ports).next().map(|port| format!("the port {port}")));
     }
     let is_served = |port: &&u16| {

@@ -141,6 +141,10 @@ class Forms(unittest.TestCase):
         for path in ("-m reg /a", "-m str /a", "-f /a", "-i", "/a -i", "a"):
             self.assertIsNone(routed(WEB | labels(PATH=path))[0], path)
 
+    def test_the_port_of_host_names_is_no_mistake_beside_a_host_name(self) -> None:
+        self.assertEqual(routed(WEB | labels(PORT="80")), (route(WEB | labels(PORT="443")), ""))
+        self.assertIn("no HAPROXY_0_VHOST, and the port 80 serves only host names", routed(labels(PORT="80"))[1])
+
     def test_only_plain_paths_reach_the_configuration(self) -> None:
         for name in ("HTTP_BACKEND_PROXYPASS_PATH", "HTTP_BACKEND_REVPROXY_PATH", "HTTP_BACKEND_REDIR"):
             for value in ("/a b", "/a\n", "/a'", '/a"', "/${A}", "/%[src]", "/a#", "/a\\", "/a }", "-f"):

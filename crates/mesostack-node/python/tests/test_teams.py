@@ -135,6 +135,11 @@ class Definitions(unittest.TestCase):
             sent = Marathon().gets("POST /v2/apps", app("web", container={"docker": {"image": "web"}}, networks=networks)).body
             self.assertEqual(sent["container"]["docker"]["parameters"], OWN_PARAMETERS)
 
+    def test_the_port_of_host_names_is_no_port_that_a_team_needs(self) -> None:
+        for port in ("80", "443"):
+            labels = {"HAPROXY_0_VHOST": "shop.example", "HAPROXY_0_PORT": port}
+            self.assertEqual(Marathon().gets("POST /v2/apps", app("web", labels=labels)).body["labels"], labels)
+
     def test_the_field_user_decides_over_an_earlier_parameter(self) -> None:
         container = {"docker": {"image": "db", "parameters": OWN_PARAMETERS}}
         sent = Marathon().gets("POST /v2/apps", app("db", user="shop-db", container=container)).body

@@ -17,6 +17,7 @@ from .workloads import Port, Workload
 
 # Marathon's range of service ports. Routes of internal groups listen there.
 SERVICE_PORTS = range(10000, 20001)
+_PORTS_OF_HOST_NAMES = (80, 443)
 
 _LABEL = re.compile(r"HAPROXY_(0|[1-9][0-9]{0,3})_([A-Z_]+)")
 # Any spelling of a label, in upper case. A label without a number counts for all ports.
@@ -196,7 +197,8 @@ def _route(
         problem = f"its service port {asked} is not one of its team's ports: choose a port with {prefix}PORT"
     if problem and not locations:
         raise _RefusedError("; ".join([*remarks, problem]) if remarks else f"it has no {prefix}VHOST, and {problem}")
-    if problem and "PORT" in labels and not portless:
+    # The route's host names are served at these ports.
+    if problem and "PORT" in labels and not portless and asked not in _PORTS_OF_HOST_NAMES:
         remarks.append(problem)
     algorithm = labels.get("BALANCE", _ALGORITHMS[0]).strip()
     if restrictions.can_restrict("BALANCE", algorithm):
@@ -236,6 +238,8 @@ def _top_group(workload_id: str) -> str:
 
 
 def _port_problem(prefix: str, port: int | None, is_internal: bool, settings: Settings) -> str | None:
+    if port in _PORTS_OF_HOST_NAMES:
+        return f"the port {port} serves only host names"
     if not is_internal:
         return None if port in settings.ports else f"{prefix}PORT or the service port has to be in ingress.ports"
     if port in settings.ports:

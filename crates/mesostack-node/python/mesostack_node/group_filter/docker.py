@@ -9,6 +9,12 @@ _SECRETS = "/etc/task-secrets"
 # The options of `docker run` that act only inside the container.
 _OPTIONS = {"add-host", "dns", "dns-option", "dns-search", "entrypoint", "env", "hostname", "init", "pids-limit", "read-only"}
 _OPTIONS |= {"shm-size", "stop-signal", "stop-timeout", "tmpfs", "workdir"}
+# The reasons against options that look harmless.
+_REASONS = dict.fromkeys(
+    ("label", "label-file"), "other programs on the agent can take for their settings, unlike the field `labels`"
+)
+_REASONS |= dict.fromkeys(("log-driver", "log-opt"), "would replace the agent's limits for the output of containers")
+_REASONS |= {"ulimit": "can raise a limit above that of the agent"}
 _NO_PRIVILEGES = {"security-opt": "no-new-privileges", "cap-drop": "ALL"}
 # The value of the parameter `user` that asks for the group 0, and leaves the user to the gateway.
 _WITH_GROUP_0 = ":0"
@@ -106,7 +112,8 @@ def _check_parameter(team: Team, parameter: Json, path: str) -> None:
             raise LimitError(path, f"runs the container as {value!a:.40}, which is not the id of a user of the team", advice)
     elif key not in _OPTIONS and not (key in _OWN_OPTIONS and re.fullmatch(_OWN_OPTIONS[key], value)):
         advice = f"Remove the parameter. A team may use {', '.join(sorted(_OPTIONS))}"
-        raise LimitError(path, f"is Docker's option {key!a:.40}, which can reach beyond the container", advice)
+        reason = _REASONS.get(key, "is not known to act only inside the container")
+        raise LimitError(path, f"is Docker's option {key!a:.40}, which {reason}", advice)
 
 
 def _check_mount(team: Team, volume: Json, path: str) -> None:

@@ -6,6 +6,9 @@ from collections.abc import Iterator
 from .fields import Json, LimitError
 from .settings import Limits
 
+# The ingress gives these ports to no application, so a label with one of them leaves only the routes by host name.
+_PORTS_OF_HOST_NAMES = ("80", "443")
+
 
 def check(limits: Limits, definition: Json, present: Json | None) -> None:
     """Raises `LimitError` for a host name or a port that the team does not have."""
@@ -19,9 +22,10 @@ def check(limits: Limits, definition: Json, present: Json | None) -> None:
                 if not plain or not team.has_host(plain[1].lower()):
                     reason = f"has {host!a:.80}, which is no host name of the team {team.name}"
                     raise LimitError(f"/labels/{key}", reason, _advice(team.hosts, f"teams.{team.name}.hosts"))
-        elif found and value.strip() not in map(str, team.ports):
+        elif found and value.strip() not in [*map(str, team.ports), *_PORTS_OF_HOST_NAMES]:
             reason = f"is {value!a:.20}, which is no port of the team {team.name}"
-            raise LimitError(f"/labels/{key}", reason, _advice(list(map(str, team.ports)), f"teams.{team.name}.ports"))
+            advice = _advice(list(map(str, team.ports)), f"teams.{team.name}.ports")
+            raise LimitError(f"/labels/{key}", reason, f"{advice}. A route with a host name needs no such label")
     # Marathon can have assigned such a port. The ingress gives it no route.
     assigned = [port for _, port in service_ports(present or {})]
     for path, port in service_ports(definition):
