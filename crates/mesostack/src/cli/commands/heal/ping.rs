@@ -27,6 +27,11 @@ const PATIENCE: Duration = Duration::from_secs(30);
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// Largest number of characters in the reason of a failure.
 const MAX_REASON: usize = 2000;
+/// The answers with which Healthchecks.io ignores a call although their status is 200, each with its meaning.
+const IGNORED_CALLS: [(&str, &str); 2] = [
+    ("OK (not found)", "it knows no check with that address"),
+    ("OK (rate limited)", "it ignores the call, since the check gets too many"),
+];
 
 /// The receiver of the calls. Whoever knows its address can silence the alarm, so no text has the address.
 pub(super) struct Receiver {
@@ -73,7 +78,11 @@ impl Receiver {
         };
         // The texts of the library's errors can have parts of the address.
         match request.send().await {
-            Ok(reply) if reply.status().is_success() => Ok(()),
+            Ok(mut reply) if reply.status().is_success() => {
+                let start = reply.chunk().await.ok().flatten().unwrap_or_default();
+                let ignored = IGNORED_CALLS.into_iter().find(|(text, _)| start.starts_with(text.as_bytes()));
+                ignored.map_or(Ok(()), |(_, reason)| Err(reason.to_owned()))
+            }
             Ok(reply) => Err(format!("it answers {}", reply.status())),
             Err(error) if error.is_timeout() => {
                 Err(format!("it does not answer within {} s", TIMEOUT.as_secs()))
@@ -196,6 +205,14 @@ mod tests {
         assert!(request.starts_with("GET /sesame/?key=sesame ") && result.is_ok(), "{request}");
         let (request, result) = exchange(Some("agent-1 is stopped"), taken).await;
         assert!(request.starts_with("POST /sesame/fail?key=sesame ") && result.is_ok(), "{request}");
+    }
+
+    #[tokio::test]
+    async fn a_call_that_the_receiver_ignores_has_failed() {
+        for (text, is_taken) in [("OK", true), ("OK (not found)", false), ("OK (rate limited)", false)] {
+            let reply = format!("HTTP/1.1 200 OK\r\ncontent-length: {}\r\n\r\n{text}", text.len());
+            assert_eq!(exchange(None, &reply).await.1.is_ok(), is_taken, "{text}");
+        }
     }
 
     #[tokio::test]
