@@ -1,11 +1,11 @@
 //! Envelopes of replies. A reply has one top-level member, with an irregular name derived from the command's name.
 //! The member contains the result or an error. Other replies are no JSON at all.
 
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Map, Value};
 
 use crate::command::Effect;
-use crate::error::{ApiError, Error, Failure};
+use crate::error::{ApiError, Error, Failure, TransportError, TransportFailure};
 use crate::escapes;
 use crate::id::Id;
 use crate::signature::without_signed_query;
@@ -83,12 +83,34 @@ fn api_error(command: &str, http_status: u16, inner: Map<String, Value>) -> ApiE
 /// Reads as much of an error as possible.
 pub(crate) fn error_body(value: Value) -> ErrorBody {
     let text = value.get("errortext").and_then(Value::as_str).unwrap_or_default().to_owned();
-    serde_json::from_value(value).unwrap_or(ErrorBody { text, ..ErrorBody::default() })
+    let body = serde_json::from_value(value).unwrap_or(ErrorBody { text, ..ErrorBody::default() });
+    ErrorBody { text: printable(&body.text), ..body }
+}
+
+/// Writes out each control character that a terminal would obey. An error can repeat a name that another user has chosen.
+pub(crate) fn printable(text: &str) -> String {
+    let mut printable = String::with_capacity(text.len());
+    for character in text.chars() {
+        if character.is_control() && character != '\n' {
+            printable.extend(character.escape_default());
+        } else {
+            printable.push(character);
+        }
+    }
+    printable
 }
 
 fn unexpected_reply(command: &str, effect: Effect, reply: &RawReply) -> Error {
     let command = command.to_owned();
     let status = reply.status;
+    if status == 200 && ends_early(&reply.body) {
+        let source =
+            TransportError::new(TransportFailure::Broken, "the reply ends in the middle of its JSON");
+        return match effect {
+            Effect::Read => Error::Transport { command, source },
+            _ => Error::UnknownOutcome { command, cause: Failure::Transport(source) },
+        };
+    }
     if status == 200 {
         let problem = format!("expected an object with one member, got {}", describe_body(&reply.body));
         return Error::Decode { command, effect, path: ".".to_owned(), problem };
@@ -100,6 +122,11 @@ fn unexpected_reply(command: &str, effect: Effect, reply: &RawReply) -> Error {
         }
         _ => Error::NotTheApi { command, status, excerpt },
     }
+}
+
+fn ends_early(body: &[u8]) -> bool {
+    let parsed = serde_json::from_slice::<IgnoredAny>(body);
+    body.trim_ascii_start().starts_with(b"{") && parsed.is_err_and(|error| error.is_eof())
 }
 
 /// Describes a body for an error. HTML pages are quoted. Other bodies are not, because they may contain a new private
@@ -251,6 +278,23 @@ mod tests {
         ] {
             assert_eq!(opened(sent.as_bytes()).unwrap(), text, "{sent}");
         }
+    }
+
+    #[test]
+    fn a_reply_that_ends_early_counts_as_a_broken_connection() {
+        let whole = br#"{"r":{"count":1,"zone":[{"id":"a b","flag":true}]}}"#;
+        for length in 1..whole.len() {
+            let reply = RawReply { status: 200, content_type: None, body: whole[..length].to_vec() };
+            assert!(open("listZones", Effect::Read, &reply).unwrap_err().is_transient(), "{length}");
+            assert!(open("createZone", Effect::Write, &reply).unwrap_err().is_outcome_unknown(), "{length}");
+        }
+    }
+
+    #[test]
+    fn the_text_of_an_error_has_no_escape_sequence() {
+        let body = br#"{"r":{"errorcode":431,"errortext":"a\u001b[2J\u009bb\r"}}"#.to_vec();
+        let error = open("listZones", Effect::Read, &RawReply { status: 431, content_type: None, body });
+        assert_eq!(error.unwrap_err().text(), Some(r"a\u{1b}[2J\u{9b}b\r"));
     }
 
     #[test]

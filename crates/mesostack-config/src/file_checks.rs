@@ -21,11 +21,17 @@ pub(super) fn check_files(spec: &Spec, source: &Source, files: LocalFiles) -> Ve
         problems.push(problem);
     }
     for (path, file) in needed_files(spec, files) {
-        if let Err(error) = File::open(file).and_then(|_| reject_device(file)) {
+        if let Err(error) = check_readable(file) {
             problems.push(source.problem(&path, format!("cannot read {}: {error}", file.display())));
         }
     }
     problems
+}
+
+/// Opens no pipe, since that would wait for a writer, and would end that writer's output.
+fn check_readable(path: &Path) -> io::Result<()> {
+    reject_device(path)?;
+    if fs::metadata(path)?.file_type().is_fifo() { Ok(()) } else { File::open(path).map(drop) }
 }
 
 /// Returns true for a device such as /dev/zero, which can have no end.

@@ -1,22 +1,11 @@
 //! The reader of files that users write: UTF-8, and UTF-16 with a byte order mark.
 
-use std::{
-    fs::File,
-    io::{self, Read},
-    path::Path,
-    sync::mpsc,
-    thread,
-    time::Duration,
-};
+use std::{io, path::Path};
 
 use encoding_rs::UTF_8;
+use user_files::{MAX_TEXT_SIZE, read_bytes};
 
 use super::EncryptionTool;
-
-/// The largest text file in bytes, where no other limit applies.
-const MAX_TEXT_SIZE: u64 = 4 << 20;
-/// Time limit for a pipe or a device. The program that writes to it may ask for a passphrase first.
-const PIPE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Reads a text file of at most 4 MiB, like [`decode_unencrypted`].
 ///
@@ -24,50 +13,6 @@ const PIPE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The file cannot be read, is too large, is encrypted, or has another encoding.
 pub fn read_text(path: &Path) -> io::Result<String> {
     decode_unencrypted(&read_bytes(path, MAX_TEXT_SIZE)?)
-}
-
-/// Reads a file of at most `limit` bytes. It can be a pipe or a device, whose size is not known before.
-pub fn read_bytes(path: &Path, limit: u64) -> io::Result<Vec<u8>> {
-    if path.metadata()?.is_file() {
-        read_to_limit(File::open(path)?, limit)
-    } else {
-        read_pipe(path, limit, PIPE_TIMEOUT)
-    }
-}
-
-/// Returns true for a path of standard input. Such a path cannot be opened if the input is a socket, or a pipe of another user.
-pub fn is_standard_input(path: &Path) -> bool {
-    ["/dev/stdin", "/dev/fd/0", "/proc/self/fd/0"].map(Path::new).contains(&path)
-}
-
-/// Reads in another thread, since a pipe without a writer blocks for ever. The thread stays after a timeout.
-fn read_pipe(path: &Path, limit: u64, timeout: Duration) -> io::Result<Vec<u8>> {
-    let path = path.to_owned();
-    let (sender, receiver) = mpsc::channel();
-    let read = move || {
-        if is_standard_input(&path) {
-            read_to_limit(io::stdin(), limit)
-        } else {
-            read_to_limit(File::open(&path)?, limit)
-        }
-    };
-    thread::Builder::new().spawn(move || sender.send(read()))?;
-    receiver.recv_timeout(timeout).unwrap_or_else(|_| {
-        let message = format!(
-            "it is a pipe or a device that did not end within {} s; start the program that writes to it, or name a regular file",
-            timeout.as_secs()
-        );
-        Err(io::Error::new(io::ErrorKind::TimedOut, message))
-    })
-}
-
-fn read_to_limit(source: impl Read, limit: u64) -> io::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    source.take(limit + 1).read_to_end(&mut bytes)?;
-    if bytes.len() as u64 > limit {
-        return Err(io::Error::new(io::ErrorKind::FileTooLarge, format!("it has more than {limit} bytes")));
-    }
-    Ok(bytes)
 }
 
 /// Decodes a file's bytes, and removes a byte order mark.
@@ -141,24 +86,5 @@ mod tests {
             let error = decode_text(bytes).expect_err(cause);
             assert_eq!(error.to_string(), format!("{cause}; save the file as UTF-8"));
         }
-    }
-
-    #[test]
-    fn a_pipe_is_read_if_it_has_a_writer_and_refused_if_none_comes() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let pipe = folder.path().join("pipe");
-        assert!(std::process::Command::new("mkfifo").arg(&pipe).status().expect("mkfifo").success());
-        thread::scope(|scope| {
-            scope.spawn(|| std::fs::write(&pipe, "text").expect("a reader"));
-            assert_eq!(read_text(&pipe).expect("a writer"), "text");
-        });
-        let error = read_pipe(&pipe, 100, Duration::from_millis(10)).expect_err("no writer");
-        assert_eq!(error.kind(), io::ErrorKind::TimedOut);
-    }
-
-    #[test]
-    fn a_file_without_an_end_is_refused() {
-        let error = read_bytes(Path::new("/dev/zero"), 100).expect_err("too large");
-        assert_eq!(error.to_string(), "it has more than 100 bytes");
     }
 }

@@ -191,7 +191,7 @@ fn read_private(path: &Path) -> Result<SecretString, KeyError> {
 
 /// Reads a text file in UTF-8, or in UTF-16 as some Windows programs write it.
 fn read_text(path: &Path) -> io::Result<SecretString> {
-    let bytes = Zeroizing::new(fs::read(path)?);
+    let bytes = Zeroizing::new(user_files::read_bytes(path, user_files::MAX_TEXT_SIZE)?);
     Ok(SecretString::from(encoding_rs::UTF_8.decode(&bytes).0.into_owned()))
 }
 

@@ -1,6 +1,6 @@
 //! Private keys that this crate reads and OpenSSH does not.
 
-use std::{fs, path::Path};
+use std::path::Path;
 
 use zeroize::Zeroizing;
 
@@ -31,7 +31,7 @@ impl Identity {
         if matches!(self.signer(), Signer::Agent(_)) {
             return None;
         }
-        let bytes = Zeroizing::new(fs::read(path).ok()?);
+        let bytes = Zeroizing::new(user_files::read_bytes(path, user_files::MAX_TEXT_SIZE).ok()?);
         obstacle(&bytes, self.public_key().algorithm().as_str() == "ssh-ed25519")
     }
 }
@@ -53,7 +53,7 @@ fn obstacle(bytes: &[u8], is_ed25519: bool) -> Option<OpenSshObstacle> {
 
 #[cfg(test)]
 mod tests {
-    use std::{os::unix::fs::PermissionsExt, process::Command};
+    use std::{fs, os::unix::fs::PermissionsExt, process::Command};
 
     use super::*;
 

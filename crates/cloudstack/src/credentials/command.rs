@@ -4,6 +4,8 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use serde_json::Value;
+use tokio::io::AsyncReadExt;
+use user_files::MAX_TEXT_SIZE;
 use zeroize::Zeroizing;
 
 use super::connection::{Connection, SettingNames, checked_keys, parse_bool, parse_endpoint};
@@ -46,20 +48,26 @@ pub async fn command(argv: &[String], within: Duration) -> Result<Connection, Er
         return Err(Error::Missing { place: "the command".to_owned(), what: "a program".to_owned() });
     };
     let program = program.clone();
-    let run = tokio::process::Command::new(&program)
-        .args(arguments)
-        .stdin(Stdio::null())
-        .stderr(Stdio::inherit())
-        .kill_on_drop(true)
-        .output();
-    let output = match tokio::time::timeout(within, run).await {
+    let mut printed = Zeroizing::new(Vec::new());
+    let run = async {
+        let mut command = tokio::process::Command::new(&program);
+        command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).kill_on_drop(true);
+        let mut child = command.spawn()?;
+        if let Some(output) = child.stdout.take() {
+            output.take(MAX_TEXT_SIZE + 1).read_to_end(&mut printed).await?;
+        }
+        if printed.len() as u64 > MAX_TEXT_SIZE {
+            return Err(std::io::Error::other(format!("it prints more than {MAX_TEXT_SIZE} bytes")));
+        }
+        child.wait().await
+    };
+    let status = match tokio::time::timeout(within, run).await {
         Err(_) => return Err(Error::TooSlow { program, after: within }),
         Ok(Err(source)) => return Err(Error::NotRun { program, source }),
-        Ok(Ok(output)) => output,
+        Ok(Ok(status)) => status,
     };
-    let printed = Zeroizing::new(output.stdout);
-    if !output.status.success() {
-        return Err(Error::Failed { program, status: output.status });
+    if !status.success() {
+        return Err(Error::Failed { program, status });
     }
     read(&printed, program)
 }

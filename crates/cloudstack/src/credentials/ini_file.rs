@@ -39,7 +39,7 @@ struct Section {
 /// Reads a text file. It can be UTF-8, or UTF-16 with a byte order mark, as Windows programs write it.
 pub(super) fn read_text(path: &Path) -> Result<Zeroizing<String>, Error> {
     let unreadable = |source| Error::Unreadable { path: path.to_owned(), source };
-    let bytes = Zeroizing::new(std::fs::read(path).map_err(unreadable)?);
+    let bytes = Zeroizing::new(user_files::read_bytes(path, user_files::MAX_TEXT_SIZE).map_err(unreadable)?);
     let (text, encoding, has_errors) = encoding_rs::UTF_8.decode(&bytes);
     let text = Zeroizing::new(text.into_owned());
     // UTF-16 without its mark can be valid UTF-8, with NUL beside each letter.

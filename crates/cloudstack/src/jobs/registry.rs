@@ -209,7 +209,7 @@ fn job_result(job: &JobId, reply: AsyncJob) -> Result<Value, Error> {
     }
     let command = reply.command.rsplit('.').next().unwrap_or_default().to_owned();
     let text = match &reply.result {
-        Value::String(text) => text.clone(),
+        Value::String(text) => envelope::printable(text),
         _ => String::new(),
     };
     let body = envelope::error_body(reply.result);

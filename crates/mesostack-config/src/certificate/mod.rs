@@ -189,8 +189,8 @@ struct PemFile {
 /// Reads a file in PEM format.
 fn read_pem(path: &Path) -> Result<PemFile, String> {
     let name = path.display();
-    let bytes =
-        text_file::read_bytes(path, MAX_FILE_SIZE).map_err(|error| format!("cannot read {name}: {error}"))?;
+    let bytes = user_files::read_bytes(path, MAX_FILE_SIZE)
+        .map_err(|error| format!("cannot read {name}: {error}"))?;
     let text = text_file::decode_unencrypted(&bytes).map_err(|error| match parts::binary_format(&bytes) {
         Some((format, command)) => {
             format!("{name} is {format}, not PEM; convert it: {}", command.replace("FILE", &name.to_string()))

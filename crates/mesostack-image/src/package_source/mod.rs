@@ -167,7 +167,7 @@ async fn read_keys(web: Web, place: &str) -> Result<KeyFile, Failure> {
     let file = if place.starts_with("http://") || place.starts_with("https://") {
         web.get(place).await?
     } else {
-        signing_key::read(Path::new(place)).await.map_err(|error| Failure::other(place, error.to_string()))?
+        signing_key::read(Path::new(place)).map_err(|error| Failure::other(place, error.to_string()))?
     };
     openpgp::keys(&file)
         .map(|keys| KeyFile { keys, bytes: file })

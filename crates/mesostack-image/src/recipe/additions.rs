@@ -190,7 +190,7 @@ fn read(path: &Path, key: &'static str) -> Result<Vec<u8>, AdditionObstacle> {
     if size > LARGEST_FILE {
         return Err(AdditionObstacle::TooLarge { key, path: path.to_owned(), mib: size >> 20 });
     }
-    let contents = config::read_bytes(path, LARGEST_FILE).map_err(unreadable)?;
+    let contents = user_files::read_bytes(path, LARGEST_FILE).map_err(unreadable)?;
     // A script of the build can decrypt the files of other tools.
     if config::EncryptionTool::of_file(&contents) == Some(config::EncryptionTool::GitCrypt) {
         return Err(unreadable(io::Error::other(

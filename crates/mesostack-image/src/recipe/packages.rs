@@ -74,7 +74,7 @@ impl Key {
             Ok(Self::Url(key.to_owned()))
         } else {
             let path = Path::new(key);
-            let contents = signing_key::read(path).await.map_err(unreadable(path))?;
+            let contents = signing_key::read(path).map_err(unreadable(path))?;
             Ok(Self::Local(LocalFile::new(file_name(path), contents)))
         }
     }

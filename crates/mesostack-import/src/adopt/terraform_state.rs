@@ -8,9 +8,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use mesostack_config::{decode_unencrypted, read_bytes};
+use mesostack_config::decode_unencrypted;
 use miette::Diagnostic;
 use serde::Deserialize;
+use user_files::read_bytes;
 
 /// The largest state file in bytes.
 const MAX_FILE_SIZE: u64 = 256 << 20;

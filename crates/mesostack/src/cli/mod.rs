@@ -126,6 +126,10 @@ fn start(cli: Cli) -> miette::Result<Exit> {
         let look = output_mode(&cli, logging);
         let progress = Progress::start(look);
         interrupt::watch(stop.clone(), progress.clone(), SignalTexts::of(&cli.command)).into_diagnostic()?;
+        let interruption = stop.clone();
+        let is_interrupted = Box::new(move || interruption.is_cancelled());
+        let deadline = cli.global.deadline.and_then(|limit| std::time::Instant::now().checked_add(limit));
+        user_files::Waits { deadline, is_interrupted }.install();
         let is_everyday = matches!(
             cli.command,
             Command::Apps { .. }

@@ -63,6 +63,37 @@ fn config_shows_the_source_of_each_setting_and_no_secret() {
 }
 
 #[test]
+fn the_address_of_the_browser_is_named_with_its_source_and_the_path_of_the_api() {
+    let folder = with_profile("http://127.0.0.1:1/client/#/dashboard");
+    let (code, _, errors) = run(mesostack(folder.path()).arg("plan"));
+    assert_eq!(code, 1, "{errors}");
+    assert!(
+        errors.contains("url in profile") && errors.contains("http://127.0.0.1:1/client/api"),
+        "{errors}"
+    );
+}
+
+#[test]
+fn a_huge_file_or_a_pipe_without_an_end_is_refused_in_time() {
+    let folder = with_profile("http://127.0.0.1:1/client/api");
+    std::fs::File::create(folder.path().join("huge")).unwrap().set_len(3 << 30).unwrap();
+    assert!(std::process::Command::new("mkfifo").arg(folder.path().join("pipe")).status().unwrap().success());
+    for (line, words) in [
+        ("ini = { file = 'huge' }", "4194304"),
+        ("ca_file = 'huge'", "4194304"),
+        ("command = ['cat', '/dev/zero']", "4194304"),
+        ("ini = { file = 'pipe' }", "regular"),
+        ("ca_file = 'pipe'", "regular"),
+    ] {
+        let file = format!("[cloud]\nzone = 'z'\n{line}\n[access]\nallow = ['192.0.2.1']\n");
+        std::fs::write(folder.path().join("mesostack.toml"), file).unwrap();
+        let deadline = if words == "regular" { "1s" } else { "5m" };
+        let (code, _, errors) = run(mesostack(folder.path()).args(["plan", "--deadline", deadline]));
+        assert!(code == 1 && errors.contains(words), "{line}: {errors}");
+    }
+}
+
+#[test]
 fn an_address_without_an_api_is_named_with_its_source_and_the_likely_slip() {
     let zone = TestZone::with(Limits::CLOUDSTACK);
     let (origin, _) = zone.url.split_once("/client/api").unwrap();

@@ -4,7 +4,7 @@ use cloudstack::{Error, Failure, Obstruction, Proxy};
 use url::Url;
 
 /// Path of the API on every CloudStack.
-const API_PATH: &str = "/client/api";
+pub(super) const API_PATH: &str = "/client/api";
 
 /// Cause of failed calls, and the cure.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -23,7 +23,7 @@ pub(crate) async fn connect(run: &Run, document: &Document) -> miette::Result<Cl
     if run.has_target {
         check_one_cloud(&document.spec.cloud, &settings)?;
     }
-    let mut client = client(&settings, &document.spec.cloud).await?;
+    let mut client = client(&settings, &document.spec.cloud)?;
     if run.is_dry_run {
         // After this deadline, the client refuses to send a writing call.
         let now = WriteDeadline { local: Instant::now(), server: client.now() };
@@ -70,7 +70,7 @@ pub(super) fn check_one_cloud(cloud: &Cloud, settings: &ConnectionSettings) -> R
 /// Makes the same client without messages, for completions.
 pub(crate) async fn connect_quietly(document: &Document) -> miette::Result<Client> {
     let settings = ConnectionSettings::find(document).await?;
-    in_own_project(client(&settings, &document.spec.cloud).await?, document).await
+    in_own_project(client(&settings, &document.spec.cloud)?, document).await
 }
 
 /// Returns the client for the file's project, if the file names one.
@@ -89,14 +89,14 @@ fn obstacle_report(problem: Obstacle, document: &Document) -> miette::Report {
 }
 
 /// Makes the client for a connection. It sends nothing.
-pub(super) async fn client(settings: &ConnectionSettings, cloud: &Cloud) -> miette::Result<Client> {
+pub(super) fn client(settings: &ConnectionSettings, cloud: &Cloud) -> miette::Result<Client> {
     let mut builder = Client::builder(settings.endpoint.value.clone(), settings.credentials.value.clone())
         .danger_accept_invalid_certificates(!settings.verify_tls.value);
     if let Some(most) = cloud.calls_per_second {
         builder = builder.calls_per_second(most.into());
     }
     if let Some(file) = &settings.ca_file {
-        let authorities = tokio::fs::read(&file.value).await;
+        let authorities = user_files::read_bytes(&file.value, user_files::MAX_TEXT_SIZE);
         let failure = || format!("could not read {} (from {})", file.value.display(), file.source);
         builder = builder.ca_file(authorities.context(failure())?);
     }
@@ -105,6 +105,15 @@ pub(super) async fn client(settings: &ConnectionSettings, cloud: &Cloud) -> miet
             let message = format!("could not use {} (from {})", file.value.display(), file.source);
             let help =
                 "name a file with the certificate of the cloud's authority, or with the cloud's own one";
+            Err(UserError::new(message, help).caused_by(error).into())
+        }
+        (Err(error @ BuildError::Endpoint { .. }), _) => {
+            let message = format!("could not use the API's address (from {})", settings.endpoint.source);
+            let origin = settings.endpoint.value.origin().ascii_serialization();
+            let help = format!(
+                "write {origin}{}, or the address that the cloud's administrator names",
+                connection_errors::API_PATH
+            );
             Err(UserError::new(message, help).caused_by(error).into())
         }
         (built, _) => built.context("could not set up the API client"),

@@ -3,10 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use mesostack_backup::{Backup, BackupFile, Keys, Recipient};
-use mesostack_config::{decode_unencrypted, expand_path, read_bytes};
+use mesostack_config::{decode_unencrypted, expand_path};
 use mesostack_operations::commands::restore::LONGEST;
 use remote::{Identity, KeyError};
 use secrecy::{ExposeSecret, SecretString};
+use user_files::read_bytes;
 use zeroize::Zeroizing;
 
 use super::{backup_path, private_key};

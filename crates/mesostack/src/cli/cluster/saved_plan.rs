@@ -1,10 +1,6 @@
 //! Reads and writes files of saved plans.
 
-use std::{
-    fs::File,
-    io::{ErrorKind, Read},
-    path::Path,
-};
+use std::{io::ErrorKind, path::Path};
 
 use mesostack_cluster::{LARGEST_SAVED_PLAN, SavedPlan, SavedPlanError};
 use mesostack_config::{decode_text, write_whole};
@@ -20,7 +16,7 @@ pub(crate) fn write(path: &Path, plan: &SavedPlan) -> miette::Result<()> {
         Err(error) if error.kind() == ErrorKind::NotFound => {}
         Err(error) => return Err(error).context(failure()),
         // A typing mistake must not overwrite, for example, mesostack.toml.
-        Ok(_) if !is_saved_plan(&read_all(path).context(failure())?) => {
+        Ok(_) if !is_saved_plan(path).context(failure())? => {
             let message = format!("{} exists and is not a saved plan", path.display());
             return Err(UserError::new(message, "choose another file name").into());
         }
@@ -31,11 +27,13 @@ pub(crate) fn write(path: &Path, plan: &SavedPlan) -> miette::Result<()> {
 
 /// Reads a saved plan.
 pub(crate) fn read(path: &Path) -> miette::Result<SavedPlan> {
-    let bytes = read_all(path).context(format!("could not read the plan {}", path.display()))?;
-    if bytes.len() as u64 > LARGEST_SAVED_PLAN {
-        let message = format!("{} is too large to be a saved plan", path.display());
-        return Err(UserError::new(message, "`mesostack plan --out FILE` writes one").into());
-    }
+    let bytes = match user_files::read_bytes(path, LARGEST_SAVED_PLAN) {
+        Err(error) if error.kind() == ErrorKind::FileTooLarge => {
+            let message = format!("{} is too large to be a saved plan", path.display());
+            return Err(UserError::new(message, "`mesostack plan --out FILE` writes one").into());
+        }
+        read => read.context(format!("could not read the plan {}", path.display()))?,
+    };
     let text = decode_text(&bytes).map_err(|error| SavedPlanError::NotASavedPlan(error.to_string()))?;
     // The parser's error would quote the whole text, which can be a secret.
     if text.trim_ascii_start().starts_with('"') {
@@ -44,13 +42,10 @@ pub(crate) fn read(path: &Path) -> miette::Result<SavedPlan> {
     Ok(SavedPlan::parse(text.as_bytes())?)
 }
 
-fn is_saved_plan(bytes: &[u8]) -> bool {
-    decode_text(bytes).is_ok_and(|text| SavedPlan::is_saved_plan(text.as_bytes()))
-}
-
-/// Reads a file, up to one byte more than the largest saved plan.
-fn read_all(path: &Path) -> std::io::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    File::open(path)?.take(LARGEST_SAVED_PLAN + 1).read_to_end(&mut bytes)?;
-    Ok(bytes)
+fn is_saved_plan(path: &Path) -> std::io::Result<bool> {
+    if !path.metadata().is_ok_and(|file| file.is_file() && file.len() <= LARGEST_SAVED_PLAN) {
+        return Ok(false);
+    }
+    let bytes = user_files::read_bytes(path, LARGEST_SAVED_PLAN)?;
+    Ok(decode_text(&bytes).is_ok_and(|text| SavedPlan::is_saved_plan(text.as_bytes())))
 }

@@ -9,13 +9,14 @@ use std::{
 };
 
 use mesostack_apps::{ChangedSecret, Client};
-use mesostack_config::{EncryptionTool, is_standard_input};
+use mesostack_config::EncryptionTool;
 use mesostack_node::{
     TASK_SECRETS_FOLDER,
     protection::{SecretName, TaskSecret},
 };
 use mesostack_operations::commands::task_secrets::{SecretChange, change_secret, secret_of};
 use serde_json::{Value, json};
+use user_files::is_standard_input;
 use zeroize::Zeroizing;
 
 use super::{apps::client_of_login, credentials};

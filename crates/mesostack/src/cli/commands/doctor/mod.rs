@@ -193,7 +193,7 @@ async fn connect(document: &Document, checks: &mut Vec<Check>) -> Result<Client,
         return Err(Check::failed("API keys", messages(&error), help_of(&error).unwrap_or_default()));
     }
     checks.push(Check::ok("API keys", format!("from {}", settings.credentials.source)));
-    let client = cloud::client(&settings, &document.spec.cloud).await.map_err(|error| {
+    let client = cloud::client(&settings, &document.spec.cloud).map_err(|error| {
         Check::failed("connection", messages(&error), "correct the setting that the message names")
     })?;
     let asked = Timestamp::now();

@@ -79,7 +79,7 @@ pub(super) async fn ask(
     };
     loop {
         let Ok(url) = Url::parse(&address) else { return Ok(ApiLogin { address, keys }) };
-        let client = client(&ConnectionSettings::entered(cloud, url.clone(), keys.clone()), cloud).await?;
+        let client = client(&ConnectionSettings::entered(cloud, url.clone(), keys.clone()), cloud)?;
         let zones = ListZones::new();
         let cause =
             match interview.run.until_interrupted(timeout(lengthened(TIMEOUT), client.list(&zones))).await? {
