@@ -199,7 +199,7 @@ fn a_file_of_variables_in_another_form_is_named() {
 fn a_doubtful_value_gets_a_warning() {
     let cases: [(&str, &[&str], &str); 20] = [
         ("id: a\nargs: [postgres, -c, port=$PORT0]", &[], "no shell fills in"),
-        ("id: a\nargs: [server, --port, $PORT0]", &[], "no shell fills in"),
+        ("id: a\nargs: [-config, a, --port, $PORT0]", &[], "no shell fills in"),
         ("id: a\nargs: [server, '--listen=0.0.0.0:${PORT0}']", &[], "no shell fills in"),
         (
             "id: a\ncontainers: [{ name: b, exec: { command: { argv: [server, $PORT0] } } }]",

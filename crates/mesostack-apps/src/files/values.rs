@@ -18,11 +18,12 @@ pub(super) static PLACEHOLDER: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r"(?<escape>\$)?\$\{ *var\.(?:(?<name>[\w-]+) *\})?").expect("a valid pattern")
 });
 /// The beginning of arguments with which a shell runs a command. An image can name the shell itself.
-static SHELL_COMMAND: LazyLock<Regex> =
-    LazyLock::new(|| Regex::new(r"(^|\b(a|ba|da|k|z)?sh (-\S+ )*)-[a-z]*c[a-z]* ").expect("a valid pattern"));
+static SHELL_COMMAND: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r"(^|\b(a|ba|da|k|z)?sh (-\S+ )*)-[eilux]*c[eilux]* ").expect("a valid pattern")
+});
 /// Fields that can have a shell's command, in which `${NAME}` is no placeholder of another tool.
 const COMMANDS: [&str; 5] = ["args", "argv", "cmd", "shell", "value"];
-/// Those of them whose entries are a program's arguments.
+/// Fields whose entries are a program's arguments.
 const ARGUMENTS: [&str; 2] = ["args", "argv"];
 /// Fields that Mesos and the ingress take as they are, and in which a `$` before capitals is hardly meant as a text.
 const PLAIN_NAMES: [&str; 5] = ["containerPath", "hostPath", "uri", "uris", "user"];

@@ -26,7 +26,7 @@ const NO_COPY_HELP: &str = "the nodes keep running, but mesostack has no copy of
 
 impl Observed {
     /// Finds the machines whose name or display name somebody has edited before their set-up, by the host key in their user-data.
-    /// Makes a call only if a node lacks its machine, and another machine has one of its two names.
+    /// Makes a call only if a node without a set-up lacks its machine, and another machine has one of its two names.
     pub(super) async fn find_renamed_machines(
         &mut self,
         client: &Client,
@@ -39,6 +39,7 @@ impl Observed {
         let mut present = BTreeSet::from_iter(machines.iter().map(|machine| {
             marked.get(machine.id.as_str()).copied().unwrap_or_else(|| record::host_name_of(machine))
         }));
+        present.extend(marked.values().copied());
         let mut renamed = Vec::new();
         for machine in machines.iter().filter(|machine| !marked.contains_key(machine.id.as_str())) {
             for host_name in record::other_host_names(machine) {

@@ -278,6 +278,8 @@ class Runs(unittest.TestCase):
         self.assertIsNotNone(upkeep.thin_and_check(own, 0, int(time.time()), 0)["check_failure"])
 
     def test_the_thinning_follows_a_failed_run_too(self) -> None:
+        self.save()
+        Record(self.settings, self.store).change(lambda known: replace(known, upkept=0))
         self.settings = replace(self.settings, secrets_scripts={"secrets.json": "exit 1"})
         with mock.patch.object(upkeep, "thin_and_check", wraps=upkeep.thin_and_check) as thin_and_check:
             self.assertIn("cannot read its own data", self.save().failure or "")

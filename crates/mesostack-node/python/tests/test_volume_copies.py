@@ -316,6 +316,8 @@ class PassesWithClones(InFolders):
             write_at(volume / "table", 0, os.urandom(MEGABYTE) * 100)
         os.sync()
         self.assertGreater(folders.spare_bytes(self.disk), 0)
+        self.own.with_name("a").joinpath("whole").mkdir()
+        self.assertGreaterEqual(folders.Run(self.disk, RUN).room(), folders.spare_bytes(self.disk) - MEGABYTE)
 
 
 class BetweenAgents(InFolders):
@@ -336,7 +338,7 @@ class BetweenAgents(InFolders):
 
     def send(self, is_last: bool, ticket: str = "ticket") -> Any:
         self.ask("expect", TARGET, ticket="ticket")
-        return self.ask("send", to=TARGET.address, ticket=ticket, is_last=is_last)
+        return self.ask("send", to=TARGET.address, ticket=ticket, is_last=is_last, may_clone=True)
 
     def test_the_last_pass_has_a_write_through_a_mapping(self) -> None:
         with (self.volume / "table").open("r+b") as file, mmap.mmap(file.fileno(), 0) as mapping:

@@ -81,7 +81,8 @@ class Work:
         if self.ask(target, "expect", key=data.key, ticket=ticket)["is_whole"]:
             return {"sent_bytes": 0, "is_whole": True}
         wanted = {"key": data.key, "volume": data.volume, "to": target.address, "ticket": ticket, "is_last": is_last}
-        return self.ask(source, "send", on_progress, **wanted)
+        gets_data = any(one.target == source != one.source for one in self.record.instances)
+        return self.ask(source, "send", on_progress, may_clone=not gets_data, **wanted)
 
     def fetch(self, data: Data, target: Agent) -> None:
         """Lets an agent fetch the data from the repository."""

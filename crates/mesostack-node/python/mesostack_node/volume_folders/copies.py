@@ -40,6 +40,8 @@ class Pass:
     ticket: str
     # True if no task runs. Only such a pass can complete the copy.
     is_last: bool
+    # False if this agent also gets data, which needs the room that clones would take.
+    may_clone: bool
 
 
 def notice_loss(connection: socket.socket) -> None:
@@ -64,9 +66,11 @@ def send(settings: Settings, own: Path, root: Path, wanted: Pass, on_start: Call
             first = {"do": "receive", "run": wanted.run, "key": wanted.key, "ticket": wanted.ticket, "token": token}
             stream.write(json.dumps(first | {"owner": owner(settings, root)}).encode() + b"\n")
             continues = _reply(stream)["continues"]
-            sending = CloningSender(
-                partial(frames.write, stream), began - sender.LONGEST_WRITE_NS, Path(settings.work_directory), own
-            )
+            emit, trusted_before_ns = partial(frames.write, stream), began - sender.LONGEST_WRITE_NS
+            if wanted.may_clone:
+                sending: sender.Sender = CloningSender(emit, trusted_before_ns, Path(settings.work_directory), own)
+            else:
+                sending = sender.Sender(emit, trusted_before_ns)
             on_start(sending)
             token = os.urandom(16).hex()
             try:

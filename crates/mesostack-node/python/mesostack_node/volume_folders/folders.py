@@ -90,7 +90,9 @@ def claim_room(work: Path, own: Path, size: int) -> bool:
 
 
 def _unclaimed_bytes(work: Path) -> int:
-    return spare_bytes(work) - sum(map(_claimed_bytes, (work / _OWN).glob("*/*/claimed")))
+    # No task writes to data that is taken out of its volume.
+    claims = [claim for claim in (work / _OWN).glob("*/*/claimed") if not claim.with_name("whole").exists()]
+    return spare_bytes(work) - sum(map(_claimed_bytes, claims))
 
 
 def _claimed_bytes(file: Path) -> int:

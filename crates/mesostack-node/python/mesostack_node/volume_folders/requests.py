@@ -125,7 +125,9 @@ def _answer_master(settings: Settings, request: dict[str, Any], progress: _Progr
     if request["do"] == "fetch":
         saving.fetch(settings, _typed(saving.Fetch, request), own / "whole", progress.note)
         return {}
-    wanted = copies.Pass(request["run"], request["key"], request["to"], request["ticket"], request["is_last"])
+    wanted = copies.Pass(
+        request["run"], request["key"], request["to"], request["ticket"], request["is_last"], request["may_clone"]
+    )
     root = own / "whole" if wanted.is_last else folders.find_volume(work, _volume(request["volume"]))
     if root is None:
         raise MissingError(f"the volume {request['volume']} is gone")

@@ -201,6 +201,10 @@ async fn a_copy_of_a_node_with_its_display_name_and_its_user_data_is_not_destroy
         .display_name("mesos-agent-1")
         .user_data(user_data.expect("user-data").0);
     client.run(&copy, JobLength::Long, soon()).await.expect("a copy");
+    client
+        .run(&DestroyVirtualMachine::new(&agent.id).expunge(true), JobLength::Long, soon())
+        .await
+        .expect("gone");
     cluster.destroy(file).await;
     let left = client.list(&ListVirtualMachines::new()).await.expect("a list");
     assert_eq!(Vec::from_iter(left.iter().map(|machine| machine.name.as_str())), ["mesos-agent-1-rescue"]);
