@@ -151,8 +151,11 @@ if part "build" build; then
         part "tests on loopback" run_tests "${profile_prefix}loopback" "not ($on_machines or $simulated)" "${only_loopback[@]}"
         # On two cores, the tests on loopback would slow the starting clusters until their masters lose their sessions in ZooKeeper.
         part "tests on machines" run_tests machines "$on_machines" &
+        on_machines_job=$!
         part "documentation tests" recorded timeout 600 "${only_loopback[@]}" cargo test --locked --workspace --doc
         [ "$mode" != long ] || part "third-party clients" clients
+        # The programs on nodes take half a core, without which the machines answer `status` too late.
+        wait "$on_machines_job"
         part "programs on nodes" node_programs
         wait
         if [ "$mode" = long ] && [ -n "${uses_machines:-}" ]; then

@@ -9,7 +9,7 @@ use std::{
 use tokio::time::Instant;
 
 use super::{
-    node_outputs::{NODE_TIMEOUT, Output, outputs},
+    node_outputs::{Output, outputs},
     problem::{Problem, cause::Cause},
     storage::is_nearly_full,
 };
@@ -55,7 +55,7 @@ pub async fn conditions(nodes: &SshNodes, endpoints: &[NodeEndpoint], deadline: 
     let start = Instant::now();
     let unix_ms =
         |at: Instant| milliseconds(clock.duration_since(UNIX_EPOCH).unwrap_or_default() + (at - start));
-    let outputs = outputs(nodes, endpoints, |_| script(), NODE_TIMEOUT, deadline).await;
+    let outputs = outputs(nodes, endpoints, |_| script(), deadline).await;
     let condition =
         |Output { node, text, asked }| parse(&node, &text, unix_ms(asked.start)..unix_ms(asked.end));
     outputs.into_iter().filter_map(condition).collect()

@@ -13,7 +13,7 @@ use crate::ssh::{endpoint::NodeEndpoint, reach::SshNodes};
 /// Number of nodes that are asked at the same time.
 const MAX_CONCURRENT: usize = 32;
 /// Time limit for the connection to one node.
-pub(super) const NODE_TIMEOUT: Duration = Duration::from_secs(5);
+const NODE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Time limit for the script of a node that is reached. A service that keeps exiting keeps its node busy.
 const SCRIPT_TIMEOUT: Duration = Duration::from_secs(15);
@@ -42,7 +42,7 @@ pub(super) async fn findings(
     judge: fn(&BTreeMap<String, String>) -> Vec<Problem>,
     deadline: Instant,
 ) -> Findings {
-    let outputs = outputs(nodes, endpoints, script, SCRIPT_TIMEOUT, deadline).await;
+    let outputs = outputs(nodes, endpoints, script, deadline).await;
     let texts = outputs.into_iter().map(|output| (output.node, output.text)).collect::<BTreeMap<_, _>>();
     let silent = endpoints.iter().map(|at| at.node.name()).filter(|name| !texts.contains_key(name));
     Findings { problems: judge(&texts), silent: silent.collect() }
@@ -53,7 +53,6 @@ pub(super) async fn outputs(
     nodes: &SshNodes,
     endpoints: &[NodeEndpoint],
     script: impl Fn(&Node) -> String,
-    script_timeout: Duration,
     deadline: Instant,
 ) -> Vec<Output> {
     let asked = stream::iter(endpoints).map(async |at| {
@@ -63,7 +62,7 @@ pub(super) async fn outputs(
             let session = timeout_at(reached_by, nodes.reach(at, reached_by)).await.ok()?.ok()?;
             let command = Command::new(script(&at.node));
             let started = Instant::now();
-            let ended_by = within(script_timeout);
+            let ended_by = within(SCRIPT_TIMEOUT);
             let run = session.run_checked("asking a node", &command, ended_by, |_, _| ());
             let text = timeout_at(ended_by, run).await.ok()?.ok()?.stdout_text();
             Some(Output { node: at.node.name(), text, asked: started..Instant::now() })
