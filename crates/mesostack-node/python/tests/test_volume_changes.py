@@ -401,6 +401,16 @@ class Changes(unittest.TestCase):
         self.work()
         self.assert_runs(app(256, instances=3), ["agent-1", "agent-2", "agent-2"])
 
+    def test_an_agent_that_also_gets_data_makes_no_clones(self) -> None:
+        self.deploy(app(instances=2))
+        first, second = (one.host for one in self.world.instances)
+        third = next(one.host for one in AGENTS if one.host not in (first, second))
+        self.begin(app(128, instances=2), second, third)
+        with mock.patch.object(self.cluster.agents, "ask", wraps=self.cluster.agents.ask) as ask:
+            self.work()
+        sent = [call.args[:2] for call in ask.call_args_list if call.args[1]["do"] == "send"]
+        self.assertEqual({(agent.host, request["may_clone"]) for agent, request in sent}, {(first, True), (second, False)})
+
     def test_a_pod_moves(self) -> None:
         self.deploy(pod(64), Kind.POD)
         self.begin(pod(128), "agent-2")
