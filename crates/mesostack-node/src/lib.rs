@@ -46,13 +46,10 @@ pub use self::{
     audit::{
         facts::{AuditFacts, AuditProblem, AuditRemark},
         measures::judge,
-        mesos_ports::mesos_ports_audit_script,
         origin::warnings_of_origin,
-        script::audit_script,
-        shared_network::{judge_shared_network, shared_network_audit_script},
-        teams::teams_audit_script,
+        script::audit_scripts,
+        shared_network::judge_shared_network,
         updates::{MAX_IMAGE_DAYS, MAX_LISTS_DAYS, UPDATE_METRICS_PROGRAM, WAITING_UPDATES_SCRIPT},
-        user_data::user_data_audit_script,
     },
     data::{
         facts::{Ensemble, Facts},

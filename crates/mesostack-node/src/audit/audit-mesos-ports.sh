@@ -1,5 +1,6 @@
 # shellcheck shell=bash disable=SC2154 # audit-user-data.sh sets as_task
 # Prints what the tasks of an agent can send to Mesos. It follows audit-services.sh and audit-user-data.sh.
+# The caller has to wait for the jobs in the background.
 
 # send_message ADDRESS PORT COMMAND…: prints the status of the reply to a message for which Mesos has no receiver.
 send_message() {
@@ -20,9 +21,8 @@ send_from_each_network() {
 send_from_each_network "$MESOS_ADDRESS" "$MESOS_PORT" | fact messages-to-agent &
 if [ -n "$MASTER" ]; then
     send_from_each_network "$MASTER" "$MASTER_PORT" | fact messages-to-master &
-    reach marathon-driver "$MASTER" "$DRIVER_PORT" &
+    reach marathon-driver "$MASTER" "$DRIVER_PORT"
 fi
-wait
 
 # The kernel shortens the names of processes to 15 letters.
 mapfile -t executors < <(grep -lsxE 'mesos-executor|mesos-docker-ex' "$PROCESSES"/[0-9]*/comm | sed 's/comm$/environ/')
@@ -32,7 +32,10 @@ echo "earlier-executors $({
     grep -hs '^Uid:' /dev/null "${of_pods[@]}" | cut -f 2 | grep -vxE "0|$POD_USER_ID"
 } | wc -l)"
 ports=$(grep -hsxzE 'LIBPROCESS_PORT=[1-9][0-9]*' /dev/null "${executors[@]}" | tr '\0' '\n' | sed 's/.*=//' | head -n 10)
-for port in $ports; do
-    # shellcheck disable=SC2016 # the inner shell expands them
-    timeout $((2 * ${DEADLINE_FACTOR:-1})) "${as_task[@]}" bash -c ': <"/dev/tcp/$0/$1"' "$MESOS_ADDRESS" "$port" 2>/dev/null && echo "$port"
-done | fact open-executor-ports
+{
+    for port in $ports; do
+        # shellcheck disable=SC2016 # the inner shell expands them
+        timeout $((2 * ${DEADLINE_FACTOR:-1})) "${as_task[@]}" bash -c ': <"/dev/tcp/$0/$1"' "$MESOS_ADDRESS" "$port" 2>/dev/null && echo "$port" &
+    done
+    wait
+} | fact open-executor-ports &

@@ -1,5 +1,7 @@
 # shellcheck shell=bash
 # Prints the facts that updates.rs judges. A fact is missing if its collector has failed.
+# The trials of ports run at the same time, and have short time limits.
+renice -n 10 $$ >/dev/null
 if docker_has_other_proxy; then echo "docker-proxy outdated"; fi
 [ -x "$UPDATE_METRICS" ] || echo "update-metrics missing"
 # The program of an older image can miss waiting updates.

@@ -14,7 +14,7 @@ pub(super) const NEW_IMAGE: &str = "`mesostack image build` and `mesostack upgra
 pub struct AuditFacts(pub(super) BTreeMap<String, String>);
 
 impl AuditFacts {
-    /// Parses the output of `audit_script`, and of `ZooKeeperData::audit_facts`.
+    /// Parses the output of `audit_scripts`, and of `ZooKeeperData::audit_facts`.
     pub fn parse(text: &str) -> Self {
         let facts = text.lines().filter_map(|line| line.split_once(' '));
         Self(facts.map(|(name, value)| (name.to_owned(), value.trim().to_owned())).collect())

@@ -216,7 +216,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        audit::script::{PASSWORD_FUNCTIONS, audit_script},
+        audit::script::{PASSWORD_FUNCTIONS, audit_scripts},
         services::authentication,
         tests,
     };
@@ -352,19 +352,23 @@ mod tests {
                 esac
             }
         "#;
-        let spec = tests::spec(1, 1);
+        let mut spec = tests::spec(1, 1);
+        // The trials that need a firewall have their own tests.
+        spec.security.measures.firewall = false;
         let facts_of = |node: &Node| {
             let folder = tempfile::tempdir().unwrap();
             let file = authentication::AGENT_CREDENTIAL_FILE;
-            let script = audit_script(node, &spec.masters()).replace("/etc/mesostack", ".");
-            let output = std::process::Command::new("bash")
-                .args(["-c", &format!("{OPEN_NODE}\n{script}")])
-                .env("agent_file", file)
-                .current_dir(folder.path())
-                .output()
-                .unwrap();
-            assert!(output.status.success(), "{output:?}");
-            let facts = AuditFacts::parse(&String::from_utf8(output.stdout).unwrap());
+            let outputs = audit_scripts(&spec, node, &spec.masters()).map(|script| {
+                let output = std::process::Command::new("bash")
+                    .args(["-c", &format!("{OPEN_NODE}\n{}", script.replace("/etc/mesostack", "."))])
+                    .env("agent_file", file)
+                    .current_dir(folder.path())
+                    .output()
+                    .unwrap();
+                assert!(output.status.success(), "{output:?}");
+                String::from_utf8(output.stdout).unwrap()
+            });
+            let facts = AuditFacts::parse(&outputs.concat());
             facts.0.iter().map(|(name, value)| format!("{name} {value}")).collect::<Vec<_>>().join(", ")
         };
         assert_eq!(

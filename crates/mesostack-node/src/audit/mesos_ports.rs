@@ -15,7 +15,7 @@ use crate::{
 const REFUSED: &str = "403";
 
 /// Returns the part of the audit's script for an agent. It follows the part for the user-data.
-pub fn mesos_ports_audit_script(spec: &Spec, node: &Node, masters: &[Node]) -> String {
+pub(super) fn mesos_ports_audit_script(spec: &Spec, node: &Node, masters: &[Node]) -> String {
     if node.role != Role::Agent || !spec.asks_for_closed_mesos_ports() {
         return String::new();
     }
@@ -30,7 +30,7 @@ pub fn mesos_ports_audit_script(spec: &Spec, node: &Node, masters: &[Node]) -> S
 }
 
 impl AuditFacts {
-    /// Names the programs that a task can command, from the output of [`mesos_ports_audit_script`].
+    /// Names the programs that a task can command, from the output of `mesos_ports_audit_script`.
     pub fn judge_mesos_ports(&self, spec: &Spec, protection: Protection) -> Vec<AuditProblem> {
         // The missing firewall is a problem of its own.
         if self.get("firewall") == "missing" {

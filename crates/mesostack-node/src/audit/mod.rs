@@ -1,4 +1,4 @@
-//! The checks of `mesostack audit`: what a node lets others do. A script collects facts, and pure functions judge them.
+//! The checks of `mesostack audit`: what a node lets others do. Scripts collect facts, and pure functions judge them.
 
 pub(crate) mod facts;
 pub(crate) mod measures;

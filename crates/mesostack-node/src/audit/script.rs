@@ -1,10 +1,16 @@
-//! The script that collects the facts.
+//! The scripts that collect the facts.
 
 use std::net::Ipv4Addr;
 
-use mesostack_config::{Node, Role};
+use mesostack_config::{Node, Role, Spec};
 
-use super::updates::{UPDATE_METRICS_PROGRAM, WAITING_UPDATES_SCRIPT};
+use super::{
+    mesos_ports::mesos_ports_audit_script,
+    shared_network::shared_network_audit_script,
+    teams::teams_audit_script,
+    updates::{UPDATE_METRICS_PROGRAM, WAITING_UPDATES_SCRIPT},
+    user_data::user_data_audit_script,
+};
 use crate::{
     actions::operators,
     data::{
@@ -30,8 +36,30 @@ const ROOT_FILES: [&str; 6] = [
     authentication::AGENT_HTTP_CREDENTIALS_FILE,
 ];
 
-/// Script that collects the facts. It needs root and bash, and changes nothing.
-pub fn audit_script(node: &Node, masters: &[Node]) -> String {
+/// Scripts that collect the facts, and can run at the same time. They need root and bash, and change nothing.
+pub fn audit_scripts(spec: &Spec, node: &Node, masters: &[Node]) -> [String; 3] {
+    // A closed port shows only at a time limit, so these parts wait in the background. Each writes whole short lines.
+    let of_user_data =
+        if spec.security.measures.firewall { user_data_audit_script(spec) } else { String::new() };
+    let of_ports = [
+        services_script(node, masters),
+        of_user_data,
+        mesos_ports_audit_script(spec, node, masters),
+        teams_audit_script(spec, node),
+    ];
+    [of_ports.concat() + "wait\n", files_script(node) + &shared_network_audit_script(spec), updates_script()]
+}
+
+/// Beginning of the scripts that send requests to the node's Mesos.
+fn functions(node: &Node) -> Script {
+    Script::default()
+        .deadline_factor()
+        .variable("MESOS_ADDRESS", node.address)
+        .variable("MESOS_PORT", if node.role == Role::Master { MASTER_PORT } else { AGENT_PORT })
+        .text(PASSWORD_FUNCTIONS)
+}
+
+fn services_script(node: &Node, masters: &[Node]) -> String {
     let own = node.address;
     let requests = match node.role {
         Role::Master => vec![
@@ -41,8 +69,7 @@ pub fn audit_script(node: &Node, masters: &[Node]) -> String {
         ],
         Role::Agent => vec![("agent", own, AGENT_PORT, "/state")],
     };
-    let mut script =
-        Script::default().deadline_factor().text(PASSWORD_FUNCTIONS).text(include_str!("audit-services.sh"));
+    let mut script = functions(node).text(include_str!("audit-services.sh"));
     for (name, address, port, path) in requests {
         script = script.command(["ask", name, &address.to_string(), &port.to_string(), path]);
     }
@@ -57,15 +84,23 @@ pub fn audit_script(node: &Node, masters: &[Node]) -> String {
         }
         (Role::Master, _) | (Role::Agent, None) => {}
     }
-    script
+    script.into_text()
+}
+
+fn files_script(node: &Node) -> String {
+    functions(node)
         .variable("OPERATORS", operators::LIST)
-        .variable("MESOS_ADDRESS", own)
-        .variable("MESOS_PORT", if node.role == Role::Master { MASTER_PORT } else { AGENT_PORT })
         .variable("OPERATOR_FILE", OPERATOR_FILE)
         .variable("JOURNAL_SECONDS", JOURNAL_SECONDS)
         .variable("ENCRYPTION", encryption::FOLDER)
         .array("ROOT_FILES", ROOT_FILES)
         .text(include_str!("audit.sh"))
+        .into_text()
+}
+
+fn updates_script() -> String {
+    Script::default()
+        .deadline_factor()
         .then(proxy::docker_check())
         .variable("UPDATE_METRICS", UPDATE_METRICS_PROGRAM)
         .text(WAITING_UPDATES_SCRIPT)

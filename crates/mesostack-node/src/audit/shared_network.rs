@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// Returns the script that reads the node's rules. It is empty in other networks. It needs root, and changes nothing.
-pub fn shared_network_audit_script(spec: &Spec) -> String {
+pub(super) fn shared_network_audit_script(spec: &Spec) -> String {
     if spec.shared_network.is_none() {
         return String::new();
     }
@@ -18,7 +18,7 @@ pub fn shared_network_audit_script(spec: &Spec) -> String {
     Script::default().variables(&variables).text(include_str!("audit-shared-network.sh")).into_text()
 }
 
-/// Compares the output of [`shared_network_audit_script`] with the rules that the file gives to a node of this role.
+/// Compares the output of `shared_network_audit_script` with the rules that the file gives to a node of this role.
 pub fn judge_shared_network(facts: &AuditFacts, spec: &Spec, role: Role) -> Option<AuditProblem> {
     let wanted = rules::of_node(spec.network.range, &spec.shared_network.as_ref()?.admitted, role);
     if facts.get("shared-network-rules") != hex::encode(Sha256::digest(wanted)) {

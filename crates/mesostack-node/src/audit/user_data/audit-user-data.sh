@@ -1,5 +1,6 @@
 # shellcheck shell=bash
 # Prints the places at which a task reaches the node's user-data. It follows user-data-places.sh. It connects only to the router, and sends no request.
+# The caller has to wait for the jobs in the background.
 as_task=(setpriv --reuid=65534 --regid=65534 --clear-groups)
 
 # Prints the router's addresses in the cluster's network, which has the numbers from FIRST to LAST.
@@ -35,8 +36,7 @@ fact() { echo "$1 $(sort -u | paste -sd ' ')"; }
 
 if [ "$("${as_task[@]}" id -u)" = 65534 ]; then
     open_ports "${as_task[@]}" | fact user-data-ports &
-    for namespace in $(bridge_namespaces); do open_ports nsenter "--net=$namespace" "${as_task[@]}"; done | fact user-data-bridge-ports
-    wait
+    for namespace in $(bridge_namespaces); do open_ports nsenter "--net=$namespace" "${as_task[@]}" & done | fact user-data-bridge-ports &
     {
         copies "${as_task[@]}"
         for drive in $(config_drives); do

@@ -7,7 +7,7 @@ use super::facts::{AuditFacts, AuditProblem, NEW_IMAGE, SECURE};
 use crate::{data::one_line::one_line, protection::Protection, services::firewall::user_data_access::places};
 
 /// Returns the script that tries to reach the user-data as a task's user. It needs root and bash, and changes nothing.
-pub fn user_data_audit_script(spec: &Spec) -> String {
+pub(super) fn user_data_audit_script(spec: &Spec) -> String {
     // A shared network can have several ranges, of which CloudStack shows only the first.
     let range = if spec.shared_network.is_some() { Ipv4Net::default() } else { spec.network.range };
     places(spec)
@@ -20,7 +20,7 @@ pub fn user_data_audit_script(spec: &Spec) -> String {
 }
 
 impl AuditFacts {
-    /// Names the places at which a task reaches the user-data, from the output of [`user_data_audit_script`].
+    /// Names the places at which a task reaches the user-data, from the output of `user_data_audit_script`.
     pub fn judge_user_data(&self, protection: Protection) -> Vec<AuditProblem> {
         let cure = if !protection.required.firewall {
             SECURE

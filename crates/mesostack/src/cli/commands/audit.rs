@@ -7,7 +7,11 @@ use std::{
     time::Duration,
 };
 
-use futures::{StreamExt, stream};
+use futures::{
+    StreamExt,
+    future::{join_all, try_join_all},
+    stream,
+};
 use mesostack_cluster::{Entrance, networks::shared, planner::open_choices};
 use mesostack_config::{MARATHON_PORT, MESOS_PORT, Risk, Role, lengthened};
 use mesostack_messages::{counted, first_few};
@@ -96,22 +100,16 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
     let masters = endpoints.iter().map(|endpoint| endpoint.node.clone()).collect::<Vec<_>>();
     endpoints.extend(cluster.select_endpoints(&observed, &NodeSelection::Agents).unwrap_or_default());
     let nodes = cluster.nodes()?;
-    let of_user_data = if wanted.firewall { node::user_data_audit_script(spec) } else { String::new() };
-    let of_network = node::shared_network_audit_script(spec);
-    let found = stream::iter(&endpoints)
+    let of_nodes = stream::iter(&endpoints)
         .map(|endpoint| async {
-            let of_mesos = node::mesos_ports_audit_script(spec, &endpoint.node, &masters);
-            let of_teams = node::teams_audit_script(spec, &endpoint.node);
-            let script = node::audit_script(&endpoint.node, &masters)
-                + &of_network
-                + &of_user_data
-                + &of_mesos
-                + &of_teams;
-            (&endpoint.node, collect(&nodes, endpoint, script, deadline).await)
+            let scripts = node::audit_scripts(spec, &endpoint.node, &masters);
+            (&endpoint.node, collect(&nodes, endpoint, scripts, deadline).await)
         })
         .buffered(CONCURRENT_NODES)
-        .collect::<Vec<_>>()
-        .await;
+        .collect::<Vec<_>>();
+    let entrances = Entrance::of_clients(&observed).into_iter().filter(|_| wanted.tls);
+    let (found, of_outside) =
+        tokio::join!(of_nodes, join_all(entrances.map(|address| outside(address, protection))));
     if let Some(refused) = run.logins.refusal_of_cluster() {
         return Err(refused.into());
     }
@@ -132,9 +130,7 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
         message: choice.message(),
         cure: choice.help(),
     }));
-    for address in Entrance::of_clients(&observed).into_iter().filter(|_| wanted.tls) {
-        problems.extend(outside(address, protection).await);
-    }
+    problems.extend(of_outside.into_iter().flatten());
     problems.extend(shared::weaknesses_of_groups(spec, &observed).into_iter().map(|message| Weakness {
         place: "cluster".to_owned(),
         message,
@@ -213,14 +209,16 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
 async fn collect(
     nodes: &SshNodes,
     endpoint: &NodeEndpoint,
-    script: String,
+    scripts: [String; 3],
     deadline: Instant,
 ) -> Option<AuditFacts> {
     let until = deadline.min(Instant::now() + lengthened(TIMEOUT) / 3);
     let session = nodes.reach(endpoint, until).await.ok()?;
-    let command = Command::new(script).as_root();
-    let output = session.run_checked("collecting facts", &command, until, |_, _| ()).await.ok()?;
-    let mut facts = output.stdout_text();
+    let commands = scripts.map(|script| Command::new(script).as_root());
+    let runs =
+        commands.iter().map(|command| session.run_checked("collecting facts", command, until, |_, _| ()));
+    let mut facts =
+        String::from_iter(try_join_all(runs).await.ok()?.iter().map(|output| output.stdout_text()));
     if endpoint.node.role == Role::Master {
         let soon = deadline.min(Instant::now() + lengthened(ZOOKEEPER_TIMEOUT));
         facts += &match nodes.zookeeper_data(endpoint, soon).await {
