@@ -35,8 +35,15 @@ pub(super) struct AppReply {
     version_info: VersionInfoReply,
     last_task_failure: Option<FailureReply>,
     health_checks: Vec<IgnoredAny>,
+    fetch: Vec<FetchReply>,
     #[serde(flatten)]
     needs: AppNeedsReply,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct FetchReply {
+    uri: String,
 }
 
 #[derive(Default, Deserialize)]
@@ -118,6 +125,26 @@ struct FailureReply {
     version: Option<Timestamp>,
 }
 
+impl FailureReply {
+    /// Returns Mesos' message. Its message for a failed download names no file, so the application's files are added.
+    fn text(&self, fetch: &[FetchReply]) -> String {
+        if self.message.is_empty() {
+            return self.state.clone();
+        }
+        if fetch.is_empty() || !self.message.contains("Failed to fetch all URIs") {
+            return without_secrets(&self.message);
+        }
+        // The agent kills the fetcher when the time for the executor's registration has passed.
+        let cause = if self.message.contains("signal Killed") {
+            "a download has not ended in time"
+        } else {
+            "a download has failed"
+        };
+        let uris = Vec::from_iter(fetch.iter().map(|one| without_secrets(&one.uri))).join(" or ");
+        format!("{cause}: {uris} ({})", without_secrets(&self.message))
+    }
+}
+
 impl RunSpec {
     /// Returns the state that a definition has before its first instance. Returns `None` if a field has the wrong type.
     pub fn of_definition(kind: DefinitionKind, definition: &Value) -> Option<Self> {
@@ -162,12 +189,8 @@ impl From<AppReply> for RunSpec {
             versions,
             last_failure: failure.map(|failure| TaskFailure {
                 at: failure.timestamp,
+                message: failure.text(&app.fetch),
                 host: failure.host,
-                message: if failure.message.is_empty() {
-                    failure.state
-                } else {
-                    without_secrets(&failure.message)
-                },
             }),
         }
     }
@@ -344,6 +367,24 @@ mod tests {
                 spec.last_failure.unwrap().message,
                 "Failed to fetch https://(hidden)@files.example/a"
             );
+        }
+    }
+
+    #[test]
+    fn a_failed_download_names_the_files_and_the_cause() {
+        let time = "2026-12-26T02:11:54.646Z";
+        for (status, cause) in [
+            ("terminated with signal Killed", "has not ended in time"),
+            ("exited with status 1", "has failed"),
+        ] {
+            let message =
+                format!("Failed to launch container: Failed to fetch all URIs for container 'a': {status}");
+            let failure = json!({ "message": message, "timestamp": time, "version": time });
+            let fetch = json!([{ "uri": "https://ci:sesame@files.example/a" }, { "uri": "/srv/b" }]);
+            let spec = app(json!({ "version": time, "lastTaskFailure": failure, "fetch": fetch }));
+            let wanted =
+                format!("a download {cause}: https://(hidden)@files.example/a or /srv/b ({message})");
+            assert_eq!(spec.last_failure.unwrap().message, wanted);
         }
     }
 
