@@ -1,12 +1,17 @@
 //! The requests of a planned change to Marathon, and the checks before the first of them is sent.
 
+use std::collections::BTreeSet;
+
 use mesos::{ChangeReply, Conflict, DefinitionKind, StoredDefinitions, WayOut};
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::{marathon_definition::cleaned, one_line};
 use miette::Result;
 use serde_json::Value;
 
-use super::{Action, Change, Client, Definition, PlannedCalls, Refusal, client::soon};
+use super::{Action, Change, Client, Definition, Difference, PlannedCalls, Refusal, client::soon};
+
+/// Smallest number of applications that share a request. The log of changes names the ids only of single requests.
+const MIN_LIST: usize = 10;
 
 #[derive(Debug)]
 pub(super) enum MarathonCall {
@@ -31,6 +36,31 @@ impl MarathonCall {
             Self::Put(Definition { id, .. }) | Self::Patch(Definition { id, .. }) => id,
             Self::Scale { id, .. } | Self::Restart(id) | Self::Delete { id, .. } => id,
         }
+    }
+
+    /// Returns the definition, if this request replaces one of these applications.
+    fn definition_among(&self, ids: &BTreeSet<&str>) -> Option<&Value> {
+        match self {
+            Self::Put(Definition { kind: DefinitionKind::App, id, json }) if ids.contains(id.as_str()) => {
+                Some(json)
+            }
+            _ => None,
+        }
+    }
+}
+
+impl PlannedCalls {
+    /// Lists the applications that have no instances before and after the requests. Their deployments end at once.
+    ///
+    /// Only these can share a deployment. One failing task would otherwise lock all its applications, and the correction with
+    /// `--force` would leave others with tasks of their earlier definitions.
+    fn without_instances(&self) -> BTreeSet<&str> {
+        let has_none = |change: &&Change| {
+            let after = self.after.get(DefinitionKind::App, &change.id);
+            after.is_some_and(|form| form["instances"] == 0)
+                && !change.differences.iter().any(Difference::is_of_instances)
+        };
+        self.changes.iter().filter(has_none).map(|change| change.id.as_str()).collect()
     }
 }
 
@@ -80,28 +110,56 @@ impl Client {
         let forced = self.ids_to_force(&changes, force).await?;
         let has_effect =
             |request: &&MarathonCall| changes.iter().any(|change| is_within(&change.id, request.id()));
-        let marathon = &self.gateway.marathon;
-        for (sent, request) in planned.requests.iter().filter(has_effect).enumerate() {
-            let id = request.id();
-            let force = force || forced.iter().any(|locked| is_within(locked, id));
-            let is_new = planned.changes.iter().any(|one| one.id == id && one.action == Action::Create);
-            let reply = match request {
-                MarathonCall::Put(Definition { kind: kind @ DefinitionKind::Pod, json, .. }) if is_new => {
-                    marathon.create(*kind, json, soon()).await
+        let requests = Vec::from_iter(planned.requests.iter().filter(has_effect));
+        let mut idle = planned.without_instances();
+        idle.retain(|id| forced.iter().all(|locked| locked != id));
+        let is_idle = |request: &MarathonCall| request.definition_among(&idle).is_some();
+        let mut sent = 0;
+        for neighbours in requests.chunk_by(|one, next| is_idle(one) && is_idle(next)) {
+            if neighbours.len() >= MIN_LIST {
+                let list = neighbours
+                    .iter()
+                    .filter_map(|request| request.definition_among(&idle))
+                    .cloned()
+                    .collect();
+                // After any other reply, the single requests show which application is the cause.
+                if let Ok(ChangeReply::Accepted) = self.gateway.marathon.put_apps(list, soon()).await {
+                    sent += neighbours.len();
+                    continue;
                 }
-                MarathonCall::Put(Definition { kind, json, .. }) => {
-                    marathon.put((*kind, id), json, force, soon()).await
-                }
-                MarathonCall::Patch(Definition { json, .. }) => marathon.patch(id, json, force, soon()).await,
-                MarathonCall::Scale { kind, instances, .. } => {
-                    marathon.scale((*kind, id), *instances, force, soon()).await
-                }
-                MarathonCall::Restart(_) => marathon.restart(id, force, soon()).await,
-                MarathonCall::Delete { kind, .. } => marathon.delete((*kind, id), force, soon()).await,
-            };
-            check_reply(id, reply, sent)?;
+            }
+            for request in neighbours {
+                let force = force || forced.iter().any(|locked| is_within(locked, request.id()));
+                check_reply(request.id(), self.send_one(planned, request, force).await, sent)?;
+                sent += 1;
+            }
         }
         Ok(())
+    }
+
+    async fn send_one(
+        &self,
+        planned: &PlannedCalls,
+        request: &MarathonCall,
+        force: bool,
+    ) -> Result<ChangeReply, mesos::Error> {
+        let marathon = &self.gateway.marathon;
+        let id = request.id();
+        let is_new = || planned.changes.iter().any(|one| one.id == id && one.action == Action::Create);
+        match request {
+            MarathonCall::Put(Definition { kind: kind @ DefinitionKind::Pod, json, .. }) if is_new() => {
+                marathon.create(*kind, json, soon()).await
+            }
+            MarathonCall::Put(Definition { kind, json, .. }) => {
+                marathon.put((*kind, id), json, force, soon()).await
+            }
+            MarathonCall::Patch(Definition { json, .. }) => marathon.patch(id, json, force, soon()).await,
+            MarathonCall::Scale { kind, instances, .. } => {
+                marathon.scale((*kind, id), *instances, force, soon()).await
+            }
+            MarathonCall::Restart(_) => marathon.restart(id, force, soon()).await,
+            MarathonCall::Delete { kind, .. } => marathon.delete((*kind, id), force, soon()).await,
+        }
     }
 }
 
@@ -177,7 +235,53 @@ pub(super) fn is_within(id: &str, other: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::{Arc, Mutex};
+
+    use hyper::{Method, Response};
+    use mesostack_node::SshNodes;
+    use remote::Identity;
+    use serde_json::json;
+
     use super::*;
+    use crate::scripted_http::scripted;
+
+    /// Deploys applications with these numbers of instances, of which `/0` has one instance before.
+    /// Returns the number of applications in each request. Marathon answers a list with this status.
+    async fn sizes_of_requests(instances: &[u32], of_list: u16) -> Vec<usize> {
+        let sizes = Arc::new(Mutex::new(Vec::new()));
+        let noted = Arc::clone(&sizes);
+        let connect = scripted(move |_, request| {
+            if request.method() == Method::PUT {
+                assert_eq!(request.uri().query(), Some("partialUpdate=false"));
+                let body = serde_json::from_slice::<Value>(request.body()).unwrap();
+                noted.lock().unwrap().push(body.as_array().map_or(1, Vec::len));
+                if body.is_array() {
+                    return Response::builder().status(of_list).body(String::new()).unwrap();
+                }
+            }
+            Response::new("[]".to_owned())
+        });
+        let client =
+            Client::with_connection(SshNodes::new("debian", Identity::generate()), Vec::new(), connect);
+        let mut stored = StoredDefinitions::default();
+        stored.put(DefinitionKind::App, &json!({ "id": "/0", "cmd": "serve", "instances": 1 }));
+        let requests = instances.iter().enumerate().map(|(at, instances)| {
+            let id = format!("/{at}");
+            let json = json!({ "id": id, "cmd": "serve", "instances": instances });
+            MarathonCall::Put(Definition { kind: DefinitionKind::App, id, json })
+        });
+        client.send(&PlannedCalls::of(&stored, requests.collect()), false).await.unwrap();
+        sizes.lock().unwrap().clone()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_many_neighbours_without_tasks_share_a_request() {
+        assert_eq!(sizes_of_requests(&[0; 100], 200).await, [1, 99], "the first one stops a task");
+        assert_eq!(sizes_of_requests(&[2; 12], 200).await, [1; 12]);
+        let mixed = [&[1][..], &[0; 10], &[1], &[0; 3]].concat();
+        assert_eq!(sizes_of_requests(&mixed, 200).await, [10, 1, 1, 1, 1], "the first one is unchanged");
+        assert_eq!(sizes_of_requests(&mixed, 422).await, [&[10][..], &[1; 14]].concat());
+    }
 
     #[test]
     fn a_removal_cancels_a_deployment_only_if_nothing_else_belongs_to_that_deployment() {

@@ -35,6 +35,14 @@ impl Marathon {
         change_reply(self.daemon.put(&(kind.path_of(id) + query), definition, deadline).await?)
     }
 
+    /// Replaces the definitions of several applications in one deployment. Marathon takes all of them or none.
+    ///
+    /// # Errors
+    /// See [`Marathon::create`].
+    pub async fn put_apps(&self, apps: Vec<Value>, deadline: Instant) -> Result<ChangeReply, Error> {
+        change_reply(self.daemon.put("/v2/apps?partialUpdate=false", &apps.into(), deadline).await?)
+    }
+
     /// Changes the fields of an application that `update` has. `force` cancels its running deployment.
     ///
     /// Marathon erases `resourceLimits` and `executorResources` if `update` omits them, and keeps all other fields.
