@@ -133,7 +133,7 @@ pub use self::{
         EPHEMERAL_PORTS, LABELLED_PORTS, LABELS, SERVICE_PORTS, Team, TeamLabels, TeamUser, choose_labels,
         looser_limits, set_teams,
     },
-    text_file::{decode_text, decode_unencrypted, read_text},
+    text_file::{decode_unencrypted, read_text},
     times::{InvalidTime, parse_time},
     unreachable_servers::{UnreachableServer, unreachable_servers},
 };

@@ -1,6 +1,6 @@
 //! Reads the files that users name. Such a file can be huge, or a pipe or a device that never ends.
 //!
-//! The crate knows nothing of the files' contents.
+//! The crate knows the encodings of text, and nothing else of the files' contents.
 
 use std::{
     fs::File,
@@ -55,6 +55,22 @@ pub fn read_bytes(path: &Path, limit: u64) -> io::Result<Vec<u8>> {
         limit,
         WAITS.get().unwrap_or(&Waits { deadline: None, is_interrupted: Box::new(|| false) }),
     )
+}
+
+/// Decodes a file's bytes, and removes a byte order mark.
+///
+/// # Errors
+/// The bytes are neither UTF-8 nor UTF-16 with a byte order mark. The error names the first line with other bytes.
+pub fn decode_text(bytes: &[u8]) -> io::Result<String> {
+    let (text, encoding, has_errors) = encoding_rs::UTF_8.decode(bytes);
+    // UTF-16 without its mark can be valid UTF-8, with NUL beside each letter.
+    if !has_errors && !text.contains('\0') {
+        return Ok(text.into_owned());
+    }
+    let valid = text.chars().take_while(|c| !matches!(*c, '\0' | char::REPLACEMENT_CHARACTER));
+    let line = 1 + valid.filter(|c| *c == '\n').count();
+    let message = format!("line {line} is not {} text; save the file as UTF-8", encoding.name());
+    Err(io::Error::new(io::ErrorKind::InvalidData, message))
 }
 
 /// Returns true for a path of standard input. Such a path cannot be opened if the input is a socket, or a pipe of another user.
@@ -122,5 +138,37 @@ mod tests {
     fn a_file_without_an_end_is_refused() {
         let error = read_bytes(Path::new("/dev/zero"), 100).expect_err("too large");
         assert_eq!(error.to_string(), "it has more than 100 bytes");
+    }
+
+    fn utf_16(text: &str, to_bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
+        text.encode_utf16().flat_map(to_bytes).collect()
+    }
+
+    #[test]
+    fn a_file_reads_the_same_in_each_encoding() {
+        let text = "zone = \"zürich\"\n";
+        let marked = format!("\u{feff}{text}");
+        for bytes in [
+            text.as_bytes(),
+            marked.as_bytes(),
+            &utf_16(&marked, u16::to_le_bytes),
+            &utf_16(&marked, u16::to_be_bytes),
+        ] {
+            assert_eq!(decode_text(bytes).expect("text"), text);
+        }
+    }
+
+    #[test]
+    fn another_encoding_is_refused() {
+        for (bytes, cause) in [
+            (&b"[cloud]\nzone = \"z\xfcrich\""[..], "line 2 is not UTF-8 text"),
+            (&utf_16("[cloud]\n", u16::to_le_bytes), "line 1 is not UTF-8 text"),
+            (&utf_16("[cloud]\n", u16::to_be_bytes), "line 1 is not UTF-8 text"),
+            // UTF-32 begins with the mark of UTF-16.
+            (b"\xff\xfe\0\0a\0\0\0", "line 1 is not UTF-16LE text"),
+        ] {
+            let error = decode_text(bytes).expect_err(cause);
+            assert_eq!(error.to_string(), format!("{cause}; save the file as UTF-8"));
+        }
     }
 }

@@ -261,7 +261,7 @@ password = hunter2
         }
         for bytes in [utf_16(text), [b"# B\xfcro\n", text.as_bytes()].concat()] {
             let Err(Error::Unreadable { source, .. }) = read(&bytes) else { panic!("it is refused") };
-            assert_eq!(source.to_string(), "it is not UTF-8 text; save the file as UTF-8");
+            assert_eq!(source.to_string(), "line 1 is not UTF-8 text; save the file as UTF-8");
         }
     }
 

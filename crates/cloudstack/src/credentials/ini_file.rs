@@ -1,6 +1,5 @@
 //! Files with sections of `name = value`, as Python's configparser and cloudmonkey write them.
 
-use std::io;
 use std::path::Path;
 
 use zeroize::Zeroizing;
@@ -40,14 +39,7 @@ struct Section {
 pub(super) fn read_text(path: &Path) -> Result<Zeroizing<String>, Error> {
     let unreadable = |source| Error::Unreadable { path: path.to_owned(), source };
     let bytes = Zeroizing::new(user_files::read_bytes(path, user_files::MAX_TEXT_SIZE).map_err(unreadable)?);
-    let (text, encoding, has_errors) = encoding_rs::UTF_8.decode(&bytes);
-    let text = Zeroizing::new(text.into_owned());
-    // UTF-16 without its mark can be valid UTF-8, with NUL beside each letter.
-    if has_errors || text.contains('\0') {
-        let message = format!("it is not {} text; save the file as UTF-8", encoding.name());
-        return Err(unreadable(io::Error::new(io::ErrorKind::InvalidData, message)));
-    }
-    Ok(text)
+    user_files::decode_text(&bytes).map(Zeroizing::new).map_err(unreadable)
 }
 
 impl IniFile {

@@ -209,7 +209,7 @@ fn check_package(path: &Path, contents: Vec<u8>) -> Result<Vec<u8>, AdditionObst
 
 /// Returns a script as Linux runs it: in UTF-8 without a byte order mark, and with the line ends of Unix.
 fn as_script(path: &Path, contents: &[u8]) -> Result<Vec<u8>, AdditionObstacle> {
-    let text = config::decode_text(contents)
+    let text = user_files::decode_text(contents)
         .map_err(|error| AdditionObstacle::NoText { path: path.to_owned(), error })?;
     if !text.starts_with("#!") {
         return Err(AdditionObstacle::NoInterpreter { path: path.to_owned() });

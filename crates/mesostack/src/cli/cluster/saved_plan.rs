@@ -3,7 +3,7 @@
 use std::{io::ErrorKind, path::Path};
 
 use mesostack_cluster::{LARGEST_SAVED_PLAN, SavedPlan, SavedPlanError};
-use mesostack_config::{decode_text, write_whole};
+use mesostack_config::write_whole;
 
 use crate::cli::terminal::report::{ErrorContext, UserError};
 
@@ -34,7 +34,8 @@ pub(crate) fn read(path: &Path) -> miette::Result<SavedPlan> {
         }
         read => read.context(format!("could not read the plan {}", path.display()))?,
     };
-    let text = decode_text(&bytes).map_err(|error| SavedPlanError::NotASavedPlan(error.to_string()))?;
+    let text =
+        user_files::decode_text(&bytes).map_err(|error| SavedPlanError::NotASavedPlan(error.to_string()))?;
     // The parser's error would quote the whole text, which can be a secret.
     if text.trim_ascii_start().starts_with('"') {
         return Err(SavedPlanError::NotASavedPlan("it is a text in quotes".to_owned()).into());
@@ -47,5 +48,5 @@ fn is_saved_plan(path: &Path) -> std::io::Result<bool> {
         return Ok(false);
     }
     let bytes = user_files::read_bytes(path, LARGEST_SAVED_PLAN)?;
-    Ok(decode_text(&bytes).is_ok_and(|text| SavedPlan::is_saved_plan(text.as_bytes())))
+    Ok(user_files::decode_text(&bytes).is_ok_and(|text| SavedPlan::is_saved_plan(text.as_bytes())))
 }
