@@ -198,6 +198,11 @@ impl Job {
         self.readers.iter().filter_map(|reader| Some((reader.stream, reader.loss?))).collect()
     }
 
+    /// Returns true if the command is known to have started.
+    pub fn has_started(&self) -> bool {
+        self.readers.iter().any(OutputReader::has_started)
+    }
+
     /// Returns true if the next observation needs no pause, since the agent answers and has unread output.
     pub fn has_more(&self) -> bool {
         self.failing_since.is_none() && self.readers.iter().any(|reader| reader.has_more)

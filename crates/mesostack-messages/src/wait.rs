@@ -41,6 +41,32 @@ impl<T, E> Check<T, E> {
     }
 }
 
+/// The pauses of a wait that usually ends within moments, and sometimes takes long.
+#[derive(Clone, Copy, Debug)]
+pub struct Pace {
+    started: Instant,
+    longest: Duration,
+}
+
+impl Pace {
+    const SHORTEST: Duration = Duration::from_millis(50);
+    /// Longest pause that a slow check causes.
+    const AFTER_SLOW_CHECK: Duration = Duration::from_secs(5);
+
+    /// Starts a wait in which the pauses after quick checks grow up to `longest`.
+    pub fn up_to(longest: Duration) -> Self {
+        Self { started: Instant::now(), longest }
+    }
+
+    /// Returns the pause after a check that began at this time. It is a tenth of the wait so far.
+    ///
+    /// A slow check gets a pause of its own length, up to a limit, which leaves a busy daemon time for other work.
+    pub fn pause_after(self, check_began: Instant) -> Duration {
+        let growing = (self.started.elapsed() / 10).max(Self::SHORTEST).min(self.longest);
+        growing.max(check_began.elapsed().min(Self::AFTER_SLOW_CHECK))
+    }
+}
+
 /// A run that can be stopped while it waits.
 pub trait Waiter {
     type Error;
@@ -170,5 +196,18 @@ mod tests {
         };
         assert_eq!(until(&run, check).await, Err("stopped"));
         assert_eq!(run.0.take(), ["a", "b", "a"]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn pauses_grow_with_the_wait_and_with_a_slow_check() {
+        let pace = Pace::up_to(Duration::from_millis(700));
+        let mut pauses = Vec::new();
+        for (waited, checked) in [(0, 0), (0, 200), (2800, 0), (60_000, 0), (0, 2000), (0, 60_000)] {
+            sleep(Duration::from_millis(waited)).await;
+            let began = Instant::now();
+            sleep(Duration::from_millis(checked)).await;
+            pauses.push(pace.pause_after(began).as_millis());
+        }
+        assert_eq!(pauses, [50, 200, 300, 700, 2000, 5000]);
     }
 }

@@ -5,6 +5,7 @@ use std::{io, net::Ipv4Addr, time::Duration};
 use futures::future::join_all;
 use mesos::{ChangeReply, Error, Executor};
 use mesostack_config::{Ingress, lengthened};
+use mesostack_messages::wait::Pace;
 use mesostack_node::{ApplicationCause, ApplicationProblem, read_problems};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -19,7 +20,7 @@ use super::{
     probe::Probe,
 };
 
-/// Pause between two observations.
+/// Pause before a request that changes something is repeated.
 pub(super) const INTERVAL: Duration = Duration::from_secs(1);
 /// Pause between two observations of a probe that takes long.
 const LONGEST_INTERVAL: Duration = Duration::from_secs(20);
@@ -91,10 +92,12 @@ async fn create(
 async fn watch(gateway: &Gateway, probe: &Probe, seen: &mut Observation, verdicts: &mut [Judgement]) {
     let is_waiting = |verdict: &Judgement| matches!(verdict, Judgement::Waiting(_));
     let mut executor = None;
-    let started = Instant::now();
+    // Each observation is work for the agent, and a slow one needs its processor for the tasks.
+    let pace = Pace::up_to(LONGEST_INTERVAL);
+    let mut began = Instant::now();
     while verdicts.iter().any(is_waiting) {
-        // Each observation is work for the agent, and a slow one needs its processor for the tasks.
-        sleep((started.elapsed() / 10).clamp(INTERVAL, LONGEST_INTERVAL)).await;
+        sleep(pace.pause_after(began)).await;
+        began = Instant::now();
         let unknown = match gateway
             .marathon
             .run_spec(probe.kind.definition_kind(), &probe.id(), request_deadline())

@@ -174,7 +174,7 @@ impl Probe {
                 "portDefinitions": host,
                 "healthChecks": [{
                     "protocol": "MESOS_HTTP", "path": "/", "portIndex": 0,
-                    "delaySeconds": 0, "intervalSeconds": 5, "timeoutSeconds": 60, "gracePeriodSeconds": HOUR,
+                    "delaySeconds": 0, "intervalSeconds": 1, "timeoutSeconds": 60, "gracePeriodSeconds": HOUR,
                 }],
             }),
             Kind::Memory => json!({ "cmd": include_str!("scripts/memory.sh"), "portDefinitions": [] }),

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use futures::future::join_all;
-use mesos::{DefinitionKind, Error, Reply};
-use mesostack_messages::wait::{Check, poll};
+use mesos::{Error, Reply};
+use mesostack_messages::wait::{Check, Pace, poll};
 use tokio::time::Instant;
 
 use super::{
@@ -26,23 +26,29 @@ pub(super) async fn remove_earlier(gateway: &Gateway) -> Result<Vec<String>, Err
 /// Removes the probes, and waits until their tasks have ended and no probe has a reservation.
 /// Returns what is left at the deadline.
 pub(super) async fn remove(gateway: &Gateway, probes: &[Probe], deadline: Instant) -> Vec<String> {
+    let pace = Pace::up_to(INTERVAL);
+    let mut defined = Vec::from_iter(probes);
     poll(async || {
-        let definitions =
-            probes.iter().map(|probe| definition(gateway, probe.kind.definition_kind(), probe.id()));
-        let mut left = join_all(definitions).await.into_iter().flatten().collect::<Vec<_>>();
+        let began = Instant::now();
+        let removals = defined.iter().map(async |probe| Some((*probe, definition(gateway, probe).await?)));
+        let mut left: Vec<_>;
+        (defined, left) = join_all(removals).await.into_iter().flatten().unzip();
         let (tasks, reservations) = tokio::join!(tasks(gateway, probes), reservations(gateway));
         left.extend(tasks.into_iter().chain(reservations));
         if left.is_empty() {
             Check::Done(left)
         } else {
-            Check::again_until(INTERVAL, deadline - INTERVAL, left)
+            let pause = if defined.is_empty() { pace.pause_after(began) } else { INTERVAL };
+            Check::again_until(pause, deadline - pause, left)
         }
     })
     .await
 }
 
-async fn definition(gateway: &Gateway, kind: DefinitionKind, id: String) -> Option<String> {
-    let error = gateway.marathon.remove(kind, &id, request_deadline()).await.err()?;
+/// Removes a definition. Returns its id with the error if that fails.
+async fn definition(gateway: &Gateway, probe: &Probe) -> Option<String> {
+    let id = probe.id();
+    let error = gateway.marathon.remove(probe.kind.definition_kind(), &id, request_deadline()).await.err()?;
     Some(format!("{id} ({error})"))
 }
 

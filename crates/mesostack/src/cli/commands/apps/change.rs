@@ -6,7 +6,7 @@ use mesostack_apps::{Action, Change, Client, Definition, DeploymentState, Observ
 use mesostack_cluster::Saving;
 use mesostack_messages::{
     counted,
-    wait::{Check, Deadline, try_poll, until},
+    wait::{Check, Deadline, Pace, try_poll, until},
 };
 use mesostack_node::ApplicationProblem;
 use serde_json::json;
@@ -31,7 +31,7 @@ use crate::cli::{
 
 /// Time limit for a deployment. Marathon's default grace period of a health check is five minutes.
 const DEPLOYMENT_TIMEOUT: Duration = Duration::from_secs(600);
-/// Shortest pause between two observations.
+/// Pause between two observations of a long deployment.
 const INTERVAL: Duration = Duration::from_millis(700);
 const FAILED: &str = "the deployment has failed, and Marathon keeps trying. With --force, `mesostack apps deploy` takes a corrected \
                       definition, and `mesostack apps rollback` returns to an earlier one";
@@ -284,6 +284,7 @@ async fn follow(
     let deadline = run.deadline(DEPLOYMENT_TIMEOUT);
     let mut progress = Observations::default();
     let mut shown = Vec::new();
+    let pace = Pace::up_to(INTERVAL);
     let check = async || {
         let began = Instant::now();
         match progress.observe(client, changes).await {
@@ -305,10 +306,12 @@ async fn follow(
                 }
                 shown = lines;
             }
-            Err(_) => client.reconnect().await,
+            Err(_) => {
+                client.reconnect().await;
+                return Ok(Check::again(INTERVAL));
+            }
         }
-        // The lists of a Marathon with many applications have megabytes.
-        Ok(Check::again(began.elapsed().clamp(INTERVAL, 10 * INTERVAL)))
+        Ok(Check::again(pace.pause_after(began)))
     };
     let waited = timeout_at(deadline, try_poll(check)).await;
     waited.unwrap_or_else(|_| own(progress.last_problem, LATE))

@@ -9,7 +9,7 @@ use futures::future::join_all;
 use mesos::RunSpec;
 use mesostack_apps::Change;
 use mesostack_config::lengthened;
-use mesostack_messages::first_few;
+use mesostack_messages::{first_few, wait::Pace};
 use mesostack_node::{ApplicationRoutes, IngressReport, routes_are_current, served_routes};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
@@ -20,7 +20,7 @@ use crate::cli::{run::Run, terminal::report::Interrupted};
 const FOLLOW_TIMEOUT: Duration = Duration::from_secs(30);
 /// Time limit for one report, and for a repeated request to Marathon.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
-/// Shortest pause between two readings.
+/// Pause between two readings of a long wait.
 const INTERVAL: Duration = Duration::from_millis(300);
 /// Number of reports that a login asks for in one reading. Several of them can come from the same master.
 const REPORTS_OF_LOGIN: usize = 3;
@@ -206,7 +206,8 @@ async fn read_until_current(
     mut show: impl FnMut(&str) -> miette::Result<()>,
 ) -> miette::Result<Reading> {
     let mut not_shown = BTreeSet::from_iter(ids.iter().copied());
-    let mut pause = INTERVAL;
+    let pace = Pace::up_to(INTERVAL);
+    let mut pause = pace.pause_after(Instant::now());
     loop {
         let late = reading.late(ids);
         if late.ids.is_empty() || Instant::now() + pause >= end {
@@ -222,8 +223,7 @@ async fn read_until_current(
         let Answers { specs, reports } = timeout_at(end, read_again()).await.unwrap_or_default();
         reading.specs = specs.unwrap_or(reading.specs);
         reading.reports.extend(reports);
-        // The lists of a Marathon with many applications have megabytes.
-        pause = began.elapsed().clamp(INTERVAL, 10 * INTERVAL);
+        pause = pace.pause_after(began);
     }
 }
 

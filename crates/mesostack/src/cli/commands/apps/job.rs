@@ -7,11 +7,12 @@ use std::{
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use mesostack_apps::{Client, Job, JobOutput, JobState, Line, Stream, plan_job};
+use mesostack_messages::wait::Pace;
 use serde::Serialize;
 use serde_json::json;
 use tokio::{
     task::spawn_blocking,
-    time::{sleep, timeout},
+    time::{Instant, sleep, timeout},
 };
 
 use super::{TIMEOUT, logs::printable};
@@ -21,7 +22,7 @@ use crate::cli::{
     usage::exit::Exit,
 };
 
-/// Pause after a reading that has reached the end of the output.
+/// Pause after a reading that has reached the end of a long job's output.
 const INTERVAL: Duration = Duration::from_millis(500);
 
 /// Returns the time after which a job is ended.
@@ -48,7 +49,11 @@ pub(super) async fn run_job(run: &Run, client: &mut Client, mut job: Job) -> mie
     match ended {
         Some(Ok(Ok(exited))) => report_exit(run, client, &id, exited).await,
         Some(Ok(Err(reason))) => {
-            let mut next = "a full disk of the agent ends a job".to_owned();
+            let mut next = String::from(if job.has_started() {
+                "a full disk of the agent ends a job"
+            } else {
+                "no start of the command was seen, so check that the agents can fetch the job's files and its image"
+            });
             if let Some(advice) = client.advice_on_outdated_nodes().await {
                 next += &format!(". Also, {advice}");
             }
@@ -111,8 +116,11 @@ async fn follow(run: &Run, client: &mut Client, job: &mut Job) -> Result<ExitedJ
     };
     let mut shown = None;
     let mut failed = Vec::<(Stream, String)>::new();
+    let pace = Pace::up_to(INTERVAL);
     loop {
+        let began = Instant::now();
         let (mut parts, state) = job.observe(client, |stream| format_of(stream) != Format::Unchanged).await;
+        let pause = pace.pause_after(began);
         parts.retain(|part| failed.iter().all(|(stream, _)| *stream != part.stream));
         for part in parts {
             // A slow reader blocks only that thread, so Ctrl-C and the time limit still work.
@@ -137,7 +145,7 @@ async fn follow(run: &Run, client: &mut Client, job: &mut Job) -> Result<ExitedJ
                 run.print_note(shown.insert(problem))
             }
             _ if job.has_more() => {}
-            _ => sleep(INTERVAL).await,
+            _ => sleep(pause).await,
         }
     }
 }
