@@ -4,7 +4,7 @@
 # timed FILE COMMAND…: adds the command's seconds to the file.
 timed() {
     local began=$EPOCHREALTIME
-    "${@:2}" && awk -v began="$began" -v ended="$EPOCHREALTIME" 'BEGIN { printf "%.1f\n", ended - began }' | tee -a "$1"
+    "${@:2}" && awk -v began="$began" -v ended="$EPOCHREALTIME" 'BEGIN { printf "%.2f\n", ended - began }' | tee -a "$1"
 }
 
 # restic_on_agent AGENT ARGUMENT…: runs restic with a folder of the store that the cluster does not use.

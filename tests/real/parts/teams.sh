@@ -179,31 +179,6 @@ part_teams() {
     check "audit" mesostack audit
 }
 
-# Prints the seconds in which a login deploys 100 applications without instances.
-time_of_hundred() {
-    local started=$EPOCHREALTIME ended
-    mesostack apps --login-file "$1.login" deploy hundred.json >/dev/null || return
-    ended=$EPOCHREALTIME
-    mesostack apps remove /bank/hundred --yes >/dev/null && within 60 has_no_deployment && jq -n "$ended - $started"
-}
-
-# Measures a team's login beside a login of the kind `full`, in turns. Continues the part `teams`.
-part_teams_time() {
-    local public=198.18.$number.10 round login
-    log_in
-    jq -n '[range(100) | {id: "/bank/hundred/app-\(.)", cmd: "exec sleep infinity", cpus: 0.01, mem: 16, instances: 0}]' >hundred.json
-    need "a login of the kind full" mesostack credentials add full --kind full --login-file full.login --yes
-    rm -f times-{full,bank}.txt
-    # The first round warms Marathon up.
-    for round in 0 1 2 3 4 5; do
-        for login in full bank; do
-            time_of_hundred "$login" >time.txt || need "100 applications" false
-            [ "$round" = 0 ] || cat time.txt >>"times-$login.txt"
-        done
-    done
-    for login in full bank; do note "100 applications by $login: $(jq -sr 'sort | "median \(.[2]) s of \(.)"' "times-$login.txt")"; done
-}
-
 # The quotas return with new masters and with a restored cluster, and end with the teams. Continues the part `teams`.
 part_teams_lost() {
     local public=198.18.$number.10

@@ -215,6 +215,17 @@ create_cluster_for_volumes() {
     need "PostgreSQL" change_postgres .
 }
 
+# create_cluster_with_file_system MASTERS DISK: only a cluster with a repository gets disks with XFS.
+create_cluster_with_file_system() {
+    if [ "${FILE_SYSTEM:=xfs}" = xfs ]; then
+        need "the store" start_store
+        create_cluster_for_volumes "$@" add_repository
+    else
+        create_cluster_for_volumes "$@"
+    fi
+    check "the disks have $FILE_SYSTEM" prints "$FILE_SYSTEM" in_machine agent-1 findmnt -no FSTYPE /var/lib/mesos/agent
+}
+
 removes_agent_with_databases() {
     need "PostgreSQL moves to the last agent" change_postgres "$(only_on agent-3)"
     need "so does SQLite" deploy_notes "$(only_on agent-3)"
@@ -229,7 +240,7 @@ removes_agent_with_databases() {
 }
 
 part_volume_changes() {
-    create_cluster_for_volumes 3 4GB
+    create_cluster_with_file_system 3 4GB
     need "rows" fill_postgres 5
     grows_postgres
     keeps_postgres "the data moves if its agent has no room" moves_for_room

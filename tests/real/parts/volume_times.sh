@@ -27,7 +27,7 @@ median_and_range() { sort -n "$1" | awk '{ all[NR] = $1 } END { printf "%s s (%s
 
 part_volume_times() {
     local size round kind memory=128
-    create_cluster_for_volumes 1 30GB
+    create_cluster_with_file_system 1 30GB
     need "a large volume" change_postgres '.container.volumes[0].persistent.size = 16000'
     for size in ${GIGABYTES:-1 10}; do
         # Pages that are a tenth full give a large database in a short time.
