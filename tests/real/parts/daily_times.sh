@@ -3,9 +3,8 @@
 
 # note_times NAME ROUNDS BETWEEN COMMAND…: notes the median time of a command. BETWEEN runs after each round, and is not timed.
 note_times() {
-    local round
     rm -f times
-    for round in $(seq "$2"); do
+    for _ in $(seq "$2"); do
         timed times "${@:4}" >round.log 2>&1 || { cat round.log && return 1; }
         "$3" >/dev/null || return
     done
