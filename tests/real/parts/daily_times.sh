@@ -57,7 +57,7 @@ times_of_jobs() {
 }
 
 part_daily_times() {
-    log_in
+    return_to_cluster
     times_of_deployments
     times_of_other_commands
     times_of_jobs

@@ -226,6 +226,12 @@ create_cluster_with_file_system() {
     check "the disks have $FILE_SYSTEM" prints "$FILE_SYSTEM" in_machine agent-1 findmnt -no FSTYPE /var/lib/mesos/agent
 }
 
+# Prepares a part that continues with that cluster. The store ends with each run.
+return_to_cluster() {
+    log_in
+    ! grep -qxF '[repository]' mesostack.toml || need "the store" start_store
+}
+
 removes_agent_with_databases() {
     need "PostgreSQL moves to the last agent" change_postgres "$(only_on agent-3)"
     need "so does SQLite" deploy_notes "$(only_on agent-3)"
@@ -253,7 +259,7 @@ part_volume_changes() {
 # Each fault meets a move and a growth, in phases that the seed chooses.
 part_volume_faults() {
     local fault phase filter phases=(stopping reserving reserving filling starting) memory=192
-    log_in
+    return_to_cluster
     RANDOM=${SEED:=$RANDOM}
     note "seed $SEED"
     for fault in ${VOLUME_FAULTS:-client service marathon mesos zookeeper sender receiver source target scale}; do
@@ -267,7 +273,7 @@ part_volume_faults() {
 }
 
 part_volume_removal() {
-    log_in
+    return_to_cluster
     removes_agent_with_databases
     check "PostgreSQL passes its own check" passes_own_check
     check "status --strict" within 60 mesostack status --strict

@@ -48,7 +48,7 @@ pub struct Condition {
     pub unreachable_peers: Vec<String>,
 }
 
-/// Asks nodes about their condition, by `deadline` at most. Omits nodes that do not answer in a few seconds.
+/// Asks nodes about their condition, by `deadline` at most. Omits nodes that do not answer in time.
 pub async fn conditions(nodes: &SshNodes, endpoints: &[NodeEndpoint], deadline: Instant) -> Vec<Condition> {
     // A change of this host's clock in between must not look like a difference between nodes.
     let clock = SystemTime::now();

@@ -52,7 +52,8 @@ pub(super) async fn run_job(run: &Run, client: &mut Client, mut job: Job) -> mie
             let mut next = String::from(if job.has_started() {
                 "a full disk of the agent ends a job"
             } else {
-                "no start of the command was seen, so check that the agents can fetch the job's files and its image"
+                "no start of the command was seen, so check that the agents can fetch the job's files, its image, \
+                 and its ticket from 127.0.0.1. A proxy or a slow clock of this computer can keep the ticket away"
             });
             if let Some(advice) = client.advice_on_outdated_nodes().await {
                 next += &format!(". Also, {advice}");
