@@ -29,8 +29,8 @@ const MARATHON_HEAP_PERCENT: u8 = 30;
 /// the stored versions. No later leader continues any deployment then.
 const MARATHON_COLLECTOR_PAUSE: &str = "20000000";
 
-/// Least time between two requests of Marathon for new offers, in milliseconds. Its own interval is 5 s. A task that follows
-/// another one waits for offers once, and an application that gets a new reservation waits three times.
+/// Least time between two requests of Marathon for new offers, in milliseconds. An application with volumes waits three times
+/// for offers when it gets a new reservation, and Marathon's own interval is 5 s.
 const MARATHON_REVIVE_INTERVAL: &str = "200";
 
 /// Environment of Marathon. Mesos masters connect to `LIBPROCESS_*`, other instances to its host name.
@@ -64,13 +64,8 @@ pub(super) fn file(Inputs { spec, own, facts, .. }: Inputs<'_>) -> File {
         ("JAVA_TOOL_OPTIONS", format!("-Dlogback.configurationFile={LOGBACK_CONFIG_PATH}")),
     ];
     variables.extend(spec.tasks.as_ref().map(|tasks| ("MARATHON_MESOS_ROLE", tasks.role.clone())));
-    // These variables take effect with Marathon's next start, and cause no restart.
-    let mut later = Vec::new();
-    let revive = ("MARATHON_MIN_REVIVE_OFFERS_INTERVAL", MARATHON_REVIVE_INTERVAL.to_owned());
     if has_role(spec) {
-        variables.push(revive)
-    } else {
-        later.push(revive)
+        variables.push(("MARATHON_MIN_REVIVE_OFFERS_INTERVAL", MARATHON_REVIVE_INTERVAL.to_owned()));
     }
     // With this feature, Marathon knows that a task is being stopped, and the ingress takes it out at once.
     if spec.ingress.is_some() {
@@ -91,13 +86,8 @@ pub(super) fn file(Inputs { spec, own, facts, .. }: Inputs<'_>) -> File {
     // Only a Marathon from a package restarts for the pause. On the container image's Java 8, the collector leaves the versions
     // of deployments. It can delete the version of a running instance, which `apps` and `upkeep` allow for.
     let is_package = matches!(spec.image.packages, mesostack_config::Packages::Debs(_));
-    let pause = ("MARATHON_STORAGE_COMPACTION_INTERVAL", MARATHON_COLLECTOR_PAUSE.to_owned());
-    if is_package {
-        variables.push(pause)
-    } else {
-        later.push(pause)
-    }
-    let restart_relevant = Some(environment_file(spec, Unit::Marathon, "marathon", &variables).contents);
-    variables.extend(later);
+    let restart_relevant =
+        (!is_package).then(|| environment_file(spec, Unit::Marathon, "marathon", &variables).contents);
+    variables.push(("MARATHON_STORAGE_COMPACTION_INTERVAL", MARATHON_COLLECTOR_PAUSE.to_owned()));
     File { secret, restart_relevant, ..environment_file(spec, Unit::Marathon, "marathon", &variables) }
 }
