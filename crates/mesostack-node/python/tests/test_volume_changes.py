@@ -402,7 +402,7 @@ class Changes(unittest.TestCase):
         self.assert_runs(app(256, instances=3), ["agent-1", "agent-2", "agent-2"])
 
     def test_an_agent_that_also_gets_data_makes_no_clones(self) -> None:
-        self.deploy(app(instances=2))
+        self.deploy(app(instances=2, constraints=[["hostname", "MAX_PER", "1"]]))
         first, second = (one.host for one in self.world.instances)
         third = next(one.host for one in AGENTS if one.host not in (first, second))
         self.begin(app(128, instances=2), second, third)
