@@ -311,13 +311,13 @@ class PassesWithClones(InFolders):
         senders = [clones.CloningSender(lambda *_: None, 0, self.disk, self.own.with_name(one.name)) for one in volumes]
         for volume, sending in zip(volumes, senders, strict=True):
             sending.send(str(volume), None)
-        self.assertLess(folders.Run(self.disk, RUN).room(), 100 * MEGABYTE)
+        self.assertLess(folders.Run(self.disk, RUN).claim_room_for_copies({}), 100 * MEGABYTE)
         for volume in volumes:
             write_at(volume / "table", 0, os.urandom(MEGABYTE) * 100)
         os.sync()
         self.assertGreater(folders.spare_bytes(self.disk), 0)
         self.own.with_name("a").joinpath("whole").mkdir()
-        self.assertGreaterEqual(folders.Run(self.disk, RUN).room(), folders.spare_bytes(self.disk) - MEGABYTE)
+        self.assertGreaterEqual(folders.Run(self.disk, RUN).claim_room_for_copies({}), folders.spare_bytes(self.disk) - MEGABYTE)
 
 
 class BetweenAgents(InFolders):
@@ -363,6 +363,20 @@ class BetweenAgents(InFolders):
         new.mkdir(parents=True)
         self.assertEqual(self.ask("fill", TARGET), {"is_filled": False})
         self.assertEqual(list(new.iterdir()), [])
+
+    def test_the_room_of_a_copy_is_kept_from_another_change_until_the_copy_has_taken_it(self) -> None:
+        (self.volume / "table").write_bytes(os.urandom(MEGABYTE) * 40)
+        work = self.folder / TARGET.host
+        other = folders.Run(work, RUN + "c")
+        self.ask("prepare", TARGET, run=RUN + "c")
+        self.ask("room", TARGET, copies=[{"key": KEY, "bytes": 40 * MEGABYTE}])
+        with mock.patch.object(folders, "spare_bytes", return_value=50 * MEGABYTE):
+            self.assertEqual(other.claim_room_for_copies({KEY: 20 * MEGABYTE}), 10 * MEGABYTE)
+            self.assertEqual(other.claim_room_for_copies({}), 10 * MEGABYTE, "a refused copy keeps no room")
+        self.send(is_last=False)
+        self.ask("room", TARGET, copies=[{"key": KEY, "bytes": 40 * MEGABYTE}])
+        with mock.patch.object(folders, "spare_bytes", return_value=10 * MEGABYTE):
+            self.assertEqual(other.claim_room_for_copies({}), 10 * MEGABYTE, "the data counts once")
 
     def test_a_copy_needs_the_ticket(self) -> None:
         with self.assertRaisesRegex(AgentError, "does not expect this copy"):

@@ -1,7 +1,7 @@
 """The steps of a change. Each step reads what Marathon has, so it can begin again at any point."""
 
 import time
-from collections import Counter
+from collections import defaultdict
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import replace
@@ -130,11 +130,13 @@ class Change:
         return replace(self._record, phase=Phase.STOPPING)
 
     def _lack_of_room(self, moving: list[tuple[Instance, Data]]) -> str | None:
-        needed: Counter[Agent] = Counter()
+        needed: defaultdict[Agent, dict[str, int]] = defaultdict(dict)
         for instance, data in moving:
-            needed[instance.target] += self._bytes_of(instance, data)
-        for agent, size in needed.items():
-            room = max(self._work.ask(agent, "room")["bytes"], 0)
+            needed[instance.target][data.key] = self._bytes_of(instance, data)
+        for agent, sizes in needed.items():
+            copies = [{"key": key, "bytes": size} for key, size in sizes.items()]
+            room = max(self._work.ask(agent, "room", copies=copies)["bytes"], 0)
+            size = sum(sizes.values())
             if room < size:
                 return f"the disk of {agent.host} has room for {room // _MEGABYTE} MB, and the data has {size // _MEGABYTE} MB"
         return None

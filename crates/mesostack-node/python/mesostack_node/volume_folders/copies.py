@@ -102,7 +102,8 @@ def receive(settings: Settings, own: Path, first: dict[str, Any], stream: Binary
         folders.sync_files(own)
         stream.write(json.dumps({"continues": continues}).encode() + b"\n")
         stream.flush()
-        Receiver(copy, *own_ids(settings, first["owner"])).receive(stream)
+        Receiver(copy, *own_ids(settings, first["owner"]), partial(folders.release_room, own)).receive(stream)
+        folders.release_room(own)
         (_, token, is_whole), _ = frames.read(stream)
         folders.sync_disk(copy)
         if is_whole:

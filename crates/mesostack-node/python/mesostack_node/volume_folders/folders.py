@@ -7,7 +7,7 @@
 | `mesostack-volumes/RUN/KEY/whole` | all data of one volume, which no task can reach |
 | `mesostack-volumes/RUN/KEY/copy` | a copy that another agent has not completed |
 | `mesostack-volumes/RUN/KEY/clones` | large files as the last pass has sent them |
-| `mesostack-volumes/RUN/KEY/claimed` | the bytes that these clones can come to take |
+| `mesostack-volumes/RUN/KEY/claimed` | the bytes that these clones can come to take, or that the copy still needs |
 | `mesostack-volumes/RUN/KEY/filled` | the id of the volume that has got the data |
 
 Data enters and leaves a volume by one rename, so it is never in two halves.
@@ -89,6 +89,12 @@ def claim_room(work: Path, own: Path, size: int) -> bool:
     return has_room
 
 
+def release_room(own: Path, size: int | None = None) -> None:
+    """Reduces the claim of the folder `own` by `size`, or ends that claim."""
+    if claimed := _claimed_bytes(own / "claimed"):
+        files.write(own / "claimed", str(0 if size is None else max(claimed - size, 0)))
+
+
 def _unclaimed_bytes(work: Path) -> int:
     # No task writes to data that is taken out of its volume.
     claims = [claim for claim in (work / _OWN).glob("*/*/claimed") if not claim.with_name("whole").exists()]
@@ -135,11 +141,21 @@ class Run:
         self._folder.mkdir(parents=True, exist_ok=True)
         sync_files(self._work, self._folder.parent)
 
-    def room(self) -> int:
-        """Returns the bytes that the copies of this change may take, including what they have taken."""
-        return _unclaimed_bytes(self._work) + sum(
-            used_bytes(path) or 0 for name in ("copy", "whole") for path in self._folder.glob(f"*/{name}")
-        )
+    def claim_room_for_copies(self, sizes: dict[str, int]) -> int:
+        """Keeps the room for copies with these keys and sizes from other changes, if the disk has that room.
+
+        Returns the bytes that the copies may take, including what they have taken.
+        """
+        # The claims precede the check, so that two changes cannot get the same room.
+        for key, size in sizes.items():
+            own = self.of(key)
+            taken = sum(used_bytes(path) or 0 for path in (own / "copy", own / "whole") if path.exists())
+            files.write(own / "claimed", str(max(size - taken, 0)))
+        unclaimed = _unclaimed_bytes(self._work)
+        if unclaimed < 0:
+            for key in sizes:
+                release_room(self.of(key))
+        return unclaimed + sum(sizes.values())
 
     @contextmanager
     def at_step(self, step: int) -> Iterator[None]:

@@ -2,6 +2,7 @@
 
 import os
 import stat
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, BinaryIO
@@ -17,12 +18,16 @@ _FILE_BYTES = 4096
 
 
 class Receiver:
-    def __init__(self, root: Path, users: dict[int, int], groups: dict[int, int]) -> None:
+    def __init__(
+        self, root: Path, users: dict[int, int], groups: dict[int, int], on_written: Callable[[int], None] = lambda _: None
+    ) -> None:
         """`users` and `groups` have this agent's ids for those of the sender that differ."""
+        self._on_written = on_written
         self._root, self._users, self._groups = root, users, groups
         self._folders = [os.open(root, frames.FOLDER_FLAGS)]
         self._file = -1
         self._unchecked_bytes = _CHECKED_BYTES
+        self._written_bytes = 0
 
     def receive(self, stream: BinaryIO) -> None:
         """Carries the messages out, until the sender leaves the root."""
@@ -32,6 +37,7 @@ class Receiver:
     def take(self, message: list[Any], data: bytes | memoryview = b"") -> None:
         self._check_room(len(data) or _FILE_BYTES)
         self._carry_out(message, data)
+        self._written_bytes += len(data)
 
     def close(self) -> None:
         """Closes what a pass that has failed has left open."""
@@ -42,6 +48,8 @@ class Receiver:
         self._unchecked_bytes += further_bytes
         if self._unchecked_bytes > _CHECKED_BYTES:
             self._unchecked_bytes = 0
+            self._on_written(self._written_bytes)
+            self._written_bytes = 0
             if folders.spare_bytes(self._root) < 0:
                 raise RefusedError("the copy would fill the disk that gets it")
 

@@ -102,7 +102,7 @@ def _answer_master(settings: Settings, request: dict[str, Any], progress: _Progr
             case "prepare":
                 return {}
             case "room":
-                return {"bytes": run.room()}
+                return {"bytes": run.claim_room_for_copies({_key(one): one["bytes"] for one in request["copies"]})}
             case "take":
                 run.take(_key(request), _volume(request["volume"]), request.get("present", []))
                 return {}
