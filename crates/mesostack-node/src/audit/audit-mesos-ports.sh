@@ -33,9 +33,6 @@ echo "earlier-executors $({
 } | wc -l)"
 ports=$(grep -hsxzE 'LIBPROCESS_PORT=[1-9][0-9]*' /dev/null "${executors[@]}" | tr '\0' '\n' | sed 's/.*=//' | head -n 10)
 {
-    for port in $ports; do
-        # shellcheck disable=SC2016 # the inner shell expands them
-        timeout $((2 * ${DEADLINE_FACTOR:-1})) "${as_task[@]}" bash -c ': <"/dev/tcp/$0/$1"' "$MESOS_ADDRESS" "$port" 2>/dev/null && echo "$port" &
-    done
+    for port in $ports; do is_open "$MESOS_ADDRESS" "$port" "${as_task[@]}" && echo "$port" & done
     wait
 } | fact open-executor-ports &

@@ -8,8 +8,13 @@ ask() {
         "$2" "$3" "$4" 2>/dev/null | cut -d ' ' -f 2)"
 }
 
+# is_open ADDRESS PORT [COMMAND…]: succeeds if a program that the command starts can connect to the port.
+is_open() {
+    # shellcheck disable=SC2016 # the inner shell expands them
+    timeout $((2 * ${DEADLINE_FACTOR:-1})) "${@:3}" bash -c ': <"/dev/tcp/$0/$1"' "$1" "$2" 2>/dev/null
+}
+
 # Prints in the background whether a port is open. Arguments: the fact's name, address, port.
 reach() {
-    # shellcheck disable=SC2016 # the inner shell expands them
-    if timeout $((2 * ${DEADLINE_FACTOR:-1})) bash -c ': <"/dev/tcp/$0/$1"' "$2" "$3" 2>/dev/null; then echo "$1 open"; else echo "$1 closed"; fi &
+    if is_open "$2" "$3"; then echo "$1 open"; else echo "$1 closed"; fi &
 }

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Prints the places at which a task reaches the node's user-data. It follows user-data-places.sh. It connects only to the router, and sends no request.
-# The caller has to wait for the jobs in the background.
+# Prints the places at which a task reaches the node's user-data. It follows audit-services.sh and user-data-places.sh.
+# It connects only to the router, and sends no request. The caller has to wait for the jobs in the background.
 as_task=(setpriv --reuid=65534 --regid=65534 --clear-groups)
 
 # Prints the router's addresses in the cluster's network, which has the numbers from FIRST to LAST.
@@ -12,10 +12,7 @@ own_routers() {
 open_ports() {
     local router port
     for router in $(own_routers); do
-        for port in "${PORTS[@]}"; do
-            # shellcheck disable=SC2016 # the inner shell expands them
-            timeout $((3 * ${DEADLINE_FACTOR:-1})) "$@" bash -c ': <"/dev/tcp/$0/$1"' "$router" "$port" 2>/dev/null && echo "$router:$port" &
-        done
+        for port in "${PORTS[@]}"; do is_open "$router" "$port" "$@" && echo "$router:$port" & done
     done
     wait
 }

@@ -44,6 +44,10 @@ fn run(folder: &tempfile::TempDir, node: &str, script: &str) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
+fn audit_script(spec: &Spec) -> String {
+    include_str!("../audit-services.sh").to_owned() + &user_data_audit_script(spec)
+}
+
 fn messages(facts: &str) -> Vec<String> {
     let problems = AuditFacts::parse(facts).judge_user_data(Protection::of_new_cluster(Measures::ALL));
     problems.into_iter().map(|problem| problem.message).collect()
@@ -76,7 +80,7 @@ fn the_gateway_of_a_shared_network_stays_open_unless_no_lease_names_the_router()
     spec.shared_network = Some(SharedNetwork::new("10.9.0.0/24".parse().unwrap(), Default::default()));
     let rules = run(&folder, NODE, &program(&spec));
     assert!(rules.contains("ip daddr { 10.9.0.1,172.16.0.7, 169.254.169.254 }"), "{rules}");
-    let found = messages(&run(&folder, NODE, &user_data_audit_script(&spec)));
+    let found = messages(&run(&folder, NODE, &audit_script(&spec)));
     assert!(found[0].contains("172.16.0.7:80") && !found[0].contains("172.16.0.1:"), "{found:?}");
     let rules = run(&folder, &format!("{NODE}\nrm leases/*"), &program(&spec));
     assert!(rules.contains("ip daddr { 172.16.0.1, 169.254.169.254 }"), "{rules}");
@@ -85,7 +89,7 @@ fn the_gateway_of_a_shared_network_stays_open_unless_no_lease_names_the_router()
 #[test]
 fn the_audit_names_each_open_place_and_connects_only_to_the_router_of_the_clusters_network() {
     let folder = tempfile::tempdir().unwrap();
-    let found = messages(&run(&folder, NODE, &user_data_audit_script(&tests::spec(1, 1))));
+    let found = messages(&run(&folder, NODE, &audit_script(&tests::spec(1, 1))));
     let ports = "172.16.0.1:80, 172.16.0.1:8080, 172.16.0.7:80, 172.16.0.7:8080";
     assert_eq!(found[0], format!("tasks reach the node's user-data or password at {ports}"));
     assert_eq!(
@@ -109,7 +113,7 @@ fn a_node_passes_only_with_closed_places_a_rule_for_bridges_and_a_trial_that_has
         messages(&format!("{closed} 0")),
         ["no rule keeps tasks in bridge networks from the node's user-data"]
     );
-    let script = user_data_audit_script(&tests::spec(1, 1));
+    let script = audit_script(&tests::spec(1, 1));
     let facts = run(&tempfile::tempdir().unwrap(), &format!("{NODE}\nsetpriv() {{ false; }}"), &script);
     assert!(messages(&facts)[0].contains("could not be tried"));
 }
