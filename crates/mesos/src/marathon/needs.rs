@@ -108,6 +108,14 @@ struct UpgradeReply {
 struct PodContainerReply {
     resources: Amounts,
     endpoints: Vec<PortReply>,
+    artifacts: Vec<ArtifactReply>,
+}
+
+/// A file that Mesos downloads before a task starts.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct ArtifactReply {
+    pub(super) uri: String,
 }
 
 #[derive(Default, Deserialize)]
@@ -126,6 +134,10 @@ struct PlacementReply {
 }
 
 impl PodNeedsReply {
+    pub(super) fn artifacts(&self) -> impl Iterator<Item = &ArtifactReply> {
+        self.containers.iter().flat_map(|container| &container.artifacts)
+    }
+
     pub(super) fn kills_oldest_first(&self) -> bool {
         self.scheduling.kill_selection == "OLDEST_FIRST"
     }

@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::{Health, Instance, RunSpec, TaskFailure};
 use crate::marathon::{
     DefinitionKind, Versions,
-    needs::{AppNeedsReply, PodNeedsReply},
+    needs::{AppNeedsReply, ArtifactReply, PodNeedsReply},
 };
 
 #[derive(Deserialize)]
@@ -35,15 +35,9 @@ pub(super) struct AppReply {
     version_info: VersionInfoReply,
     last_task_failure: Option<FailureReply>,
     health_checks: Vec<IgnoredAny>,
-    fetch: Vec<FetchReply>,
+    fetch: Vec<ArtifactReply>,
     #[serde(flatten)]
     needs: AppNeedsReply,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct FetchReply {
-    uri: String,
 }
 
 #[derive(Default, Deserialize)]
@@ -126,23 +120,24 @@ struct FailureReply {
 }
 
 impl FailureReply {
-    /// Returns Mesos' message. Its message for a failed download names no file, so the application's files are added.
-    fn text(&self, fetch: &[FetchReply]) -> String {
-        if self.message.is_empty() {
-            return self.state.clone();
-        }
-        if fetch.is_empty() || !self.message.contains("Failed to fetch all URIs") {
-            return without_secrets(&self.message);
-        }
-        // The agent kills the fetcher when the time for the executor's registration has passed.
-        let cause = if self.message.contains("signal Killed") {
-            "a download has not ended in time"
-        } else {
-            "a download has failed"
-        };
-        let uris = Vec::from_iter(fetch.iter().map(|one| without_secrets(&one.uri))).join(" or ");
-        format!("{cause}: {uris} ({})", without_secrets(&self.message))
+    fn text(&self, fetch: &[ArtifactReply]) -> String {
+        if self.message.is_empty() { self.state.clone() } else { failure_text(&self.message, fetch) }
     }
+}
+
+/// Returns Mesos' message. Its message for a failed download names no file, so the definition's files are added.
+fn failure_text<'a>(message: &str, artifacts: impl IntoIterator<Item = &'a ArtifactReply>) -> String {
+    let uris = Vec::from_iter(artifacts.into_iter().map(|one| without_secrets(&one.uri)));
+    if uris.is_empty() || !message.contains("Failed to fetch all URIs") {
+        return without_secrets(message);
+    }
+    // The agent kills the fetcher when the time for the executor's registration has passed.
+    let cause = if message.contains("signal Killed") {
+        "a download has not ended in time"
+    } else {
+        "a download has failed"
+    };
+    format!("{cause}: {} ({})", uris.join(" or "), without_secrets(message))
 }
 
 impl RunSpec {
@@ -293,7 +288,8 @@ impl From<PodReply> for RunSpec {
         let last_failure = last.map(|ended| {
             let instance = pod.instances.iter().find(|instance| instance.id == ended.instance_id);
             let host = instance.map(|instance| instance.agent_hostname.clone());
-            TaskFailure { at: ended.terminated_at, host, message: without_secrets(&ended.message) }
+            let message = failure_text(&ended.message, pod.spec.needs.artifacts());
+            TaskFailure { at: ended.terminated_at, host, message }
         });
         let instances = pod.instances.into_iter().map(
             |PodInstanceReply { id, status, agent_id, agent_hostname, containers, status_since, .. }| {
@@ -384,6 +380,11 @@ mod tests {
             let spec = app(json!({ "version": time, "lastTaskFailure": failure, "fetch": fetch }));
             let wanted =
                 format!("a download {cause}: https://(hidden)@files.example/a or /srv/b ({message})");
+            assert_eq!(spec.last_failure.unwrap().message, wanted);
+            let containers = json!([{ "artifacts": [fetch[0]] }, {}, { "artifacts": [fetch[1]] }]);
+            let history = json!([{ "message": message, "terminatedAt": time }]);
+            let pod = json!({ "spec": { "containers": containers }, "terminationHistory": history });
+            let spec = RunSpec::from(PodReply::deserialize(pod).unwrap());
             assert_eq!(spec.last_failure.unwrap().message, wanted);
         }
     }
