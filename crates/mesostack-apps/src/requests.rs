@@ -122,8 +122,12 @@ impl Client {
                     .filter_map(|request| request.definition_among(&idle))
                     .cloned()
                     .collect();
-                // After any other reply, the single requests show which application is the cause.
-                if let Ok(ChangeReply::Accepted) = self.gateway.marathon.put_apps(list, soon()).await {
+                let reply = self.gateway.marathon.put_apps(list, soon()).await;
+                // After a refusal, the single requests show which application is the cause.
+                if !is_refusal(&reply) {
+                    let ids =
+                        format!("{} and {} other applications", neighbours[0].id(), neighbours.len() - 1);
+                    check_reply(&ids, reply, sent)?;
                     sent += neighbours.len();
                     continue;
                 }
@@ -160,6 +164,14 @@ impl Client {
             MarathonCall::Restart(_) => marathon.restart(id, force, soon()).await,
             MarathonCall::Delete { kind, .. } => marathon.delete((*kind, id), force, soon()).await,
         }
+    }
+}
+
+/// Returns true if Marathon has certainly stored nothing of a request.
+fn is_refusal(reply: &Result<ChangeReply, mesos::Error>) -> bool {
+    match reply {
+        Ok(reply) => !matches!(reply, ChangeReply::Accepted),
+        Err(error) => matches!(error, mesos::Error::Status { status: 400..500, .. }),
     }
 }
 
@@ -246,8 +258,8 @@ mod tests {
     use crate::scripted_http::scripted;
 
     /// Deploys applications with these numbers of instances, of which `/0` has one instance before.
-    /// Returns the number of applications in each request. Marathon answers a list with this status.
-    async fn sizes_of_requests(instances: &[u32], of_list: u16) -> Vec<usize> {
+    /// Returns the number of applications in each request, or the error. Marathon answers a list with this status.
+    async fn sizes_of_requests(instances: &[u32], of_list: u16) -> Result<Vec<usize>> {
         let sizes = Arc::new(Mutex::new(Vec::new()));
         let noted = Arc::clone(&sizes);
         let connect = scripted(move |_, request| {
@@ -270,17 +282,30 @@ mod tests {
             let json = json!({ "id": id, "cmd": "serve", "instances": instances });
             MarathonCall::Put(Definition { kind: DefinitionKind::App, id, json })
         });
-        client.send(&PlannedCalls::of(&stored, requests.collect()), false).await.unwrap();
-        sizes.lock().unwrap().clone()
+        client.send(&PlannedCalls::of(&stored, requests.collect()), false).await?;
+        Ok(sizes.lock().unwrap().clone())
     }
 
     #[tokio::test(start_paused = true)]
     async fn only_many_neighbours_without_tasks_share_a_request() {
-        assert_eq!(sizes_of_requests(&[0; 100], 200).await, [1, 99], "the first one stops a task");
-        assert_eq!(sizes_of_requests(&[2; 12], 200).await, [1; 12]);
+        assert_eq!(sizes_of_requests(&[0; 100], 200).await.unwrap(), [1, 99], "the first one stops a task");
+        assert_eq!(sizes_of_requests(&[2; 12], 200).await.unwrap(), [1; 12]);
         let mixed = [&[1][..], &[0; 10], &[1], &[0; 3]].concat();
-        assert_eq!(sizes_of_requests(&mixed, 200).await, [10, 1, 1, 1, 1], "the first one is unchanged");
-        assert_eq!(sizes_of_requests(&mixed, 422).await, [&[10][..], &[1; 14]].concat());
+        assert_eq!(
+            sizes_of_requests(&mixed, 200).await.unwrap(),
+            [10, 1, 1, 1, 1],
+            "the first one is unchanged"
+        );
+        assert_eq!(sizes_of_requests(&mixed, 422).await.unwrap(), [&[10][..], &[1; 14]].concat());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_list_that_marathon_may_have_stored_is_not_sent_again() {
+        let error = sizes_of_requests(&[0; 12], 504).await.unwrap_err();
+        assert_eq!(
+            error.to_string(),
+            "Marathon has not confirmed the change of /1 and 10 other applications"
+        );
     }
 
     #[test]
