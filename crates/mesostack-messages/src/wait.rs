@@ -42,9 +42,11 @@ impl<T, E> Check<T, E> {
 }
 
 /// The pauses of a wait that usually ends within moments, and sometimes takes long.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 pub struct Pace {
     started: Instant,
+    /// The end of the last pause, at which the present check has begun.
+    resumed: Instant,
     longest: Duration,
 }
 
@@ -55,15 +57,17 @@ impl Pace {
 
     /// Starts a wait in which the pauses after quick checks grow up to `longest`.
     pub fn up_to(longest: Duration) -> Self {
-        Self { started: Instant::now(), longest }
+        Self { started: Instant::now(), resumed: Instant::now(), longest }
     }
 
-    /// Returns the pause after a check that began at this time. It is a tenth of the wait so far.
+    /// Returns the pause after the check that has just ended. It is a tenth of the wait so far.
     ///
     /// A slow check gets a pause of its own length, up to a limit, which leaves a busy daemon time for other work.
-    pub fn pause_after(self, check_began: Instant) -> Duration {
+    pub fn next_pause(&mut self) -> Duration {
         let growing = (self.started.elapsed() / 10).max(Self::SHORTEST).min(self.longest);
-        growing.max(check_began.elapsed().min(Self::AFTER_SLOW_CHECK))
+        let pause = growing.max(self.resumed.elapsed().min(Self::AFTER_SLOW_CHECK));
+        self.resumed = Instant::now() + pause;
+        pause
     }
 }
 
@@ -200,14 +204,14 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn pauses_grow_with_the_wait_and_with_a_slow_check() {
-        let pace = Pace::up_to(Duration::from_millis(700));
+        let mut pace = Pace::up_to(Duration::from_millis(700));
         let mut pauses = Vec::new();
-        for (waited, checked) in [(0, 0), (0, 200), (2800, 0), (60_000, 0), (0, 2000), (0, 60_000)] {
-            sleep(Duration::from_millis(waited)).await;
-            let began = Instant::now();
+        for checked in [0, 200, 2000, 0, 60_000, 0] {
             sleep(Duration::from_millis(checked)).await;
-            pauses.push(pace.pause_after(began).as_millis());
+            let pause = pace.next_pause();
+            pauses.push(pause.as_millis());
+            sleep(pause).await;
         }
-        assert_eq!(pauses, [50, 200, 300, 700, 2000, 5000]);
+        assert_eq!(pauses, [50, 200, 2000, 445, 5000, 700]);
     }
 }

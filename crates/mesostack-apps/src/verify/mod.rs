@@ -151,14 +151,18 @@ pub async fn verify(
         probes.clear();
     }
     let late = observe::Problems::new();
-    let running = probes.iter().map(|probe| async {
+    let running = probes.iter().map(async |probe| {
         let checks = observe::check(&gateway, probe, request.deadline, stop, &late).await;
-        // Other probes may wait for its resources. A failure is reported by the removal below.
-        let _ = gateway.marathon.remove(probe.kind.definition_kind(), &probe.id(), request_deadline()).await;
-        checks
+        // Other probes may wait for its resources.
+        let still_defined = removal::definition(&gateway, probe).await.map(|_| probe);
+        (checks, still_defined)
     });
-    checks.extend(join_all(running).await.concat());
-    let left = removal::remove(&gateway, &probes, Instant::now() + removal_timeout).await;
+    let mut defined = Vec::new();
+    for (of_probe, still_defined) in join_all(running).await {
+        checks.extend(of_probe);
+        defined.extend(still_defined);
+    }
+    let left = removal::remove(&gateway, &probes, defined, Instant::now() + removal_timeout).await;
     checks.sort_by_key(|check| (check.node.len(), check.node.clone(), check.name as u8));
     let passed = left.is_empty() && checks.iter().all(|check| check.outcome != CheckOutcome::Failed);
     Ok(Report { passed, checks, removed, left })

@@ -93,11 +93,9 @@ async fn watch(gateway: &Gateway, probe: &Probe, seen: &mut Observation, verdict
     let is_waiting = |verdict: &Judgement| matches!(verdict, Judgement::Waiting(_));
     let mut executor = None;
     // Each observation is work for the agent, and a slow one needs its processor for the tasks.
-    let pace = Pace::up_to(LONGEST_INTERVAL);
-    let mut began = Instant::now();
+    let mut pace = Pace::up_to(LONGEST_INTERVAL);
     while verdicts.iter().any(is_waiting) {
-        sleep(pace.pause_after(began)).await;
-        began = Instant::now();
+        sleep(pace.next_pause()).await;
         let unknown = match gateway
             .marathon
             .run_spec(probe.kind.definition_kind(), &probe.id(), request_deadline())

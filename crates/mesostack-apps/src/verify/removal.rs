@@ -23,13 +23,16 @@ pub(super) async fn remove_earlier(gateway: &Gateway) -> Result<Vec<String>, Err
     Ok(removed)
 }
 
-/// Removes the probes, and waits until their tasks have ended and no probe has a reservation.
+/// Removes the probes that are still `defined`, and waits until the tasks of all probes have ended and no probe has a reservation.
 /// Returns what is left at the deadline.
-pub(super) async fn remove(gateway: &Gateway, probes: &[Probe], deadline: Instant) -> Vec<String> {
-    let pace = Pace::up_to(INTERVAL);
-    let mut defined = Vec::from_iter(probes);
+pub(super) async fn remove(
+    gateway: &Gateway,
+    probes: &[Probe],
+    mut defined: Vec<&Probe>,
+    deadline: Instant,
+) -> Vec<String> {
+    let mut pace = Pace::up_to(INTERVAL);
     poll(async || {
-        let began = Instant::now();
         let removals = defined.iter().map(async |probe| Some((*probe, definition(gateway, probe).await?)));
         let mut left: Vec<_>;
         (defined, left) = join_all(removals).await.into_iter().flatten().unzip();
@@ -38,7 +41,7 @@ pub(super) async fn remove(gateway: &Gateway, probes: &[Probe], deadline: Instan
         if left.is_empty() {
             Check::Done(left)
         } else {
-            let pause = if defined.is_empty() { pace.pause_after(began) } else { INTERVAL };
+            let pause = if defined.is_empty() { pace.next_pause() } else { INTERVAL };
             Check::again_until(pause, deadline - pause, left)
         }
     })
@@ -46,7 +49,7 @@ pub(super) async fn remove(gateway: &Gateway, probes: &[Probe], deadline: Instan
 }
 
 /// Removes a definition. Returns its id with the error if that fails.
-async fn definition(gateway: &Gateway, probe: &Probe) -> Option<String> {
+pub(super) async fn definition(gateway: &Gateway, probe: &Probe) -> Option<String> {
     let id = probe.id();
     let error = gateway.marathon.remove(probe.kind.definition_kind(), &id, request_deadline()).await.err()?;
     Some(format!("{id} ({error})"))

@@ -284,9 +284,8 @@ async fn follow(
     let deadline = run.deadline(DEPLOYMENT_TIMEOUT);
     let mut progress = Observations::default();
     let mut shown = Vec::new();
-    let pace = Pace::up_to(INTERVAL);
+    let mut pace = Pace::up_to(INTERVAL);
     let check = async || {
-        let began = Instant::now();
         match progress.observe(client, changes).await {
             Ok(DeploymentState::Done) => return Ok(Check::Done(Ok(()))),
             Ok(DeploymentState::Failed(problem)) => {
@@ -308,10 +307,10 @@ async fn follow(
             }
             Err(_) => {
                 client.reconnect().await;
-                return Ok(Check::again(INTERVAL));
+                return Ok(Check::again(pace.next_pause().max(INTERVAL)));
             }
         }
-        Ok(Check::again(pace.pause_after(began)))
+        Ok(Check::again(pace.next_pause()))
     };
     let waited = timeout_at(deadline, try_poll(check)).await;
     waited.unwrap_or_else(|_| own(progress.last_problem, LATE))

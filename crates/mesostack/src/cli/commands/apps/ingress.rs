@@ -206,9 +206,9 @@ async fn read_until_current(
     mut show: impl FnMut(&str) -> miette::Result<()>,
 ) -> miette::Result<Reading> {
     let mut not_shown = BTreeSet::from_iter(ids.iter().copied());
-    let pace = Pace::up_to(INTERVAL);
-    let mut pause = pace.pause_after(Instant::now());
+    let mut pace = Pace::up_to(INTERVAL);
     loop {
+        let pause = pace.next_pause();
         let late = reading.late(ids);
         if late.ids.is_empty() || Instant::now() + pause >= end {
             return Ok(reading);
@@ -219,11 +219,9 @@ async fn read_until_current(
             }
         }
         sleep(pause).await;
-        let began = Instant::now();
         let Answers { specs, reports } = timeout_at(end, read_again()).await.unwrap_or_default();
         reading.specs = specs.unwrap_or(reading.specs);
         reading.reports.extend(reports);
-        pause = pace.pause_after(began);
     }
 }
 

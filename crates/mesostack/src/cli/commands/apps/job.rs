@@ -12,7 +12,7 @@ use serde::Serialize;
 use serde_json::json;
 use tokio::{
     task::spawn_blocking,
-    time::{Instant, sleep, timeout},
+    time::{sleep, timeout},
 };
 
 use super::{TIMEOUT, logs::printable};
@@ -117,11 +117,10 @@ async fn follow(run: &Run, client: &mut Client, job: &mut Job) -> Result<ExitedJ
     };
     let mut shown = None;
     let mut failed = Vec::<(Stream, String)>::new();
-    let pace = Pace::up_to(INTERVAL);
+    let mut pace = Pace::up_to(INTERVAL);
     loop {
-        let began = Instant::now();
         let (mut parts, state) = job.observe(client, |stream| format_of(stream) != Format::Unchanged).await;
-        let pause = pace.pause_after(began);
+        let pause = pace.next_pause();
         parts.retain(|part| failed.iter().all(|(stream, _)| *stream != part.stream));
         for part in parts {
             // A slow reader blocks only that thread, so Ctrl-C and the time limit still work.
