@@ -79,6 +79,14 @@ class Decisions(unittest.TestCase):
         skipped = replace(known[0], failure="it gets new volumes")
         self.assertEqual(report.merged([skipped], present[:1])[0].failure, skipped.failure)
 
+    def test_a_run_writes_its_progress_to_zookeeper_only_after_some_seconds(self) -> None:
+        record = mock.Mock(Record)
+        saver = Saver(mock.Mock(Settings), mock.Mock(Cluster), record)
+        for tenths in range(1000, 1600):
+            with mock.patch.object(time, "monotonic", return_value=tenths / 10):
+                saver._note(f"has read {tenths} MB")
+        self.assertIn(record.change.call_count, range(2, 13))
+
     def test_a_pause_takes_at_most_half_of_the_time_in_which_a_health_check_kills(self) -> None:
         strict = {"maxConsecutiveFailures": 2, "intervalSeconds": 3, "timeoutSeconds": 1}
         cases: list[tuple[Kind, dict[str, Any], int]] = [

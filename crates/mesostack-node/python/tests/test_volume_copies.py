@@ -17,12 +17,12 @@ from contextlib import ExitStack, suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, BinaryIO, cast
 from unittest import mock
 
 import volume_agents
 from mesostack_node.volume_changes.agents import AgentError, Agents, MissingError
-from mesostack_node.volume_folders import clones, folders, frames, sender
+from mesostack_node.volume_folders import clones, copies, folders, frames, sender
 from mesostack_node.volume_folders.folders import RefusedError
 from mesostack_node.volume_folders.receiver import Receiver
 from servers import free_ports
@@ -369,14 +369,26 @@ class BetweenAgents(InFolders):
         work = self.folder / TARGET.host
         other = folders.Run(work, RUN + "c")
         self.ask("prepare", TARGET, run=RUN + "c")
-        self.ask("room", TARGET, copies=[{"key": KEY, "bytes": 40 * MEGABYTE}])
+        self.ask("claim room", TARGET, copies=[{"key": KEY, "bytes": 40 * MEGABYTE}])
         with mock.patch.object(folders, "spare_bytes", return_value=50 * MEGABYTE):
             self.assertEqual(other.claim_room_for_copies({KEY: 20 * MEGABYTE}), 10 * MEGABYTE)
             self.assertEqual(other.claim_room_for_copies({}), 10 * MEGABYTE, "a refused copy keeps no room")
         self.send(is_last=False)
-        self.ask("room", TARGET, copies=[{"key": KEY, "bytes": 40 * MEGABYTE}])
         with mock.patch.object(folders, "spare_bytes", return_value=10 * MEGABYTE):
+            self.assertEqual(other.claim_room_for_copies({}), 10 * MEGABYTE, "the copy has ended its claim")
+            self.ask("claim room", TARGET, copies=[{"key": KEY, "bytes": 40 * MEGABYTE}])
             self.assertEqual(other.claim_room_for_copies({}), 10 * MEGABYTE, "the data counts once")
+
+    def test_a_copy_that_begins_again_claims_the_room_of_its_deleted_data_until_it_has_written_that(self) -> None:
+        (self.volume / "table").write_bytes(os.urandom(MEGABYTE) * 40)
+        self.send(is_last=False)
+        messages = io.BytesIO()
+        sender.Sender(partial(frames.write, messages), 0).send(str(self.volume), None)
+        broken = io.BufferedRWPair(io.BytesIO(messages.getvalue()[: 24 * MEGABYTE]), io.BytesIO())
+        first = {"ticket": "ticket", "token": "of another pass", "owner": None}
+        with self.assertRaises(ConnectionError):
+            copies.receive(mock.Mock(user_without_id=None), self.own, first, cast(BinaryIO, broken))
+        self.assertIn(int((self.own / "claimed").read_text()) // MEGABYTE, range(16, 30))
 
     def test_a_copy_needs_the_ticket(self) -> None:
         with self.assertRaisesRegex(AgentError, "does not expect this copy"):

@@ -135,7 +135,7 @@ class Change:
             needed[instance.target][data.key] = self._bytes_of(instance, data)
         for agent, sizes in needed.items():
             copies = [{"key": key, "bytes": size} for key, size in sizes.items()]
-            room = max(self._work.ask(agent, "room", copies=copies)["bytes"], 0)
+            room = max(self._work.ask(agent, "claim room", copies=copies)["bytes"], 0)
             size = sum(sizes.values())
             if room < size:
                 return f"the disk of {agent.host} has room for {room // _MEGABYTE} MB, and the data has {size // _MEGABYTE} MB"

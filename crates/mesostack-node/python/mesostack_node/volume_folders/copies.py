@@ -97,13 +97,15 @@ def receive(settings: Settings, own: Path, first: dict[str, Any], stream: Binary
         continues = received.exists() and received.read_text() == first["token"] and copy.exists()
         received.unlink(missing_ok=True)
         if not continues:
+            if copy.exists():
+                folders.add_to_claim(own, folders.used_bytes(copy) or 0)
             folders.remove(copy)
             copy.mkdir()
         folders.sync_files(own)
         stream.write(json.dumps({"continues": continues}).encode() + b"\n")
         stream.flush()
-        Receiver(copy, *own_ids(settings, first["owner"]), partial(folders.release_room, own)).receive(stream)
-        folders.release_room(own)
+        Receiver(copy, *own_ids(settings, first["owner"]), lambda size: folders.add_to_claim(own, -size)).receive(stream)
+        folders.end_claim(own)
         (_, token, is_whole), _ = frames.read(stream)
         folders.sync_disk(copy)
         if is_whole:

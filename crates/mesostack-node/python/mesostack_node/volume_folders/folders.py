@@ -83,19 +83,24 @@ def claim_room(work: Path, own: Path, size: int) -> bool:
     earlier = _claimed_bytes(own / "claimed")
     # The claim precedes the check, so that two processes cannot get the same room.
     files.write(own / "claimed", str(size))
-    has_room = _unclaimed_bytes(work) >= 0
+    has_room = unclaimed_bytes(work) >= 0
     if not has_room:
         files.write(own / "claimed", str(earlier))
     return has_room
 
 
-def release_room(own: Path, size: int | None = None) -> None:
-    """Reduces the claim of the folder `own` by `size`, or ends that claim."""
-    if claimed := _claimed_bytes(own / "claimed"):
-        files.write(own / "claimed", str(0 if size is None else max(claimed - size, 0)))
+def add_to_claim(own: Path, size: int) -> None:
+    """Changes the claim of the folder `own` without a check, since a copy has been deleted, or has taken a part of its room."""
+    if (claimed := _claimed_bytes(own / "claimed")) or size > 0:
+        files.write(own / "claimed", str(max(claimed + size, 0)))
 
 
-def _unclaimed_bytes(work: Path) -> int:
+def end_claim(own: Path) -> None:
+    (own / "claimed").unlink(missing_ok=True)
+
+
+def unclaimed_bytes(work: Path) -> int:
+    """Returns the room that a further copy may take."""
     # No task writes to data that is taken out of its volume.
     claims = [claim for claim in (work / _OWN).glob("*/*/claimed") if not claim.with_name("whole").exists()]
     return spare_bytes(work) - sum(map(_claimed_bytes, claims))
@@ -151,10 +156,10 @@ class Run:
             own = self.of(key)
             taken = sum(used_bytes(path) or 0 for path in (own / "copy", own / "whole") if path.exists())
             files.write(own / "claimed", str(max(size - taken, 0)))
-        unclaimed = _unclaimed_bytes(self._work)
+        unclaimed = unclaimed_bytes(self._work)
         if unclaimed < 0:
             for key in sizes:
-                release_room(self.of(key))
+                end_claim(self.of(key))
         return unclaimed + sum(sizes.values())
 
     @contextmanager

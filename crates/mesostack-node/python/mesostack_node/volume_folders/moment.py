@@ -55,8 +55,6 @@ class _CloneReceiver(Receiver):
 def copy(volumes: dict[str, Path], target: Path, instance_id: str, paused_in: Path, limit: float) -> Moment:
     """Gives the folder `target` a copy of each volume under its name. The pause takes at most `limit` seconds."""
     can_clone = _can_clone(target)
-    if not can_clone:
-        _check_room(volumes, target)
     files: dict[str, Entry] = {}
     trusted_before_ns = 0
 
@@ -115,8 +113,11 @@ def _can_clone(folder: Path) -> bool:
     return True
 
 
-def _check_room(volumes: dict[str, Path], target: Path) -> None:
+def check_room(volumes: dict[str, Path], target: Path, free_bytes: int) -> None:
+    """Refuses a copy that needs more room. Clones need none."""
+    if _can_clone(target):
+        return
     needed = sum(folders.used_bytes(volume) or 0 for volume in volumes.values())
-    room = max(folders.spare_bytes(target), 0)
+    room = max(free_bytes, 0)
     if needed > room:
         raise RefusedError(f"its disk has room for {room >> 20} MB, and the copy needs {needed >> 20} MB during the backup")

@@ -101,7 +101,7 @@ def _answer_master(settings: Settings, request: dict[str, Any], progress: _Progr
         match request["do"]:
             case "prepare":
                 return {}
-            case "room":
+            case "claim room":
                 return {"bytes": run.claim_room_for_copies({_key(one): one["bytes"] for one in request["copies"]})}
             case "take":
                 run.take(_key(request), _volume(request["volume"]), request.get("present", []))

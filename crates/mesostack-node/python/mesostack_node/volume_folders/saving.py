@@ -59,6 +59,7 @@ def save(settings: Settings, wanted: Save, on_progress: Callable[[int], None]) -
     volumes = {_in_snapshot(name): _present(work, volume) for name, volume in wanted.volumes.items()}
     (own / "saved").mkdir(parents=True, exist_ok=True)
     with _new_copy(settings) as target:
+        moment.check_room(volumes, target, folders.unclaimed_bytes(work))
         taken = moment.copy(volumes, target, wanted.instance, Path(settings.paused_file), wanted.longest_pause)
         for volume in wanted.volumes.values():
             _present(work, volume)
@@ -96,7 +97,7 @@ def fetch(settings: Settings, wanted: Fetch, target: Path, on_progress: Callable
     work, partial, name = Path(settings.work_directory), target.with_name(".fetching"), _in_snapshot(wanted.name)
     with locks.held(target.with_name(".fetching-lock")):
         folders.remove(partial)
-        if wanted.bytes > (room := max(folders.spare_bytes(work), 0)):
+        if wanted.bytes > (room := max(folders.unclaimed_bytes(work), 0)):
             raise RefusedError(f"its disk has room for {room >> 20} MB, and the data has {wanted.bytes >> 20} MB")
         partial.mkdir()
         try:
