@@ -11,7 +11,7 @@ ask() {
 # is_open ADDRESS PORT [COMMAND…]: succeeds if a program that the command starts can connect to the port.
 is_open() {
     # shellcheck disable=SC2016 # the inner shell expands them
-    timeout $((2 * ${DEADLINE_FACTOR:-1})) "${@:3}" bash -c ': <"/dev/tcp/$0/$1"' "$1" "$2" 2>/dev/null
+    timeout $((3 * ${DEADLINE_FACTOR:-1})) "${@:3}" bash -c ': <"/dev/tcp/$0/$1"' "$1" "$2" 2>/dev/null
 }
 
 # Prints in the background whether a port is open. Arguments: the fact's name, address, port.
