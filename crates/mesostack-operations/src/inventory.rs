@@ -249,6 +249,9 @@ impl<'a> Inventory<'a> {
             status = status.with_missing_master(master.name());
         }
         let all = masters.iter().map(|master| &master.node).chain(&agents);
+        let reinstalled =
+            all.clone().filter(|node| observed.may_be_reinstalled(&node::host_name(spec, node)));
+        status.explain_new_root_disks(&reinstalled.map(Node::name).collect());
         let not_set_up = all.filter(|node| observed.lacks_set_up(node.role, &node::host_name(spec, node)));
         status.explain_unfinished_set_ups(&not_set_up.map(Node::name).collect());
         self.add_disk_problems(&mut status, &agents, nodes).await;

@@ -33,6 +33,13 @@ is_set_up_again() {
         mesostack status --wait-healthy 5m && ends_with 0 "no changes" mesostack plan
 }
 
+# is_healed NODE: reinstalls a node's machine, and succeeds if status names the cause, and heal sets the node up.
+is_healed() {
+    cloud_job restoreVirtualMachine "virtualmachineid=$(machine_id "$1")" >/dev/null &&
+        within 180 ends_with 3 "its root disk is newer than its set-up" mesostack status &&
+        ends_with 0 "set up $1" mesostack heal --yes && ends_with 0 "no changes" mesostack plan
+}
+
 # The program RELEASED makes the cluster, if the variable is set.
 part_changes_of_others() {
     local network public failures
@@ -50,6 +57,8 @@ part_changes_of_others() {
         delete_and_recover_tags "$network"
     check "a reinstalled agent is set up again" is_set_up_again agent-2
     check "a reinstalled master is set up again" is_set_up_again master-1
+    check "heal sets up a reinstalled agent" is_healed agent-1
+    check "heal sets up a reinstalled master" is_healed master-2
     check "the application answers afterwards" soon_says_hello routed web.example
     need "destroy" mesostack destroy --yes
 }

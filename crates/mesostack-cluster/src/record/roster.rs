@@ -158,6 +158,17 @@ impl Observed {
         self.runs(host_name) && !self.was_set_up(host_name) && !may_be_reconfigured
     }
 
+    /// Returns true if a node's root disk is newer than its set-up. A run that leaves such a node out records that with the node's
+    /// mark and its first host key.
+    pub fn may_be_reinstalled(&self, host_name: &str) -> bool {
+        let record = self.record();
+        let is_recorded =
+            record.node(host_name).set_up_mark.as_ref().is_some_and(|mark| mark.is_reconfiguring())
+                && record.is_changing_host_key(host_name)
+                && record.trusts_first_host_key(host_name);
+        is_recorded || self.changes_of_others.reinstalled.contains(host_name)
+    }
+
     /// Returns true if others set this machine up, and no machine of mesostack's has replaced it.
     pub fn is_adopted(&self, machine: &VirtualMachine) -> bool {
         let mark = self.record().node(&machine.reference.name).set_up_mark.as_ref();

@@ -426,6 +426,27 @@ fn after_the_loss_of_most_masters_a_recovery_is_the_next_step() {
 }
 
 #[test]
+fn a_reinstalled_master_is_left_to_a_set_up_only_beside_a_majority() {
+    let spec = spec(3, 1);
+    for (reinstalled, is_named) in [(&[2][..], true), (&[0, 2], false)] {
+        let mut answers = healthy_answers(&spec);
+        let names = reinstalled.iter().map(|at| format!("master-{}", at + 1)).collect();
+        for (at, answer) in answers.iter_mut().enumerate() {
+            // A leader without followers stops serving.
+            if reinstalled.contains(&at) || !is_named {
+                answer.zookeeper = Err(NoAnswer::Down("refused".to_owned()));
+            }
+        }
+        let mut status = evaluate(&spec.agents(), &answers);
+        status.explain_new_root_disks(&names);
+        assert_eq!(
+            status.problems.iter().any(|problem| problem.cause == crate::Cause::Reinstalled),
+            is_named
+        );
+    }
+}
+
+#[test]
 fn an_interrupted_set_up_is_named_in_place_of_the_services_that_do_not_run_yet() {
     let spec = spec(3, 2);
     let mut answers = healthy_answers(&spec);

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use cloudstack::{
     Client, JobLength, TagList,
-    resource::{DeleteTags, StopVirtualMachine},
+    resource::{DeleteTags, RestoreVirtualMachine, StopVirtualMachine},
 };
 use mesostack_cluster::host_key_tag;
 use mesostack_config::{Cloud, Credentials};
@@ -207,4 +207,38 @@ async fn a_master_without_machine_and_host_key_is_created() {
     cluster.client().run(&delete, JobLength::Short, soon).await.expect("deleted");
     assert_eq!(repairs(&cluster.heal(&file(3, 0)).await), ["create master-2 again: no virtual machine"]);
     cluster.assert_complete(&file(3, 0)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn agents_that_others_have_reinstalled_are_set_up_without_a_restart() {
+    let file = &file(1, 3);
+    let cluster = TestCluster::running(file).await;
+    tokio::time::sleep(Duration::from_secs(60)).await;
+    let deadline = Instant::now() + Duration::from_secs(900);
+    for agent in ["mesos-agent-1", "mesos-agent-2", "mesos-agent-3"] {
+        let reinstall = RestoreVirtualMachine::new(&cluster.machine(agent).await);
+        cluster.client().run(&reinstall, JobLength::Long, deadline).await.expect("a new root disk");
+    }
+    // The third agent keeps working, as after a migration of its disk.
+    for agent in ["agent-1", "agent-2"] {
+        cluster.nodes.machines.lock().expect("no panic").wipe_agent(agent);
+    }
+    let disk = cluster.root_disk("mesos-agent-1").await;
+
+    let command = TestCommand::of(&cluster);
+    let mut healer = new_healer(command.operation(&cluster, cluster.client(), file)).expect("a key");
+    let problems = Box::pin(healer.overview()).await.expect("an overview").problems;
+    let advice = Vec::from_iter(problems.iter().map(|problem| problem.remedy().to_string()));
+    assert_eq!(advice, ["`mesostack heal` or `mesostack apply` sets it up again"; 2], "{problems:?}");
+
+    let healed = cluster.heal(file).await;
+    let repairs = Vec::from_iter(healed.repairs.iter().map(ToString::to_string));
+    assert_eq!(
+        repairs,
+        [1, 2].map(|number| format!("set up agent-{number}: its root disk is newer than its set-up"))
+    );
+    assert!(healed.healthy, "{healed:?}");
+    assert_eq!(cluster.root_disk("mesos-agent-1").await, disk);
+    let (plan, ..) = cluster.plan(&cluster.client(), file).await;
+    assert!(plan.to_string().contains("node mesos-agent-3: set up"), "{plan}");
 }

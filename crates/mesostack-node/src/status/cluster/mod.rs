@@ -77,13 +77,29 @@ impl Status {
     /// Names the interrupted set-up of these nodes as the cause, in place of the services that do not run yet. Masters whose
     /// ZooKeeper answers were set up, and were only not seen healthy.
     pub fn explain_unfinished_set_ups(&mut self, nodes: &BTreeSet<String>) {
+        self.explain_missing_services(&Cause::SetUpUnfinished, nodes);
+    }
+
+    /// Names the new root disks of these nodes as the cause, in place of their silent services. Without a majority of the masters,
+    /// a set-up could start masters that lack the cluster's data, so the problems then stay.
+    pub fn explain_new_root_disks(&mut self, nodes: &BTreeSet<String>) {
+        if self
+            .zookeeper
+            .iter()
+            .any(|server| matches!(server.role, ZooKeeperRole::Leader | ZooKeeperRole::Standalone))
+        {
+            self.explain_missing_services(&Cause::Reinstalled, nodes);
+        }
+    }
+
+    fn explain_missing_services(&mut self, cause: &Cause, nodes: &BTreeSet<String>) {
         let serving =
             self.zookeeper.iter().filter(|server| server.answers()).map(|server| server.node.clone());
         let serving = serving.collect::<BTreeSet<_>>();
         let follows = |node: &str, cause: &Cause| {
             nodes.contains(node) && !serving.contains(node) && cause.is_missing_service()
         };
-        self.name_cause(&Cause::SetUpUnfinished, follows);
+        self.name_cause(cause, follows);
     }
 
     /// Puts one problem with this cause in place of those that follow from it on the same node.

@@ -11,6 +11,8 @@ pub enum Cause {
     MachineMissing,
     /// The machine runs, and no run has finished its set-up.
     SetUpUnfinished,
+    /// The services do not answer, and the root disk is newer than the node's set-up. A majority of the masters works.
+    Reinstalled,
     /// No service of a master answers, although the cloud says that its machine runs.
     AllServicesSilent,
     /// With the masters whose ZooKeeper does not answer, and the number of all masters.
@@ -278,6 +280,7 @@ impl Cause {
             MachineStopped
             | MachineMissing
             | SetUpUnfinished
+            | Reinstalled
             | AllServicesSilent
             | NoMasterReached(_)
             | LeasesEnd { .. } => "machine",

@@ -109,6 +109,10 @@ impl fmt::Display for Problem {
                 write!(f, "no master answers, so the cluster's state is unknown: {reason}")
             }
             Cause::SetUpUnfinished => write!(f, "{node} was not set up completely"),
+            Cause::Reinstalled => write!(
+                f,
+                "the services of {node} do not answer, and its root disk is newer than its set-up, as after a reinstall"
+            ),
             Cause::MastersLost(cause) | Cause::RemedyRefused { cause, .. } => {
                 write!(f, "{}", Self { node: self.node.clone(), cause: (**cause).clone() })
             }

@@ -24,6 +24,7 @@ impl<'a> Remedy<'a> {
             Cause::NoMajority { .. } => Self::BringMastersBack,
             Cause::NoMasterReached(_) => Self::CheckAccess,
             Cause::SetUpUnfinished => Self::ContinueSetUp,
+            Cause::Reinstalled => Self::SetUpAgain,
             Cause::MastersLost(cause) if **cause == Cause::MachineStopped => Self::StartMasterBeforeRecovery,
             Cause::MastersLost(_) => Self::RecoverMasters,
             Cause::ZooKeeperSilent(_)

@@ -84,7 +84,7 @@ fn all_masters_work(case: &Case<'_>) -> bool {
     case.ailing.keys().all(|name| name.role == Role::Agent)
 }
 
-/// Chooses a start, a restart or a creation, or the wait before such a repair. Returns `None` if no such repair is left.
+/// Chooses a start, a set-up, a restart or a creation, or the wait before such a repair. Returns `None` if no such repair is left.
 fn repair_without_replacement(case: &Case<'_>, history: &History, now: Instant) -> Option<Next> {
     let Case { ailing: faults, status } = *case;
     let is_allowed = |name: NodeName| history.refusal(name, now).is_none();
@@ -105,6 +105,14 @@ fn repair_without_replacement(case: &Case<'_>, history: &History, now: Instant) 
             && history.attempts(name).restarts < MAX_RESTARTS
             && !history.may_recover(name, fault, now)
     });
+    // A reinstalled machine has no services to restart.
+    let needs_set_up = |name: &&NodeName| {
+        status.problems.contains(&Problem::of(&name.to_string(), Cause::Reinstalled))
+            && !history.attempts(**name).was_set_up_again
+    };
+    if let Some(name) = restarts.keys().find(needs_set_up) {
+        return Some(Next::Repair(Repair::SetUpAgain(*name)));
+    }
     let (masters, agents): (BTreeMap<_, _>, BTreeMap<_, _>) =
         restarts.into_iter().partition(|(name, _)| name.role == Role::Master);
     if let Some(master) = masters.into_iter().next() {

@@ -32,6 +32,8 @@ pub(super) struct Attempts {
     pub(super) started_services: bool,
     /// True if it was set up for its outdated logins.
     pub(super) was_set_up: bool,
+    /// True if it was set up for its new root disk.
+    pub(super) was_set_up_again: bool,
     /// Starts and creations of its machine.
     pub(super) machines: u32,
     pub(super) replacements: u32,
@@ -82,6 +84,7 @@ impl History {
                 Repair::Restart(_) => node.restarts += 1,
                 Repair::Replace(_) => node.replacements += 1,
                 Repair::SetUp(_) => node.was_set_up = true,
+                Repair::SetUpAgain(_) => node.was_set_up_again = true,
             }
         }
     }
@@ -100,8 +103,8 @@ impl History {
             node.refused = Some(RefusedRepair { reason: reason.to_owned(), at: now });
             node.last = None;
         }
-        // The refusals of a node that works are forgotten at once.
-        if matches!(repair, Repair::SetUp(_)) {
+        // The refusals of a node that works are forgotten at once, and a broken node has to get its restarts.
+        if matches!(repair, Repair::SetUp(_) | Repair::SetUpAgain(_)) {
             self.note(repair, now);
         }
     }

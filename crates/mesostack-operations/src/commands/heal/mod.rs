@@ -62,6 +62,8 @@ pub enum Repair {
     Replace(NodeName),
     /// Gives a master the logins that it has missed.
     SetUp(NodeName),
+    /// Sets up a node whose machine others have reinstalled.
+    SetUpAgain(NodeName),
     /// Attaches the detached data disks of agents.
     AttachDisks(BTreeSet<NodeName>),
 }
@@ -72,7 +74,7 @@ impl Repair {
         match self {
             Self::Start(nodes) | Self::Create(nodes) | Self::AttachDisks(nodes) => nodes.clone(),
             Self::Restart(services) => services.keys().copied().collect(),
-            Self::Replace(node) | Self::SetUp(node) => [*node].into(),
+            Self::Replace(node) | Self::SetUp(node) | Self::SetUpAgain(node) => [*node].into(),
         }
     }
 
@@ -82,7 +84,7 @@ impl Repair {
             Self::Create(_) => "create",
             Self::Restart(_) => "restart",
             Self::Replace(_) => "replace",
-            Self::SetUp(_) => "set_up",
+            Self::SetUp(_) | Self::SetUpAgain(_) => "set_up",
             Self::AttachDisks(_) => "attach_disk",
         }
     }
@@ -106,6 +108,7 @@ impl fmt::Display for Repair {
             Self::AttachDisks(nodes) => write!(f, "attach the data disk of {}: detached", list(nodes)),
             Self::Replace(node) => write!(f, "replace {node}: it stays broken"),
             Self::SetUp(node) => write!(f, "set up {node}: it has missed the removal of a login"),
+            Self::SetUpAgain(node) => write!(f, "set up {node}: its root disk is newer than its set-up"),
         }
     }
 }

@@ -95,7 +95,7 @@ impl Model {
                 Repair::Create(_) => *cure == Cure::Create,
                 Repair::Restart(_) => matches!(cure, Cure::Restart | Cure::Time),
                 Repair::Replace(_) => *cure != Cure::Never,
-                Repair::SetUp(_) | Repair::AttachDisks(_) => false,
+                Repair::SetUp(_) | Repair::SetUpAgain(_) | Repair::AttachDisks(_) => false,
             };
             if helps {
                 *cure = Cure::None;
