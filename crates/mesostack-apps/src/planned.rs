@@ -166,6 +166,7 @@ impl PlannedCalls {
             }
             definitions.push(definition.clone());
         }
+        conflicts.extend(after.cycle());
         let members = definitions.iter().flat_map(Definition::members);
         let mut changes =
             members.map(|member| Change::of(member.kind, &member.id, before, &after)).collect::<Vec<_>>();

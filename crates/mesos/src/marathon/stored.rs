@@ -116,19 +116,22 @@ impl StoredDefinitions {
     }
 
     /// Does what [`Marathon::put`] does with a definition whose ids are absolute. Returns the conflicts for which Marathon refuses it.
+    /// [`Self::cycle`] has to follow the last request.
     pub fn put(&mut self, kind: DefinitionKind, definition: &Value) -> Vec<Conflict> {
-        let mut conflicts = match kind {
+        let mut conflicts = Vec::from_iter(self.cycle_before(kind, definition));
+        conflicts.extend(match kind {
             DefinitionKind::Group => self.put_group(definition),
             _ => self.put_run_spec(kind, definition, Request::Put),
-        };
-        conflicts.extend(self.conflicts_with_others(id_of(definition)));
+        });
+        conflicts.extend(self.shared_id(id_of(definition)));
         conflicts
     }
 
     /// Does what [`Marathon::patch`] does with a complete definition of an application.
     pub fn patch(&mut self, definition: &Value) -> Vec<Conflict> {
-        let mut conflicts = self.put_run_spec(DefinitionKind::App, definition, Request::Patch);
-        conflicts.extend(self.conflicts_with_others(id_of(definition)));
+        let mut conflicts = Vec::from_iter(self.cycle_before(DefinitionKind::App, definition));
+        conflicts.extend(self.put_run_spec(DefinitionKind::App, definition, Request::Patch));
+        conflicts.extend(self.shared_id(id_of(definition)));
         conflicts
     }
 

@@ -91,3 +91,22 @@ fn a_definition_of_the_real_marathon_means_the_same_as_yaml_without_its_defaults
         }
     }
 }
+
+#[test]
+fn a_cycle_is_found_in_a_long_chain_and_between_two_requests() {
+    let app = |id: usize, on: &[usize]| {
+        let dependencies = Vec::from_iter(on.iter().map(|other| format!("/{other}")));
+        json!({ "id": format!("/{id}"), "cmd": "serve", "dependencies": dependencies })
+    };
+    let has_cycle = |stored: &[Value], sent: &[Value]| {
+        let planned = plan(&with_apps(stored), &sent.into());
+        planned.conflicts.iter().any(|conflict| conflict.reason.contains("cycle"))
+    };
+    let chain = Vec::from_iter((1..3000).map(|id| app(id, &[id - 1])));
+    assert!(!has_cycle(&[app(0, &[])], &chain));
+    assert!(has_cycle(&[app(0, &[2999])], &chain));
+    assert!(!has_cycle(&[], &[app(0, &[1, 2]), app(1, &[3]), app(2, &[3]), app(3, &[])]));
+    let stored = [app(0, &[1]), app(1, &[])];
+    assert!(!has_cycle(&stored, &[app(0, &[]), app(1, &[0])]));
+    assert!(has_cycle(&stored, &[app(1, &[0]), app(0, &[])]), "Marathon refuses the first request");
+}

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::normal_form::{entries, persistent_volumes};
-use super::{Request, StoredDefinitions, id_of, parent_of, parents_of};
+use super::{Request, StoredDefinitions, id_of, parent_of, parents_of, resolved};
 use crate::DefinitionKind;
 
 /// A reason for which Marathon refuses a definition that is valid by itself.
@@ -100,30 +100,59 @@ impl StoredDefinitions {
         *role == self.default_role(id) || top.is_some_and(|top| *role == top[1..] || is_present)
     }
 
-    /// Finds ids that a group shares with an application or a pod, and cycles of dependencies, at and below an id.
-    pub(super) fn conflicts_with_others(&self, id: &str) -> Vec<Conflict> {
-        let own = || self.below(id).map(|(_, member)| member).chain([id]);
-        let shared = own()
-            .chain(parents_of(id))
-            .find(|one| self.groups.contains_key(*one) && self.run_specs.contains_key(*one));
-        let shared = shared.map(|one| {
-            Conflict::new(id, format!("{one} cannot be both a group and an application or a pod"))
-        });
-        let cycle = own().find(|app| self.depends_on_itself(app));
-        shared
-            .into_iter()
-            .chain(cycle.map(|app| Conflict::new(app, "the dependencies form a cycle")))
-            .collect()
+    /// Finds ids that a group shares with an application or a pod, at and below an id.
+    pub(super) fn shared_id(&self, id: &str) -> Option<Conflict> {
+        let mut ids = self.below(id).map(|(_, member)| member).chain([id]).chain(parents_of(id));
+        let shared = ids.find(|one| self.groups.contains_key(*one) && self.run_specs.contains_key(*one))?;
+        Some(Conflict::new(id, format!("{shared} cannot be both a group and an application or a pod")))
     }
 
-    fn depends_on_itself(&self, app: &str) -> bool {
-        let (mut open, mut seen) = (self.dependencies_of(app), BTreeSet::new());
-        while let Some(next) = open.pop() {
-            if seen.insert(next) {
-                open.extend(self.dependencies_of(next));
+    /// Finds a cycle of dependencies that earlier requests have made, and that this definition could end.
+    ///
+    /// Any other request leaves each cycle for [`Self::cycle`], so a chain of requests needs only one search.
+    pub(super) fn cycle_before(&self, kind: DefinitionKind, definition: &Value) -> Option<Conflict> {
+        let wanted = resolved(&definition["dependencies"], "/");
+        let wanted = BTreeSet::from_iter(entries(&wanted).map(Value::as_str));
+        let drops_dependency =
+            |form: &Value| entries(&form["dependencies"]).any(|one| !wanted.contains(&one.as_str()));
+        let stored = self.get(DefinitionKind::App, id_of(definition));
+        if kind == DefinitionKind::Group || stored.is_some_and(drops_dependency) {
+            self.cycle()
+        } else {
+            None
+        }
+    }
+
+    /// Finds a cycle of dependencies. Marathon has refused the request that would have made it.
+    pub fn cycle(&self) -> Option<Conflict> {
+        enum Step<'a> {
+            Enter(&'a str),
+            Leave(&'a str),
+        }
+        let mut entered = BTreeSet::new();
+        let mut left = BTreeSet::new();
+        let mut steps = Vec::from_iter(self.run_specs.keys().rev().map(|id| Step::Enter(id)));
+        while let Some(step) = steps.pop() {
+            match step {
+                Step::Enter(app) if left.contains(app) => {}
+                Step::Enter(app) if entered.contains(app) => {
+                    let last = steps.iter().rev().find_map(|step| match step {
+                        Step::Enter(_) => None,
+                        Step::Leave(last) => Some(last),
+                    })?;
+                    return Some(Conflict::new(last, format!("the dependencies form a cycle with {app}")));
+                }
+                Step::Enter(app) => {
+                    entered.insert(app);
+                    steps.push(Step::Leave(app));
+                    steps.extend(self.dependencies_of(app).into_iter().map(Step::Enter));
+                }
+                Step::Leave(app) => {
+                    left.insert(app);
+                }
             }
         }
-        seen.contains(app)
+        None
     }
 
     /// Lists the applications that an application waits for. The dependencies of its groups count only if they name groups.
