@@ -1,6 +1,9 @@
 //! The result of an import: values for `mesostack.toml`, remarks, and API keys.
 
-use std::{collections::BTreeMap, fmt};
+use std::{
+    collections::{BTreeMap, HashSet},
+    fmt,
+};
 
 use secrecy::{ExposeSecret, SecretString};
 use toml::Value;
@@ -19,7 +22,7 @@ pub struct ProposedValue {
 }
 
 /// A note about something that is not carried over, or not as it was.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Remark {
     /// The line that it is about.
     pub place: Option<Place>,
@@ -112,6 +115,8 @@ impl Proposal {
         let is_missing = |key: &String| self.get(key).is_none_or(|value| value.origin.is_none());
         let missing = self.missing.iter().filter(|(key, _)| is_missing(key));
         let mut remarks = self.remarks.iter().chain(missing.map(|(_, remark)| remark)).collect::<Vec<_>>();
+        let mut listed = HashSet::new();
+        remarks.retain(|remark| listed.insert(*remark));
         remarks.sort_by_key(|remark| remark.place.as_ref().map(|place| (place.file.clone(), place.line)));
         remarks
     }
@@ -134,12 +139,9 @@ impl Proposal {
         self.missing.entry(key.to_owned()).or_insert(remark);
     }
 
-    /// Adds a remark, unless it is there already.
+    /// Adds a remark. Equal remarks are listed once.
     pub(super) fn remark(&mut self, place: Option<&Place>, text: impl Into<String>) {
-        let remark = Remark { place: place.cloned(), text: text.into() };
-        if !self.remarks.contains(&remark) {
-            self.remarks.push(remark);
-        }
+        self.remarks.push(Remark { place: place.cloned(), text: text.into() });
     }
 
     /// Remembers a text that must not appear anywhere.

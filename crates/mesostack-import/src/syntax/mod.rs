@@ -14,7 +14,7 @@ pub(super) use self::{
 };
 
 /// A line of a file.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Place {
     /// Path of the file, as the user gave it.
     pub file: Arc<str>,

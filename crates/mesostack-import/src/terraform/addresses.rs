@@ -1,5 +1,7 @@
 //! Public addresses: those that lead to machines of the cluster, and those of others.
 
+use std::collections::HashSet;
+
 use super::{machines::Machines, module::Evaluated};
 use crate::{
     evaluation::{Record, Setting},
@@ -8,15 +10,16 @@ use crate::{
 };
 
 /// The ids of public addresses.
+#[derive(Default)]
 pub(super) struct Addresses {
-    own: Vec<String>,
-    others: Vec<String>,
+    own: HashSet<String>,
+    others: HashSet<String>,
 }
 
 impl Addresses {
     /// Finds where port forwarding rules and static NAT lead to.
     pub(super) fn of(evaluated: &Evaluated, machines: &Machines<'_>) -> Self {
-        let mut found = Self { own: Vec::new(), others: Vec::new() };
+        let mut found = Self::default();
         for record in evaluated.records() {
             let Some(address) = address(record).and_then(Setting::reference) else { continue };
             let targets = match record.kind.as_str() {
@@ -27,7 +30,7 @@ impl Addresses {
             for machine in targets.into_iter().filter_map(target) {
                 let list =
                     if machines.role_of(&machine).is_some() { &mut found.own } else { &mut found.others };
-                list.push(address.clone());
+                list.insert(address.clone());
             }
         }
         found
@@ -35,7 +38,7 @@ impl Addresses {
 
     /// Returns whether an address is known to lead to the cluster.
     pub(super) fn is_own(&self, address: &str) -> bool {
-        self.own.iter().any(|own| own == address)
+        self.own.contains(address)
     }
 
     /// Proposes the address that the files give to a `cloudstack_ipaddress` of the cluster.

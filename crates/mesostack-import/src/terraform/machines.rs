@@ -1,6 +1,10 @@
 //! Masters and agents among the machines that Terraform makes, and their addresses.
 
-use std::net::Ipv4Addr;
+use std::{
+    collections::{HashMap, HashSet},
+    net::Ipv4Addr,
+    ptr,
+};
 
 use cloudstack::resource::NON_STRICT_HOST_ANTI_AFFINITY;
 use ipnet::Ipv4Net;
@@ -56,6 +60,7 @@ fn role_of_machine(machine: &Record) -> Option<Role> {
 #[derive(Default)]
 pub(super) struct Machines<'a> {
     machines: Vec<Machine<'a>>,
+    index: Index,
     /// Numbers of masters and agents, with the line that says so.
     counts: Vec<Count>,
     counted: Vec<CountedMachine<'a>>,
@@ -66,6 +71,37 @@ pub(super) struct Machines<'a> {
 struct Machine<'a> {
     role: Role,
     record: &'a Record,
+}
+
+/// The roles of the machines, by each thing that can name a machine. The first machine with a name counts.
+#[derive(Default)]
+struct Index {
+    by_record: HashMap<*const Record, Role>,
+    by_name: HashMap<String, Role>,
+    by_id: HashMap<String, Role>,
+    by_resource: HashMap<String, Role>,
+    addresses: HashSet<String>,
+}
+
+impl Index {
+    fn of(machines: &[Machine<'_>]) -> Self {
+        let mut index = Self::default();
+        for &Machine { role, record } in machines.iter().rev() {
+            let id = record.reference(&["id"]);
+            let resource = id.as_deref().and_then(resource_and_key).map(|(resource, _)| resource.to_owned());
+            index.by_record.insert(record, role);
+            index.by_name.extend(record.text(&["name"]).map(|name| (name, role)));
+            index.by_id.extend(id.map(|id| (id, role)));
+            index.by_resource.extend(resource.map(|resource| (resource, role)));
+            index.addresses.extend(record.setting(&["ip_address", "ipaddress"]).and_then(Setting::text));
+        }
+        index
+    }
+}
+
+/// Splits the id of an instance.
+fn resource_and_key(id: &str) -> Option<(&str, &str)> {
+    id.strip_prefix(MADE)?.rsplit_once('.')
 }
 
 /// A machine, with the number of instances that it stands for.
@@ -106,6 +142,7 @@ impl<'a> Machines<'a> {
             }
         }
         found.leave_out_others(proposal);
+        found.index = Index::of(&found.machines);
         for resource in &evaluated.resources {
             found.count(resource);
         }
@@ -151,10 +188,10 @@ impl<'a> Machines<'a> {
         }
     }
 
-    fn count(&mut self, resource: &Resource) {
+    fn count(&mut self, resource: &'a Resource) {
         let mut roles = Vec::new();
-        for &Machine { role, record } in &self.machines {
-            if resource.has(record) {
+        for record in &resource.instances {
+            if let Some(&role) = self.index.by_record.get(&ptr::from_ref(record)) {
                 roles.push(role);
                 self.counted.push(CountedMachine {
                     role,
@@ -200,38 +237,27 @@ impl<'a> Machines<'a> {
 
     /// Returns whether a record is a machine of the cluster.
     pub(super) fn has(&self, record: &Record) -> bool {
-        self.records().any(|own| std::ptr::eq(own, record))
+        self.index.by_record.contains_key(&ptr::from_ref(record))
     }
 
     /// Returns whether a connection to this address, name or id leads to a machine of the cluster.
     pub(super) fn has_host(&self, host: &str) -> bool {
-        let mut addresses = self.settings(&["ip_address", "ipaddress"]).filter_map(Setting::text);
-        self.role_of(host).is_some() || addresses.any(|address| address == host)
+        self.role_of(host).is_some() || self.index.addresses.contains(host)
     }
 
     /// Returns whether a resource has machines of the cluster.
     pub(super) fn has_some_of(&self, resource: &Resource) -> bool {
-        self.records().any(|record| resource.has(record))
+        resource.instances.iter().any(|record| self.has(record))
     }
 
     /// Returns the role of the machine that a port forwarding rule names, by its name or id.
     pub(super) fn role_of(&self, reference: &str) -> Option<Role> {
-        let is_named = |record: &Record| record.text(&["name"]).is_some_and(|name| name == reference);
-        let by_name =
-            self.machines.iter().find(|machine| is_named(machine.record)).map(|machine| machine.role);
-        let id = |record: &Record| record.reference(&["id"]);
-        let by_id =
-            || self.machines.iter().find(|machine| id(machine.record).is_some_and(|id| id == reference));
-        by_name.or_else(|| by_id().map(|machine| machine.role)).or_else(|| {
+        let Index { by_name, by_id, by_resource, .. } = &self.index;
+        by_name.get(reference).or(by_id.get(reference)).copied().or_else(|| {
             // Not all instances of a resource are known. The key of one can say its role.
-            let (resource, key) = reference.strip_prefix(MADE)?.rsplit_once('.')?;
-            let is_of_resource = |record: &Record| {
-                id(record).is_some_and(|id| {
-                    id[MADE.len()..].rsplit_once('.').is_some_and(|(one, _)| one == resource)
-                })
-            };
-            let machine = self.machines.iter().find(|machine| is_of_resource(machine.record))?;
-            Some(only_role_in(key).unwrap_or(machine.role))
+            let (resource, key) = resource_and_key(reference)?;
+            let role = by_resource.get(resource)?;
+            Some(only_role_in(key).unwrap_or(*role))
         })
     }
 

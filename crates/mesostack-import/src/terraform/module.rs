@@ -79,13 +79,6 @@ pub(super) struct Resource {
     pub(super) count: Result<usize, String>,
 }
 
-impl Resource {
-    /// Returns whether a record is an instance of this resource.
-    pub(super) fn has(&self, record: &Record) -> bool {
-        self.instances.iter().any(|one| std::ptr::eq(one, record))
-    }
-}
-
 impl Module {
     pub(super) fn load(reader: &mut Reader, folder: &Path, depth: usize) -> Result<Self, Error> {
         let mut body = Body::default();

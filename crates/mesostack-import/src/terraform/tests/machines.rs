@@ -189,3 +189,26 @@ fn machines_in_a_second_network_are_named() {
     assert_eq!(remarks("network_id = cloudstack_network.b.id"), [true, false]);
     assert_eq!(remarks("network = \"elsewhere\""), [true, true]);
 }
+
+#[test]
+fn thousands_of_machines_with_connections_are_read() {
+    let resources = (0..20).map(|number| {
+        format!(
+            r#"
+            resource "cloudstack_instance" "agent{number}" {{
+              count = 300
+              name = "lab-agent-{number}-${{count.index}}"
+            }}
+            resource "null_resource" "setup{number}" {{
+              count = 300
+              connection {{
+                host = "lab-agent-{number}-${{count.index}}"
+                user = "admin"
+              }}
+            }}
+            "#
+        )
+    });
+    let proposal = read(&resources.collect::<String>(), &[]);
+    assert_eq!(proposal.get("access.user").and_then(|user| user.value.as_str()), Some("admin"));
+}
