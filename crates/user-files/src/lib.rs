@@ -46,8 +46,11 @@ impl Waits {
 pub fn read_bytes(path: &Path, limit: u64) -> io::Result<Vec<u8>> {
     let metadata = path.metadata()?;
     if metadata.is_file() {
+        if metadata.len() > limit {
+            return Err(too_large(limit));
+        }
         // A buffer that grows would leave copies of a key in freed memory.
-        let size = usize::try_from(metadata.len().min(limit)).unwrap_or_default();
+        let size = usize::try_from(metadata.len()).unwrap_or_default();
         return read_to_limit(File::open(path)?, limit, Vec::with_capacity(size + 1));
     }
     read_pipe(
@@ -84,9 +87,9 @@ fn read_pipe(path: &Path, limit: u64, waits: &Waits) -> io::Result<Vec<u8>> {
     let (sender, receiver) = mpsc::channel();
     let read = move || {
         if is_standard_input(&path) {
-            read_to_limit(io::stdin(), limit, Vec::new())
+            read_stream(io::stdin(), limit)
         } else {
-            read_to_limit(File::open(&path)?, limit, Vec::new())
+            read_stream(File::open(&path)?, limit)
         }
     };
     thread::Builder::new().spawn(move || sender.send(read()))?;
@@ -107,12 +110,24 @@ fn read_pipe(path: &Path, limit: u64, waits: &Waits) -> io::Result<Vec<u8>> {
     Err(io::Error::new(io::ErrorKind::TimedOut, message))
 }
 
+/// Reads a stream of at most `limit` bytes, without a time limit.
+///
+/// # Errors
+/// The stream cannot be read, or is too long.
+pub fn read_stream(source: impl Read, limit: u64) -> io::Result<Vec<u8>> {
+    read_to_limit(source, limit, Vec::new())
+}
+
 fn read_to_limit(source: impl Read, limit: u64, mut bytes: Vec<u8>) -> io::Result<Vec<u8>> {
     source.take(limit + 1).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > limit {
-        return Err(io::Error::new(io::ErrorKind::FileTooLarge, format!("it has more than {limit} bytes")));
+        return Err(too_large(limit));
     }
     Ok(bytes)
+}
+
+fn too_large(limit: u64) -> io::Error {
+    io::Error::new(io::ErrorKind::FileTooLarge, format!("it has more than {limit} bytes"))
 }
 
 #[cfg(test)]

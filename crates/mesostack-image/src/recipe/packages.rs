@@ -22,6 +22,9 @@ use crate::{
 /// beside this executable.
 pub const STANDIN_VARIABLE: &str = "MESOSTACK_STANDIN";
 
+/// The largest package in bytes. A build keeps its local packages in memory.
+const MAX_PACKAGE_SIZE: u64 = 1 << 30;
+
 /// File name of the program that makes the stand-in packages.
 const STANDIN_PROGRAM: &str = "mesostack-standin";
 
@@ -100,7 +103,9 @@ impl LocalFile {
     }
 
     async fn read(path: &Path) -> Result<Self> {
-        let contents = tokio::fs::read(path).await.map_err(unreadable(path))?;
+        let owned = path.to_owned();
+        let reading = tokio::task::spawn_blocking(move || user_files::read_bytes(&owned, MAX_PACKAGE_SIZE));
+        let contents = reading.await.unwrap_or_else(|error| Err(error.into())).map_err(unreadable(path))?;
         Ok(Self::new(file_name(path), contents))
     }
 }
@@ -271,6 +276,15 @@ mod tests {
         let error =
             ResolvedPackages::load(&Packages::Debs(vec![PackageSource::File(path)]), None).await.unwrap_err();
         assert!(matches!(error, Error::NotAPackage { .. }), "{error}");
+    }
+
+    #[tokio::test]
+    async fn a_package_past_the_limit_is_refused() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        file.as_file().set_len(3 * MAX_PACKAGE_SIZE).unwrap();
+        let error = package(file.path()).await.unwrap_err();
+        let is_too_large = |source: &io::Error| source.kind() == io::ErrorKind::FileTooLarge;
+        assert!(matches!(&error, Error::Unreadable { source, .. } if is_too_large(source)), "{error}");
     }
 
     #[tokio::test]

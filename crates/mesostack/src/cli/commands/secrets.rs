@@ -2,8 +2,7 @@
 
 use std::{
     collections::BTreeSet,
-    fs::File,
-    io::{IsTerminal, Read},
+    io::{self, IsTerminal},
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -16,7 +15,7 @@ use mesostack_node::{
 };
 use mesostack_operations::commands::task_secrets::{SecretChange, change_secret, secret_of};
 use serde_json::{Value, json};
-use user_files::is_standard_input;
+use user_files::{is_standard_input, read_bytes, read_stream};
 use zeroize::Zeroizing;
 
 use super::{apps::client_of_login, credentials};
@@ -183,27 +182,30 @@ async fn list(run: &Run, login_file: Option<&Path>) -> miette::Result<Exit> {
 
 /// Reads the bytes of a file or of standard input. A terminal does not show the value.
 fn read_value(from: Option<PathBuf>) -> miette::Result<Zeroizing<Vec<u8>>> {
-    let mut value = Zeroizing::new(Vec::new());
     let limit = TaskSecret::MAX_SIZE;
-    let name = from.as_ref().map(|path| path.display().to_string());
-    let terminal = console::Term::stderr();
-    let mut read = |source: &mut dyn Read| source.take(limit as u64 + 1).read_to_end(&mut value);
-    let result = match from {
-        Some(path) if !is_standard_input(&path) => File::open(path).and_then(|mut file| read(&mut file)),
-        _ if std::io::stdin().is_terminal() => {
-            let line = terminal.write_str("value: ").and_then(|()| terminal.read_secure_line());
-            line.and_then(|line| read(&mut Zeroizing::new(line).as_bytes()))
-        }
-        _ => read(&mut std::io::stdin()),
-    };
-    let name = name.as_deref().unwrap_or("standard input");
-    result.context(format!("could not read {name}"))?;
-    // `echo` prints a line end for an empty variable.
-    let is_empty = value.trim_ascii().is_empty();
-    if is_empty || value.len() > limit {
-        let problem = if is_empty { "is empty" } else { "is too large" };
+    let name = from.as_ref().map_or("standard input".to_owned(), |path| path.display().to_string());
+    let refusal = |problem: &str| {
         let help = format!("give a value of 1 to {limit} bytes, on standard input or with --from FILE");
-        return Err(UserError::new(format!("{name} {problem}"), help).into());
+        UserError::new(format!("{name} {problem}"), help)
+    };
+    let terminal = console::Term::stderr();
+    let read = match from {
+        Some(path) if !is_standard_input(&path) => read_bytes(&path, limit as u64),
+        _ if io::stdin().is_terminal() => {
+            let line = terminal.write_str("value: ").and_then(|()| terminal.read_secure_line());
+            line.and_then(|line| read_stream(Zeroizing::new(line).as_bytes(), limit as u64))
+        }
+        _ => read_stream(io::stdin(), limit as u64),
+    };
+    let value = match read {
+        Err(error) if error.kind() == io::ErrorKind::FileTooLarge => {
+            return Err(refusal("is too large").into());
+        }
+        read => Zeroizing::new(read.context(format!("could not read {name}"))?),
+    };
+    // `echo` prints a line end for an empty variable.
+    if value.trim_ascii().is_empty() {
+        return Err(refusal("is empty").into());
     }
     // The other tools also encrypt files that applications decrypt themselves.
     let of_repositories = [EncryptionTool::Sops, EncryptionTool::AnsibleVault, EncryptionTool::GitCrypt];
