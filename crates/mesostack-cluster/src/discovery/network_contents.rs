@@ -139,7 +139,7 @@ impl Observed {
     }
 
     /// Notes the nodes whose default route leads into another network. Their answers to the public address take that route.
-    fn note_other_default_networks(&mut self, machines: &[VirtualMachine]) {
+    pub(super) fn note_other_default_networks(&mut self, machines: &[VirtualMachine]) {
         let Some(network) = &self.network else { return };
         let own = &network.reference;
         let marked = network.record.marked_host_names();

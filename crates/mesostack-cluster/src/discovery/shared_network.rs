@@ -27,7 +27,7 @@ pub(super) struct SharedLists {
 }
 
 impl SharedLists {
-    /// Makes up to 2 calls. Makes none if the account sees no shared network, or if the cluster is in a network of another kind.
+    /// Makes up to 2 calls. Makes none if no shared network can have this cluster, or a cluster of the same name in another zone.
     pub(super) async fn read(
         client: &Client,
         desired: &Desired,
@@ -37,14 +37,19 @@ impl SharedLists {
         let mut in_zone = networks.iter().filter(|network| convert::is_in_zone(network, &spec.cloud.zone));
         let has_cluster =
             |network: &Network| Record::of_network(network).cluster.as_deref() == Some(desired.cluster());
-        if !networks.iter().any(convert::is_shared) || in_zone.clone().any(has_cluster) {
+        let is_in_other_kind = in_zone.clone().any(has_cluster);
+        let can_have_cluster = |network: &Network| {
+            convert::is_shared(network)
+                && !(is_in_other_kind && convert::is_in_zone(network, &spec.cloud.zone))
+        };
+        if !networks.iter().any(can_have_cluster) {
             return Ok(Self::default());
         }
         let is_named = |network: &&Network| {
             convert::is_shared(network)
                 && resource_ref(&network.id, &network.name).matches(&spec.network.name)
         };
-        let named = in_zone.find(is_named).filter(|_| spec.network.existing);
+        let named = in_zone.find(is_named).filter(|_| spec.network.existing && !is_in_other_kind);
         let groups = async {
             let keyword = format!("{}{}-", GroupUse::PREFIX, desired.cluster());
             match list_all(client, ListSecurityGroups::new().keyword(keyword)).await {
@@ -147,6 +152,7 @@ impl Observed {
         self.add_machines(machines.clone(), &mut Vec::new());
         self.separate_machine_addresses();
         self.note_other_groups(&machines);
+        self.note_other_default_networks(&machines);
         self.find_moved_machines(client).await?;
         Ok(machines)
     }

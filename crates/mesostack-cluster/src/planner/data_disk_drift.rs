@@ -93,9 +93,13 @@ fn unrecorded_disk(desired: &Desired, observed: &Observed, wanted: &WantedMachin
         return None;
     }
     let (key, id) = Entry::DataDisk(name, &disk.reference.id).tag();
+    let tag = match observed.group_of_record() {
+        Some(group) => format!("the tag {key} of the security group {group}"),
+        None => format!("the network tag {key}"),
+    };
     Some(DiskDrift {
         what: format!("the data disk of {name} is attached, but no tag of the network names the disk"),
-        note: format!("if the agent mounts that disk, write {id} into the network tag {key} in CloudStack"),
+        note: format!("if the agent mounts that disk, write {id} into {tag} in CloudStack"),
     })
 }
 

@@ -22,7 +22,7 @@ use super::{
     network::subjects,
     obstacles::RecordObstacle,
 };
-use crate::state::{Observed, Obstacle, RecordCopy, removed::is_being_removed};
+use crate::state::{GroupUse, Observed, Obstacle, RecordCopy, removed::is_being_removed};
 
 /// Key of the one tag that only the copy has. Its value is the time at which a run last marked a node as set up. The time is never
 /// before the creation of a root disk that the run knows, even if the operator's clock is behind the server's.
@@ -95,8 +95,16 @@ impl Observed {
         if !self.record_copy.is_whole_record {
             return None;
         }
+        if let Some(group) = self.group_of_record() {
+            return Some(RecordObstacle::DeletedGroup { group }.into());
+        }
         let network = &self.network.as_ref()?.reference.name;
         Some(RecordObstacle::DeletedTags { network }.into())
+    }
+
+    /// Returns the name of the security group that has the record in a shared network.
+    pub(crate) fn group_of_record(&self) -> Option<String> {
+        Some(GroupUse::Record.name(self.record().cluster.as_deref()?, &self.shared_network.as_ref()?.id))
     }
 
     /// Returns the time at which a run last marked a node as set up. Returns `None` if the copy may have missed such a run.

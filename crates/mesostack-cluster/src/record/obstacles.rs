@@ -41,6 +41,11 @@ pub(super) enum RecordObstacle<'a> {
     )]
     DeletedTags { network: &'a str },
     #[error(
+        "somebody has deleted the security group {group} or its tags, which describe the cluster. The nodes are not affected, \
+         and mesostack has a copy of the tags"
+    )]
+    DeletedGroup { group: String },
+    #[error(
         "the cluster has tags that mesostack {} cannot read: {}",
         env!("CARGO_PKG_VERSION"), join_first_few(.tags)
     )]
@@ -52,7 +57,7 @@ pub(super) enum RecordObstacle<'a> {
 impl RecordObstacle<'_> {
     fn key(&self) -> &str {
         match self {
-            Self::DeletedTags { .. } => "network.name",
+            Self::DeletedTags { .. } | Self::DeletedGroup { .. } => "network.name",
             Self::UnreadableTags { .. } | Self::TwoDataDisks { .. } => "cluster",
         }
     }
@@ -63,6 +68,11 @@ impl RecordObstacle<'_> {
                 "`mesostack repair-tags` writes the tags back, and changes nothing else. If Terraform \
                  or Ansible manages the network, make that tool keep the tags whose keys start with \
                  `mesostack`"
+                    .to_owned()
+            }
+            Self::DeletedGroup { .. } => {
+                "`mesostack repair-tags` writes the group and its tags back, and changes nothing else. Keep the groups \
+                 whose names start with `mesostack-`, although no machine may be in them"
                     .to_owned()
             }
             Self::UnreadableTags { .. } => {

@@ -2,15 +2,18 @@
 
 use std::sync::Arc;
 
-use cloudstack::Client;
+use async_trait::async_trait;
+use cloudstack::{Client, RawReply, SignedRequest, Transport, TransportError};
 use devcloud::InProcess;
 use mesostack_cluster::{
     Plan, discover_existing, find_zone, inspection::validate, planner::plan_destruction,
 };
+use serde_json::Value;
 
 use crate::{
     rewritten_replies::RewrittenReplies,
-    test_cluster::{TestCluster, file},
+    shared_network::{Filtering, shared_file},
+    test_cluster::{TestCluster, file, stock_settings},
 };
 
 /// Plans a destruction, and counts the calls for it.
@@ -101,4 +104,51 @@ async fn offerings_and_templates_of_another_zone_with_the_same_names_change_no_p
             assert_eq!(outcome(cluster.client_over(Arc::new(transport))).await, expected, "{command}");
         }
     }
+}
+
+/// A transport that changes the shared networks of each list.
+#[derive(Debug)]
+struct SharedElsewhere {
+    zone: InProcess,
+    /// True if they are left out, and false if they are in another zone.
+    is_hidden: bool,
+}
+
+#[async_trait]
+impl Transport for SharedElsewhere {
+    async fn send(&self, request: SignedRequest) -> Result<RawReply, TransportError> {
+        let mut reply = self.zone.send(request).await?;
+        let mut body = serde_json::from_slice::<Value>(&reply.body).expect("JSON");
+        if let Some(Value::Array(networks)) = body.pointer_mut("/listnetworksresponse/network") {
+            networks.retain(|network| !self.is_hidden || network["type"] != "Shared");
+            for network in networks.iter_mut().filter(|network| network["type"] == "Shared") {
+                network["zonename"] = "other".into();
+            }
+            let count = networks.len();
+            body["listnetworksresponse"]["count"] = count.into();
+            reply.body = body.to_string().into_bytes();
+        }
+        Ok(reply)
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_destroy_leaves_the_affinity_group_to_a_cluster_in_a_shared_network_of_another_zone() {
+    let cluster = TestCluster::for_operations(stock_settings()).await;
+    cluster.add_shared_network(Filtering::None).await;
+    cluster.apply(&shared_file(1, 1)).await;
+    let client = |is_hidden| {
+        cluster
+            .client_over(Arc::new(SharedElsewhere { zone: InProcess::new(cluster.zone.clone()), is_hidden }))
+    };
+    cluster.apply_over(client(true), file(1, 1)).await.expect("a second cluster");
+    let removes_group = async |is_hidden| {
+        destruction(&cluster, &client(is_hidden), &file(1, 1))
+            .await
+            .0
+            .to_string()
+            .contains("- affinity group")
+    };
+    assert!(removes_group(true).await);
+    assert!(!removes_group(false).await);
 }

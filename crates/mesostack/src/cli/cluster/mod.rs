@@ -123,10 +123,14 @@ impl Cluster {
         Err(UserError::new(message, help).into())
     }
 
-    /// Returns the error for a cluster without a public address.
+    /// Returns the error for a cluster without an address for clients.
     pub(crate) fn no_address(&self) -> UserError {
-        let message = format!("cluster {} has no public address", self.desired.cluster());
-        UserError::new(message, "`mesostack apply` creates the cluster")
+        let message =
+            format!("cluster {} has no address at which its masters answer", self.desired.cluster());
+        UserError::new(
+            message,
+            "`mesostack plan` shows what is missing, and names the command that brings it back",
+        )
     }
 
     /// Replaces the error about a missing private key by its cause: refused API keys, or a cluster that does not exist yet.

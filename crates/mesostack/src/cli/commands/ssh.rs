@@ -79,7 +79,7 @@ async fn restore_host_key(run: &Run, node: &str, fingerprint: &str) -> miette::R
             let message = format!("the machine that answers for {node} does not have the node's host key");
             return Err(UserError::new(
                 message,
-                format!("check the machine and its port forwarding rule in CloudStack. `mesostack replace {node}` gives the node a new machine"),
+                format!("check in CloudStack to which machine the node's address and port lead. `mesostack replace {node}` gives the node a new machine"),
             )
             .into());
         }

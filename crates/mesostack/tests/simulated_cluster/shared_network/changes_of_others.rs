@@ -1,10 +1,14 @@
 //! Changes that somebody else makes to a cluster's security groups.
 
-use cloudstack::{Client, JobLength, TagList, resource::*};
+use cloudstack::{Client, Effect, JobLength, TagList, resource::*};
 use mesostack_cluster::{RequestedChanges, networks::shared::weaknesses_of_groups};
 
 use super::{Filtering, shared_file};
-use crate::{manual_changes::soon, request::Request, test_cluster::TestCluster};
+use crate::{
+    manual_changes::soon,
+    request::Request,
+    test_cluster::{TestCluster, file},
+};
 
 async fn group_of_nodes(client: &Client) -> SecurityGroup {
     client.list(&ListSecurityGroups::new().keyword("-nodes")).await.expect("a list").remove(0)
@@ -15,7 +19,9 @@ async fn delete_and_repair(cluster: &TestCluster, file: &str, word: &str) -> Sec
     let client = cluster.client();
     let group = client.list(&ListSecurityGroups::new().keyword(word)).await.expect("a list").remove(0);
     client.call(&DeleteSecurityGroup::new(&group.id)).await.expect("deleted");
-    let (_, desired, observed) = cluster.plan(&client, file).await;
+    let (plan, desired, observed) = cluster.plan(&client, file).await;
+    let said = plan.obstacles().iter().map(|one| one.with_its_help()).collect::<String>();
+    assert_eq!(said.contains(&group.name) && said.contains("repair-tags"), word == "-record", "{said}");
     let (plan, observed) = mesostack_cluster::planner::plan_record_repair(&desired, observed);
     crate::runs::apply(&plan, &cluster.context(client, desired, observed)).await.expect("a repair");
     group
@@ -85,7 +91,7 @@ async fn a_plan_names_an_egress_rule_and_a_machine_in_another_group() {
     cluster.apply(file).await;
     let group = group_of_nodes(&client).await.id;
     let rule = [("securitygroupid", group.as_str()), ("protocol", "all"), ("cidrlist", "10.0.0.0/8")];
-    client.raw("authorizeSecurityGroupEgress", cloudstack::Effect::Write, &rule).await.expect("a rule");
+    client.raw("authorizeSecurityGroupEgress", Effect::Write, &rule).await.expect("a rule");
     let agent = client.list(&ListVirtualMachines::new().keyword("agent-1")).await.expect("a list").remove(0);
     let other = client.call(&CreateSecurityGroup::new("other")).await.expect("a group");
     client.run(&StopVirtualMachine::new(&agent.id), JobLength::Long, soon()).await.expect("stopped");
@@ -208,4 +214,28 @@ async fn a_copy_of_a_node_with_its_display_name_and_its_user_data_is_not_destroy
     cluster.destroy(file).await;
     let left = client.list(&ListVirtualMachines::new()).await.expect("a list");
     assert_eq!(Vec::from_iter(left.iter().map(|machine| machine.name.as_str())), ["mesos-agent-1-rescue"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_plan_names_another_default_network_of_a_node() {
+    let cluster = TestCluster::shared(Filtering::None, true).await;
+    let client = cluster.client();
+    cluster.apply(&shared_file(1, 1)).await;
+    let agent = cluster.machine("mesos-agent-1").await;
+    cluster.apply(file(1, 1).replace("[cluster]", "[cluster]\nname = 'other'")).await;
+    let networks = client.list(&ListNetworks::new()).await.expect("a list");
+    let other = networks.iter().find(|network| network.name.contains("other")).expect("a network");
+    let machine = ("virtualmachineid", agent.as_str());
+    client
+        .raw("addNicToVirtualMachine", Effect::Write, &[machine, ("networkid", other.id.as_str())])
+        .await
+        .expect("a job");
+    tokio::time::sleep_until(soon()).await;
+    let listed =
+        client.raw("listVirtualMachines", Effect::Read, &[("id", agent.as_str())]).await.expect("a list");
+    let nic = ("nicid", listed["virtualmachine"][0]["nic"][1]["id"].as_str().expect("a second interface"));
+    client.raw("updateDefaultNicForVirtualMachine", Effect::Write, &[machine, nic]).await.expect("a job");
+    tokio::time::sleep_until(soon()).await;
+    let (plan, ..) = cluster.plan(&client, shared_file(1, 1)).await;
+    assert!(plan.to_string().contains("its default network is"), "{plan}");
 }

@@ -23,7 +23,7 @@ use mesos::RunSpec;
 use mesostack_apps::{
     Activity, Client, DefinitionFiles, FileError, GatewayLogin, Job, PlannedCalls, Task, Variables,
 };
-use mesostack_cluster::Observed;
+use mesostack_cluster::{Entrance, Observed};
 use serde_json::json;
 
 use self::{
@@ -204,7 +204,7 @@ async fn open(run: &Run) -> miette::Result<Opened> {
 
 async fn connect(cluster: Cluster, observed: Observed) -> miette::Result<Opened> {
     let masters = cluster.inventory(&observed).masters()?;
-    let public_address = masters.first().map_or(Ipv4Addr::UNSPECIFIED, |first| first.public_address);
+    let public_address = Entrance::of_clients(&observed).first().copied().unwrap_or(Ipv4Addr::UNSPECIFIED);
     let client = Client::connect(cluster.nodes()?, masters).await?;
     let name = cluster.desired.cluster().to_owned();
     let has_ingress = cluster.spec().ingress.is_some();
