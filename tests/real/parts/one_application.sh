@@ -191,6 +191,9 @@ restores_pod() {
     check "restore --app of the pod" ends_with 0 "4 volumes" restore_one pod
     check "each volume has its own text" prints "$(cat pod.texts)" on_pod_texts 'grep .'
     check "--delete-replaced" ends_with 0 "4 folders" restore_one pod --delete-replaced
+    need "the pod is removed" mesostack apps remove /one/pod --destroy-volumes --yes
+    check "restore FILE --app of the pod" ends_with 0 "4 volumes" restore_one pod one.tar.gz
+    check "its new volumes have the texts" within 60 prints "$(cut -d : -f 2 pod.texts | sort)" on_pod_texts 'sort'
 }
 
 part_one_application() {

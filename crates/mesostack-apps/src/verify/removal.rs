@@ -41,7 +41,8 @@ pub(super) async fn remove(
         if left.is_empty() {
             Check::Done(left)
         } else {
-            let pause = if defined.is_empty() { pace.next_pause() } else { INTERVAL };
+            let pause = pace.next_pause();
+            let pause = if defined.is_empty() { pause } else { INTERVAL };
             Check::again_until(pause, deadline - pause, left)
         }
     })

@@ -12,6 +12,7 @@ use mesostack_backup::{
     repository::{SavedRun, WantedRun, open_run},
 };
 use mesostack_config::{Store, read_text};
+use mesostack_node::repository::SavedInstance;
 use mesostack_operations::commands::restore::{Applications, RunRequest, restore_run};
 
 use crate::{
@@ -22,10 +23,14 @@ use crate::{
 };
 
 const STORED: &[u8] = include_bytes!("repository-1.tar.gz");
-const WITH_VOLUMES: [&str; 4] = ["/bank/notes", "/db", "/shop/notes", "/v/pod"];
+pub(crate) const WITH_VOLUMES: [&str; 4] = ["/bank/notes", "/db", "/shop/notes", "/v/pod"];
+
+/// The sections that the run's applications need.
+pub(crate) const TASKS: &str =
+    "[tasks]\nlimits = false\ndocker = false\nusers = ['db']\n[teams.shop]\n[teams.bank]\n";
 
 /// Reads the run in real time, since simulated time would pass while restic works.
-fn saved_run() -> SavedRun<'static> {
+pub(crate) fn saved_run() -> SavedRun<'static> {
     let reading = || {
         let folder = tempfile::tempdir().expect("a folder");
         tar::Archive::new(GzDecoder::new(STORED)).unpack(&folder).expect("an archive");
@@ -39,10 +44,7 @@ fn saved_run() -> SavedRun<'static> {
     std::thread::spawn(reading).join().expect("no panic")
 }
 
-static FILE: LazyLock<String> = LazyLock::new(|| {
-    let tasks = "[tasks]\nlimits = false\ndocker = false\nusers = ['db']\n[teams.shop]\n[teams.bank]\n";
-    format!("{}agent_data_disk = '10GB'\n{tasks}", file(1, 2))
-});
+static FILE: LazyLock<String> = LazyLock::new(|| format!("{}agent_data_disk = '10GB'\n{TASKS}", file(1, 2)));
 
 async fn restore(
     cluster: &TestCluster,
@@ -56,11 +58,11 @@ async fn restore(
     restored.map(drop).map_err(|error| all_text(error.as_ref()))
 }
 
-fn filled(cluster: &TestCluster) -> Vec<String> {
+pub(crate) fn filled(cluster: &TestCluster) -> Vec<String> {
     cluster.nodes.runs.lock().expect("no panic").filled.keys().cloned().collect()
 }
 
-fn has_ended(cluster: &TestCluster) -> bool {
+pub(crate) fn has_ended(cluster: &TestCluster) -> bool {
     cluster.nodes.runs.lock().expect("no panic").has_ended_restore
 }
 
@@ -95,4 +97,21 @@ async fn a_copy_that_cannot_be_fetched_is_left_out_only_on_request() {
     restore(&cluster, cluster.client(), run, true).await.expect("a restore without the database");
     assert_eq!(filled(&cluster), ["/bank/notes", "/shop/notes", "/v/pod"]);
     assert!(has_ended(&cluster));
+}
+
+#[tokio::test(start_paused = true)]
+async fn at_most_eight_applications_get_their_data_at_once() {
+    let mut run = saved_run();
+    let definition = run.definitions.apps.iter().find(|app| app["id"] == "/db").expect("a database").clone();
+    let instance = run.instances.iter().find(|one| one.application == "/db").expect("an instance").clone();
+    for id in (0..20).map(|number| format!("/db{number}")) {
+        run.instances.push(SavedInstance { application: id.clone(), ..instance.clone() });
+        let mut definition = definition.clone();
+        definition["id"] = id.into();
+        run.definitions.apps.push(definition);
+    }
+    let cluster = TestCluster::for_operations(stock_settings()).await;
+    restore(&cluster, cluster.client(), &run, false).await.expect("a restore");
+    assert_eq!(filled(&cluster).len(), 20 + WITH_VOLUMES.len());
+    assert_eq!(cluster.nodes.runs.lock().expect("no panic").most_creations, 8);
 }

@@ -6,8 +6,16 @@ use mesostack_node::repository::{InstanceCopy, RepositoryReport};
 use serde_json::Value;
 use tokio::time::Instant;
 
+/// `backup` asks the simulated masters for runs. `test_repository.py` has years of their own schedule.
+pub(crate) const REPOSITORY: &str = concat!(
+    "[repository]\nurl = 's3:https://s3.example.org/copies'\nlogin = '",
+    env!("CARGO_MANIFEST_DIR"),
+    "/tests/simulated_cluster/store-login'\n"
+);
 /// The time that a run takes.
 const RUN: Duration = Duration::from_secs(40);
+/// The time in which the masters create an application.
+pub(crate) const CREATION: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MastersRuns {
@@ -20,6 +28,9 @@ pub(crate) struct MastersRuns {
     /// The application whose copies cannot be fetched.
     pub(crate) unreadable: Option<&'static str>,
     pub(crate) has_ended_restore: bool,
+    /// The starts of all creations, and the most that have run at the same time.
+    creations: Vec<Instant>,
+    pub(crate) most_creations: usize,
 }
 
 impl MastersRuns {
@@ -51,6 +62,9 @@ impl MastersRuns {
     /// Returns false if the copies cannot be fetched.
     pub(crate) fn fill(&mut self, definition: &Value, copies: &[&InstanceCopy]) -> bool {
         let id = definition["id"].as_str().expect("an id");
+        self.creations.push(Instant::now());
+        let running = self.creations.iter().filter(|start| start.elapsed() < CREATION).count();
+        self.most_creations = self.most_creations.max(running);
         let is_readable = self.unreadable != Some(id);
         if is_readable {
             self.filled.insert(id.to_owned(), copies.iter().map(|copy| copy.snapshot.clone()).collect());

@@ -26,7 +26,10 @@ use mesostack_operations::node_requests::Services;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use crate::{host_keys::machine_of, master_disks::Disk, nodes::FakeNodes, scripted_http::scripted};
+use crate::{
+    host_keys::machine_of, master_disks::Disk, masters_runs::CREATION, nodes::FakeNodes,
+    scripted_http::scripted,
+};
 
 /// The time that a command on a master takes.
 const ROUND_TRIP: Duration = Duration::from_millis(100);
@@ -89,6 +92,11 @@ impl Machines {
     /// Breaks an agent until it has a new machine.
     pub(crate) fn break_agent(&mut self, name: &str) {
         self.broken.insert(self.host_keys[name].clone());
+    }
+
+    /// Ends the services of an agent until its next set-up.
+    pub(crate) fn wipe_agent(&mut self, name: &str) {
+        self.host_keys.remove(name);
     }
 
     fn works(&self, name: &str) -> bool {
@@ -295,7 +303,7 @@ impl Services for FakeNodes {
             }
             MastersRequest::Fetch { .. } => return Err(mesostack_node::Error::NotImplemented("fetch")),
         };
-        sleep(Duration::from_secs(2)).await;
+        sleep(CREATION).await;
         let report = json!({
             "id": definition["id"], "kind": "application", "run": "1", "phase": "ended", "since": 0, "instances": 0, "volumes": [],
             "failure": failure,

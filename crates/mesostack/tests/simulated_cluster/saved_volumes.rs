@@ -1,7 +1,8 @@
 //! No persistent volume is unsaved or lost without a finding.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
+use devcloud::InProcess;
 use mesostack_cluster::{JudgedVolume, Loss, PersistentVolume, Saving};
 use mesostack_node::{Status, volume_placement::ClosedAgents};
 use mesostack_operations::{
@@ -17,8 +18,14 @@ use serde_json::json;
 use tokio::time::sleep;
 
 use crate::{
-    command::TestCommand, data_disks::file_with_disks, one_application::marathon::definition,
-    snapshots::NO_SNAPSHOTS, test_cluster::TestCluster, volumes::DATABASE,
+    command::TestCommand,
+    data_disks::file_with_disks,
+    masters_runs::REPOSITORY,
+    one_application::marathon::definition,
+    rewritten_replies::RewrittenReplies,
+    snapshots::NO_SNAPSHOTS,
+    test_cluster::{TestCluster, stock_settings},
+    volumes::DATABASE,
 };
 
 const WITH_DISK: &str = "mesos-agent-1";
@@ -194,4 +201,28 @@ async fn status_names_an_agent_that_still_lacks_the_data_disk_of_its_group() {
     let own_plugin = "marathon = { plugin_dir = '/plugins', plugin_conf = '/plugins.json' }";
     let note = note(&format!("{own_plugin}\n{accepting}")).await.expect("a note");
     assert!(note.contains("root disk of agent-2."), "{note}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_cluster_with_encrypted_disks_is_saved_in_its_repository() {
+    let cluster = TestCluster::for_operations(stock_settings()).await;
+    let words = (r#""type":"#, r#""encryptformat":"luks","type":"#);
+    let zone = InProcess::new(cluster.zone.clone());
+    let client = cluster.client_over(Arc::new(RewrittenReplies { zone, command: "listVolumes", words }));
+    let text = &(file_with_disks(1) + NO_SNAPSHOTS + REPOSITORY);
+    cluster.apply_over(client.clone(), text).await.expect("a cluster");
+    cluster.deploy_resident(definition("/a", 1, &["data"]), &[WITH_DISK]).await;
+    let (plan, _, observed) = cluster.plan(&client, text).await;
+    assert!(plan.is_empty() && plan.obstacles().is_empty(), "{plan}");
+
+    let command = TestCommand::of(&cluster);
+    let operation = command.operation(&cluster, client, text);
+    let file = &cluster.nodes.disks.folder().join("backup.tar.gz");
+    let request = BackupRequest { file, recipients: &[], encrypts_all: false };
+    let written =
+        Box::pin(take_backup(&operation, request, DiskSnapshots::Omit { observed: &observed })).await;
+    let written = written.expect("a backup").expect("no dry run");
+    assert_eq!((written.missing.len(), written.repository.map(|report| report.answered)), (0, Some(1)));
+    let volumes = cluster.saved_volumes(text).await;
+    assert!(volumes.len() == 1 && volumes[0].problem().is_none(), "{volumes:?}");
 }

@@ -127,15 +127,19 @@ impl TestCluster {
     /// Creates two agents, with a database on the second one. The agents with these numbers have room for it.
     async fn with_database_on_second_agent(file: &str, with_room: &[usize], failures: usize) -> Self {
         let cluster = Self::with_upgrade_model(file).await;
-        cluster.create_volume(DATABASE);
-        let agents = cluster.desired(crate::test_cluster::file(1, 3)).spec().agents();
-        let with_room =
-            with_room.iter().map(|number| (agents[number - 1].name(), agents[number - 1].address)).collect();
-        cluster.volumes().mover = Some(Mover { with_room, failures, ..Mover::default() });
+        cluster.add_database_on_second_agent(with_room, failures);
         cluster
     }
 
-    fn agent_of_database(&self) -> String {
+    pub(crate) fn add_database_on_second_agent(&self, with_room: &[usize], failures: usize) {
+        self.create_volume(DATABASE);
+        let agents = self.desired(file(1, 3)).spec().agents();
+        let with_room =
+            with_room.iter().map(|number| (agents[number - 1].name(), agents[number - 1].address)).collect();
+        self.volumes().mover = Some(Mover { with_room, failures, ..Mover::default() });
+    }
+
+    pub(crate) fn agent_of_database(&self) -> String {
         self.volumes().all[0].0.clone()
     }
 

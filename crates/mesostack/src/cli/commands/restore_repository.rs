@@ -1,5 +1,6 @@
 //! `mesostack restore --repository`: opens a run, and creates a cluster from it. Also `mesostack restore --start`.
 
+use jiff::Timestamp;
 use mesostack_backup::repository::{SavedRun, WantedRun, open_run};
 use mesostack_config::Store;
 use mesostack_messages::{counted, time_text};
@@ -41,6 +42,23 @@ pub(super) async fn open<'a>(
     terminal.run.within(LONGEST, async { Ok(open_run(store, &keys, wanted).await?) }).await
 }
 
+/// Returns the time after which no run may be taken. The original can have saved newer runs since a restore has begun.
+fn latest_time(
+    begun_with: Option<Timestamp>,
+    before: Option<Timestamp>,
+) -> Result<Option<Timestamp>, UserError> {
+    match begun_with {
+        Some(time) if before.is_some_and(|before| before < time) => Err(UserError::new(
+            format!(
+                "an unfinished restore has begun with the run of {}, which is after --before",
+                time_text(time)
+            ),
+            "finish that restore without --before, or first run `mesostack destroy --delete-data-disks`",
+        )),
+        _ => Ok(begun_with.or(before)),
+    }
+}
+
 pub(super) async fn restore_cluster(run: &Run, arguments: &Restore) -> miette::Result<Exit> {
     let terminal = Terminal::open(run, arguments.options).await?;
     store_of(&terminal)?;
@@ -57,20 +75,7 @@ pub(super) async fn restore_cluster(run: &Run, arguments: &Restore) -> miette::R
         .as_ref()
         .and_then(Option::as_deref)
         .unwrap_or(terminal.cluster.desired.cluster());
-    // The original can have saved newer runs since the restore has begun.
-    let begun_with = time_of_interrupted_restore(&observed);
-    if let Some(time) = begun_with.filter(|time| arguments.before.is_some_and(|before| before < *time)) {
-        let message = format!(
-            "an unfinished restore has begun with the run of {}, which is after --before",
-            time_text(time)
-        );
-        return Err(UserError::new(
-            message,
-            "finish that restore without --before, or first run `mesostack destroy --delete-data-disks`",
-        )
-        .into());
-    }
-    let before = begun_with.or(arguments.before);
+    let before = latest_time(time_of_interrupted_restore(&observed), arguments.before)?;
     let saved = open(&terminal, arguments, WantedRun { source, before, application: None }).await?;
     let request =
         RunRequest { run: &saved, applications: applications(arguments), allows_empty: arguments.empty };
@@ -109,4 +114,19 @@ pub(super) async fn start(terminal: &Terminal<'_>) -> miette::Result<Exit> {
         count => format!("{} sent; Marathon starts the tasks", counted(count, "definition")),
     })?;
     Ok(Exit::Done)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unfinished_restore_keeps_its_run_and_refuses_an_earlier_time() {
+        let [earlier, begun, later] = [1, 2, 3].map(|second| Timestamp::from_second(second).ok());
+        for before in [None, begun, later] {
+            assert_eq!(latest_time(begun, before).unwrap(), begun);
+            assert_eq!(latest_time(None, before).unwrap(), before);
+        }
+        assert!(latest_time(begun, earlier).unwrap_err().to_string().contains("after --before"));
+    }
 }

@@ -87,6 +87,11 @@ pub(super) fn year(seed: u64) -> Vec<Event> {
     scaling::add_days(seed, storage::add_incidents(seed, calendar.events))
 }
 
+/// Draws a moment of a run.
+pub(super) fn moment(random: &mut StdRng) -> Duration {
+    Duration::from_secs_f64(1.5_f64.powf(random.random_range(0.0..12.0)))
+}
+
 struct Calendar {
     random: StdRng,
     events: Vec<Event>,
@@ -188,7 +193,7 @@ impl Calendar {
     }
 
     fn add_run(&mut self, mut run: Run) {
-        let after = Duration::from_secs_f64(1.5_f64.powf(self.random.random_range(0.0..12.0)));
+        let after = moment(&mut self.random);
         run.disturbance = match self.random.random_range(0..16) {
             0..3 => Some(Disturbance::KilledAfter(after)),
             3 => Some(Disturbance::KilledAtStep(self.choose(&[

@@ -1,6 +1,9 @@
 //! The check that each command of the program takes part in the year. The program writes the reference from its definitions.
 
-use super::calendar::{WATCH, WORK, cron_line};
+use super::{
+    calendar::{WATCH, WORK, cron_line},
+    lost_zone::RESTORE,
+};
 
 const REFERENCE: &str = include_str!("../../../../../docs/reference/commands.md");
 
@@ -15,7 +18,7 @@ const OTHER_OPTIONS: &[(&str, &str)] = &[
     ),
     ("heal", "--plan --unit"),
     ("recover", "--identity"),
-    ("restore", "--allow-outage --identity --destroy-volumes --repository"),
+    ("restore", "--allow-outage --identity --destroy-volumes"),
     ("secrets set", "--from"),
     ("upgrade", "--image --back --only --plan --max-unavailable --canary --soak"),
 ];
@@ -23,7 +26,8 @@ const OTHER_OPTIONS: &[(&str, &str)] = &[
 #[test]
 fn each_command_that_takes_the_lease_is_part_of_the_year_with_its_options() {
     let of_cron = [cron_line("backup"), cron_line("upgrade"), WATCH.to_owned()];
-    let lines = Vec::from_iter(WORK.concat().into_iter().chain(of_cron.iter().map(String::as_str)));
+    let lines =
+        Vec::from_iter(WORK.concat().into_iter().chain([RESTORE]).chain(of_cron.iter().map(String::as_str)));
     let sections =
         Vec::from_iter(REFERENCE.split("\n### `").skip(1).filter(|text| text.contains("`--lease")));
     assert!(sections.len() > 10, "the reference has another form");

@@ -5,6 +5,8 @@ use std::sync::LazyLock;
 use mesostack_cluster::OperatorKey;
 
 use crate::{
+    from_repository::TASKS,
+    masters_runs::REPOSITORY,
     operators::{file_with, new_key},
     shared_network::SHARED_NETWORK,
 };
@@ -13,12 +15,6 @@ use crate::{
 pub(super) static EVE: LazyLock<OperatorKey> = LazyLock::new(new_key);
 /// The range that is added to `access.allow` and removed.
 pub(super) const OFFICE: &str = "10.0.0.0/8";
-/// `backup` asks the simulated masters for runs. `test_repository.py` has years of their own schedule.
-const REPOSITORY: &str = concat!(
-    "[repository]\nurl = 's3:https://s3.example.org/copies'\nlogin = '",
-    env!("CARGO_MANIFEST_DIR"),
-    "/tests/simulated_cluster/year/store-login'\n"
-);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct File {
@@ -33,6 +29,8 @@ pub(super) struct File {
     pub(super) prevents_destroy: bool,
     pub(super) has_repository: bool,
     pub(super) has_shared_network: bool,
+    /// True if the file has the teams and the users of the stored run.
+    pub(super) has_teams: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -58,6 +56,7 @@ impl File {
         prevents_destroy: false,
         has_repository: false,
         has_shared_network: false,
+        has_teams: false,
     };
 
     pub(super) fn edit(&mut self, edit: Edit) {
@@ -110,6 +109,9 @@ impl File {
         text += &format!("[snapshots]\ndaily = {}\n", self.daily);
         if self.has_repository {
             text += REPOSITORY;
+        }
+        if self.has_teams {
+            text += TASKS;
         }
         if self.has_shared_network {
             text += SHARED_NETWORK;

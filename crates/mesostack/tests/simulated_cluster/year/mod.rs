@@ -1,7 +1,7 @@
 //! A year of a cluster that cron looks after, while operators change the cluster, runs are killed, and machines and disks are lost.
 //!
 //! `calendar` draws the events, and `world` carries them out. After each command, `data`, `applications`, `access`, `storage`, `scaling` and `advice`
-//! check their rules.
+//! check their rules. The year ends with `lost_zone`.
 //! `MESOSTACK_YEARS` sets the number of years, and `MESOSTACK_SEED` the first seed. With `MESOSTACK_NO_SHRINKING`, a failure
 //! prints its whole sequence at once.
 
@@ -15,6 +15,7 @@ mod data;
 mod event;
 mod faults;
 mod file;
+mod lost_zone;
 mod program;
 mod scaling;
 mod sequences;
@@ -130,7 +131,10 @@ async fn play_years(network_of: fn(u64) -> Option<Filtering>) {
     for seed in seed()..seed() + years {
         let shared = network_of(seed);
         match play(seed, shared, &calendar::year(seed)).await {
-            Ok(world) => note("commands in years with cron", world.commands),
+            Ok(mut world) => {
+                note("commands in years with cron", world.commands);
+                world.return_in_another_zone(seed, shared).boxed_local().await;
+            }
             Err(failure) if std::env::var_os("MESOSTACK_NO_SHRINKING").is_some() => {
                 panic!("seed {seed}:\n{}", failure.text())
             }

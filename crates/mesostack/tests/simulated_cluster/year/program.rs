@@ -34,7 +34,9 @@ use miette::Result;
 use remote::Identity;
 
 use super::event::Run;
-use crate::{command::document, runs::change_of, task_secrets::setting, upgrade::OPTIONS};
+use crate::{
+    command::document, from_repository::saved_run, runs::change_of, task_secrets::setting, upgrade::OPTIONS,
+};
 
 /// The key that decrypts all backups.
 static BACKUP_KEY: LazyLock<Identity> = LazyLock::new(Identity::generate);
@@ -101,6 +103,11 @@ impl Program<'_> {
             }
             "repair-tags" => drop(recover_tags(operation).boxed_local().await?),
             "restore" if run.has("--app") => self.restore_app().boxed_local().await?,
+            "restore" if run.has("--repository") => {
+                let applications = restore::Applications::Hold;
+                let request = restore::RunRequest { run: &saved_run(), applications, allows_empty: false };
+                restore::restore_run(operation, request).boxed_local().await?;
+            }
             "restore" if run.has("--start") => drop(restore::start_held(operation).boxed_local().await?),
             "restore" => self.restore().boxed_local().await?,
             "rotate" if run.has("--revoke") => drop(revoke(operation).boxed_local().await?),

@@ -69,11 +69,16 @@ pub(super) struct Finished<'a> {
 }
 
 impl World {
-    pub(super) async fn new(zone: ZoneConfig, shared: Option<Filtering>) -> Self {
+    pub(super) async fn empty_zone(zone: ZoneConfig, shared: Option<Filtering>) -> TestCluster {
         let cluster = TestCluster::for_operations(zone).await;
         if let Some(filtering) = shared {
             cluster.add_shared_network(filtering).await;
         }
+        cluster
+    }
+
+    pub(super) async fn new(zone: ZoneConfig, shared: Option<Filtering>) -> Self {
+        let cluster = Self::empty_zone(zone, shared).await;
         let file = File { has_shared_network: shared.is_some(), ..File::FIRST };
         let mut world = Self {
             cluster,
@@ -288,7 +293,7 @@ impl World {
         self.cluster.nodes.disks.folder().join(format!("backup-{}.tar.gz", self.commands))
     }
 
-    async fn run_disturbed(&self, run: &Run) -> Output {
+    pub(super) async fn run_disturbed(&self, run: &Run) -> Output {
         // The fake masters do not know that machines are lost, so they cannot judge the quorum.
         self.cluster.nodes.masters_may_restart_together.store(true, Ordering::Relaxed);
         self.cluster.nodes.voters.lock().expect("no panic").give_up();

@@ -28,3 +28,23 @@ pub(super) fn awaited_instances(spec: &RunSpec) -> Option<u32> {
     let remembered = spec.labels.get(AWAITING_LABEL)?.parse().ok()?;
     Some(if spec.wanted > 0 { spec.wanted } else { remembered })
 }
+
+#[cfg(test)]
+mod tests {
+    use mesos::DefinitionKind;
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn an_application_that_was_scaled_up_while_it_waited_keeps_that_number() {
+        let awaited = |definition: &Value| {
+            awaited_instances(&RunSpec::of_definition(DefinitionKind::App, definition).unwrap())
+        };
+        let mut definition = awaiting(&json!({ "id": "/db", "instances": 2 }), 2);
+        assert_eq!(awaited(&definition), Some(2));
+        set_instances(&mut definition, 3);
+        assert_eq!(awaited(&definition), Some(3));
+        assert_eq!(awaited(&started(&definition, 3)), None);
+    }
+}
