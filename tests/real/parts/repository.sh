@@ -180,13 +180,16 @@ lose_zone() {
 
 # restore_is_killed_at TEXT: kills a restore up to two seconds after it has printed this text.
 restore_is_killed_at() {
-    local client
+    local client status
     "$program" restore --repository --yes --lease 30s --wait 5m >client.log 2>&1 &
     client=$!
     poll_seconds=0.1 within 1500 sh -c 'grep -qF "$0" client.log || ! kill -0 "$1"' "$1" "$client"
-    sleep "$((RANDOM % 2)).$((RANDOM % 10))"
-    cat client.log
+    # A later kill would hit the filling of the volumes, which the masters finish by themselves.
+    [[ $1 == send* ]] || sleep "$((RANDOM % 2)).$((RANDOM % 10))"
     kill -KILL "$client" && grep -qF "$1" client.log
+    status=$?
+    cat client.log
+    return "$status"
 }
 store_files_of() { find store -path "*/$1/*" -type f -printf '%p %s %T@\n' | sort | sha256sum; }
 runs_nothing() { marathon /v2/tasks | jq -e 'all(.tasks[]; .state != "TASK_RUNNING")' && marathon /v2/apps/tidy | jq -e '.app.labels.MESOSTACK_RUNS_IN == ""'; }
@@ -200,7 +203,7 @@ part_repository_zone() {
     need "the zone is lost" lose_zone 6GB
     files=$(store_files_of "$folder")
     check "a dry run names the data" ends_with 2 "/db returns to" mesostack restore --repository --dry-run
-    for text in ${RESTORE_FAULTS-"copy the data to the new masters" "send /web" "fill the volumes"}; do
+    for text in ${RESTORE_FAULTS-"copy the data to the new masters" "send /tidy" "fill the volumes"}; do
         check "a restore is killed at: $text" restore_is_killed_at "$text"
     done
     need "restore" mesostack restore --repository --yes --lease 30s --wait 5m
