@@ -28,6 +28,7 @@ const PHASES: [(u64, Phase); 4] =
     [(0, Phase::Copying), (3000, Phase::Reserving), (3010, Phase::Keeping), (3030, Phase::Ended)];
 
 const ROLE: &str = "[marathon]\nmesos_role = 'apps'\n";
+const GROUP: &str = "[[cluster.group]]\nname = 'web'\nagents = 1\n";
 
 fn with_disks(agents: u16) -> String {
     file_with_disks(agents) + ROLE
@@ -167,7 +168,8 @@ impl TestCluster {
 #[tokio::test(start_paused = true)]
 async fn a_volume_moves_before_its_agent_is_removed_or_loses_its_root_disk() {
     let with_rack = |rack| format!("{}{ROLE}[mesos.agent]\nattributes = 'rack:{rack}'\n", file(1, 2));
-    let requests: [(String, Request); 4] = [
+    let requests: [(String, Request); 5] = [
+        (with_disks(2) + GROUP, (with_disks(1) + GROUP).into()),
         (with_disks(2), with_disks(1).into()),
         (with_disks(2), Request::deleting_disks(with_disks(1))),
         (with_rack("a"), Request::replacing(with_rack("a"), "agent-2")),
