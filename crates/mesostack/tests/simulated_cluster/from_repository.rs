@@ -3,7 +3,7 @@
 //! `repository-1.tar.gz` has the store of a real cluster of the part `repository` in format 1, with the operator's key. It has one
 //! run, without the snapshots of the volumes and without the kept packages.
 
-use std::sync::LazyLock;
+use std::{sync::LazyLock, time::Duration};
 
 use cloudstack::Client;
 use flate2::read::GzDecoder;
@@ -13,7 +13,10 @@ use mesostack_backup::{
 };
 use mesostack_config::{Store, read_text};
 use mesostack_node::repository::SavedInstance;
-use mesostack_operations::commands::restore::{Applications, RunRequest, restore_run};
+use mesostack_operations::{
+    commands::restore::{Applications, RunRequest, restore_run},
+    operation::Operation,
+};
 
 use crate::{
     command::TestCommand,
@@ -114,4 +117,28 @@ async fn at_most_eight_applications_get_their_data_at_once() {
     restore(&cluster, cluster.client(), &run, false).await.expect("a restore");
     assert_eq!(filled(&cluster).len(), 20 + WITH_VOLUMES.len());
     assert_eq!(cluster.nodes.runs.lock().expect("no panic").most_creations, 8);
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_data_disks_that_a_machine_has_used_keep_a_restore_from_beginning() {
+    let run = &saved_run();
+    let cluster = TestCluster::running(&FILE).await;
+    cluster.destroy(&FILE).await;
+    let error = restore(&cluster, cluster.client(), run, false).await.expect_err("kept disks");
+    assert!(error.contains("the zone still has data disks"), "{error}");
+
+    let cluster = TestCluster::for_operations(stock_settings()).await;
+    let command = TestCommand::of(&cluster);
+    let operation =
+        Operation { listener: command.listener(), ..command.operation(&cluster, cluster.client(), &FILE) };
+    let request = RunRequest { run, applications: Applications::Hold, allows_empty: false };
+    tokio::select! {
+        () = command.step_is_done("create the data disk") => {}
+        _ = Box::pin(restore_run(&operation, request)) => panic!("no step has created a disk"),
+    }
+    tokio::time::sleep(Duration::from_secs(120)).await;
+    let (.., observed) = cluster.plan(&cluster.client(), &*FILE).await;
+    assert!(observed.is_new_cluster() && !observed.data_disks.by_agent.is_empty());
+    restore(&cluster, cluster.client(), run, false).await.expect("a restore");
+    assert_eq!(filled(&cluster), WITH_VOLUMES);
 }

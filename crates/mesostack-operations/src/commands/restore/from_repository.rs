@@ -120,7 +120,8 @@ impl<'a> RunRequest<'a> {
                 "nothing was changed. Give the file the section [tasks] that the cluster had",
             ));
         }
-        if observed.is_new_cluster() && !observed.data_disks.by_agent.is_empty() {
+        // A killed restore can have left disks that no machine has used.
+        if observed.is_new_cluster() && observed.data_disks.by_agent.values().any(|disk| !disk.is_new) {
             return Err(UserError::new(
                 format!(
                     "the zone still has data disks of cluster {}, which can have newer data than the repository",
