@@ -97,7 +97,8 @@ pub async fn discover_existing(client: &Client, desired: &Desired) -> Result<Obs
         ClusterResources::read(client, desired).await?;
     let id = observed.network.as_ref().map(|network| network.reference.id.clone());
     if let Some(id) = id.as_ref().filter(|_| observed.shared_network.is_some()) {
-        observed.read_shared_machines(client, desired, id, shared).await?;
+        let machines = observed.read_shared_machines(client, desired, id, shared).await?;
+        observed.find_new_root_disks(client, &machines).await?;
     } else if let Some(id) = id {
         // In an existing network, the cluster's address is released alone, and others may have rules on it.
         let rules = async {
@@ -116,7 +117,8 @@ pub async fn discover_existing(client: &Client, desired: &Desired) -> Result<Obs
         observed.affinity_group = find_affinity_group(client, desired, &machines).await?;
         observed.add_addresses(addresses);
         observed.find_renamed_machines(client, &machines).await?;
-        observed.add_machines(machines, &mut forwards);
+        observed.add_machines(machines.clone(), &mut forwards);
+        observed.find_new_root_disks(client, &machines).await?;
         observed.separate_load_balancer_rules(&balancers);
         observed.find_moved_machines(client).await?;
     } else {

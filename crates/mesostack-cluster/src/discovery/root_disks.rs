@@ -31,6 +31,36 @@ impl Observed {
         machines: &[VirtualMachine],
     ) -> Result<(), Error> {
         let has_size = desired.machines.iter().any(|wanted| wanted.root_disk.is_some());
+        let restarted = self.restarted_nodes(machines);
+        if (has_size || !restarted.is_empty()) && !self.machines.is_empty() {
+            let volumes = self.list_root_disks(client).await?;
+            if has_size {
+                self.set_root_disks(&volumes);
+            }
+            self.note_reinstalled(&volumes, &restarted);
+        }
+        Ok(())
+    }
+
+    /// Finds the nodes whose root disks are newer than their set-up, for commands that set no node up. The record stays as it is,
+    /// so that these commands trust no further host key. At most 1 call.
+    pub(super) async fn find_new_root_disks(
+        &mut self,
+        client: &Client,
+        machines: &[VirtualMachine],
+    ) -> Result<(), Error> {
+        let restarted = self.restarted_nodes(machines);
+        if !restarted.is_empty() {
+            let roots = self.list_root_disks(client).await?;
+            let found = self.with_new_root_disks(&roots, &restarted);
+            self.changes_of_others
+                .reinstalled
+                .extend(found.into_iter().map(|(host_name, _)| host_name.to_owned()));
+        }
+        Ok(())
+    }
+
+    fn restarted_nodes<'a>(&self, machines: &'a [VirtualMachine]) -> BTreeMap<&'a Id, RestartedNode> {
         let last_set_up = self.last_set_up();
         let marked = self.record().marked_host_names();
         // A machine that is reinstalled is stopped meanwhile.
@@ -40,17 +70,31 @@ impl Observed {
             let host_name = (*marked.get(machine.id.as_str())?).to_owned();
             Some((&machine.id, RestartedNode { host_name, own_disk_until: last_set_up.max(first_disk) }))
         });
-        let restarted = restarted.collect::<BTreeMap<_, _>>();
-        let is_needed = (has_size || !restarted.is_empty()) && !self.machines.is_empty();
-        if is_needed && let Some(network) = &self.network {
-            let roots = ListVolumes::new().type_("ROOT").zone_id(&network.zone.id);
-            let volumes = client.list_with_size_hint(&roots, self.machines.len()).await?;
-            if has_size {
-                self.set_root_disks(&volumes);
-            }
-            self.note_reinstalled(&volumes, &restarted);
-        }
-        Ok(())
+        restarted.collect()
+    }
+
+    async fn list_root_disks(&self, client: &Client) -> Result<Vec<Volume>, Error> {
+        let Some(network) = &self.network else { return Ok(Vec::new()) };
+        client
+            .list_with_size_hint(
+                &ListVolumes::new().type_("ROOT").zone_id(&network.zone.id),
+                self.machines.len(),
+            )
+            .await
+    }
+
+    /// Lists the host names and the root disks of those nodes whose disks are newer than their set-up by mesostack.
+    fn with_new_root_disks<'a>(
+        &self,
+        roots: &'a [Volume],
+        nodes: &'a BTreeMap<&Id, RestartedNode>,
+    ) -> Vec<(&'a str, &'a Volume)> {
+        let with_new_disk = |root: &'a Volume| {
+            let RestartedNode { host_name, own_disk_until } = nodes.get(root.virtual_machine_id.as_ref()?)?;
+            let mark = self.record().node(host_name).set_up_mark.as_ref()?;
+            (root.created > Some(*own_disk_until) && !mark.is_adopted()).then_some((host_name.as_str(), root))
+        };
+        roots.iter().filter_map(with_new_disk).collect()
     }
 
     /// Marks the configuration of a node as unknown if its root disk was created after the given time.
@@ -60,18 +104,12 @@ impl Observed {
     /// user-data.
     fn note_reinstalled(&mut self, roots: &[Volume], nodes: &BTreeMap<&Id, RestartedNode>) {
         let mut tags = Vec::new();
-        for root in roots {
-            let node = root.virtual_machine_id.as_ref().and_then(|machine| nodes.get(machine));
-            let Some(RestartedNode { host_name, own_disk_until }) = node else { continue };
-            if root.created <= Some(*own_disk_until) {
-                continue;
-            }
+        for (host_name, root) in self.with_new_root_disks(roots, nodes) {
             let record = self.record();
-            let mark = record.node(host_name).set_up_mark.as_ref().filter(|mark| !mark.is_adopted());
-            let Some(mark) = mark else { continue };
-            tags.push(Entry::SetUp(host_name, &mark.reconfiguring()).tag());
+            let mark = record.node(host_name).set_up_mark.as_ref();
+            tags.extend(mark.map(|mark| Entry::SetUp(host_name, &mark.reconfiguring()).tag()));
             tags.extend(record.first_host_key_tag(host_name));
-            self.changes_of_others.reinstalled.insert(host_name.clone());
+            self.changes_of_others.reinstalled.insert(host_name.to_owned());
             self.record_copy.newest_root_disk = self.record_copy.newest_root_disk.max(root.created);
         }
         if let Some(network) = self.network.as_mut().filter(|_| !tags.is_empty()) {

@@ -224,7 +224,7 @@ async fn a_plan_names_another_default_network_of_a_node() {
     let agent = cluster.machine("mesos-agent-1").await;
     cluster.apply(file(1, 1).replace("[cluster]", "[cluster]\nname = 'other'")).await;
     let networks = client.list(&ListNetworks::new()).await.expect("a list");
-    let other = networks.iter().find(|network| network.name.contains("other")).expect("a network");
+    let other = networks.iter().find(|network| network.name != "shared").expect("a network");
     let machine = ("virtualmachineid", agent.as_str());
     client
         .raw("addNicToVirtualMachine", Effect::Write, &[machine, ("networkid", other.id.as_str())])
