@@ -85,7 +85,7 @@ pub async fn discover(client: &Client, desired: &Desired) -> Result<Observed, Er
     Observed::read_details(client, desired, existing, &made_from).await
 }
 
-/// Reads the cluster's resources without the network's rules, in up to 6 calls. That is enough for
+/// Reads the cluster's resources without the network's rules. That is enough for
 /// showing and for removing a cluster: rules are deleted with their network.
 ///
 /// If the cluster does not exist, `catalogue.problems` says whether the zone does.

@@ -54,7 +54,7 @@ impl Observed {
             let roots = self.list_root_disks(client).await?;
             let found = self.with_new_root_disks(&roots, &restarted);
             self.changes_of_others
-                .reinstalled
+                .with_new_root_disk
                 .extend(found.into_iter().map(|(host_name, _)| host_name.to_owned()));
         }
         Ok(())

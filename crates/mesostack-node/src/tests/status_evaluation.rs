@@ -426,6 +426,19 @@ fn after_the_loss_of_most_masters_a_recovery_is_the_next_step() {
 }
 
 #[test]
+fn a_reinstalled_agent_is_named_in_each_state_of_mesos_and_still_counts_as_silent() {
+    use crate::Cause::*;
+    let spec = spec(3, 1);
+    for cause in [AgentMissing, AgentDisconnected, AgentUnreachable, AgentReturning] {
+        let mut status = evaluate(&spec.agents(), &healthy_answers(&spec));
+        status.problems = vec![crate::Problem::of("agent-1", cause)];
+        status.explain_new_root_disks(&["agent-1".to_owned()].into());
+        assert_eq!(status.problems, [crate::Problem::of("agent-1", Reinstalled)]);
+        assert_eq!(status.silent_nodes(), ["agent-1"].into());
+    }
+}
+
+#[test]
 fn a_reinstalled_master_is_left_to_a_set_up_only_beside_a_majority() {
     let spec = spec(3, 1);
     for (reinstalled, is_named) in [(&[2][..], true), (&[0, 2], false)] {

@@ -77,28 +77,28 @@ impl Status {
     /// Names the interrupted set-up of these nodes as the cause, in place of the services that do not run yet. Masters whose
     /// ZooKeeper answers were set up, and were only not seen healthy.
     pub fn explain_unfinished_set_ups(&mut self, nodes: &BTreeSet<String>) {
-        self.explain_missing_services(&Cause::SetUpUnfinished, nodes);
+        self.explain_silence(&Cause::SetUpUnfinished, nodes, Cause::is_missing_service);
     }
 
     /// Names the new root disks of these nodes as the cause, in place of their silent services. Without a majority of the masters,
     /// a set-up could start masters that lack the cluster's data, so the problems then stay.
     pub fn explain_new_root_disks(&mut self, nodes: &BTreeSet<String>) {
-        if self
-            .zookeeper
-            .iter()
-            .any(|server| matches!(server.role, ZooKeeperRole::Leader | ZooKeeperRole::Standalone))
-        {
-            self.explain_missing_services(&Cause::Reinstalled, nodes);
+        let leads = |server: &ZooKeeperStatus| {
+            matches!(server.role, ZooKeeperRole::Leader | ZooKeeperRole::Standalone)
+        };
+        if self.zookeeper.iter().any(leads) {
+            self.explain_silence(&Cause::Reinstalled, nodes, |cause| {
+                is_silence(cause) || matches!(cause, Cause::AgentReturning)
+            });
         }
     }
 
-    fn explain_missing_services(&mut self, cause: &Cause, nodes: &BTreeSet<String>) {
+    fn explain_silence(&mut self, cause: &Cause, nodes: &BTreeSet<String>, is_effect: fn(&Cause) -> bool) {
         let serving =
             self.zookeeper.iter().filter(|server| server.answers()).map(|server| server.node.clone());
         let serving = serving.collect::<BTreeSet<_>>();
-        let follows = |node: &str, cause: &Cause| {
-            nodes.contains(node) && !serving.contains(node) && cause.is_missing_service()
-        };
+        let follows =
+            |node: &str, cause: &Cause| nodes.contains(node) && !serving.contains(node) && is_effect(cause);
         self.name_cause(cause, follows);
     }
 
@@ -150,10 +150,10 @@ impl Status {
 
     /// Returns the nodes with a service that does not answer. Returns none without a leader, since all depend on it.
     pub fn silent_nodes(&self) -> BTreeSet<&str> {
-        let silent = self.problems.iter().filter(|problem| {
-            let is_cut_off = matches!(problem.cause, Cause::AgentDisconnected | Cause::AgentUnreachable);
-            self.leading_master.is_some() && (problem.cause.is_missing_service() || is_cut_off)
-        });
+        let silent = self
+            .problems
+            .iter()
+            .filter(|problem| self.leading_master.is_some() && is_silence(&problem.cause));
         silent.filter_map(|problem| problem.node.as_deref()).collect()
     }
 
@@ -179,6 +179,12 @@ impl Status {
         (gateway.finds_mesos || self.leading_master.is_none())
             && (gateway.finds_marathon || self.leading_marathon.is_none())
     }
+}
+
+/// Returns true if a problem with this cause is that of a service which does not answer.
+fn is_silence(cause: &Cause) -> bool {
+    cause.is_missing_service()
+        || matches!(cause, Cause::AgentDisconnected | Cause::AgentUnreachable | Cause::Reinstalled)
 }
 
 /// Status of a ZooKeeper server.

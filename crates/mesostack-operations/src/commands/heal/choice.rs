@@ -100,11 +100,8 @@ fn repair_without_replacement(case: &Case<'_>, history: &History, now: Instant) 
     if is_cut_off(case) {
         return Some(Next::Wait("no master can be reached from here".to_owned()));
     }
-    let restarts = services(faults, |name, fault| {
-        is_allowed(name)
-            && history.attempts(name).restarts < MAX_RESTARTS
-            && !history.may_recover(name, fault, now)
-    });
+    let mut restarts =
+        services(faults, |name, fault| is_allowed(name) && !history.may_recover(name, fault, now));
     // A reinstalled machine has no services to restart.
     let needs_set_up = |name: &&NodeName| {
         status.problems.contains(&Problem::of(&name.to_string(), Cause::Reinstalled))
@@ -113,6 +110,7 @@ fn repair_without_replacement(case: &Case<'_>, history: &History, now: Instant) 
     if let Some(name) = restarts.keys().find(needs_set_up) {
         return Some(Next::Repair(Repair::SetUpAgain(*name)));
     }
+    restarts.retain(|name, _| history.attempts(*name).restarts < MAX_RESTARTS);
     let (masters, agents): (BTreeMap<_, _>, BTreeMap<_, _>) =
         restarts.into_iter().partition(|(name, _)| name.role == Role::Master);
     if let Some(master) = masters.into_iter().next() {

@@ -98,13 +98,18 @@ impl History {
 
     /// Takes note of a repair that was refused. Another attempt would be refused for a while.
     pub fn refuse(&mut self, repair: &Repair, reason: &str, now: Instant) {
+        // Restarts need no plan, and can help a node whose disk was only migrated.
+        if let Repair::SetUpAgain(name) = repair {
+            self.nodes.entry(*name).or_default().was_set_up_again = true;
+            return;
+        }
         for name in repair.nodes() {
             let node = self.nodes.entry(name).or_default();
             node.refused = Some(RefusedRepair { reason: reason.to_owned(), at: now });
             node.last = None;
         }
-        // The refusals of a node that works are forgotten at once, and a broken node has to get its restarts.
-        if matches!(repair, Repair::SetUp(_) | Repair::SetUpAgain(_)) {
+        // The refusals of a node that works are forgotten at once.
+        if matches!(repair, Repair::SetUp(_)) {
             self.note(repair, now);
         }
     }

@@ -329,3 +329,16 @@ fn a_refused_set_up_of_a_working_master_is_not_tried_again_at_once() {
     history.observe(&faults, now);
     assert_eq!(next(&case, &history, now), Next::Nothing);
 }
+
+#[test]
+fn a_node_with_a_new_root_disk_gets_a_restart_if_its_set_up_is_refused() {
+    let model = Model::new(&[Cure::None; 3], &[Cure::Restart]);
+    let status = Status { problems: vec![Problem::of("agent-1", Cause::Reinstalled)], ..model.status() };
+    let case = Case { ailing: &model.faults(), status: &status };
+    let mut history = History::default();
+    let now = Instant::now();
+    let set_up = Repair::SetUpAgain("agent-1".parse().unwrap());
+    assert_eq!(next(&case, &history, now), Next::Repair(set_up.clone()));
+    history.refuse(&set_up, "an obstacle", now);
+    assert!(matches!(next(&case, &history, now), Next::Repair(Repair::Restart(_))));
+}
