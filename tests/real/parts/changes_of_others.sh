@@ -33,8 +33,8 @@ is_set_up_again() {
         mesostack status --wait-healthy 5m && ends_with 0 "no changes" mesostack plan
 }
 
-# is_healed NODE: reinstalls a node's machine, and succeeds if status names the cause, and heal sets the node up.
-is_healed() {
+# is_set_up_by_heal NODE: reinstalls a node's machine, and succeeds if status names the cause, and heal sets the node up.
+is_set_up_by_heal() {
     cloud_job restoreVirtualMachine "virtualmachineid=$(machine_id "$1")" >/dev/null &&
         within 30 ends_with 3 "its root disk is newer than its set-up" mesostack status &&
         ends_with 0 "set up $1" mesostack heal --yes && ends_with 0 "no changes" mesostack plan
@@ -57,8 +57,8 @@ part_changes_of_others() {
         delete_and_recover_tags "$network"
     check "a reinstalled agent is set up again" is_set_up_again agent-2
     check "a reinstalled master is set up again" is_set_up_again master-1
-    check "heal sets up a reinstalled agent" is_healed agent-1
-    check "heal sets up a reinstalled master" is_healed master-2
+    check "heal sets up a reinstalled agent" is_set_up_by_heal agent-1
+    check "heal sets up a reinstalled master" is_set_up_by_heal master-2
     check "the application answers afterwards" soon_says_hello routed web.example
     need "destroy" mesostack destroy --yes
 }
