@@ -79,11 +79,6 @@ impl Application {
         ready >= self.spec.wanted as usize && self.deployed_with.is_empty()
     }
 
-    /// Counts the tasks that Marathon has ever launched on the present volumes.
-    pub(super) fn launches(&self) -> usize {
-        self.spec.instances.iter().map(|instance| instance.launches as usize).sum()
-    }
-
     fn has_all_volumes(&self) -> bool {
         by_instance(&self.volumes).len() >= self.spec.wanted as usize
     }

@@ -13,6 +13,7 @@ mod choice;
 mod cluster;
 mod copy;
 mod fetch;
+mod launches;
 mod marathon;
 mod overview;
 mod refusal;

@@ -15,6 +15,7 @@ use tokio::time::Instant;
 use super::{
     awaiting,
     cluster::{Cluster, agents_of, with_steps},
+    launches::Launches,
     marathon::Application,
 };
 use crate::change::Confirmed;
@@ -136,12 +137,13 @@ async fn start(cluster: &Cluster<'_>, id: &str, instances: u32) -> Result<Option
     } else if application.spec.wanted == 0 {
         cluster.scale(&application, instances).await?;
     }
-    let too_many_launches = application.launches() + instances as usize + MAX_TASK_FAILURES;
+    let mut launches = Launches::default();
+    launches.observe(&application.spec);
     let mut stability = Stability::default();
     let mut is_stable = false;
     let has_ended = |now: &Application| {
         is_stable = stability.observe(&now.spec.instances, now.is_ready(), Instant::now());
-        is_stable || now.launches() >= too_many_launches
+        is_stable || launches.observe(&now.spec) >= instances as usize + MAX_TASK_FAILURES
     };
     let last = cluster.await_application(id, has_ended).await?;
     Ok(last.filter(|_| is_stable))
