@@ -34,9 +34,10 @@ is_set_up_again() {
 }
 
 # is_set_up_by_heal NODE: reinstalls a node's machine, and succeeds if status names the cause, and heal sets the node up.
+# Mesos lists a vanished agent as registered for more than a minute.
 is_set_up_by_heal() {
     cloud_job restoreVirtualMachine "virtualmachineid=$(machine_id "$1")" >/dev/null &&
-        within 30 ends_with 3 "its root disk is newer than its set-up" mesostack status &&
+        within 180 ends_with 3 "its root disk is newer than its set-up" mesostack status &&
         ends_with 0 "set up $1" mesostack heal --yes && ends_with 0 "no changes" mesostack plan
 }
 
