@@ -38,7 +38,6 @@ pub(super) async fn inspect_service(
     nodes: &dyn RunningTasks,
     later: &[String],
 ) {
-    let desired = &desired.with_existing_agents(observed);
     let LeavingAgents { mut removed, replaced } = leaving_agents(plan, desired, observed, later);
     let needing_room = if desired.moves.surge {
         replaced.iter().cloned().chain(unmarked_agents(plan, desired, observed)).collect()

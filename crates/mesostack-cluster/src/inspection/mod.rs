@@ -34,6 +34,8 @@ pub(crate) async fn ask_nodes(
     if !plan.obstacles.is_empty() {
         return;
     }
+    // By the file alone, a group's agent can have the name of a removed agent.
+    let desired = &desired.with_existing_agents(observed);
     inspect_volumes(plan, desired, observed, nodes, later).await;
     if let Some(nodes) = nodes {
         marathon::inspect(plan, desired, observed, nodes, later).await;

@@ -27,8 +27,6 @@ pub(super) async fn inspect_volumes(
     nodes: Option<&dyn Nodes>,
     later: &[String],
 ) {
-    // By the file alone, a group's agent can have the name of a removed agent.
-    let desired = &desired.with_existing_agents(observed);
     let mut affected = machines_losing_volumes(plan, desired, observed);
     affected.extend(later.iter().map(String::as_str));
     let (losing, mut removed): (BTreeSet<_>, BTreeSet<_>) = affected.into_iter().partition(|name| {
