@@ -79,7 +79,7 @@ class WithAgent(unittest.TestCase):
 
     def copy(self, limit: float = 20) -> Path:
         target = Path(tempfile.mkdtemp(dir=self.work))
-        moment.copy(self.volumes, target, INSTANCE, Path(self.settings.paused_file), limit)
+        moment.copy(self.volumes, target, folders.unclaimed_bytes(self.work), INSTANCE, Path(self.settings.paused_file), limit)
         return target
 
 

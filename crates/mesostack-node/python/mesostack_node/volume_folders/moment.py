@@ -52,9 +52,11 @@ class _CloneReceiver(Receiver):
             super()._carry_out(message, data)
 
 
-def copy(volumes: dict[str, Path], target: Path, instance_id: str, paused_in: Path, limit: float) -> Moment:
+def copy(volumes: dict[str, Path], target: Path, free_bytes: int, instance_id: str, paused_in: Path, limit: float) -> Moment:
     """Gives the folder `target` a copy of each volume under its name. The pause takes at most `limit` seconds."""
     can_clone = _can_clone(target)
+    if not can_clone:
+        _check_room(volumes, free_bytes)
     files: dict[str, Entry] = {}
     trusted_before_ns = 0
 
@@ -113,10 +115,7 @@ def _can_clone(folder: Path) -> bool:
     return True
 
 
-def check_room(volumes: dict[str, Path], target: Path, free_bytes: int) -> None:
-    """Refuses a copy that needs more room. Clones need none."""
-    if _can_clone(target):
-        return
+def _check_room(volumes: dict[str, Path], free_bytes: int) -> None:
     needed = sum(folders.used_bytes(volume) or 0 for volume in volumes.values())
     room = max(free_bytes, 0)
     if needed > room:

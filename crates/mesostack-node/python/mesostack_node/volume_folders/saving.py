@@ -59,8 +59,8 @@ def save(settings: Settings, wanted: Save, on_progress: Callable[[int], None]) -
     volumes = {_in_snapshot(name): _present(work, volume) for name, volume in wanted.volumes.items()}
     (own / "saved").mkdir(parents=True, exist_ok=True)
     with _new_copy(settings) as target:
-        moment.check_room(volumes, target, folders.unclaimed_bytes(work))
-        taken = moment.copy(volumes, target, wanted.instance, Path(settings.paused_file), wanted.longest_pause)
+        free_bytes = folders.unclaimed_bytes(work)
+        taken = moment.copy(volumes, target, free_bytes, wanted.instance, Path(settings.paused_file), wanted.longest_pause)
         for volume in wanted.volumes.values():
             _present(work, volume)
         os.nice(folders.NICENESS)
