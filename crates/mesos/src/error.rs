@@ -114,6 +114,14 @@ impl Error {
     pub fn is_unauthorized(&self) -> bool {
         matches!(self, Self::Status { status: 401 | 403, .. })
     }
+
+    /// Returns the daemon's reason if the daemon has refused the request itself, and has therefore changed nothing.
+    pub fn refusal(&self) -> Option<&str> {
+        match self {
+            Self::Status { status: 400..500, text, .. } => Some(text),
+            _ => None,
+        }
+    }
 }
 
 /// Returns the start of a reply as one line, for errors.

@@ -192,7 +192,8 @@ mod tests {
         let mut progress = Observations::default();
         let start = Instant::now();
         let judge = |(second, launches, cause): (u64, u32, Option<ApplicationCause>)| {
-            let instances = vec![Instance { launches, is_ready: cause.is_none(), ..Instance::default() }];
+            let instances =
+                vec![Instance { launches: Some(launches), is_ready: cause.is_none(), ..Instance::default() }];
             let spec = RunSpec {
                 kind,
                 id: id.clone(),

@@ -171,7 +171,7 @@ impl Client {
 fn is_refusal(reply: &Result<ChangeReply, mesos::Error>) -> bool {
     match reply {
         Ok(reply) => !matches!(reply, ChangeReply::Accepted),
-        Err(error) => matches!(error, mesos::Error::Status { status: 400..500, .. }),
+        Err(error) => error.refusal().is_some(),
     }
 }
 
@@ -189,7 +189,7 @@ fn check_reply(id: &str, reply: Result<ChangeReply, mesos::Error>, sent: usize) 
             format!("something else has the id {id}"),
             format!("remove that first, or choose another id{earlier}"),
         ),
-        Err(mesos::Error::Status { status: 400..500, text, .. }) => UserError::new(
+        Err(ref error) if let Some(text) = error.refusal() => UserError::new(
             format!("Marathon refuses {id}: {text}"),
             format!("correct the definition{earlier}"),
         ),

@@ -57,8 +57,8 @@ pub struct Instance {
     pub is_ready: bool,
     /// Result of its health checks; `None` without a result.
     pub health: Option<Health>,
-    /// Number of times that Marathon has launched it. Releases before 1.8 do not count.
-    pub launches: u32,
+    /// Number of times that Marathon has launched it. Marathon does not tell it for a pod whose tasks have ended, or before 1.8.
+    pub launches: Option<u32>,
     /// Time of its last start.
     pub started_at: Option<Timestamp>,
 }
@@ -66,7 +66,12 @@ pub struct Instance {
 impl Instance {
     /// Returns true if the instance's task has ended more than once.
     pub fn has_ended_repeatedly(&self) -> bool {
-        self.launches > 2
+        self.launches > Some(2)
+    }
+
+    /// Returns the id that stays when Marathon launches the instance again.
+    pub fn lasting_id(&self) -> &str {
+        self.id.rsplit_once("._app.").map_or(&self.id, |(instance, _)| instance)
     }
 }
 

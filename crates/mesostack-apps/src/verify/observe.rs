@@ -77,7 +77,7 @@ async fn create(
         let reason = match gateway.marathon.create(kind, &definition, request_deadline()).await {
             Ok(ChangeReply::Accepted | ChangeReply::Exists) => return Ok(()),
             Ok(ChangeReply::Busy { reason }) => reason,
-            Err(Error::Status { status: 400..500, text, .. }) => {
+            Err(ref error) if let Some(text) = error.refusal() => {
                 let next_step = "`mesostack plan` shows whether Marathon has the settings of the file";
                 return Err(Failure::new(format!("Marathon refuses the definition: {text}"), next_step));
             }
@@ -137,7 +137,7 @@ async fn observe_agent(
     let agent = gateway.agent(probe.place.node.address);
     let read = async {
         // The state of an agent with many tasks is large, so it is read again only for a second task.
-        if executor.is_none() || seen.instance.as_ref().is_some_and(|instance| instance.launches > 1) {
+        if executor.is_none() || seen.instance.as_ref().is_some_and(|instance| instance.launches > Some(1)) {
             let name = format!("{}.", probe.name);
             *executor =
                 agent.executors(request_deadline()).await?.into_iter().rfind(|one| one.id.contains(&name));

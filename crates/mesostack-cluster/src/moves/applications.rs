@@ -22,7 +22,7 @@ pub(super) fn is_complete(spec: &RunSpec) -> bool {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Launch {
     instance: String,
-    number: u32,
+    number: Option<u32>,
 }
 
 impl Launch {

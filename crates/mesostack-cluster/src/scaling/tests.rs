@@ -110,7 +110,7 @@ impl Case {
                 is_active: true,
                 is_running: true,
                 is_ready: true,
-                launches: 1,
+                launches: Some(1),
                 ..Instance::default()
             });
         }
@@ -302,7 +302,7 @@ fn a_task_that_keeps_failing_adds_no_agent() {
     let mut case = full(1);
     case.spec().last_failure = failure();
     case.expect("+2", "");
-    case.spec().instances[0].launches = 3;
+    case.spec().instances[0].launches = Some(3);
     case.expect("", "/web, whose tasks keep failing");
     case.spec().last_failure = None;
     case.expect("+2", "");
@@ -321,7 +321,7 @@ fn a_task_that_keeps_failing_adds_no_agent() {
 fn a_failure_holds_no_agent_back_while_another_instance_runs_steadily() {
     let mut case = full(1);
     case.spec().last_failure = Some(TaskFailure { at: NOW, host: None, message: "exit 1".to_owned() });
-    case.spec().instances.iter_mut().for_each(|instance| instance.launches = 3);
+    case.spec().instances.iter_mut().for_each(|instance| instance.launches = Some(3));
     case.instance("/web.1").started_at = Some(NOW - TEN_MINUTES);
     case.expect("+2", "");
 }

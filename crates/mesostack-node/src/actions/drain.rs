@@ -11,7 +11,7 @@ use crate::{
     data::{host_names::is_host_of, ports::AGENT_PORT},
     ssh::{
         endpoint::NodeEndpoint,
-        leading_master::{DrainState, MasterConnector, POLL_INTERVAL, is_refusal},
+        leading_master::{DrainState, MasterConnector, POLL_INTERVAL},
         time_limits::ANSWER_TIMEOUT,
     },
 };
@@ -159,7 +159,9 @@ pub(crate) async fn drain(
                         return DrainOutcome::InMaintenance(error.to_string());
                     }
                     // A repeated request would be refused as well.
-                    Err(error) if is_refusal(&error) => return DrainOutcome::Refused(error.to_string()),
+                    Err(error) if error.refusal().is_some() => {
+                        return DrainOutcome::Refused(error.to_string());
+                    }
                     Err(error) => last_error = Some(error.to_string()),
                 }
             }

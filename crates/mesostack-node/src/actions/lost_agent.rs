@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::ssh::{
     endpoint::NodeEndpoint,
-    leading_master::{DrainState, MasterConnector, is_refusal},
+    leading_master::{DrainState, MasterConnector},
     time_limits::ANSWER_TIMEOUT,
 };
 
@@ -47,7 +47,9 @@ pub(crate) async fn remove(
             Some(leader) => {
                 match remove_through(&leader.master, state, &leader.agents.registered, agent).await {
                     Ok(is_removed) => return Ok(is_removed.then(|| "removed from Mesos".to_owned())),
-                    Err(error) if is_refusal(&error) => return Ok(Some(format!("not removed: {error}"))),
+                    Err(error) if error.refusal().is_some() => {
+                        return Ok(Some(format!("not removed: {error}")));
+                    }
                     Err(error) => failure = Some(error.to_string()),
                 }
             }

@@ -60,7 +60,7 @@ impl ChangeOutcome {
             Ok(ChangeReply::Accepted) => Self::Accepted,
             Ok(ChangeReply::Busy { reason }) => Self::Failed(reason),
             Ok(ChangeReply::Exists) => Self::Failed("Marathon reports a conflict".to_owned()),
-            Err(error @ mesos::Error::Status { status: 400..=499, .. }) => Self::Refused(error.to_string()),
+            Err(error) if error.refusal().is_some() => Self::Refused(error.to_string()),
             Err(error) => Self::Failed(error.to_string()),
         }
     }
@@ -143,7 +143,7 @@ impl SshNodes {
             match reply {
                 Ok(Reply::Leading(())) => Ok(Reply::Leading(ChangeOutcome::Accepted)),
                 Ok(Reply::NotLeading(leader)) => Ok(Reply::NotLeading(leader)),
-                Err(error @ mesos::Error::Status { status: 400..=499, .. }) => {
+                Err(error) if error.refusal().is_some() => {
                     Ok(Reply::Leading(ChangeOutcome::Refused(error.to_string())))
                 }
                 Err(error) => Err(error),

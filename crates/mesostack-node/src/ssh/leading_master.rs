@@ -89,11 +89,6 @@ impl DrainState {
     }
 }
 
-/// Returns true if the master rejected the request itself, and not because of a temporary problem.
-pub(crate) fn is_refusal(error: &mesos::Error) -> bool {
-    matches!(error, mesos::Error::Status { status: 400..=499, .. })
-}
-
 /// Returns the first answer of the masters. All masters are asked concurrently, each with its own time limit, so that an
 /// unreachable one does not block the others.
 pub(super) async fn ask_masters<T, F: Future<Output = Option<T>>>(

@@ -372,7 +372,7 @@ impl Scheduler {
             let agent_id = self.agents[agent].id.clone();
             let is_unreachable = self.unreachable.contains(agent);
             let id = task.id.clone();
-            let launches = task.launches;
+            let launches = Some(task.launches);
             let is_ready = !is_unreachable && (task.is_ready() || application.unchecked.is_some());
             Some(Instance {
                 id,

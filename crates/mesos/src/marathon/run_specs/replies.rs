@@ -312,7 +312,7 @@ impl From<PodReply> for RunSpec {
                     health: reported
                         .map(|one| if one.value == "true" { Health::Passing } else { Health::Failing })
                         .max(),
-                    launches: containers.iter().map(|one| launches(&one.container_id)).max().unwrap_or(1),
+                    launches: containers.iter().filter_map(|one| launches(&one.container_id)).max(),
                     started_at: status_since,
                 }
             },
@@ -334,8 +334,8 @@ impl From<PodReply> for RunSpec {
 }
 
 /// Returns the number at the end of a task's id, such as `web.instance-9b25827b._app.3`.
-fn launches(task: &str) -> u32 {
-    task.rsplit('.').next().and_then(|number| number.parse().ok()).unwrap_or(1)
+fn launches(task: &str) -> Option<u32> {
+    task.rsplit('.').next()?.parse().ok()
 }
 
 #[cfg(test)]

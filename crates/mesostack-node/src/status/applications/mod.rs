@@ -193,7 +193,7 @@ fn task_cause(spec: &RunSpec, entry: Option<&QueueEntry>, now: Timestamp) -> Opt
     // Marathon records no failure when Mesos ends a task for its health check, and only launches the next one.
     let is_unhealthy = |instance: &&Instance| match instance.health {
         Some(Health::Failing) => true,
-        Some(Health::FailingInGracePeriod) => spec.is_deploying && instance.launches > 1,
+        Some(Health::FailingInGracePeriod) => spec.is_deploying && instance.launches > Some(1),
         Some(Health::Passing) | None => false,
     };
     match (failure, spec.instances.iter().find(is_unhealthy)) {

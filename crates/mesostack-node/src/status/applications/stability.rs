@@ -14,7 +14,7 @@ pub const MAX_TASK_FAILURES: usize = 3;
 #[derive(Debug, Default)]
 pub struct Stability {
     /// The id of each instance, with its number of launches.
-    launches: Vec<(String, u32)>,
+    launches: Vec<(String, Option<u32>)>,
     since: Option<Instant>,
 }
 
