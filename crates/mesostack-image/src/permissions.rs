@@ -2,41 +2,23 @@
 
 use cloudstack::{Command, resource::*};
 
-/// Commands for a cluster.
+/// Commands for a cluster in any network.
 pub const CLUSTER: &[&str] = &[
-    AssignToLoadBalancerRule::NAME,
-    AssociateIpAddress::NAME,
     CreateAffinityGroup::NAME,
-    CreateEgressFirewallRule::NAME,
-    CreateFirewallRule::NAME,
-    CreateLoadBalancerRule::NAME,
-    CreateNetwork::NAME,
-    CreatePortForwardingRule::NAME,
     CreateTags::NAME,
     DeleteAffinityGroup::NAME,
-    DeleteEgressFirewallRule::NAME,
-    DeleteFirewallRule::NAME,
-    DeleteLoadBalancerRule::NAME,
-    DeleteNetwork::NAME,
-    DeletePortForwardingRule::NAME,
     DeleteSshKeyPair::NAME,
     DeleteTags::NAME,
     DeployVirtualMachine::NAME,
     DestroyVirtualMachine::NAME,
-    DisassociateIpAddress::NAME,
     GetVirtualMachineUserData::NAME,
     ListAccounts::NAME,
     ListAffinityGroups::NAME,
     ListAsyncJobs::NAME,
     ListCapabilities::NAME,
-    ListEgressFirewallRules::NAME,
-    ListFirewallRules::NAME,
-    ListLoadBalancerRuleInstances::NAME,
     ListLoadBalancerRules::NAME,
     ListNetworkOfferings::NAME,
     ListNetworks::NAME,
-    ListPortForwardingRules::NAME,
-    ListPublicIpAddresses::NAME,
     ListServiceOfferings::NAME,
     ListSshKeyPairs::NAME,
     ListTags::NAME,
@@ -46,12 +28,34 @@ pub const CLUSTER: &[&str] = &[
     ListZones::NAME,
     QueryAsyncJobResult::NAME,
     RegisterSshKeyPair::NAME,
-    RemoveFromLoadBalancerRule::NAME,
     RestoreVirtualMachine::NAME,
     StartVirtualMachine::NAME,
     StopVirtualMachine::NAME,
-    UpdateNetwork::NAME,
     UpdateVirtualMachine::NAME,
+];
+
+/// Further commands for a cluster in an isolated network or in a VPC.
+pub const ROUTER: &[&str] = &[
+    AssignToLoadBalancerRule::NAME,
+    AssociateIpAddress::NAME,
+    CreateEgressFirewallRule::NAME,
+    CreateFirewallRule::NAME,
+    CreateLoadBalancerRule::NAME,
+    CreateNetwork::NAME,
+    CreatePortForwardingRule::NAME,
+    DeleteEgressFirewallRule::NAME,
+    DeleteFirewallRule::NAME,
+    DeleteLoadBalancerRule::NAME,
+    DeleteNetwork::NAME,
+    DeletePortForwardingRule::NAME,
+    DisassociateIpAddress::NAME,
+    ListEgressFirewallRules::NAME,
+    ListFirewallRules::NAME,
+    ListLoadBalancerRuleInstances::NAME,
+    ListPortForwardingRules::NAME,
+    ListPublicIpAddresses::NAME,
+    RemoveFromLoadBalancerRule::NAME,
+    UpdateNetwork::NAME,
     UpdateVmNicIp::NAME,
 ];
 
@@ -114,7 +118,7 @@ mod tests {
         let recipe = recipe().await;
         cloud.builder(&machines).build(&spec, &recipe, &options()).await.expect("an image");
         for call in cloud.transport.calls() {
-            assert!([CLUSTER, IMAGE].concat().contains(&call.as_str()), "{call}");
+            assert!([CLUSTER, ROUTER, IMAGE].concat().contains(&call.as_str()), "{call}");
         }
     }
 }

@@ -35,8 +35,8 @@ pub use self::{
     hazards::{Hazard, MachineLease, Severity, Site},
     name_index::{HasName, NameIndex},
     observed::{
-        AffinityGroup, Catalogue, EgressRule, FirewallRule, LoadBalancerRule, MachineState, Network,
-        NetworkState, Observed, PortForwardingRule, PublicAddress, ResourceRef, RulesBeingRemoved,
+        AffinityGroup, Catalogue, EgressRule, FirewallRule, LoadBalancerRule, MachineState, MachineTimes,
+        Network, NetworkState, Observed, PortForwardingRule, PublicAddress, ResourceRef, RulesBeingRemoved,
         VirtualMachine,
     },
     obstacle::{Obstacle, obstacles_error},

@@ -58,6 +58,8 @@ pub struct Observed {
     pub protected_machines: BTreeSet<Id>,
     /// The leases of virtual machines, by the machines' ids.
     pub machine_leases: BTreeMap<Id, MachineLease>,
+    /// The times of virtual machines, by the machines' ids.
+    pub machine_times: BTreeMap<Id, MachineTimes>,
     /// The remains of removed machines and clusters. They are not among the machines and their rules.
     pub removed: Removed,
     /// True if the virtual machines are simulated, or would be. What answers at the cluster's addresses is then
@@ -256,6 +258,14 @@ pub struct LoadBalancerRule {
     pub members: Vec<Id>,
 }
 
+/// The times that the cloud reports of a virtual machine.
+#[derive(Clone, Copy, Debug)]
+pub struct MachineTimes {
+    pub(crate) created: jiff::Timestamp,
+    /// The time of its last stop, start or migration.
+    pub(crate) updated: jiff::Timestamp,
+}
+
 /// A virtual machine in the network.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VirtualMachine {
@@ -363,6 +373,11 @@ impl Observed {
     /// Returns the zone of the cluster's network, or else the zone that the file names.
     pub(crate) fn cluster_zone(&self) -> Option<&ResourceRef> {
         self.network.as_ref().map(|network| &network.zone).or(self.catalogue.zone.as_ref())
+    }
+
+    /// Returns true if the cluster is in a shared network, or would be.
+    pub fn is_in_shared_network(&self) -> bool {
+        self.shared_network.is_some()
     }
 
     /// Returns a machine's address in a shared network. Returns `None` in other networks.

@@ -1,11 +1,14 @@
 //! The commands that a cluster needs: `mesostack doctor` compares them with the role of the account.
 
+use mesostack_cluster::RequestedChanges;
 use mesostack_image::permissions;
 
 use crate::{
+    account::{Account, Place},
     data_disks::file_with_disks,
     plan_calls,
     request::Request,
+    shared_network::Filtering,
     test_cluster::{TestCluster, file},
 };
 
@@ -24,7 +27,10 @@ async fn a_cluster_needs_no_other_commands() {
         .expect("a replacement");
     cluster.destroy_over(client.clone(), &file(3, 2)).await.expect("nothing is left of it");
     for command in client.counts().by_command.keys() {
-        assert!(permissions::CLUSTER.contains(&command.as_str()), "{command}");
+        assert!(
+            [permissions::CLUSTER, permissions::ROUTER].concat().contains(&command.as_str()),
+            "{command}"
+        );
     }
     // A drain asks for the policies, but has to do without them.
     let client = plan_calls::client(&cluster, &["listSnapshotPolicies"]);
@@ -34,8 +40,30 @@ async fn a_cluster_needs_no_other_commands() {
     }
     for command in client.counts().by_command.keys().filter(|command| *command != "listSnapshotPolicies") {
         assert!(
-            [permissions::CLUSTER, permissions::DATA_DISKS].concat().contains(&command.as_str()),
+            [permissions::CLUSTER, permissions::ROUTER, permissions::DATA_DISKS]
+                .concat()
+                .contains(&command.as_str()),
             "{command}"
         );
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_cluster_in_a_shared_network_needs_no_command_of_a_router() {
+    let zone = TestCluster::new().await;
+    zone.add_shared_network(Filtering::SecurityGroups).await;
+    let account = Account::open(zone.client(), zone.key.clone(), |_| None).await;
+    let file = |agents| account.file(Place::Shared, agents);
+    account.apply(&file(2), RequestedChanges::default()).await;
+    let replace = ["master-2".parse().expect("a name")].into();
+    account.apply(&file(2), RequestedChanges { replace, ..RequestedChanges::default() }).await;
+    account.apply(&file(1), RequestedChanges::default()).await;
+    account.destroy(&file(1)).await;
+    let allowed = [permissions::CLUSTER, permissions::SHARED_NETWORK].concat();
+    let commands = account.client.counts().by_command;
+    assert!(commands.contains_key("destroyVirtualMachine"), "{commands:?}");
+    assert_eq!(
+        Vec::from_iter(commands.keys().filter(|command| !allowed.contains(&command.as_str()))),
+        [""; 0]
+    );
 }

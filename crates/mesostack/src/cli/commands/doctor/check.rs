@@ -1,17 +1,10 @@
 //! Results of the checks. Pure functions judge what was found.
 
-use std::{collections::BTreeSet, net::Ipv4Addr};
+use std::net::Ipv4Addr;
 
-use cloudstack::{
-    Command,
-    resource::{
-        ListAccounts, ListAsyncJobs, ListCapabilities, ListNetworkOfferings, ListZones, QueryAsyncJobResult,
-    },
-};
 use ipnet::Ipv4Net;
 use jiff::{SignedDuration, Timestamp};
 use mesostack_cluster::{Obstacle, Validation};
-use mesostack_image::permissions;
 use mesostack_messages::first_few;
 use serde::Serialize;
 
@@ -24,29 +17,6 @@ const DANGEROUS_DIFFERENCE: SignedDuration = SignedDuration::from_mins(5);
 
 /// Name of the check whether `mesostack plan` succeeds.
 pub(super) const PLAN: &str = "cluster";
-
-/// Name of the check of the commands that the user may send.
-const PERMISSIONS: &str = "permissions";
-
-/// The commands of features that not every cluster uses, each with its purpose.
-const FEATURES: [(&[&str], &str); 6] = [
-    (permissions::IMAGE, "build images"),
-    (permissions::DATA_DISKS, "use data disks"),
-    (permissions::SNAPSHOTS, "take snapshots"),
-    (permissions::GIVEN_ADDRESS, "keep a given public address"),
-    (permissions::VPC, "put a cluster into a VPC"),
-    (permissions::SHARED_NETWORK, "put a cluster into a shared network"),
-];
-
-/// The commands that name neither a project nor a resource of one. A role in a project does not apply to them.
-const OUTSIDE_OF_PROJECTS: [&str; 6] = [
-    ListAccounts::NAME,
-    ListAsyncJobs::NAME,
-    ListCapabilities::NAME,
-    ListNetworkOfferings::NAME,
-    ListZones::NAME,
-    QueryAsyncJobResult::NAME,
-];
 
 /// Maximum number of names in a message.
 const MAX_LISTED: usize = 8;
@@ -132,72 +102,6 @@ pub(super) fn clock(ahead: SignedDuration) -> Check {
             cure,
         )
     }
-}
-
-/// Judges the commands that the role of the account allows.
-pub(super) fn permissions(allowed: &BTreeSet<String>) -> Check {
-    let cure = "ask an administrator to allow these commands for the role of your account";
-    missing_commands(allowed, "the role", cure)
-        .unwrap_or_else(|| Check::ok(PERMISSIONS, format!("the role allows all {} commands", needed_count())))
-}
-
-/// The user's rights in a project.
-#[derive(Debug)]
-pub(super) enum InProject {
-    /// The commands that the cloud lists as allowed.
-    Allowed(BTreeSet<String>),
-    Suspended,
-    /// The reason why the rights could not be read.
-    Unknown(String),
-}
-
-/// Judges the commands that the role of the account allows, and the rights in the project. Returns the worse result.
-pub(super) fn permissions_in_project(allowed: &BTreeSet<String>, project: &str, rights: InProject) -> Check {
-    let role = format!("the role in the project {project}");
-    let count = needed_count();
-    let of_project = match rights {
-        InProject::Allowed(mut commands) => {
-            commands.extend(OUTSIDE_OF_PROJECTS.map(str::to_owned));
-            let cure = "ask the project's administrator to allow these commands for your role in the project";
-            let fine = format!("the cloud lists all {count} commands as allowed in the project {project}");
-            missing_commands(&commands, &role, cure).unwrap_or_else(|| Check::ok(PERMISSIONS, fine))
-        }
-        InProject::Suspended => Check::failed(
-            PERMISSIONS,
-            format!("the project {project} is suspended, so nothing can be created in it"),
-            "ask the project's administrator to activate the project",
-        ),
-        InProject::Unknown(cause) => Check::not_checked(
-            PERMISSIONS,
-            format!("the role of the account allows all {count} commands, but {role} is not known: {cause}"),
-        ),
-    };
-    let of_account = permissions(allowed);
-    match (of_account.outcome, of_project.outcome) {
-        (Rating::Ok, _) | (Rating::Warning, Rating::Failed) => of_project,
-        _ => of_account,
-    }
-}
-
-/// Reports the commands that a role lacks for every cluster, or else for the first feature.
-fn missing_commands(allowed: &BTreeSet<String>, role: &str, cure: &str) -> Option<Check> {
-    let missing = |needed: &[&str]| {
-        let missing = needed.iter().filter(|command| !allowed.contains(**command));
-        let missing = missing.map(|command| (*command).to_owned()).collect::<Vec<_>>();
-        (!missing.is_empty()).then(|| listed(&missing))
-    };
-    if let Some(commands) = missing(permissions::CLUSTER) {
-        return Some(Check::failed(PERMISSIONS, format!("{role} lacks {commands}"), cure));
-    }
-    FEATURES.into_iter().find_map(|(needed, purpose)| {
-        let commands = missing(needed)?;
-        Some(Check::warning(PERMISSIONS, format!("{role} cannot {purpose}: it lacks {commands}"), cure))
-    })
-}
-
-/// Counts the commands of a cluster with all features.
-fn needed_count() -> usize {
-    permissions::CLUSTER.len() + FEATURES.iter().map(|(needed, _)| needed.len()).sum::<usize>()
 }
 
 /// Source of this machine's address.
@@ -321,53 +225,6 @@ mod tests {
         let at = |second| Timestamp::from_second(second).unwrap();
         let ahead = |server| ahead_by(at(100), at(110), at(server)).as_secs();
         assert_eq!([60, 100, 105, 110, 150].map(ahead), [40, 0, 0, 0, -40]);
-    }
-
-    #[test]
-    fn missing_permissions_are_named() {
-        let all = [
-            permissions::CLUSTER,
-            permissions::IMAGE,
-            permissions::DATA_DISKS,
-            permissions::SNAPSHOTS,
-            permissions::GIVEN_ADDRESS,
-            permissions::VPC,
-            permissions::SHARED_NETWORK,
-        ]
-        .concat();
-        let without = |missing: &str| {
-            permissions(&all.iter().filter(|name| **name != missing).map(|name| (*name).to_owned()).collect())
-        };
-        assert_eq!(without("").outcome, Rating::Ok);
-        assert_eq!(without("reserveIpAddress").outcome, Rating::Warning);
-        assert_eq!(without("createTemplate").outcome, Rating::Warning);
-        assert_eq!(without("attachVolume").message, "the role cannot use data disks: it lacks attachVolume");
-        let failed = without("deployVirtualMachine");
-        assert_eq!(
-            (failed.outcome, failed.message.as_str()),
-            (Rating::Failed, "the role lacks deployVirtualMachine")
-        );
-    }
-
-    #[test]
-    fn the_worse_of_the_roles_of_the_account_and_in_the_project_counts() {
-        let without = |missing: &[&str]| {
-            let all = FEATURES.iter().flat_map(|(needed, _)| *needed).chain(permissions::CLUSTER);
-            all.filter(|name| !missing.contains(*name))
-                .map(|name| (*name).to_owned())
-                .collect::<BTreeSet<_>>()
-        };
-        for (of_account, of_project, outcome, start) in [
-            ("", "listZones", Rating::Ok, "the cloud lists all"),
-            ("", "createTemplate", Rating::Warning, "the role in the project lab cannot build images"),
-            ("createTemplate", "", Rating::Warning, "the role cannot build images"),
-            ("createTemplate", "createTags", Rating::Failed, "the role in the project lab lacks createTags"),
-            ("createTags", "", Rating::Failed, "the role lacks createTags"),
-        ] {
-            let rights = InProject::Allowed(without(&[of_account, of_project]));
-            let check = permissions_in_project(&without(&[of_account]), "lab", rights);
-            assert!(check.outcome == outcome && check.message.starts_with(start), "{check:?}");
-        }
     }
 
     #[test]

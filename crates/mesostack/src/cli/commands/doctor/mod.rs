@@ -4,6 +4,7 @@ mod check;
 mod packages;
 mod plan;
 mod project;
+mod role;
 
 use std::{fmt::Write, net::IpAddr, sync::OnceLock, time::Duration};
 
@@ -21,7 +22,10 @@ use tokio::{
     time::{Instant, timeout},
 };
 
-use self::check::{Check, Rating, Seen, listed, own_address};
+use self::{
+    check::{Check, Rating, Seen, listed, own_address},
+    role::Place,
+};
 use super::config::messages;
 use crate::cli::{
     cloud::{self, connection::ConnectionSettings, connection_errors::explain, key_errors::cause},
@@ -256,13 +260,21 @@ async fn examine_cloud(run: &Run, cluster: &Cluster) -> Vec<Check> {
         timeout(lengthened(LIST_TIMEOUT), validate(cluster)),
     );
     let rejects_keys = matches!(&allowed, Ok(Err(error)) if error.is_unauthorized());
+    let observed =
+        validated.as_ref().ok().and_then(|read| read.as_ref().ok()).map(|validation| &validation.observed);
+    let place = match observed {
+        Some(observed) if observed.is_in_shared_network() => Place::Shared,
+        None if cluster.spec().network.existing => Place::Unknown,
+        _ if cluster.spec().network.vpc.is_some() => Place::Vpc,
+        _ => Place::Isolated,
+    };
     let mut checks = vec![match allowed {
         Ok(Ok(reply)) => match of_project {
-            Some((name, rights)) => check::permissions_in_project(&command_names(&reply), name, rights),
-            None => check::permissions(&command_names(&reply)),
+            Some((name, rights)) => role::in_project(place, &command_names(&reply), name, rights),
+            None => role::of_account(place, &command_names(&reply)),
         },
-        Ok(Err(error)) => Check::not_checked("permissions", error.to_string()),
-        Err(_) => Check::not_checked("permissions", "the list of commands takes too long"),
+        Ok(Err(error)) => Check::not_checked(role::PERMISSIONS, error.to_string()),
+        Err(_) => Check::not_checked(role::PERMISSIONS, "the list of commands takes too long"),
     }];
     match validated {
         Ok(Ok(validation)) => {

@@ -5,7 +5,7 @@ use mesostack_cluster::in_project;
 use mesostack_config::lengthened;
 use tokio::time::timeout;
 
-use super::{LIST_TIMEOUT, check::InProject, command_names};
+use super::{LIST_TIMEOUT, command_names, role::InProject};
 
 /// Reads the rights in the project with this name or id.
 pub(super) async fn rights(client: &Client, name: &str) -> InProject {
