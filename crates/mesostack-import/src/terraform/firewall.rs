@@ -1,9 +1,10 @@
-//! Firewall rules and ACL rules: who could use SSH on the cluster's machines.
+//! Rules of firewalls, ACL lists and security groups: who could use SSH on the cluster's machines.
 
-use std::ops::RangeInclusive;
+use std::{collections::HashSet, ops::RangeInclusive};
 
 use super::{
     addresses::Addresses,
+    machines::Machines,
     module::Evaluated,
     rules::{INTERFACES, remark_closed},
 };
@@ -14,7 +15,13 @@ use crate::{
 };
 
 /// Proposes `access.allow` from the rules that open the ports `ssh`. Says why others do not count.
-pub(super) fn propose(evaluated: &Evaluated, addresses: &Addresses, ssh: &[i64], proposal: &mut Proposal) {
+pub(super) fn propose(
+    evaluated: &Evaluated,
+    machines: &Machines<'_>,
+    addresses: &Addresses,
+    ssh: &[i64],
+    proposal: &mut Proposal,
+) {
     let mut allowed = Vec::new();
     let mut others = Vec::new();
     for firewall in evaluated.records_of("cloudstack_firewall") {
@@ -24,6 +31,26 @@ pub(super) fn propose(evaluated: &Evaluated, addresses: &Addresses, ssh: &[i64],
                     "rule: it is for another public address than the cluster's, so its networks are not used";
                 proposal.remark(Some(&rule.place), text);
             } else if opens(rule, ssh) {
+                allowed.extend(networks(rule));
+            } else {
+                others.push(rule);
+            }
+        }
+    }
+    let groups = security_groups(evaluated, machines);
+    for rules in evaluated.records_of("cloudstack_security_group_rule") {
+        let is_of_cluster = rules.reference(&["security_group_id"]).is_some_and(|id| groups.contains(&id));
+        for rule in rules.all_blocks("rule") {
+            if !is_of_cluster {
+                let text = "rule: no master or agent is known to be in its security group, so its networks are not used";
+                proposal.remark(Some(&rule.place), text);
+            } else if !has_default(rule, "traffic_type", "ingress")
+                || networks(rule).is_none_or(Setting::is_off)
+            {
+                let text =
+                    "rule: the nodes reach each other and the outside without it, so it is not carried over";
+                proposal.remark(Some(&rule.place), text);
+            } else if is_for_all_protocols(rule) || opens(rule, &[22]) {
                 allowed.extend(networks(rule));
             } else {
                 others.push(rule);
@@ -47,12 +74,8 @@ pub(super) fn propose_of_acl(evaluated: &Evaluated, list: &Setting, proposal: &m
     });
     let mut allowed = Vec::new();
     for rule in of_list.flat_map(|record| record.all_blocks("rule")) {
-        let is = |name: &str, default: &str| {
-            rule.text(&[name]).is_none_or(|text| text.eq_ignore_ascii_case(default))
-        };
-        let is_for_all =
-            rule.text(&["protocol"]).is_some_and(|protocol| protocol.eq_ignore_ascii_case("all"));
-        if is("action", "allow") && is("traffic_type", "ingress") && (is_for_all || opens(rule, &[22])) {
+        let lets_in = has_default(rule, "action", "allow") && has_default(rule, "traffic_type", "ingress");
+        if lets_in && (is_for_all_protocols(rule) || opens(rule, &[22])) {
             allowed.extend(networks(rule))
         } else {
             proposal.remark(
@@ -62,6 +85,24 @@ pub(super) fn propose_of_acl(evaluated: &Evaluated, list: &Setting, proposal: &m
         }
     }
     propose_ranges(&allowed, proposal);
+}
+
+/// Lists the ids of the security groups of the masters and agents. A machine can name a group by its name too.
+fn security_groups(evaluated: &Evaluated, machines: &Machines<'_>) -> HashSet<String> {
+    let mut ids = HashSet::from_iter(machines.settings(&["security_group_ids"]).flat_map(Setting::texts));
+    let names = machines.settings(&["security_group_names"]).flat_map(Setting::texts).collect::<HashSet<_>>();
+    let groups = evaluated.records_of("cloudstack_security_group");
+    let named = groups.filter(|group| group.reference(&["name"]).is_some_and(|name| names.contains(&name)));
+    ids.extend(named.filter_map(|group| group.reference(&["id"])));
+    ids
+}
+
+fn has_default(rule: &Record, name: &str, default: &str) -> bool {
+    rule.text(&[name]).is_none_or(|text| text.eq_ignore_ascii_case(default))
+}
+
+fn is_for_all_protocols(rule: &Record) -> bool {
+    rule.text(&["protocol"]).is_some_and(|protocol| protocol.eq_ignore_ascii_case("all"))
 }
 
 fn networks(rule: &Record) -> Option<&Setting> {

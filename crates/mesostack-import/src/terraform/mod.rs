@@ -71,7 +71,7 @@ pub(super) fn import(
     let ssh = rules::propose(&evaluated, &machines, &mut proposal);
     let addresses = Addresses::of(&evaluated, &machines);
     addresses.propose(&evaluated, &mut proposal);
-    firewall::propose(&evaluated, &addresses, &ssh, &mut proposal);
+    firewall::propose(&evaluated, &machines, &addresses, &ssh, &mut proposal);
     connections::propose(&evaluated, &machines, &addresses, folder, &mut proposal);
     old_variables::propose(&evaluated, folder, environment, &mut proposal);
     reasons::explain(&evaluated, &module.body, &mut proposal);

@@ -68,6 +68,8 @@ const COVERED: &[&str] = &[
     "cloudstack_network_acl_rule",
     "cloudstack_network_acl_ruleset",
     "cloudstack_port_forward",
+    "cloudstack_security_group",
+    "cloudstack_security_group_rule",
     "cloudstack_vpc",
     "cloudstack_ssh_keypair",
 ];

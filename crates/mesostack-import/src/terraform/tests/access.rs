@@ -82,3 +82,37 @@ fn only_connections_of_the_machines_have_the_key() {
     let machine = "resource \"cloudstack_instance\" \"pg\" {\n  connection {\n    private_key = file(\"/pg\")\n  }\n}\n";
     assert_eq!(read(machine, &[]).text("access.private_key"), None);
 }
+
+#[test]
+fn the_security_groups_of_the_nodes_say_who_may_use_ssh() {
+    let rules = |group: &str, rules: &[&str]| {
+        let rules = String::from_iter(
+            rules.iter().map(|rule| format!("  rule {{\n{}\n  }}\n", rule.replace("; ", "\n"))),
+        );
+        format!(
+            "resource \"cloudstack_security_group\" \"{group}\" {{\n  name = \"{group}\"\n}}\n\
+             resource \"cloudstack_security_group_rule\" \"{group}\" {{\n  \
+             security_group_id = cloudstack_security_group.{group}.id\n{rules}}}\n"
+        )
+    };
+    let of_nodes = [
+        r#"cidr_list = ["203.0.113.0/28"]; protocol = "tcp"; ports = ["22", "5050"]"#,
+        r#"cidr_list = ["192.0.2.0/24"]; protocol = "all""#,
+        r#"cidr_list = ["10.0.0.0/8"]; protocol = "tcp"; ports = ["2222"]"#,
+        r#"cidr_list = ["10.1.0.0/16"]; protocol = "tcp"; ports = ["22"]; traffic_type = "egress""#,
+        r#"user_security_group_list = ["nodes"]; protocol = "tcp"; ports = ["1-65535"]"#,
+    ];
+    let of_others = [r#"cidr_list = ["198.51.100.0/24"]; protocol = "tcp"; ports = ["22"]"#];
+    for named in
+        ["security_group_ids = [cloudstack_security_group.nodes.id]", r#"security_group_names = ["nodes"]"#]
+    {
+        let agent = format!(
+            "resource \"cloudstack_instance\" \"agent\" {{\n  name = \"lab-agent-1\"\n  {named}\n}}\n"
+        );
+        let proposal = read(&[agent, rules("nodes", &of_nodes), rules("mail", &of_others)].concat(), &[]);
+        assert_allow(&proposal, &["203.0.113.0/28", "192.0.2.0/24"]);
+        for remark in ["port 2222", "is known to be in its security group", "the nodes reach each other"] {
+            assert_remark(&proposal, remark);
+        }
+    }
+}
