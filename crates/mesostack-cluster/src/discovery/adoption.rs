@@ -44,12 +44,17 @@ pub async fn discover_for_adoption(
     let ((mut networks, balancers, key_pairs), made_from) =
         try_join!(existing, TemplatesAndOfferings::read(client))?;
     let copies = add_deleted_tags(&mut networks, &balancers);
+    let shared = networks.iter().filter(|network| convert::is_shared(network));
+    let shared = shared.map(|network| network.id.clone()).collect::<Vec<_>>();
     let networks = networks.iter().map(convert::network).collect::<Vec<_>>();
     let mut network = match choose_network(desired, networks, choice) {
         Ok(network) => network,
         Err(obstacle) => return Ok(Err(obstacle)),
     };
     let id = network.reference.id.clone();
+    if shared.contains(&id) {
+        return Ok(Err(AdoptionObstacle::SharedNetwork.into()));
+    }
     let (forwards, addresses, volumes) = try_join!(
         list_all(client, ListPortForwardingRules::new().network_id(&id)),
         list_all(client, ListPublicIpAddresses::new().associated_network_id(&id)),
@@ -200,7 +205,9 @@ impl AdoptionObstacle<'_> {
                     .to_owned()
             }
             Self::NoPublicAddress { .. } => {
-                "mesostack reaches nodes by a public address of their network".to_owned()
+                "mesostack reaches nodes by a public address of their network, which CloudStack assigns when the first machine \
+                 starts there. Start the cluster's machines, or name their network with `mesostack adopt --network NAME-OR-ID`"
+                    .to_owned()
             }
         }
     }

@@ -149,7 +149,7 @@ mod tests {
         assert_eq!(
             at(100).iter().map(ToString::to_string).collect::<Vec<_>>(),
             [
-                "the ingress' certificate for the public address has expired",
+                "the ingress' certificate for the cluster's address has expired",
                 "the ingress' certificate for a.example expires within 3 days",
                 "the ingress' certificate for b.example expires within a day",
                 "the order of a certificate for c.example fails: no answer",

@@ -327,7 +327,7 @@ impl fmt::Display for Problem {
                 write!(
                     f,
                     "the ingress' certificate for {} ",
-                    if name.is_empty() { "the public address" } else { name }
+                    if name.is_empty() { "the cluster's address" } else { name }
                 )?;
                 match seconds_left {
                     ..=0 => f.write_str("has expired"),

@@ -82,7 +82,7 @@ pub enum Remedy<'a> {
     #[error(
         "unless a line below has the cause, run `mesostack doctor`: the address of this computer has to \
          be in `access.allow`, and slow masters need MESOSTACK_DEADLINE_FACTOR. \
-         Otherwise check the router and the masters' machines in CloudStack"
+         Otherwise check the masters' machines in CloudStack, and their router or security group"
     )]
     CheckAccess,
 
@@ -249,7 +249,7 @@ pub enum Remedy<'a> {
     #[error(
         "if the node has booted while its router was away, run \
          `mesostack ssh {node} --restore-host-key SHA256:…` with the fingerprint on its console. \
-         Otherwise check the machine and its port forwarding rule in CloudStack; \
+         Otherwise check the machine in CloudStack, and any port forwarding rule to it; \
          `mesostack replace {node}` gives the node a new machine"
     )]
     RestoreHostKey { node: &'a str },
@@ -340,7 +340,7 @@ pub enum Remedy<'a> {
     RenewIngressCertificate { number: u32 },
 
     #[error(
-        "the masters order again after a pause. The name has to lead to the public address, and \
+        "the masters order again after a pause. The name has to lead to the cluster's address, and \
          `ingress.allow` has to admit the authority; `mesostack logs master-1 --service acme` shows the \
          orders of that master"
     )]
