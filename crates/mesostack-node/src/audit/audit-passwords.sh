@@ -11,9 +11,11 @@ page() {
         timeout $((5 * ${DEADLINE_FACTOR:-1})) bash -c 'exec 3<>"/dev/tcp/$0/$1" && cat >&3 && cat <&3' "$1" "$2"
 } 2>/dev/null
 
-# Searches the journal, the newest lines first. The argument is the time limit in seconds.
+# Searches the journal. The argument is the time limit in seconds.
+# A list of a field's values takes a small part of the time of a list of entries. A damaged file ends only its own list.
 search_journal() {
-    timeout "$1" journalctl --quiet --no-pager --all --reverse --output cat 2>/dev/null | has_secret -
+    timeout "$1" find /run/log/journal /var/log/journal -type f -name '*.journal*' -exec journalctl --all --field MESSAGE --file {} ';' 2>/dev/null |
+        has_secret -
     case ${PIPESTATUS[*]} in
         *" 0") echo "journal exposed" ;;
         "124 "*) echo "journal unfinished" ;;

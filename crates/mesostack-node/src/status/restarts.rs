@@ -215,6 +215,38 @@ mod tests {
     }
 
     #[test]
+    fn the_script_reads_the_exits_of_all_restarting_units_with_one_search() {
+        const PROGRAMS: &str = r#"
+            id() { echo 0; }
+            date() { echo 1000; }
+            stat() { [[ $3 == *:zookeeper.service ]] && echo 50; }
+            systemctl() {
+                case $1 in
+                    list-units) printf '%s loaded active running\n' {zookeeper,marathon,mesos-master,once}.service ;;
+                    cat) printf '# /etc/systemd/system/%s.service\nRestart=%s\n' zookeeper always marathon always once no mesos-master always ;;
+                esac
+            }
+            journalctl() {
+                case ${*: -2} in
+                    'UNIT=marathon.service UNIT=mesos-master.service')
+                        printf '%s.5 node systemd[1]: marathon.service: Scheduled restart job\n' 900 990 ;;
+                    *) echo "${*: -1}" ;;
+                esac
+            }
+        "#;
+        let output = std::process::Command::new("bash")
+            .args(["-c", &format!("{PROGRAMS}\n{}", script())])
+            .output()
+            .unwrap();
+        assert!(output.status.success(), "{output:?}");
+        assert_eq!(
+            String::from_utf8(output.stdout).unwrap(),
+            "started zookeeper.service 950\nstarted marathon.service 0\nstarted mesos-master.service 0\n\
+             exited marathon.service 100\nexited marathon.service 10\nlog marathon.service _SYSTEMD_UNIT=marathon.service\n"
+        );
+    }
+
+    #[test]
     fn three_exits_are_a_problem_with_the_last_error_of_the_log() {
         let log = "log marathon.service ERROR no such role\nlog marathon.service shutting down";
         let [problem] = &found(&[output(log, &[400, 220, 40])])[..] else { panic!() };

@@ -67,10 +67,12 @@ fn status_reads_the_journal_of_every_daemon_that_does_not_answer() {
     assert!(status.faults().all(|daemon| daemon.fault == Fault::Broken), "heal restarts each of them");
 }
 
-/// Returns the units that the check finds, if `systemctl show` prints `state` for each unit.
+/// Returns the units that the check finds, if each unit has the properties in `state`.
 fn stopped_with(state: &str) -> Vec<String> {
     let script = format!(
-        "systemctl() {{ for unit in \"${{@:4}}\"; do printf '%s\\n' Id=$unit {state} ''; done; }}\n{}",
+        "{state}\nlist-units() {{ printf \"%s loaded $ActiveState\\n\" \"${{@:5}}\"; }}\n\
+         show() {{ for unit in \"${{@:3}}\"; do printf '%s\\n' Id=$unit {state} ''; done; }}\n\
+         systemctl() {{ \"$@\"; }}\n{}",
         for_stopped_units("echo")
     );
     let output = std::process::Command::new("bash").args(["-c", &script]).output().unwrap();
